@@ -178,19 +178,26 @@ static void turn_until(enum ppn_vm_state state)
         os_loop_turn(t.loop);
 }
 
+/* The daemon answers a person when the record is on the disk. The new state is shown before that. */
+static void turn_until_answered(const struct ppn_request_id *id, enum ppn_vm_state state)
+{
+    while (t.state != state || !vm_host_written(t.host, id))
+        os_loop_turn(t.loop);
+}
+
 /* Each answered step is told through the pipe. */
 static void whole_way(int told)
 {
     struct ppn_request_id id;
     (void)!ppn_request_id_parse(VM, &id);
     (void)!vm_host_remove(t.host, &id);
-    turn_until(PPN_VM_TRASHED);
+    turn_until_answered(&id, PPN_VM_TRASHED);
     (void)!write(told, "t", 1);
     (void)!vm_host_untrash(t.host, &id, NULL);
-    turn_until(PPN_VM_STOPPED);
+    turn_until_answered(&id, PPN_VM_STOPPED);
     (void)!write(told, "r", 1);
     (void)!vm_host_remove(t.host, &id);
-    turn_until(PPN_VM_TRASHED);
+    turn_until_answered(&id, PPN_VM_TRASHED);
     (void)!write(told, "t", 1);
     t.removed = false;
     (void)!write(told, "p", 1); /* asked for, not done */
@@ -229,6 +236,7 @@ Test(trash, killed_at_each_step)
 {
     bool killed = true;
     int64_t cut = 1;
+    size_t steps_before = 0;
     for (; killed; cut++) {
         char told[8];
         make_vm();
@@ -245,8 +253,10 @@ Test(trash, killed_at_each_step)
                           "cut %d: half of it is left", (int)cut);
         }
         cr_assert(there || asked);
-        if (steps == 1 || steps == 3) /* what was answered stands, or the next step began */
-            cr_assert(info.state == PPN_VM_TRASHED || steps == 1);
+        if (steps > steps_before) /* killed at the first call after an answer */
+            cr_assert(there && info.state == (steps == 2 ? PPN_VM_STOPPED : PPN_VM_TRASHED),
+                      "cut %d: the answer \"%s\" was not true", (int)cut, told);
+        steps_before = steps;
         close_host();
         cr_assert_eq(os_directory_remove(directory, "vms", &failure), PPN_OK);
     }
