@@ -19,7 +19,6 @@
 
 enum {
     NFT_TIMEOUT_S = 10,
-    MEMBERS_MS = 1000,         /* so late the rules follow the members */
     LOOK_DELAY_MS = 1000,      /* others change their rules in many steps */
     RULESET_MAX = 1024 * 1024, /* of all programs together; a longer one is not looked through */
 };
@@ -35,7 +34,6 @@ struct vm_nic {
     bool standing; /* the rules are in the kernel, whole; else every tap is down */
     bool told;     /* how the first loading ended */
     struct os_nft_table *rules;
-    struct os_timer members;       /* to load them again: the pool changed */
     struct vm_uplinks given, held; /* by the rules loaded last; by those that stand */
     bool given6, held6;            /* the same: all but the mesh and VMs, for IPv6 */
     struct ppn_instant cut_at;
@@ -122,11 +120,6 @@ static void update(struct vm_nic *nic)
 {
     if (nic->rules)
         os_nft_table_update(nic->rules);
-}
-
-static void members_changed(void *context)
-{
-    update(context);
 }
 
 /* Without the rules a VM would reach this machine and its neighbours: it reaches nothing. */
@@ -317,7 +310,6 @@ enum ppn_error vm_nic_open(struct os_loop *loop, os_fn *on_settled, void *contex
     nic->cut_at = os_now(loop);
     nic->usable = os_process_is_root();
     os_closure_init(&nic->begin, begin, nic);
-    os_timer_init(&nic->members, loop, members_changed, nic);
     os_timer_init(&nic->mend, loop, mend_taps, nic);
     os_timer_init(&nic->look_again, loop, look, nic);
     if (!nic->usable)
@@ -333,7 +325,6 @@ void vm_nic_close(struct vm_nic *nic)
     if (!nic)
         return;
     os_defer_cancel(nic->loop, &nic->begin);
-    os_timer_stop(&nic->members);
     os_timer_stop(&nic->mend);
     os_timer_stop(&nic->look_again);
     os_net_watch_close(nic->watch);
@@ -361,17 +352,12 @@ enum ppn_error vm_nic_pool(struct vm_nic *nic, const struct vm_pool *pool)
             return PPN_ERROR_NO_MEMORY;
         memcpy(machines, pool->machines, pool->machine_count * sizeof(*machines));
     }
-    bool grows = nic->member && pool;
     free(nic->machines);
     nic->machines = machines;
     nic->member = pool != NULL;
     nic->pool = pool ? *pool : (struct vm_pool){0};
     nic->pool.machines = machines;
-    /* Many machines join at once, and each loading costs a process. */
-    if (!grows)
-        update(nic);
-    else if (!os_timer_armed(&nic->members))
-        os_timer_after(&nic->members, ppn_ms(MEMBERS_MS));
+    update(nic);
     return PPN_OK;
 }
 

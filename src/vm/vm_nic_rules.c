@@ -125,12 +125,23 @@ static void add_devices(struct text *text, const struct vm_pool *pool, bool ipv4
     end_set(text, any);
 }
 
+/* The other machines matter only to guests and devices here. Without those the text stays the same
+ * when members come and go, and no nft has to run. */
+static bool machines_matter(const struct vm_rules *rules)
+{
+    for (uint32_t slot = 0; slot < PPN_VMS_MAX; slot++)
+        if (vm_address_set(&rules->guests[slot]))
+            return true;
+    return rules->pool && rules->pool->carries_devices;
+}
+
 static void add_sets(struct text *text, const struct vm_rules *rules)
 {
+    const struct vm_pool *machines = machines_matter(rules) ? rules->pool : NULL;
     add_guests(text, rules->guests, true);
     add_guests(text, rules->guests, false);
-    add_machines(text, rules->pool, true);
-    add_machines(text, rules->pool, false);
+    add_machines(text, machines, true);
+    add_machines(text, machines, false);
     add_pairs(text, rules, true);
     add_pairs(text, rules, false);
     add_devices(text, rules->pool, true);

@@ -179,3 +179,15 @@ Test(rules, of_the_largest_pool_fit)
     }
     cr_expect_gt(vm_nic_rules(&rules, text, sizeof(text)), 0);
 }
+
+/* Each new text costs a process, and many machines may join at once. */
+Test(rules, name_other_machines_only_where_that_matters)
+{
+    struct vm_pool known = pool();
+    const struct vm_rules rules = {.guests = guests, .pool = &known};
+    cr_assert_gt(vm_nic_rules(&rules, text, sizeof(text)), 0);
+    cr_expect_not(has("fd5a:1:2:8::"));
+    known.carries_devices = true;
+    cr_assert_gt(vm_nic_rules(&rules, text, sizeof(text)), 0);
+    cr_expect(has("fd5a:1:2:8::"));
+}
