@@ -15,6 +15,8 @@ fail() {
     done
     exit 1
 }
+# Tests read JSON thousands of times. The jq of Debian 12 needs 30 ms to start, gojq needs 3.
+! command -v gojq >/dev/null || jq() { gojq "$@"; }
 lab() { "$root/tools/lab" "$@"; }
 on() { # NODE COMMAND...
     local node=$1
@@ -36,13 +38,13 @@ up() { # NODES [OPTION...]
     shift
     lab up --nodes "$nodes" --bin "$PPN_BIN" --timeout 90 "$@" || fail "the lab did not come up"
 }
-# Polls until the command succeeds, at most SECONDS.
+# Polls until the command succeeds, at most SECONDS. A long wait polls less often: other tests need the CPU.
 within() { # SECONDS COMMAND...
-    local end=$((SECONDS + $1))
+    local end=$((SECONDS + $1)) polls=0
     shift
     until "$@" >/dev/null 2>&1; do
         [ $SECONDS -lt $end ] || return 1
-        sleep 0.2
+        if [ $((polls++)) -lt 10 ]; then sleep 0.2; else sleep 0.7; fi
     done
 }
 # The command succeeds for SECONDS, however often it is asked.
