@@ -28,10 +28,18 @@ enum {
     ADMISSION_ENTRIES_MAX = 65536,     /* in one log */
     ADMISSION_ADMIN_SEQ_MAX = 32768,   /* entries of one admin key */
     ADMISSION_MEMBER_SEQ_MAX = 2048,   /* REDEEM, REKEY and VM entries of one node */
-    ADMISSION_FORKS_MAX = 64,          /* entries with a number that their author used before */
     ADMISSION_SEALS_MISSED_MAX = 2,    /* so many seals may omit an entry of a removed author */
     ADMISSION_PENDING_MAX = 1024,      /* entries that wait for a parent */
     ADMISSION_PENDING_PER_SOURCE = 256 /* so many of these from one sender */
+};
+
+/* A fork is an entry with a number that its author used before. A log takes a fork while it holds
+ * fewer than so many of that author. The author can give other forks to each node, and honest
+ * entries may follow them. So the limit for those who pass them on is many times higher. */
+enum {
+    ADMISSION_FORKS_FROM_AUTHOR = 8,
+    ADMISSION_FORKS_FROM_RENTED = 256, /* and from a sender that is no member */
+    ADMISSION_FORKS_FROM_OWN = 8192    /* from a machine of the owner */
 };
 
 struct admission; /* opaque; admission_new, admission_free */
@@ -109,14 +117,14 @@ enum admission_verdict {
     ADMISSION_REFUSED  /* it changed nothing; *why has the reason */
 };
 
-/* Ingests one envelope. `source` is a number for the sender (a table index, a hash); 0 is this node
+/* Ingests one envelope. `sender` is the node that sent it and proved its key; NULL is this node
  * itself and its disk. `why` may be NULL. A known entry costs one hash, a new one also one check
  * for each signature. A refusal changes nothing. why->code is INVALID, TOO_BIG, VERSION, SIGNATURE,
  * UNAUTHORIZED, FULL (the text names the limit), BUSY (too many entries are pending: ingest it
  * again after a sync), CONFLICT (another network) or NO_MEMORY. */
-enum admission_verdict admission_ingest(struct admission *log, struct ppn_wall now, uint32_t source,
-                                        struct ppn_slice envelope, struct admission_update *update,
-                                        struct ppn_failure *why);
+enum admission_verdict admission_ingest(struct admission *log, struct ppn_wall now,
+                                        const struct ppn_node_id *sender, struct ppn_slice envelope,
+                                        struct admission_update *update, struct ppn_failure *why);
 
 /* Call this when time has passed or the clock was set back: leases may have ended, or begun again.
  * It costs little if none has. */
@@ -329,6 +337,7 @@ struct ppn_hash admission_digest(const struct admission *log);
 /* BLAKE2b-256 of members, devices, VMs, admins and policy. Folds with the same digest are the same. */
 struct ppn_hash admission_members_digest(const struct admission *log);
 
-/* The ids of the missing parents of pending entries. Copies at most `max` of them and returns how
- * many it copied. */
-uint32_t admission_missing(const struct admission *log, struct ppn_hash *ids, uint32_t max);
+/* The ids of the missing parents of the pending entries that `sender` sent; NULL: that anybody sent.
+ * Copies at most `max` of them and returns how many it copied. */
+uint32_t admission_missing(const struct admission *log, const struct ppn_node_id *sender,
+                           struct ppn_hash *ids, uint32_t max);

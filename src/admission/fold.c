@@ -86,7 +86,7 @@ static void reset_identities(struct admission *log)
 {
     for (uint32_t i = 0; i < log->identity_count; i++) {
         log->identities[i].force = log->identities[i].rekey = 0;
-        log->identities[i].revoked = false;
+        log->identities[i].revoked = log->identities[i].denied = false;
     }
     for (uint32_t i = 0; i < log->facts_count; i++) {
         log->facts[i].used = log->facts[i].last = 0;
@@ -98,6 +98,8 @@ static void reset_identities(struct admission *log)
         const struct admission_item *item = &log->items[i];
         if (item->kind == ADMISSION_REVOKE && item->why == ADMISSION_VOID_NOT)
             log->identities[item->subject].revoked = true;
+        if (item->kind == ADMISSION_DENY && item->why == ADMISSION_VOID_NOT)
+            log->identities[item->subject].denied = true;
     }
 }
 
@@ -111,6 +113,8 @@ static void set_void(struct admission *log, uint32_t index, enum admission_void 
  * `any` is set. Returns its number + 1; 0: none. */
 static uint32_t revocation(const struct admission *log, uint32_t identity, uint32_t index, bool any)
 {
+    if (!log->identities[identity].revoked)
+        return 0; /* a member can make the list below long */
     for (uint32_t at = log->identities[identity].first_about; at != 0;
          at = log->items[at - 1].next_of_subject) {
         const struct admission_item *item = &log->items[at - 1];
@@ -137,6 +141,8 @@ static bool author_admitted(const struct admission *log, uint32_t index)
     return false;
 }
 
+/* A contradiction of its author does not make a redemption void: the invite's key decided it. Else a
+ * rented machine could put out all that joined through it. */
 static void validate_by_node(struct admission *log, uint32_t index)
 {
     const struct admission_item *item = &log->items[index];
@@ -145,6 +151,7 @@ static void validate_by_node(struct admission *log, uint32_t index)
     if (by != 0)
         set_void(log, index, ADMISSION_VOID_REMOVED, by);
     else if (author->fork_seq != 0 && item->seq >= author->fork_seq &&
+             item->kind != ADMISSION_REDEEM &&
              !admission_sealed_unforked(log, &log->now, item->author, index))
         set_void(log, index, ADMISSION_VOID_FORKED, 0);
     else if (author_admitted(log, index))
@@ -198,6 +205,8 @@ static bool use_invite(struct admission *log, uint32_t index)
 static uint32_t denial(const struct admission *log, uint32_t index)
 {
     const struct admission_item *item = &log->items[index];
+    if (!log->identities[item->subject].denied)
+        return 0;
     for (uint32_t at = log->identities[item->subject].first_about; at != 0;
          at = log->items[at - 1].next_of_subject) {
         const struct admission_item *deny = &log->items[at - 1];

@@ -4,6 +4,7 @@
 
 #include "admission/state.h"
 #include "base/assert.h"
+#include "base/rights.h"
 
 /* Takes an envelope into the log: checks its shape, its id and its signatures, finds its parents,
  * accepts or refuses the entry, and folds it. */
@@ -45,57 +46,42 @@ static bool is_waiting(const struct admission *log, const struct ppn_hash *id)
 }
 
 static enum ppn_error wait_for(struct admission *log, const struct admission_attempt *attempt,
-                               const struct ppn_hash *missing, uint32_t source,
+                               const struct ppn_hash *missing, const struct ppn_node_id *sender,
                                struct ppn_failure *why)
 {
     uint32_t held = 0;
     for (uint32_t i = 0; i < log->waiting_count; i++)
-        held += log->waiting[i].source == source;
+        held += ppn_node_id_equal(&log->waiting[i].sender, sender);
     if (log->waiting_count >= ADMISSION_PENDING_MAX ||
-        (source != 0 && held >= ADMISSION_PENDING_PER_SOURCE))
+        (!ppn_node_id_is_zero(sender) && held >= ADMISSION_PENDING_PER_SOURCE))
         return ppn_fail(why, PPN_ERROR_BUSY, "too many entries wait for their parents");
     void *waiting = log->waiting;
     admission_grow(&waiting, &log->waiting_capacity, log->waiting_count + 1, sizeof *log->waiting);
     log->waiting = waiting;
     struct admission_waiting *new = &log->waiting[log->waiting_count++];
     *new = (struct admission_waiting){attempt->id, *missing, admission_take(attempt->bytes.size, 1),
-                                      (uint16_t)attempt->bytes.size, source};
+                                      (uint16_t)attempt->bytes.size, *sender};
     memcpy(new->bytes, attempt->bytes.data, attempt->bytes.size);
     return PPN_OK;
 }
 
-static bool is_active(const struct admission *log, const struct admission_key *key)
+/* What a node has stored, it took once. So it has no limit for itself. */
+static uint32_t forks_max(const struct admission *log, const struct admission_key *author,
+                          const struct ppn_node_id *sender)
 {
-    uint32_t identity;
-    if (!admission_identity_find(log, key, &identity))
-        return false;
-    uint32_t admin = log->identities[identity].admin;
-    return log->identities[identity].member != 0 ||
-           (admin != 0 && admin <= log->now.admins && log->now.powers[admin - 1] != 0);
-}
-
-/* Whether another member or admin has an entry that waits for this one. Then this entry must not be
- * refused, or all entries after it would wait for ever. */
-static bool is_needed(const struct admission *log, const struct admission_attempt *attempt)
-{
-    struct admission_attempt waits;
-    for (uint32_t i = 0; i < log->waiting_count; i++) {
-        const struct admission_waiting *waiting = &log->waiting[i];
-        enum ppn_error error =
-            admission_read_attempt(log, ppn_slice(waiting->bytes, waiting->size), &waits, NULL);
-        PPN_ASSERT(error == PPN_OK);
-        bool builds = false;
-        for (uint32_t k = 0; k < waits.entry.parent_count; k++)
-            builds = builds || ppn_hash_equal(&waits.entry.parents[k], &attempt->id);
-        if (builds && !admission_key_equal(&waits.entry.author, &attempt->entry.author) &&
-            is_active(log, &waits.entry.author))
-            return true;
-    }
-    return false;
+    struct admission_key key = admission_node_key(sender);
+    const struct admission_member *member = admission_member_by_id(log, sender);
+    if (ppn_node_id_is_zero(sender))
+        return UINT32_MAX;
+    if (admission_key_equal(&key, author))
+        return ADMISSION_FORKS_FROM_AUTHOR;
+    return member == NULL || (member->rights & PPN_RIGHT_RENTED) != 0 ? ADMISSION_FORKS_FROM_RENTED
+                                                                      : ADMISSION_FORKS_FROM_OWN;
 }
 
 static enum ppn_error check_room(const struct admission *log,
-                                 const struct admission_attempt *attempt, struct ppn_failure *why)
+                                 const struct admission_attempt *attempt,
+                                 const struct ppn_node_id *sender, struct ppn_failure *why)
 {
     uint32_t author, other;
     if (log->count >= ADMISSION_ENTRIES_MAX)
@@ -104,18 +90,19 @@ static enum ppn_error check_room(const struct admission *log,
                         ADMISSION_ENTRIES_MAX);
     if (admission_identity_find(log, &attempt->entry.author, &author) &&
         admission_by_seq(log, author, attempt->entry.seq, &other) &&
-        log->identities[author].forks >= ADMISSION_FORKS_MAX && !is_needed(log, attempt))
+        log->identities[author].forks >= forks_max(log, &attempt->entry.author, sender))
         return ppn_fail(why, PPN_ERROR_FULL,
-                        "its author has contradicted itself %d times: no more is kept",
-                        ADMISSION_FORKS_MAX);
+                        "its author has contradicted itself %u times: no more is kept",
+                        log->identities[author].forks);
     return PPN_OK;
 }
 
 /* Adds an entry to the log. All its parents are there, and its signatures were checked. */
 static enum ppn_error enter(struct admission *log, struct admission_attempt *attempt,
-                            struct admission_update *update, struct ppn_failure *why)
+                            const struct ppn_node_id *sender, struct admission_update *update,
+                            struct ppn_failure *why)
 {
-    enum ppn_error error = check_room(log, attempt, why);
+    enum ppn_error error = check_room(log, attempt, sender, why);
     if (error == PPN_OK)
         error = admission_accept(log, attempt, why);
     if (error != PPN_OK) {
@@ -157,7 +144,7 @@ static void release(struct admission *log, struct admission_update *update)
         }
         log->waiting[i] = log->waiting[--log->waiting_count];
         if (check_network(log, &attempt, NULL) == PPN_OK)
-            error = enter(log, &attempt, update, NULL);
+            error = enter(log, &attempt, &taken.sender, update, NULL);
         free(taken.bytes);
         i = 0;
     }
@@ -175,13 +162,14 @@ static void raise_alarms(struct admission *log, struct admission_update *update)
     log->conflict_alarmed = now->conflict;
 }
 
-enum admission_verdict admission_ingest(struct admission *log, struct ppn_wall now, uint32_t source,
-                                        struct ppn_slice envelope, struct admission_update *update,
-                                        struct ppn_failure *why)
+enum admission_verdict admission_ingest(struct admission *log, struct ppn_wall now,
+                                        const struct ppn_node_id *sender, struct ppn_slice envelope,
+                                        struct admission_update *update, struct ppn_failure *why)
 {
     struct admission_attempt attempt;
     struct ppn_hash missing;
     uint32_t index;
+    const struct ppn_node_id from = sender != NULL ? *sender : (struct ppn_node_id){{0}};
     log->now_unix_ms = now.unix_ms;
     if (admission_read_attempt(log, envelope, &attempt, why) != PPN_OK)
         return ADMISSION_REFUSED;
@@ -191,9 +179,9 @@ enum admission_verdict admission_ingest(struct admission *log, struct ppn_wall n
         check_signatures(log, &attempt, why) != PPN_OK)
         return ADMISSION_REFUSED;
     if (!admission_find_parents(log, &attempt, &missing))
-        return wait_for(log, &attempt, &missing, source, why) == PPN_OK ? ADMISSION_PENDING
-                                                                        : ADMISSION_REFUSED;
-    if (enter(log, &attempt, update, why) != PPN_OK)
+        return wait_for(log, &attempt, &missing, &from, why) == PPN_OK ? ADMISSION_PENDING
+                                                                       : ADMISSION_REFUSED;
+    if (enter(log, &attempt, &from, update, why) != PPN_OK)
         return ADMISSION_REFUSED;
     release(log, update);
     raise_alarms(log, update);

@@ -428,10 +428,13 @@ struct ppn_hash admission_members_digest(const struct admission *log)
     return digest;
 }
 
-uint32_t admission_missing(const struct admission *log, struct ppn_hash *ids, uint32_t max)
+uint32_t admission_missing(const struct admission *log, const struct ppn_node_id *sender,
+                           struct ppn_hash *ids, uint32_t max)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < log->waiting_count && count < max; i++) {
+        if (sender != NULL && !ppn_node_id_equal(sender, &log->waiting[i].sender))
+            continue;
         bool known = false;
         for (uint32_t k = 0; k < count; k++)
             known = known || ppn_hash_equal(&ids[k], &log->waiting[i].missing);

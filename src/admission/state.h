@@ -129,6 +129,7 @@ struct admission_identity { /* any key: of an admin, a node or an invite; or a V
     uint32_t rekey;  /* the REKEY that gave its present WireGuard key, + 1; 0: none */
     uint32_t member; /* number in log->members, + 1; 0: no member now */
     bool revoked;
+    bool denied;      /* only while the fold runs: a DENY of it is valid */
     bool had_guests;  /* it owned guest addresses at some time */
     uint32_t block;   /* its IPv4 addresses for guests; 0: none */
     uint32_t guests6; /* the identity whose IPv6 addresses for guests it owns, + 1; 0: none */
@@ -186,7 +187,7 @@ struct admission_waiting {
     struct ppn_hash id, missing;
     uint8_t *bytes;
     uint16_t size;
-    uint32_t source;
+    struct ppn_node_id sender; /* zero: this node itself */
 };
 
 struct admission {

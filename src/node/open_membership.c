@@ -15,10 +15,10 @@
 
 /* ---- what the flows of membership tell ---- */
 
-static void on_committed(void *context, uint32_t first, uint32_t end, uint32_t source)
+static void on_committed(void *context, uint32_t first, uint32_t end, bool made_here)
 {
     const struct node *node = context;
-    node_log_sync_push(node->flows.log_sync, first, end, source);
+    node_log_sync_push(node->flows.log_sync, first, end, made_here);
     for (uint32_t i = first; i < end; i++)
         node_events_log_entry(node->flows.events, i);
 }

@@ -99,8 +99,9 @@ static void listen(struct game *game, uint32_t replica)
 
 static enum admission_verdict ingest(struct game *game, uint32_t replica, struct ppn_slice bytes)
 {
-    enum admission_verdict verdict = admission_ingest(
-        game->logs[replica], (struct ppn_wall){game->now_ms}, 1, bytes, &game->update, NULL);
+    enum admission_verdict verdict =
+        admission_ingest(game->logs[replica], (struct ppn_wall){game->now_ms},
+                         &(struct ppn_node_id){{1}}, bytes, &game->update, NULL);
     listen(game, replica);
     return verdict;
 }

@@ -31,8 +31,8 @@ static void keep(struct admission *log, const char *name, enum ppn_error error,
     char body_name[64];
     PPN_ASSERT(error == PPN_OK);
     struct ppn_slice bytes = admission_made_slice(made);
-    PPN_ASSERT(admission_ingest(log, (struct ppn_wall){1700000000000}, 0, bytes, &update, NULL) ==
-               ADMISSION_ACCEPTED);
+    PPN_ASSERT(admission_ingest(log, (struct ppn_wall){1700000000000}, NULL, bytes, &update,
+                                NULL) == ADMISSION_ACCEPTED);
     admission_update_free(&update);
     PPN_ASSERT(admission_envelope_decode(bytes, &envelope) == PPN_OK);
     snprintf(body_name, sizeof(body_name), "%s-body", name);

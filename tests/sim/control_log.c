@@ -52,7 +52,8 @@ static bool listed(const struct ppn_node_id *ids, uint32_t count, const struct p
     return false;
 }
 
-void control_log_ingest(struct control *c, uint32_t index, uint32_t from, struct ppn_slice envelope)
+void control_log_ingest(struct control *c, uint32_t index, const struct ppn_node_id *from,
+                        struct ppn_slice envelope)
 {
     struct control_log *l = c->log;
     struct ppn_failure why;
@@ -267,7 +268,7 @@ void control_log_call(struct control *c, uint32_t index, void *payload)
         return;
     }
     for (uint32_t i = 0; i < call->count; i++)
-        control_log_ingest(c, index, call->from + 1,
+        control_log_ingest(c, index, &c->world->nodes[call->from].id,
                            ppn_slice(call->entries[i]->bytes, call->entries[i]->size));
     control_log_schedule(c, index);
 }
@@ -282,7 +283,7 @@ uint32_t control_log_start(struct control *c, uint32_t index, struct ppn_node_id
     node->log = admission_new(&config);
     PPN_ASSERT(node->log != NULL);
     for (uint32_t i = 0; i < node->disk_count; i++)
-        control_log_ingest(c, index, 0, ppn_slice(node->disk[i]->bytes, node->disk[i]->size));
+        control_log_ingest(c, index, NULL, ppn_slice(node->disk[i]->bytes, node->disk[i]->size));
     node->written = node->scheduled = admission_entry_count(node->log);
     if (node->written != node->disk_count)
         control_broken(c, "%s has %u entries on disk and %u in its log",
@@ -372,7 +373,7 @@ static bool lags(const struct control *c, uint32_t index)
 {
     struct ppn_hash missing[MISSING_MAX];
     const struct control_log *l = c->log;
-    uint32_t count = admission_missing(l->nodes[index].log, missing, MISSING_MAX), at;
+    uint32_t count = admission_missing(l->nodes[index].log, NULL, missing, MISSING_MAX), at;
     for (uint32_t i = 0; i < count; i++)
         for (uint32_t node = 0; node < c->world->options.nodes; node++)
             if (control_log_is_member(c, ROOT_HOME, node) && l->nodes[node].log != NULL &&

@@ -44,7 +44,7 @@ struct control_log {
 extern const struct admission_crypto control_log_crypto;
 
 void control_log_disk_add(struct log_node *node, struct ppn_slice envelope);
-void control_log_ingest(struct control *control, uint32_t node, uint32_t from,
+void control_log_ingest(struct control *control, uint32_t node, const struct ppn_node_id *from,
                         struct ppn_slice envelope);
 /* New entries are on disk a little later; nothing is shown or obeyed before. */
 void control_log_schedule(struct control *control, uint32_t node);

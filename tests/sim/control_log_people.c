@@ -79,7 +79,7 @@ static void made(struct control *c, uint32_t index, enum ppn_error error,
 {
     if (error != PPN_OK)
         return;
-    control_log_ingest(c, index, 0, admission_made_slice(entry));
+    control_log_ingest(c, index, NULL, admission_made_slice(entry));
     control_log_schedule(c, index);
 }
 
@@ -211,7 +211,7 @@ static void found_entry(struct control *c, struct admission *log, enum ppn_error
     PPN_ASSERT(error == PPN_OK);
     admission_update_reset(&c->log->update);
     enum admission_verdict verdict = admission_ingest(
-        log, control_wall(c, 0), 0, admission_made_slice(entry), &c->log->update, &why);
+        log, control_wall(c, 0), NULL, admission_made_slice(entry), &c->log->update, &why);
     PPN_ASSERT(verdict == ADMISSION_ACCEPTED);
 }
 

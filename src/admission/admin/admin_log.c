@@ -46,7 +46,7 @@ enum ppn_error admin_log_add(struct admission *log, struct ppn_wall now, struct 
     struct admission_update update = {0};
     struct ppn_failure why = {0};
     PPN_ASSERT(log != NULL);
-    enum admission_verdict verdict = admission_ingest(log, now, 0, envelope, &update, &why);
+    enum admission_verdict verdict = admission_ingest(log, now, NULL, envelope, &update, &why);
     admission_update_free(&update);
     switch (verdict) {
     case ADMISSION_ACCEPTED:

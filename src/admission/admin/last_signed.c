@@ -140,7 +140,7 @@ enum last_signed last_signed_settle(struct admission *log, struct ppn_wall now,
         admission_body_decode(parts.body, &entry) != PPN_OK ||
         !ppn_hash_equal(&entry.network, &network) || admin_overtaken(log, &entry))
         return LAST_SIGNED_SETTLED;
-    enum admission_verdict verdict = admission_ingest(log, now, 0, envelope, &update, NULL);
+    enum admission_verdict verdict = admission_ingest(log, now, NULL, envelope, &update, NULL);
     admission_update_free(&update);
     return verdict == ADMISSION_ACCEPTED  ? LAST_SIGNED_MISSING
            : verdict == ADMISSION_PENDING ? LAST_SIGNED_BEHIND

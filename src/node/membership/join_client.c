@@ -26,7 +26,6 @@
 #include "wire/stored.h"
 
 enum {
-    JOIN_SOURCE = 1,
     ANSWER_TIMEOUT_S = 20,
     CONNECT_TIMEOUT_S = 8,
     PATIENT_ATTEMPTS = 8 /* after so many it asks twice a minute */
@@ -309,7 +308,8 @@ static void take_message(struct node_join_client *client, struct ppn_slice bytes
         take_status(client, &message.status);
         break;
     case WIRE_JOIN_LOG_BATCH:
-        if (node_log_batch(client->log, JOIN_SOURCE, message.batch, &more, &failure) != PPN_OK) {
+        if (node_log_batch(client->log, &client->server, message.batch, &more, &failure) !=
+            PPN_OK) {
             fail(client, failure.text);
             return;
         }

@@ -30,7 +30,7 @@ struct node_log {
 struct commit {
     struct node_log *log;
     uint32_t first, end; /* entries that it makes durable */
-    uint32_t source;
+    bool made_here;
     uint32_t added_count, removed_count;
     struct ppn_node_id *added, *removed;
     node_log_done_fn *done;
@@ -82,7 +82,7 @@ static void on_committed(void *context, enum ppn_error error)
         hooks->members(hooks->context, commit->added, commit->added_count, commit->removed,
                        commit->removed_count);
         /* First: the news may be that this node is no member any more. */
-        hooks->committed(hooks->context, commit->first, commit->end, commit->source);
+        hooks->committed(hooks->context, commit->first, commit->end, commit->made_here);
         check_self(log);
     }
     if (commit->done != NULL)
@@ -148,7 +148,7 @@ static void note(struct node_log *log, const struct admission_update_item *item,
 }
 
 /* Makes what the core appended to the update durable, then obeys it. */
-static void commit_update(struct node_log *log, uint32_t source, node_log_done_fn *done,
+static void commit_update(struct node_log *log, bool made_here, node_log_done_fn *done,
                           void *context, const struct ppn_failure *failure)
 {
     struct commit *commit = calloc(1, sizeof(*commit));
@@ -157,7 +157,7 @@ static void commit_update(struct node_log *log, uint32_t source, node_log_done_f
         node_fatal(log->pool, "log", "out of memory");
         return;
     }
-    *commit = (struct commit){.log = log, .source = source, .done = done, .context = context};
+    *commit = (struct commit){.log = log, .made_here = made_here, .done = done, .context = context};
     if (failure != NULL)
         commit->failure = *failure;
     store_batch_init(&batch);
@@ -171,20 +171,20 @@ static void commit_update(struct node_log *log, uint32_t source, node_log_done_f
 
 void node_log_settled(struct node_log *log, node_log_done_fn *done, void *context)
 {
-    commit_update(log, 0, done, context, NULL);
+    commit_update(log, true, done, context, NULL);
 }
 
 void node_log_submit(struct node_log *log, struct ppn_slice envelope, node_log_done_fn *done,
                      void *context)
 {
     struct ppn_failure failure = {0};
-    enum admission_verdict verdict =
-        admission_ingest(log->core, node_time_now(log->time), 0, envelope, &log->update, &failure);
+    enum admission_verdict verdict = admission_ingest(log->core, node_time_now(log->time), NULL,
+                                                      envelope, &log->update, &failure);
     if (verdict == ADMISSION_PENDING)
         (void)ppn_fail(&failure, PPN_ERROR_CONFLICT,
                        "the entry follows others that this node has not seen yet; try again");
     bool fine = verdict == ADMISSION_ACCEPTED || verdict == ADMISSION_KNOWN;
-    commit_update(log, 0, done, context, fine ? NULL : &failure);
+    commit_update(log, true, done, context, fine ? NULL : &failure);
 }
 
 enum ppn_error node_log_make_vm(const struct node_log *log, const struct admission_vm *vm,
@@ -202,8 +202,8 @@ enum ppn_error node_log_make_vm(const struct node_log *log, const struct admissi
     return error;
 }
 
-enum ppn_error node_log_batch(struct node_log *log, uint32_t source, struct ppn_slice batch,
-                              bool *more, struct ppn_failure *failure)
+enum ppn_error node_log_batch(struct node_log *log, const struct ppn_node_id *sender,
+                              struct ppn_slice batch, bool *more, struct ppn_failure *failure)
 {
     struct wire_log_reader reader;
     struct ppn_slice envelope;
@@ -213,12 +213,12 @@ enum ppn_error node_log_batch(struct node_log *log, uint32_t source, struct ppn_
     *more = reader.more;
     while (error == PPN_OK && wire_log_read_next(&reader, &envelope)) {
         enum admission_verdict verdict = admission_ingest(log->core, node_time_now(log->time),
-                                                          source, envelope, &log->update, failure);
+                                                          sender, envelope, &log->update, failure);
         if (verdict == ADMISSION_REFUSED)
             error = failure->code != PPN_OK ? failure->code : PPN_ERROR_REFUSED;
     }
     if (log->update.count > 0)
-        commit_update(log, source, NULL, NULL, NULL);
+        commit_update(log, false, NULL, NULL, NULL);
     return error;
 }
 
@@ -228,7 +228,7 @@ static void on_timer(void *context)
     struct node_log *log = context;
     admission_tick(log->core, node_time_now(log->time), &log->update);
     if (log->update.count > 0)
-        commit_update(log, 0, NULL, NULL, NULL);
+        commit_update(log, true, NULL, NULL, NULL);
     os_timer_after(&log->timer, ppn_seconds(TICK_S));
 }
 
@@ -253,13 +253,12 @@ static bool load_entry(void *context, struct ppn_slice key, struct ppn_slice val
     }
     if (error != PPN_OK || key.size != LOG_KEY_SIZE) {
         load->error = ppn_fail(load->failure, PPN_ERROR_CORRUPT,
-                               "the stored admission log is damaged; restore the state directory "
-                               "from a copy, or take a new identity beside its VMs: ppn-node "
-                               "--rejoin");
+                               "the stored admission log is damaged. This gives the machine a new "
+                               "identity, and keeps its VMs and their disks: ppn-node --rejoin");
         return false;
     }
     load->log->next_key = ppn_read_u64(key.data) + 1;
-    if (admission_ingest(load->log->core, node_time_now(load->log->time), 0, value,
+    if (admission_ingest(load->log->core, node_time_now(load->log->time), NULL, value,
                          &load->log->update, &why) == ADMISSION_REFUSED) {
         load->error =
             ppn_fail(load->failure, PPN_ERROR_CORRUPT,
@@ -372,7 +371,7 @@ static enum ppn_error ingest_now(struct node_log *log, const struct admission_ma
 {
     struct commit unused = {.log = log};
     admission_update_reset(&log->update);
-    if (admission_ingest(log->core, node_time_now(log->time), 0, admission_made_slice(made),
+    if (admission_ingest(log->core, node_time_now(log->time), NULL, admission_made_slice(made),
                          &log->update, failure) != ADMISSION_ACCEPTED)
         return failure->code != PPN_OK ? failure->code : PPN_ERROR_REFUSED;
     for (uint32_t i = 0; i < log->update.count; i++)

@@ -18,9 +18,9 @@ struct node_log_hooks {
     /* Members came or went; whose rights changed is among the added. */
     void (*members)(void *context, const struct ppn_node_id *added, uint32_t added_count,
                     const struct ppn_node_id *removed, uint32_t removed_count);
-    /* The log has the entries first .. end - 1, perhaps none (admission_record_at). source: as in
-     * node_log_batch; 0: they were made here. */
-    void (*committed)(void *context, uint32_t first, uint32_t end, uint32_t source);
+    /* The log has the entries first .. end - 1, perhaps none (admission_record_at). They were made
+     * here, or else came from another node. */
+    void (*committed)(void *context, uint32_t first, uint32_t end, bool made_here);
     /* This node is a member now, or no more. */
     void (*self)(void *context, bool member);
 };
@@ -74,10 +74,11 @@ void node_log_submit(struct node_log *log, struct ppn_slice envelope, node_log_d
 enum ppn_error node_log_make_vm(const struct node_log *log, const struct admission_vm *vm,
                                 struct admission_made *made, struct ppn_failure *failure) PPN_CHECK;
 
-/* A batch (wire/log.h) from a member or a seed. source: a small number that tells senders apart.
+/* A batch (wire/log.h) from a member or a seed, which has proved that it is `sender`.
  * The first refusal is the sender's fault and is returned; what came before it stays. */
-enum ppn_error node_log_batch(struct node_log *log, uint32_t source, struct ppn_slice batch,
-                              bool *more, struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error node_log_batch(struct node_log *log, const struct ppn_node_id *sender,
+                              struct ppn_slice batch, bool *more,
+                              struct ppn_failure *failure) PPN_CHECK;
 
 /* Calls fn once everything accepted so far is durable and obeyed. */
 void node_log_settled(struct node_log *log, node_log_done_fn *done, void *context);

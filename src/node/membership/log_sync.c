@@ -57,7 +57,7 @@ static void send_log_frame(struct node_log_sync *sync, const struct ppn_node_id 
 
 /* New entries to everybody who may hear them when they were made here, to a few others when they
  * came from elsewhere: their author told everybody it could reach. */
-void node_log_sync_push(struct node_log_sync *sync, uint32_t first, uint32_t end, uint32_t source)
+void node_log_sync_push(struct node_log_sync *sync, uint32_t first, uint32_t end, bool made_here)
 {
     static uint8_t bytes[WIRE_LOG_BATCH_MAX];
     uint32_t indexes[64];
@@ -78,7 +78,7 @@ void node_log_sync_push(struct node_log_sync *sync, uint32_t first, uint32_t end
         if (ppn_node_id_equal(&member.id, &sync->pool->identity.id) ||
             !node_member_may_hear(sync->pool, &member.id))
             continue;
-        if (source == 0 || listening <= FORWARD_COUNT + 1 ||
+        if (made_here || listening <= FORWARD_COUNT + 1 ||
             ppn_random_below(&sync->random, listening) < FORWARD_COUNT)
             send_log_frame(sync, &member.id, &frame);
     }
@@ -209,21 +209,13 @@ static bool is_empty(struct ppn_slice batch)
     return wire_log_read_start(&reader, batch) == PPN_OK && reader.left == 0;
 }
 
-/* The number that tells this member from other senders; never 0. */
-static uint32_t source_of(const struct ppn_node_id *member)
-{
-    uint32_t source = ppn_read_u32(member->bytes);
-    return source == 0 ? 1 : source;
-}
-
 static void take_entries(struct node_log_sync *sync, const struct ppn_node_id *peer,
                          const struct wire_peer_frame *frame)
 {
     struct ppn_failure failure = {0};
     struct ppn_hash missing;
     bool more = false;
-    enum ppn_error error =
-        node_log_batch(sync->log, source_of(peer), frame->batch, &more, &failure);
+    enum ppn_error error = node_log_batch(sync->log, peer, frame->batch, &more, &failure);
     if (error != PPN_OK) {
         struct ppn_instant now = os_now(sync->pool->loop);
         bool muted = admission_peer_penalty_refused(&sync->penalties, now, peer, error);
@@ -239,7 +231,8 @@ static void take_entries(struct node_log_sync *sync, const struct ppn_node_id *p
                    ppn_node_id_equal(&sync->asked, peer);
     if (answers)
         sync->awaits = false;
-    bool lacks = more || admission_missing(sync->pool->log, &missing, 1) > 0;
+    /* What others sent does not count: anybody can send an entry whose parent never comes. */
+    bool lacks = more || admission_missing(sync->pool->log, peer, &missing, 1) > 0;
     if (lacks && !is_empty(frame->batch))
         send_want(sync, peer);
     else if (!lacks && answers && may_vouch(sync, peer))

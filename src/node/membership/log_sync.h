@@ -34,4 +34,4 @@ void node_log_sync_frame(struct node_log_sync *sync, struct node_link *link,
 /* A member came into reach: compare logs and clocks with it. */
 void node_log_sync_meet(struct node_log_sync *sync, const struct ppn_node_id *peer);
 /* Entries were committed (node_log_hooks). */
-void node_log_sync_push(struct node_log_sync *sync, uint32_t first, uint32_t end, uint32_t source);
+void node_log_sync_push(struct node_log_sync *sync, uint32_t first, uint32_t end, bool made_here);

@@ -48,7 +48,7 @@ static void ingest(struct admission *log, struct ppn_slice bytes)
     struct ppn_failure why;
     admission_update_reset(&update);
     enum admission_verdict verdict =
-        admission_ingest(log, (struct ppn_wall){1}, 0, bytes, &update, &why);
+        admission_ingest(log, (struct ppn_wall){1}, NULL, bytes, &update, &why);
     if (verdict != ADMISSION_ACCEPTED)
         fprintf(stderr, "refused: %s\n", why.text);
     PPN_ASSERT(verdict == ADMISSION_ACCEPTED);

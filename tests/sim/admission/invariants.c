@@ -124,7 +124,8 @@ static void check_own_entries(const struct picture *p, const struct admission *l
             invariants_break(out, 3, "a dropped root key's entry that the recovery did not know");
     }
     uint64_t fork = picture_fork(p, UINT64_MAX, grant->author);
-    if (grant->entry.seq >= fork && !picture_sealed_unforked(p, g, grant->author))
+    if (grant->entry.kind != ADMISSION_REDEEM && grant->entry.seq >= fork &&
+        !picture_sealed_unforked(p, g, grant->author))
         invariants_break(out, 3, "an entry beyond its author's contradiction counts");
     const struct admission_admin *admin = admission_admin_by_key(log, &grant->entry.author);
     if (fork != UINT64_MAX && admin != NULL && admin->live)
@@ -188,7 +189,8 @@ static bool claimed(const struct picture *p, const struct admission *log, uint32
 static bool node_fell(const struct picture *p, uint32_t g)
 {
     const struct fact *grant = &p->facts[g];
-    if (grant->entry.seq >= picture_fork(p, UINT64_MAX, grant->author))
+    if (grant->entry.kind != ADMISSION_REDEEM &&
+        grant->entry.seq >= picture_fork(p, UINT64_MAX, grant->author))
         return true;
     for (uint32_t i = 0; i < p->count; i++) {
         const struct fact *f = &p->facts[i];

@@ -145,8 +145,9 @@ static bool add(struct admission *log, int64_t now_ms, const struct admission_ma
     PPN_ASSERT(count <= PICTURE_KEYS);
     for (uint32_t i = 0; i < count; i++)
         before[i] = *admission_member_at(log, i);
-    bool accepted = admission_ingest(log, (struct ppn_wall){now_ms}, 0, admission_made_slice(made),
-                                     &update, NULL) == ADMISSION_ACCEPTED;
+    bool accepted =
+        admission_ingest(log, (struct ppn_wall){now_ms}, NULL, admission_made_slice(made), &update,
+                         NULL) == ADMISSION_ACCEPTED;
     admission_update_free(&update);
     for (uint32_t i = 0; i < count; i++) {
         const struct admission_member *now = admission_member_by_id(log, &before[i].id);

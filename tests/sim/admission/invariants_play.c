@@ -24,7 +24,7 @@ static struct admission *another(const struct admission *like, const struct worl
 static void give(struct admission *to, const struct admission *from, uint32_t index, int64_t now_ms)
 {
     struct admission_update update = {0};
-    (void)admission_ingest(to, (struct ppn_wall){now_ms}, 0,
+    (void)admission_ingest(to, (struct ppn_wall){now_ms}, NULL,
                            admission_record_at(from, index).envelope, &update, NULL);
     admission_update_free(&update);
 }
@@ -271,7 +271,7 @@ static void use_power(struct admission *log, struct admission_key admin, int64_t
     }
     if (error != PPN_OK)
         return;
-    enum admission_verdict verdict = admission_ingest(log, (struct ppn_wall){now_ms}, 0,
+    enum admission_verdict verdict = admission_ingest(log, (struct ppn_wall){now_ms}, NULL,
                                                       admission_made_slice(&made), &update, NULL);
     if (verdict != ADMISSION_ACCEPTED)
         invariants_break(out, 5, "what an admin may do is refused");
@@ -297,8 +297,8 @@ static void use_recovery(struct admission *log, const struct world *w, struct in
         recovered =
             admission_make(log, (struct admission_authors){&signer, 1},
                            (struct ppn_wall){w->now_unix_ms}, &entry, &made, NULL) == PPN_OK &&
-            admission_ingest(log, (struct ppn_wall){w->now_unix_ms}, 0, admission_made_slice(&made),
-                             &update, NULL) == ADMISSION_ACCEPTED;
+            admission_ingest(log, (struct ppn_wall){w->now_unix_ms}, NULL,
+                             admission_made_slice(&made), &update, NULL) == ADMISSION_ACCEPTED;
     }
     admission_update_free(&update);
     const struct admission_admin *admin = admission_admin_by_key(log, &root);

@@ -80,7 +80,7 @@ static bool revoked(const struct state *s, int key)
 static bool node_signed(const struct state *s, uint32_t index)
 {
     const struct model_entry *e = &s->m->entries[index];
-    uint64_t fork = s->a.fork[e->author];
+    uint64_t fork = e->entry.kind == ADMISSION_REDEEM ? MODEL_NEVER : s->a.fork[e->author];
     if (revoked_unseen(s, e->author, index) ||
         (e->entry.seq >= fork && !model_sealed_unforked(s->m, &s->a, e->author, index)))
         return false;

@@ -51,6 +51,8 @@ mutant(equivocation) # a forked author is out, grants from there void
 without(validity.c "fork != UINT64_MAX" false)
 without(fold.c "author->fork_seq != 0" false)
 without(authority.c "if (@a->fork_seq[i] != UINT64_MAX@ ||" false)
+mutant(forked-witness) # ... but not the redemptions that it witnessed
+without(fold.c "item->kind != ADMISSION_REDEEM" true)
 mutant(fork-point) # ... but not those before the fork
 without(validity.c "!within(log, authority->view, signer, fork - 1, index)" true)
 mutant(removed-for-good) # a removed identity never returns

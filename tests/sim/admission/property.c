@@ -174,7 +174,7 @@ static const char *deliver(struct admission *log, const struct world *w, struct 
         uint32_t held = admission_entry_count(log);
         admission_update_reset(&update);
         enum admission_verdict verdict =
-            admission_ingest(log, (struct ppn_wall){w->now_unix_ms}, 0,
+            admission_ingest(log, (struct ppn_wall){w->now_unix_ms}, NULL,
                              ppn_slice(made->bytes, made->size), &update, NULL);
         if (look->model && verdict == ADMISSION_ACCEPTED && !made->accepted)
             problem = "accepted what the rules refuse";

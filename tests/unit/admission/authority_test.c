@@ -192,7 +192,7 @@ Test(authority, seals_keep_what_they_cover_and_end_backdating)
     remove_admin(&t.a, &t.third, 2, -1);
     struct fixture late = fixture_empty(&t.a);
     for (uint32_t i = 0; i < 3; i++)
-        cr_assert_eq(admission_ingest(late.log, late.now, 0,
+        cr_assert_eq(admission_ingest(late.log, late.now, NULL,
                                       admission_record_at(t.a.log, i).envelope, &late.update,
                                       &late.why),
                      ADMISSION_ACCEPTED);

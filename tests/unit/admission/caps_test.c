@@ -82,8 +82,11 @@ static void flood_free(struct flood *f)
 static enum admission_verdict ingest_from(struct flood *f, uint32_t source,
                                           const struct admission_made *made)
 {
+    struct admission_key key = key_of(source);
+    struct ppn_node_id sender = admission_key_node(&key);
     admission_update_reset(&f->update);
-    return admission_ingest(f->log, now(), source, admission_made_slice(made), &f->update, &f->why);
+    return admission_ingest(f->log, now(), source != 0 ? &sender : NULL, admission_made_slice(made),
+                            &f->update, &f->why);
 }
 
 /* Founded by key 1. */
@@ -268,13 +271,13 @@ Test(caps, so_many_contradictions_of_one_author_are_kept)
         accept(&maker, &made);
     }
     /* Number 1 of key 2 again and again, each about another node. */
-    for (uint32_t i = 0; i < 1 + ADMISSION_FORKS_MAX; i++) {
+    for (uint32_t i = 0; i < 1 + ADMISSION_FORKS_FROM_RENTED; i++) {
         make_denial(&maker, 2, &made);
         accept(&f, &made);
     }
     make_denial(&maker, 2, &made);
     expect_refused(&f, 1, &made, PPN_ERROR_FULL,
-                   "its author has contradicted itself 64 times: no more is kept");
+                   "its author has contradicted itself 256 times: no more is kept");
     make_denial(&f, 1, &made); /* the others go on */
     accept(&f, &made);
     flood_free(&f);

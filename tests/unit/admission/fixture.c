@@ -64,7 +64,8 @@ void fixture_free(struct fixture *f)
 enum admission_verdict ingest(struct fixture *f, const struct admission_made *made)
 {
     admission_update_reset(&f->update);
-    return admission_ingest(f->log, f->now, 1, admission_made_slice(made), &f->update, &f->why);
+    return admission_ingest(f->log, f->now, &(struct ppn_node_id){{1}}, admission_made_slice(made),
+                            &f->update, &f->why);
 }
 
 struct admission_made make_by(struct fixture *f, struct admission_keypair *const *by,
@@ -174,8 +175,9 @@ void copy_all(const struct fixture *from, struct fixture *to)
 {
     admission_update_reset(&to->update);
     for (uint32_t i = 0; i < admission_entry_count(from->log); i++) {
-        enum admission_verdict verdict = admission_ingest(
-            to->log, to->now, 1, admission_record_at(from->log, i).envelope, &to->update, &to->why);
+        enum admission_verdict verdict =
+            admission_ingest(to->log, to->now, &(struct ppn_node_id){{1}},
+                             admission_record_at(from->log, i).envelope, &to->update, &to->why);
         cr_assert(verdict == ADMISSION_ACCEPTED || verdict == ADMISSION_KNOWN, "%s", to->why.text);
     }
 }

@@ -320,7 +320,7 @@ Test(joining, sync_fills_an_empty_log_and_stops)
         cr_assert_eq(admission_sync_answer(f.log, &have, &batch), PPN_OK);
         cr_assert_eq(batch.count, round == 0 ? 81 : 0);
         for (uint32_t i = 0; i < batch.count; i++)
-            cr_assert_eq(admission_ingest(g.log, g.now, 3,
+            cr_assert_eq(admission_ingest(g.log, g.now, &(struct ppn_node_id){{3}},
                                           admission_record_at(f.log, batch.indexes[i]).envelope,
                                           &g.update, &g.why),
                          ADMISSION_ACCEPTED);

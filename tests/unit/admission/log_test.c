@@ -15,12 +15,13 @@ Test(log, entries_in_reverse_order_wait_for_their_parents)
         struct ppn_slice envelope = admission_record_at(f.log, i).envelope;
         admission_update_reset(&g.update);
         enum admission_verdict verdict =
-            admission_ingest(g.log, g.now, 5, envelope, &g.update, &g.why);
+            admission_ingest(g.log, g.now, &(struct ppn_node_id){{5}}, envelope, &g.update, &g.why);
         cr_assert_eq(verdict, i == 0 ? ADMISSION_ACCEPTED : ADMISSION_PENDING);
-        cr_assert_eq(admission_ingest(g.log, g.now, 5, envelope, &g.update, &g.why),
-                     ADMISSION_KNOWN);
+        cr_assert_eq(
+            admission_ingest(g.log, g.now, &(struct ppn_node_id){{5}}, envelope, &g.update, &g.why),
+            ADMISSION_KNOWN);
         struct ppn_hash missing[4];
-        cr_assert_eq(admission_missing(g.log, missing, 4), i == 0 ? 0 : 1);
+        cr_assert_eq(admission_missing(g.log, NULL, missing, 4), i == 0 ? 0 : 1);
     }
     cr_assert_eq(admission_pending_count(g.log), 0);
     expect_same(&f, &g);
@@ -70,8 +71,8 @@ Test(log, one_sender_cannot_fill_the_waiting_room)
     for (uint32_t i = 0; i < 300; i++)
         admit(&f, &f.founder, (uint8_t)(1 + i % 250), "n");
     for (uint32_t i = 1; i < 300; i++) {
-        verdict = admission_ingest(g.log, g.now, 9, admission_record_at(f.log, i).envelope,
-                                   &g.update, &g.why);
+        verdict = admission_ingest(g.log, g.now, &(struct ppn_node_id){{9}},
+                                   admission_record_at(f.log, i).envelope, &g.update, &g.why);
         cr_assert_eq(verdict,
                      i <= ADMISSION_PENDING_PER_SOURCE ? ADMISSION_PENDING : ADMISSION_REFUSED);
     }
@@ -115,35 +116,4 @@ Test(log, an_audit_tells_who_admitted_a_node_on_whose_authority)
     cr_assert(strstr(audit.lines[3].text, "revokes") != NULL);
     cr_assert_eq(admission_audit_node(f.log, &stranger, &audit), PPN_ERROR_NOT_FOUND);
     fixture_free(&f);
-}
-
-Test(log, a_flood_of_contradictions_is_bounded_and_blocks_nobody)
-{
-    struct fixture a = fixture_new();
-    struct admission_keypair rogue = pair(2), honest = pair(3);
-    struct admission_keypair *by = &rogue;
-    add_admin(&a, &a.founder, 2, ADMISSION_POWER_ADMIT);
-    add_admin(&a, &a.founder, 3, ADMISSION_POWERS_ADMIN);
-    struct fixture b = fixture_empty(&a), maker = fixture_empty(&a);
-    copy_all(&a, &b);
-    copy_all(&a, &maker);
-    enum admission_verdict verdict = ADMISSION_REFUSED;
-    for (uint32_t i = 0; i < 2 * (ADMISSION_FORKS_MAX + 8); i++) {
-        struct admission_entry entry = {.kind = ADMISSION_DENY};
-        entry.as.deny.node = node_id((uint8_t)(20 + i));
-        struct admission_made made = make_by(&maker, &by, 1, entry);
-        verdict = ingest(i % 2 == 0 ? &a : &b, &made);
-        cr_assert_eq(verdict,
-                     i / 2 <= ADMISSION_FORKS_MAX ? ADMISSION_ACCEPTED : ADMISSION_REFUSED);
-    }
-    cr_assert_eq(b.why.code, PPN_ERROR_FULL);
-    admit(&b, &honest, 10, "laptop");
-    for (uint32_t i = admission_entry_count(b.log); i-- > 0;)
-        verdict = admission_ingest(a.log, a.now, 1, admission_record_at(b.log, i).envelope,
-                                   &a.update, &a.why);
-    cr_assert(is_member(&a, 10));
-    cr_assert_leq(admission_entry_count(a.log), 3 + 1 + ADMISSION_FORKS_MAX + 1 + 16);
-    fixture_free(&a);
-    fixture_free(&b);
-    fixture_free(&maker);
 }
