@@ -80,18 +80,6 @@ enum ppn_error os_batch_open(struct os_loop *loop, os_batch_fn *on_packet, void 
     return PPN_OK;
 }
 
-void os_batch_close(struct os_batch *batch)
-{
-    if (batch == NULL)
-        return;
-    for (uint32_t i = 0; i < batch->socket_count; i++) {
-        os_io_stop(&batch->sockets[i].io);
-        close(batch->sockets[i].fd);
-    }
-    munmap(batch->bytes, (size_t)OS_BATCH_PACKETS * OS_BATCH_BYTES);
-    free(batch);
-}
-
 /* ---- out ---- */
 
 static void add_control(struct msghdr *header, union control *control, int level, int type,

@@ -46,9 +46,9 @@ struct os_batch_stats {
     uint64_t send_failed; /* datagrams that the system did not take */
 };
 
+/* The batch and its sockets live until the process ends. */
 enum ppn_error os_batch_open(struct os_loop *loop, os_batch_fn *on_packet, void *context,
                              struct os_batch **batch, struct ppn_failure *failure) PPN_CHECK;
-void os_batch_close(struct os_batch *batch);
 
 /* Sockets are numbered 0, 1, ... in the order of these calls. EXISTS: the port is taken. */
 enum ppn_error os_batch_listen(struct os_batch *batch, uint16_t port,

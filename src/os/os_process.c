@@ -79,13 +79,6 @@ bool os_process_is_root(void)
     return geteuid() == 0;
 }
 
-uint64_t os_process_page_size(void)
-{
-    long size = sysconf(_SC_PAGESIZE);
-    PPN_ASSERT(size > 0);
-    return (uint64_t)size;
-}
-
 uint32_t os_process_open_files(void)
 {
     DIR *directory = opendir("/proc/self/fd");

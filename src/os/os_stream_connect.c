@@ -110,26 +110,6 @@ enum ppn_error os_stream_adopt(struct os_loop *loop, int fd, const struct os_str
     return os_stream_make(loop, fd, family == AF_UNIX, false, config, stream, failure);
 }
 
-struct ppn_endpoint os_stream_peer(const struct os_stream *stream)
-{
-    struct sockaddr_storage address = {0};
-    socklen_t size = sizeof address;
-    struct ppn_endpoint peer = {0};
-    if (!stream->unix_socket && stream->fd >= 0 &&
-        getpeername(stream->fd, (struct sockaddr *)&address, &size) == 0 &&
-        !os_endpoint_from_sockaddr(&address, &peer))
-        peer = (struct ppn_endpoint){0};
-    return peer;
-}
-
-struct ppn_endpoint os_stream_local(const struct os_stream *stream)
-{
-    struct ppn_endpoint local = {0};
-    if (stream->unix_socket || stream->fd < 0 || os_socket_local(stream->fd, &local) != PPN_OK)
-        return (struct ppn_endpoint){0};
-    return local;
-}
-
 bool os_stream_peer_uid(const struct os_stream *stream, uid_t *uid, gid_t *gid)
 {
     struct ucred credentials;
