@@ -437,9 +437,10 @@ static void find_powers(const struct admission *log, struct admission_authority 
     }
 }
 
-void admission_authority_make(const struct admission *log,
-                              const struct admission_ancestors *ancestors,
-                              struct admission_authority *a)
+/* Finds out which key has which power. If `ancestors` is NULL, all entries count. */
+static void admission_authority_make(const struct admission *log,
+                                     const struct admission_ancestors *ancestors,
+                                     struct admission_authority *a)
 {
     authority_alloc(log, a);
     a->view = ancestors;

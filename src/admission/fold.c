@@ -344,7 +344,8 @@ static bool same_member(const struct admission_member *a, const struct admission
            a->lease_until_unix_ms == b->lease_until_unix_ms && ppn_hash_equal(&a->entry, &b->entry);
 }
 
-struct admission_member *admission_members_copy(const struct admission *log, uint32_t *count)
+/* A copy of the present members; *count is how many. The caller frees it. */
+static struct admission_member *admission_members_copy(const struct admission *log, uint32_t *count)
 {
     *count = log->member_count;
     struct admission_member *copy = admission_take(*count, sizeof *copy);
@@ -353,8 +354,10 @@ struct admission_member *admission_members_copy(const struct admission *log, uin
     return copy;
 }
 
-void admission_members_report(const struct admission *log, const struct admission_member *old,
-                              uint32_t old_count, struct admission_update *update)
+/* Appends the changes since that copy: first all removals, then the rest, by ascending node id. */
+static void admission_members_report(const struct admission *log,
+                                     const struct admission_member *old, uint32_t old_count,
+                                     struct admission_update *update)
 {
     for (uint32_t i = 0; i < old_count; i++) {
         if (admission_member_by_id(log, &old[i].id) == NULL)

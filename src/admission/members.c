@@ -90,7 +90,8 @@ void admission_device_claim(struct admission *log, uint32_t index)
     admission_table_add(&log->device_claims, place_hash(log, index), index);
 }
 
-int64_t admission_lease_end(const struct admission *log, uint32_t identity)
+/* When the lease of a node ends, by its admission and by the seals that renew it; 0: never. */
+static int64_t admission_lease_end(const struct admission *log, uint32_t identity)
 {
     uint32_t index = log->identities[identity].force - 1;
     const struct admission_facts *facts = facts_of(log, index);

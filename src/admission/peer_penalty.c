@@ -8,7 +8,11 @@ void admission_peer_penalty_init(struct admission_peer_penalties *penalties)
     *penalties = (struct admission_peer_penalties){0};
 }
 
-bool admission_peer_is_at_fault(enum ppn_error error)
+/* Whether an entry that was refused with `error` is its sender's fault. True for INVALID,
+ * SIGNATURE, UNAUTHORIZED and NOT_FOUND (the entry names something that its ancestors do not hold).
+ * False for VERSION and TOO_BIG, because a newer program may send such entries; for BUSY, FULL and
+ * NO_MEMORY, because this node lacks room; and for CONFLICT. */
+static bool admission_peer_is_at_fault(enum ppn_error error)
 {
     return error == PPN_ERROR_INVALID || error == PPN_ERROR_SIGNATURE ||
            error == PPN_ERROR_UNAUTHORIZED || error == PPN_ERROR_NOT_FOUND;

@@ -49,12 +49,6 @@ struct admission_peer_penalties {
 
 void admission_peer_penalty_init(struct admission_peer_penalties *penalties);
 
-/* Whether an entry that was refused with `error` is its sender's fault. True for INVALID,
- * SIGNATURE, UNAUTHORIZED and NOT_FOUND (the entry names something that its ancestors do not hold).
- * False for VERSION and TOO_BIG, because a newer program may send such entries; for BUSY, FULL and
- * NO_MEMORY, because this node lacks room; and for CONFLICT. */
-bool admission_peer_is_at_fault(enum ppn_error error);
-
 /* An entry or a batch from `node` was refused with `error`. Returns true when this begins a mute.
  * Log a warning only then, so that a flood of bad entries gives one line. */
 bool admission_peer_penalty_refused(struct admission_peer_penalties *penalties,

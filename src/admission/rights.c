@@ -25,7 +25,8 @@ static bool sets_rights(const struct admission *log, uint32_t identity, uint32_t
     return admitted && force == index + 1;
 }
 
-bool admission_rights_rule(const struct admission *log, uint32_t identity, uint32_t index)
+/* Whether the entry is one of those that say what the identity may do now. */
+static bool admission_rights_rule(const struct admission *log, uint32_t identity, uint32_t index)
 {
     if (!sets_rights(log, identity, index))
         return false;

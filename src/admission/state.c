@@ -60,7 +60,7 @@ bool admission_by_seq(const struct admission *log, uint32_t author, uint64_t seq
     return false;
 }
 
-struct ppn_slice admission_body(const struct admission *log, uint32_t index)
+static struct ppn_slice admission_body(const struct admission *log, uint32_t index)
 {
     PPN_ASSERT(index < log->count);
     const struct admission_item *item = &log->items[index];

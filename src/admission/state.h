@@ -265,7 +265,6 @@ bool admission_item_find(const struct admission *log, const struct ppn_hash *id,
  * first. */
 bool admission_by_seq(const struct admission *log, uint32_t author, uint64_t seq, uint32_t *index);
 void admission_decode(const struct admission *log, uint32_t index, struct admission_entry *entry);
-struct ppn_slice admission_body(const struct admission *log, uint32_t index);
 
 /* Orders entries by epoch, height and id: the same order on every node, ancestors first. */
 int admission_order(const struct admission_item *a, const struct admission_item *b);
@@ -297,10 +296,6 @@ static inline bool admission_before(const struct admission *log, uint32_t index,
 
 /* ---- authority.c, validity.c ---- */
 
-/* Finds out which key has which power. If `ancestors` is NULL, all entries count. */
-void admission_authority_make(const struct admission *log,
-                              const struct admission_ancestors *ancestors,
-                              struct admission_authority *authority);
 void admission_authority_free(struct admission_authority *authority);
 
 /* The same from the cache, if it is there. The result is valid until the next call. */
@@ -417,17 +412,7 @@ static inline bool admission_by_node(uint32_t kind)
 void admission_fold_entry(struct admission *log, uint32_t index, struct admission_update *update);
 void admission_fold_all(struct admission *log, struct admission_update *update);
 
-/* A copy of the present members; *count is how many. The caller frees it. */
-struct admission_member *admission_members_copy(const struct admission *log, uint32_t *count);
-
-/* Appends the changes since that copy: first all removals, then the rest, by ascending node id. */
-void admission_members_report(const struct admission *log, const struct admission_member *old,
-                              uint32_t old_count, struct admission_update *update);
-
 /* ---- rights.c ---- */
-
-/* Whether the entry is one of those that say what the identity may do now. */
-bool admission_rights_rule(const struct admission *log, uint32_t identity, uint32_t index);
 
 /* Whether the author of the entry had the right `operate` and was not rented, as far as the log knew
  * when it signed. Words on its rights that did not know the entry, and that the entry did not know,
@@ -448,9 +433,6 @@ struct admission_block_order admission_blocks_of(const struct admission *log,
                                                  const struct ppn_node_id *node);
 
 /* ---- members.c ---- */
-
-/* When the lease of a node ends, by its admission and by the seals that renew it; 0: never. */
-int64_t admission_lease_end(const struct admission *log, uint32_t identity);
 
 /* Whether the lease has ended. The log remembers when, in case the clock is set back. */
 bool admission_lease_over(struct admission *log, uint32_t identity);

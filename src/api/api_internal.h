@@ -101,9 +101,6 @@ void api_run_release(void *run);
 enum ppn_error api_body_object(struct ppn_slice body, json_t **object,
                                struct ppn_failure *failure) PPN_CHECK;
 
-/* The value of a query parameter, or NULL. */
-const char *api_query_get(const struct api_query *query, const char *key);
-
 struct api_request {
     const struct api_backend *backend;
     struct api_transport transport;

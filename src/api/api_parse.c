@@ -7,7 +7,8 @@
 #include "base/assert.h"
 #include "base/publication.h"
 
-const char *api_query_get(const struct api_query *query, const char *key)
+/* The value of a query parameter, or NULL. */
+static const char *api_query_get(const struct api_query *query, const char *key)
 {
     for (uint32_t i = 0; i < query->count; i++) {
         if (strcmp(query->keys[i], key) == 0)

@@ -13,7 +13,7 @@ void ppn_log_level_set(enum ppn_log_level level)
     level_min = level;
 }
 
-bool ppn_log_enabled(enum ppn_log_level level)
+static bool ppn_log_enabled(enum ppn_log_level level)
 {
     return level >= level_min;
 }

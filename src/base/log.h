@@ -10,7 +10,6 @@ enum ppn_log_level { PPN_LOG_DEBUG, PPN_LOG_INFO, PPN_LOG_WARN, PPN_LOG_ERROR };
 
 /* Lines below this level are dropped. Default: INFO. */
 void ppn_log_level_set(enum ppn_log_level level);
-bool ppn_log_enabled(enum ppn_log_level level);
 
 /* ppn_log(PPN_LOG_INFO, "peer-added", "node=%s endpoint=%s", ...). Control characters in the
  * formatted text are written as \xNN; a line over 1 KiB is cut. */

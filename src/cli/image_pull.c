@@ -49,7 +49,7 @@ struct download {
     crypto_hash_sha512_state sha512_state;
 };
 
-void cli_image_pull_names(FILE *out)
+static void cli_image_pull_names(FILE *out)
 {
     for (size_t i = 0; i < sizeof(sources) / sizeof(sources[0]); i++)
         (void)fprintf(out, "%s%s", i > 0 ? ", " : "", sources[i].name);

@@ -37,7 +37,8 @@ void fleet_claim_start(struct fleet *fleet, struct request *request)
     claim->deadline = ppn_after(fleet->now, fleet->config.claim_patience);
 }
 
-void fleet_follow(struct fleet *fleet, struct request *request, const struct ppn_node_id *winner)
+static void fleet_follow(struct fleet *fleet, struct request *request,
+                         const struct ppn_node_id *winner)
 {
     PPN_ASSERT(!ppn_node_id_equal(winner, &fleet->config.self));
     fleet_claim_free(&request->work->claim);

@@ -181,7 +181,6 @@ void fleet_request_settle(struct fleet *fleet, struct request *request,
 /* The node refused or did not answer: tries the next candidate. */
 void fleet_request_advance(struct fleet *fleet, struct request *request);
 void fleet_request_act(struct fleet *fleet, struct request *request);
-void fleet_request_tell(struct fleet *fleet, const struct request *request);
 void fleet_request_free(struct fleet *fleet, struct request *request);
 enum ppn_error fleet_on_submit(struct fleet *fleet, const struct fleet_event *event);
 enum ppn_error fleet_on_give_up(struct fleet *fleet, const struct fleet_event *event);
@@ -209,7 +208,6 @@ void fleet_on_claim_answer(struct fleet *fleet, const struct ppn_node_id *from,
                            const struct fleet_msg *message);
 void fleet_claim_on_removed(struct fleet *fleet, struct request *request,
                             const struct ppn_node_id *node);
-void fleet_follow(struct fleet *fleet, struct request *request, const struct ppn_node_id *winner);
 void fleet_follow_act(struct fleet *fleet, struct request *request);
 void fleet_on_follow_status(struct fleet *fleet, struct request *request,
                             const struct ppn_node_id *from, const struct fleet_msg *message);

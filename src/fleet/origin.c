@@ -280,7 +280,7 @@ void fleet_request_act(struct fleet *fleet, struct request *request)
         request->due = ppn_earlier(cancels, work->due);
 }
 
-void fleet_request_tell(struct fleet *fleet, const struct request *request)
+static void fleet_request_tell(struct fleet *fleet, const struct request *request)
 {
     bool sure = request->disk.stored && fleet_sure(&request->disk);
     if (sure)

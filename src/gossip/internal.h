@@ -319,7 +319,6 @@ struct ppn_instant gossip_fine(const struct gossip *g, uint32_t coarse);
 bool gossip_lost_in_partition(const struct gossip *g, struct ppn_instant at);
 uint32_t gossip_epoch_of(const struct gossip *g, uint16_t index);
 uint32_t gossip_incarnation_of(const struct gossip *g, uint16_t index);
-enum gossip_standing gossip_standing_of(const struct gossip *g, uint16_t index);
 uint32_t gossip_sequence_of(const struct gossip *g, uint16_t index, enum gossip_item_kind kind);
 void gossip_row_of(const struct gossip *g, uint16_t index, struct gossip_row *row);
 bool gossip_slots_reserve(struct gossip *g);
@@ -385,7 +384,6 @@ struct gossip_tally {
 };
 
 uint32_t gossip_observers_live(const struct gossip *g, uint16_t subject);
-uint32_t gossip_observers_suspect(const struct gossip *g, uint16_t subject);
 bool gossip_majority(const struct gossip *g, struct ppn_instant now);
 struct gossip_tally gossip_reports_count(struct gossip *g, struct ppn_instant now,
                                          struct gossip_suspicion *s);

@@ -26,7 +26,7 @@ uint32_t gossip_observers_live(const struct gossip *g, uint16_t subject)
 /* Observers that are suspect and do not report the subject. A suspect's report does not count, but
  * the suspect counts in the total when it has nothing to report. Otherwise two members with a few
  * bad links would keep each other suspect. */
-uint32_t gossip_observers_suspect(const struct gossip *g, uint16_t subject)
+static uint32_t gossip_observers_suspect(const struct gossip *g, uint16_t subject)
 {
     uint16_t observers[GOSSIP_TARGETS_MAX];
     uint32_t count = gossip_observers_of(g, subject, observers), suspects = 0;

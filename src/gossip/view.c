@@ -35,7 +35,7 @@ uint32_t gossip_incarnation_of(const struct gossip *g, uint16_t index)
     return life == 0 ? 0 : pool_record(g->pool, life)->sequence;
 }
 
-enum gossip_standing gossip_standing_of(const struct gossip *g, uint16_t index)
+static enum gossip_standing gossip_standing_of(const struct gossip *g, uint16_t index)
 {
     uint32_t life = g->slots[index].life;
     return life == 0 ? GOSSIP_STANDING_NONE

@@ -57,7 +57,9 @@ static enum ppn_error parse_port(const char *text, uint16_t *port)
     return PPN_OK;
 }
 
-enum ppn_error os_host_split(const char *text, uint16_t default_port, char *host, uint16_t *port)
+/* Splits "HOST", "HOST:PORT", "[V6]:PORT" into host (OS_HOST_MAX + 1 bytes) and port. */
+static enum ppn_error os_host_split(const char *text, uint16_t default_port, char *host,
+                                    uint16_t *port)
 {
     const char *start = text, *end, *colon;
     *port = default_port;

@@ -27,10 +27,6 @@ void os_address_text(const uint8_t address[static 16], char text[static OS_ENDPO
 enum ppn_error os_endpoint_parse(const char *text, uint16_t default_port,
                                  struct ppn_endpoint *endpoint) PPN_CHECK;
 
-/* Splits "HOST", "HOST:PORT", "[V6]:PORT" into host (OS_HOST_MAX + 1 bytes) and port. */
-enum ppn_error os_host_split(const char *text, uint16_t default_port, char *host,
-                             uint16_t *port) PPN_CHECK;
-
 /* family: AF_INET or AF_INET6; an IPv4 endpoint asked for as AF_INET6 stays v4-mapped. */
 socklen_t os_endpoint_to_sockaddr(const struct ppn_endpoint *endpoint, int family,
                                   struct sockaddr_storage *address);

@@ -11,7 +11,8 @@
 
 enum { ROOM_SHARE = 4 }; /* made again when this many times as much is free */
 
-uint64_t store_reserve_size(uint64_t disk_bytes)
+/* The size that the file should have on a disk of this size. */
+static uint64_t store_reserve_size(uint64_t disk_bytes)
 {
     uint64_t share = disk_bytes / STORE_RESERVE_SHARE;
     return share < STORE_RESERVE_BYTES ? share : STORE_RESERVE_BYTES;

@@ -16,9 +16,6 @@ enum {
     STORE_RESERVE_GIFT_BYTES = 4 * 1024 * 1024
 };
 
-/* The size that the file should have on a disk of this size. */
-uint64_t store_reserve_size(uint64_t disk_bytes);
-
 /* Makes the file as large as it should be if that leaves the others room. True when it is whole. */
 bool store_reserve_fill(const char *directory);
 

@@ -154,8 +154,6 @@ void vm_care_close(struct vm_host *host);
 /* Some VM changed: whether one waits to be started. */
 void vm_care_look(struct vm_host *host);
 
-bool vm_slot_taken(const struct vm_host *host, uint32_t slot);
-
 /* STATE/vms/UUID. */
 void vm_host_directory(const struct vm_host *host, const struct ppn_request_id *id, char *path);
 uid_t vm_host_uid(const struct vm_host *host, uint32_t slot);

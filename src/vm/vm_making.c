@@ -176,7 +176,7 @@ static void seed_done(void *context, bool cancelled)
     part_done(making);
 }
 
-bool vm_slot_taken(const struct vm_host *host, uint32_t slot)
+static bool vm_slot_taken(const struct vm_host *host, uint32_t slot)
 {
     for (uint32_t i = 0; i < host->machine_count; i++)
         if (host->machines[i]->vm.record.slot == slot)

@@ -53,7 +53,8 @@ void path_emit(struct path_updates *updates, const struct path_update *update)
     updates->list[updates->count++] = *update;
 }
 
-bool path_needed(const struct path *path, struct ppn_instant now)
+/* Packets were sent within the last minute, or no path is proven. */
+static bool path_needed(const struct path *path, struct ppn_instant now)
 {
     const struct path_candidate *used = path_current(path);
     return used == NULL || !used->proven ||
@@ -62,7 +63,8 @@ bool path_needed(const struct path *path, struct ppn_instant now)
 
 /* ---- requests ---- */
 
-struct ppn_duration path_timeout(const struct path_candidate *candidate)
+/* How long to wait for an answer. */
+static struct ppn_duration path_timeout(const struct path_candidate *candidate)
 {
     if (candidate->answered == 0)
         return ppn_ms(PATH_TIMEOUT_MS);

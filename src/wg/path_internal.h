@@ -9,12 +9,6 @@
 void path_emit(struct path_updates *updates, const struct path_update *update);
 struct path_candidate *path_used(struct path *path);
 
-/* Packets were sent within the last minute, or no path is proven. */
-bool path_needed(const struct path *path, struct ppn_instant now);
-
-/* How long to wait for an answer. */
-struct ppn_duration path_timeout(const struct path_candidate *candidate);
-
 /* Marks a request as sent, with a new nonce. */
 void path_request_sent(struct path *path, struct path_request *request,
                        const struct path_candidate *candidate, struct ppn_instant now);

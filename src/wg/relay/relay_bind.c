@@ -26,7 +26,7 @@ static bool same_source(const struct ppn_endpoint *a, const struct ppn_endpoint 
     return a->port == b->port && memcmp(a->address, b->address, sizeof(a->address)) == 0;
 }
 
-uint32_t relay_bind_by_pair(const struct relay *relay, uint32_t member, uint32_t to)
+static uint32_t relay_bind_by_pair(const struct relay *relay, uint32_t member, uint32_t to)
 {
     uint32_t index = *pair_bucket(relay, member, to);
     while (index != RELAY_NONE &&

@@ -73,7 +73,6 @@ static inline uint64_t relay_mix(uint64_t value)
 void relay_bind_drop(struct relay *relay, uint32_t index);
 /* Binds made before now - lifetime. */
 void relay_bind_expire(struct relay *relay, struct ppn_instant now);
-uint32_t relay_bind_by_pair(const struct relay *relay, uint32_t member, uint32_t to);
 uint32_t relay_bind_by_source(const struct relay *relay, uint32_t to,
                               const struct ppn_endpoint *source);
 /* Makes or moves (member, to); false when the member's share or the table is used up. */
