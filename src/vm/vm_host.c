@@ -112,8 +112,8 @@ void vm_host_close(struct vm_host *host)
     host->closing = true;
     while (host->machine_count > 0)
         vm_machine_drop(host->machines[host->machine_count - 1]);
-    for (uint32_t i = host->making_count; i-- > 0;)
-        vm_making_close(host->makings[i]);
+    for (uint32_t i = host->preparation_count; i-- > 0;)
+        vm_preparation_close(host->preparations[i]);
     vm_care_close(host);
     vm_nic_close(host->nic);
     host->nic = NULL;
@@ -285,7 +285,7 @@ static void separate(struct vm_host *host)
 enum ppn_error vm_host_restore(struct vm_host *host, struct ppn_failure *failure)
 {
     struct scan scan = {.host = host, .failure = failure};
-    PPN_ASSERT(host->machine_count == 0 && host->making_count == 0);
+    PPN_ASSERT(host->machine_count == 0 && host->preparation_count == 0);
     enum ppn_error error = os_directory_each(host->root, scan_one, &scan, failure);
     if (error || scan.error)
         return error ? error : scan.error;
@@ -332,8 +332,8 @@ static enum ppn_error ask(struct vm_host *host, const struct ppn_request_id *id,
     if (!machine && vm_damaged_find(host, id))
         return PPN_ERROR_CONFLICT;
     if (!machine)
-        return vm_making_find(host, id) ? PPN_ERROR_BUSY : PPN_ERROR_NOT_FOUND;
-    if (machine->making)
+        return vm_preparation_find(host, id) ? PPN_ERROR_BUSY : PPN_ERROR_NOT_FOUND;
+    if (machine->preparation)
         return PPN_ERROR_BUSY; /* not on record yet */
     if (machine->find_tries > 0)
         return PPN_ERROR_BUSY; /* not known yet whether it runs */
@@ -372,9 +372,9 @@ enum ppn_error vm_host_kill(struct vm_host *host, const struct ppn_request_id *i
 enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id *id,
                               const char *reason)
 {
-    struct vm_making *making = vm_making_find(host, id);
-    if (making && !making->recorded) {
-        vm_making_cancel(making);
+    struct vm_preparation *preparation = vm_preparation_find(host, id);
+    if (preparation && !preparation->recorded) {
+        vm_preparation_cancel(preparation);
         return PPN_OK;
     }
     struct vm_machine *machine = vm_machine_find(host, id);
@@ -387,8 +387,9 @@ enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id 
         machine->remove_reason = reason;
         return PPN_OK;
     }
-    if (machine->making)
-        machine->making->cancelled = true; /* `removed` follows also if it cannot be recorded */
+    if (machine->preparation)
+        machine->preparation->cancelled =
+            true; /* `removed` follows also if it cannot be recorded */
     return vm_machine_step(machine, &(struct vm_event){.kind = VM_EVENT_REMOVE, .text = reason});
 }
 
@@ -485,8 +486,8 @@ bool vm_host_uses_image(const struct vm_host *host, const struct ppn_hash *hash)
     for (uint32_t i = 0; i < host->machine_count; i++)
         if (ppn_hash_equal(&host->machines[i]->vm.record.image_hash, hash))
             return true;
-    for (uint32_t i = 0; i < host->making_count; i++)
-        if (ppn_hash_equal(&host->makings[i]->record.image_hash, hash))
+    for (uint32_t i = 0; i < host->preparation_count; i++)
+        if (ppn_hash_equal(&host->preparations[i]->record.image_hash, hash))
             return true;
     for (uint32_t i = 0; i < host->damaged_count; i++)
         if (ppn_hash_is_zero(&host->damaged[i].image_hash) ||

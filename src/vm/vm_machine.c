@@ -486,23 +486,23 @@ static void drop_later(void *context)
 
 void vm_machine_recorded(struct vm_machine *machine, const struct ppn_failure *failure)
 {
-    struct vm_making *making = machine->making;
+    struct vm_preparation *preparation = machine->preparation;
     char *problem = machine->host->write_problem;
-    machine->making = NULL;
+    machine->preparation = NULL;
     if (failure && failure->code == PPN_ERROR_CANCELLED)
         return;
     if (failure && strcmp(problem, failure->text) != 0)
         ppn_log(PPN_LOG_ERROR, "vm-record", "vm=%s %s", machine->vm.record.name, failure->text);
     (void)ppn_text_copy(problem, PPN_FAILURE_TEXT_MAX, failure ? failure->text : "");
-    if (making && failure) {
-        vm_making_recorded(making, failure); /* the machine is gone */
+    if (preparation && failure) {
+        vm_preparation_recorded(preparation, failure); /* the machine is gone */
         return;
     }
     if (failure)
         write_later(machine);
     vm_machine_continue(machine);
-    if (making)
-        vm_making_recorded(making, NULL);
+    if (preparation)
+        vm_preparation_recorded(preparation, NULL);
 }
 
 struct vm_machine *vm_machine_add(struct vm_host *host, const struct vm_record *record)

@@ -2,7 +2,7 @@
 #pragma once
 
 /* The inside of vm_host, shared by its files and nobody else: one VM with its core, its process and
- * its connections (struct vm_machine), and one that is being made (struct vm_making). */
+ * its connections (struct vm_machine), and one that is being made (struct vm_preparation). */
 
 #include "os/os_child.h"
 #include "os/os_file.h"
@@ -48,12 +48,12 @@ struct vm_machine {
     struct vm_console *console;
     struct vm_console *channel; /* one viewer at a time */
     uint64_t log_base;
-    uint64_t disk_used_bytes; /* of the host's disk, by the overlay */
-    struct vm_making *making; /* whose end this record's first persistence is */
+    uint64_t disk_used_bytes;           /* of the host's disk, by the overlay */
+    struct vm_preparation *preparation; /* it ends when the first record is written */
 };
 
 /* A VM on its way to its first record. Disk (child) and seed (worker) are made side by side. */
-struct vm_making {
+struct vm_preparation {
     struct vm_host *host;
     struct vm_record record;
     struct ppn_machine_spec spec;
@@ -105,10 +105,10 @@ struct vm_host {
     struct ppn_instant short_since; /* the disk is full; PPN_NEVER: it is not */
     bool may_start;                 /* it is known what this machine can run */
     bool off;                       /* it shuts down */
-    uint32_t machine_count, making_count, damaged_count;
+    uint32_t machine_count, preparation_count, damaged_count;
     uint32_t surplus; /* VMs beyond PPN_VMS_MAX, left alone */
     struct vm_machine *machines[PPN_VMS_MAX];
-    struct vm_making *makings[PPN_VMS_MAX];
+    struct vm_preparation *preparations[PPN_VMS_MAX];
     struct vm_damaged damaged[PPN_VMS_MAX];
 };
 
@@ -170,13 +170,14 @@ enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
 /* The sentence for people about a qemu-img that failed. */
 void vm_disk_failure(const struct os_child_result *result, struct ppn_failure *failure);
 
-/* The making's record is durable, or could not be. */
-void vm_making_recorded(struct vm_making *making, const struct ppn_failure *failure);
-struct vm_making *vm_making_find(const struct vm_host *host, const struct ppn_request_id *id);
+/* The first record is on the disk, or could not be written. */
+void vm_preparation_recorded(struct vm_preparation *preparation, const struct ppn_failure *failure);
+struct vm_preparation *vm_preparation_find(const struct vm_host *host,
+                                           const struct ppn_request_id *id);
 /* It ends as soon as its parts do, with CANCELLED and without a trace. */
-void vm_making_cancel(struct vm_making *making);
+void vm_preparation_cancel(struct vm_preparation *preparation);
 /* At close: ends without a word; what it leaves in its directory is swept at the next start. */
-void vm_making_close(struct vm_making *making);
+void vm_preparation_close(struct vm_preparation *preparation);
 
 /* A job of the worker ended; at close the last one frees the host. */
 void vm_host_job_done(struct vm_host *host);

@@ -10,8 +10,8 @@ static enum ppn_error change(struct vm_host *host, enum vm_event_kind kind,
 {
     struct vm_machine *machine = vm_machine_find(host, &publication->vm);
     if (!machine)
-        return vm_making_find(host, &publication->vm) ? PPN_ERROR_BUSY : PPN_ERROR_NOT_FOUND;
-    if (machine->making || machine->find_tries > 0)
+        return vm_preparation_find(host, &publication->vm) ? PPN_ERROR_BUSY : PPN_ERROR_NOT_FOUND;
+    if (machine->preparation || machine->find_tries > 0)
         return PPN_ERROR_BUSY;
     struct vm_event event = {.kind = kind, .publication = publication};
     return vm_machine_step(machine, &event);

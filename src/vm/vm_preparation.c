@@ -48,132 +48,132 @@ void vm_disk_failure(const struct os_child_result *result, struct ppn_failure *f
                        "the disk cannot be made: qemu-img: %s", result->text);
 }
 
-static void free_making(struct vm_making *making)
+static void free_preparation(struct vm_preparation *preparation)
 {
-    struct vm_host *host = making->host;
+    struct vm_host *host = preparation->host;
     uint32_t at = 0;
-    while (at < host->making_count && host->makings[at] != making)
+    while (at < host->preparation_count && host->preparations[at] != preparation)
         at++;
-    PPN_ASSERT(at < host->making_count && !making->disk && !making->seed_pending);
-    host->makings[at] = host->makings[--host->making_count];
-    free(making->spec.user_data);
-    free(making);
+    PPN_ASSERT(at < host->preparation_count && !preparation->disk && !preparation->seed_pending);
+    host->preparations[at] = host->preparations[--host->preparation_count];
+    free(preparation->spec.user_data);
+    free(preparation);
 }
 
-/* The end of a making that came to nothing: no trace of it stays. */
-static void give_up(struct vm_making *making)
+/* Ends a preparation that failed, and removes all that it made. */
+static void give_up(struct vm_preparation *preparation)
 {
     char uuid[PPN_UUID_TEXT];
-    struct ppn_failure failure = making->failure;
-    ppn_request_id_text(&making->record.id, uuid);
-    (void)!vm_files_remove(making->host->root, uuid, NULL);
-    vm_prepared_fn *done = making->done;
-    void *context = making->context;
-    struct ppn_request_id id = making->record.id;
-    struct vm_host *host = making->host;
-    bool removed = making->cancelled;
-    free_making(making);
+    struct ppn_failure failure = preparation->failure;
+    ppn_request_id_text(&preparation->record.id, uuid);
+    (void)!vm_files_remove(preparation->host->root, uuid, NULL);
+    vm_prepared_fn *done = preparation->done;
+    void *context = preparation->context;
+    struct ppn_request_id id = preparation->record.id;
+    struct vm_host *host = preparation->host;
+    bool removed = preparation->cancelled;
+    free_preparation(preparation);
     done(context, &id, &failure);
     if (removed)
         host->hooks.removed(host->context, &id);
 }
 
-void vm_making_recorded(struct vm_making *making, const struct ppn_failure *failure)
+void vm_preparation_recorded(struct vm_preparation *preparation, const struct ppn_failure *failure)
 {
-    struct vm_host *host = making->host;
-    struct ppn_request_id id = making->record.id;
+    struct vm_host *host = preparation->host;
+    struct ppn_request_id id = preparation->record.id;
     if (failure) {
-        (void)ppn_fail(&making->failure, failure->code, "the VM cannot be recorded: %s",
+        (void)ppn_fail(&preparation->failure, failure->code, "the VM cannot be recorded: %s",
                        failure->text);
         vm_machine_drop(vm_machine_find(host, &id));
-        give_up(making);
+        give_up(preparation);
         return;
     }
-    vm_prepared_fn *done = making->done;
-    void *context = making->context;
-    free_making(making);
+    vm_prepared_fn *done = preparation->done;
+    void *context = preparation->context;
+    free_preparation(preparation);
     done(context, &id, NULL);
 }
 
 /* Disk or seed came to an end; both must. */
-static void part_done(struct vm_making *making)
+static void part_done(struct vm_preparation *preparation)
 {
-    if (making->disk || making->seed_pending)
+    if (preparation->disk || preparation->seed_pending)
         return;
-    if (!making->failure.code && making->cancelled)
-        (void)ppn_fail(&making->failure, PPN_ERROR_CANCELLED, "the preparation was cancelled");
-    if (making->failure.code) {
-        give_up(making);
+    if (!preparation->failure.code && preparation->cancelled)
+        (void)ppn_fail(&preparation->failure, PPN_ERROR_CANCELLED, "the preparation was cancelled");
+    if (preparation->failure.code) {
+        give_up(preparation);
         return;
     }
-    struct vm_machine *machine = vm_machine_add(making->host, &making->record);
+    struct vm_machine *machine = vm_machine_add(preparation->host, &preparation->record);
     if (!machine) {
-        (void)ppn_fail(&making->failure, PPN_ERROR_NO_MEMORY, "out of memory");
-        give_up(making);
+        (void)ppn_fail(&preparation->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+        give_up(preparation);
         return;
     }
-    making->recorded = true;
-    machine->making = making;
+    preparation->recorded = true;
+    machine->preparation = preparation;
     vm_machine_record(machine);
 }
 
 static void on_disk(void *context, const struct os_child_result *result)
 {
-    struct vm_making *making = context;
-    making->disk = NULL;
-    if (!os_child_ok(result) && !making->failure.code)
-        vm_disk_failure(result, &making->failure);
-    part_done(making);
+    struct vm_preparation *preparation = context;
+    preparation->disk = NULL;
+    if (!os_child_ok(result) && !preparation->failure.code)
+        vm_disk_failure(result, &preparation->failure);
+    part_done(preparation);
 }
 
-static enum ppn_error write_seed(struct vm_making *making)
+static enum ppn_error write_seed(struct vm_preparation *preparation)
 {
-    struct ppn_failure *failure = &making->seed_failure;
-    struct vm_seed seed = {.spec = &making->spec,
-                           .login_secret = making->record.login_secret,
-                           .address = making->record.address};
-    enum ppn_error error = vm_seed_build(&seed, making->image);
+    struct ppn_failure *failure = &preparation->seed_failure;
+    struct vm_seed seed = {.spec = &preparation->spec,
+                           .login_secret = preparation->record.login_secret,
+                           .address = preparation->record.address};
+    enum ppn_error error = vm_seed_build(&seed, preparation->image);
     if (error)
         return ppn_fail(failure, error, "the first-boot data cannot be made: %s",
                         ppn_error_text(error));
     int fd = -1;
-    error = os_file_open_beneath(making->directory, "seed.img", O_WRONLY | O_CREAT | O_EXCL, 0600,
-                                 &fd, failure);
+    error = os_file_open_beneath(preparation->directory, "seed.img", O_WRONLY | O_CREAT | O_EXCL,
+                                 0600, &fd, failure);
     if (error)
         return error;
-    ssize_t written = write(fd, making->image, sizeof(making->image));
-    bool ok = written == (ssize_t)sizeof(making->image) && fdatasync(fd) == 0;
+    ssize_t written = write(fd, preparation->image, sizeof(preparation->image));
+    bool ok = written == (ssize_t)sizeof(preparation->image) && fdatasync(fd) == 0;
     int number = written >= 0 && !ok && errno == 0 ? ENOSPC : errno;
     close(fd);
     if (!ok)
-        return ppn_fail(failure, os_errno(number), "%s/seed.img: %s", making->directory,
+        return ppn_fail(failure, os_errno(number), "%s/seed.img: %s", preparation->directory,
                         strerror(number));
-    return os_directory_sync(making->directory, failure);
+    return os_directory_sync(preparation->directory, failure);
 }
 
 /* In a worker thread; the loop touches neither seed_failure nor image until seed_done. */
 static void seed_work(void *context)
 {
-    struct vm_making *making = context;
-    (void)!write_seed(making);
+    struct vm_preparation *preparation = context;
+    (void)!write_seed(preparation);
 }
 
 static void seed_done(void *context, bool cancelled)
 {
-    struct vm_making *making = context;
-    struct vm_host *host = making->host;
-    making->seed_pending = false;
+    struct vm_preparation *preparation = context;
+    struct vm_host *host = preparation->host;
+    preparation->seed_pending = false;
     if (host->closing) {
-        free_making(making);
+        free_preparation(preparation);
         vm_host_job_done(host);
         return;
     }
     vm_host_job_done(host);
     if (cancelled)
-        (void)ppn_fail(&making->seed_failure, PPN_ERROR_CANCELLED, "ppn-node is stopping");
-    if (!making->failure.code)
-        making->failure = making->seed_failure;
-    part_done(making);
+        (void)ppn_fail(&preparation->seed_failure, PPN_ERROR_CANCELLED, "ppn-node is stopping");
+    if (!preparation->failure.code)
+        preparation->failure = preparation->seed_failure;
+    part_done(preparation);
 }
 
 static bool vm_slot_taken(const struct vm_host *host, uint32_t slot)
@@ -181,8 +181,8 @@ static bool vm_slot_taken(const struct vm_host *host, uint32_t slot)
     for (uint32_t i = 0; i < host->machine_count; i++)
         if (host->machines[i]->vm.record.slot == slot)
             return true;
-    for (uint32_t i = 0; i < host->making_count; i++)
-        if (host->makings[i]->record.slot == slot)
+    for (uint32_t i = 0; i < host->preparation_count; i++)
+        if (host->preparations[i]->record.slot == slot)
             return true;
     for (uint32_t i = 0; i < host->damaged_count; i++)
         if (host->damaged[i].slot == slot)
@@ -209,8 +209,8 @@ static enum ppn_error choose_address(const struct vm_host *host, bool grouped,
     uint32_t count = 0;
     for (uint32_t i = 0; i < host->machine_count; i++)
         taken[count++] = host->machines[i]->vm.record.address;
-    for (uint32_t i = 0; i < host->making_count; i++)
-        taken[count++] = host->makings[i]->record.address;
+    for (uint32_t i = 0; i < host->preparation_count; i++)
+        taken[count++] = host->preparations[i]->record.address;
     for (uint32_t i = 0; i < host->damaged_count; i++)
         taken[count++] = host->damaged[i].address;
     for (uint8_t number = VM_NUMBER_FIRST; number <= VM_NUMBER_LAST; number++)
@@ -257,7 +257,7 @@ static enum ppn_error fill_record(struct vm_host *host, const struct vm_prepare 
     (void)ppn_text_copy(record->image, sizeof(record->image), demand->image);
     while (record->slot < PPN_VMS_MAX && vm_slot_taken(host, record->slot))
         record->slot++;
-    uint32_t count = host->machine_count + host->making_count + host->damaged_count;
+    uint32_t count = host->machine_count + host->preparation_count + host->damaged_count;
     if (record->slot == PPN_VMS_MAX || count >= PPN_VMS_MAX)
         return ppn_fail(failure, PPN_ERROR_FULL, "this node has %d VMs already", PPN_VMS_MAX);
     if (record->disk_bytes < image->virtual_bytes)
@@ -277,53 +277,56 @@ static enum ppn_error fill_record(struct vm_host *host, const struct vm_prepare 
     return error;
 }
 
-static enum ppn_error make_directory(struct vm_making *making, struct ppn_failure *failure)
+static enum ppn_error make_directory(struct vm_preparation *preparation,
+                                     struct ppn_failure *failure)
 {
     char uuid[PPN_UUID_TEXT];
-    ppn_request_id_text(&making->record.id, uuid);
+    ppn_request_id_text(&preparation->record.id, uuid);
     /* A leftover of a preparation that was cut off: no VM that is known has this id. */
-    enum ppn_error error = vm_files_remove(making->host->root, uuid, failure);
+    enum ppn_error error = vm_files_remove(preparation->host->root, uuid, failure);
     if (!error)
-        error = os_directory_make(making->directory, 0710, failure);
+        error = os_directory_make(preparation->directory, 0710, failure);
     if (error)
         return error;
-    uid_t uid = vm_host_uid(making->host, making->record.slot);
-    if (uid != 0 && chown(making->directory, 0, uid) < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", making->directory, strerror(errno));
+    uid_t uid = vm_host_uid(preparation->host, preparation->record.slot);
+    if (uid != 0 && chown(preparation->directory, 0, uid) < 0)
+        return ppn_fail(failure, os_errno(errno), "%s: %s", preparation->directory,
+                        strerror(errno));
     return PPN_OK;
 }
 
-static enum ppn_error copy_spec(struct vm_making *making, const struct ppn_machine_spec *spec)
+static enum ppn_error copy_spec(struct vm_preparation *preparation,
+                                const struct ppn_machine_spec *spec)
 {
-    making->spec = *spec;
-    making->spec.user_data = NULL;
+    preparation->spec = *spec;
+    preparation->spec.user_data = NULL;
     if (spec->user_data_size == 0)
         return PPN_OK;
-    making->spec.user_data = malloc(spec->user_data_size);
-    if (!making->spec.user_data)
+    preparation->spec.user_data = malloc(spec->user_data_size);
+    if (!preparation->spec.user_data)
         return PPN_ERROR_NO_MEMORY;
-    memcpy(making->spec.user_data, spec->user_data, spec->user_data_size);
+    memcpy(preparation->spec.user_data, spec->user_data, spec->user_data_size);
     return PPN_OK;
 }
 
 /* Both parts are begun before either can end; a part that cannot begin ends the other. */
-static enum ppn_error begin(struct vm_making *making, const struct vm_image *image,
+static enum ppn_error begin(struct vm_preparation *preparation, const struct vm_image *image,
                             struct ppn_failure *failure)
 {
-    struct vm_host *host = making->host;
-    enum ppn_error error = make_directory(making, failure);
+    struct vm_host *host = preparation->host;
+    enum ppn_error error = make_directory(preparation, failure);
     if (!error)
-        error = vm_disk_create(host, making->directory, image, making->record.disk_bytes, on_disk,
-                               making, &making->disk, failure);
+        error = vm_disk_create(host, preparation->directory, image, preparation->record.disk_bytes,
+                               on_disk, preparation, &preparation->disk, failure);
     if (error)
         return error;
-    error = os_worker_submit(host->worker, seed_work, seed_done, making);
+    error = os_worker_submit(host->worker, seed_work, seed_done, preparation);
     if (error) {
-        os_child_kill(making->disk);
-        making->disk = NULL;
+        os_child_kill(preparation->disk);
+        preparation->disk = NULL;
         return ppn_fail(failure, error, "too much is going on at once on this node; try again");
     }
-    making->seed_pending = true;
+    preparation->seed_pending = true;
     host->jobs++;
     return PPN_OK;
 }
@@ -334,7 +337,7 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
     const struct ppn_machine_spec *spec = prepare->spec;
     struct vm_image image;
     struct vm_machine *old = vm_machine_find(host, &spec->id);
-    if (vm_making_find(host, &spec->id))
+    if (vm_preparation_find(host, &spec->id))
         return ppn_fail(failure, PPN_ERROR_BUSY, "this VM is being prepared already");
     if (old && (old->vm.record.removing || old->vm.record.state == PPN_VM_TRASHED))
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "this VM is in the trash here");
@@ -350,44 +353,45 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
     if (!host->hooks.image(host->context, &spec->demand.image_hash, &image))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the image %s is not on this node",
                         spec->demand.image);
-    struct vm_making *making = calloc(1, sizeof(*making));
-    if (!making)
+    struct vm_preparation *preparation = calloc(1, sizeof(*preparation));
+    if (!preparation)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    making->host = host;
-    making->done = prepare->done;
-    making->context = prepare->context;
-    error = fill_record(host, prepare, &image, &making->record, failure);
-    vm_host_directory(host, &spec->id, making->directory);
+    preparation->host = host;
+    preparation->done = prepare->done;
+    preparation->context = prepare->context;
+    error = fill_record(host, prepare, &image, &preparation->record, failure);
+    vm_host_directory(host, &spec->id, preparation->directory);
     if (!error)
-        error = copy_spec(making, spec);
+        error = copy_spec(preparation, spec);
     if (!error)
-        error = begin(making, &image, failure);
+        error = begin(preparation, &image, failure);
     if (error) {
-        free(making->spec.user_data);
-        free(making);
+        free(preparation->spec.user_data);
+        free(preparation);
         return error;
     }
-    host->makings[host->making_count++] = making;
+    host->preparations[host->preparation_count++] = preparation;
     return PPN_OK;
 }
 
-struct vm_making *vm_making_find(const struct vm_host *host, const struct ppn_request_id *id)
+struct vm_preparation *vm_preparation_find(const struct vm_host *host,
+                                           const struct ppn_request_id *id)
 {
-    for (uint32_t i = 0; i < host->making_count; i++)
-        if (ppn_request_id_equal(&host->makings[i]->record.id, id))
-            return host->makings[i];
+    for (uint32_t i = 0; i < host->preparation_count; i++)
+        if (ppn_request_id_equal(&host->preparations[i]->record.id, id))
+            return host->preparations[i];
     return NULL;
 }
 
-void vm_making_cancel(struct vm_making *making)
+void vm_preparation_cancel(struct vm_preparation *preparation)
 {
-    making->cancelled = true;
+    preparation->cancelled = true;
 }
 
-void vm_making_close(struct vm_making *making)
+void vm_preparation_close(struct vm_preparation *preparation)
 {
-    os_child_kill(making->disk);
-    making->disk = NULL;
-    if (!making->seed_pending)
-        free_making(making);
+    os_child_kill(preparation->disk);
+    preparation->disk = NULL;
+    if (!preparation->seed_pending)
+        free_preparation(preparation);
 }
