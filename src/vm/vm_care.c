@@ -5,8 +5,8 @@
 
 #include "base/log.h"
 #include "os/os_file.h"
+#include "vm/vm_instance.h"
 #include "vm/vm_log.h"
-#include "vm/vm_machine.h"
 #include "vm/vm_start.h"
 
 /* What a host does for its VMs without being asked: every few seconds it looks at their logs and
@@ -24,9 +24,9 @@ enum {
 
 static uint32_t collect(const struct vm_host *host, struct vm **vms)
 {
-    for (uint32_t i = 0; i < host->machine_count; i++)
-        vms[i] = &host->machines[i]->vm;
-    return host->machine_count;
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        vms[i] = &host->instances[i]->vm;
+    return host->instance_count;
 }
 
 static void on_start(void *context)
@@ -40,13 +40,13 @@ static void on_start(void *context)
         booting += vm_boots(vms[i], now);
     uint32_t due_count = vm_start_order(vms, count, now, due);
     for (uint32_t i = 0; i < due_count && booting < VM_STARTS_MAX; i++) {
-        struct vm_machine *machine = vm_machine_find(host, &due[i]->record.id);
+        struct vm_instance *instance = vm_instance_find(host, &due[i]->record.id);
         char why[PPN_REASON_MAX + 1] = "";
         if (host->hooks.room(host->context, &due[i]->record, why)) {
-            vm_machine_event(machine, VM_EVENT_AUTOSTART, NULL);
+            vm_instance_event(instance, VM_EVENT_AUTOSTART, NULL);
             booting++;
         } else {
-            vm_machine_event(machine, VM_EVENT_NO_ROOM, why);
+            vm_instance_event(instance, VM_EVENT_NO_ROOM, why);
         }
     }
     vm_care_look(host);
@@ -64,37 +64,37 @@ void vm_care_look(struct vm_host *host)
 
 /* ---- disks ---- */
 
-static uint64_t used_bytes(const struct vm_machine *machine)
+static uint64_t used_bytes(const struct vm_instance *instance)
 {
     char path[OS_PATH_MAX];
     struct stat about;
-    if (os_path_join(path, sizeof(path), machine->directory, "disk.qcow2") ||
+    if (os_path_join(path, sizeof(path), instance->directory, "disk.qcow2") ||
         stat(path, &about) != 0)
         return 0;
     return (uint64_t)about.st_blocks * 512;
 }
 
 /* The one that is longest in the trash. */
-static struct vm_machine *oldest_trash(const struct vm_host *host)
+static struct vm_instance *oldest_trash(const struct vm_host *host)
 {
-    struct vm_machine *oldest = NULL;
-    for (uint32_t i = 0; i < host->machine_count; i++) {
-        struct vm_machine *machine = host->machines[i];
-        const struct vm_record *record = &machine->vm.record;
+    struct vm_instance *oldest = NULL;
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        struct vm_instance *instance = host->instances[i];
+        const struct vm_record *record = &instance->vm.record;
         if (record->state == PPN_VM_TRASHED &&
             (!oldest || record->trash_hours > oldest->vm.record.trash_hours))
-            oldest = machine;
+            oldest = instance;
     }
     return oldest;
 }
 
 static void purge_early(struct vm_host *host, const char *why)
 {
-    struct vm_machine *trash = oldest_trash(host);
+    struct vm_instance *trash = oldest_trash(host);
     if (!trash || trash->vm.record.removing)
         return;
     ppn_log(PPN_LOG_WARN, "trash-early", "vm=%s cause=\"%s\"", trash->vm.record.name, why);
-    vm_machine_event(trash, VM_EVENT_PURGE, why);
+    vm_instance_event(trash, VM_EVENT_PURGE, why);
 }
 
 /* The trash gives way to what runs, one VM at a time and only as long as that is needed. */
@@ -108,7 +108,7 @@ static void look_at_trash(struct vm_host *host, bool room, bool paused)
     int64_t patience_s = paused ? SHORT_PAUSED_S : SHORT_S;
     if (ppn_due(ppn_after(host->short_since, ppn_seconds(patience_s)), now))
         purge_early(host, "deleted from the trash before its time: the disk is full");
-    else if (host->machine_count + host->damaged_count > PPN_VMS_MAX - TRASH_SLOTS_FREE)
+    else if (host->instance_count + host->damaged_count > PPN_VMS_MAX - TRASH_SLOTS_FREE)
         purge_early(host, "deleted from the trash before its time: this node has too many VMs");
 }
 
@@ -116,30 +116,30 @@ static void look_at_disk(struct vm_host *host)
 {
     struct os_space space;
     bool paused = false;
-    for (uint32_t i = 0; i < host->machine_count; i++) {
-        host->machines[i]->disk_used_bytes = used_bytes(host->machines[i]);
-        paused |= host->machines[i]->vm.pause == VM_PAUSE_FULL;
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        host->instances[i]->disk_used_bytes = used_bytes(host->instances[i]);
+        paused |= host->instances[i]->vm.pause == VM_PAUSE_FULL;
     }
     if ((!oldest_trash(host) && !paused) || os_file_space(host->root, &space, NULL))
         return;
     bool room = space.free_bytes >= vm_room_bytes(space.total_bytes);
     look_at_trash(host, room, paused);
-    for (uint32_t i = 0; i < host->machine_count && room && paused; i++)
-        vm_machine_event(host->machines[i], VM_EVENT_ROOM, NULL);
+    for (uint32_t i = 0; i < host->instance_count && room && paused; i++)
+        vm_instance_event(host->instances[i], VM_EVENT_ROOM, NULL);
 }
 
 static void on_care(void *context)
 {
     struct vm_host *host = context;
-    for (uint32_t i = 0; i < host->machine_count; i++)
-        if (host->machines[i]->vm.process == VM_PROCESS_ALIVE)
-            vm_log_trim(host->machines[i]->directory, VM_CONSOLE_LOG_MAX,
-                        &host->machines[i]->log_base);
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (host->instances[i]->vm.process == VM_PROCESS_ALIVE)
+            vm_log_trim(host->instances[i]->directory, VM_CONSOLE_LOG_MAX,
+                        &host->instances[i]->log_base);
     look_at_disk(host);
     if (ppn_due(host->next_hour, os_now(host->loop))) {
         host->next_hour = ppn_after(os_now(host->loop), ppn_seconds(HOUR_S));
-        for (uint32_t i = 0; i < host->machine_count; i++)
-            vm_machine_event(host->machines[i], VM_EVENT_HOUR, NULL);
+        for (uint32_t i = 0; i < host->instance_count; i++)
+            vm_instance_event(host->instances[i], VM_EVENT_HOUR, NULL);
     }
     os_timer_after(&host->care, ppn_ms(VM_CARE_MS));
 }

@@ -13,8 +13,8 @@
 #include "os/os_process.h"
 #include "vm/vm_cgroup.h"
 #include "vm/vm_file.h"
+#include "vm/vm_instance.h"
 #include "vm/vm_log.h"
-#include "vm/vm_machine.h"
 
 void vm_host_directory(const struct vm_host *host, const struct ppn_request_id *id, char *path)
 {
@@ -33,15 +33,15 @@ uid_t vm_host_uid(const struct vm_host *host, uint32_t slot)
 static void on_network(void *context)
 {
     struct vm_host *host = context;
-    for (uint32_t i = 0; i < host->machine_count; i++) {
-        host->machines[i]->wants_tap = false;
-        vm_machine_continue(host->machines[i]);
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        host->instances[i]->wants_tap = false;
+        vm_instance_continue(host->instances[i]);
     }
 }
 
-static bool lives(const struct vm_machine *machine)
+static bool lives(const struct vm_instance *instance)
 {
-    return machine->vm.process == VM_PROCESS_ALIVE;
+    return instance->vm.process == VM_PROCESS_ALIVE;
 }
 
 static enum ppn_error set_paths(struct vm_host *host, const struct vm_host_config *config,
@@ -110,8 +110,8 @@ void vm_host_close(struct vm_host *host)
         return;
     os_worker_close(host->writer); /* what is being written comes to its end */
     host->closing = true;
-    while (host->machine_count > 0)
-        vm_machine_drop(host->machines[host->machine_count - 1]);
+    while (host->instance_count > 0)
+        vm_instance_drop(host->instances[host->instance_count - 1]);
     for (uint32_t i = host->preparation_count; i-- > 0;)
         vm_preparation_close(host->preparations[i]);
     vm_care_close(host);
@@ -150,7 +150,7 @@ static void set_damaged(struct vm_host *host, const struct ppn_request_id *id,
     ppn_request_id_text(id, uuid);
     vm_host_directory(host, id, directory);
     ppn_log(PPN_LOG_ERROR, "vm-damaged", "directory=%s cause=\"%s\"", directory, why);
-    if (host->machine_count + host->damaged_count >= PPN_VMS_MAX) {
+    if (host->instance_count + host->damaged_count >= PPN_VMS_MAX) {
         host->surplus++;
         return;
     }
@@ -216,13 +216,13 @@ static enum ppn_error read_one(struct vm_host *host, const struct ppn_request_id
         return without_record(host, id, directory, failure);
     if (!error && !ppn_request_id_equal(&record.id, id))
         error = ppn_fail(&why, PPN_ERROR_INVALID, "its record.json is of another VM");
-    if (!error && host->machine_count + host->damaged_count >= PPN_VMS_MAX)
+    if (!error && host->instance_count + host->damaged_count >= PPN_VMS_MAX)
         error = ppn_fail(&why, PPN_ERROR_FULL, "this node has too many VMs");
     if (error) {
         set_damaged(host, id, &record, why.text);
         return PPN_OK;
     }
-    if (!vm_machine_add(host, &record))
+    if (!vm_instance_add(host, &record))
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return PPN_OK;
 }
@@ -256,11 +256,11 @@ static void separate(struct vm_host *host)
     static struct vm_slot slots[PPN_VMS_MAX];
     static struct vm_holder holders[PPN_VMS_MAX];
     uint32_t count = 0;
-    for (uint32_t i = 0; i < host->machine_count; i++, count++) {
-        const struct vm_machine *machine = host->machines[i];
-        bool fixed = vm_process_alive(machine->directory);
-        slots[count] = (struct vm_slot){.slot = machine->vm.record.slot, .fixed = fixed};
-        holders[count] = (struct vm_holder){.address = machine->vm.record.address, .fixed = fixed};
+    for (uint32_t i = 0; i < host->instance_count; i++, count++) {
+        const struct vm_instance *instance = host->instances[i];
+        bool fixed = vm_process_alive(instance->directory);
+        slots[count] = (struct vm_slot){.slot = instance->vm.record.slot, .fixed = fixed};
+        holders[count] = (struct vm_holder){.address = instance->vm.record.address, .fixed = fixed};
     }
     for (uint32_t i = 0; i < host->damaged_count; i++, count++) {
         slots[count] = (struct vm_slot){.slot = host->damaged[i].slot, .fixed = true};
@@ -268,8 +268,8 @@ static void separate(struct vm_host *host)
     }
     vm_slots_separate(slots, count);
     vm_addresses_separate(holders, count);
-    for (uint32_t i = 0; i < host->machine_count; i++) {
-        struct vm_record *record = &host->machines[i]->vm.record;
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        struct vm_record *record = &host->instances[i]->vm.record;
         record->slot = slots[i].slot;
         record->address = holders[i].address;
         if (holders[i].moved)
@@ -285,14 +285,14 @@ static void separate(struct vm_host *host)
 enum ppn_error vm_host_restore(struct vm_host *host, struct ppn_failure *failure)
 {
     struct scan scan = {.host = host, .failure = failure};
-    PPN_ASSERT(host->machine_count == 0 && host->preparation_count == 0);
+    PPN_ASSERT(host->instance_count == 0 && host->preparation_count == 0);
     enum ppn_error error = os_directory_each(host->root, scan_one, &scan, failure);
     if (error || scan.error)
         return error ? error : scan.error;
-    vm_machines_sort(host);
+    vm_instances_sort(host);
     separate(host);
-    for (uint32_t i = 0; i < host->machine_count; i++)
-        vm_machine_adopt(host->machines[i]);
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        vm_instance_adopt(host->instances[i]);
     return PPN_OK;
 }
 
@@ -311,9 +311,9 @@ void vm_host_set_cpu(struct vm_host *host, const char *cpu)
 void vm_host_assign(struct vm_host *host, const struct ppn_request_id *id,
                     const struct ppn_vm_assignment *assignment)
 {
-    struct vm_machine *machine = vm_machine_find(host, id);
-    if (machine)
-        machine->vm.record.assignment = *assignment;
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (instance)
+        instance->vm.record.assignment = *assignment;
 }
 
 const char *vm_host_warning(const struct vm_host *host)
@@ -328,27 +328,27 @@ const char *vm_host_warning(const struct vm_host *host)
 static enum ppn_error ask(struct vm_host *host, const struct ppn_request_id *id,
                           const struct vm_event *event)
 {
-    struct vm_machine *machine = vm_machine_find(host, id);
-    if (!machine && vm_damaged_find(host, id))
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance && vm_damaged_find(host, id))
         return PPN_ERROR_CONFLICT;
-    if (!machine)
+    if (!instance)
         return vm_preparation_find(host, id) ? PPN_ERROR_BUSY : PPN_ERROR_NOT_FOUND;
-    if (machine->preparation)
+    if (instance->preparation)
         return PPN_ERROR_BUSY; /* not on record yet */
-    if (machine->find_tries > 0)
+    if (instance->find_tries > 0)
         return PPN_ERROR_BUSY; /* not known yet whether it runs */
-    return vm_machine_step(machine, event);
+    return vm_instance_step(instance, event);
 }
 
 bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id,
                   char why[static PPN_REASON_MAX + 1])
 {
-    const struct vm_machine *machine = vm_machine_find(host, id);
-    if (!machine || machine->vm.process != VM_PROCESS_NONE)
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance || instance->vm.process != VM_PROCESS_NONE)
         return true;
     if (host->off)
         (void)snprintf(why, PPN_REASON_MAX + 1, "its machine shuts down");
-    return !host->off && host->hooks.room(host->context, &machine->vm.record, why);
+    return !host->off && host->hooks.room(host->context, &instance->vm.record, why);
 }
 
 enum ppn_error vm_host_start(struct vm_host *host, const struct ppn_request_id *id)
@@ -377,20 +377,20 @@ enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id 
         vm_preparation_cancel(preparation);
         return PPN_OK;
     }
-    struct vm_machine *machine = vm_machine_find(host, id);
-    if (!machine)
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance)
         return vm_damaged_find(host, id) ? PPN_ERROR_CONFLICT : PPN_ERROR_NOT_FOUND;
-    if (machine->vm.record.state == PPN_VM_TRASHED)
+    if (instance->vm.record.state == PPN_VM_TRASHED)
         return PPN_ERROR_NOT_FOUND; /* removed already */
-    if (machine->find_tries > 0) {
-        machine->remove_asked = true;
-        machine->remove_reason = reason;
+    if (instance->find_tries > 0) {
+        instance->remove_asked = true;
+        instance->remove_reason = reason;
         return PPN_OK;
     }
-    if (machine->preparation)
-        machine->preparation->cancelled =
+    if (instance->preparation)
+        instance->preparation->cancelled =
             true; /* `removed` follows also if it cannot be recorded */
-    return vm_machine_step(machine, &(struct vm_event){.kind = VM_EVENT_REMOVE, .text = reason});
+    return vm_instance_step(instance, &(struct vm_event){.kind = VM_EVENT_REMOVE, .text = reason});
 }
 
 enum ppn_error vm_host_remove(struct vm_host *host, const struct ppn_request_id *id)
@@ -412,8 +412,8 @@ enum ppn_error vm_host_purge(struct vm_host *host, const struct ppn_request_id *
 void vm_host_off(struct vm_host *host)
 {
     host->off = true;
-    for (uint32_t i = 0; i < host->machine_count; i++)
-        vm_machine_event(host->machines[i], VM_EVENT_HOST_OFF, NULL);
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        vm_instance_event(host->instances[i], VM_EVENT_HOST_OFF, NULL);
 }
 
 bool vm_host_is_off(const struct vm_host *host)
@@ -423,15 +423,15 @@ bool vm_host_is_off(const struct vm_host *host)
 
 bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id)
 {
-    const struct vm_machine *machine = vm_machine_find(host, id);
-    return !machine || vm_machine_written(machine);
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    return !instance || vm_instance_written(instance);
 }
 
 uint32_t vm_host_running(const struct vm_host *host)
 {
     uint32_t count = 0;
-    for (uint32_t i = 0; i < host->machine_count; i++)
-        count += host->machines[i]->vm.process != VM_PROCESS_NONE;
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        count += host->instances[i]->vm.process != VM_PROCESS_NONE;
     return count;
 }
 
@@ -446,21 +446,21 @@ static struct ppn_vm_info damaged_info(const struct vm_damaged *damaged)
 bool vm_host_find(const struct vm_host *host, const struct ppn_request_id *id,
                   struct ppn_vm_info *info)
 {
-    const struct vm_machine *machine = vm_machine_find(host, id);
-    const struct vm_damaged *damaged = machine ? NULL : vm_damaged_find(host, id);
-    if (!machine && !damaged)
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    const struct vm_damaged *damaged = instance ? NULL : vm_damaged_find(host, id);
+    if (!instance && !damaged)
         return false;
-    *info = machine ? vm_info(&machine->vm) : damaged_info(damaged);
+    *info = instance ? vm_info(&instance->vm) : damaged_info(damaged);
     return true;
 }
 
 bool vm_host_guest(const struct vm_host *host, const struct ppn_request_id *id,
                    struct vm_guest *guest)
 {
-    const struct vm_machine *machine = vm_machine_find(host, id);
-    if (!machine)
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance)
         return false;
-    const struct vm_record *record = &machine->vm.record;
+    const struct vm_record *record = &instance->vm.record;
     *guest = (struct vm_guest){.address = record->address};
     memcpy(guest->user, record->user, sizeof(guest->user));
     memcpy(guest->login_secret, record->login_secret, sizeof(guest->login_secret));
@@ -470,9 +470,9 @@ bool vm_host_guest(const struct vm_host *host, const struct ppn_request_id *id,
 uint32_t vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos, uint32_t capacity)
 {
     uint32_t count = 0;
-    for (uint32_t i = 0; i < host->machine_count; i++) {
+    for (uint32_t i = 0; i < host->instance_count; i++) {
         if (count < capacity)
-            infos[count] = vm_info(&host->machines[i]->vm);
+            infos[count] = vm_info(&host->instances[i]->vm);
         count++;
     }
     for (uint32_t i = 0; i < host->damaged_count; i++, count++)
@@ -483,8 +483,8 @@ uint32_t vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos, uin
 
 bool vm_host_uses_image(const struct vm_host *host, const struct ppn_hash *hash)
 {
-    for (uint32_t i = 0; i < host->machine_count; i++)
-        if (ppn_hash_equal(&host->machines[i]->vm.record.image_hash, hash))
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (ppn_hash_equal(&host->instances[i]->vm.record.image_hash, hash))
             return true;
     for (uint32_t i = 0; i < host->preparation_count; i++)
         if (ppn_hash_equal(&host->preparations[i]->record.image_hash, hash))
@@ -499,17 +499,17 @@ bool vm_host_uses_image(const struct vm_host *host, const struct ppn_hash *hash)
 struct vm_host_usage vm_host_usage(const struct vm_host *host)
 {
     struct vm_host_usage usage = {0};
-    for (uint32_t i = 0; i < host->machine_count; i++) {
-        const struct vm_machine *machine = host->machines[i];
-        const struct vm_record *record = &machine->vm.record;
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        const struct vm_instance *instance = host->instances[i];
+        const struct vm_record *record = &instance->vm.record;
         uint64_t memory = vm_host_memory_bytes(record->memory_bytes, record->kvm);
         if (record->state == PPN_VM_TRASHED)
             continue;
         usage.vm_count++;
-        if (record->disk_bytes > machine->disk_used_bytes)
-            usage.disk_bytes += record->disk_bytes - machine->disk_used_bytes;
+        if (record->disk_bytes > instance->disk_used_bytes)
+            usage.disk_bytes += record->disk_bytes - instance->disk_used_bytes;
         bool waits = record->state == PPN_VM_WAITING;
-        if (machine->vm.process == VM_PROCESS_NONE && record->state != PPN_VM_PREPARED && !waits)
+        if (instance->vm.process == VM_PROCESS_NONE && record->state != PPN_VM_PREPARED && !waits)
             continue;
         usage.memory_bytes += memory;
         usage.waiting_bytes += waits ? memory : 0;
@@ -524,69 +524,69 @@ enum ppn_error vm_host_log_read(struct vm_host *host, const struct ppn_request_i
                                 uint64_t offset, uint8_t *bytes, size_t capacity, size_t *size,
                                 uint64_t *next_offset)
 {
-    const struct vm_machine *machine = vm_machine_find(host, id);
-    if (!machine)
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance)
         return PPN_ERROR_NOT_FOUND;
-    return vm_log_read(machine->directory, machine->log_base, offset, bytes, capacity, size,
+    return vm_log_read(instance->directory, instance->log_base, offset, bytes, capacity, size,
                        next_offset);
 }
 
 uint64_t vm_host_log_tail(struct vm_host *host, const struct ppn_request_id *id, uint64_t tail)
 {
-    const struct vm_machine *machine = vm_machine_find(host, id);
-    if (!machine)
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance)
         return 0;
-    uint64_t end = vm_log_end(machine->directory, machine->log_base);
+    uint64_t end = vm_log_end(instance->directory, instance->log_base);
     return end > tail ? end - tail : 0;
 }
 
 static enum ppn_error reach(struct vm_host *host, const struct ppn_request_id *id,
-                            struct vm_machine **machine, struct ppn_failure *failure)
+                            struct vm_instance **instance, struct ppn_failure *failure)
 {
-    *machine = vm_machine_find(host, id);
-    if (!*machine)
+    *instance = vm_instance_find(host, id);
+    if (!*instance)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such VM on this node");
-    if (!lives(*machine) || (*machine)->directory_fd < 0)
+    if (!lives(*instance) || (*instance)->directory_fd < 0)
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s does not run; start it first",
-                        (*machine)->vm.record.name);
+                        (*instance)->vm.record.name);
     return PPN_OK;
 }
 
-static enum ppn_error open_socket(struct vm_machine *machine, const char *name,
+static enum ppn_error open_socket(struct vm_instance *instance, const char *name,
                                   struct vm_console **console, struct ppn_failure *failure)
 {
     char path[VM_SOCKET_PATH];
     if (*console)
         return PPN_OK;
-    vm_socket_path(machine->directory_fd, name, path);
-    return vm_console_open(machine->host->loop, path, console, failure);
+    vm_socket_path(instance->directory_fd, name, path);
+    return vm_console_open(instance->host->loop, path, console, failure);
 }
 
 enum ppn_error vm_host_console_attach(struct vm_host *host, const struct ppn_request_id *id,
                                       const struct vm_viewer_handler *handler, void *context,
                                       struct vm_viewer **viewer, struct ppn_failure *failure)
 {
-    struct vm_machine *machine;
-    enum ppn_error error = reach(host, id, &machine, failure);
+    struct vm_instance *instance;
+    enum ppn_error error = reach(host, id, &instance, failure);
     if (!error)
-        error = open_socket(machine, "console.sock", &machine->console, failure);
+        error = open_socket(instance, "console.sock", &instance->console, failure);
     if (error)
         return error;
-    return vm_console_attach(machine->console, handler, context, viewer, failure);
+    return vm_console_attach(instance->console, handler, context, viewer, failure);
 }
 
 enum ppn_error vm_host_channel_attach(struct vm_host *host, const struct ppn_request_id *id,
                                       const struct vm_viewer_handler *handler, void *context,
                                       struct vm_viewer **viewer, struct ppn_failure *failure)
 {
-    struct vm_machine *machine;
-    enum ppn_error error = reach(host, id, &machine, failure);
+    struct vm_instance *instance;
+    enum ppn_error error = reach(host, id, &instance, failure);
     if (!error)
-        error = open_socket(machine, "channel.sock", &machine->channel, failure);
+        error = open_socket(instance, "channel.sock", &instance->channel, failure);
     if (error)
         return error;
-    if (vm_console_used(machine->channel))
+    if (vm_console_used(instance->channel))
         return ppn_fail(failure, PPN_ERROR_BUSY, "somebody else talks to %s at the moment",
-                        machine->vm.record.name);
-    return vm_console_attach(machine->channel, handler, context, viewer, failure);
+                        instance->vm.record.name);
+    return vm_console_attach(instance->channel, handler, context, viewer, failure);
 }

@@ -6,12 +6,12 @@
 
 #include "os/os_file.h"
 #include "vm/vm_file.h"
-#include "vm/vm_machine.h"
+#include "vm/vm_instance.h"
 
 /* A job has copies of all it needs, since it runs in another thread. */
 struct vm_files_job {
     struct vm_host *host;
-    struct vm_machine *machine; /* NULL: dropped meanwhile */
+    struct vm_instance *instance; /* NULL: dropped meanwhile */
     char root[VM_PATH_MAX + 1];
     char name[PPN_UUID_TEXT];
     char *record; /* NULL: removes the directory */
@@ -55,7 +55,7 @@ static void work(void *context)
 static void done(void *context, bool cancelled)
 {
     struct vm_files_job *job = context;
-    struct vm_machine *machine = job->machine;
+    struct vm_instance *instance = job->instance;
     if (cancelled)
         job->error = ppn_fail(&job->failure, PPN_ERROR_CANCELLED, "ppn-node is stopping");
     bool record = job->record != NULL;
@@ -64,52 +64,52 @@ static void done(void *context, bool cancelled)
     vm_host_job_done(job->host);
     free(job->record);
     free(job);
-    if (!machine)
+    if (!instance)
         return;
-    machine->job = NULL;
+    instance->job = NULL;
     if (record)
-        vm_machine_recorded(machine, error ? &failure : NULL);
+        vm_instance_recorded(instance, error ? &failure : NULL);
     else
-        vm_machine_files_removed(machine, error);
+        vm_instance_files_removed(instance, error);
 }
 
-static enum ppn_error submit(struct vm_machine *machine, char *record)
+static enum ppn_error submit(struct vm_instance *instance, char *record)
 {
     struct vm_files_job *job = calloc(1, sizeof(*job));
     if (!job) {
         free(record);
         return PPN_ERROR_NO_MEMORY;
     }
-    job->host = machine->host;
-    job->machine = machine;
+    job->host = instance->host;
+    job->instance = instance;
     job->record = record;
-    job->ready = machine->vm.record.ready;
-    memcpy(job->root, machine->host->root, sizeof(job->root));
-    memcpy(job->name, machine->uuid, sizeof(job->name));
-    struct os_worker *worker = record ? machine->host->writer : machine->host->worker;
+    job->ready = instance->vm.record.ready;
+    memcpy(job->root, instance->host->root, sizeof(job->root));
+    memcpy(job->name, instance->uuid, sizeof(job->name));
+    struct os_worker *worker = record ? instance->host->writer : instance->host->worker;
     enum ppn_error error = os_worker_submit(worker, work, done, job);
     if (error) {
         free(record);
         free(job);
         return error;
     }
-    machine->job = job;
-    machine->host->jobs++;
+    instance->job = job;
+    instance->host->jobs++;
     return PPN_OK;
 }
 
-enum ppn_error vm_job_record(struct vm_machine *machine)
+enum ppn_error vm_job_record(struct vm_instance *instance)
 {
-    char *text = vm_file_text(&machine->vm.record);
-    return text ? submit(machine, text) : PPN_ERROR_NO_MEMORY;
+    char *text = vm_file_text(&instance->vm.record);
+    return text ? submit(instance, text) : PPN_ERROR_NO_MEMORY;
 }
 
-enum ppn_error vm_job_remove(struct vm_machine *machine)
+enum ppn_error vm_job_remove(struct vm_instance *instance)
 {
-    return submit(machine, NULL);
+    return submit(instance, NULL);
 }
 
 void vm_job_orphan(struct vm_files_job *job)
 {
-    job->machine = NULL;
+    job->instance = NULL;
 }

@@ -12,7 +12,7 @@
 #include "base/limits.h"
 #include "base/name.h"
 #include "os/os_file.h"
-#include "vm/vm_machine.h"
+#include "vm/vm_instance.h"
 #include "vm/vm_seed.h"
 
 enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
@@ -85,7 +85,7 @@ void vm_preparation_recorded(struct vm_preparation *preparation, const struct pp
     if (failure) {
         (void)ppn_fail(&preparation->failure, failure->code, "the VM cannot be recorded: %s",
                        failure->text);
-        vm_machine_drop(vm_machine_find(host, &id));
+        vm_instance_drop(vm_instance_find(host, &id));
         give_up(preparation);
         return;
     }
@@ -106,15 +106,15 @@ static void part_done(struct vm_preparation *preparation)
         give_up(preparation);
         return;
     }
-    struct vm_machine *machine = vm_machine_add(preparation->host, &preparation->record);
-    if (!machine) {
+    struct vm_instance *instance = vm_instance_add(preparation->host, &preparation->record);
+    if (!instance) {
         (void)ppn_fail(&preparation->failure, PPN_ERROR_NO_MEMORY, "out of memory");
         give_up(preparation);
         return;
     }
     preparation->recorded = true;
-    machine->preparation = preparation;
-    vm_machine_record(machine);
+    instance->preparation = preparation;
+    vm_instance_record(instance);
 }
 
 static void on_disk(void *context, const struct os_child_result *result)
@@ -178,8 +178,8 @@ static void seed_done(void *context, bool cancelled)
 
 static bool vm_slot_taken(const struct vm_host *host, uint32_t slot)
 {
-    for (uint32_t i = 0; i < host->machine_count; i++)
-        if (host->machines[i]->vm.record.slot == slot)
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (host->instances[i]->vm.record.slot == slot)
             return true;
     for (uint32_t i = 0; i < host->preparation_count; i++)
         if (host->preparations[i]->record.slot == slot)
@@ -207,8 +207,8 @@ static enum ppn_error choose_address(const struct vm_host *host, bool grouped,
 {
     static struct vm_address taken[2 * PPN_VMS_MAX + VM_NUMBER_LAST];
     uint32_t count = 0;
-    for (uint32_t i = 0; i < host->machine_count; i++)
-        taken[count++] = host->machines[i]->vm.record.address;
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        taken[count++] = host->instances[i]->vm.record.address;
     for (uint32_t i = 0; i < host->preparation_count; i++)
         taken[count++] = host->preparations[i]->record.address;
     for (uint32_t i = 0; i < host->damaged_count; i++)
@@ -257,7 +257,7 @@ static enum ppn_error fill_record(struct vm_host *host, const struct vm_prepare 
     (void)ppn_text_copy(record->image, sizeof(record->image), demand->image);
     while (record->slot < PPN_VMS_MAX && vm_slot_taken(host, record->slot))
         record->slot++;
-    uint32_t count = host->machine_count + host->preparation_count + host->damaged_count;
+    uint32_t count = host->instance_count + host->preparation_count + host->damaged_count;
     if (record->slot == PPN_VMS_MAX || count >= PPN_VMS_MAX)
         return ppn_fail(failure, PPN_ERROR_FULL, "this node has %d VMs already", PPN_VMS_MAX);
     if (record->disk_bytes < image->virtual_bytes)
@@ -336,7 +336,7 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
 {
     const struct ppn_machine_spec *spec = prepare->spec;
     struct vm_image image;
-    struct vm_machine *old = vm_machine_find(host, &spec->id);
+    struct vm_instance *old = vm_instance_find(host, &spec->id);
     if (vm_preparation_find(host, &spec->id))
         return ppn_fail(failure, PPN_ERROR_BUSY, "this VM is being prepared already");
     if (old && (old->vm.record.removing || old->vm.record.state == PPN_VM_TRASHED))

@@ -3,18 +3,18 @@
 
 #include <string.h>
 
-#include "vm/vm_machine.h"
+#include "vm/vm_instance.h"
 
 static enum ppn_error change(struct vm_host *host, enum vm_event_kind kind,
                              const struct ppn_publication *publication)
 {
-    struct vm_machine *machine = vm_machine_find(host, &publication->vm);
-    if (!machine)
+    struct vm_instance *instance = vm_instance_find(host, &publication->vm);
+    if (!instance)
         return vm_preparation_find(host, &publication->vm) ? PPN_ERROR_BUSY : PPN_ERROR_NOT_FOUND;
-    if (machine->preparation || machine->find_tries > 0)
+    if (instance->preparation || instance->find_tries > 0)
         return PPN_ERROR_BUSY;
     struct vm_event event = {.kind = kind, .publication = publication};
-    return vm_machine_step(machine, &event);
+    return vm_instance_step(instance, &event);
 }
 
 enum ppn_error vm_host_publish(struct vm_host *host, const struct ppn_publication *publication)
@@ -33,8 +33,8 @@ enum ppn_error vm_host_unpublish(struct vm_host *host, const struct ppn_publicat
 void vm_host_publications(const struct vm_host *host, struct ppn_publications *publications)
 {
     memset(publications, 0, sizeof(*publications));
-    for (uint32_t i = 0; i < host->machine_count; i++) {
-        const struct vm_record *record = &host->machines[i]->vm.record;
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        const struct vm_record *record = &host->instances[i]->vm.record;
         bool gone = record->removing || record->state == PPN_VM_TRASHED;
         for (uint32_t k = 0; !gone && k < record->publication_count; k++)
             if (publications->count < PPN_PUBLICATIONS_MAX)

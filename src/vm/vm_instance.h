@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The inside of vm_host, shared by its files and nobody else: one VM with its core, its process and
- * its connections (struct vm_machine), and one that is being made (struct vm_preparation). */
+/* Shared by the files of vm_host only. A vm_instance is one VM with its core, its process and
+ * its connections. A vm_preparation is a VM that is being made. */
 
 #include "os/os_child.h"
 #include "os/os_file.h"
@@ -24,14 +24,14 @@ enum {
     VM_LAST_EVENTS_MS = 1000 /* after the exit, for what QEMU still said through QMP */
 };
 
-struct vm_machine {
+struct vm_instance {
     struct vm_host *host;
     struct vm vm;
     char uuid[PPN_UUID_TEXT];
     char directory[VM_PATH_MAX + 1];
     int directory_fd; /* for socket paths; -1 while there is no process */
     uint32_t pending; /* a bit for each vm_update_kind */
-    bool carrying;    /* in vm_machine_continue: what becomes pending now is carried by it */
+    bool carrying;    /* in vm_instance_continue: what becomes pending now is carried by it */
     bool wants_tap;   /* the launch waits for the network's rules */
     bool exited;      /* the process ended; its last QMP events are still awaited */
     uint32_t find_tries;
@@ -40,7 +40,7 @@ struct vm_machine {
     struct os_timer timer; /* the core's deadline */
     struct os_timer retry; /* look for the process again, last events, remove files again */
     struct os_timer write_again;
-    struct os_closure drop; /* the end of a forgotten machine, outside of its own functions */
+    struct os_closure drop; /* frees a removed instance, outside of its own functions */
     struct os_child *process;
     struct os_child *disk;    /* qemu-img, re-making the overlay */
     struct vm_files_job *job; /* the worker writes the record or removes the directory */
@@ -52,7 +52,7 @@ struct vm_machine {
     struct vm_preparation *preparation; /* it ends when the first record is written */
 };
 
-/* A VM on its way to its first record. Disk (child) and seed (worker) are made side by side. */
+/* A VM that has no record yet. Disk (child) and seed (worker) are made side by side. */
 struct vm_preparation {
     struct vm_host *host;
     struct vm_record record;
@@ -63,7 +63,7 @@ struct vm_preparation {
     struct os_child *disk;
     bool seed_pending;
     bool cancelled;
-    bool recorded;              /* waits for its machine's record */
+    bool recorded;              /* waits for the record of its instance */
     struct ppn_failure failure; /* the first one; code PPN_OK: none */
     struct ppn_failure seed_failure;
     uint8_t image[VM_FAT_BYTES];
@@ -105,42 +105,42 @@ struct vm_host {
     struct ppn_instant short_since; /* the disk is full; PPN_NEVER: it is not */
     bool may_start;                 /* it is known what this machine can run */
     bool off;                       /* it shuts down */
-    uint32_t machine_count, preparation_count, damaged_count;
+    uint32_t instance_count, preparation_count, damaged_count;
     uint32_t surplus; /* VMs beyond PPN_VMS_MAX, left alone */
-    struct vm_machine *machines[PPN_VMS_MAX];
+    struct vm_instance *instances[PPN_VMS_MAX];
     struct vm_preparation *preparations[PPN_VMS_MAX];
     struct vm_damaged damaged[PPN_VMS_MAX];
 };
 
-struct vm_machine *vm_machine_find(const struct vm_host *host, const struct ppn_request_id *id);
+struct vm_instance *vm_instance_find(const struct vm_host *host, const struct ppn_request_id *id);
 const struct vm_damaged *vm_damaged_find(const struct vm_host *host,
                                          const struct ppn_request_id *id);
 /* NULL: out of memory. The record is checked. */
-struct vm_machine *vm_machine_add(struct vm_host *host, const struct vm_record *record);
+struct vm_instance *vm_instance_add(struct vm_host *host, const struct vm_record *record);
 /* Into the order of creation. */
-void vm_machines_sort(struct vm_host *host);
+void vm_instances_sort(struct vm_host *host);
 /* Frees it and what it watches; QEMU runs on. */
-void vm_machine_drop(struct vm_machine *machine);
+void vm_instance_drop(struct vm_instance *instance);
 
 /* One event into the core, and its updates carried out. */
-enum ppn_error vm_machine_step(struct vm_machine *machine, const struct vm_event *event);
-void vm_machine_event(struct vm_machine *machine, enum vm_event_kind kind, const char *text);
-/* The first record of a new machine. */
-void vm_machine_record(struct vm_machine *machine);
-bool vm_machine_written(const struct vm_machine *machine);
+enum ppn_error vm_instance_step(struct vm_instance *instance, const struct vm_event *event);
+void vm_instance_event(struct vm_instance *instance, enum vm_event_kind kind, const char *text);
+/* The first record of a new VM. */
+void vm_instance_record(struct vm_instance *instance);
+bool vm_instance_written(const struct vm_instance *instance);
 /* Outcomes of its jobs (vm_jobs.c). */
-void vm_machine_recorded(struct vm_machine *machine, const struct ppn_failure *failure);
-void vm_machine_files_removed(struct vm_machine *machine, enum ppn_error error);
+void vm_instance_recorded(struct vm_instance *instance, const struct ppn_failure *failure);
+void vm_instance_files_removed(struct vm_instance *instance, enum ppn_error error);
 /* Carries out what is pending and may be: after a write, or when the network's rules are there. */
-void vm_machine_continue(struct vm_machine *machine);
+void vm_instance_continue(struct vm_instance *instance);
 /* Takes up the process that holds the lock. */
-void vm_machine_adopt(struct vm_machine *machine);
+void vm_instance_adopt(struct vm_instance *instance);
 
 /* Work on a VM's directory that may block: writes its record; removes the directory. BUSY: too much
  * waits; try again. */
-enum ppn_error vm_job_record(struct vm_machine *machine) PPN_CHECK;
-enum ppn_error vm_job_remove(struct vm_machine *machine) PPN_CHECK;
-/* The machine goes; what its job does is still done. */
+enum ppn_error vm_job_record(struct vm_instance *instance) PPN_CHECK;
+enum ppn_error vm_job_remove(struct vm_instance *instance) PPN_CHECK;
+/* The instance is freed. Its job still runs to the end. */
 void vm_job_orphan(struct vm_files_job *job);
 /* Removes the directory root/name at once for everybody who looks: it gets another name first,
  * which the next start removes if this was cut off. Any thread. */
@@ -151,7 +151,7 @@ enum ppn_error vm_files_remove(const char *root, const char *name,
 /* What the host does by itself (vm_care.c). */
 void vm_care_open(struct vm_host *host);
 void vm_care_close(struct vm_host *host);
-/* Some VM changed: whether one waits to be started. */
+/* Call it when a VM changed. It looks for a VM that waits to be started. */
 void vm_care_look(struct vm_host *host);
 
 /* STATE/vms/UUID. */
@@ -176,7 +176,7 @@ struct vm_preparation *vm_preparation_find(const struct vm_host *host,
                                            const struct ppn_request_id *id);
 /* It ends as soon as its parts do, with CANCELLED and without a trace. */
 void vm_preparation_cancel(struct vm_preparation *preparation);
-/* At close: ends without a word; what it leaves in its directory is swept at the next start. */
+/* At close: ends without calling `done`. The next start removes its directory. */
 void vm_preparation_close(struct vm_preparation *preparation);
 
 /* A job of the worker ended; at close the last one frees the host. */
