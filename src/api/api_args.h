@@ -51,7 +51,7 @@ struct api_who {
  * for a placement question without one. image_hash and image_bytes are for the backend to resolve.
  */
 struct api_run {
-    struct ppn_machine_spec spec;
+    struct ppn_vm_spec spec;
     bool fresh;      /* the client made the id for this very request: nobody can know it yet */
     bool wait_ready; /* answer when the first boot has finished, not when the VM is in service */
 };

@@ -49,7 +49,7 @@ struct ppn_vm_assignment {
 
 /* A whole request. Text and keys are borrowed slices only inside wire; here they are owned copies.
  */
-struct ppn_machine_spec {
+struct ppn_vm_spec {
     struct ppn_request_id id;
     char name[PPN_NAME_MAX + 1];
     char group[PPN_NAME_MAX + 1]; /* VMs of one group reach each other; "": the default group */

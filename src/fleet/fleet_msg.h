@@ -14,7 +14,7 @@
 #include "base/machine.h"
 #include "base/slice.h"
 
-/* The encoded struct ppn_machine_spec, opaque here. Fits one peer frame with room. */
+/* The encoded struct ppn_vm_spec, opaque here. Fits one peer frame with room. */
 enum { FLEET_SPEC_MAX = 96 * 1024 };
 
 /*  X(KIND, number, word)        from -> to; fields used beside `request` */

@@ -22,7 +22,7 @@ ppn_library(node_vms
     LINK ppn_node_peers ppn_placement ppn_fleet ppn_vm ppn_vm_shell ppn_image ppn_api)
 ppn_library(node_api
     SOURCES api/alarms.c api/events.c api/remote.c api/serve.c api/serve_admission.c api/serve_images.c
-        api/serve_login.c api/serve_lost.c api/serve_machines.c api/serve_member.c api/serve_path.c api/serve_publish.c api/versions.c api/views.c
+        api/serve_login.c api/serve_lost.c api/serve_vms.c api/serve_member.c api/serve_path.c api/serve_publish.c api/versions.c api/views.c
     LINK ppn_node_membership ppn_node_mesh ppn_node_vms ppn_api)
 ppn_library(node
     SOURCES advertised.c founded.c node.c notify.c open_membership.c open_vms.c ports.c rejoin.c rejoin_command.c self.c

@@ -111,7 +111,7 @@ const char *vm_host_warning(const struct vm_host *host);
 typedef void vm_prepared_fn(void *context, const struct ppn_request_id *id,
                             const struct ppn_failure *failure);
 struct vm_prepare {
-    const struct ppn_machine_spec *spec; /* copied; demand.image_hash must be set */
+    const struct ppn_vm_spec *spec; /* copied; demand.image_hash must be set */
     bool kvm;
     enum ppn_isolation isolation;
     int64_t created_unix_ms;

@@ -56,7 +56,7 @@ struct vm_instance {
 struct vm_preparation {
     struct vm_host *host;
     struct vm_record record;
-    struct ppn_machine_spec spec;
+    struct ppn_vm_spec spec;
     char directory[VM_PATH_MAX + 1];
     vm_prepared_fn *done;
     void *context;

@@ -233,7 +233,7 @@ static enum ppn_error fill_record(struct vm_host *host, const struct vm_prepare 
                                   const struct vm_image *image, struct vm_record *record,
                                   struct ppn_failure *failure)
 {
-    const struct ppn_machine_spec *spec = prepare->spec;
+    const struct ppn_vm_spec *spec = prepare->spec;
     const struct ppn_demand *demand = &spec->demand;
     *record = (struct vm_record){
         .id = spec->id,
@@ -295,8 +295,7 @@ static enum ppn_error make_directory(struct vm_preparation *preparation,
     return PPN_OK;
 }
 
-static enum ppn_error copy_spec(struct vm_preparation *preparation,
-                                const struct ppn_machine_spec *spec)
+static enum ppn_error copy_spec(struct vm_preparation *preparation, const struct ppn_vm_spec *spec)
 {
     preparation->spec = *spec;
     preparation->spec.user_data = NULL;
@@ -334,7 +333,7 @@ static enum ppn_error begin(struct vm_preparation *preparation, const struct vm_
 enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *prepare,
                                struct ppn_failure *failure)
 {
-    const struct ppn_machine_spec *spec = prepare->spec;
+    const struct ppn_vm_spec *spec = prepare->spec;
     struct vm_image image;
     struct vm_instance *old = vm_instance_find(host, &spec->id);
     if (vm_preparation_find(host, &spec->id))

@@ -54,7 +54,7 @@ static bool key_valid(const char *key)
     return text != NULL;
 }
 
-enum ppn_error vm_seed_check(const struct ppn_machine_spec *spec, struct ppn_failure *failure)
+enum ppn_error vm_seed_check(const struct ppn_vm_spec *spec, struct ppn_failure *failure)
 {
     if (!ppn_name_valid(spec->name))
         return ppn_fail(failure, PPN_ERROR_INVALID,
@@ -80,7 +80,7 @@ enum ppn_error vm_seed_check(const struct ppn_machine_spec *spec, struct ppn_fai
 /* Who may log in: the person's keys, and certificates of the VM's node. */
 static json_t *meta_data(const struct vm_seed *seed, const char *uuid)
 {
-    const struct ppn_machine_spec *spec = seed->spec;
+    const struct ppn_vm_spec *spec = seed->spec;
     json_t *keys = json_array();
     char authority[VM_LOGIN_LINE_MAX];
     vm_login_public(seed->login_secret, VM_LOGIN_AUTHORITY, authority);
@@ -108,7 +108,7 @@ static char *dump(json_t *json, const char *prefix)
 /* The default user and the host key. */
 static char *config_text(const struct vm_seed *seed)
 {
-    const struct ppn_machine_spec *spec = seed->spec;
+    const struct ppn_vm_spec *spec = seed->spec;
     char private[VM_LOGIN_FILE_MAX], public[VM_LOGIN_LINE_MAX];
     vm_login_host_file(seed->login_secret, private);
     vm_login_public(seed->login_secret, VM_LOGIN_HOST, public);
@@ -222,7 +222,7 @@ char *vm_seed_text(const struct vm_seed *seed, enum vm_seed_part part)
 
 enum ppn_error vm_seed_build(const struct vm_seed *seed, uint8_t *image)
 {
-    const struct ppn_machine_spec *spec = seed->spec;
+    const struct ppn_vm_spec *spec = seed->spec;
     static const char empty[] = "#cloud-config\n{}\n";
     char *meta = vm_seed_text(seed, VM_SEED_META);
     char *vendor = vm_seed_text(seed, VM_SEED_VENDOR);

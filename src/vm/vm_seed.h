@@ -19,14 +19,13 @@
 #include "vm/vm_address.h"
 
 struct vm_seed {
-    const struct ppn_machine_spec *spec; /* one that vm_seed_check took */
-    const uint8_t *login_secret;         /* vm_login.h */
-    struct vm_address address;           /* not set: no network card */
+    const struct ppn_vm_spec *spec; /* one that vm_seed_check took */
+    const uint8_t *login_secret;    /* vm_login.h */
+    struct vm_address address;      /* not set: no network card */
 };
 
 /* Checks what a person gave: user name, keys, user-data. INVALID names the field. */
-enum ppn_error vm_seed_check(const struct ppn_machine_spec *spec,
-                             struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error vm_seed_check(const struct ppn_vm_spec *spec, struct ppn_failure *failure) PPN_CHECK;
 
 enum vm_seed_part { VM_SEED_META, VM_SEED_VENDOR, VM_SEED_NETWORK };
 

@@ -57,7 +57,7 @@ static void demand_fields(struct wire_codec *c, struct ppn_demand *demand)
     wire_end(c);
 }
 
-static void user_data(struct wire_codec *c, struct ppn_machine_spec *spec)
+static void user_data(struct wire_codec *c, struct ppn_vm_spec *spec)
 {
     struct ppn_slice data = ppn_slice(spec->user_data, spec->user_data_size);
     if (!wire_present(c, spec->user_data != NULL))
@@ -77,7 +77,7 @@ static void assignment_fields(struct wire_codec *c, struct ppn_vm_assignment *as
     wire_bytes(c, assignment->signature, sizeof(assignment->signature));
 }
 
-static void spec_fields(struct wire_codec *c, struct ppn_machine_spec *spec)
+static void spec_fields(struct wire_codec *c, struct ppn_vm_spec *spec)
 {
     wire_message(c, MACHINE_MAJOR, 14);
     wire_bytes(c, spec->id.bytes, PPN_REQUEST_ID_SIZE);
@@ -97,14 +97,14 @@ static void spec_fields(struct wire_codec *c, struct ppn_machine_spec *spec)
     wire_end(c);
 }
 
-enum ppn_error wire_spec_encode(const struct ppn_machine_spec *spec, struct ppn_writer *writer)
+enum ppn_error wire_spec_encode(const struct ppn_vm_spec *spec, struct ppn_writer *writer)
 {
     struct wire_codec c = wire_writing(writer);
-    spec_fields(&c, (struct ppn_machine_spec *)spec);
+    spec_fields(&c, (struct ppn_vm_spec *)spec);
     return wire_finish(&c);
 }
 
-enum ppn_error wire_spec_decode(struct ppn_slice bytes, struct ppn_machine_spec *spec)
+enum ppn_error wire_spec_decode(struct ppn_slice bytes, struct ppn_vm_spec *spec)
 {
     struct wire_codec c = wire_reading(bytes, &spec_limits);
     memset(spec, 0, sizeof(*spec));

@@ -16,12 +16,12 @@ enum {
 };
 
 /* The image's hash may be zero (not resolved yet). */
-enum ppn_error wire_spec_encode(const struct ppn_machine_spec *spec,
+enum ppn_error wire_spec_encode(const struct ppn_vm_spec *spec,
                                 struct ppn_writer *writer) PPN_CHECK;
 
 /* spec->user_data points into `bytes` (borrowed; NULL when there is none): copy it before the bytes
  * go away. Everything else is copied. SSH keys must be one line of printable ASCII. */
-enum ppn_error wire_spec_decode(struct ppn_slice bytes, struct ppn_machine_spec *spec) PPN_CHECK;
+enum ppn_error wire_spec_decode(struct ppn_slice bytes, struct ppn_vm_spec *spec) PPN_CHECK;
 
 /* All VMs of one node and their published ports under the digest that its load announces:
  * [1, digest, [vm...], [publication...]]. What a newer

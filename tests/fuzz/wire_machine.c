@@ -30,8 +30,7 @@ static enum ppn_error encode_list(const struct list *list, struct ppn_writer *wr
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct ppn_slice input = ppn_slice(data, size);
-    FUZZ_ROUND_TRIP(struct ppn_machine_spec, wire_spec_decode, wire_spec_encode, WIRE_SPEC_MAX,
-                    input);
+    FUZZ_ROUND_TRIP(struct ppn_vm_spec, wire_spec_decode, wire_spec_encode, WIRE_SPEC_MAX, input);
     FUZZ_ROUND_TRIP(struct list, decode_list, encode_list, WIRE_VM_LIST_MAX, input);
     return 0;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Between the files of the API's backend: serve_publish.c is about published ports, serve.c answers from what is known, serve_machines.c is
+/* Between the files of the API's backend: serve_publish.c is about published ports, serve.c answers from what is known, serve_vms.c is
  * about VMs, serve_login.c about logging in to them, serve_admission.c about who is a member, serve_images.c about images, serve_path.c
  * about ways. */
 

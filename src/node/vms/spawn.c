@@ -136,7 +136,7 @@ static void commit_row(struct node_spawn *spawn, const struct fleet_action *acti
 static struct ppn_slice sign_spec(const struct node_pool *pool, const struct fleet_action *action,
                                   uint8_t bytes[static WIRE_SPEC_MAX])
 {
-    static struct ppn_machine_spec spec;
+    static struct ppn_vm_spec spec;
     struct ppn_writer writer = ppn_writer(bytes, WIRE_SPEC_MAX);
     enum ppn_error error = wire_spec_decode(action->message->spec, &spec);
     PPN_ASSERT(error == PPN_OK); /* it was encoded here */

@@ -33,8 +33,8 @@ struct node_spawn_origin {
 struct run {
     struct node_spawn_origin *origin;
     struct run *next;
-    struct api_request *request;  /* NULL: went away */
-    struct ppn_machine_spec spec; /* user_data owned */
+    struct api_request *request; /* NULL: went away */
+    struct ppn_vm_spec spec;     /* user_data owned */
     bool fresh, wait_ready, placement_only;
     bool resolving; /* the image, or a member's list of VMs, is being looked for */
     struct node_directory_wait list;
@@ -113,7 +113,7 @@ static void free_ranking(struct ranking *ranking)
 
 static void choose_candidates(struct node_spawn_origin *origin, const struct fleet_action *action)
 {
-    static struct ppn_machine_spec spec;
+    static struct ppn_vm_spec spec;
     struct fleet_event event = {.kind = FLEET_EVENT_CANDIDATES, .request = action->request};
     char reason[PPN_REASON_MAX + 1] = "the stored request is damaged";
     struct ppn_node_id chosen[FLEET_CANDIDATES_MAX];

@@ -33,7 +33,7 @@ struct work {
     struct ppn_request_id id;
     struct ppn_node_id origin;
     uint32_t attempt;
-    struct ppn_machine_spec spec; /* IMAGE, DISK: user_data owned */
+    struct ppn_vm_spec spec; /* IMAGE, DISK: user_data owned */
     bool emulated;
     uint32_t percent;
 };
@@ -160,7 +160,7 @@ static void describe_self(struct node_spawn_target *target, struct placement_nod
 /* The one who sent it, whose connection proved who it is, signed that this node is to run the VM.
  */
 static bool is_assigned_by(const struct node_pool *pool, const struct fleet_action *action,
-                           const struct ppn_machine_spec *spec)
+                           const struct ppn_vm_spec *spec)
 {
     struct node_assignment_about about = {&pool->network, &spec->id, spec->name, spec->group,
                                           &pool->identity.id};
@@ -207,7 +207,7 @@ static enum ppn_error refuse(enum ppn_error code, const char *text,
 static enum ppn_error check_fit(struct node_spawn_target *target, const struct fleet_action *action,
                                 struct fleet_reserve *reserve, char why[static PPN_REASON_MAX + 1])
 {
-    static struct ppn_machine_spec spec;
+    static struct ppn_vm_spec spec;
     static struct ppn_profile profile;
     struct placement_node self;
     struct ppn_load load;

@@ -290,7 +290,7 @@ Test(body, a_run_is_read_whole)
                 "\"ssh_keys\":[\"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI "
                 "me\"],\"user_data_base64\":\"eA==\"}",
                 true);
-    const struct ppn_machine_spec *spec = &seen.run.spec;
+    const struct ppn_vm_spec *spec = &seen.run.spec;
     cr_assert_eq(seen.calls, 1);
     cr_assert_eq(spec->id.bytes[15], 9);
     cr_assert_str_eq(spec->demand.image, "debian-12.1");

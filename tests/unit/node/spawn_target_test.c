@@ -213,7 +213,7 @@ static enum ppn_error answer_to(const struct ppn_node_id *origin, const struct p
                                 uint32_t attempt, const uint8_t *secret_key)
 {
     static uint8_t bytes[FLEET_SPEC_MAX];
-    struct ppn_machine_spec spec = {.id = {{9}}, .name = "web", .demand.image = "debian-12"};
+    struct ppn_vm_spec spec = {.id = {{9}}, .name = "web", .demand.image = "debian-12"};
     struct node_assignment_about about = {&pool.network, &spec.id, spec.name, spec.group, &self};
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     node_assignment_sign(&about, named, attempt, secret_key, &spec.assignment);
@@ -247,7 +247,7 @@ static uint32_t fetched_for(const struct ppn_node_id *member)
     struct node_spawn_target *target = open_target();
     fetches = 0;
     for (uint8_t i = 1; i <= 2; i++) {
-        struct ppn_machine_spec spec = {.id = {{i}}, .name = "web", .demand.image = "debian-12"};
+        struct ppn_vm_spec spec = {.id = {{i}}, .name = "web", .demand.image = "debian-12"};
         struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
         spec.demand.image_hash.bytes[0] = i;
         cr_assert_eq(wire_spec_encode(&spec, &writer), PPN_OK);

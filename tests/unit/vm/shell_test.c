@@ -168,9 +168,9 @@ Test(argv, hostile_words)
     cr_expect_eq(vm_argv_build(&argv, &config), PPN_ERROR_INVALID);
 }
 
-static struct ppn_machine_spec *spec(void)
+static struct ppn_vm_spec *spec(void)
 {
-    static struct ppn_machine_spec value;
+    static struct ppn_vm_spec value;
     memset(&value, 0, sizeof(value));
     cr_assert_eq(ppn_request_id_parse(UUID, &value.id), PPN_OK);
     (void)ppn_text_copy(value.name, sizeof(value.name), "web");
@@ -178,7 +178,7 @@ static struct ppn_machine_spec *spec(void)
     return &value;
 }
 
-static void add_key(struct ppn_machine_spec *value, const char *key)
+static void add_key(struct ppn_vm_spec *value, const char *key)
 {
     (void)ppn_text_copy(value->ssh_keys[value->ssh_key_count++], PPN_SSH_KEY_TEXT_MAX + 1, key);
 }
@@ -191,7 +191,7 @@ static const struct vm_address seven_two = {
     .ipv6 = {0xfd, 0x5b, 0, 1, 0, 2, 0, 7, [15] = 2},
 };
 
-static json_t *part(const struct ppn_machine_spec *value, enum vm_seed_part which)
+static json_t *part(const struct ppn_vm_spec *value, enum vm_seed_part which)
 {
     struct vm_seed seed = {value, login_secret, seven_two};
     char *text = vm_seed_text(&seed, which);
@@ -212,7 +212,7 @@ static const char *string_at(json_t *root, const char *key)
 
 Test(seed, documents)
 {
-    struct ppn_machine_spec *value = spec();
+    struct ppn_vm_spec *value = spec();
     add_key(value, "ssh-ed25519 AAAA \"]}\\n: ada");
     json_t *meta = part(value, VM_SEED_META);
     cr_expect_str_eq(string_at(meta, "instance-id"), UUID);
@@ -265,17 +265,17 @@ Test(seed, hostile_fields)
     struct ppn_failure failure = {0};
     static const char *const keys[] = {"", "a\nruncmd: [x]", "\x1b[2J", "\xff\xfe", "# x"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-        struct ppn_machine_spec *value = spec();
+        struct ppn_vm_spec *value = spec();
         add_key(value, keys[i]);
         cr_expect_eq(vm_seed_check(value, &failure), PPN_ERROR_INVALID, "key %zu", i);
     }
     static const char *const users[] = {"Ada", "-ada", "ada:x", "ada\n", "a b"};
     for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++) {
-        struct ppn_machine_spec *value = spec();
+        struct ppn_vm_spec *value = spec();
         (void)ppn_text_copy(value->user, sizeof(value->user), users[i]);
         cr_expect_eq(vm_seed_check(value, &failure), PPN_ERROR_INVALID, "%s", users[i]);
     }
-    struct ppn_machine_spec *value = spec();
+    struct ppn_vm_spec *value = spec();
     value->user_data_size = PPN_USER_DATA_MAX + 1;
     cr_expect_eq(vm_seed_check(value, &failure), PPN_ERROR_TOO_BIG);
     cr_expect_eq(vm_seed_check(spec(), &failure), PPN_OK);
@@ -284,7 +284,7 @@ Test(seed, hostile_fields)
 Test(seed, largest_one_fits)
 {
     static uint8_t image[VM_FAT_BYTES];
-    struct ppn_machine_spec *value = spec();
+    struct ppn_vm_spec *value = spec();
     struct vm_seed seed = {value, login_secret, seven_two};
     char key[PPN_SSH_KEY_TEXT_MAX + 1];
     memset(key, '"', sizeof(key)); /* the worst for JSON */

@@ -165,7 +165,7 @@ static void on_prepared(void *context, const struct ppn_request_id *id,
     t.prepared = true;
 }
 
-static void prepare(const struct ppn_machine_spec *spec)
+static void prepare(const struct ppn_vm_spec *spec)
 {
     struct ppn_failure failure = {0};
     struct vm_prepare what = {
@@ -276,7 +276,7 @@ static bool log_holds(const struct ppn_request_id *id, const char *wanted)
     return said(id, wanted) > 0;
 }
 
-static void describe(struct ppn_machine_spec *spec, const char *user_data_path)
+static void describe(struct ppn_vm_spec *spec, const char *user_data_path)
 {
     static const char user_data[] = "#cloud-config\nwrite_files:\n  - path: /run/hello\n"
                                     "    content: hello from user-data\nruncmd:\n"
@@ -304,7 +304,7 @@ static void describe(struct ppn_machine_spec *spec, const char *user_data_path)
     spec->user_data_size = sizeof(user_data) - 1;
 }
 
-static void first_life(const char *directory, const struct ppn_machine_spec *spec, char **lines)
+static void first_life(const char *directory, const struct ppn_vm_spec *spec, char **lines)
 {
     static const char *const wanted[] = {"hostname web",
                                          "user ada",
@@ -345,7 +345,7 @@ static void first_life(const char *directory, const struct ppn_machine_spec *spe
         fail("a stop that was asked for has no reason, and ready stays");
 }
 
-static void second_life(const struct ppn_machine_spec *spec)
+static void second_life(const struct ppn_vm_spec *spec)
 {
     begin("second start to QMP running");
     must(vm_host_start(t.host, &spec->id), NULL);
@@ -357,7 +357,7 @@ static void second_life(const struct ppn_machine_spec *spec)
 }
 
 /* QEMU is killed from outside; nobody asks for a start. */
-static void crash(const struct ppn_machine_spec *spec)
+static void crash(const struct ppn_vm_spec *spec)
 {
     pid_t pid = 0;
     int pidfd = -1;
@@ -375,7 +375,7 @@ static void crash(const struct ppn_machine_spec *spec)
     end();
 }
 
-static void into_the_trash(const struct ppn_machine_spec *spec)
+static void into_the_trash(const struct ppn_vm_spec *spec)
 {
     t.removed = false;
     must(vm_host_remove(t.host, &spec->id), NULL);
@@ -384,7 +384,7 @@ static void into_the_trash(const struct ppn_machine_spec *spec)
         os_loop_turn(t.loop);
 }
 
-static void last_life(const struct ppn_machine_spec *spec)
+static void last_life(const struct ppn_vm_spec *spec)
 {
     begin("kill and remove: in the trash");
     must(vm_host_kill(t.host, &spec->id), NULL);
@@ -405,7 +405,7 @@ static void last_life(const struct ppn_machine_spec *spec)
 int main(int argc, char **argv)
 {
     struct ppn_failure failure = {0};
-    static struct ppn_machine_spec spec;
+    static struct ppn_vm_spec spec;
     if (argc < 3)
         return 2;
     t.step = "opening";

@@ -223,7 +223,7 @@ Test(wire_facts, golden_load)
 
 Test(wire_machine, a_spec_comes_back_whole)
 {
-    static struct ppn_machine_spec spec, back;
+    static struct ppn_vm_spec spec, back;
     static uint8_t bytes[WIRE_SPEC_MAX];
     for (int maximal = 0; maximal < 2; maximal++) {
         struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));

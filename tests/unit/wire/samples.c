@@ -102,7 +102,7 @@ struct ppn_load sample_load(bool maximal)
     return load;
 }
 
-void sample_spec(struct ppn_machine_spec *spec, bool maximal)
+void sample_spec(struct ppn_vm_spec *spec, bool maximal)
 {
     memset(spec, 0, sizeof(*spec));
     memset(spec->id.bytes, 0x17, sizeof(spec->id.bytes));
@@ -202,7 +202,7 @@ static enum ppn_error decode_load(struct ppn_slice bytes)
 
 static enum ppn_error decode_spec(struct ppn_slice bytes)
 {
-    static struct ppn_machine_spec spec;
+    static struct ppn_vm_spec spec;
     return wire_spec_decode(bytes, &spec);
 }
 
@@ -323,7 +323,7 @@ static void add_facts(struct samples *samples, bool maximal)
 
 static void add_machines(struct samples *samples, bool maximal)
 {
-    static struct ppn_machine_spec spec;
+    static struct ppn_vm_spec spec;
     static struct ppn_vm_info vms[PPN_VMS_MAX];
     static struct ppn_publications published;
     struct ppn_writer writer = start();

@@ -35,6 +35,6 @@ void samples_free(struct samples *samples);
 
 struct ppn_profile sample_profile(bool maximal);
 struct ppn_load sample_load(bool maximal);
-void sample_spec(struct ppn_machine_spec *spec, bool maximal);
+void sample_spec(struct ppn_vm_spec *spec, bool maximal);
 struct ppn_vm_info sample_vm(bool maximal);
 struct wire_settings sample_settings(bool maximal);

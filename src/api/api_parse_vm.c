@@ -39,7 +39,7 @@ static bool ssh_key_valid(const char *key)
     return false;
 }
 
-static void read_keys(struct api_fields *fields, struct ppn_machine_spec *spec)
+static void read_keys(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     json_t *keys = api_field_take(fields, "ssh_keys");
     if (keys == NULL)
@@ -62,7 +62,7 @@ static void read_keys(struct api_fields *fields, struct ppn_machine_spec *spec)
 }
 
 /* As text, or as base64 where it is no UTF-8 (compressed user data). */
-static void read_user_data(struct api_fields *fields, struct ppn_machine_spec *spec)
+static void read_user_data(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     json_t *plain = api_field_take(fields, "user_data");
     json_t *coded = api_field_take(fields, "user_data_base64");
@@ -91,7 +91,7 @@ out:
     json_decref(coded);
 }
 
-static void read_user(struct api_fields *fields, struct ppn_machine_spec *spec)
+static void read_user(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     (void)ppn_text_copy(spec->user, sizeof(spec->user), "ppn");
     api_field_text(fields, "user", spec->user, sizeof(spec->user));
@@ -107,7 +107,7 @@ static void read_user(struct api_fields *fields, struct ppn_machine_spec *spec)
                         PPN_USER_MAX);
 }
 
-static void read_password(struct api_fields *fields, struct ppn_machine_spec *spec)
+static void read_password(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     api_field_text(fields, "password_hash", spec->password_hash, sizeof(spec->password_hash));
     if (spec->password_hash[0] != '\0' &&
@@ -138,7 +138,7 @@ static void read_isolation(struct api_fields *fields, struct ppn_demand *demand)
         api_fields_fail(fields, "\"isolation_min\" tcg needs \"allow_emulation\" true");
 }
 
-static void read_network(struct api_fields *fields, struct ppn_machine_spec *spec)
+static void read_network(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     bool network = true;
     api_field_bool(fields, "network", &network);
@@ -153,7 +153,7 @@ static void read_network(struct api_fields *fields, struct ppn_machine_spec *spe
                                 "VM's console is its way in");
 }
 
-static void read_restart(struct api_fields *fields, struct ppn_machine_spec *spec)
+static void read_restart(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     char word[16] = "always";
     api_field_text(fields, "restart", word, sizeof(word));
@@ -180,7 +180,7 @@ static void read_id(struct api_fields *fields, struct ppn_request_id *id, bool n
 
 /* "debian-12" becomes "debian-12-3f9ac": unique enough to try, and derived from the id, so that a
  * repeated request asks for the same name. */
-static void default_name(struct ppn_machine_spec *spec)
+static void default_name(struct ppn_vm_spec *spec)
 {
     static const char alphabet[] = "abcdefghijkmnpqrstuvwxyz23456789";
     char stem[PPN_NAME_MAX - NAME_SUFFIX];
@@ -198,7 +198,7 @@ static void default_name(struct ppn_machine_spec *spec)
 }
 
 /* Those in no other group are in the default group. Its name says the same. */
-static void read_group(struct api_fields *fields, struct ppn_machine_spec *spec)
+static void read_group(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     api_field_name(fields, "group", false, spec->group, sizeof(spec->group));
     if (strcmp(spec->group, "default") == 0)
@@ -208,7 +208,7 @@ static void read_group(struct api_fields *fields, struct ppn_machine_spec *spec)
 static enum ppn_error parse(const struct api_call *call, struct api_run *run, bool question,
                             struct ppn_failure *failure)
 {
-    struct ppn_machine_spec *spec = &run->spec;
+    struct ppn_vm_spec *spec = &run->spec;
     struct ppn_demand *demand = &spec->demand;
     struct api_fields fields = api_fields_open(call->body, failure);
     demand->memory_bytes = memory_bytes_default;
