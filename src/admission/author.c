@@ -67,8 +67,8 @@ static uint64_t seal_of_parents(const struct admission *log, const struct admiss
     return seal;
 }
 
-static void past_of_parents(const struct admission *log, const struct admission_entry *entry,
-                            struct admission_ancestors *ancestors)
+static void ancestors_of_parents(const struct admission *log, const struct admission_entry *entry,
+                                 struct admission_ancestors *ancestors)
 {
     struct admission_attempt attempt = {.entry = *entry};
     struct ppn_hash missing;
@@ -80,7 +80,7 @@ static void past_of_parents(const struct admission *log, const struct admission_
 static void fill_seal(const struct admission *log, struct admission_entry *entry)
 {
     struct admission_ancestors ancestors;
-    past_of_parents(log, entry, &ancestors);
+    ancestors_of_parents(log, entry, &ancestors);
     entry->as.seal_of.number = entry->seal + 1;
     entry->as.seal_of.members = admission_seal_members(log, &ancestors);
     admission_ancestors_free(&ancestors);

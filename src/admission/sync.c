@@ -20,8 +20,8 @@ void admission_sync_have(const struct admission *log, struct admission_sync_have
 
 /* All entries that the peer surely has: those that it named and this log knows, with their
  * ancestors. */
-static void known_past(const struct admission *log, const struct admission_sync_have *have,
-                       struct admission_ancestors *ancestors)
+static void known_ancestors(const struct admission *log, const struct admission_sync_have *have,
+                            struct admission_ancestors *ancestors)
 {
     uint32_t known[ADMISSION_SYNC_HAVE_MAX], count = 0;
     for (uint32_t i = 0; i < have->id_count; i++)
@@ -56,7 +56,7 @@ enum ppn_error admission_sync_answer(const struct admission *log,
     if (ppn_hash_equal(&digest, &have->digest))
         return PPN_OK;
     struct admission_ancestors ancestors;
-    known_past(log, have, &ancestors);
+    known_ancestors(log, have, &ancestors);
     for (uint32_t i = ancestors.base; i < log->count; i++) {
         if (!admission_ancestors_include(&ancestors, i) && !add(log, batch, i))
             break;

@@ -441,26 +441,26 @@ json_t *api_json_row(const struct api_placement_row *row)
     return made(&m);
 }
 
-static json_t *json_way(const struct api_way_view *way)
+static json_t *json_candidate(const struct api_candidate_view *candidate)
 {
     struct maker m = maker();
     if (m.failed)
         return NULL;
-    add_text(&m, "path", way->path);
-    add_text(&m, "endpoint", way->endpoint);
-    add_text(&m, "relay", way->relay);
-    add_text(&m, "state", way->state);
-    add_text(&m, "reason", way->reason);
-    if (way->round_trip_us >= 0)
-        add_i64(&m, "round_trip_us", way->round_trip_us);
-    if (way->loss_per_mille >= 0)
-        add_i64(&m, "loss_per_mille", way->loss_per_mille);
-    if (way->answered_ms_ago >= 0)
-        add_i64(&m, "answered_ms_ago", way->answered_ms_ago);
-    add_u64(&m, "asked", way->asked);
-    add_u64(&m, "answered", way->answered);
-    if (way->mtu != 0)
-        add_u64(&m, "mtu", way->mtu);
+    add_text(&m, "path", candidate->path);
+    add_text(&m, "endpoint", candidate->endpoint);
+    add_text(&m, "relay", candidate->relay);
+    add_text(&m, "state", candidate->state);
+    add_text(&m, "reason", candidate->reason);
+    if (candidate->round_trip_us >= 0)
+        add_i64(&m, "round_trip_us", candidate->round_trip_us);
+    if (candidate->loss_per_mille >= 0)
+        add_i64(&m, "loss_per_mille", candidate->loss_per_mille);
+    if (candidate->answered_ms_ago >= 0)
+        add_i64(&m, "answered_ms_ago", candidate->answered_ms_ago);
+    add_u64(&m, "asked", candidate->asked);
+    add_u64(&m, "answered", candidate->answered);
+    if (candidate->mtu != 0)
+        add_u64(&m, "mtu", candidate->mtu);
     return made(&m);
 }
 
@@ -489,12 +489,12 @@ json_t *api_json_path(const struct api_path_view *path)
     if (path->mtu != 0)
         add_u64(&m, "mtu", path->mtu);
     add_text(&m, "relay", path->relay);
-    json_t *ways = json_array();
-    for (uint32_t i = 0; i < path->way_count && ways != NULL; i++) {
-        if (json_array_append_new(ways, json_way(&path->ways[i])) != 0)
+    json_t *candidates = json_array();
+    for (uint32_t i = 0; i < path->candidate_count && candidates != NULL; i++) {
+        if (json_array_append_new(candidates, json_candidate(&path->candidates[i])) != 0)
             m.failed = true;
     }
-    add(&m, "ways", ways);
+    add(&m, "ways", candidates);
     return made(&m);
 }
 

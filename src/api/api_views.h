@@ -180,10 +180,10 @@ struct api_placement_row {
     const char *reason; /* why not, with numbers; or what puts it behind others */
 };
 
-enum { API_WAYS_MAX = 16 };
+enum { API_CANDIDATES_MAX = 16 };
 
-/* A way that was tried. */
-struct api_way_view {
+/* A candidate path that was tried. */
+struct api_candidate_view {
     const char *path;         /* as of a node */
     const char *endpoint;     /* the node's, or its mailbox at the relay */
     const char *relay;        /* name; or NULL */
@@ -208,11 +208,12 @@ struct api_path_view {
     uint64_t received_bytes, sent_bytes;
     const char *reason;   /* why this path, in words */
     const char *advice;   /* what the person can do; or NULL */
-    int64_t since_ms_ago; /* that way is used; -1: nothing is probed there, or nothing is proven */
+    int64_t since_ms_ago; /* the path is used; -1: nothing is probed there, or nothing is proven */
     uint32_t mtu;         /* of packets inside the mesh to that node; 0: as the interface has */
     const char *relay;    /* name; or NULL */
-    uint32_t way_count;
-    struct api_way_view ways[API_WAYS_MAX]; /* the one in use first, then the best first */
+    uint32_t candidate_count;
+    struct api_candidate_view
+        candidates[API_CANDIDATES_MAX]; /* the one in use first, then the best first */
 };
 
 struct api_login_view {

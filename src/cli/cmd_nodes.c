@@ -160,28 +160,28 @@ static void age_line(const struct cli *cli, const json_t *answer, const char *ke
 }
 
 /* All that was tried. */
-static void print_ways(const struct cli *cli, const json_t *ways)
+static void print_candidates(const struct cli *cli, const json_t *candidates)
 {
     static const char *const heads[] = {"TRIED",       "VIA",   "ENDPOINT",
                                         ">ROUND TRIP", ">LOSS", "RESULT"};
     struct cli_table table;
     size_t index;
-    json_t *way;
-    if (json_array_size(ways) == 0)
+    json_t *candidate;
+    if (json_array_size(candidates) == 0)
         return;
     cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
-    json_array_foreach(ways, index, way)
+    json_array_foreach(candidates, index, candidate)
     {
         char rtt[CLI_TEXT_MAX], loss[CLI_TEXT_MAX];
-        bool used = strcmp(cli_text(way, "state"), "used") == 0;
-        milliseconds(cli_number(way, "round_trip_us", -1), rtt);
-        percent(cli_number(way, "loss_per_mille", -1), loss);
-        cli_cell(&table, used ? CLI_GREEN : CLI_PLAIN, "%s", cli_text(way, "path"));
-        cli_cell(&table, CLI_PLAIN, "%s", cli_text(way, "relay"));
-        cli_cell(&table, CLI_PLAIN, "%s", cli_text(way, "endpoint"));
+        bool used = strcmp(cli_text(candidate, "state"), "used") == 0;
+        milliseconds(cli_number(candidate, "round_trip_us", -1), rtt);
+        percent(cli_number(candidate, "loss_per_mille", -1), loss);
+        cli_cell(&table, used ? CLI_GREEN : CLI_PLAIN, "%s", cli_text(candidate, "path"));
+        cli_cell(&table, CLI_PLAIN, "%s", cli_text(candidate, "relay"));
+        cli_cell(&table, CLI_PLAIN, "%s", cli_text(candidate, "endpoint"));
         cli_cell(&table, CLI_PLAIN, "%s", rtt);
         cli_cell(&table, CLI_PLAIN, "%s", loss);
-        cli_cell(&table, used ? CLI_GREEN : CLI_DIM, "%s", cli_text(way, "reason"));
+        cli_cell(&table, used ? CLI_GREEN : CLI_DIM, "%s", cli_text(candidate, "reason"));
     }
     (void)printf("\n");
     cli_table_print(cli, &table, stdout);
@@ -216,7 +216,7 @@ int cmd_why(struct cli *cli, int argc, char **argv)
     }
     line(cli, "why", cli_text(answer, "reason"));
     line(cli, "to do", cli_text(answer, "advice"));
-    print_ways(cli, json_object_get(answer, "ways"));
+    print_candidates(cli, json_object_get(answer, "ways"));
 out:
     json_decref(answer);
     return cli_finish(code);

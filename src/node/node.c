@@ -331,7 +331,7 @@ static void wait_for_port(struct node *node, const struct ppn_failure *failure)
     os_timer_after(&node->port_timer, ppn_seconds(PORT_AGAIN_S));
 }
 
-static void open_door(struct node *node)
+static void open_join_port(struct node *node)
 {
     struct ppn_failure failure = {0};
     enum ppn_error error = node_join_server_listen(node->flows.join_server, &failure);
@@ -346,7 +346,7 @@ static void open_rest(void *context)
 {
     struct node *node = context;
     if (!node_join_server_up(node->flows.join_server))
-        open_door(node);
+        open_join_port(node);
     if (!node_mesh_started(node->flows.mesh))
         open_mesh(node);
     else if (!node_peers_up(node->flows.peers) &&
@@ -417,7 +417,7 @@ static void become_member(struct node *node)
         node_fatal(&node->pool, "start", failure.text);
         return;
     }
-    open_door(node);
+    open_join_port(node);
     /* Somebody may have been revoked while this node was off. Before it talks to any peer it asks a
      * seed for the log, outside the mesh; a joiner has just done that. */
     if (joined || admission_member_count(node->pool.log) < 2 ||

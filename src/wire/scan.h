@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The gate in front of every msgpack decoder: walks untrusted bytes once, without allocating and
+/* Runs before every msgpack decoder. It walks untrusted bytes once, without allocating and
  * without recursion, and says whether they are one well-formed item within the given bounds. It
  * exists because msgpack-c believes the counts in the headers: five bytes "array of 2^32 - 1" make
  * it reserve gigabytes. Here a container's count is checked against the bytes that are left before

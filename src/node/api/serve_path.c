@@ -29,10 +29,10 @@ struct answer {
     char relay[PPN_NAME_MAX + 1];
     struct {
         char endpoint[OS_ENDPOINT_TEXT], relay[PPN_NAME_MAX + 1], reason[SENTENCE_MAX];
-    } candidates[API_WAYS_MAX];
+    } candidates[API_CANDIDATES_MAX];
 };
 
-_Static_assert((int)API_WAYS_MAX >= (int)PATH_CANDIDATES_MAX, "every candidate is shown");
+_Static_assert((int)API_CANDIDATES_MAX >= (int)PATH_CANDIDATES_MAX, "every candidate is shown");
 
 static bool through_relay(const struct path_candidate *candidate)
 {
@@ -130,14 +130,14 @@ static void why_not(const struct answer *answer, const struct path_candidate *ca
 
 static void fill_candidate(struct answer *answer, const struct path_candidate *candidate)
 {
-    uint32_t index = answer->view.way_count++;
-    struct api_way_view *view = &answer->view.ways[index];
+    uint32_t index = answer->view.candidate_count++;
+    struct api_candidate_view *view = &answer->view.candidates[index];
     char *endpoint = answer->candidates[index].endpoint, *relay = answer->candidates[index].relay;
     os_endpoint_text(candidate->endpoint.port != 0 ? &candidate->endpoint : &candidate->relay,
                      endpoint);
     name_relay(answer, candidate, relay);
     why_not(answer, candidate, relay, answer->candidates[index].reason);
-    *view = (struct api_way_view){
+    *view = (struct api_candidate_view){
         .path = path_class_name(candidate->class),
         .endpoint = endpoint,
         .relay = relay[0] != '\0' ? relay : NULL,
@@ -160,7 +160,8 @@ static void fill_candidates(struct answer *answer)
     const struct path_candidate *used = path_current(answer->core);
     if (used != NULL)
         fill_candidate(answer, used);
-    for (int class = PATH_LAN; answer->view.way_count < answer->core->candidate_count; class ++) {
+    for (int class = PATH_LAN; answer->view.candidate_count < answer->core->candidate_count;
+         class ++) {
         for (size_t i = 0; i < answer->core->candidate_count; i++) {
             const struct path_candidate *candidate = &answer->core->candidates[i];
             if (candidate != used && candidate->class == (enum path_class) class)
