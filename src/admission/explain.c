@@ -85,10 +85,31 @@ static void describe_vm(const struct admission *log, const struct admission_vm *
     snprintf(text, 320, "says that the VM %s of %.100s belongs to %.100s", id, home, to);
 }
 
+static void describe_admin_remove(const struct admission *log,
+                                  const struct admission_admin_remove *act, char text[static 320])
+{
+    char who[128];
+    key_words(log, &act->key, who);
+    if (act->has_trust_until)
+        snprintf(text, 320, "removes %s and voids what it did after its entry %llu", who,
+                 (unsigned long long)act->trust_until);
+    else
+        snprintf(text, 320, "removes %s", who);
+}
+
+static void describe_device(const struct admission *log, const struct admission_device *act,
+                            char text[static 320])
+{
+    char who[128];
+    struct admission_key node = admission_node_key(&act->node);
+    key_words(log, &node, who);
+    snprintf(text, 320, "adds the device %s at %s", act->name, who);
+}
+
 static void describe_act(const struct admission *log, const struct admission_entry *entry,
                          char text[static 320])
 {
-    char print[PPN_FINGERPRINT_TEXT], who[128];
+    char print[PPN_FINGERPRINT_TEXT];
     switch (entry->kind) {
     case ADMISSION_GENESIS:
         snprintf(text, 320, "founds the network %s with %u root key%s", entry->as.genesis.network,
@@ -120,12 +141,7 @@ static void describe_act(const struct admission *log, const struct admission_ent
                  (entry->as.admin_add.powers & ADMISSION_POWER_ROOT) != 0 ? " and a root key" : "");
         return;
     case ADMISSION_ADMIN_REMOVE:
-        key_words(log, &entry->as.admin_remove.key, who);
-        if (entry->as.admin_remove.has_trust_until)
-            snprintf(text, 320, "removes %s and voids what it did after its entry %llu", who,
-                     (unsigned long long)entry->as.admin_remove.trust_until);
-        else
-            snprintf(text, 320, "removes %s", who);
+        describe_admin_remove(log, &entry->as.admin_remove, text);
         return;
     case ADMISSION_REKEY:
         snprintf(text, 320, "changes its own WireGuard key");
@@ -146,12 +162,9 @@ static void describe_act(const struct admission *log, const struct admission_ent
     case ADMISSION_RIGHTS:
         describe_rights(log, &entry->as.rights, text);
         return;
-    case ADMISSION_DEVICE: {
-        struct admission_key node = admission_node_key(&entry->as.device.node);
-        key_words(log, &node, who);
-        snprintf(text, 320, "adds the device %s at %s", entry->as.device.name, who);
+    case ADMISSION_DEVICE:
+        describe_device(log, &entry->as.device, text);
         return;
-    }
     case ADMISSION_VM:
         describe_vm(log, &entry->as.vm, text);
         return;
