@@ -4,7 +4,7 @@ add_custom_target(sim_commit
     COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DOUT=${CMAKE_CURRENT_BINARY_DIR}/sim_commit.h
         -P ${CMAKE_CURRENT_SOURCE_DIR}/commit.cmake
     BYPRODUCTS ${CMAKE_CURRENT_BINARY_DIR}/sim_commit.h)
-add_executable(ppn-sim ppn_sim.c scenario.c scenario_print.c world.c world_heap.c world_net.c world_story.c
+add_executable(ppn-sim ppn_sim.c samples.c scenario.c scenario_print.c world.c world_heap.c world_net.c world_story.c
     control.c control_disk.c control_faults.c control_log.c control_log_people.c
     control_people.c control_play.c paths_make.c paths_net.c paths_play.c paths_world.c)
 target_link_libraries(ppn-sim PRIVATE ppn_flags ppn_gossip ppn_wg ppn_admission ppn_fleet

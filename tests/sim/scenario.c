@@ -8,9 +8,9 @@
 #include "base/assert.h"
 #include "control_play.h"
 #include "paths_play.h"
+#include "samples.h"
 
 enum {
-    SAMPLES_MAX = 4096,
     NODES_DEFAULT = 16,
     WARM_NODES = 2000,
     WARM_SETTLE_S = 60,
@@ -24,11 +24,6 @@ enum {
     DEAD_MOST_MS = 10000,
     KILLED_MOST_MS = 1500,
     MEMBERSHIP_MOST = 700
-};
-
-struct samples {
-    double ms[SAMPLES_MAX];
-    uint32_t count;
 };
 
 struct run {
@@ -50,27 +45,6 @@ static void broken(struct run *run, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(run->result->first_broken, SCENARIO_BROKEN_MAX, format, arguments);
     va_end(arguments);
-}
-
-static void sample(struct samples *samples, struct ppn_instant from, struct ppn_instant to)
-{
-    if (samples->count < SAMPLES_MAX)
-        samples->ms[samples->count++] = (double)(to.ns - from.ns) / 1e6;
-}
-
-static int compare_double(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return x < y ? -1 : x > y;
-}
-
-static double percentile(struct samples *samples, uint32_t percent)
-{
-    if (samples->count == 0)
-        return -1;
-    qsort(samples->ms, samples->count, sizeof(*samples->ms), compare_double);
-    uint32_t at = (samples->count * percent + 99) / 100;
-    return samples->ms[at == 0 ? 0 : at - 1];
 }
 
 static void count_from_here(struct run *run)
@@ -172,9 +146,9 @@ static void fault_sample(struct run *run, uint32_t node)
         broken(run, "%s was never dead everywhere", n->name);
         return;
     }
-    sample(&run->suspect, n->fault_at, n->first_suspect);
-    sample(&run->verdict, n->fault_at, n->first_lost);
-    sample(&run->everywhere, n->fault_at, everywhere);
+    samples_add(&run->suspect, n->fault_at, n->first_suspect);
+    samples_add(&run->verdict, n->fault_at, n->first_lost);
+    samples_add(&run->everywhere, n->fault_at, everywhere);
 }
 
 /* Hosts are cut one after another and come back. With many nodes several at once, far apart. */
@@ -240,10 +214,10 @@ static void play_update(struct run *run)
         }
         if (seen < w->running)
             broken(run, "an update of %s reached %u of %u", w->nodes[node].name, seen, w->running);
-        sample(&updates, from, w->now);
+        samples_add(&updates, from, w->now);
         world_run_for(w, ppn_seconds(3));
     }
-    run->result->update_ms = percentile(&updates, 50);
+    run->result->update_ms = samples_percentile(&updates, 50);
 }
 
 /* Half of the network is cut off for a minute, or for `minutes`. */
@@ -268,8 +242,8 @@ static void play_partition(struct run *run)
     }
     if (all_out < 0)
         broken(run, "a half was not lost to the other in %lld s", (long long)seconds);
-    sample(&run->everywhere, (struct ppn_instant){0},
-           ppn_after((struct ppn_instant){0}, ppn_ms((int64_t)all_out)));
+    samples_add(&run->everywhere, (struct ppn_instant){0},
+                ppn_after((struct ppn_instant){0}, ppn_ms((int64_t)all_out)));
     for (uint32_t i = 0; i < w->options.nodes; i++)
         w->nodes[i].group = 0;
     struct ppn_instant healed = w->now;
@@ -519,11 +493,11 @@ static void measure(struct run *run)
             (double)(w->packets_of[kind] - run->packets_from[kind]) / node_seconds;
         r->packets_per_node_s[0] += r->packets_per_node_s[kind];
     }
-    r->first_suspect_p50_ms = percentile(&run->suspect, 50);
-    r->first_suspect_p99_ms = percentile(&run->suspect, 99);
-    r->first_verdict_p50_ms = percentile(&run->verdict, 50);
-    r->dead_everywhere_p50_ms = percentile(&run->everywhere, 50);
-    r->dead_everywhere_p99_ms = percentile(&run->everywhere, 99);
+    r->first_suspect_p50_ms = samples_percentile(&run->suspect, 50);
+    r->first_suspect_p99_ms = samples_percentile(&run->suspect, 99);
+    r->first_verdict_p50_ms = samples_percentile(&run->verdict, 50);
+    r->dead_everywhere_p50_ms = samples_percentile(&run->everywhere, 50);
+    r->dead_everywhere_p99_ms = samples_percentile(&run->everywhere, 99);
     r->steps = w->steps;
     r->packets = w->packets;
     r->touched = 0;
