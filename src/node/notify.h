@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Who must hear of what: one function per kind of news, so that the flow in which it happens does
- * not know who cares. */
+/* Passes news to the flows that need it, with one function for each kind of news. So a flow does
+ * not need to know who uses its news. */
 
 #include "base/id.h"
 #include "node/membership/gossip.h"

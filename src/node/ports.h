@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The ports of this node are kept from other users of the machine, also while it is away. */
+/* Keeps other users of the machine from binding the ports of this node, also while the daemon
+ * does not run. */
 
 #include "node/pool/options.h"
 #include "os/os_port_guard.h"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What this node says of itself: host facts, VMs, images, labels, collected now and then and given
- * to gossip when they changed enough to matter to others. */
+/* Collects the profile and the load of this node: facts of the host, VMs, images and labels.
+ * Gossip gets them when they have changed enough to matter to others. */
 
 #include "base/error.h"
 #include "base/facts.h"

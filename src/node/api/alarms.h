@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What is proven to be wrong, in words for people. What the admission log proves is read from it
- * each time and kept nowhere, so a restart loses nothing; a key in two machines shows again when
- * the two speak again. */
+/* Alarms tell people about faults that are proven. They are not stored. Those about the
+ * admission log are read from the log each time, so a restart loses none. The alarm about one
+ * key on two machines returns when both machines send again. */
 
 #include "admission/query_alarms.h"
 #include "api/api_views.h"

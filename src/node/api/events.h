@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* `ppn events`: everybody who watches, and what they are told. */
+/* Sends events to the clients that run `ppn events`. */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The API's backend: questions to flows, answers to typed views. */
+/* The backend of the API. It asks the flows, and answers with typed views. */
 
 #include "api/api_backend.h"
 #include "base/error.h"

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Between the files of the API's backend: serve_publish.c is about published ports, serve.c answers from what is known, serve_vms.c is
- * about VMs, serve_login.c about logging in to them, serve_admission.c about who is a member, serve_images.c about images, serve_path.c
- * about ways. */
+/* Shared by the files of the API's backend, serve*.c. Each of them answers the requests about
+ * the topic in its name; serve.c answers from what this node already knows. */
 
 #include "api/api_backend.h"
 #include "node/api/flows.h"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Programs of different age and one log: a program that meets an entry of a version that it does
- * not know takes nothing that follows it, so it would hear of no revocation any more. */
+/* Members may run different versions of PPN. A program that does not know the version of an
+ * entry accepts no later entry, so it would miss all later revocations. */
 
 #include "base/error.h"
 #include "base/slice.h"

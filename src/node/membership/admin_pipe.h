@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The inner half of an admin's session: a connection to the part of this node's API that is for
- * admins (serve.c lists it). The outer half, the encrypted channel, is its owner's. */
+/* Connects the session of an admin to the part of this node's API that is for admins (serve.c
+ * lists it). The caller owns the encrypted channel to the admin. */
 
 #include "base/error.h"
 #include "base/slice.h"

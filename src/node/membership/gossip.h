@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Gossip core <-> UDP socket on the mesh address and view tables. */
+/* Runs the gossip core. It sends and receives its UDP packets on the mesh address, and keeps its
+ * view in the store. */
 
 #include "base/error.h"
 #include "gossip/gossip.h"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The joiner's end of the join channel: goes round the seeds with backoff and jitter until one
- * answers, shows who asks whom, waits to be admitted, takes the log. A member that has lost every
- * other one asks in the same way and learns what it missed. */
+/* The joiner's end of the join channel. It tries the seeds in turn, with backoff and jitter,
+ * until one answers. Then it shows who asks whom, waits to be admitted, and receives the log. A
+ * member that reaches no other member uses it, too, to get the entries that it missed. */
 
 #include <stdbool.h>
 

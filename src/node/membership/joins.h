@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Machines that ask to become members: the table of those that wait, on whichever member they
- * knocked, told to every member so that any of them can show it and the one with the admin key can
- * decide. A row lives as long as its knocking goes on. */
+/* The table of machines that wait to be admitted. Each join request is sent to all members, so
+ * any member can show it, and the one with the admin key can decide. A row stays as long as the
+ * machine repeats its request. */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Admission core <-> store: what was accepted is made durable and then obeyed. log_sync.h tells the
- * other members. */
+/* Runs the admission core. An accepted entry is first written to the store, and then takes
+ * effect. log_sync.h sends it to the other members. */
 
 #include "admission/admission.h"
 #include "admission/author.h"

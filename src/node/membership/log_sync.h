@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The log <-> other members: new entries are pushed to everybody who may hear them; what a lost
- * connection or a restart left out is asked for again. */
+/* Exchanges the admission log with other members. It pushes new entries to all who may have
+ * them. It asks for the entries that this node missed because of a lost connection or a restart. */
 
 #include <stdint.h>
 

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A new WireGuard key for this node, without a moment in which a crash leaves it without one.
+/* Gives this node a new WireGuard key. A crash at any moment leaves it with a key that works.
  *
- * The new key is durable beside the old one before the log names it. Which of the two the device
- * has follows the log: at a start that names the new one, and a second or two after the entry was
- * committed (so that it still reaches the others by the old one). The old key is kept until
- * somebody met this node by the new one. As long as nobody did, the two take turns: a member that
- * has not heard of the entry is met by the old key, hears of it, and then knows the new one. */
+ * The new key is written beside the old one before the log names it. The device gets the new key
+ * at a start where the log names it, or a second or two after the entry was committed. That
+ * delay lets the entry reach the others with the old key.
+ *
+ * The old key is kept until a member has reached this node with the new one. Until then the
+ * device uses the two keys in turn, so a member that missed the entry can still get it. */
 
 #include <stdbool.h>
 #include <stdint.h>

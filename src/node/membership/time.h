@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The time that leases are judged by, and the clocks of the members: each is asked for its own now
- * and then, in a PING whose PONG carries it, and clocks.h says which is wrong. */
+/* The time that decides when leases end. This node asks each member for its time now and then:
+ * the PONG to a PING carries it. clocks.h finds out which clock is wrong. */
 
 #include "base/time.h"
 #include "node/membership/clocks.h"

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Labels that an admin gave a machine when it was admitted, over those that the machine gives
- * itself. The log's win: a machine can neither take off nor fake what an admin said of it, because
- * every node lays the log's labels over what it hears. */
+/* A machine has labels that it gives itself, and labels that an admin gave it in the log. Every
+ * node lets those of the log win, so a machine can neither remove nor change them. */
 
 #include "admission/entry.h"
 #include "base/facts.h"

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a person told ppn-node: command line over configuration file over what the state directory
- * remembers. Parsing only; nothing here opens a socket or touches the state directory. */
+/* The options of ppn-node. The command line wins over the configuration file, and the file wins
+ * over the stored settings. This file only parses: it opens no socket and does not touch the
+ * state directory. */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Everybody's VMs: this node's own, and what each member said of its own when it was asked last. */
+/* The list of all VMs in the pool: those of this node, and the last list that each member sent
+ * of its own. */
 
 #include "api/api_args.h"
 #include "base/error.h"

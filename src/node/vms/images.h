@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The image store <-> members: serving chunks, and fetching what this node lacks. */
+/* Sends chunks of images to other members, and fetches the images that this node lacks. */
 
 #include "base/error.h"
 #include "base/facts.h"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* An address of a LAN that one of several machines answers for. Which one, each computes for itself
- * from what gossip says: nobody is asked, so nobody has to be there to answer. Two that differ for a
- * moment do no harm, because both send connections to the same VM. Pure. */
+/* Chooses which of several machines answers for an address of a LAN. Each machine computes that
+ * from gossip and asks nobody. If two disagree for a moment, that does no harm, because both
+ * send connections to the same VM. Pure. */
 
 #include <stdbool.h>
 #include <stdint.h>

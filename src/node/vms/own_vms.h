@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* This node's VMs: vm_host <-> the image store and the members, who ask for the list. */
+/* The VMs of this node. It connects vm_host to the image store, and sends the list of VMs to
+ * members that ask for it. */
 
 #include "base/error.h"
 #include "node/vms/vm_owner.h"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What one member may have of this node's room for VMs, so that whoever breaks into one machine
- * cannot fill the others. Members with the right `operate` have no such limit: they may remove
- * everybody's VMs anyway. */
+/* Limits how much of this node's room for VMs one member may use, so that an attacker on one
+ * machine cannot fill the others. Members with the right `operate` have no limit, because they
+ * may remove all VMs anyway. */
 
 #include <stdbool.h>
 #include <stdint.h>

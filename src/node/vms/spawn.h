@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The life of a request for a VM: the fleet core <-> store and members. What the core asks of this
- * node is done by spawn_origin.h where a person asked for the VM, and by spawn_target.h where it is
- * to run; they answer by events. */
+/* Runs the fleet core, which handles requests for VMs. It stores the rows of the core and
+ * carries its messages. spawn_origin.h does the work on the node where a person asked, and
+ * spawn_target.h on the node that is to run the VM. Both answer with events. */
 
 #include "base/error.h"
 #include "fleet/fleet.h"

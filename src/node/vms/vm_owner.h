@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A VM anywhere in the pool, and what follows from who asked for it: who may handle it, and what
- * counts of what is said of it (vm_word.h). Members may lie about their VMs. */
+/* Decides by the owner of a VM who may handle it, and which member is believed about it
+ * (vm_word.h). Members may lie about their VMs. */
 
 #include <stdbool.h>
 #include <stdint.h>
