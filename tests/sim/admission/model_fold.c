@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "model_authority.h"
 
 struct state {
@@ -511,8 +512,11 @@ static void add_member(struct state *s, uint32_t index, int64_t now)
     char hex[PPN_HEX_MAX];
     ppn_hex(made->member.id.bytes, PPN_ID_SIZE, hex);
     snprintf(made->member.name, sizeof made->member.name, "%s", asked);
-    for (int digits = 4; name_taken(s->fold, made->member.name) && digits <= 32; digits *= 2)
-        snprintf(made->member.name, sizeof made->member.name, "%s-%.*s", asked, digits, hex);
+    for (int digits = 4; name_taken(s->fold, made->member.name) && digits <= 32; digits *= 2) {
+        int size =
+            snprintf(made->member.name, sizeof made->member.name, "%s-%.*s", asked, digits, hex);
+        PPN_ASSERT(size > 0);
+    }
     s->fold->member_count++;
 }
 
