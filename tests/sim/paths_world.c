@@ -99,12 +99,33 @@ static uint32_t relay_of(const struct paths_world *w, const struct path_candidat
     return UINT32_MAX;
 }
 
-static void tell(struct paths_world *w, uint32_t a, uint32_t b)
+/* Why the event changed the path. `had` and `has`: whether one was proven before, and is now. */
+static const char *cause(const struct path_event *event, bool had, bool has)
+{
+    static const char *const causes[] = {
+        [PATH_TICK] = "pings on the old path got no answer",
+        [PATH_CANDIDATES] = "the peer names other endpoints",
+        [PATH_PONG] = "a ping was answered there",
+        [PATH_MAILBOX_IS] = "the relay names another mailbox",
+        [PATH_BOUND] = "the relay took the bind",
+        [PATH_STALE] = "the relay refused an old counter",
+        [PATH_TOO_BIG] = "a ping was too large for the own network",
+        [PATH_HEARD] = "the peer's ping came from another endpoint",
+        [PATH_WIREGUARD] = "WireGuard follows the peer's packets",
+        [PATH_PROBE_REQUESTED] = "the peer says that it moved",
+        [PATH_NETWORK_CHANGED] = "its own network changed, or it slept",
+    };
+    if (event->kind == PATH_PONG && had && has)
+        return "a ping was answered there, and this path is better";
+    return causes[event->kind];
+}
+
+static void tell(struct paths_world *w, uint32_t a, uint32_t b, const struct path_event *event)
 {
     static const char *const names[] = {"lan", "public", "punched", "relayed by n"};
     struct paths_link *link = paths_link(w, a, b);
     int class = paths_class(w, a, b);
-    bool any = class >= 0;
+    bool any = class >= 0, had = link->told_any;
     uint32_t relay = any ? relay_of(w, path_current(&link->core)) : UINT32_MAX;
     if (any == link->told_any && (!any || (class == (int)link->told && relay == link->told_relay)))
         return;
@@ -118,7 +139,7 @@ static void tell(struct paths_world *w, uint32_t a, uint32_t b)
             a, b, any ? names[class] : "nothing proven");
     if (relay != UINT32_MAX)
         fprintf(w->story, "%u", relay);
-    fprintf(w->story, "\n");
+    fprintf(w->story, ", because %s\n", cause(event, had, any));
 }
 
 static void ask(struct paths_world *w, uint32_t a, uint32_t b, const struct path_update *update)
@@ -165,7 +186,7 @@ static void step(struct paths_world *w, uint32_t a, uint32_t b, const struct pat
     link->deadline = path_deadline(&link->core);
     if (ppn_due(link->deadline, w->net.now))
         paths_broken(w, "n%u has a deadline for n%u that is over", a, b);
-    tell(w, a, b);
+    tell(w, a, b, event);
 }
 
 /* ---- what nodes say of themselves ---- */
