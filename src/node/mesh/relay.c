@@ -120,7 +120,8 @@ static void compute(void *context)
         made++;
         if (wire_path_key(&pool->network, pool->identity.secret_key, &pool->identity.id, &entry->id,
                           &pair) != PPN_OK)
-            sodium_memzero(&pair, sizeof(pair)); /* an id that is no key is nobody's */
+            randombytes_buf(&pair,
+                            sizeof(pair)); /* the id is no key, so nobody may know this one */
         wire_path_relay_key(&pair, &entry->key);
         sodium_memzero(&pair, sizeof(pair));
         entry->has_key = true;
