@@ -26,7 +26,7 @@ ppn_library(node_api
     LINK ppn_node_membership ppn_node_mesh ppn_node_vms ppn_api)
 ppn_library(node
     SOURCES advertised.c founded.c node.c notify.c open_membership.c open_vms.c ports.c rejoin.c rejoin_command.c self.c
-        steady_load.c
+        offer.c
     LINK ppn_node_api ppn_host)
 
 add_executable(ppn-node main.c)

@@ -20,7 +20,6 @@
 #include "node/mesh/filter.h"
 #include "node/mesh/mesh.h"
 #include "node/mesh/relay.h"
-#include "node/notify.h"
 #include "node/peers/peers.h"
 #include "node/pool/loans.h"
 #include "node/pool/settings.h"

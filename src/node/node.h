@@ -11,6 +11,7 @@
 #include "node/api/flows.h"
 #include "wire/peer.h"
 
+struct node_change;
 struct node_link;
 struct node_self;
 struct node_serve;
@@ -31,7 +32,13 @@ struct node {
 enum ppn_error node_start(struct node *node, struct ppn_failure *failure) PPN_CHECK;
 void node_stop(struct node *node);
 
-/* ---- notify.c ---- */
+/* ---- notify.c: passes news to the flows that need it, so that no flow must know them ---- */
+
+/* Hooks (node_gossip_hooks, node_log_hooks); context: struct node. */
+void node_notify_gossip(void *context, const struct node_change *change);
+void node_notify_resumed(void *context);
+void node_notify_members(void *context, const struct ppn_node_id *added, uint32_t added_count,
+                         const struct ppn_node_id *removed, uint32_t removed_count);
 
 /* Frames that open something or belong to the connection, to the flow that owns their kind.
  * UNSUPPORTED: nobody knows the kind; another error: what the frame carries is malformed. */

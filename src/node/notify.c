@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: ISC
-#include "node/notify.h"
 
 #include "base/endpoint.h"
 #include "base/log.h"

@@ -11,7 +11,6 @@
 #include "node/membership/time.h"
 #include "node/mesh/mesh.h"
 #include "node/node.h"
-#include "node/notify.h"
 
 /* ---- what the flows of membership tell ---- */
 

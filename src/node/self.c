@@ -17,14 +17,12 @@
 #include "node/membership/log.h"
 #include "node/mesh/mesh.h"
 #include "node/mesh/relay.h"
+#include "node/offer.h"
 #include "node/pool/labels.h"
-#include "node/steady_load.h"
 #include "node/vms/images.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn_target.h"
-#include "os/os_address.h"
 #include "os/os_net.h"
-#include "vm/vm_tap.h"
 #include "wire/facts.h"
 
 enum {
@@ -49,47 +47,23 @@ struct node_self {
     size_t said_profile_size, said_load_size;
 };
 
-static void add_candidate(struct ppn_profile *profile, const uint8_t address[static 16],
-                          uint16_t port, enum ppn_endpoint_kind kind)
-{
-    if (profile->candidate_count == PPN_ENDPOINTS_MAX)
-        return;
-    struct ppn_candidate *candidate = &profile->candidates[profile->candidate_count];
-    memcpy(candidate->endpoint.address, address, 16);
-    candidate->endpoint.port = port;
-    candidate->kind = kind;
-    for (uint32_t i = 0; i < profile->candidate_count; i++) {
-        if (os_endpoint_equal(&profile->candidates[i].endpoint, &candidate->endpoint))
-            return;
-    }
-    profile->candidate_count++;
-}
-
-/* Public addresses first: they are the ones a person configured. */
 static void collect_candidates(struct node_self *self)
 {
-    const struct node_options *options = &self->flows->pool->options;
-    struct ppn_profile *profile = &self->flows->pool->profile;
-    struct os_net_addresses addresses;
-    struct ppn_failure failure = {0};
-    profile->candidate_count = 0;
-    struct ppn_endpoint advertised[PPN_ENDPOINTS_MAX];
-    uint32_t count = node_advertised_list(self->advertised, advertised);
-    for (uint32_t i = 0; i < count; i++)
-        add_candidate(profile, advertised[i].address, advertised[i].port, PPN_ENDPOINT_PUBLIC);
-    if (os_net_addresses(&addresses, &failure) != PPN_OK)
-        return;
-    for (uint32_t i = 0; i < addresses.count; i++) {
-        const struct os_net_address *address = &addresses.list[i];
-        bool ours = strcmp(address->interface, options->interface) == 0 ||
-                    strncmp(address->interface, VM_TAP_PREFIX, sizeof(VM_TAP_PREFIX) - 1) == 0;
-        if (address->up && !address->loopback && !address->link_local && !address->temporary &&
-            !ours)
-            add_candidate(profile, address->address, options->listen.port, PPN_ENDPOINT_LAN);
-    }
-    struct ppn_endpoint seen;
-    if (options->advertise_count == 0 && node_mesh_seen(self->flows->mesh, &seen))
-        add_candidate(profile, seen.address, seen.port, PPN_ENDPOINT_OBSERVED);
+    struct node_pool *pool = self->flows->pool;
+    struct ppn_endpoint advertised[PPN_ENDPOINTS_MAX], observed;
+    struct os_net_addresses own;
+    struct node_offer_endpoints known = {
+        .advertised = advertised,
+        .advertised_count = node_advertised_list(self->advertised, advertised),
+        .own = &own,
+        .mesh = pool->options.interface,
+        .port = pool->options.listen.port,
+    };
+    if (os_net_addresses(&own, NULL) != PPN_OK)
+        own.count = 0;
+    if (pool->options.advertise_count == 0 && node_mesh_seen(self->flows->mesh, &observed))
+        known.observed = &observed;
+    node_offer_endpoints(&known, &pool->profile);
 }
 
 /* An IPv4 address of the machine itself, not of a router before it. IPv6 tells nothing: at home it
@@ -104,21 +78,12 @@ static bool has_public_address(const struct ppn_profile *profile)
     return false;
 }
 
-static void merge_labels(struct node_self *self)
+/* What `ppn set` said wins over the configuration file. */
+static void collect_labels(struct node_pool *pool)
 {
-    const struct node_options *options = &self->flows->pool->options;
-    struct ppn_profile *profile = &self->flows->pool->profile;
-    profile->label_count = self->flows->pool->settings.label_count;
-    memcpy(profile->labels, self->flows->pool->settings.labels, sizeof(profile->labels));
-    for (uint32_t i = 0; i < options->label_count; i++) {
-        bool known = false;
-        for (uint32_t k = 0; k < profile->label_count; k++)
-            known |= strcmp(profile->labels[k].key, options->labels[i].key) == 0;
-        if (!known && profile->label_count < PPN_LABELS_MAX)
-            profile->labels[profile->label_count++] = options->labels[i];
-    }
-    while (profile->label_count > 0 && !wire_labels_fit(profile->labels, profile->label_count))
-        profile->label_count--;
+    pool->profile.label_count = 0;
+    node_offer_labels(pool->settings.labels, pool->settings.label_count, &pool->profile);
+    node_offer_labels(pool->options.labels, pool->options.label_count, &pool->profile);
 }
 
 static void collect_load(struct node_self *self)
@@ -127,14 +92,13 @@ static void collect_load(struct node_self *self)
     struct vm_host_usage usage = vm_host_usage(node_own_vms_host(self->flows->own_vms));
     struct fleet_reserve promised = node_spawn_target_reserved(self->flows->spawn_target);
     host_fill_load("", self->flows->pool->options.state_dir, load);
-    load->memory_reserved_bytes = usage.memory_bytes + promised.memory_bytes +
-                                  self->flows->pool->options.memory_reserve_bytes;
-    load->vcpus_reserved = usage.vcpus + promised.vcpus;
+    load->memory_reserved_bytes = self->flows->pool->options.memory_reserve_bytes;
+    load->vcpus_reserved = 0;
+    node_offer_reserve(usage.memory_bytes, usage.vcpus, usage.disk_bytes, load);
+    node_offer_reserve(promised.memory_bytes, promised.vcpus, promised.disk_bytes, load);
     load->vm_count = usage.vm_count;
     load->disk_failed = store_disk_error(self->flows->pool->store) != PPN_OK;
     load->vm_digest = node_own_vms_digest(self->flows->own_vms);
-    uint64_t growth = usage.disk_bytes + promised.disk_bytes;
-    load->disk_free_bytes = load->disk_free_bytes > growth ? load->disk_free_bytes - growth : 0;
 }
 
 static void publish(struct node_self *self)
@@ -167,7 +131,7 @@ static void collect(void *context)
 {
     struct node_self *self = context;
     collect_candidates(self);
-    merge_labels(self);
+    collect_labels(self->flows->pool);
     self->flows->pool->profile.cordoned = self->flows->pool->settings.cordoned;
     self->flows->pool->profile.link = host_link("");
     host_cloud("", has_public_address(&self->flows->pool->profile),

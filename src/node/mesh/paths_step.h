@@ -3,7 +3,7 @@
 
 /* One step of the path core of a member. Carries out the updates that it returns. */
 
-#include "node/mesh/paths_internal.h"
+#include "node/mesh/paths_data.h"
 
 struct member_path *node_paths_find(const struct node_paths *paths, const struct ppn_node_id *id);
 /* The member whose relay has that address, or NULL. */
