@@ -14,6 +14,8 @@
 enum {
     NFT_TIMEOUT_S = 10,
     CHECK_PERIOD_S = 60, /* for messages of the kernel that got lost */
+    RETRY_MIN_MS = 1000,
+    RETRY_MAX_MS = 300 * 1000,
     PROBLEM_MAX = 120
 };
 _Static_assert((int)OS_NFT_TEXT_MAX + (int)OS_NFT_LINE_MAX <= (int)OS_CHILD_STDIN_MAX,
@@ -30,7 +32,7 @@ struct os_nft_table {
     bool stands;
     char *text; /* that nft was given last */
     size_t size;
-    uint32_t failures; /* to load it, in a row */
+    struct ppn_instant fails_since; /* PPN_NEVER: the last loading did not fail */
     struct ppn_mends mends;
     char problem[PROBLEM_MAX];
 };
@@ -43,10 +45,20 @@ static void load_after(struct os_nft_table *table, struct ppn_duration delay)
         os_timer_after(&table->load, delay);
 }
 
+/* It waits as long as loading has failed so far. The number of failures says nothing: each update
+ * is tried at once, and a start brings many. */
+static struct ppn_duration retry_after(struct os_nft_table *table)
+{
+    struct ppn_instant now = os_now(table->loop);
+    table->fails_since = ppn_earlier(table->fails_since, now);
+    int64_t ms = ppn_to_ms(ppn_between(table->fails_since, now));
+    return ppn_ms(ms < RETRY_MIN_MS ? RETRY_MIN_MS : ms > RETRY_MAX_MS ? RETRY_MAX_MS : ms);
+}
+
 /* The old text may stand still, so the next one is loaded even if it equals the one that failed. */
 static void failed(struct os_nft_table *table, const char *why)
 {
-    struct ppn_duration wait = ppn_retry_after(++table->failures);
+    struct ppn_duration wait = retry_after(table);
     (void)snprintf(table->problem, sizeof table->problem, "%.*s", (int)strcspn(why, "\n"), why);
     ppn_log(PPN_LOG_WARN, "firewall", "table=%s cause=\"%s\" again_s=%lld", table->config.name,
             table->problem, (long long)ppn_to_ms(wait) / 1000);
@@ -66,7 +78,7 @@ static void on_nft(void *context, const struct os_child_result *result)
         failed(table, result->err.size > 0 ? (const char *)result->err.data : result->text);
     } else {
         table->stands = whole;
-        table->failures = 0;
+        table->fails_since = PPN_NEVER;
         table->problem[0] = 0;
         if (!whole)
             load_after(table, ppn_mend_after(&table->mends, os_now(table->loop)));
@@ -155,6 +167,7 @@ enum ppn_error os_nft_table_open(struct os_loop *loop, const struct os_nft_table
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     table->loop = loop;
     table->config = *config;
+    table->fails_since = PPN_NEVER;
     os_timer_init(&table->load, loop, load, table);
     os_timer_init(&table->check, loop, on_check, table);
     os_closure_init(&table->unstarted, could_not_start, table);

@@ -4,7 +4,7 @@
 /* Keeps one nftables table of the family inet in the kernel as its owner wants it. The `nft` tool
  * loads it whole, in one transaction: there is no moment without the table. It is loaded again at
  * once when somebody else touched or removed it (os_nft.h), more slowly when that happens again and
- * again, and later when loading failed (base/retry.h). Closing leaves the table in the kernel. */
+ * again, and after 1 s to 5 min when loading failed. Closing leaves the table in the kernel. */
 
 #include <stdbool.h>
 #include <stddef.h>

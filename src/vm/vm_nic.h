@@ -83,7 +83,7 @@ enum { VM_NIC_DOCKER_TEXT = 512 };
 bool vm_nic_docker_rules(const char *ruleset, char rules[static VM_NIC_DOCKER_TEXT]);
 
 /* Loads the rules in the next turn of the loop, and again whenever they change, somebody removes
- * them, or it failed (base/retry.h); on_settled comes from the loop each time. */
+ * them, or it failed (os_nft_table.h); on_settled comes from the loop each time. */
 enum ppn_error vm_nic_open(struct os_loop *loop, os_fn *on_settled, void *context,
                            struct vm_nic **nic, struct ppn_failure *failure) PPN_CHECK;
 /* Leaves taps and rules as they are: VMs go on. NULL is allowed. */

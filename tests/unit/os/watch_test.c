@@ -232,14 +232,15 @@ Test(nft, a_table_is_kept)
     rig_poll(&rig);
     cr_assert_eq(kept.changes, changes, "the same text is not loaded again");
     kept.chain = "one two"; /* no valid name */
-    kept.stands = false;
-    os_nft_table_update(kept.table);
-    rig_until(&rig, &kept.stands);
+    for (int i = 0; i < 6; i++) {
+        kept.stands = false;
+        os_nft_table_update(kept.table);
+        rig_until(&rig, &kept.stands);
+    }
     cr_assert(strstr(os_nft_table_problem(kept.table), "rror"), "%s",
               os_nft_table_problem(kept.table));
-    kept.chain = "one";
+    kept.chain = "one"; /* it tries again soon, also after many failures in a short time */
     kept.stands = false;
-    os_nft_table_update(kept.table);
     rig_until(&rig, &kept.stands);
     cr_assert_str_empty(os_nft_table_problem(kept.table));
     os_nft_table_close(kept.table);
