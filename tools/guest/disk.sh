@@ -1,6 +1,10 @@
 # Sourced by the image builders: a kernel, an initramfs's modules and a bootable disk. No loop
 # device, no mount, nothing of the building machine inside the image.
 
+# Arguments for the kernel that leave out self-tests and tracing. In an emulated machine these take seconds.
+quick_boot="cryptomgr.notests no_timer_check noreplace-smp edd=off initcall_blacklist=ftrace_check_for_weak_functions,\
+trace_eval_init,tracer_init_tracefs,init_kprobe_trace,slab_sysfs_init,crypto_kdf108_init"
+
 fail() {
     echo "$(basename "$0"): $*" >&2
     exit 1
@@ -31,11 +35,14 @@ kernel_package() {
 
 # fetch_package CACHE DIR NAME: unpacks it into DIR; nothing happens if it cannot be had. CACHE keeps it.
 fetch_package() {
-    local cache=$1 dir=$2 name=$3 file
+    local cache=$1 dir=$2 name=$3 file lock
+    exec {lock}>"$cache/.lock"
+    flock "$lock" # another builder may be downloading it
     if ! compgen -G "$cache/${name}_*.deb" >/dev/null; then
         say "downloading $name"
         (cd "$cache" && apt-get -qq -o APT::Sandbox::User=root download "$name") || true
     fi
+    exec {lock}>&-
     for file in "$cache/${name}"_*.deb; do
         [ -f "$file" ] && dpkg-deb --extract "$file" "$dir"
     done
@@ -111,25 +118,20 @@ pack_initramfs() {
     (cd "$1" && find . -print0 | sort -z | cpio --null --quiet -o -H newc -R 0:0 | gzip -9n) >"$2"
 }
 
-# make_disk ROOT MIB LABEL TYPE OUT [zstd]: a qcow2 with one bootable partition filled from ROOT, which
-# must hold /boot/grub/grub.cfg. TYPE: ext2 or ext4.
+# make_disk ROOT MIB LABEL OUT: a compressed qcow2 with one bootable partition filled from ROOT, which
+# must hold /boot/grub/grub.cfg.
 make_disk() {
-    local root=$1 mib=$2 label=$3 type=$4 out=$5 zstd=${6:-} raw=$work/disk.raw options=()
-    [ "$type" = ext4 ] && options=(-O "^metadata_csum_seed,^orphan_file")
+    local root=$1 mib=$2 label=$3 out=$4 raw=$work/disk.raw
     truncate -s "${mib}M" "$raw"
     echo 'start=2048, type=83, bootable' | sfdisk -q "$raw"
-    "mkfs.$type" -q -F -b 4096 -m 0 -L "$label" "${options[@]}" -E offset=1048576 -d "$root" "$raw" \
+    mkfs.ext4 -q -F -b 4096 -m 0 -L "$label" -O "^metadata_csum_seed,^orphan_file" -E offset=1048576 -d "$root" "$raw" \
         $(((mib - 1) * 1024))k
     grub-mkimage -O i386-pc -p '(hd0,msdos1)/boot/grub' -o "$work/core" \
         biosdisk part_msdos ext2 linux linux16 normal
     # boot.img loads the sector that follows it, which is where sfdisk left a gap of 1 MiB.
     dd if=/usr/lib/grub/i386-pc/boot.img of="$raw" bs=440 count=1 conv=notrunc status=none
     dd if="$work/core" of="$raw" bs=512 seek=1 conv=notrunc status=none
-    if [ "$zstd" = zstd ]; then
-        qemu-img convert -c -O qcow2 -o compression_type=zstd "$raw" "$out.part"
-    else
-        qemu-img convert -O qcow2 "$raw" "$out.part"
-    fi
+    qemu-img convert -c -O qcow2 -o compression_type=zstd "$raw" "$out.part"
     mv "$out.part" "$out"
     rm -f "$raw" "$work/core"
 }
