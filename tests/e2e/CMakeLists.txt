@@ -1,9 +1,9 @@
 # Real daemons, real WireGuard, real QEMU in network namespaces. Root only. Each but vm-limits has a lab of its own;
-# those that flood, or use up what the whole machine has, are alone on it.
+# those that flood, or use up what the whole machine has, run one after the other.
 # The first run on a machine also builds the images, which takes minutes where disk and network are slow.
-set(alone chaos/members chaos/relay-flood chaos/join-flood chaos/firewall)
+set(floods chaos/members chaos/relay-flood chaos/join-flood chaos/firewall)
 # These take longest, so they start first.
-set(long e2e/debian e2e/run-from-every-node e2e/life chaos/spawn chaos/disk-full)
+set(long e2e/debian e2e/reach e2e/ssh e2e/life chaos/spawn chaos/disk-full chaos/clocks)
 file(GLOB scripts RELATIVE ${PROJECT_SOURCE_DIR}/tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/e2e/*
      ${PROJECT_SOURCE_DIR}/tests/chaos/*)
 list(FILTER scripts EXCLUDE REGEX "\\.|^chaos/killed-joiner$") # docs/HACKING.md: by hand
@@ -17,8 +17,8 @@ if(NOT PPN_SANITIZE AND NOT PPN_COVERAGE)
         if(test IN_LIST long)
             set_tests_properties(${name} PROPERTIES COST 1000)
         endif()
-        if(test IN_LIST alone)
-            set_tests_properties(${name} PROPERTIES RUN_SERIAL ON)
+        if(test IN_LIST floods)
+            set_tests_properties(${name} PROPERTIES RESOURCE_LOCK flood)
         endif()
     endforeach()
 endif()

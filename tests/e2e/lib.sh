@@ -69,7 +69,7 @@ image_built() { # IMAGE NEWER BUILDER [ARGUMENT...]
     local image=$1 newer=$2 builder=$3 lock
     shift 3
     mkdir -p "$PPN_IMAGES"
-    exec {lock}>"$PPN_IMAGES/.lock"
+    exec {lock}>"$image.lock"
     flock "$lock"
     if [ ! -e "$image" ] || [ "$newer" -nt "$image" ]; then
         say "building $(basename "$image")"

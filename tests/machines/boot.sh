@@ -77,7 +77,7 @@ tiny_image() { # sets $image
     local lock
     image=$PPN_IMAGES/tiny.qcow2
     mkdir -p "$PPN_IMAGES"
-    exec {lock}>"$PPN_IMAGES/.lock"
+    exec {lock}>"$image.lock"
     flock "$lock"
     [ -e "$image" ] && [ ! "$root/tools/image-tiny" -nt "$image" ] ||
         "$root/tools/image-tiny" "$image" {lock}>&- || fail "image-tiny"

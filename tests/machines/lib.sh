@@ -14,12 +14,6 @@ skip() {
     exit 77
 }
 [ "$(id -u)" = 0 ] || skip "needs root to make machines"
-# tools/test ends in time on a slow machine: it says until when (seconds since 1970) a machine may start.
-check_time() {
-    [ "$(date +%s)" -lt "${PPN_MACHINES_UNTIL:-9999999999}" ] ||
-        skip "no time is left for a whole machine; run: sudo tests/machines/$(basename "$0")"
-}
-check_time
 command -v mmdebstrap >/dev/null || skip "needs mmdebstrap; run: sudo tools/install-packages image"
 
 # debian_sources SUITE: lines for sources.list. The servers are those of this machine, so that its mirror
@@ -56,12 +50,12 @@ machine_archive() {
     archive=$kept/$name-$suite-$key.tar.zst
     packages=$kept/packages-$suite
     mkdir -p "$packages"
-    exec {lock}>"$kept/.lock"
+    exec {lock}>"$kept/.lock-$name-$suite"
     flock "$lock"
     if [ ! -e "$archive" ]; then
         say "making a Debian $suite"
         rm -f "$kept/$name-$suite-"*.tar.zst*
-        options+=(--mode=root --format=tar --include="$(IFS=,; echo "$*")" "$suite" -)
+        options+=(--mode=root --format=tar --dpkgopt=force-unsafe-io --include="$(IFS=,; echo "$*")" "$suite" -)
         [ -z "$sources" ] || options+=(-)
         # The mounts that it makes end with it, whatever happens.
         unshare --mount mmdebstrap "${options[@]}" <<<"$sources" {lock}>&- 2>"$kept/$name-$suite.log" |
@@ -70,7 +64,6 @@ machine_archive() {
         mv "$archive.part" "$archive"
     fi
     exec {lock}>&-
-    check_time
 }
 
 # machine_unpack DIRECTORY: $archive as a new directory, with this machine's way to find names.

@@ -4,6 +4,6 @@ add_executable(vm_boot vm_boot.c)
 target_link_libraries(vm_boot PRIVATE ppn_vm_shell ppn_image)
 ppn_check(vm_boot
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-boot $<TARGET_FILE:vm_boot> ${PROJECT_SOURCE_DIR}
-            ${CMAKE_CURRENT_BINARY_DIR}
+            ${PROJECT_SOURCE_DIR}/build/images
     TIMEOUT 1200)
 ppn_test(unit_vm_trash SOURCES trash_test.c ../store/store_faults.c LINK ppn_vm_shell ppn_vm)
