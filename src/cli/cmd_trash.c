@@ -109,7 +109,8 @@ int cmd_rm(struct cli *cli, int argc, char **argv)
                          "trash\" shows it\n",
                          argv[i]);
         else if (one == CLI_OK && !cli->json)
-            (void)printf("%s removed; \"ppn trash restore %s\" brings it back, for 7 days\n",
+            (void)printf("%s removed; \"ppn trash restore %s\" brings it back, for 7 days. It goes "
+                         "sooner when the disk of its machine is full\n",
                          argv[i], argv[i]);
         code = code == CLI_OK ? one : code;
     }

@@ -74,7 +74,7 @@ static uint64_t used_bytes(const struct vm_instance *instance)
     return (uint64_t)about.st_blocks * 512;
 }
 
-/* The one that is longest in the trash. */
+/* The one that is longest in the trash, of those that are not spared. */
 static struct vm_instance *oldest_trash(const struct vm_host *host)
 {
     struct vm_instance *oldest = NULL;
@@ -82,6 +82,7 @@ static struct vm_instance *oldest_trash(const struct vm_host *host)
         struct vm_instance *instance = host->instances[i];
         const struct vm_record *record = &instance->vm.record;
         if (record->state == PPN_VM_TRASHED &&
+            ppn_due(instance->spared_until, os_now(host->loop)) &&
             (!oldest || record->trash_hours > oldest->vm.record.trash_hours))
             oldest = instance;
     }
@@ -120,7 +121,7 @@ static void look_at_disk(struct vm_host *host)
         host->instances[i]->disk_used_bytes = used_bytes(host->instances[i]);
         paused |= host->instances[i]->vm.pause == VM_PAUSE_FULL;
     }
-    if ((!oldest_trash(host) && !paused) || os_file_space(host->root, &space, NULL))
+    if (os_file_space(host->root, &space, NULL))
         return;
     bool room = space.free_bytes >= vm_room_bytes(space.total_bytes);
     look_at_trash(host, room, paused);

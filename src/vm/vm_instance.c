@@ -392,7 +392,11 @@ bool vm_instance_written(const struct vm_instance *instance)
 enum ppn_error vm_instance_step(struct vm_instance *instance, const struct vm_event *event)
 {
     struct vm_update update;
-    enum ppn_error error = vm_step(&instance->vm, os_now(instance->host->loop), event, &update);
+    struct ppn_instant now = os_now(instance->host->loop);
+    bool was_trashed = instance->vm.record.state == PPN_VM_TRASHED;
+    enum ppn_error error = vm_step(&instance->vm, now, event, &update);
+    if (!was_trashed && instance->vm.record.state == PPN_VM_TRASHED)
+        instance->spared_until = ppn_after(now, ppn_seconds(VM_TRASH_SPARED_S));
     for (uint32_t i = 0; i < update.count; i++)
         instance->pending |= 1u << update.kinds[i];
     os_timer_at(&instance->timer, vm_deadline(&instance->vm));

@@ -24,6 +24,9 @@ enum {
     VM_LAST_EVENTS_MS = 1000 /* after the exit, for what QEMU still said through QMP */
 };
 
+/* So long a person can take back a `ppn rm`, also on a full disk. */
+enum { VM_TRASH_SPARED_S = 600 };
+
 struct vm_instance {
     struct vm_host *host;
     struct vm vm;
@@ -46,7 +49,8 @@ struct vm_instance {
     struct vm_files_job *job; /* the worker writes the record or removes the directory */
     struct vm_qmp *qmp;
     struct vm_console *console;
-    struct vm_console *channel; /* one viewer at a time */
+    struct vm_console *channel;      /* one viewer at a time */
+    struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */
     uint64_t log_base;
     uint64_t disk_used_bytes;           /* of the host's disk, by the overlay */
     struct vm_preparation *preparation; /* it ends when the first record is written */

@@ -265,6 +265,7 @@ Test(command, exit_codes)
     cr_expect_eq(PPN("stop", "none"), CLI_NOT_FOUND);
     cr_expect_eq(PPN("stop", "web", "none"), CLI_NOT_FOUND);
     cr_expect_eq(PPN("rm", "web"), CLI_OK);
+    cr_expect_not_null(strstr(out_text, "sooner when the disk"), "%s", out_text);
     cr_expect_eq(PPN("run", "debian-12", "--name", "stuck"), CLI_REFUSED);
     cr_expect_eq(PPN("explain", "debian-12", "--name", "stuck"), CLI_REFUSED);
     cr_expect_eq(PPN("admins"), CLI_UNSUPPORTED);
