@@ -61,8 +61,8 @@ static bool read_meta(int fd, uint64_t offset, struct meta *meta)
 static enum ppn_error damaged(const char *path, const char *why, struct ppn_failure *failure)
 {
     return ppn_fail(failure, PPN_ERROR_CORRUPT,
-                    "%s is damaged: %s; restore it from a copy, or take a new identity beside its "
-                    "VMs: ppn-node --rejoin",
+                    "%s is damaged: %s. Take a new identity: sudo ppn-node --rejoin. The VMs and "
+                    "their disks stay",
                     path, why);
 }
 

@@ -79,8 +79,8 @@ static enum ppn_error open_failure(const char *path, int code, struct ppn_failur
     enum ppn_error error = from_lmdb(code);
     if (error == PPN_ERROR_CORRUPT)
         return ppn_fail(failure, error,
-                        "%s is damaged; restore it from a copy, or take a new identity beside its "
-                        "VMs: ppn-node --rejoin",
+                        "%s is damaged. Take a new identity: sudo ppn-node --rejoin. The VMs and "
+                        "their disks stay",
                         path);
     return ppn_fail(failure, error, "cannot open the store in %s: %s", path, mdb_strerror(code));
 }

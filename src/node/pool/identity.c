@@ -44,10 +44,11 @@ static enum ppn_error read_key(const char *path, uint8_t key[static SEED_SIZE],
     if (size == SEED_SIZE)
         memcpy(key, bytes, SEED_SIZE);
     else
-        error = ppn_fail(failure, PPN_ERROR_CORRUPT,
-                         "%s is damaged (%zu bytes, not %d); restore it from a backup, or take a "
-                         "new identity beside its VMs: ppn-node --rejoin",
-                         path, size, SEED_SIZE);
+        error =
+            ppn_fail(failure, PPN_ERROR_CORRUPT,
+                     "%s is damaged (%zu bytes, not %d). Copy this one file from a backup, or take "
+                     "a new identity: sudo ppn-node --rejoin. The VMs and their disks stay",
+                     path, size, SEED_SIZE);
     sodium_memzero(bytes, size);
     free(bytes);
     return error;

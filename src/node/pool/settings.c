@@ -33,8 +33,8 @@ enum ppn_error node_settings_read(struct store *store, struct wire_settings *set
                         "): upgrade ppn-node on this machine. Nothing was changed");
     if (error != PPN_OK)
         return ppn_fail(failure, error,
-                        "the stored settings cannot be read (%s); restore the state directory from "
-                        "a copy, or take a new identity beside its VMs: ppn-node --rejoin",
+                        "the stored settings cannot be read (%s). Take a new identity: sudo "
+                        "ppn-node --rejoin. The VMs and their disks stay",
                         ppn_error_text(error));
     return PPN_OK;
 }

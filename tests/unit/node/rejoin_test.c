@@ -315,7 +315,8 @@ Test(rejoin, a_damaged_store_is_set_aside_with_the_rest)
     make_node();
     file(at("durable/data.mdb"), "this is no database, and long enough to be looked at");
     cr_assert_eq(store_open(loop, &store_config, &store, &failure), PPN_ERROR_CORRUPT);
-    cr_expect_not_null(strstr(failure.text, "ppn-node --rejoin"), "%s", failure.text);
+    cr_expect_not_null(strstr(failure.text, "--rejoin. The VMs and their disks stay"), "%s",
+                       failure.text);
     cr_assert_eq(rejoin(), PPN_OK, "%s", failure.text);
     struct ppn_node_id id = started();
     cr_expect_not(ppn_node_id_equal(&id, &old_id));
@@ -325,6 +326,25 @@ Test(rejoin, a_damaged_store_is_set_aside_with_the_rest)
     (void)started();
     cr_expect(holds(at("old-identity-1/keys/node.key"), old_key, sizeof(old_key)));
     cr_expect(os_file_exists(at("old-identity-2/keys/node.key")));
+}
+
+Test(rejoin, helps_with_damaged_settings_as_advised)
+{
+    struct wire_settings settings;
+    struct store_batch batch;
+    make_node();
+    struct store *store = open_store();
+    store_batch_init(&batch);
+    store_batch_put(&batch, STORE_META, ppn_slice("settings", 8), ppn_slice("junk", 4));
+    cr_assert_eq(store_commit_sync(store, &batch), PPN_OK);
+    cr_assert_neq(node_settings_read(store, &settings, &failure), PPN_OK);
+    cr_expect_not_null(strstr(failure.text, "--rejoin. The VMs and their disks stay"), "%s",
+                       failure.text);
+    cr_expect_null(strstr(failure.text, "restore"), "an old copy overwrites the disks");
+    store_close(store);
+    cr_assert_eq(rejoin(), PPN_OK, "%s", failure.text);
+    (void)started();
+    check_machines("settings", 0);
 }
 
 Test(rejoin, a_file_founds_once)
