@@ -291,7 +291,11 @@ static void check_vms(struct doctor *doctor, const json_t *vms)
         enum severity severity;
     } states[] = {
         {"damaged", "see \"A damaged VM\" in docs/machines.md; its disk is whole", PROBLEM},
-        {"paused", "free space there, or look at its disk; then it goes on", PROBLEM},
+        {"paused",
+         "free space on that machine; then the VM goes on. \"ppn trash empty --node NODE\" deletes "
+         "its removed VMs for good. Delete nothing in its state directory by hand. After another "
+         "fault of the disk: ppn start VM",
+         PROBLEM},
         {"failed", "ppn logs VM says why; then ppn start VM", PROBLEM},
         {"waiting", "it starts by itself as soon as that can be", HINT},
         {"lost",
