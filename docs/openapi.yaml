@@ -790,7 +790,7 @@ components:
       type: object
       required: [code, text, fix]
       properties:
-        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, disk-failed, peer-refuses, newer-version, vm-doubted, clock-off] }
+        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-domains, disk-low, disk-failed, peer-refuses, newer-version, vm-doubted, clock-off] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
     Node:

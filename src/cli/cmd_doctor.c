@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/timex.h>
 #include <unistd.h>
 
@@ -20,7 +19,7 @@
 /* Each finding has a stable code, what is wrong, and the exact fix. What is well is told too. A
  * problem is what hurts the pool now or lets somebody in; a hint can wait, or is a choice. */
 
-enum { TEXT_MAX = 320, FREE_BYTES_LOW = 1 << 30, LEASE_SHORT_S = 7 * 24 * 3600 };
+enum { TEXT_MAX = 320, LEASE_SHORT_S = 7 * 24 * 3600 };
 
 struct doctor {
     struct cli *cli;
@@ -117,7 +116,6 @@ static bool has_time_service(void)
 static void check_machine(struct doctor *doctor)
 {
     struct stat about;
-    struct statvfs space;
     struct timex clock = {0};
     if (stat("/dev/kvm", &about) != 0)
         find(doctor, HINT, "no-kvm",
@@ -129,11 +127,6 @@ static void check_machine(struct doctor *doctor)
              on_path("timedatectl") && has_time_service() ? "sudo timedatectl set-ntp true"
                                                           : "sudo apt install systemd-timesyncd",
              "the clock is not kept by NTP: ages and the expiry of invites may be wrong");
-    if (statvfs("/var/lib/ppn", &space) == 0 &&
-        (uint64_t)space.f_bavail * space.f_frsize < FREE_BYTES_LOW)
-        find(doctor, PROBLEM, "disk-low",
-             "free space there, or mount a larger file system at /var/lib/ppn",
-             "under 1G is free for /var/lib/ppn");
 }
 
 static void check_lease(struct doctor *doctor, const json_t *node)

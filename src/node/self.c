@@ -23,7 +23,9 @@
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn_target.h"
 #include "os/os_address.h"
+#include "os/os_file.h"
 #include "os/os_net.h"
+#include "vm/vm_start.h"
 #include "vm/vm_tap.h"
 #include "wire/facts.h"
 
@@ -137,6 +139,27 @@ static void collect_load(struct node_self *self)
     load->disk_free_bytes = load->disk_free_bytes > growth ? load->disk_free_bytes - growth : 0;
 }
 
+static bool lacks_room(const char *directory)
+{
+    struct os_space space;
+    return os_file_space(directory, &space, NULL) == PPN_OK &&
+           space.free_bytes < vm_room_bytes(space.total_bytes);
+}
+
+/* The load cannot tell this: it counts as used what the VMs may still write. The VMs may have a disk
+ * of their own. */
+static void collect_disk_low(struct node_pool *pool)
+{
+    char vms[OS_PATH_MAX];
+    const char *state = pool->options.state_dir;
+    bool low = lacks_room(state) ||
+               (os_path_join(vms, sizeof(vms), state, "vms") == PPN_OK && lacks_room(vms));
+    if (low == pool->disk_low)
+        return;
+    pool->disk_low = low;
+    node_tell_alarms(pool);
+}
+
 static void publish(struct node_self *self)
 {
     uint8_t bytes[WIRE_PROFILE_MAX];
@@ -185,6 +208,7 @@ static void on_timer(void *context)
     struct node_self *self = context;
     collect(self);
     os_timer_after(&self->timer, ppn_seconds(COLLECT_PERIOD_S));
+    collect_disk_low(self->flows->pool);
 }
 
 void node_self_touch(struct node_self *self)

@@ -174,6 +174,21 @@ static void add_disks(const struct node_flows *flows, struct node_alarms *alarms
     }
 }
 
+static void add_disk_low(const struct node_pool *pool, struct node_alarms *alarms)
+{
+    char fix[NODE_ALARM_TEXT];
+    if (!pool->disk_low)
+        return;
+    (void)snprintf(fix, sizeof(fix),
+                   "free space on it. \"ppn trash empty --node %s\" deletes its removed VMs for "
+                   "good. Delete nothing in that folder by hand",
+                   pool->name);
+    add(alarms, "disk-low", fix,
+        "the disk of %.200s on this machine is full, or nearly: a VM that cannot write stands "
+        "still",
+        pool->options.state_dir);
+}
+
 void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms)
 {
     struct admission_alarms found;
@@ -220,6 +235,7 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
             "see that haproxy is installed, and that no other program has TCP port 443 or 80: sudo "
             "apt install haproxy",
             "this machine does not pass on connections for published domains: %s", domains);
+    add_disk_low(flows->pool, alarms);
     add_disks(flows, alarms);
     add_refusing(flows, alarms);
     add_newer(flows, alarms);

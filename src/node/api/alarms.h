@@ -18,9 +18,10 @@ enum {
     NODE_ALARMS_NEWER_MAX = 4, /* members with a newer version; the same */
     NODE_ALARMS_DISKS_MAX = 4, /* members whose disk failed; the same */
     NODE_ALARMS_DOUBTED_MAX = 4, /* members that say what is not so of their VMs; the same */
-    NODE_ALARMS_MAX = ADMISSION_CONTRADICTED_MAX + 5 + NODE_CLONES_MAX + NODE_ALARMS_REFUSING_MAX +
-                      NODE_ALARMS_NEWER_MAX + NODE_ALARMS_DISKS_MAX + NODE_ALARMS_DOUBTED_MAX +
-                      NODE_CLOCKS_OFF_MAX,
+    NODE_ALARMS_SINGLE = 7,      /* kinds that come once at most */
+    NODE_ALARMS_MAX = ADMISSION_CONTRADICTED_MAX + NODE_ALARMS_SINGLE + NODE_CLONES_MAX +
+                      NODE_ALARMS_REFUSING_MAX + NODE_ALARMS_NEWER_MAX + NODE_ALARMS_DISKS_MAX +
+                      NODE_ALARMS_DOUBTED_MAX + NODE_CLOCKS_OFF_MAX,
     NODE_ALARM_TEXT = 320
 };
 
