@@ -347,7 +347,7 @@ bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id,
     if (!instance || instance->vm.process != VM_PROCESS_NONE)
         return true;
     if (host->off)
-        (void)snprintf(why, PPN_REASON_MAX + 1, "its machine shuts down");
+        (void)snprintf(why, PPN_REASON_MAX + 1, VM_HOST_OFF_TEXT);
     return !host->off && host->hooks.room(host->context, &instance->vm.record, why);
 }
 

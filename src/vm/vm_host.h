@@ -150,6 +150,11 @@ bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id
  * starts them again. */
 void vm_host_off(struct vm_host *host);
 bool vm_host_is_off(const struct vm_host *host);
+/* What people are told then. */
+#define VM_HOST_OFF_TEXT                                                                           \
+    "the machine runs no VMs since \"ppn vms-off\". Unless it shuts down, run on it: sudo "        \
+    "systemctl restart ppn-node"
+_Static_assert(sizeof(VM_HOST_OFF_TEXT) <= PPN_REASON_MAX, "it is the reason of a refusal");
 /* VMs that have a process. */
 uint32_t vm_host_running(const struct vm_host *host);
 

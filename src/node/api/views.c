@@ -438,10 +438,12 @@ void node_view_status(const struct node_flows *flows, struct node_view_buffer *b
     const char *rekeyed = node_rekey_problem(flows->pool);
     const char *alone = node_alone(flows->pool),
                *refusal = node_join_client_refusal(flows->join_client);
-    const char *warning = vm_host_warning(node_own_vms_host(flows->own_vms));
+    const struct vm_host *host = node_own_vms_host(flows->own_vms);
+    const char *warning = vm_host_warning(host);
     view->problem = store_disk_error(flows->pool->store) != PPN_OK ? NODE_DISK_PROBLEM
                     : flows->pool->problem[0] != '\0'              ? flows->pool->problem
                     : rekeyed != NULL                              ? rekeyed
+                    : vm_host_is_off(host)                         ? VM_HOST_OFF_TEXT
                     : alone != NULL                                ? alone
                     : refusal[0] != '\0'                           ? refusal
                     : warning[0] != '\0'                           ? warning

@@ -220,7 +220,7 @@ static enum ppn_error check_fit(struct node_spawn_target *target, const struct f
         !is_assigned_by(target->pool, action, &spec))
         return refuse(PPN_ERROR_INVALID, "the request is malformed", why);
     if (vm_host_is_off(target->host))
-        return refuse(PPN_ERROR_REFUSED, "it shuts down", why);
+        return refuse(PPN_ERROR_REFUSED, VM_HOST_OFF_TEXT, why);
     if (!node_member_by_id(target->pool, &action->origin, &asker))
         return refuse(PPN_ERROR_UNAUTHORIZED, "who asks is no member", why);
     struct placement_request request = {
