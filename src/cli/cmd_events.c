@@ -13,13 +13,15 @@ static void tell(const struct cli *cli, const json_t *event)
     const json_t *entry = json_object_get(event, "entry"), *join = json_object_get(event, "join");
     const json_t *alarm = json_object_get(event, "alarm");
     time_t seconds = (time_t)(cli_number(event, "time_unix_ms", 0) / 1000);
+    bool removed = strcmp(type, "vm-removed") == 0; /* then it has no state any more */
     struct tm parts;
     if (localtime_r(&seconds, &parts) != NULL)
         (void)strftime(when, sizeof(when), "%H:%M:%S", &parts);
     if (vm != NULL)
-        (void)snprintf(what, sizeof(what), "%s %s on %s%s%s", cli_text(vm, "name"),
-                       cli_text(vm, "state"), cli_text(vm, "node"),
-                       cli_text(vm, "reason")[0] != '\0' ? ": " : "", cli_text(vm, "reason"));
+        (void)snprintf(what, sizeof(what), "%s%s%s on %s%s%s", cli_text(vm, "name"),
+                       removed ? "" : " ", removed ? "" : cli_text(vm, "state"),
+                       cli_text(vm, "node"), cli_text(vm, "reason")[0] != '\0' ? ": " : "",
+                       cli_text(vm, "reason"));
     else if (alarm != NULL)
         (void)snprintf(what, sizeof(what), "%s", cli_text(alarm, "text"));
     else if (entry != NULL)

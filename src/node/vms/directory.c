@@ -68,7 +68,8 @@ static struct node_vm heard(const struct list *list, const struct ppn_vm_info *i
     return vm;
 }
 
-/* Replaces a member's list and tells what differs. infos is taken over. */
+/* Replaces a member's list and tells what differs. infos is taken over; NULL: the member is
+ * gone, and nobody knows what became of its disks. */
 static void replace(struct list *list, uint64_t digest, struct ppn_vm_info *infos, uint32_t count)
 {
     const struct node_directory_hooks *hooks = &list->directory->hooks;
@@ -85,8 +86,12 @@ static void replace(struct list *list, uint64_t digest, struct ppn_vm_info *info
     }
     for (uint32_t i = 0; i < before_count; i++) {
         struct node_vm vm = heard(list, &before[i]);
-        if (find_info(infos, count, &before[i].id) == NULL)
-            hooks->vm_changed(hooks->context, &vm, true);
+        if (find_info(infos, count, &before[i].id) != NULL)
+            continue;
+        if (infos != NULL && vm.info.state == PPN_VM_TRASHED)
+            (void)ppn_text_copy(vm.info.reason, sizeof(vm.info.reason),
+                                "its disk was deleted from the trash");
+        hooks->vm_changed(hooks->context, &vm, true);
     }
     free(before);
 }
