@@ -128,14 +128,16 @@ static void show_reach(const struct cli *cli, const struct all *all, const json_
     else if (is_rented(all, vm))
         cli_fact(cli, "reached", CLI_PLAIN, "by your machines; its provider can read it");
     else if (group[0] == '\0')
-        cli_fact(cli, "reached", CLI_PLAIN, "by your machines, and the VMs of the default group");
+        cli_fact(cli, "reached", CLI_PLAIN,
+                 "by your machines and devices, and the VMs of the default group");
     else if (strcmp(group, cli_text(vm, "id")) == 0)
-        cli_fact(cli, "reached", CLI_PLAIN, "by your machines, and no VM");
+        cli_fact(cli, "reached", CLI_PLAIN, "by your machines and devices, and no VM");
     else if (count == 0)
-        cli_fact(cli, "reached", CLI_PLAIN, "by your machines; the group %s has no other VM",
-                 group);
+        cli_fact(cli, "reached", CLI_PLAIN,
+                 "by your machines and devices; the group %s has no other VM", group);
     else
-        cli_fact(cli, "reached", CLI_PLAIN, "by your machines, and the VM%s %s of the group %s",
+        cli_fact(cli, "reached", CLI_PLAIN,
+                 "by your machines and devices, and the VM%s %s of the group %s",
                  count == 1 ? "" : "s", names, group);
     cli_publish_show(cli, all->ports, vm);
 }
