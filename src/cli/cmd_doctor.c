@@ -173,10 +173,22 @@ static void check_alive(struct doctor *doctor, const json_t *node)
          detail[0] != '\0' ? ": " : "", detail);
 }
 
+/* NetworkManager names itself in the first line. */
+static bool network_manager_writes_resolv_conf(void)
+{
+    char line[TEXT_MAX];
+    FILE *file = fopen("/etc/resolv.conf", "re");
+    if (file == NULL)
+        return false;
+    bool named = fgets(line, sizeof(line), file) != NULL && strstr(line, "NetworkManager") != NULL;
+    (void)fclose(file);
+    return named;
+}
+
 /* This machine's own name is among those that PPN's DNS server knows. */
 static void check_names(struct doctor *doctor, const json_t *self)
 {
-    char name[PPN_NAME_MAX + 8], fix[160];
+    char name[PPN_NAME_MAX + 8], fix[TEXT_MAX];
     const char *address = cli_text(self, "address");
     const struct addrinfo hints = {.ai_family = AF_INET6, .ai_socktype = SOCK_DGRAM};
     struct addrinfo *found = NULL;
@@ -191,7 +203,12 @@ static void check_names(struct doctor *doctor, const json_t *self)
                         wanted, sizeof(wanted)) == 0;
     if (found != NULL)
         freeaddrinfo(found);
-    (void)snprintf(fix, sizeof(fix), "make this the first line of /etc/resolv.conf: nameserver %s",
+    (void)snprintf(fix, sizeof(fix),
+                   "%smake this the first line of /etc/resolv.conf: nameserver %s",
+                   network_manager_writes_resolv_conf()
+                       ? "sudo apt install systemd-resolved, then restart the machine. Or, only "
+                         "until NetworkManager writes the file again, "
+                       : "",
                    address);
     if (right)
         find(doctor, GOOD, "names", "", "this machine finds VMs by name: VM.ppn");
