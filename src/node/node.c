@@ -130,11 +130,11 @@ static enum ppn_error tell_dead_disk(struct node *node, struct ppn_failure *fail
     char cause[PPN_FAILURE_TEXT_MAX];
     memcpy(cause, failure->text, sizeof(cause));
     node->pool.exit_code = EXIT_DISK;
-    return ppn_fail(failure, failure->code,
-                    "the disk cannot be written (%.80s). VMs that run go on: copy all of %.50s to "
-                    "another disk now, look for the cause with sudo dmesg, then start ppn-node "
-                    "again",
-                    cause, node->pool.options.state_dir);
+    return ppn_fail(
+        failure, failure->code,
+        "the disk cannot be written. VMs that run go on: copy all of %.80s now, " NODE_DISK_COPY_TO
+        ". See sudo dmesg. Cause: %s",
+        node->pool.options.state_dir, cause);
 }
 
 static void on_self(void *context, bool member);

@@ -169,7 +169,7 @@ static void add_disks(const struct node_flows *flows, struct node_alarms *alarms
             !node_member_load(&seen, &load) || !load.disk_failed)
             continue;
         count++;
-        add(alarms, "disk-failed", "copy its VMs now, then replace that disk",
+        add(alarms, "disk-failed", NODE_DISK_COPY ". Then replace that disk",
             "the disk of node %s cannot be written", member.name);
     }
 }

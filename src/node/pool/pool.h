@@ -78,10 +78,14 @@ struct node_pool {
 void node_tell_self(const struct node_pool *pool);
 void node_tell_alarms(const struct node_pool *pool);
 
+/* A copy from a dying disk may be damaged, so it must not overwrite a good one. */
+#define NODE_DISK_COPY_TO "to a new empty folder on another disk. Keep your older copy"
+#define NODE_DISK_COPY                                                                             \
+    "copy all of its state directory (usually /var/lib/ppn) now, " NODE_DISK_COPY_TO
+
 /* While store_disk_error() says so. */
 #define NODE_DISK_PROBLEM                                                                          \
-    "the disk of this machine cannot be written: copy its VMs now, then look for the cause with "  \
-    "sudo dmesg"
+    "the disk of this machine cannot be written: " NODE_DISK_COPY ". sudo dmesg shows the cause"
 
 /* Ends the daemon with this exit code once the present callbacks returned. */
 void node_fatal(struct node_pool *pool, const char *event, const char *text);
