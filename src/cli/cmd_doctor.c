@@ -244,7 +244,9 @@ static void check_nodes(struct doctor *doctor, const json_t *nodes, const char *
         else if (strcmp(kvm, "boots") == 0 || strcmp(kvm, "fast") == 0)
             find(doctor, GOOD, "kvm", "", "KVM is proven (%s)", kvm);
         else if (access("/dev/kvm", F_OK) == 0) /* else check_machine tells it */
-            find(doctor, HINT, "kvm-not-proven", "sudo journalctl -u ppn-node | grep event=kvm",
+            find(doctor, HINT, "kvm-not-proven",
+                 "switch on virtualisation in the firmware (VT-x, AMD-V, SVM). If it is on, this "
+                 "says why: sudo journalctl -u ppn-node | grep event=kvm",
                  "KVM is not proven on this node: it runs VMs only with --allow-emulation");
     }
 }

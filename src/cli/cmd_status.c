@@ -37,7 +37,8 @@ static void print_status(const struct cli *cli, const json_t *status)
              (long long)cli_number(status, "log_entries", 0), cli_text(status, "log_head"));
     const json_t *relay = json_object_get(status, "relay");
     if (relay != NULL) {
-        cli_fact(cli, "relay", CLI_PLAIN, "%lld of %lld nodes bound, %lld MiB forwarded, port %lld",
+        cli_fact(cli, "relay", CLI_PLAIN,
+                 "%lld of %lld nodes use it, %lld MiB forwarded, port %lld",
                  (long long)cli_number(relay, "mailboxes", 0),
                  (long long)cli_number(relay, "members", 0),
                  (long long)cli_number(relay, "forwarded_bytes", 0) / (1 << 20),
@@ -54,7 +55,8 @@ static void print_status(const struct cli *cli, const json_t *status)
         cli_fact(cli, "UDP", CLI_YELLOW, "this network lets none out: relays are reached over TCP");
     if (cli_flag(status, "no_recovery"))
         cli_fact(cli, "recovery", CLI_YELLOW,
-                 "none: without the only admin key nobody could decide; see \"ppn doctor\"");
+                 "none: if you lose the only admin key, you cannot add or remove machines; see "
+                 "\"ppn doctor\"");
     cli_fact(cli, "version", CLI_PLAIN, "%s, up %s", cli_text(status, "version"), up);
     if (cli_flag(status, "cordoned"))
         cli_fact(cli, "cordoned", CLI_YELLOW, "takes no new VMs; \"ppn uncordon %s\" ends it",

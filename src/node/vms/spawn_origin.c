@@ -235,6 +235,18 @@ static void look_for_ready(void *context)
         os_timer_after(&origin->ready_timer, ppn_ms(READY_POLL_MS));
 }
 
+static const char *step_text(enum fleet_step step)
+{
+    static const char *const texts[FLEET_STEP_COUNT] = {
+        [FLEET_STEP_RESERVE] = "reserves room for the VM",
+        [FLEET_STEP_IMAGE] = "gets the image",
+        [FLEET_STEP_DISK] = "makes the disk",
+        [FLEET_STEP_SEED] = "writes the settings for the first boot",
+        [FLEET_STEP_LAUNCH] = "switches the VM on",
+    };
+    return step < FLEET_STEP_COUNT ? texts[step] : "works on it";
+}
+
 static void progress(struct run *run, const struct fleet_action *action, const char *name)
 {
     char text[PPN_REASON_MAX + 128];
@@ -253,7 +265,7 @@ static void progress(struct run *run, const struct fleet_action *action, const c
         (void)snprintf(text, sizeof(text), "asking %s", where);
         break;
     case FLEET_NEWS_WORKING:
-        (void)snprintf(text, sizeof(text), "%s: %s", where, fleet_step_name(action->step));
+        (void)snprintf(text, sizeof(text), "%s %s", where, step_text(action->step));
         line.percent = action->step == FLEET_STEP_IMAGE ? (int)action->percent : -1;
         break;
     case FLEET_NEWS_PREPARED:
