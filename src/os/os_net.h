@@ -81,6 +81,17 @@ enum ppn_error os_net_put_route(const char *interface, const uint8_t address[sta
 enum ppn_error os_net_put_neighbour(const char *interface, const uint8_t address[static 16],
                                     const uint8_t mac[static 6]);
 
+/* A rule of policy routing: packets to this network take the routes of the main table, but not its
+ * default route. So the rule does nothing once the routes to the network are gone. */
+struct os_net_rule {
+    const uint8_t *network; /* 16 bytes */
+    uint8_t prefix_bits;    /* of the family */
+    uint8_t protocol;       /* says whose rule it is */
+    uint32_t priority;      /* the lowest comes first */
+};
+/* Puts it, or takes it away. Doing what is already so succeeds. */
+enum ppn_error os_net_set_rule(const struct os_net_rule *rule, bool wanted);
+
 /* An interface with a hardware address of its own on the cable of another one (macvlan), down. It goes
  * when that one goes. */
 enum ppn_error os_net_put_card(const char *name, const char *below, const uint8_t mac[static 6]);
@@ -90,7 +101,7 @@ enum ppn_error os_net_redirect(const char *from, const char *to);
 enum ppn_error os_net_up(const char *name);
 enum ppn_error os_net_remove(const char *name);
 
-/* Tells that links, addresses, routes or forwarding changed, at most once per 250 ms. */
+/* Tells that links, addresses, routes, their rules or forwarding changed, at most once per 250 ms. */
 struct os_net_watch;
 enum ppn_error os_net_watch_open(struct os_loop *loop, os_fn *on_change, void *context,
                                  struct os_net_watch **watch,

@@ -4,6 +4,7 @@
 /* Changes of the machine's network through rtnetlink: a tool in a child would take some milliseconds
  * for each, and an interface of a VM is off until all are done. For os_net_*.c alone. */
 
+#include <linux/fib_rules.h>
 #include <linux/if_addr.h>
 #include <linux/neighbour.h>
 #include <linux/netlink.h>
@@ -18,6 +19,7 @@ struct os_net_message {
     union {
         struct ifaddrmsg address;
         struct rtmsg route;
+        struct fib_rule_hdr rule;
         struct ndmsg neighbour;
         struct ifinfomsg link;
         struct tcmsg traffic;

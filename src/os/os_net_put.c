@@ -64,3 +64,25 @@ enum ppn_error os_net_put_neighbour(const char *interface, const uint8_t address
     os_net_message_add(&message, NDA_LLADDR, mac, 6);
     return os_net_message_send(&message);
 }
+
+enum ppn_error os_net_set_rule(const struct os_net_rule *rule, bool wanted)
+{
+    const uint32_t default_route_bits = 0;
+    bool ipv4 = ppn_address_is_ipv4(rule->network);
+    struct os_net_message message =
+        os_net_message(wanted ? RTM_NEWRULE : RTM_DELRULE, sizeof(struct fib_rule_hdr));
+    /* The kernel replaces no rule: without NLM_F_EXCL it adds the same one again. */
+    message.header.nlmsg_flags =
+        NLM_F_REQUEST | NLM_F_ACK | (wanted ? NLM_F_CREATE | NLM_F_EXCL : 0);
+    message.body.rule = (struct fib_rule_hdr){.family = ipv4 ? AF_INET : AF_INET6,
+                                              .dst_len = rule->prefix_bits,
+                                              .table = RT_TABLE_MAIN,
+                                              .action = FR_ACT_TO_TBL};
+    os_net_message_add(&message, FRA_DST, rule->network + (ipv4 ? 12 : 0), ipv4 ? 4 : 16);
+    os_net_message_add(&message, FRA_PRIORITY, &rule->priority, sizeof(rule->priority));
+    os_net_message_add(&message, FRA_PROTOCOL, &rule->protocol, sizeof(rule->protocol));
+    os_net_message_add(&message, FRA_SUPPRESS_PREFIXLEN, &default_route_bits,
+                       sizeof(default_route_bits));
+    enum ppn_error error = os_net_message_send(&message);
+    return error == (wanted ? PPN_ERROR_EXISTS : PPN_ERROR_NOT_FOUND) ? PPN_OK : error;
+}

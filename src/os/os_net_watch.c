@@ -50,8 +50,8 @@ enum ppn_error os_net_watch_open(struct os_loop *loop, os_fn *on_change, void *c
     struct sockaddr_nl address = {
         .nl_family = AF_NETLINK,
         .nl_groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE |
-                     RTMGRP_IPV6_ROUTE | 1U << (RTNLGRP_IPV4_NETCONF - 1) |
-                     1U << (RTNLGRP_IPV6_NETCONF - 1)};
+                     RTMGRP_IPV6_ROUTE | RTMGRP_IPV4_RULE | 1U << (RTNLGRP_IPV6_RULE - 1) |
+                     1U << (RTNLGRP_IPV4_NETCONF - 1) | 1U << (RTNLGRP_IPV6_NETCONF - 1)};
     *out = NULL;
     struct os_net_watch *watch = calloc(1, sizeof *watch);
     if (!watch)

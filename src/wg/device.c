@@ -168,6 +168,7 @@ static void give_address(struct wg_device *device)
     static const char *const argv[] = {"ip", "-batch", "-", NULL};
     char script[WG_ADDRESS_TEXT_MAX];
     device->address_due = false;
+    wg_set_rules(&device->config, true);
     size_t size = wg_address_script(script, &device->config, device->backend);
     run_tool(device, argv, ppn_slice(script, size));
 }
@@ -563,6 +564,8 @@ void wg_device_guests(struct wg_device *device, const struct wg_guests *guests)
 /* Own repairs are changes of the network too: they lead here again and find all well. */
 void wg_device_check(struct wg_device *device)
 {
+    if (device->phase == PHASE_UP)
+        wg_set_rules(&device->config, true);
     if (device->phase != PHASE_UP || device->address_due || device->chore == CHORE_ADDRESS ||
         os_timer_armed(&device->timer) || wg_holds_addresses(&device->config))
         return;
@@ -586,6 +589,8 @@ void wg_device_close(struct wg_device *device, bool remove)
     if (remove && device->phase != PHASE_FAILED &&
         (device->backend == WG_BACKEND_KERNEL || device->backend == WG_BACKEND_PLAIN))
         wg_take_away(&device->config, device->backend);
+    if (remove)
+        wg_set_rules(&device->config, false);
     sodium_memzero(device->config.private_key, WG_KEY_SIZE);
     free(device);
 }

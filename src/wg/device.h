@@ -18,6 +18,8 @@
  * If the path to a peer has a smaller MTU than the interface, the peer's AllowedIPs get their own
  * routes with that MTU. These routes have their own protocol number and are removed at the start.
  *
+ * Rules of policy routing put all these routes before the routing table of a VPN.
+ *
  * A kernel interface outlives the daemon, and with it the sessions, so that a restart interrupts
  * nothing: open adopts it. wireguard-go ends WG_OUTLIVES_MS after a daemon that was killed.
  * wg_device_close(remove=true) takes away what open made. The private key goes to the tools through

@@ -18,6 +18,7 @@ enum {
     WG_ADDRESS_TEXT_MAX = 1024,
     WG_SET_ARGUMENTS_MAX = 3 + WG_BATCH_MAX * 8 + 1,
     WG_ROUTE_PROTOCOL = 201, /* of our routes for single peers: unassigned in rt_protos */
+    WG_RULE_PRIORITY = 100,  /* before those of VPNs; tools/install has both numbers */
     WG_PREFIXES_MAX = WG_ALLOWED_MAX * WG_BATCH_MAX + WG_SINGLES_MAX, /* of one update */
     WG_ROUTES_TEXT_MAX = WG_PREFIXES_MAX * (WG_CIDR_TEXT + WG_INTERFACE_MAX + 48),
     WG_SET_TEXT_MAX = WG_PREFIXES_MAX * WG_CIDR_TEXT + WG_BATCH_MAX * (WG_KEY_TEXT + 56 + 8)
@@ -68,6 +69,10 @@ enum wg_link wg_link_of(const struct os_child_result *result);
  * right again whatever of that is there. */
 size_t wg_address_script(char text[static WG_ADDRESS_TEXT_MAX],
                          const struct wg_device_config *device, enum wg_backend backend);
+
+/* Puts or takes away the rules that keep packets for the mesh and for guests out of a VPN with its
+ * own routing table. A failure is ignored: a kernel without such rules has no such VPN. */
+void wg_set_rules(const struct wg_device_config *config, bool wanted);
 
 bool wg_interface_name_valid(const char *name);
 

@@ -58,6 +58,23 @@ void wg_take_away(const struct wg_device_config *device, enum wg_backend backend
         os_child_result_free(&result);
 }
 
+static void set_rule(const uint8_t network[static 16], uint8_t bits, bool wanted)
+{
+    const struct os_net_rule rule = {network, bits, WG_ROUTE_PROTOCOL, WG_RULE_PRIORITY};
+    if (!ppn_address_is_zero(network))
+        (void)os_net_set_rule(&rule, wanted);
+}
+
+void wg_set_rules(const struct wg_device_config *config, bool wanted)
+{
+    uint8_t mesh[16] = {0}, guests[16] = {0};
+    memcpy(mesh, config->address, WG_NETWORK_BITS / 8);
+    memcpy(guests, config->guests.network6, WG_NETWORK_BITS / 8);
+    set_rule(mesh, WG_NETWORK_BITS, wanted);
+    set_rule(guests, WG_NETWORK_BITS, wanted);
+    set_rule(config->guests.range4, config->guests.range4_bits, wanted);
+}
+
 bool wg_holds_addresses(const struct wg_device_config *config)
 {
     const struct wg_guests *guests = &config->guests;
