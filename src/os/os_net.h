@@ -44,7 +44,9 @@ struct os_net_networks {
  * the first. What cannot be read is left out. */
 void os_net_ipv4_networks(struct os_net_networks *networks);
 
-/* The interface of the default route (IPv4 first, then IPv6), "" when there is none. */
+/* The interface of the main table's default route (IPv4 first, then IPv6), "" when there is none. */
+void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1]);
+/* Where packets to the internet leave: the same, unless a VPN takes all of IPv4. */
 void os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1]);
 
 /* How this machine sends to what is far. */

@@ -16,8 +16,15 @@
 #include "os/os_address.h"
 #include "os/os_file.h"
 #include "os/os_net.h"
+#include "os/os_net_message.h"
 
-enum { ROUTES_TEXT_MAX = 256 * 1024 };
+enum {
+    ROUTES_TEXT_MAX = 256 * 1024,
+    ROUTE_ANSWER_MAX = 1024,
+    DEFAULT_BITS_MAX = 1 /* some VPNs put two halves in the place of a default route */
+};
+
+static const uint8_t far4[16] = {[10] = 0xff, 0xff, 192, 0, 2, 1}; /* RFC 5737 */
 
 /* Calls fn for each line of a table of /proc/net; for none, and false, when it cannot be read. */
 static bool each_line(const char *path, void (*fn)(void *context, const char *line), void *context)
@@ -90,7 +97,6 @@ static void find_source(struct os_net_route *route, bool ipv4)
     struct ppn_endpoint endpoint = {.port = 9};
     struct sockaddr_storage to, own = {0};
     socklen_t size = sizeof own;
-    static const uint8_t far4[16] = {[10] = 0xff, 0xff, 192, 0, 2, 1};  /* RFC 5737 */
     static const uint8_t far6[16] = {0x20, 0x01, 0x0d, 0xb8, [15] = 1}; /* RFC 3849 */
     memcpy(endpoint.address, ipv4 ? far4 : far6, sizeof endpoint.address);
     int fd = socket(ipv4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -109,14 +115,16 @@ struct link_query {
     struct ifinfomsg link;
 };
 
-static uint32_t carrier_changes_in(const uint8_t *bytes, size_t size)
+/* A number among the attributes of an answer of this type, behind its body; 0 if it has none. */
+static uint32_t number_in(const uint8_t *bytes, size_t size, uint16_t type, size_t body,
+                          uint16_t wanted)
 {
     struct nlmsghdr header;
-    size_t at = NLMSG_HDRLEN + NLMSG_ALIGN(sizeof(struct ifinfomsg));
+    size_t at = NLMSG_HDRLEN + NLMSG_ALIGN(body);
     if (size < at)
         return 0;
     memcpy(&header, bytes, sizeof header);
-    if (header.nlmsg_type != RTM_NEWLINK || header.nlmsg_len > size)
+    if (header.nlmsg_type != type || header.nlmsg_len > size)
         return 0;
     while (header.nlmsg_len - at >= RTA_LENGTH(sizeof(uint32_t))) {
         struct rtattr attribute;
@@ -124,8 +132,7 @@ static uint32_t carrier_changes_in(const uint8_t *bytes, size_t size)
         memcpy(&attribute, bytes + at, sizeof attribute);
         if (attribute.rta_len < sizeof attribute || attribute.rta_len > header.nlmsg_len - at)
             return 0;
-        if (attribute.rta_type == IFLA_CARRIER_CHANGES &&
-            attribute.rta_len == RTA_LENGTH(sizeof value)) {
+        if (attribute.rta_type == wanted && attribute.rta_len == RTA_LENGTH(sizeof value)) {
             memcpy(&value, bytes + at + RTA_LENGTH(0), sizeof value);
             return value;
         }
@@ -134,6 +141,19 @@ static uint32_t carrier_changes_in(const uint8_t *bytes, size_t size)
             return 0;
     }
     return 0;
+}
+
+/* The size of the answer, or 0. The kernel answers within the call that asks; nothing is waited for. */
+static size_t ask(const void *query, size_t size, uint8_t *answer, size_t capacity)
+{
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+    if (fd < 0)
+        return 0;
+    ssize_t got = send(fd, query, size, 0);
+    if (got > 0)
+        got = recv(fd, answer, capacity, MSG_DONTWAIT);
+    close(fd);
+    return got > 0 ? (size_t)got : 0;
 }
 
 /* A cable pulled and put into another socket, a Wi-Fi left for another of the same addresses: only
@@ -146,16 +166,9 @@ static void count_carrier(struct os_net_route *route)
                    .nlmsg_type = RTM_GETLINK,
                    .nlmsg_flags = NLM_F_REQUEST},
         .link = {.ifi_family = AF_UNSPEC, .ifi_index = (int)if_nametoindex(route->interface)}};
-    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
-    if (fd < 0)
-        return;
-    /* The kernel answers within the call that asks; nothing is waited for. */
-    ssize_t got = send(fd, &query, query.header.nlmsg_len, 0);
-    if (got > 0)
-        got = recv(fd, answer, sizeof answer, MSG_DONTWAIT);
-    if (got > 0)
-        route->carrier_changes = carrier_changes_in(answer, (size_t)got);
-    close(fd);
+    size_t size = ask(&query, query.header.nlmsg_len, answer, sizeof answer);
+    route->carrier_changes =
+        number_in(answer, size, RTM_NEWLINK, sizeof query.link, IFLA_CARRIER_CHANGES);
 }
 
 void os_net_default_routes(struct os_net_routes *routes)
@@ -174,13 +187,31 @@ void os_net_default_routes(struct os_net_routes *routes)
     }
 }
 
-void os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
+void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
 {
     struct best_route best = {0};
     (void)each_line("/proc/net/route", route4_line, &best);
     if (best.route.interface[0] == 0)
         (void)each_line("/proc/net/ipv6_route", route6_line, &best);
     memcpy(name, best.route.interface, sizeof best.route.interface);
+}
+
+/* /proc shows the main table alone, so this asks which route the kernel takes to a far address. */
+void os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
+{
+    uint8_t answer[ROUTE_ANSWER_MAX] = {0};
+    struct rtmsg route;
+    struct os_net_message query = os_net_message(RTM_GETROUTE, sizeof route);
+    query.header.nlmsg_flags = NLM_F_REQUEST;
+    query.body.route =
+        (struct rtmsg){.rtm_family = AF_INET, .rtm_dst_len = 32, .rtm_flags = RTM_F_FIB_MATCH};
+    os_net_message_add(&query, RTA_DST, far4 + 12, 4);
+    size_t size = ask(&query, query.header.nlmsg_len, answer, sizeof answer);
+    uint32_t index = number_in(answer, size, RTM_NEWROUTE, sizeof route, RTA_OIF);
+    memcpy(&route, answer + NLMSG_HDRLEN, sizeof route);
+    if (index == 0 || route.rtm_dst_len > DEFAULT_BITS_MAX || if_indextoname(index, name) == NULL ||
+        strcmp(name, "lo") == 0)
+        os_net_lan_interface(name);
 }
 
 static void add_network(struct os_net_networks *networks, const char *interface, uint32_t address,

@@ -112,7 +112,7 @@ void vm_lan_mend(struct vm_lan *lan, const struct vm_address guests[PPN_VMS_MAX]
     lan->problem[0] = 0;
     if (found.count == 0)
         return;
-    os_net_default_interface(cable);
+    os_net_lan_interface(cable);
     if (os_net_link(cable) != PPN_LINK_CABLE)
         cable[0] = 0;
     for (uint32_t slot = 0; slot < PPN_VMS_MAX; slot++)

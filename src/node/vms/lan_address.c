@@ -20,7 +20,7 @@ static bool find_own(const struct node_pool *pool, const struct node_lan *lan,
     struct os_net_addresses addresses;
     char best[OS_INTERFACE_NAME_MAX + 1];
     bool any = false;
-    os_net_default_interface(best);
+    os_net_lan_interface(best);
     if (os_net_addresses(&addresses, NULL) != PPN_OK)
         return false;
     for (uint32_t i = 0; i < addresses.count; i++) {

@@ -24,7 +24,7 @@ foreach(replaced node_member_by_id node_vm_assigned node_vm_disowned node_own_vm
 endforeach()
 ppn_test(unit_publish SOURCES publish_test.c lan_address_test.c LINK ppn_node)
 foreach(replaced node_rights node_own_vms_host vm_host_publications node_publication_counts node_lan_search
-        os_net_addresses os_net_default_interface os_arp_hold os_arp_announce os_arp_close)
+        os_net_addresses os_net_lan_interface os_arp_hold os_arp_announce os_arp_close)
     target_link_options(unit_publish PRIVATE LINKER:--wrap=${replaced})
 endforeach()
 ppn_test(unit_proxy SOURCES proxy_test.c LINK ppn_node)
@@ -34,7 +34,7 @@ foreach(replaced access node_rights os_listen_tcp os_supervisor_init os_supervis
 endforeach()
 ppn_test(unit_answered SOURCES answered_test.c ../admission/fixture.c LINK ppn_node)
 foreach(replaced node_publication_each node_vm_by_id node_own_vms_host vm_host_answer vm_host_find vm_host_publications vm_host_publish
-        vm_host_written node_publication_check os_net_addresses os_net_default_interface os_arp_hold
+        vm_host_written node_publication_check os_net_addresses os_net_lan_interface os_arp_hold
         os_arp_announce node_domains_serve)
     target_link_options(unit_answered PRIVATE LINKER:--wrap=${replaced})
 endforeach()

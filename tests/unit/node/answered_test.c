@@ -36,7 +36,7 @@ enum ppn_error __wrap_vm_host_answer(struct vm_host *host, const struct vm_publi
                                      uint32_t count);
 enum ppn_error __wrap_os_net_addresses(struct os_net_addresses *addresses,
                                        struct ppn_failure *failure);
-void __wrap_os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1]);
+void __wrap_os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1]);
 enum ppn_error __wrap_os_arp_hold(struct os_loop *loop, const char *interface,
                                   const uint8_t address[static 16], struct os_arp **arp,
                                   struct ppn_failure *failure);
@@ -99,7 +99,7 @@ enum ppn_error __wrap_os_net_addresses(struct os_net_addresses *addresses,
     return PPN_OK;
 }
 
-void __wrap_os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
+void __wrap_os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
 {
     name[0] = '\0';
 }

@@ -14,7 +14,7 @@ static char held_on[OS_INTERFACE_NAME_MAX + 1]; /* the last one */
 static uint32_t holds, announcements, ends;
 
 enum ppn_error __wrap_os_net_addresses(struct os_net_addresses *out, struct ppn_failure *failure);
-void __wrap_os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1]);
+void __wrap_os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1]);
 enum ppn_error __wrap_os_arp_hold(struct os_loop *loop, const char *interface,
                                   const uint8_t address[static 16], struct os_arp **arp,
                                   struct ppn_failure *failure);
@@ -28,7 +28,7 @@ enum ppn_error __wrap_os_net_addresses(struct os_net_addresses *out, struct ppn_
     return PPN_OK;
 }
 
-void __wrap_os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
+void __wrap_os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
 {
     memcpy(name, addresses.list[0].interface, OS_INTERFACE_NAME_MAX + 1);
 }
