@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/timex.h>
 #include <unistd.h>
 
@@ -20,7 +19,7 @@
 /* Each finding has a stable code, what is wrong, and the exact fix. What is well is told too. A
  * problem is what hurts the pool now or lets somebody in; a hint can wait, or is a choice. */
 
-enum { TEXT_MAX = 320, FREE_BYTES_LOW = 1 << 30, LEASE_SHORT_S = 7 * 24 * 3600 };
+enum { TEXT_MAX = 320, LEASE_SHORT_S = 7 * 24 * 3600 };
 
 struct doctor {
     struct cli *cli;
@@ -117,7 +116,6 @@ static bool has_time_service(void)
 static void check_machine(struct doctor *doctor)
 {
     struct stat about;
-    struct statvfs space;
     struct timex clock = {0};
     if (stat("/dev/kvm", &about) != 0)
         find(doctor, HINT, "no-kvm",
@@ -129,11 +127,6 @@ static void check_machine(struct doctor *doctor)
              on_path("timedatectl") && has_time_service() ? "sudo timedatectl set-ntp true"
                                                           : "sudo apt install systemd-timesyncd",
              "the clock is not kept by NTP: ages and the expiry of invites may be wrong");
-    if (statvfs("/var/lib/ppn", &space) == 0 &&
-        (uint64_t)space.f_bavail * space.f_frsize < FREE_BYTES_LOW)
-        find(doctor, PROBLEM, "disk-low",
-             "free space there, or mount a larger file system at /var/lib/ppn",
-             "under 1G is free for /var/lib/ppn");
 }
 
 static void check_lease(struct doctor *doctor, const json_t *node)
@@ -180,10 +173,22 @@ static void check_alive(struct doctor *doctor, const json_t *node)
          detail[0] != '\0' ? ": " : "", detail);
 }
 
+/* NetworkManager names itself in the first line. */
+static bool network_manager_writes_resolv_conf(void)
+{
+    char line[TEXT_MAX];
+    FILE *file = fopen("/etc/resolv.conf", "re");
+    if (file == NULL)
+        return false;
+    bool named = fgets(line, sizeof(line), file) != NULL && strstr(line, "NetworkManager") != NULL;
+    (void)fclose(file);
+    return named;
+}
+
 /* This machine's own name is among those that PPN's DNS server knows. */
 static void check_names(struct doctor *doctor, const json_t *self)
 {
-    char name[PPN_NAME_MAX + 8], fix[160];
+    char name[PPN_NAME_MAX + 8], fix[TEXT_MAX];
     const char *address = cli_text(self, "address");
     const struct addrinfo hints = {.ai_family = AF_INET6, .ai_socktype = SOCK_DGRAM};
     struct addrinfo *found = NULL;
@@ -198,7 +203,12 @@ static void check_names(struct doctor *doctor, const json_t *self)
                         wanted, sizeof(wanted)) == 0;
     if (found != NULL)
         freeaddrinfo(found);
-    (void)snprintf(fix, sizeof(fix), "make this the first line of /etc/resolv.conf: nameserver %s",
+    (void)snprintf(fix, sizeof(fix),
+                   "%smake this the first line of /etc/resolv.conf: nameserver %s",
+                   network_manager_writes_resolv_conf()
+                       ? "sudo apt install systemd-resolved, then restart the machine. Or, only "
+                         "until NetworkManager writes the file again, "
+                       : "",
                    address);
     if (right)
         find(doctor, GOOD, "names", "", "this machine finds VMs by name: VM.ppn");
@@ -234,7 +244,9 @@ static void check_nodes(struct doctor *doctor, const json_t *nodes, const char *
         else if (strcmp(kvm, "boots") == 0 || strcmp(kvm, "fast") == 0)
             find(doctor, GOOD, "kvm", "", "KVM is proven (%s)", kvm);
         else if (access("/dev/kvm", F_OK) == 0) /* else check_machine tells it */
-            find(doctor, HINT, "kvm-not-proven", "sudo journalctl -u ppn-node | grep event=kvm",
+            find(doctor, HINT, "kvm-not-proven",
+                 "switch on virtualisation in the firmware (VT-x, AMD-V, SVM). If it is on, this "
+                 "says why: sudo journalctl -u ppn-node | grep event=kvm",
                  "KVM is not proven on this node: it runs VMs only with --allow-emulation");
     }
 }
@@ -291,7 +303,11 @@ static void check_vms(struct doctor *doctor, const json_t *vms)
         enum severity severity;
     } states[] = {
         {"damaged", "see \"A damaged VM\" in docs/machines.md; its disk is whole", PROBLEM},
-        {"paused", "free space there, or look at its disk; then it goes on", PROBLEM},
+        {"paused",
+         "free space on that machine; then the VM goes on. \"ppn trash empty --node NODE\" deletes "
+         "its removed VMs for good. Delete nothing in its state directory by hand. After another "
+         "fault of the disk: ppn start VM",
+         PROBLEM},
         {"failed", "ppn logs VM says why; then ppn start VM", PROBLEM},
         {"waiting", "it starts by itself as soon as that can be", HINT},
         {"lost",
