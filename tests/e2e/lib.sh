@@ -81,6 +81,14 @@ tiny_image() { # [NODE]
     image_built "$PPN_IMAGES/tiny.qcow2" "$root/tools/image-tiny" image-tiny
     on "${1:-n1}" ppn image add "$PPN_IMAGES/tiny.qcow2" --name tiny || fail "image add"
 }
+# For tests that never talk to their guests: QEMU runs, and the boot sector halts. That saves 5 s of CPU time a VM.
+halting_image() { # [NODE]
+    local file=/run/ppn-lab/$LAB/halting
+    { printf '\xfa\xf4\xeb\xfd'; head -c 506 /dev/zero; printf '\x55\xaa'; } >"$file.raw" # cli, hlt, jump back
+    truncate -s 96M "$file.raw"
+    qemu-img convert -f raw -O qcow2 "$file.raw" "$file.qcow2" || fail "qemu-img"
+    on "${1:-n1}" ppn image add "$file.qcow2" --name tiny || fail "image add"
+}
 authority_image() { # sets $image
     image=$PPN_IMAGES/authority.qcow2
     image_built "$image" "$PPN_BIN/ppn-admin" image-authority --admin "$PPN_BIN/ppn-admin"
