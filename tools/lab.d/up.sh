@@ -231,8 +231,10 @@ still_running() {
     done
 }
 
+# A node counts once it has told what it has: only then does it get VMs.
 alive_seen_by() {
-    ppn_of "$1" nodes --json 2>/dev/null | jq -r '[.nodes[] | select(.state == "alive")] | length' 2>/dev/null
+    ppn_of "$1" nodes --json 2>/dev/null |
+        jq -r '[.nodes[] | select(.state == "alive" and .cpus and .vm_count)] | length' 2>/dev/null
 }
 
 all_see_all() {
