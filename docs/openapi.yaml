@@ -825,7 +825,7 @@ components:
         link: { type: string, enum: [unknown, cable, wifi] }
         cordoned: { type: boolean }
         vcpus_reserved: { type: integer }
-        load_per_mille: { type: integer }
+        load_per_mille: { type: integer, description: "load average for each CPU; other nodes tell it when they become busy (1000) or idle (below 500)" }
         vm_count: { type: integer }
         power: { type: string, enum: [unknown, mains, battery] }
         battery_percent: { type: integer }

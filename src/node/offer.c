@@ -5,10 +5,11 @@
 
 #include "base/assert.h"
 #include "os/os_address.h"
+#include "placement/placement.h"
 #include "vm/vm_tap.h"
 #include "wire/facts.h"
 
-enum { MEMORY_STEP_MIB = 64, MEMORY_SHARE = 32, LOAD_STEP_PER_MILLE = 500 };
+enum { MEMORY_STEP_MIB = 64, MEMORY_SHARE = 32 };
 
 static void add_candidate(struct ppn_profile *profile, const uint8_t address[static 16],
                           uint16_t port, enum ppn_endpoint_kind kind)
@@ -75,12 +76,13 @@ static uint64_t steadied(uint64_t said, uint64_t measured, uint64_t step)
     return apart < step ? said : measured / step * step;
 }
 
-/* Placement divides by the load. So the busier the machine is, the larger a change must be to
- * matter. */
-static uint64_t load_step(uint32_t said, uint32_t measured)
+/* Placement asks only whether the CPUs are busy. A busy machine counts as idle again at half of that
+ * load, so a load near the limit is not told again and again. */
+static uint32_t steadied_cpu(uint32_t said, uint32_t measured)
 {
-    uint32_t half = (said < measured ? said : measured) / 2;
-    return half > LOAD_STEP_PER_MILLE ? half : LOAD_STEP_PER_MILLE;
+    bool changes = said < PLACEMENT_BUSY_PER_MILLE ? measured >= PLACEMENT_BUSY_PER_MILLE
+                                                   : measured < PLACEMENT_BUSY_PER_MILLE / 2;
+    return changes ? measured : said;
 }
 
 /* Free memory that nearly ran out is said at once: others would send work here. */
@@ -95,8 +97,6 @@ struct ppn_load node_steady_load(const struct ppn_load *said, const struct ppn_l
         steadied(said->memory_available_bytes, measured->memory_available_bytes, step);
     load.disk_free_bytes =
         steadied(said->disk_free_bytes, measured->disk_free_bytes, UINT64_C(1) << 30);
-    load.load_per_mille =
-        (uint32_t)steadied(said->load_per_mille, measured->load_per_mille,
-                           load_step(said->load_per_mille, measured->load_per_mille));
+    load.load_per_mille = steadied_cpu(said->load_per_mille, measured->load_per_mille);
     return load;
 }

@@ -33,6 +33,7 @@ SETTLE_S = 90  # for a network to be whole again; Serf dials failed members ever
 # A death told so long after its subject woke is still the stop's doing: the last verdict, its window
 # for objections and its way to everybody take PPN 2 s from nothing (row "host cut off").
 TOLD_LATE_S = 3
+CALM_S = 240  # for the load average to fall
 REPEAT_S = 5  # one death is told by many; so long after it was last told it is another one
 ROWS = ("join", "idle", "update", "kill", "cut", "half", "starve", "loss")
 
@@ -100,6 +101,10 @@ class Bench:
     def idle(self):
         seconds = self.options.seconds or 60
         self.ppn.watch(False)
+        # The start kept the CPUs busy. PPN's agents tell each other when that is over.
+        end = time.monotonic() + CALM_S
+        while os.getloadavg()[0] >= os.cpu_count() / 2 and time.monotonic() < end:
+            time.sleep(1)
         time.sleep(15)
         first, told = self.network.counted(), self.ppn.payload()
         cpu = {a.kind: sum(gossip_agents.cpu_ns(a.daemon(n)) for n in a.processes) for a in self.kinds}

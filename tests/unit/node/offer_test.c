@@ -5,13 +5,12 @@
 
 static const uint64_t MIB = 1 << 20;
 
-Test(steady_load, a_busy_machine_tells_only_large_changes)
+Test(steady_load, a_machine_tells_when_it_becomes_busy_or_idle)
 {
     static const struct {
         uint32_t said, measured, load;
-    } cases[] = {{0, 499, 0},        {0, 700, 500},       {500, 100, 500},
-                 {500, 0, 0},        {8000, 11900, 8000}, {8000, 12000, 12000},
-                 {8000, 5400, 8000}, {8000, 5000, 5000},  {12000, 300, 0}};
+    } cases[] = {{0, 999, 0},       {0, 1000, 1000},  {1000, 9000, 1000},
+                 {8000, 500, 8000}, {8000, 499, 499}, {499, 0, 499}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         struct ppn_load said = {.load_per_mille = cases[i].said};
         struct ppn_load measured = {.load_per_mille = cases[i].measured};
