@@ -132,7 +132,12 @@ power() { # NAME: switches it on and waits until it has booted
         --network-bridge=br0 --capability=all --system-call-filter="bpf @keyring" --bind="$dir/tun:/dev/net/tun" \
         --bind="$clone:/root/ppn" --resolv-conf=off --console=pipe </dev/null >>"$dir/console" 2>&1 &
     echo $! >"$dir/nspawn"
-    within 60 booted "$1" || { tail -n 20 "$dir/console"; skip "systemd does not boot in a container here"; }
+    if ! within 180 booted "$1"; then
+        tail -n 20 "$dir/console"
+        [ -n "${one_booted-}" ] || skip "systemd does not boot in a container here"
+        fail "$1 does not boot"
+    fi
+    one_booted=1
 }
 # Its process 1, as this machine numbers it.
 init() { pgrep -P "$(cat "$work/$1/nspawn")"; }
