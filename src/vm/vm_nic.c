@@ -58,11 +58,13 @@ struct vm_nic {
     char forward_problem[PPN_FAILURE_TEXT_MAX]; /* somebody else's rules drop what VMs send */
 };
 
-/* Packets for VMs come in by the default route's interface and by the mesh, so both must forward. */
+/* Packets for VMs come in by the default route's interface and by the mesh, so these must forward. */
 static void forward_uplinks(struct vm_nic *nic)
 {
-    const char *const names[] = {nic->uplink, nic->pool.mesh};
+    char lan[OS_INTERFACE_NAME_MAX + 1]; /* beside a VPN: it may leave some addresses out */
+    const char *const names[] = {nic->uplink, nic->pool.mesh, lan};
     os_net_default_interface(nic->uplink);
+    os_net_lan_interface(lan);
     if (!nic->standing ||
         (!vm_taps_any() && !nic->pool.carries_devices && nic->published_count == 0)) {
         vm_uplinks_stop(NULL);
@@ -70,7 +72,7 @@ static void forward_uplinks(struct vm_nic *nic)
         return;
     }
     vm_uplinks_stop(&nic->held);
-    for (uint32_t i = 0; i < 2; i++)
+    for (uint32_t i = 0; i < sizeof(names) / sizeof(*names); i++)
         /* The rules hold back nothing on interfaces beyond VM_UPLINKS_MAX. */
         if (vm_uplinks_have(&nic->held, names[i]) && os_net_interface_exists(names[i]))
             vm_uplink_forward(names[i]);
@@ -100,8 +102,11 @@ static void add_clients(struct vm_nic *nic)
 static size_t write_rules(void *context, char *text, size_t capacity)
 {
     struct vm_nic *nic = context;
+    char lan[OS_INTERFACE_NAME_MAX + 1];
     os_net_default_interface(nic->uplink);
+    os_net_lan_interface(lan);
     vm_uplinks_read(nic->uplink, nic->pool.mesh, &nic->given);
+    vm_uplinks_add(&nic->given, lan);
     add_clients(nic);
     nic->given6 = !vm_forward6_others();
     struct vm_rules rules = {.forwards6 = nic->given6,

@@ -19,7 +19,7 @@
  *
  * Forwarding is switched on only while there is a VM with a network, or such a device. For IPv4 that
  * is on the taps and
- * on two more interfaces alone (vm_uplink.h), for IPv6 see vm_forward6.h.
+ * on a few more interfaces alone (vm_uplink.h), for IPv6 see vm_forward6.h.
  *
  * A tap lives as long as a process holds it, which after the start is QEMU alone: nothing is left
  * to clean up, whoever dies.
