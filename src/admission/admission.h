@@ -35,7 +35,8 @@ enum {
 
 /* A fork is an entry with a number that its author used before. A log takes a fork while it holds
  * fewer than so many of that author. The author can give other forks to each node, and honest
- * entries may follow them. So the limit for those who pass them on is many times higher. */
+ * entries may follow them. So the limit for those who pass them on is many times higher. The same
+ * limits hold for the entries of all keys together whose admission is void. */
 enum {
     ADMISSION_FORKS_FROM_AUTHOR = 8,
     ADMISSION_FORKS_FROM_RENTED = 256, /* and from a sender that is no member */

@@ -27,30 +27,55 @@ static int compare_hashes(const void *a, const void *b)
     return ppn_hash_compare(a, b);
 }
 
+struct parents {
+    uint32_t count, indexes[ADMISSION_PARENTS_MAX];
+};
+
+static uint32_t head_at(const struct admission *log, uint32_t at)
+{
+    uint32_t index;
+    bool known = admission_item_find(log, &log->heads[at], &index);
+    PPN_ASSERT(known);
+    return index;
+}
+
+static bool leads_to(const struct admission *log, uint32_t head, uint32_t index)
+{
+    return head == index || admission_before(log, index, head);
+}
+
+/* Makes the entry an ancestor, if a place is left for the head that leads to it. */
+static void cover(const struct admission *log, uint32_t index, struct parents *parents)
+{
+    for (uint32_t i = 0; i < parents->count; i++) {
+        if (leads_to(log, parents->indexes[i], index))
+            return;
+    }
+    for (uint32_t i = 0; i < log->head_count && parents->count < ADMISSION_PARENTS_MAX; i++) {
+        if (leads_to(log, head_at(log, i), index)) {
+            parents->indexes[parents->count++] = head_at(log, i);
+            return;
+        }
+    }
+}
+
 /* The heads are the parents, as many as fit. The author's own last entry must be one of the
- * ancestors. */
+ * ancestors. The admissions of members come next: a revocation makes the redemptions void that it does
+ * not know, and their author can make any number of other heads. */
 static void fill_parents(const struct admission *log, uint32_t own, struct admission_entry *entry)
 {
-    entry->parent_count = 0;
-    if (own != 0 && !log->items[own - 1].has_child)
-        entry->parents[entry->parent_count++] = log->items[own - 1].id;
-    bool own_covered = own == 0 || entry->parent_count > 0;
-    for (uint32_t i = 0; i < log->head_count; i++) {
-        uint32_t left = log->head_count - i;
-        uint32_t index;
-        bool known = admission_item_find(log, &log->heads[i], &index);
-        PPN_ASSERT(known);
-        if (own != 0 && index == own - 1)
-            continue;
-        bool covers = own != 0 && admission_before(log, own - 1, index);
-        bool last_place = entry->parent_count == ADMISSION_PARENTS_MAX - 1;
-        if (entry->parent_count == ADMISSION_PARENTS_MAX ||
-            (last_place && !own_covered && !covers && left > 1))
-            continue;
-        entry->parents[entry->parent_count++] = log->heads[i];
-        own_covered = own_covered || covers;
+    struct parents parents = {0};
+    if (own != 0)
+        cover(log, own - 1, &parents);
+    for (uint32_t i = 0; log->head_count > ADMISSION_PARENTS_MAX && i < log->identity_count; i++) {
+        if (log->identities[i].force != 0)
+            cover(log, log->identities[i].force - 1, &parents);
     }
-    PPN_ASSERT(own_covered);
+    for (uint32_t i = 0; i < log->head_count; i++)
+        cover(log, head_at(log, i), &parents);
+    entry->parent_count = parents.count;
+    for (uint32_t i = 0; i < parents.count; i++)
+        entry->parents[i] = log->items[parents.indexes[i]].id;
     qsort(entry->parents, entry->parent_count, sizeof entry->parents[0], compare_hashes);
 }
 

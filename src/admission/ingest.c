@@ -79,6 +79,15 @@ static uint32_t forks_max(const struct admission *log, const struct admission_ke
                                                                       : ADMISSION_FORKS_FROM_OWN;
 }
 
+/* A member can make any number of such keys, with an invite that is used up. */
+static bool by_unadmitted(const struct admission *log, const struct admission_entry *entry)
+{
+    uint32_t author;
+    return admission_by_node(entry->kind) &&
+           admission_identity_find(log, &entry->author, &author) &&
+           log->identities[author].force == 0 && !log->identities[author].revoked;
+}
+
 static enum ppn_error check_room(const struct admission *log,
                                  const struct admission_attempt *attempt,
                                  const struct ppn_node_id *sender, struct ppn_failure *why)
@@ -94,6 +103,11 @@ static enum ppn_error check_room(const struct admission *log,
         return ppn_fail(why, PPN_ERROR_FULL,
                         "its author has contradicted itself %u times: no more is kept",
                         log->identities[author].forks);
+    if (by_unadmitted(log, &attempt->entry) &&
+        log->unadmitted >= forks_max(log, &attempt->entry.author, sender))
+        return ppn_fail(why, PPN_ERROR_FULL,
+                        "machines without a valid admission made %u entries: no more is kept",
+                        log->unadmitted);
     return PPN_OK;
 }
 
@@ -109,6 +123,7 @@ static enum ppn_error enter(struct admission *log, struct admission_attempt *att
         admission_ancestors_free(&attempt->ancestors);
         return error;
     }
+    log->unadmitted += by_unadmitted(log, &attempt->entry);
     uint32_t index = admission_insert(log, attempt);
     struct admission_update_item *persist = admission_update_add(update, ADMISSION_PERSIST);
     persist->id = log->items[index].id;

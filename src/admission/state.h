@@ -196,6 +196,7 @@ struct admission {
     struct ppn_hash_key table_key;
     char name[PPN_NAME_MAX + 1];
     bool alarmed_frozen;
+    uint32_t unadmitted;          /* entries that came from keys whose admission was void */
     struct admission_range range; /* of the guests */
     uint32_t *block_owner; /* the last identity that owned each block, + 1; 0: none ever did */
     uint32_t last_guests;  /* the last entry, by admission_order, that gave addresses, + 1 */

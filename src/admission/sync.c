@@ -57,7 +57,10 @@ enum ppn_error admission_sync_answer(const struct admission *log,
         return PPN_OK;
     struct admission_ancestors ancestors;
     known_ancestors(log, have, &ancestors);
-    for (uint32_t i = ancestors.base; i < log->count; i++) {
+    uint32_t first = ancestors.base, after;
+    if (admission_item_find(log, &have->after, &after) && after >= first)
+        first = after + 1;
+    for (uint32_t i = first; i < log->count; i++) {
         if (!admission_ancestors_include(&ancestors, i) && !add(log, batch, i))
             break;
     }

@@ -26,6 +26,9 @@ struct admission_sync_have {
     uint32_t entry_count; /* of the whole log */
     uint32_t id_count;    /* 0: has nothing */
     struct ppn_hash ids[ADMISSION_SYNC_HAVE_MAX];
+    /* The last entry of the peer's answer before; zero: none. The next answer goes on behind it. The ids
+     * cannot name all heads, so without it the same entries could fill each answer. */
+    struct ppn_hash after;
 };
 
 void admission_sync_have(const struct admission *log, struct admission_sync_have *have);

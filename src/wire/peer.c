@@ -185,8 +185,11 @@ static void payload(struct wire_codec *c, struct wire_peer_frame *frame)
         wire_u64(c, &frame->pong.unix_ms);
         return;
     case WIRE_PEER_LOG_HEADS:
-    case WIRE_PEER_LOG_WANT:
         wire_packed(c, &frame->heads.bytes, PPN_HASH_SIZE, WIRE_LOG_HASHES_MAX);
+        return;
+    case WIRE_PEER_LOG_WANT:
+        wire_packed(c, &frame->want.has.bytes, PPN_HASH_SIZE, WIRE_LOG_HASHES_MAX);
+        wire_bytes(c, frame->want.after.bytes, PPN_HASH_SIZE);
         return;
     case WIRE_PEER_LOG_ENTRIES:
     case WIRE_PEER_LOG_PUSH:

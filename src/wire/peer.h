@@ -48,7 +48,7 @@ enum wire_peer_rule {
     X(PING, 2, CONNECTION, 1)        /* token, answered by PONG */                                 \
     X(PONG, 3, CONNECTION, 2)        /* the same token, the sender's wall clock */                 \
     X(LOG_HEADS, 4, CONNECTION, 1)   /* hashes of entries nothing follows */                       \
-    X(LOG_WANT, 5, CONNECTION, 1)    /* hashes of entries that the asker has */                    \
+    X(LOG_WANT, 5, CONNECTION, 2)    /* hashes of entries that the asker has, where to go on */    \
     X(LOG_ENTRIES, 6, CONNECTION, 1) /* a batch, in answer to LOG_WANT */                          \
     X(LOG_PUSH, 7, CONNECTION, 1)    /* a batch nobody asked for: new entries, to all at once */   \
     X(FLEET, 8, CONNECTION, 1)       /* one fleet message */                                       \
@@ -112,6 +112,11 @@ struct wire_pong {
 /* Hashes back to back, size a multiple of PPN_HASH_SIZE; borrowed when decoded. */
 struct wire_hashes {
     struct ppn_slice bytes;
+};
+
+struct wire_log_want {
+    struct wire_hashes has;
+    struct ppn_hash after; /* the last entry of the answer before; zero: none */
 };
 
 static inline uint32_t wire_hashes_count(struct wire_hashes hashes)
@@ -181,9 +186,10 @@ struct wire_peer_frame {
         uint8_t proof[WIRE_PROOF_SIZE];
         uint64_t token; /* PING */
         struct wire_pong pong;
-        struct wire_hashes heads; /* LOG_HEADS, LOG_WANT */
-        struct ppn_slice batch;   /* LOG_ENTRIES, LOG_PUSH: wire/log.h */
-        struct ppn_slice fleet;   /* wire/fleet.h */
+        struct wire_hashes heads; /* LOG_HEADS */
+        struct wire_log_want want;
+        struct ppn_slice batch; /* LOG_ENTRIES, LOG_PUSH: wire/log.h */
+        struct ppn_slice fleet; /* wire/fleet.h */
         struct wire_join_note join;
         uint64_t known_digest; /* VM_LIST_WANT, VM_CHANGED; VM_LIST is empty when it still holds */
         struct ppn_slice vm_list; /* wire/machine.h; empty: unchanged */

@@ -100,12 +100,15 @@ static bool may_vouch(const struct node_log_sync *sync, const struct ppn_node_id
     return true;
 }
 
-static void send_want(struct node_log_sync *sync, const struct ppn_node_id *to)
+static const struct ppn_hash from_start;
+
+static void send_want(struct node_log_sync *sync, const struct ppn_node_id *to,
+                      struct ppn_hash after)
 {
     static struct admission_sync_have have;
-    struct wire_peer_frame frame = {.kind = WIRE_PEER_LOG_WANT};
+    struct wire_peer_frame frame = {.kind = WIRE_PEER_LOG_WANT, .want.after = after};
     admission_sync_have(sync->pool->log, &have);
-    frame.heads.bytes = ppn_slice(have.ids, (size_t)have.id_count * PPN_HASH_SIZE);
+    frame.want.has.bytes = ppn_slice(have.ids, (size_t)have.id_count * PPN_HASH_SIZE);
     if (!node_log_latest(sync->log) && may_vouch(sync, to)) {
         sync->asked = *to;
         sync->awaits = true;
@@ -131,7 +134,7 @@ void node_log_sync_meet(struct node_log_sync *sync, const struct ppn_node_id *pe
     send_heads(sync, peer);
     /* Heads alone are not answered where they are the same. */
     if (!node_log_latest(sync->log) && may_vouch(sync, peer))
-        send_want(sync, peer);
+        send_want(sync, peer, from_start);
     node_time_ask(sync->time, peer);
 }
 
@@ -151,15 +154,18 @@ static void answer_heads(struct node_log_sync *sync, const struct ppn_node_id *p
 {
     struct ppn_hash heads[ADMISSION_SYNC_HEADS_MAX];
     uint32_t count = admission_heads(sync->pool->log, heads, ADMISSION_SYNC_HEADS_MAX);
-    if (!knows_all(sync, theirs))
-        send_want(sync, peer);
+    /* A full list may lack some of their heads. */
+    if (wire_hashes_count(theirs) >= ADMISSION_SYNC_HEADS_MAX || !knows_all(sync, theirs)) {
+        send_want(sync, peer, from_start);
+        return;
+    }
     bool same = count == wire_hashes_count(theirs);
     for (uint32_t i = 0; same && i < count && i < ADMISSION_SYNC_HEADS_MAX; i++) {
         struct ppn_hash hash = wire_hashes_at(theirs, i);
         same = ppn_hash_equal(&hash, &heads[i]);
     }
     /* They lack something of ours: our heads make them ask. */
-    if (!same && knows_all(sync, theirs))
+    if (!same)
         send_heads(sync, peer);
 }
 
@@ -177,19 +183,19 @@ static void answer_nothing(struct node_log_sync *sync, const struct ppn_node_id 
 }
 
 static void answer_want(struct node_log_sync *sync, const struct ppn_node_id *peer,
-                        struct wire_hashes theirs)
+                        const struct wire_log_want *want)
 {
     static uint8_t bytes[WIRE_LOG_BATCH_MAX];
     static struct admission_sync_have have;
     static struct admission_sync_batch batch;
     uint32_t taken = 0;
-    have = (struct admission_sync_have){.network = sync->pool->network};
-    have.id_count = wire_hashes_count(theirs);
+    have = (struct admission_sync_have){.network = sync->pool->network, .after = want->after};
+    have.id_count = wire_hashes_count(want->has);
     if (have.id_count > ADMISSION_SYNC_HAVE_MAX)
         have.id_count = ADMISSION_SYNC_HAVE_MAX;
     have.entry_count = have.id_count;
     for (uint32_t i = 0; i < have.id_count; i++)
-        have.ids[i] = wire_hashes_at(theirs, i);
+        have.ids[i] = wire_hashes_at(want->has, i);
     if (admission_sync_answer(sync->pool->log, &have, &batch) != PPN_OK)
         return;
     if (batch.count == 0) {
@@ -207,6 +213,21 @@ static bool is_empty(struct ppn_slice batch)
 {
     struct wire_log_reader reader;
     return wire_log_read_start(&reader, batch) == PPN_OK && reader.left == 0;
+}
+
+/* Of a batch that the log took, and that is not empty. */
+static struct ppn_hash last_id(struct ppn_slice batch)
+{
+    struct wire_log_reader reader;
+    struct ppn_slice bytes, last = {0};
+    struct admission_envelope envelope;
+    if (wire_log_read_start(&reader, batch) != PPN_OK)
+        return from_start;
+    while (wire_log_read_next(&reader, &bytes))
+        last = bytes;
+    return admission_envelope_decode(last, &envelope) == PPN_OK
+               ? admission_body_id(admission_crypto_sodium(), envelope.body)
+               : from_start;
 }
 
 static void take_entries(struct node_log_sync *sync, const struct ppn_node_id *peer,
@@ -234,7 +255,8 @@ static void take_entries(struct node_log_sync *sync, const struct ppn_node_id *p
     /* What others sent does not count: anybody can send an entry whose parent never comes. */
     bool lacks = more || admission_missing(sync->pool->log, peer, &missing, 1) > 0;
     if (lacks && !is_empty(frame->batch))
-        send_want(sync, peer);
+        send_want(sync, peer,
+                  frame->kind == WIRE_PEER_LOG_ENTRIES ? last_id(frame->batch) : from_start);
     else if (!lacks && answers && may_vouch(sync, peer))
         node_log_set_latest(sync->log);
 }
@@ -248,7 +270,7 @@ void node_log_sync_frame(struct node_log_sync *sync, struct node_link *link,
     if (frame->kind == WIRE_PEER_LOG_HEADS)
         answer_heads(sync, &peer, frame->heads);
     else if (frame->kind == WIRE_PEER_LOG_WANT)
-        answer_want(sync, &peer, frame->heads);
+        answer_want(sync, &peer, &frame->want);
     else
         take_entries(sync, &peer, frame);
 }

@@ -39,7 +39,7 @@ static struct fixture pool(void)
     takes(&f, DESK, by(&f, 1, rights));
     rights.as.rights.node = node_id(SERVER);
     takes(&f, DESK, by(&f, 1, rights));
-    invite(&f, &f.founder, INVITE, 5, 0);
+    invite(&f, &f.founder, INVITE, 1, 0);
     return f;
 }
 
@@ -50,23 +50,23 @@ static struct fixture copy(const struct fixture *f)
     return other;
 }
 
-/* A new entry by the cloud that follows what `f` holds. */
-static struct admission_made junk(struct fixture *f)
+/* A new entry that follows what `f` holds. */
+static struct admission_made junk(struct fixture *f, uint8_t author)
 {
     static uint16_t count;
     count++;
-    return by(f, CLOUD,
+    return by(f, author,
               (struct admission_entry){.kind = ADMISSION_VM,
                                        .as.vm = {.id = {{7, (uint8_t)count, (uint8_t)(count >> 8)}},
                                                  .home = node_id(DESK),
                                                  .attempt = 1}});
 }
 
-static struct admission_made redemption(struct fixture *f)
+static struct admission_made redemption(struct fixture *f, uint8_t node)
 {
     struct admission_keypair key = pair(CLOUD);
     struct admission_signer signer = admission_keypair_signer(&key);
-    struct admission_request asked = request(f, NEW, "new", INVITE);
+    struct admission_request asked = request(f, node, "new", INVITE);
     struct admission_made made;
     cr_assert_eq(admission_make_redeem(f->log, &signer, f->now, &asked, &made, &f->why), PPN_OK);
     return made;
@@ -76,8 +76,8 @@ static struct admission_made redemption(struct fixture *f)
 static void flood(struct fixture *f, struct fixture *old, uint8_t sender, uint32_t limit)
 {
     for (uint32_t i = 0; i <= limit; i++)
-        takes(f, sender, junk(old));
-    cr_assert_eq(from(f, sender, junk(old)), ADMISSION_REFUSED);
+        takes(f, sender, junk(old, CLOUD));
+    cr_assert_eq(from(f, sender, junk(old, CLOUD)), ADMISSION_REFUSED);
     cr_assert_eq(f->why.code, PPN_ERROR_FULL);
 }
 
@@ -98,7 +98,7 @@ static void revocation_arrives(uint8_t flooder, uint32_t limit, uint8_t honest)
     struct ppn_node_id sender = node_id(honest);
     flood(&a, &old, flooder, limit);
     flood(&b, &old, flooder, limit);
-    takes(&a, flooder, junk(&a));
+    takes(&a, flooder, junk(&a, CLOUD));
     revoke(&a, &a.founder, &cloud);
     pass_on(&a, &sender, &b);
     cr_assert_not(is_member(&b, CLOUD));
@@ -123,8 +123,13 @@ Test(hostile, nor_do_they_with_the_help_of_another_rented_machine)
 Test(hostile, who_joined_through_it_stays_a_member)
 {
     struct fixture f = pool(), old = copy(&f);
-    takes(&f, CLOUD, redemption(&f));
-    takes(&f, CLOUD, junk(&old));
+    takes(&f, CLOUD, redemption(&f, NEW));
+    takes(&f, CLOUD, junk(&old, CLOUD));
+    cr_assert(is_member(&f, NEW));
+    for (uint32_t i = 0; i < 200; i++) /* more heads than a revocation can name */
+        takes(&f, DESK, junk(&old, CLOUD));
+    struct admission_key cloud = pair(CLOUD).key;
+    revoke(&f, &f.founder, &cloud);
     cr_assert(is_member(&f, NEW));
     fixture_free(&f);
     fixture_free(&old);
@@ -135,10 +140,24 @@ Test(hostile, a_parent_that_it_withholds_is_not_missed_from_others)
     struct fixture f = pool(), own = copy(&f);
     struct ppn_node_id cloud = node_id(CLOUD), desk = node_id(DESK);
     struct ppn_hash id;
-    takes(&own, CLOUD, junk(&own));
-    cr_assert_eq(from(&f, CLOUD, junk(&own)), ADMISSION_PENDING);
+    takes(&own, CLOUD, junk(&own, CLOUD));
+    cr_assert_eq(from(&f, CLOUD, junk(&own, CLOUD)), ADMISSION_PENDING);
     cr_assert_eq(admission_missing(f.log, &cloud, &id, 1), 1);
     cr_assert_eq(admission_missing(f.log, &desk, &id, 1), 0);
     fixture_free(&f);
     fixture_free(&own);
+}
+
+Test(hostile, keys_from_a_used_invite_do_not_fill_the_log)
+{
+    struct fixture f = pool(), old = copy(&f);
+    takes(&f, CLOUD, redemption(&old, NEW));
+    takes(&f, CLOUD, redemption(&old, NEW + 1));
+    uint8_t extra = is_member(&f, NEW) ? NEW + 1 : NEW;
+    for (uint32_t i = 0; i < ADMISSION_FORKS_FROM_RENTED; i++)
+        takes(&f, CLOUD, junk(&f, extra));
+    cr_assert_eq(from(&f, CLOUD, junk(&f, extra)), ADMISSION_REFUSED);
+    cr_assert_eq(f.why.code, PPN_ERROR_FULL);
+    fixture_free(&f);
+    fixture_free(&old);
 }

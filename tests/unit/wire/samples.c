@@ -433,7 +433,7 @@ static void add_plain_frames(struct samples *samples, bool maximal)
         {.kind = WIRE_PEER_PONG, .pong = {UINT64_MAX, INT64_MAX}},
         {.kind = WIRE_PEER_PROOF, .proof = {1}},
         {.kind = WIRE_PEER_LOG_HEADS, .heads = hashes},
-        {.kind = WIRE_PEER_LOG_WANT, .heads = hashes},
+        {.kind = WIRE_PEER_LOG_WANT, .want = {hashes, {{7}}}},
         {.kind = WIRE_PEER_LOG_PUSH,
          .batch = ppn_slice(filler, maximal ? WIRE_LOG_BATCH_MAX : small)},
         {.kind = WIRE_PEER_FLEET, .fleet = ppn_slice(filler, maximal ? WIRE_OPAQUE_MAX : small)},
