@@ -73,6 +73,8 @@ function(ppn_test name)
     target_link_libraries(${name} PRIVATE ppn_flags ${ARG_LINK} criterion)
     # Criterion's own macros trip these two.
     target_compile_options(${name} PRIVATE -Wno-conversion -Wno-sign-conversion -Wno-pedantic)
+    # These macros expand to much code, and optimizing it takes longer than running it.
+    set_source_files_properties(${ARG_SOURCES} PROPERTIES COMPILE_OPTIONS "-O0;-U_FORTIFY_SOURCE")
     if(PPN_SANITIZE AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 14)
         target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/fork_guard.c)
         target_link_options(${name} PRIVATE -static-libasan)

@@ -1,27 +1,28 @@
 # Real daemons, real WireGuard, real QEMU in network namespaces. Root only. Each but vm-limits has a lab of its own;
 # those that flood, or use up what the whole machine has, run one after the other.
 # The first run on a machine also builds the images, which takes minutes where disk and network are slow.
+if(PPN_SANITIZE OR PPN_COVERAGE)
+    return()
+endif()
 set(floods chaos/members chaos/relay-flood chaos/join-flood chaos/firewall)
 # These take longest, so they start first.
 set(long e2e/debian e2e/reach e2e/ssh e2e/life chaos/spawn chaos/disk-full chaos/clocks)
 file(GLOB scripts RELATIVE ${PROJECT_SOURCE_DIR}/tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/e2e/*
      ${PROJECT_SOURCE_DIR}/tests/chaos/*)
 list(FILTER scripts EXCLUDE REGEX "\\.|^chaos/killed-joiner$") # docs/HACKING.md: by hand
-if(NOT PPN_SANITIZE AND NOT PPN_COVERAGE)
-    foreach(test ${scripts})
-        string(REPLACE "/" "_" name ${test})
-        add_test(NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/${test})
-        set_tests_properties(${name} PROPERTIES
-            TIMEOUT 900 SKIP_RETURN_CODE 77 LABELS system
-            ENVIRONMENT "PPN_BIN=${CMAKE_BINARY_DIR}/bin;PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images;PPN_SLEEP_S=15")
-        if(test IN_LIST long)
-            set_tests_properties(${name} PROPERTIES COST 1000)
-        endif()
-        if(test IN_LIST floods)
-            set_tests_properties(${name} PROPERTIES RESOURCE_LOCK flood)
-        endif()
-    endforeach()
-endif()
+foreach(test ${scripts})
+    string(REPLACE "/" "_" name ${test})
+    add_test(NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/${test})
+    set_tests_properties(${name} PROPERTIES
+        TIMEOUT 900 SKIP_RETURN_CODE 77 LABELS system
+        ENVIRONMENT "PPN_BIN=${CMAKE_BINARY_DIR}/bin;PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images;PPN_SLEEP_S=15")
+    if(test IN_LIST long)
+        set_tests_properties(${name} PROPERTIES COST 1000)
+    endif()
+    if(test IN_LIST floods)
+        set_tests_properties(${name} PROPERTIES RESOURCE_LOCK flood)
+    endif()
+endforeach()
 
 # The daemon of a later version: VM lists, VM records and admission entries have raised numbers (the store's:
 # tests/unit/store).
