@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Assertions for bugs of this program, kept in every build. Input from a peer, a person or a disk
- * is never asserted on: it is decoded, rejected with an enum ppn_error, and only then asserted. */
+/* Assertions find bugs of this program, and are active in every build. Never assert on unchecked
+ * input from a peer, a person or a disk: decode it first, and reject bad input with an enum
+ * ppn_error. */
 
 _Noreturn void ppn_assert_failed(const char *expression, const char *file, int line);
 

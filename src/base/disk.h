@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Disk space that is kept free. The disks of running guests grow by use, so a new VM, an image or a
- * fetch leaves this much alone: running guests are the last to meet a full disk. */
+/* Disk space that is kept free, because the disks of running VMs grow. A new VM, an image or a
+ * download must not use this reserve. So they fail before a running VM finds the disk full. */
 
 #include <stdint.h>
 
@@ -10,9 +10,9 @@ enum { PPN_DISK_RESERVE_SHARE = 20, PPN_DISK_RESERVE_SMALL_SHARE = 4 };
 #define PPN_DISK_RESERVE_MIN_BYTES (UINT64_C(1) << 30)
 #define PPN_DISK_RESERVE_MAX_BYTES (UINT64_C(16) << 30)
 
-/* What stays free on a file system of this size: a twentieth, at least 1 GiB (a quarter where the
- * disk has less than 4 GiB), at most 16 GiB. Size 0 is an unknown one: 1 GiB. */
+/* The reserve on a file system of this size: 5 %, at least 1 GiB and at most 16 GiB. On a disk
+ * below 4 GiB it is 25 %. Size 0 means unknown, and gives 1 GiB. */
 uint64_t ppn_disk_reserve(uint64_t total_bytes);
 
-/* What new things may take of the free bytes. */
+/* The free bytes minus the reserve: new VMs and images may use this much. */
 uint64_t ppn_disk_spare(uint64_t total_bytes, uint64_t free_bytes);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Questions about an endpoint that need no system call, for cores. Text and sockets:
+/* Functions on endpoints that need no system call, so cores can use them. For text and sockets see
  * os/os_address.h. */
 
 #include <stdbool.h>

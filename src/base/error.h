@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What can go wrong because of a peer, a person or a machine. Bugs are assertions (base/assert.h).
- */
+/* Errors that a peer, a person or a machine can cause. For bugs see base/assert.h. */
 
 #define PPN_ERRORS(X)                                                                              \
     X(OK, "no error")                                                                              \
@@ -40,7 +39,7 @@ enum ppn_error {
 
 #define PPN_OK PPN_ERROR_OK
 
-/* A function whose result must be looked at. */
+/* Marks a function whose result the caller must check. */
 #define PPN_CHECK __attribute__((warn_unused_result))
 
 /* The plain sentence for an error, never NULL; "unknown error" for a number out of range. */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a node says of itself, typed. Two parts because they change at different speeds and travel
- * on different planes of the gossip: the profile rarely (membership plane), the load often
- * (heartbeat plane). Plain data: wire encodes it, host fills it, placement and the API read it. */
+/* The facts that a node announces about itself. Gossip sends them in two parts: the profile changes
+ * rarely (membership plane), the load often (heartbeat plane). This is plain data: host fills it,
+ * wire encodes it, placement and the API read it. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,10 +15,10 @@
 /* How far virtualisation was proven on a machine, in rising order; see host/kvm.h. */
 enum ppn_kvm_level {
     PPN_KVM_NONE,   /* no /dev/kvm, or not permitted */
-    PPN_KVM_DEVICE, /* it opens */
-    PPN_KVM_RUNS,   /* guest instructions run, but far too slowly to be real */
+    PPN_KVM_DEVICE, /* /dev/kvm can be opened */
+    PPN_KVM_RUNS,   /* guest code runs, but far below hardware speed */
     PPN_KVM_FAST,   /* a guest loop ran at hardware speed */
-    PPN_KVM_BOOTS   /* QEMU itself reached guest output with the CPU string in use */
+    PPN_KVM_BOOTS   /* a guest in QEMU printed output, with the CPU model in use */
 };
 
 /* Isolation of a VM from its host, in rising order. A request may ask for a minimum. */
@@ -59,7 +59,8 @@ enum {
     PPN_IMAGE_TAGS_MAX = 32
 };
 
-/* The first bytes of an image's SHA-256: enough to prefer a node that has it, no proof. */
+/* The first bytes of an image's SHA-256. Placement uses them to prefer a node that has the image.
+ * They do not prove that it has it. */
 struct ppn_image_tag {
     uint8_t bytes[PPN_IMAGE_TAG_SIZE];
 };
@@ -80,17 +81,16 @@ struct ppn_profile {
     struct ppn_label labels[PPN_LABELS_MAX];
     uint32_t image_count;
     struct ppn_image_tag images[PPN_IMAGE_TAGS_MAX];
-    uint16_t relay_port; /* UDP, at its public addresses, for path packets to its relay; 0: none */
-    uint16_t relay_tcp_port; /* TCP, there, for nodes whose network lets no UDP out; 0: none */
-    uint16_t log_version;    /* of admission entries: the highest that its program reads */
-    char
-        cloud[PPN_CLOUD_MAX + 1]; /* whose machine it looks to be, as a short word; "": one's own */
+    uint16_t relay_port;           /* UDP port of its relay, on its public addresses; 0: none */
+    uint16_t relay_tcp_port;       /* TCP port of its relay, for networks that block UDP; 0: none */
+    uint16_t log_version;          /* the highest version of log entries that it can read */
+    char cloud[PPN_CLOUD_MAX + 1]; /* short name of the detected cloud provider; "": none */
 };
 
 struct ppn_load {
-    uint64_t memory_available_bytes; /* MemAvailable, a veto only */
+    uint64_t memory_available_bytes; /* MemAvailable; only used to exclude a node */
     uint64_t memory_reserved_bytes;  /* promised to VMs and to prepared requests, with overhead */
-    uint64_t disk_free_bytes;        /* less what overlays may still grow to */
+    uint64_t disk_free_bytes;        /* minus the space that overlays may still need */
     uint32_t vcpus_reserved;
     uint32_t load_per_mille; /* 1 minute load average per CPU, in thousandths */
     uint32_t vm_count;
@@ -98,6 +98,6 @@ struct ppn_load {
     uint8_t battery_percent; /* 255: no battery or unknown */
     bool lid_closed;
     bool throttled;
-    bool disk_failed;   /* what the node must keep cannot be written */
-    uint64_t vm_digest; /* changes whenever the node's VM list changes in any way people see */
+    bool disk_failed;   /* the node cannot write its state */
+    uint64_t vm_digest; /* changes with every visible change of the node's VM list */
 };

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A keyed 64-bit hash for tables, rings and rendezvous: the same on every platform. Not a signature
- * and not collision-proof against somebody who knows the key. */
+/* A keyed 64-bit hash for tables, rings and rendezvous: the same on every platform. It is not a
+ * signature, and somebody who knows the key can find collisions. */
 
 #include <stdint.h>
 

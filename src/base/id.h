@@ -2,8 +2,8 @@
 #pragma once
 
 /* Identities as distinct types, and their text. A node id is its Ed25519 public key; a hash is
- * BLAKE2b-256 of something; a request id is chosen by the client (a UUIDv7, so that it carries the
- * time of its making). */
+ * BLAKE2b-256 of something; a request id is chosen by the client (a UUIDv7, so that it carries its
+ * creation time). */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -46,7 +46,8 @@ void ppn_hex(const uint8_t *bytes, size_t size, char *text);
 /* Exactly 2 * size hexadecimal digits, either case, then NUL; else PPN_ERROR_INVALID. */
 enum ppn_error ppn_unhex(const char *text, uint8_t *bytes, size_t size) PPN_CHECK;
 
-/* The short form people compare at a glance: the first 8 bytes in four groups. Not a proof. */
+/* The short form for people: the first 8 bytes in four groups. It is too short to prove an
+ * identity. */
 void ppn_fingerprint(const struct ppn_node_id *id, char text[static PPN_FINGERPRINT_TEXT]);
 
 /* RFC 9562 text. Parsing takes any version; a wrong shape is PPN_ERROR_INVALID. */

@@ -5,7 +5,7 @@
 
 enum {
     PPN_MEMBERS_MAX = 16384,      /* admitted nodes in one network */
-    PPN_DATAGRAM_MAX = 1200,      /* IPv6 minimum MTU less WireGuard and UDP headers, with room */
+    PPN_DATAGRAM_MAX = 1200,      /* fits IPv6's minimum MTU with WireGuard and UDP headers */
     PPN_FRAME_MAX = 256 * 1024,   /* one frame on a peer connection */
     PPN_ENDPOINTS_MAX = 8,        /* addresses a node offers for its WireGuard port */
     PPN_LABELS_MAX = 16,          /* labels a node carries */
@@ -22,8 +22,8 @@ enum {
  * ports on the mesh address only. */
 enum {
     PPN_PORT_PUBLIC = 51820,
-    PPN_PORT_RELAY = 51821,       /* UDP, on relays; mailboxes follow */
-    PPN_PORT_RELAY_TCP = 443,     /* on relays: what passes where only the web does */
+    PPN_PORT_RELAY = 51821,       /* UDP, on relays; the mailboxes use the ports after it */
+    PPN_PORT_RELAY_TCP = 443,     /* on relays, for networks that allow only web traffic */
     PPN_PORT_GOSSIP = 7441,       /* UDP */
     PPN_PORT_PEER = 7441,         /* TCP */
     PPN_PORT_PROBE_REQUEST = 7442 /* UDP */

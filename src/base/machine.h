@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a person asks for (a request's machine) and what exists (a VM as everybody sees it). Plain
- * data shared by placement, fleet, vm, wire and api, and the words for it. */
+/* A request for a VM, and a VM as all members see it. Placement, fleet, vm, wire and api share this
+ * plain data, and the names of its values. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,10 +18,10 @@ enum {
     PPN_ASSIGNMENT_SIGNATURE = 64
 };
 
-/* What a node does when a VM that should run does not, after a crash or a power cut. */
+/* Whether a node starts a VM again after a crash or a power cut. */
 enum ppn_restart { PPN_RESTART_ALWAYS, PPN_RESTART_NEVER };
 
-/* The part of a request that placement and the target's admission look at. */
+/* The part of a request that placement and the target check. */
 struct ppn_demand {
     char image[PPN_NAME_MAX + 1];
     struct ppn_hash image_hash; /* SHA-256 of the image file; zero until resolved at the origin */
@@ -29,26 +29,25 @@ struct ppn_demand {
     uint64_t memory_bytes;
     uint64_t disk_bytes; /* virtual size of the overlay; 0: the image's own */
     uint32_t vcpus;
-    bool kvm_required;    /* unless emulation was allowed, always true */
-    bool allow_emulation; /* TCG gives no isolation; the person said so */
+    bool kvm_required;    /* true unless emulation was allowed */
+    bool allow_emulation; /* the user accepted TCG, which gives no isolation */
     bool private_only;    /* never on a rented machine */
-    bool lan;             /* also a card on the LAN of the node, which hangs on a cable */
+    bool lan;             /* a second network card on the node's LAN, which must be wired */
     enum ppn_isolation isolation_min;
     uint32_t label_count; /* every label must match the node's */
     struct ppn_label labels[PPN_LABELS_MAX];
     char node[PPN_NAME_MAX + 1]; /* only this node, or "" */
 };
 
-/* Who asked for a VM: its owner. He signed the VM's id, name and group and the node that he asked
- * to run it, so no other node can say that it has the VM (node/vms/assignment.h). */
+/* The owner of a VM is the member that asked for it. The owner signs the VM's id, name and group,
+ * and the node that is to run it. So no other node can claim the VM (node/vms/assignment.h). */
 struct ppn_vm_assignment {
     struct ppn_node_id owner; /* zero: nobody signed yet */
-    uint32_t attempt;         /* of two nodes that one owner asked, the later one has the VM */
+    uint32_t attempt;         /* if the owner asked two nodes, the higher number wins */
     uint8_t signature[PPN_ASSIGNMENT_SIGNATURE];
 };
 
-/* A whole request. Text and keys are borrowed slices only inside wire; here they are owned copies.
- */
+/* A whole request. The struct holds its own copies of texts and keys. */
 struct ppn_vm_spec {
     struct ppn_request_id id;
     char name[PPN_NAME_MAX + 1];
@@ -58,12 +57,11 @@ struct ppn_vm_spec {
     char password_hash[PPN_PASSWORD_HASH_MAX + 1]; /* crypt(5), for the console; "": none */
     uint32_t ssh_key_count;
     char ssh_keys[PPN_SSH_KEYS_MAX][PPN_SSH_KEY_TEXT_MAX + 1];
-    bool no_network; /* no network card: reached by its consoles and its channel alone */
+    bool no_network; /* no network card; only its consoles and its channel reach it */
     enum ppn_restart restart;
-    struct ppn_vm_assignment assignment; /* signed anew for each node that is asked */
+    struct ppn_vm_assignment assignment; /* signed again for each node that is asked */
     uint32_t user_data_size;
-    uint8_t
-        *user_data; /* cloud-init user-data as given; owned by whoever owns the spec, may be NULL */
+    uint8_t *user_data; /* cloud-init user-data, or NULL; the owner of the spec owns it */
 };
 
 /* The numbers are sent and stored: a new state goes to the end, before UNKNOWN. */
@@ -71,14 +69,14 @@ enum ppn_vm_state {
     PPN_VM_PREPARED,
     PPN_VM_STARTING,
     PPN_VM_RUNNING,
-    PPN_VM_PAUSED, /* QEMU holds the guest, because its disk cannot be written */
+    PPN_VM_PAUSED, /* QEMU paused the VM, because its disk cannot be written */
     PPN_VM_STOPPING,
     PPN_VM_STOPPED,
-    PPN_VM_WAITING, /* off, and started by its node as soon as that can be */
+    PPN_VM_WAITING, /* off; its node starts it as soon as possible */
     PPN_VM_FAILED,
     PPN_VM_TRASHED, /* removed; its disk is kept for a while */
     PPN_VM_DAMAGED, /* its record cannot be used; its files stay as they are */
-    PPN_VM_LOST,    /* only ever said by others: its node is dead */
+    PPN_VM_LOST,    /* its node is dead; only other nodes report this state */
     PPN_VM_UNKNOWN  /* a state of a newer version; never sent */
 };
 

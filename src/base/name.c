@@ -51,7 +51,7 @@ bool ppn_domain_valid(const char *domain)
         if (*at == '\0')
             break;
     }
-    /* Else it is an IPv4 address. */
+    /* If the last label has only digits, the name could be an IPv4 address. */
     return labels > 1 && strspn(label, "0123456789") != strlen(label);
 }
 

@@ -14,11 +14,11 @@ enum { PPN_NAME_MAX = 63, PPN_LABEL_VALUE_MAX = 63, PPN_DOMAIN_MAX = 253 };
 bool ppn_name_valid(const char *name);
 bool ppn_image_name_valid(const char *name);
 
-/* A name of the public DNS: labels as above, two at least, with dots between them. */
+/* A public DNS name: two or more labels as above, with dots between them. */
 bool ppn_domain_valid(const char *domain);
 
 /* 0..63 printable ASCII characters without space, quote, backslash, comma or '='. */
 bool ppn_label_value_valid(const char *value);
 
-/* Copies into a fixed field; true when it fitted whole. Always terminates. */
+/* Copies into a fixed field, and always adds a NUL. False: the text was cut. */
 bool ppn_text_copy(char *to, size_t capacity, const char *from);

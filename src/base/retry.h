@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* When to try again: three schedules for what is not this program's fault. Pure. */
+/* Three backoff schedules for failures with a cause outside this program. All functions are
+ * pure. */
 
 #include <stdint.h>
 
@@ -11,15 +12,15 @@ enum {
     PPN_RETRY_MIN_S = 30,
     PPN_RETRY_MAX_S = 3600,
 
-    PPN_STEADY_S = 60, /* having run so long, a child's next restart is a first one again */
+    PPN_STEADY_S = 60, /* a child that ran this long resets its backoff */
 
     PPN_MEND_AT_ONCE = 6, /* repairs in a row without any delay */
     PPN_MEND_MIN_MS = 250,
     PPN_MEND_MAX_MS = 30000,
-    PPN_MEND_QUIET_S = 60 /* without damage for so long, the next repair is a first one again */
+    PPN_MEND_QUIET_S = 60 /* this long without a repair resets the backoff */
 };
 
-/* `first`, doubled so many times, `most` at most. */
+/* Doubles `first` `times` times. The result is at most `most`. */
 struct ppn_duration ppn_doubled(struct ppn_duration first, uint32_t times,
                                 struct ppn_duration most);
 
@@ -28,22 +29,23 @@ struct ppn_duration ppn_doubled(struct ppn_duration first, uint32_t times,
  * at most. failures: in a row, at least 1. */
 struct ppn_duration ppn_retry_after(uint32_t failures);
 
-/* How often a child that is to run all the time ended early. Zero is "never". */
+/* Counts the early exits of a child process that should always run. Initialise it with zero. */
 struct ppn_restarts {
     uint32_t count;
 };
 
-/* Counts its end after it `ran` so long, and says how long to wait before it is started again:
- * `first`, then twice as long each time, `most` at most. */
+/* Counts one exit of a child; `ran` is its run time. Returns the delay before the restart: `first`,
+ * then twice as long each time, up to `most`. */
 struct ppn_duration ppn_restart_after(struct ppn_restarts *restarts, struct ppn_duration ran,
                                       struct ppn_duration first, struct ppn_duration most);
 
-/* How often something was put right that other software undid. Zero is "never". */
+/* Counts the repairs of a setting that other software changed. Initialise it with zero. */
 struct ppn_mends {
     uint32_t count;
     struct ppn_instant last;
 };
 
-/* Counts a repair and says how long to wait before it: not at all, unless the other side undoes it
- * again and again; then ever longer, so that two programs never keep a machine busy. */
+/* Counts a repair and returns the delay before it. The first repairs have no delay. If the other
+ * program keeps undoing them, the delay grows, so that the two programs do not keep the machine
+ * busy. */
 struct ppn_duration ppn_mend_after(struct ppn_mends *mends, struct ppn_instant now);

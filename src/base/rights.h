@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the admission log lets a member do, and whose machine it is. Any member may ask for VMs and
- * handle those that it asked for; each bit gives more. */
+/* The rights that the admission log gives a member, and whether its machine is rented. Any member
+ * may ask for VMs and manage its own VMs; each right allows more. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -13,10 +13,10 @@
 enum ppn_right {
     PPN_RIGHT_RELAY = 1u << 0,   /* it forwards packets of other members */
     PPN_RIGHT_HOST = 1u << 1,    /* it runs VMs that others ask for */
-    PPN_RIGHT_OPERATE = 1u << 2, /* its people handle all VMs of the pool */
-    PPN_RIGHT_RENTED = 1u << 3,  /* no right: somebody else provides the machine, and can read it */
+    PPN_RIGHT_OPERATE = 1u << 2, /* its users may manage all VMs of the pool */
+    PPN_RIGHT_RENTED = 1u << 3,  /* not a right: somebody else provides and can read the machine */
     PPN_RIGHTS_ALL = (1u << 4) - 1,
-    /* What an admission gives where nothing else is said. */
+    /* The default rights of an admission. */
     PPN_RIGHTS_OWN = PPN_RIGHT_HOST | PPN_RIGHT_OPERATE,
     PPN_RIGHTS_RENTED = PPN_RIGHT_HOST | PPN_RIGHT_RENTED
 };

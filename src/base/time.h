@@ -3,7 +3,7 @@
 
 /* Instants and durations as distinct types, so that the two never mix. An instant counts
  * nanoseconds of a monotonic clock since an origin that only its process knows; it is never stored
- * or sent. Cores are told the time; only os/clock reads it. */
+ * or sent. Cores get the time as an argument; only os/clock reads it. */
 
 #include <stdbool.h>
 #include <stdint.h>
