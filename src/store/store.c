@@ -15,9 +15,9 @@
 #include "store/store_writer.h"
 
 enum {
-    FIRST_BYTES = 256 * 1024,   /* what two new environments take at least */
+    FIRST_BYTES = 256 * 1024,   /* the least space that two new environments need */
     VIEW_DELAY_MS = 1000,       /* how old the view on the disk may be */
-    VIEW_FLUSH_SIZE = 64 * 1024 /* written sooner when this much waits */
+    VIEW_FLUSH_SIZE = 64 * 1024 /* the view is written sooner when this many bytes wait */
 };
 #define DURABLE_MAX_BYTES (UINT64_C(1) << 30)
 #define VIEW_MAX_BYTES    (UINT64_C(1) << 28)
@@ -33,8 +33,8 @@ struct store {
     store_fatal_fn *on_fatal;
     void *context;
     bool fatal_told;
-    enum ppn_error last[2]; /* how the last write ended: of the durable environment, of the view */
-    uint32_t reads;         /* nested now */
+    enum ppn_error last[2]; /* result of the last write: [0] durable, [1] view */
+    uint32_t reads;         /* present depth of nested reads */
     struct store_stats stats;
 };
 
@@ -60,8 +60,8 @@ enum ppn_error store_disk_error(const struct store *store)
     return PPN_OK;
 }
 
-/* What stays as it is is told once: the view alone is written each second. A failed disk covers the
- * view on it. */
+/* Logs only changes of the error, because the view is written each second. While the disk has
+ * failed, errors of the view are not logged separately. */
 static void note(struct store *store, bool view, enum ppn_error error)
 {
     enum ppn_error before = store_disk_error(store), was = store->last[view];
@@ -96,7 +96,7 @@ static void report(void *context, struct store_job *job)
         tell_fatal(store);
 }
 
-/* The view is only a memory of what gossip says anyway: damaged, it is made anew. */
+/* The view is only a cache of gossip. If it is damaged, it is deleted and made again. */
 static enum ppn_error open_view(struct store *store, const char *directory, uint64_t max_bytes,
                                 struct ppn_failure *failure)
 {
@@ -110,8 +110,8 @@ static enum ppn_error open_view(struct store *store, const char *directory, uint
     return store_env_open(&store->view, directory, false, max_bytes, failure);
 }
 
-/* LMDB maps the files that it makes: without blocks behind them a full disk would kill the daemon.
- */
+/* Makes space for the first files. LMDB maps them, and on a full disk a write to the map would kill
+ * the daemon. */
 static enum ppn_error make_room(const struct store *store, struct ppn_failure *failure)
 {
     char path[OS_PATH_MAX];
@@ -232,7 +232,7 @@ void store_commit(struct store *store, struct store_batch *batch, store_done_fn 
 {
     assert_durable(batch);
     struct store_job *job = calloc(1, sizeof *job);
-    /* Without memory for 100 bytes there is no way to promise a callback. */
+    /* Without a job, the error could not be reported through the callback. */
     PPN_ASSERT(job != NULL);
     enum ppn_error error = batch->error;
     job->batch = *batch;
@@ -244,7 +244,7 @@ void store_commit(struct store *store, struct store_batch *batch, store_done_fn 
     if (error == PPN_OK &&
         store_writer_stats(store->writer).queued_bytes + job->batch.size > STORE_QUEUE_MAX)
         error = PPN_ERROR_BUSY;
-    /* A refused one goes the same way, empty, so that callbacks keep the order of submission. */
+    /* A refused batch is queued, too, but empty. So the callbacks keep the order of submission. */
     if (error != PPN_OK)
         store_batch_free(&job->batch);
     job->error = error;

@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a node keeps on its disk: two LMDB environments in its state directory.
+/* The data that a node keeps on its disk: two LMDB environments in its state directory.
  *
- *   durable  what was promised: synced before it is acknowledged, by a writer thread that commits
- *            everything waiting with one sync (group commit)
- *   view     what gossip said: written by the same thread a few seconds late, many changes at once;
- *            rebuildable, so found damaged it is made anew
+ *   durable  Data that must not be lost. It is synced before it is acknowledged. A writer thread
+ *            commits all waiting batches with one sync (group commit).
+ *   view     Data from gossip. The same thread writes it a little later, many changes at once.
+ *            If it is damaged, it is deleted, and gossip fills it again.
  *
  * Only this folder uses LMDB. Every value carries a format byte and a checksum over table, key and
  * value; a damaged one is reported, never returned. One process owns the directory (a lock file):
  * tools ask the daemon.
  *
- * A full disk is met with a reserve (store_reserve.h). When that is used up, or the map is full
- * (PPN_ERROR_NO_SPACE), the batches concerned fail, nothing that was acknowledged is lost, and
- * later batches work again once there is room. A write error of the disk is fatal: what the kernel
- * holds is unknown from then on (a later sync may report success without it), so on_fatal is called
- * once, every later batch fails with PPN_ERROR_IO, and the daemon must exit non-zero with the text
- * given; its next start reads what really is on the disk. A file system that became read-only (as
- * ext4 does after an error) says so at each write: nothing is in doubt, so batches fail with
- * PPN_ERROR_READ_ONLY, and work again when it can be written again. */
+ * When a write fails:
+ * - Full disk: the store frees its reserve (store_reserve.h). If that is used up, or LMDB's map is
+ *   full, the batch fails with PPN_ERROR_NO_SPACE. No acknowledged data is lost, and later batches
+ *   succeed when there is space again.
+ * - Write error: this is fatal, because a later sync may report success although data is lost.
+ *   on_fatal is called once, and every later batch fails with PPN_ERROR_IO. The daemon must exit
+ *   non-zero with the given text. Its next start reads the real state from the disk.
+ * - Read-only file system (as ext4 after an error): every write reports this, so the state stays
+ *   known. Batches fail with PPN_ERROR_READ_ONLY until the file system is writable again. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,7 +31,7 @@
 #include "os/os_loop.h"
 
 enum {
-    STORE_KEY_MAX = 511, /* LMDB's */
+    STORE_KEY_MAX = 511, /* the limit of LMDB */
     STORE_VALUE_MAX = 1024 * 1024,
     STORE_BATCH_MAX = 4 * 1024 * 1024,  /* bytes of one batch */
     STORE_QUEUE_MAX = 16 * 1024 * 1024, /* bytes submitted and not yet committed */
@@ -58,10 +59,10 @@ struct store;
 typedef void store_fatal_fn(void *context, const char *text);
 
 struct store_config {
-    const char *directory; /* made 0700 when missing; durable/ and view/ beneath */
-    /* Limits of growth; 0: 1 GiB and 256 MiB. The files start small and grow by use. */
+    const char *directory; /* made with mode 0700 if missing; holds durable/ and view/ */
+    /* Size limits; 0 means 1 GiB and 256 MiB. The files start small and grow when needed. */
     uint64_t durable_max_bytes, view_max_bytes;
-    store_fatal_fn *on_fatal; /* in the loop */
+    store_fatal_fn *on_fatal; /* called in the loop's thread */
     void *context;
 };
 
@@ -71,11 +72,12 @@ struct store_config {
  */
 enum ppn_error store_open(struct os_loop *loop, const struct store_config *config,
                           struct store **store, struct ppn_failure *failure) PPN_CHECK;
-/* Commits what is waiting, calls the callbacks that are due, closes. */
+/* Commits the waiting batches, calls their callbacks, and closes the store. */
 void store_close(struct store *store);
 
-/* Writes that become durable together or not at all, in the order given. The first failure (a key
- * or value over its limit, memory) sticks and is what committing reports. Durable tables only. */
+/* Writes that become durable together or not at all, in the order given. The batch remembers its
+ * first error (a key or value is too large, or no memory), and the commit reports it. Durable
+ * tables only. */
 struct store_batch {
     uint8_t *bytes;
     size_t size, capacity;
@@ -86,45 +88,48 @@ struct store_batch {
 void store_batch_init(struct store_batch *batch);
 void store_batch_put(struct store_batch *batch, enum store_table table, struct ppn_slice key,
                      struct ppn_slice value);
-/* Deleting what is not there succeeds. */
+/* Deleting a missing key succeeds. */
 void store_batch_delete(struct store_batch *batch, enum store_table table, struct ppn_slice key);
 /* Only for a batch that is not committed. */
 void store_batch_free(struct store_batch *batch);
 
-/* In the loop, in the order of submission. OK: it is on the disk and readable. */
+/* Called in the loop's thread, in the order of submission. OK: the batch is on the disk and can be
+ * read. */
 typedef void store_done_fn(void *context, enum ppn_error error);
 
-/* Takes the batch's content (the batch is empty afterwards, at failure too). done is always called,
- * exactly once and never from inside this call; it may be NULL. PPN_ERROR_BUSY when more than
- * STORE_QUEUE_MAX bytes wait. An empty batch completes after everything before it. */
+/* Takes the batch's content (the batch is empty afterwards, also after a failure). done is always
+ * called, exactly once and never from inside this call; it may be NULL. PPN_ERROR_BUSY when more
+ * than STORE_QUEUE_MAX bytes wait. An empty batch completes after everything before it. */
 void store_commit(struct store *store, struct store_batch *batch, store_done_fn *done,
                   void *context);
-/* The same, waited for: start-up and shut-down only. Callbacks of earlier batches stay due. */
+/* The same, but it blocks: only for start-up and shut-down. It does not call the callbacks of
+ * earlier batches; they are called later. */
 enum ppn_error store_commit_sync(struct store *store, struct store_batch *batch) PPN_CHECK;
 
-/* Writes to view tables, on the disk after at most some seconds, or at store_close. What does not
- * fit is dropped and counted: gossip will say it again. */
+/* Writes to a view table. The data reaches the disk within a few seconds, or at store_close. A
+ * write that does not fit is dropped and counted; gossip will deliver the data again. */
 void store_view_put(struct store *store, enum store_table table, struct ppn_slice key,
                     struct ppn_slice value);
 void store_view_delete(struct store *store, enum store_table table, struct ppn_slice key);
 
-/* OK, or why the disk took the last write to one of the environments not: IO or READ_ONLY. The
- * journal has been told, once. */
+/* IO or READ_ONLY if the last write to one of the environments failed with that error; otherwise
+ * OK. The store has already logged the error once. */
 enum ppn_error store_disk_error(const struct store *store);
 
-/* Reads see what was committed (durable) or has been written (view), from the loop's thread only.
- * The slices live until the callback returns. */
+/* A read sees only data that the writer thread has committed. Read only from the loop's thread. The
+ * slices are valid until the callback returns. */
 typedef void store_value_fn(void *context, struct ppn_slice value);
 /* NOT_FOUND, CORRUPT, VERSION (a newer daemon wrote it), BUSY (nested too deep), IO. */
 enum ppn_error store_get(struct store *store, enum store_table table, struct ppn_slice key,
                          store_value_fn *fn, void *context) PPN_CHECK;
-/* Into the caller's buffer; TOO_BIG when it does not fit, *size then says what it takes. */
+/* Copies the value into the caller's buffer. TOO_BIG: it does not fit, and *size is the size
+ * needed. */
 enum ppn_error store_get_copy(struct store *store, enum store_table table, struct ppn_slice key,
                               void *buffer, size_t capacity, size_t *size) PPN_CHECK;
 
-/* Every key that starts with prefix, in the order of memcmp; return false to stop. A damaged value
- * comes as error CORRUPT (one of a newer daemon as VERSION) with an empty slice: the rest is still
- * shown. */
+/* Calls fn for every key that starts with prefix, in the order of memcmp; fn returns false to stop.
+ * For a damaged value fn gets CORRUPT, and for a value of a newer daemon VERSION, each with an
+ * empty slice. The scan then continues. */
 typedef bool store_scan_fn(void *context, struct ppn_slice key, struct ppn_slice value,
                            enum ppn_error error);
 enum ppn_error store_scan(struct store *store, enum store_table table, struct ppn_slice prefix,
@@ -134,5 +139,5 @@ struct store_stats {
     uint64_t batches, syncs, durable_bytes, view_bytes, queued_bytes;
     uint64_t no_space, corrupt, view_dropped;
 };
-/* durable_bytes, view_bytes: of the files in use. */
+/* durable_bytes and view_bytes are the used sizes of the two files. */
 struct store_stats store_stats(struct store *store);

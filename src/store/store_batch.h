@@ -7,7 +7,7 @@
 #include "store/store.h"
 
 struct store_operation {
-    bool put; /* else delete */
+    bool put; /* false: delete */
     enum store_table table;
     struct ppn_slice key, value;
 };

@@ -66,7 +66,7 @@ static enum ppn_error damaged(const char *path, const char *why, struct ppn_fail
                     path, why);
 }
 
-/* *filled: there is something to visit. */
+/* *filled: the file is not empty. */
 static enum ppn_error check_metas(int fd, const char *path, uint64_t max_bytes, bool *filled,
                                   struct ppn_failure *failure)
 {
@@ -123,7 +123,7 @@ static bool known_table(const MDB_val *name, bool durable)
 /* LMDB's own numbers of its free list and of its table of tables. */
 enum { FREE_LIST = 0, TABLES = 1 };
 
-/* Walks a table; it must hold exactly as many records as it says. */
+/* Reads a whole table. The number of records must match the table's own count. */
 static bool visit(MDB_txn *txn, MDB_dbi table, uint64_t last_page, bool durable)
 {
     MDB_cursor *cursor;
@@ -135,7 +135,7 @@ static bool visit(MDB_txn *txn, MDB_dbi table, uint64_t last_page, bool durable)
     if (mdb_stat(txn, table, &stat) != MDB_SUCCESS ||
         mdb_cursor_open(txn, table, &cursor) != MDB_SUCCESS)
         return false;
-    /* More records than bytes / their least size: the pages form a ring. */
+    /* If there are more records than the file can hold, the pages form a cycle. */
     uint64_t most = (last_page + 1) * stat.ms_psize / RECORD_SIZE_MIN;
     while ((code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == MDB_SUCCESS) {
         const uint8_t *bytes = value.mv_data;
@@ -150,7 +150,7 @@ static bool visit(MDB_txn *txn, MDB_dbi table, uint64_t last_page, bool durable)
     return code == MDB_NOTFOUND && count == stat.ms_entries;
 }
 
-/* In the child. */
+/* Runs in the child process. */
 static bool visit_all(const char *directory, bool durable, uint64_t max_bytes)
 {
     MDB_env *env;
@@ -179,14 +179,14 @@ static bool visit_all(const char *directory, bool durable, uint64_t max_bytes)
 _Noreturn static void visit_in_child(const char *directory, bool durable, uint64_t max_bytes)
 {
     static const int fatal_signals[] = {SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL, SIGTERM};
-    /* Damage may also be a ring of pages: this much computing is no honest visit any more. */
+    /* Damaged pages can form a cycle. The CPU limit ends such an endless loop. */
     struct rlimit cpu = {VISIT_CPU_S, VISIT_CPU_S}, core = {0, 0};
     for (size_t i = 0; i < sizeof fatal_signals / sizeof fatal_signals[0]; i++)
         signal(fatal_signals[i], SIG_DFL);
     setrlimit(RLIMIT_CPU, &cpu);
     setrlimit(RLIMIT_CORE, &core);
     int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    dup2(null, STDERR_FILENO); /* LMDB's assertions */
+    dup2(null, STDERR_FILENO); /* hide the messages of LMDB's assertions */
     _exit(visit_all(directory, durable, max_bytes) ? 0 : 1);
 }
 

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Looking at an LMDB file before this process maps it. LMDB believes what it finds in a file: one
- * that is shorter than it says ends the process with SIGBUS, and one with damaged pages may end it
- * in many ways. */
+/* Checks an LMDB file before this process maps it. LMDB trusts its files: a truncated file kills
+ * the process with SIGBUS, and damaged pages can crash it, too. */
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "base/error.h"
 
-/* Checks directory/data.mdb. A missing or empty file is fine: LMDB makes it. Otherwise its two meta
- * pages must be LMDB's; a file shorter than the newer one says is filled up with zeros (LMDB may
- * leave pages at the end unwritten that it freed at once, so this alone is no damage); then a child
- * process visits every page, so that whatever damage does to LMDB, it does to the child. Anything
- * wrong is CORRUPT. Damaged values are not looked for: those are found when they are read. */
+/* Checks directory/data.mdb; any damage is CORRUPT. A missing or empty file is fine: LMDB makes it.
+ * Otherwise:
+ * - Both meta pages must be valid.
+ * - If the file is shorter than the newer meta page says, it is extended with zeros. This alone is
+ *   not damage: LMDB may not write pages at the end that it freed at once.
+ * - A child process reads every page, so that damage can crash only the child.
+ * The checksums of values are checked later, when they are read. */
 enum ppn_error store_check(const char *directory, bool durable, uint64_t max_bytes,
                            struct ppn_failure *failure) PPN_CHECK;

@@ -85,8 +85,8 @@ static enum ppn_error open_failure(const char *path, int code, struct ppn_failur
     return ppn_fail(failure, error, "cannot open the store in %s: %s", path, mdb_strerror(code));
 }
 
-/* A new database appears whole or not at all: what was cut short within its first two pages could
- * not be told from a damaged one, and would have to be moved away by hand. */
+/* Makes a new database atomically. A file that ends within its first two pages would look damaged,
+ * and the user would have to remove it by hand. */
 static enum ppn_error make_file(const char *directory, const char *path,
                                 struct ppn_failure *failure)
 {
@@ -140,7 +140,7 @@ enum ppn_error store_env_open(struct store_env *env, const char *directory, bool
     if (code == MDB_SUCCESS)
         code = mdb_env_open(env->env, directory, MDB_NOTLS | MDB_NORDAHEAD, 0600);
     if (code == MDB_SUCCESS)
-        code = mdb_reader_check(env->env, &dead); /* slots of a killed predecessor */
+        code = mdb_reader_check(env->env, &dead); /* frees the reader slots of a killed daemon */
     if (code == MDB_SUCCESS)
         code = open_tables(env);
     if (code == MDB_SUCCESS)

@@ -22,13 +22,13 @@ enum ppn_error store_env_open(struct store_env *env, const char *directory, bool
 void store_env_close(struct store_env *env);
 
 /* Applies all batches in one synced transaction: all or nothing. NO_SPACE: nothing changed and
- * later ones may succeed. IO: what the disk holds is unknown. */
+ * later ones may succeed. IO: the state of the disk is unknown. */
 enum ppn_error store_env_commit(struct store_env *env, const struct store_batch *const *batches,
                                 uint32_t count) PPN_CHECK;
 
 enum ppn_error store_env_get(struct store_env *env, enum store_table table, struct ppn_slice key,
                              store_value_fn *fn, void *context) PPN_CHECK;
-/* *damaged counts the values that came as errors. */
+/* *damaged counts the values for which fn got an error. */
 enum ppn_error store_env_scan(struct store_env *env, enum store_table table,
                               struct ppn_slice prefix, store_scan_fn *fn, void *context,
                               uint64_t *damaged) PPN_CHECK;

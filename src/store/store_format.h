@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Who may read a state directory: the file `format` in it holds the number of the format in which
- * the store is written and the first version of ppn-node that wrote it so. An older program that
- * meets a higher number touches nothing and says which version it takes. */
+/* The file `format` in the state directory holds the format number of the store, and the first
+ * version of ppn-node that wrote this format there. An older program that finds a higher number
+ * changes nothing, and tells the user which version is needed. */
 
 #include "base/error.h"
 
-/* Start-up, under the directory's lock: VERSION when a newer program wrote here. Writes the file
- * where there is none, or one with a lower number. */
+/* Call it at start-up, with the directory locked. It writes the file if it is missing or has a
+ * lower number. VERSION: a newer program wrote the store. */
 enum ppn_error store_format_check(const char *directory, struct ppn_failure *failure) PPN_CHECK;

@@ -9,7 +9,7 @@
 
 #include "os/os_file.h"
 
-enum { ROOM_SHARE = 4 }; /* made again when this many times as much is free */
+enum { ROOM_SHARE = 4 }; /* refill only if this many times the missing size is free */
 
 /* The size that the file should have on a disk of this size. */
 static uint64_t store_reserve_size(uint64_t disk_bytes)
@@ -44,7 +44,7 @@ bool store_reserve_fill(const char *directory)
     if (!whole && space.free_bytes / ROOM_SHARE >= wanted - size) {
         whole = posix_fallocate(fd, 0, (off_t)wanted) == 0;
         if (!whole && ftruncate(fd, (off_t)size) != 0)
-            whole = false; /* what was got of it stays: it is given up with the rest */
+            whole = false; /* the allocated part stays in the reserve */
     }
     close(fd);
     return whole;
@@ -62,7 +62,7 @@ bool store_reserve_give(const char *directory)
     return given;
 }
 
-/* Nobody else can say whether a write will find room: file systems keep some for root, for their
+/* Only a real allocation shows whether there is space: file systems keep some for root, for their
  * own tables and for quotas. */
 static int try_room(const char *directory, uint64_t bytes)
 {

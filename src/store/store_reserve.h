@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Disk space that the daemon keeps for itself: the file `reserve` in the state directory, with real
- * blocks behind it. When guests have filled the disk, what the daemon must write takes the place of
- * a part of it. Any thread but the loop's: all of these may block. */
+/* Disk space that the daemon keeps for itself: the file `reserve` in the state directory, with
+ * allocated blocks. When VMs have filled the disk, the daemon shrinks this file to make space for
+ * its own writes. All these functions may block, so do not call them in the loop's thread. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,17 +12,17 @@
 
 enum {
     STORE_RESERVE_BYTES = 64 * 1024 * 1024,
-    STORE_RESERVE_SHARE = 64, /* at most this part of a small disk */
+    STORE_RESERVE_SHARE = 64, /* the reserve is at most the disk size divided by this */
     STORE_RESERVE_GIFT_BYTES = 4 * 1024 * 1024
 };
 
-/* Makes the file as large as it should be if that leaves the others room. True when it is whole. */
+/* Grows the file to its full size, if enough space stays free. True: it has its full size. */
 bool store_reserve_fill(const char *directory);
 
-/* Gives up STORE_RESERVE_GIFT_BYTES of it. False when nothing is left to give. */
+/* Shrinks the file by STORE_RESERVE_GIFT_BYTES. False: nothing is left to free. */
 bool store_reserve_give(const char *directory);
 
-/* Sees to it that so many bytes can be written in this directory now, with parts of the reserve if
- * need be. NO_SPACE when that is not enough. */
+/* Makes sure that `bytes` can be written in this directory now, and shrinks the reserve if needed.
+ * NO_SPACE: that is not enough. */
 enum ppn_error store_reserve_room(const char *directory, uint64_t bytes,
                                   struct ppn_failure *failure) PPN_CHECK;

@@ -31,7 +31,7 @@ bool store_table_durable(enum store_table table)
 }
 
 /* Table and key make the hash key for the value, so that a value found under another key fails. The
- * table counts by its name: the enumeration may be reordered. */
+ * table's name is hashed instead of its number, so that the enum can be reordered. */
 static uint64_t checksum(enum store_table table, struct ppn_slice key, struct ppn_slice value)
 {
     const char *name = store_table_name(table);

@@ -2,7 +2,7 @@
 #pragma once
 
 /* A value as LMDB holds it: a format byte, an 8-byte checksum over table, key and value, the value.
- * LMDB has no checksums of its own, and a damaged value must be noticed, never believed. */
+ * LMDB has no checksums of its own, and a damaged value must never be used. */
 
 #include "store/store.h"
 

@@ -15,7 +15,7 @@
 enum {
     GROUP_MAX = 64,          /* batches in one transaction */
     STACK_SIZE = 256 * 1024, /* LMDB needs a few KiB */
-    ROOM_BYTES = 1024 * 1024 /* less free than this beside the batch: the disk is full */
+    ROOM_BYTES = 1024 * 1024 /* the disk is full if less than this would stay free */
 };
 
 struct list {
@@ -25,14 +25,14 @@ struct list {
 struct store_writer {
     struct store_writer_config config;
     pthread_mutex_t mutex;
-    pthread_cond_t wanted;   /* work waits, or stopping */
+    pthread_cond_t wanted;   /* signals a new job, or `stopping` */
     pthread_cond_t progress; /* jobs were finished */
     struct list waiting, finished;
     uint64_t queued_bytes, syncs;
     bool stopping, started;
     /* Writer thread only. */
-    bool broken;  /* an error of the disk: nothing is tried any more */
-    bool reserve; /* the file is whole */
+    bool broken;  /* the disk had an error: no further write is tried */
+    bool reserve; /* the reserve file has its full size */
     pthread_t thread;
     int event_fd;
     struct os_io io;
@@ -67,8 +67,8 @@ static bool disk_is_full(const struct store_writer *writer, size_t bytes)
            space.free_bytes < bytes * 2 + ROOM_BYTES;
 }
 
-/* LMDB calls a short write EIO, and a short write is how a disk becomes full. Nothing that was
- * acknowledged depends on the pages of a failed transaction, so calling it full is safe. */
+/* On a full disk a write can be short, and LMDB reports that as EIO. It is safe to report NO_SPACE
+ * instead, because no acknowledged data depends on the pages of a failed transaction. */
 static enum ppn_error write_batches(struct store_writer *writer, bool view,
                                     const struct store_batch *const *batches, uint32_t count,
                                     size_t bytes)
@@ -78,7 +78,8 @@ static enum ppn_error write_batches(struct store_writer *writer, bool view,
     return error == PPN_ERROR_IO && disk_is_full(writer, bytes) ? PPN_ERROR_NO_SPACE : error;
 }
 
-/* The view can wait for room, and a full map is no full disk. */
+/* Frees a part of the reserve, but only for a durable write on a full disk. The view can wait, and
+ * the reserve does not help when LMDB's map is full. */
 static bool give_room(struct store_writer *writer, bool view, size_t bytes)
 {
     if (view || !disk_is_full(writer, bytes) || !store_reserve_give(writer->config.directory))
@@ -107,7 +108,7 @@ static enum ppn_error commit(struct store_writer *writer, struct store_job *cons
         error = write_batches(writer, view, batches, count, bytes);
     if (error == PPN_OK && !writer->reserve)
         writer->reserve = store_reserve_fill(writer->config.directory);
-    /* Damage found while writing is as final as an error of the disk. */
+    /* Damage that a write finds is fatal, like a disk error. */
     if (error == PPN_ERROR_CORRUPT)
         error = PPN_ERROR_IO;
     writer->broken |= error == PPN_ERROR_IO && !view;
@@ -191,7 +192,7 @@ static bool start(struct store_writer *writer)
     sigfillset(&all);
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, STACK_SIZE);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are the loop's business */
+    pthread_sigmask(SIG_SETMASK, &all, &before); /* only the loop's thread handles signals */
     writer->started = pthread_create(&writer->thread, &attributes, run, writer) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     pthread_attr_destroy(&attributes);

@@ -1,35 +1,37 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The thread that commits. Batches that wait are committed together with one sync; if that fails
- * for want of room, each is tried alone, so that a large one does not take small ones with it. What
- * is durable takes room from the reserve (store_reserve.h) when the disk is full. */
+/* The writer thread. It commits all waiting batches with one sync. If there is not enough space, it
+ * tries each batch alone, so that a large batch does not make small ones fail. On a full disk,
+ * durable batches use the reserve (store_reserve.h). */
 
 #include "os/os_loop.h"
 #include "store/store_env.h"
 
-/* What one writer works for. Durable jobs come back in the order of submission; view jobs are only
- * counted when they fail. */
+/* One batch for the writer. Durable jobs are reported in the order of submission. Failed view jobs
+ * are only counted. */
 struct store_job {
     struct store_job *next;
     struct store_batch batch;
     bool view;
-    enum ppn_error error; /* set already: refused, only reported in its turn; then batch is empty */
-    bool finished;        /* under the writer's lock */
-    bool waited;          /* store_writer_wait owns it; it is never reported */
+    /* if set at submission, the job is refused: its batch is empty, and it is only reported */
+    enum ppn_error error;
+    bool finished; /* under the writer's lock */
+    bool waited;   /* store_writer_wait owns it; it is never reported */
     store_done_fn *done;
     void *context;
 };
 
 struct store_writer;
 
-/* `report` is called in the loop for each finished job, which is then the caller's again. */
+/* `report` is called in the loop's thread for each finished job. The caller then owns the job
+ * again. */
 typedef void store_report_fn(void *context, struct store_job *job);
 
 struct store_writer_config {
     struct os_loop *loop;
     struct store_env *durable, *view;
-    const char *directory; /* to tell a full disk from a broken one */
+    const char *directory; /* its free space shows whether the disk is full or broken */
     store_report_fn *report;
     void *context;
 };
@@ -37,7 +39,7 @@ struct store_writer_config {
 enum ppn_error store_writer_open(const struct store_writer_config *config,
                                  struct store_writer **writer,
                                  struct ppn_failure *failure) PPN_CHECK;
-/* Commits what waits, then reports all that was not reported yet. */
+/* Commits the waiting jobs, reports all remaining jobs, and frees the writer. */
 void store_writer_close(struct store_writer *writer);
 
 void store_writer_submit(struct store_writer *writer, struct store_job *job);
