@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 
-/* Plain messages start with magic, what it is and the major version. */
+/* Unencrypted messages start with the magic, the kind and the major version. */
 enum {
     PLAIN_HEADER = 6,
     PLAIN_HELLO = 1,
@@ -134,9 +134,9 @@ static bool cookie_valid(const struct wire_channel *channel, const uint8_t *give
     return a == 0 || b == 0;
 }
 
-/* Like crypto_secretstream_*_init_push, but with a header of the key schedule in place of a random
- * one: the key is used for this one stream, so the header need not be random, and the machine stays
- * pure. Both initialisers set the same state for the same header. */
+/* Like crypto_secretstream_*_init_push, but the header is derived with the key, so that the state
+ * machine stays pure. The header need not be random, because the key serves only this stream.
+ * init_push and init_pull set the same state for the same header. */
 static void start_stream(uint8_t state[52], const uint8_t shared[static KEY_SIZE],
                          uint8_t direction, const uint8_t transcript[static KEY_SIZE])
 {
@@ -152,7 +152,8 @@ static void start_stream(uint8_t state[52], const uint8_t shared[static KEY_SIZE
     sodium_memzero(&hash, sizeof(hash));
 }
 
-/* Both ephemeral keys are there: transcript, shared secret, two streams; then the secret goes. */
+/* Computes the transcript, the shared secret and both streams from the two ephemeral keys. Then it
+ * erases the secrets. */
 static enum ppn_error agree(struct wire_channel *channel)
 {
     bool client = channel->config.role == WIRE_CHANNEL_CLIENT;
@@ -184,7 +185,7 @@ static enum ppn_error agree(struct wire_channel *channel)
 
 enum { SIGN_TRANSCRIPT_MAX = 32 + KEY_SIZE + PPN_HASH_SIZE + 2 * PPN_ID_SIZE };
 
-/* What `signer` signs: see the header. */
+/* The bytes that `signer` signs; see channel.h. */
 static struct ppn_slice sign_transcript(const struct wire_channel *channel,
                                         enum wire_channel_role signer,
                                         uint8_t buffer[static SIGN_TRANSCRIPT_MAX])
@@ -231,7 +232,7 @@ static enum ppn_error write_proof(struct wire_channel *channel, struct ppn_write
                         crypto_secretstream_xchacha20poly1305_TAG_MESSAGE, out);
 }
 
-/* The first bytes are looked at as they come: what is no HELLO of ours is not waited for. */
+/* Checks the magic early, so that the channel does not wait for more bytes of another protocol. */
 static enum ppn_error check_plain(const uint8_t *header)
 {
     if (memcmp(header, magic, sizeof(magic)) != 0)
@@ -325,7 +326,7 @@ static enum ppn_error client_answer(struct wire_channel *channel, struct ppn_sli
     return agree(channel);
 }
 
-/* One whole record into the event; event->message.data stays NULL while bytes are missing. */
+/* Reads one whole record into the event; event->message.data stays NULL while bytes are missing. */
 static enum ppn_error take_record(struct wire_channel *channel, struct ppn_slice *bytes,
                                   size_t message_max, struct wire_channel_event *event,
                                   uint8_t *tag)

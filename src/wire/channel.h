@@ -3,7 +3,7 @@
 
 /* The join channel: how a machine that is not yet in the mesh talks to one that is, over TCP on the
  * public port. A pure state machine: bytes in, bytes out; keys, randomness and the decision "we are
- * under load" come from the caller. It is the shape of SIGMA-I (Krawczyk 2003) with the pieces of
+ * under load" come from the caller. The protocol follows SIGMA-I (Krawczyk 2003) and uses
  * libsodium.
  *
  *   client                                   server
@@ -18,42 +18,40 @@
  *
  *   shared       X25519(e_c, e_s); an all-zero result is refused
  *   transcript   h  = BLAKE2b-256("ppn-join-transcript-1" || HELLO without cookie || ANSWER)
- *   keys         BLAKE2b-512 keyed with shared over ("ppn-join-keys-1" || direction || h) gives the
+ *   keys         BLAKE2b-448 keyed with shared over ("ppn-join-keys-1" || direction || h) gives the
  *                32-byte key and 24-byte header of one secretstream; the two directions differ
  *   signature_s  Ed25519 over ("ppn-join-server-1" || h || network || id_s)
  *   signature_c  Ed25519 over ("ppn-join-client-1" || h || network || id_s || id_c)
  *   record       4-byte big-endian size, then crypto_secretstream_xchacha20poly1305 of one message
  *                with the 4 bytes as additional data; the final tag ends a direction
  *
- * What follows from it:
- *   - A passive observer learns neither node id nor the network id: proofs travel inside records.
- *     Somebody who answers in the seed's place learns the joiner's id unless the joiner expects a
- *     certain server id or network (a token names both) and leaves before its own proof.
- *   - Both ephemeral keys are wiped when the channel ends: a node key stolen later opens no
- *     recorded session.
- *   - Replay: a recorded HELLO meets a fresh e_s, a recorded proof a different h. Reflection: the
- *     roles sign under different names and encrypt under different keys, and e_s == e_c or
- *     id_s == id_c is refused. Identity misbinding: each proof names its signer, the client's also
- *     the server it believes to talk to.
- *   - Truncation: a stream that ends without the final tag is PPN_ERROR_CLOSED to the caller, who
- *     sees TCP's end; secretstream's counter makes dropping or reordering records a failure.
- *   - Load: before the cookie is checked the server has done no public-key work and holds nothing
- *     but this struct. The cookie is a keyed hash of the source address; nobody keeps it, and it
- *     serves for one to two minutes, on later connections too.
+ * Security properties:
+ * - A passive observer learns no node id and no network id, because the proofs are encrypted. An
+ *   attacker who answers instead of the seed learns the joiner's id. But if the joiner expects
+ *   another server id or network (a token names the network), it closes before its own proof.
+ * - Both ephemeral keys are wiped. So a node key that is stolen later decrypts no recorded session.
+ * - Replay fails: the server uses a new e_s each time, so a recorded proof has the wrong h.
+ * - Reflection fails: the two roles sign with different labels and encrypt with different keys.
+ *   Both sides refuse e_s == e_c and id_s == id_c.
+ * - Identity misbinding fails: each proof names its signer, and the client's also names the server.
+ * - Truncation is detected: if TCP ends before the final tag, the caller treats this as
+ *   PPN_ERROR_CLOSED. The counter of secretstream detects dropped or reordered records.
+ * - Under load, the server does no public-key work and holds only this struct until it has checked
+ *   the cookie. The cookie is a keyed hash of the source address, so the server does not store it.
+ *   It is valid for one to two minutes, also on later connections.
  *
- * The server proves a node key, not membership: a joiner without a token shows both ids to the
- * person and checks, once it has the log, that the genesis hashes to the network id and that id_s
- * is a member (join's caller does that).
+ * The server proves its node key, not its membership. So a joiner without a token shows both ids to
+ * the user. When it has the log, the caller must check that the genesis hashes to the network id
+ * and that id_s is a member.
  *
  *   what goes wrong                              code         what to do
  *   not our protocol, broken size or proof       INVALID      close
  *   a record over the buffer                     TOO_BIG      close
  *   major version not shared                     VERSION      close; update the older machine
- *   a proof or record does not verify            SIGNATURE    close; somebody is in between
+ *   a proof or record does not verify            SIGNATURE    close; a man in the middle
  *   the server is not the expected one           CONFLICT     close; wrong address or network
  *   server too busy                              BUSY         try again later
- *   used after an error or the end               CLOSED       close
- */
+ *   used after an error or the end               CLOSED       close */
 
 #include "base/id.h"
 #include "base/slice.h"
@@ -61,7 +59,7 @@
 enum {
     WIRE_CHANNEL_MAJOR = 1,
     WIRE_CHANNEL_MESSAGE_MAX = 64 * 1024,
-    WIRE_CHANNEL_OVERHEAD = 4 + 17, /* size prefix and secretstream's own */
+    WIRE_CHANNEL_OVERHEAD = 4 + 17, /* size prefix and the overhead of secretstream */
     WIRE_CHANNEL_RECORD_MAX = WIRE_CHANNEL_MESSAGE_MAX + WIRE_CHANNEL_OVERHEAD,
     WIRE_CHANNEL_COOKIE_SIZE = 16,
     WIRE_CHANNEL_HANDSHAKE_MAX = 256, /* output of any step before READY */
@@ -78,13 +76,13 @@ struct wire_channel_config {
     struct ppn_hash network; /* server: its own; client: the pinned one, or zero */
 
     /* client */
-    struct ppn_node_id expected_server;       /* from a token or from the last time; or zero */
+    struct ppn_node_id expected_server;       /* the id that the server must prove; zero: any */
     uint8_t cookie[WIRE_CHANNEL_COOKIE_SIZE]; /* of an earlier COOKIE from this server, or zero */
 
     /* server */
     bool cookie_required; /* set under load */
     uint8_t cookie_secrets[2]
-                          [32]; /* present and previous; the caller draws a new one each minute */
+                          [32]; /* present and previous; the caller makes a new one each minute */
     uint8_t source[16];         /* the client's IP address, IPv4 mapped */
 
     /* Holds one record; longer ones are refused. A server needs far less than a client. */
@@ -96,20 +94,21 @@ struct wire_channel_config {
 enum { WIRE_CHANNEL_SERVER_BUFFER = 16 * 1024 };
 
 enum wire_channel_event_kind {
-    WIRE_CHANNEL_NOTHING, /* more bytes are needed, or only the handshake moved */
+    WIRE_CHANNEL_NOTHING, /* no event yet: more bytes are needed */
     WIRE_CHANNEL_READY,   /* the peer's node key is proven */
     WIRE_CHANNEL_MESSAGE,
-    WIRE_CHANNEL_ENDED /* the peer said its last message; it may have carried one */
+    WIRE_CHANNEL_ENDED /* the peer sent its last record, which may hold a message */
 };
 
 struct wire_channel_event {
     enum wire_channel_event_kind kind;
     struct ppn_node_id peer;  /* READY */
-    struct ppn_hash network;  /* READY: what the server said */
+    struct ppn_hash network;  /* READY: the network id from the server */
     struct ppn_slice message; /* MESSAGE, ENDED; borrowed from the buffer until the next call */
 };
 
-/* Opaque outside wire, in the open so that the caller can place it. Never copy it. */
+/* Only wire uses the fields. They are public so that the caller can allocate the struct. Never copy
+ * it. */
 struct wire_channel {
     struct wire_channel_config config;
     int state;
@@ -132,9 +131,9 @@ enum ppn_error wire_channel_init(struct wire_channel *channel,
                                  const struct wire_channel_config *config,
                                  struct ppn_writer *out) PPN_CHECK;
 
-/* Takes bytes from *bytes, which advances, up to the first event. What it wrote to `out` goes to
- * the peer also when an error is returned (a server tells the version it speaks). Call again while
- * bytes are left. After an error the channel only answers PPN_ERROR_CLOSED. */
+/* Reads from *bytes up to the first event, and advances *bytes. Call it again while bytes are left.
+ * Send `out` to the peer even after an error: a server reports its version there. After an error
+ * every call returns PPN_ERROR_CLOSED. */
 enum ppn_error wire_channel_receive(struct wire_channel *channel, struct ppn_slice *bytes,
                                     struct ppn_writer *out,
                                     struct wire_channel_event *event) PPN_CHECK;
@@ -148,8 +147,8 @@ enum ppn_error wire_channel_send(struct wire_channel *channel, struct ppn_slice 
 void wire_channel_cookie(const struct wire_channel *channel,
                          uint8_t cookie[static WIRE_CHANNEL_COOKIE_SIZE]);
 
-/* What a server whose table is full writes before it closes, without any channel. */
+/* Writes the "busy" answer, which needs no channel. A full server sends it and then closes. */
 void wire_channel_busy(struct ppn_writer *out);
 
-/* Forgets every key. The struct may then be used for another wire_channel_init. */
+/* Erases every key. The struct may then be used for another wire_channel_init. */
 void wire_channel_wipe(struct wire_channel *channel);

@@ -8,7 +8,7 @@
 #include "base/assert.h"
 #include "base/name.h"
 
-/* No item begins with it. */
+/* No msgpack item begins with this byte. */
 enum { NO_TAG = 0xc1 };
 
 static bool printable(uint8_t byte)
@@ -174,7 +174,7 @@ static struct ppn_slice read_printable(struct wire_codec *c, size_t max)
     return c->error ? (struct ppn_slice){0} : text;
 }
 
-/* The rest of an array: fields of a newer version. */
+/* Skips the rest of an array: fields of a newer version. */
 static void skip(struct wire_codec *c)
 {
     static const struct wire_scan_limits passed = {
@@ -463,7 +463,7 @@ static void take_address(struct wire_codec *c, struct ppn_slice address,
     if (address.size == sizeof(endpoint->address)) {
         memcpy(endpoint->address, address.data, address.size);
         if (is_mapped(endpoint))
-            wire_fail(c, PPN_ERROR_INVALID); /* one form for one address */
+            wire_fail(c, PPN_ERROR_INVALID); /* an IPv4 address must be sent as 4 bytes */
     } else if (address.size == sizeof(endpoint->address) - sizeof(mapped_prefix)) {
         memcpy(endpoint->address, mapped_prefix, sizeof(mapped_prefix));
         memcpy(endpoint->address + sizeof(mapped_prefix), address.data, address.size);

@@ -13,16 +13,16 @@
  *     }
  *
  * A codec that writes packs each field and changes none, so an encoder may cast its const away. A
- * codec that reads fills each field from the bytes, within the bounds of the call. Its first failure
- * stays; every later call does nothing and gives zero, so a description checks nothing in between,
- * and the error is looked at once, at the end. Nothing is allocated: slices are borrowed.
+ * codec that reads fills each field from the bytes, within the bounds of the call. The codec
+ * remembers its first error; every later call does nothing and gives zero. So the caller checks the
+ * error only once, at the end. Nothing is allocated: slices are borrowed.
  *
- * What is out of bounds is refused by a reader and is a bug in a writer, unless a call says
- * otherwise. msgpack's shortest form is written, so equal structs give equal bytes.
+ * A reader refuses a value that is out of bounds. In a writer such a value is a bug, unless the
+ * function says otherwise. msgpack's shortest form is written, so equal structs give equal bytes.
  *
  * Versions: every struct is an array whose first fields never change meaning. A newer minor version
- * appends fields. A reader skips what it does not know and asks with wire_more for what an older
- * writer left out; any other missing field is malformed. */
+ * appends fields. A reader skips unknown fields. It calls wire_more before a field that an older
+ * writer may leave out; any other missing field is an error. */
 
 #include "base/facts.h"
 #include "base/id.h"
@@ -39,7 +39,7 @@ struct wire_codec {
     uint32_t outer[WIRE_DEPTH_MAX]; /* `left` of the arrays around it */
 };
 
-/* Worst-case packed sizes, for limits that are proven by addition. */
+/* The largest packed sizes. Static assertions add them up to prove that a message fits. */
 enum {
     WIRE_SIZE_UINT = 9,
     WIRE_SIZE_U32 = 5,
@@ -54,7 +54,8 @@ enum {
     WIRE_SIZE_LABELS = 3 + PPN_LABELS_MAX * (1 + 2 * WIRE_SIZE_NAME)
 };
 
-/* Both are for one item, mostly an array. Reading scans all bytes first (wire_scan_all). */
+/* A codec writes or reads one item, usually an array. A reader first scans all bytes
+ * (wire_scan_all). */
 static inline struct wire_codec wire_writing(struct ppn_writer *writer)
 {
     return (struct wire_codec){.writer = writer};
@@ -73,26 +74,28 @@ static inline bool wire_reads(const struct wire_codec *c)
 
 void wire_fail(struct wire_codec *c, enum ppn_error error);
 
-/* An array of as many fields as this version writes; up to wire_end each call is one of them. A
- * reader takes the number from the bytes; a wrong one shows in tests/unit/wire, where the sample
- * does not decode. */
+/* Begins an array; each call until wire_end is one field of it. `fields` is the number that this
+ * version writes. A reader takes the number from the bytes. tests/unit/wire finds a wrong number,
+ * because the sample then does not decode. */
 void wire_array(struct wire_codec *c, uint32_t fields);
 void wire_end(struct wire_codec *c);
 
-/* The same for a whole message: its first field is the major version, and another one than ours is
- * PPN_ERROR_VERSION whatever else the array holds. The version counts among `fields`. */
+/* The same for a whole message. Its first field is the major version, and `fields` includes it. A
+ * different major version is always PPN_ERROR_VERSION. */
 void wire_message(struct wire_codec *c, uint32_t major, uint32_t fields);
 
-/* Before a field that older writers left out: whether it is there. */
+/* Whether another field follows. Call it before a field that older writers leave out. */
 bool wire_more(const struct wire_codec *c);
 
 /* An array of exactly n items; nothing is ever appended to it. */
 void wire_tuple(struct wire_codec *c, uint32_t n);
 
-/* An array of 0..max items; a reader says PPN_ERROR_TOO_BIG to more, and leaves *count 0. */
+/* An array of 0..max items. With more, a reader fails with PPN_ERROR_TOO_BIG and sets *count to
+ * 0. */
 void wire_list(struct wire_codec *c, uint32_t *count, uint32_t max);
 
-/* Before a field that may be nil: whether there is a value. `present` is for the writer. */
+/* Call it before a field that may be nil. Returns whether there is a value. Only a writer uses
+ * `present`. */
 bool wire_present(struct wire_codec *c, bool present);
 
 void wire_u64(struct wire_codec *c, uint64_t *value);
@@ -102,35 +105,35 @@ void wire_u8(struct wire_codec *c, uint8_t *value, uint8_t max);
 void wire_i64(struct wire_codec *c, int64_t *value);
 void wire_bool(struct wire_codec *c, bool *value);
 
-/* min..max: for an enum, which is an unsigned int to the compilers, and for other small numbers. */
+/* A number in min..max. It also takes enums, which the compilers store as unsigned int. */
 void wire_range(struct wire_codec *c, uint32_t *value, uint32_t min, uint32_t max);
 
-/* An enum that newer versions extend: what is over `last` reads as `unknown`, and is never written
- * (PPN_ERROR_INVALID). */
+/* An enum that newer versions extend. A reader turns a value above `last` into `unknown`; a writer
+ * fails with PPN_ERROR_INVALID. */
 void wire_enum(struct wire_codec *c, uint32_t *value, uint32_t last, uint32_t unknown);
 
 /* Exactly `size` bytes. */
 void wire_bytes(struct wire_codec *c, uint8_t *bytes, size_t size);
 
-/* min..max bytes, borrowed; the writer may be given fewer. A reader says PPN_ERROR_TOO_BIG to more.
- */
+/* min..max bytes, borrowed. A writer does not check min. Above max, a reader fails with
+ * PPN_ERROR_TOO_BIG. */
 void wire_bin(struct wire_codec *c, struct ppn_slice *bytes, size_t min, size_t max);
 
-/* 0..max things of `size` bytes each, back to back in one bin; borrowed. */
+/* 0..max items of `size` bytes each, in one bin without gaps; borrowed. */
 void wire_packed(struct wire_codec *c, struct ppn_slice *bytes, size_t size, size_t max);
 
-/* Printable ASCII (0x20..0x7e): texts end up in terminals and in JSON. A writer takes at most max
- * bytes and replaces others by '?'; a reader refuses them. wire_text is for char[max + 1],
- * terminated; wire_str borrows. */
+/* Printable ASCII (0x20..0x7e), because texts appear in terminals and in JSON. A writer cuts the
+ * text at max bytes and replaces other characters by '?'; a reader refuses both. wire_text takes a
+ * char[max + 1] with a NUL; wire_str borrows. */
 void wire_text(struct wire_codec *c, char *text, size_t max);
 void wire_str(struct wire_codec *c, struct ppn_slice *text, size_t max);
 
-/* Passes ppn_name_valid or ppn_image_name_valid, or with `empty` is "": else PPN_ERROR_INVALID, also
- * for a writer. */
+/* The name must pass ppn_name_valid or ppn_image_name_valid; `empty` also allows "". Otherwise
+ * PPN_ERROR_INVALID, also for a writer. */
 void wire_name(struct wire_codec *c, char name[static PPN_NAME_MAX + 1], bool empty);
 void wire_image_name(struct wire_codec *c, char name[static PPN_NAME_MAX + 1], bool empty);
 
-/* An invalid one is PPN_ERROR_INVALID, also for a writer. */
+/* An invalid label is PPN_ERROR_INVALID, also for a writer. */
 void wire_labels(struct wire_codec *c, struct ppn_label *labels, uint32_t *count);
 
 /* [address, port]; IPv4-mapped addresses are sent as 4 bytes, others as 16. */

@@ -12,7 +12,7 @@ enum {
     FLAG_THROTTLED = 2,
     FLAG_DISK_FAILED = 4,
     CANDIDATE_SIZE = 1 + WIRE_SIZE_ENDPOINT + 1,
-    TAIL_SIZE = 3 * WIRE_SIZE_U16 + 1 + PPN_CLOUD_MAX, /* what follows the image tags */
+    TAIL_SIZE = 3 * WIRE_SIZE_U16 + 1 + PPN_CLOUD_MAX, /* the fields after the image tags */
     /* A label's own array header and its two string headers at their longest. */
     LABEL_OVERHEAD = 5,
     /* Everything but labels and image tags, at its largest. */
@@ -43,7 +43,7 @@ bool wire_labels_fit(const struct ppn_label *labels, uint32_t count)
     return size <= WIRE_LABELS_BYTES_MAX;
 }
 
-/* A writer gives as many tags as the record still takes after what it wrote since `start`. */
+/* A writer adds as many tags as still fit into the profile, which begins at `start`. */
 static void image_tags(struct wire_codec *c, struct ppn_profile *profile, size_t start)
 {
     size_t count = profile->image_count;
@@ -118,7 +118,7 @@ enum ppn_error wire_profile_decode(struct ppn_slice bytes, struct ppn_profile *p
     return wire_finish(&c);
 }
 
-/* Flags that a newer minor version added mean nothing here. */
+/* Flags of a newer minor version are ignored. */
 static void load_flags(struct wire_codec *c, struct ppn_load *load)
 {
     uint32_t flags = (load->lid_closed ? FLAG_LID_CLOSED : 0u) |

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a node says of itself <-> the opaque bodies that gossip signs and carries: profile and load
+/* Encodes and decodes a node's profile and load. Gossip signs and sends them as opaque bodies
  * (docs/PROTOCOL.md, "Gossip packets").
  *
  * The first field is the major version: another one is PPN_ERROR_VERSION. Fields appended by a
  * newer minor version are ignored; everything else is strict, names and labels are validated.
  *
- * A profile must fit one gossip record. All candidates always fit; labels fit up to
- * WIRE_LABELS_BYTES_MAX together (encoding more is PPN_ERROR_TOO_BIG: refuse the label when it is
- * set, with wire_labels_fit); image tags take what is left, the first ones in the profile's order,
- * the rest is dropped: a tag only saves a transfer. */
+ * A profile must fit one gossip record. All candidates always fit. The labels may take
+ * WIRE_LABELS_BYTES_MAX together, and more is PPN_ERROR_TOO_BIG. So check with wire_labels_fit when
+ * a label is set. Image tags fill the remaining space in the profile's order. The other tags are
+ * dropped, because a tag only saves a transfer. */
 
 #include "base/facts.h"
 #include "base/slice.h"
@@ -18,13 +18,13 @@
 enum {
     WIRE_PROFILE_MAX = 640,
     WIRE_LOAD_MAX = 96,
-    WIRE_LABELS_BYTES_MAX = 288 /* over all labels: 5 + the lengths of key and value */
+    WIRE_LABELS_BYTES_MAX = 288 /* total; a label takes 5 + the lengths of key and value */
 };
 
 bool wire_labels_fit(const struct ppn_label *labels, uint32_t count);
 
-/* Appends; PPN_ERROR_TOO_BIG when the labels or the writer are too small. PPN_ERROR_INVALID:
- * an invalid label. Counts over their limits are bugs. */
+/* Appends to the writer. PPN_ERROR_TOO_BIG: the labels are too large, or the writer is too small.
+ * PPN_ERROR_INVALID: an invalid label. Counts over their limits are bugs. */
 enum ppn_error wire_profile_encode(const struct ppn_profile *profile,
                                    struct ppn_writer *writer) PPN_CHECK;
 enum ppn_error wire_profile_decode(struct ppn_slice bytes, struct ppn_profile *profile) PPN_CHECK;

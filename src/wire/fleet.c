@@ -72,7 +72,7 @@ enum ppn_error wire_fleet_encode(const struct fleet_msg *message, struct ppn_wri
 {
     struct wire_codec c = wire_writing(writer);
     struct fleet_msg copy = *message;
-    if (copy.percent > 100) /* more was fetched than a peer says that there is */
+    if (copy.percent > 100) /* more bytes were fetched than the peer announced */
         copy.percent = 100;
     message_fields(&c, &copy);
     return wire_finish(&c);

@@ -26,8 +26,7 @@ enum ppn_error wire_fleet_decode(struct ppn_slice bytes, struct fleet_msg *messa
 enum ppn_error wire_fleet_row_encode(const struct fleet_row *row,
                                      struct ppn_writer *writer) PPN_CHECK;
 
-/* spec is borrowed. The shape only: which states may be stored is the core's to judge at RESTORE.
- */
+/* spec is borrowed. This checks only the format; the core checks the state at RESTORE. */
 enum ppn_error wire_fleet_row_decode(struct ppn_slice bytes, struct fleet_row *row) PPN_CHECK;
 
 /* A row's key inside its table: the request id, for HOLD followed by the origin's node id. */

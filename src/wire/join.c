@@ -23,7 +23,7 @@ static const struct wire_scan_limits hint_limits = {.bytes_max = WIRE_JOIN_HINTS
                                                     .depth_max = WIRE_DEPTH_MAX,
                                                     .minimal = true};
 
-/* Of a message that is written, with the major version and the kind. */
+/* The number of fields that a writer writes, including the major version and the kind. */
 static uint32_t field_count(enum wire_join_kind kind)
 {
     switch (kind) {

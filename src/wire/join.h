@@ -8,14 +8,15 @@
  *   seed -> joiner   STATUS (whenever it changes, and first), LOG_BATCH..., PEER_HINTS...,
  *                    KEEPALIVE, DONE (last)
  *
- * A joiner whose request waits keeps the channel open; either side says KEEPALIVE every
+ * A joiner whose request waits keeps the channel open; either side sends KEEPALIVE every
  * WIRE_JOIN_KEEPALIVE_MS and closes when nothing came for three times as long. After STATUS
  * admitted the seed sends the log in batches and then hints, then DONE. The joiner trusts none of
- * it before the log verifies: an admission is true when the fold says so, not when STATUS does. A
- * member that lost its way back into the mesh asks in the same way and is admitted at once.
+ * it before the log verifies: the fold decides whether it is admitted, not STATUS. A member that
+ * cannot reach the mesh sends the same request and is admitted at once.
  *
- * Who proved an admin's key may say ADMIN instead. After STATUS admitted DATA carries, both ways, a
- * stream of the node's HTTP API, of which it may use what is listed in docs/PROTOCOL.md. */
+ * A client that has proved an admin key may send ADMIN instead of REQUEST. After STATUS admitted,
+ * DATA messages carry the node's HTTP API in both directions. docs/PROTOCOL.md lists the allowed
+ * requests. */
 
 #include "base/facts.h"
 #include "base/id.h"
@@ -50,8 +51,8 @@ struct wire_join_status {
     enum wire_join_state state;
     char network_name[PPN_NAME_MAX + 1]; /* ADMITTED: for people; else "" */
     uint32_t position;                   /* PENDING: 1 is next; 0 unknown */
-    enum ppn_error error;                /* DENIED: why, in a word */
-    struct ppn_slice reason;             /* DENIED: in a printable sentence */
+    enum ppn_error error;                /* DENIED: the error code */
+    struct ppn_slice reason;             /* DENIED: the reason as printable text */
 };
 
 /* Where a member was last seen, so that the joiner's WireGuard can reach it. Keys come from the
@@ -73,7 +74,7 @@ struct wire_join_message {
     };
 };
 
-/* Slices are borrowed. Encoding asserts on broken limits. */
+/* Slices are borrowed. The encoder asserts that the message is within the limits. */
 enum ppn_error wire_join_encode(const struct wire_join_message *message,
                                 struct ppn_writer *writer) PPN_CHECK;
 enum ppn_error wire_join_decode(struct ppn_slice bytes,

@@ -55,7 +55,7 @@ enum ppn_error wire_log_batch_finish(struct wire_log_batch *batch, bool more)
     return PPN_OK;
 }
 
-/* Looks at every entry's shape, so that reading one after the other cannot fail. */
+/* Checks the format of every entry, so that wire_log_read_next cannot fail. */
 enum ppn_error wire_log_read_start(struct wire_log_reader *reader, struct ppn_slice bytes)
 {
     struct ppn_slice entry;

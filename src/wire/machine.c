@@ -69,7 +69,7 @@ static void user_data(struct wire_codec *c, struct ppn_vm_spec *spec)
     }
 }
 
-/* Three fields of the array around it. */
+/* These are three fields of the enclosing array. */
 static void assignment_fields(struct wire_codec *c, struct ppn_vm_assignment *assignment)
 {
     wire_bytes(c, assignment->owner.bytes, PPN_ID_SIZE);
@@ -112,8 +112,8 @@ enum ppn_error wire_spec_decode(struct ppn_slice bytes, struct ppn_vm_spec *spec
     return wire_finish(&c);
 }
 
-/* A word of a newer version voids nothing: an unknown state is UNKNOWN, and an unknown isolation
- * counts as none. Only a damaged VM may have no image. */
+/* Enum values of a newer version are not errors: an unknown state is UNKNOWN, and an unknown
+ * isolation counts as none. Only a damaged VM may have no image. */
 static void vm_fields(struct wire_codec *c, struct ppn_vm_info *vm)
 {
     wire_array(c, 21);
@@ -186,7 +186,7 @@ uint64_t wire_vm_list_digest(const struct ppn_vm_info *vms, uint32_t count,
         struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
         struct wire_codec c = wire_writing(&writer);
         vm_fields(&c, (struct ppn_vm_info *)&vms[i]);
-        /* One that does not encode is in no list either, so it changes no digest. */
+        /* A VM that cannot be encoded is never sent, so it does not change the digest. */
         if (wire_finish(&c) == PPN_OK)
             digest = ppn_hash64((struct ppn_hash_key){digest, i + 1}, ppn_written(&writer));
     }

@@ -23,11 +23,9 @@ enum ppn_error wire_spec_encode(const struct ppn_vm_spec *spec,
  * go away. Everything else is copied. SSH keys must be one line of printable ASCII. */
 enum ppn_error wire_spec_decode(struct ppn_slice bytes, struct ppn_vm_spec *spec) PPN_CHECK;
 
-/* All VMs of one node and their published ports under the digest that its load announces:
- * [1, digest, [vm...], [publication...]]. What a newer
- * version appends or names anew is read as far as it is known (PPN_VM_UNKNOWN). A full list
- * fits one peer frame and one stored value. `digest` is whatever the node publishes as vm_digest.
- */
+/* All VMs of one node and their publications: [1, digest, [vm...], [publication...]]. `digest` is
+ * the vm_digest in the node's load. A reader skips fields of a newer version, and reads a new state
+ * as PPN_VM_UNKNOWN. A full list fits one peer frame and one stored value. */
 enum ppn_error wire_vm_list_encode(uint64_t digest, const struct ppn_vm_info *vms, uint32_t count,
                                    const struct ppn_publications *publications,
                                    struct ppn_writer *writer) PPN_CHECK;
@@ -37,7 +35,7 @@ enum ppn_error wire_vm_list_decode(struct ppn_slice bytes, uint64_t *digest,
                                    struct ppn_vm_info *vms, uint32_t capacity, uint32_t *count,
                                    struct ppn_publications *publications) PPN_CHECK;
 
-/* The vm_digest for a list in its order: a SipHash-2-4 chain over what was encoded, 0 only when
- * there is none. A change detector, not a proof. */
+/* The vm_digest of a list: a SipHash-2-4 chain over the encoded items, in their order. It is 0 only
+ * for an empty list. It detects changes, but does not protect against an attacker. */
 uint64_t wire_vm_list_digest(const struct ppn_vm_info *vms, uint32_t count,
                              const struct ppn_publications *publications);

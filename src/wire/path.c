@@ -94,8 +94,8 @@ bool wire_path_peek(struct ppn_slice datagram, uint64_t *sender, uint64_t *recip
     return true;
 }
 
-/* One description of a packet serves both directions, as in wire/codec.h: each call writes its field
- * to `out`, or reads it from `in` when there is none. The shape was checked before: the shortest
+/* One description of a packet serves both directions, as in wire/codec.h: each call writes its
+ * field to `out`, or reads it from `in` if `out` is NULL. The size was checked before: the shortest
  * packet has room for every body. */
 struct cursor {
     struct ppn_writer *out;

@@ -101,7 +101,7 @@ static void image_data_fields(struct wire_codec *c, struct wire_image_data *data
 
 static void api_request_fields(struct wire_codec *c, struct wire_api_request *request)
 {
-    /* Cut short they would ask for something else. */
+    /* wire_str cuts a long text, and that would change the request. */
     PPN_ASSERT(request->path.size <= WIRE_API_PATH_MAX);
     PPN_ASSERT(request->query.size <= WIRE_API_QUERY_MAX);
     wire_range(c, &request->method, 0, WIRE_API_DELETE);
@@ -117,7 +117,7 @@ static void reason(struct wire_codec *c, enum ppn_error *reason)
     wire_enum(c, reason, PPN_ERROR_COUNT - 1, PPN_ERROR_REFUSED);
 }
 
-/* The kinds of streams. */
+/* The payloads of the frames that belong to a stream. */
 static void exchange_fields(struct wire_codec *c, struct wire_peer_frame *frame)
 {
     switch ((int)frame->kind) {
@@ -251,7 +251,7 @@ static bool is_sound_request(const struct wire_api_request *request)
     return request->streaming || request->content_length == request->body.size;
 }
 
-/* What no single field shows. */
+/* Checks the rules that the codec does not check for each field. */
 static bool is_sound(const struct wire_peer_frame *frame)
 {
     const struct wire_image_data *data = &frame->image_data;

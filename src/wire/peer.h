@@ -2,14 +2,14 @@
 #pragma once
 
 /* Frames between members, over TCP on the mesh address. A packet's source address is derived from
- * the node id and tells the machine. Who speaks on it is proven once for each connection, by PROOF
- * (node/peers/peer_proof.h); so a frame carries no signature of its own.
+ * the node id and identifies the machine. Each side also proves its node key once for each
+ * connection, with PROOF (node/peers/peer_proof.h). So frames need no signature.
  *
  *   frame    4-byte length, then [major, kind, stream, payload]
  *   payload  an array, per kind; fields may be appended by a newer minor version
  *
  * Streams. Stream 0 is the connection itself. Every other stream is one exchange: the side that
- * dialled opens odd numbers, the side that accepted even ones, each number once and rising. A
+ * dialled opens odd numbers, the side that accepted even ones, in rising order, each number once. A
  * stream ends with its last answer (see the table), API_END in both directions, or CLOSE.
  *
  * Flow control (API streams): a side may send as many API_DATA bytes as the other granted:
@@ -17,8 +17,8 @@
  * Other answers are bounded by one frame.
  *
  * An unknown kind is skipped on stream 0 and answered with CLOSE(unsupported) elsewhere, so that a
- * newer node may try. Any other frame before HELLO and PROOF, a wrong PROOF, or a HELLO whose range
- * does not contain our major version, close the connection. */
+ * newer node can try new kinds. Any other frame before HELLO and PROOF, a wrong PROOF, or a HELLO
+ * whose range does not contain our major version, close the connection. */
 
 #include "base/facts.h"
 #include "base/id.h"
@@ -29,11 +29,11 @@
 
 enum {
     WIRE_PEER_MAJOR = 1,
-    WIRE_FRAME_PREFIX = 4 /* the length; os/os_frames.h cuts the stream by it */
+    WIRE_FRAME_PREFIX = 4 /* size of the length field; see os/os_frames.h */
 };
 
-/* Who may send a kind. Every peer is a member; what a member may ask for is the API's and the
- * cores' decision (a fleet message names its origin, which must be the sender). */
+/* Which side may send a kind of frame. Every peer is a member. The API and the cores check its
+ * rights (for example, the origin of a fleet message must be its sender). */
 enum wire_peer_rule {
     WIRE_RULE_CONNECTION, /* stream 0, either side */
     WIRE_RULE_OPENER,     /* a new stream, by the side that owns its number */
@@ -47,13 +47,13 @@ enum wire_peer_rule {
     X(PROOF, 11, CONNECTION, 1)      /* the node key's signature over both HELLOs' nonces; once */ \
     X(PING, 2, CONNECTION, 1)        /* token, answered by PONG */                                 \
     X(PONG, 3, CONNECTION, 2)        /* the same token, the sender's wall clock */                 \
-    X(LOG_HEADS, 4, CONNECTION, 1)   /* hashes of entries nothing follows */                       \
-    X(LOG_WANT, 5, CONNECTION, 2)    /* hashes of entries that the asker has, where to go on */    \
+    X(LOG_HEADS, 4, CONNECTION, 1)   /* hashes of the entries without children */                  \
+    X(LOG_WANT, 5, CONNECTION, 2)    /* hashes that the sender has, and where to continue */       \
     X(LOG_ENTRIES, 6, CONNECTION, 1) /* a batch, in answer to LOG_WANT */                          \
-    X(LOG_PUSH, 7, CONNECTION, 1)    /* a batch nobody asked for: new entries, to all at once */   \
+    X(LOG_PUSH, 7, CONNECTION, 1)    /* a batch of new entries, sent without a request */          \
     X(FLEET, 8, CONNECTION, 1)       /* one fleet message */                                       \
     X(VM_CHANGED, 9, CONNECTION, 1)  /* digest of the sender's VM list, which has just changed */  \
-    X(JOIN, 10, CONNECTION, 2)       /* a join request that knocked at the sender */               \
+    X(JOIN, 10, CONNECTION, 2)       /* a join request that the sender received */                 \
     X(VM_LIST_WANT, 16, OPENER, 1)   /* known digest */                                            \
     X(VM_LIST, 17, ANSWERER, 1)      /* ends the stream */                                         \
     X(IMAGE_LIST_WANT, 18, OPENER, 0)                                                              \
@@ -61,11 +61,11 @@ enum wire_peer_rule {
     X(IMAGE_WANT, 20, OPENER, 3)   /* hash, offset, length */                                      \
     X(IMAGE_DATA, 21, ANSWERER, 4) /* ends the stream */                                           \
     X(IMAGE_NONE, 22, ANSWERER, 2) /* ends the stream */                                           \
-    X(PUBLISH, 23, OPENER, 1)      /* may this port be published; signed: keep that */             \
+    X(PUBLISH, 23, OPENER, 1)      /* asks to check a publication; if signed, to store it */       \
     X(PUBLISHED, 24, ANSWERER, 1)  /* the same with its address; ends the stream */                \
     X(API_REQUEST, 32, OPENER, 6)  /* method, path, query, body, flags */                          \
     X(API_HEAD, 33, ANSWERER, 2)   /* status, content type */                                      \
-    X(API_DATA, 34, EITHER, 1)     /* body bytes; from the opener only when it said streaming */   \
+    X(API_DATA, 34, EITHER, 1)     /* body bytes; from the opener only if it set `streaming` */    \
     X(API_END, 35, EITHER, 0)      /* no more body from this side */                               \
     X(API_WINDOW, 36, EITHER, 1)   /* credit */                                                    \
     X(CLOSE, 37, EITHER, 2)        /* error and text; on stream 0 the whole connection */
@@ -100,7 +100,7 @@ struct wire_hello {
     uint32_t major_min, major_max;
     char name[PPN_NAME_MAX + 1]; /* the sender's admitted name, for logs only */
     char software[WIRE_SOFTWARE_MAX + 1];
-    uint64_t boot; /* a number of this start: a new one tells that the peer restarted */
+    uint64_t boot; /* identifies this start; a new value means that the peer restarted */
     uint8_t nonce[WIRE_NONCE_SIZE]; /* random, new for each connection */
 };
 
@@ -116,7 +116,7 @@ struct wire_hashes {
 
 struct wire_log_want {
     struct wire_hashes has;
-    struct ppn_hash after; /* the last entry of the answer before; zero: none */
+    struct ppn_hash after; /* the last entry of the previous answer; zero: none */
 };
 
 static inline uint32_t wire_hashes_count(struct wire_hashes hashes)
@@ -126,11 +126,11 @@ static inline uint32_t wire_hashes_count(struct wire_hashes hashes)
 
 struct ppn_hash wire_hashes_at(struct wire_hashes hashes, uint32_t index);
 
-/* A machine that knocks at one member is told to all, so that the one with the admin key sees it.
- */
+/* A member forwards each join request to all members, so that the member with the admin key sees
+ * it. */
 struct wire_join_note {
     struct ppn_slice request; /* admission's join request, 1..WIRE_JOIN_NOTE_MAX bytes, opaque */
-    struct ppn_endpoint from; /* where it knocked from, as the sender saw it */
+    struct ppn_endpoint from; /* the joiner's address, as the sender saw it */
 };
 
 struct wire_image_item {
@@ -150,7 +150,7 @@ struct wire_image_data {
     struct ppn_hash hash;
     uint64_t offset;
     uint64_t size_bytes;    /* of the whole file */
-    struct ppn_slice bytes; /* shorter than asked for at the file's end only */
+    struct ppn_slice bytes; /* shorter than requested only at the end of the file */
 };
 
 struct wire_image_none {
@@ -177,7 +177,8 @@ struct wire_close {
     struct ppn_slice text; /* printable; for people */
 };
 
-/* One frame. All slices are borrowed: of the caller when encoding, of the frame when decoding. */
+/* One frame. All slices are borrowed: from the caller when encoding, from the input when
+ * decoding. */
 struct wire_peer_frame {
     enum wire_peer_kind kind;
     uint32_t stream;
@@ -191,8 +192,8 @@ struct wire_peer_frame {
         struct ppn_slice batch; /* LOG_ENTRIES, LOG_PUSH: wire/log.h */
         struct ppn_slice fleet; /* wire/fleet.h */
         struct wire_join_note join;
-        uint64_t known_digest; /* VM_LIST_WANT, VM_CHANGED; VM_LIST is empty when it still holds */
-        struct ppn_slice vm_list; /* wire/machine.h; empty: unchanged */
+        uint64_t known_digest;    /* VM_LIST_WANT, VM_CHANGED: digest of a VM list */
+        struct ppn_slice vm_list; /* wire/machine.h; empty: known_digest is still current */
         struct ppn_slice images;  /* wire_image_list_* */
         struct wire_image_want image_want;
         struct wire_image_data image_data;
@@ -213,7 +214,7 @@ enum ppn_error wire_peer_encode(const struct wire_peer_frame *frame,
 
 /* One frame without its prefix. PPN_ERROR_VERSION: another major; PPN_ERROR_UNSUPPORTED: an unknown
  * kind (frame->stream is set, frame->kind holds its number); PPN_ERROR_INVALID, PPN_ERROR_TOO_BIG:
- * the peer is broken, close the connection. Opaque payloads are not looked into. */
+ * the peer is broken, close the connection. Opaque payloads are not checked. */
 enum ppn_error wire_peer_decode(struct ppn_slice bytes, struct wire_peer_frame *frame) PPN_CHECK;
 
 /* Whether a decoded frame may come from the peer: `peer_dialled` says which side it is,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Published ports <-> bytes: in the list of a node's VMs, and alone between two members that agree on
- * one (PUBLISH). */
+/* Encodes and decodes a publication. It is sent in the list of a node's VMs, and in PUBLISH and
+ * PUBLISHED frames. */
 
 #include "base/publication.h"
 #include "wire/codec.h"
@@ -13,5 +13,5 @@ enum {
                            WIRE_SIZE_SIGNATURE + 2 + PPN_DOMAIN_MAX + WIRE_SIZE_UINT
 };
 
-/* One field of what is around it. */
+/* The publication is one field of the enclosing array. */
 void wire_publication(struct wire_codec *c, struct ppn_publication *publication);

@@ -11,7 +11,7 @@ struct header {
     bool array;
 };
 
-/* The smallest value that needs `width` bytes, given what the next shorter form holds. */
+/* Whether the value needs `width` bytes: it does not fit into the next shorter form. */
 static bool shortest(uint64_t value, size_t width, uint64_t fix_max)
 {
     if (width == 1)
@@ -124,7 +124,7 @@ enum ppn_error wire_scan(struct ppn_slice bytes, const struct wire_scan_limits *
         if (error)
             return error;
         at += header.size;
-        /* A child takes at least one byte, so a count over the rest is a lie. */
+        /* Each child takes at least one byte, so the count cannot exceed the remaining bytes. */
         if (header.payload > bytes.size - at || header.children > bytes.size - at)
             return PPN_ERROR_INVALID;
         at += (size_t)header.payload;

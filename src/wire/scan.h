@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Runs before every msgpack decoder. It walks untrusted bytes once, without allocating and
- * without recursion, and says whether they are one well-formed item within the given bounds. It
- * exists because msgpack-c believes the counts in the headers: five bytes "array of 2^32 - 1" make
- * it reserve gigabytes. Here a container's count is checked against the bytes that are left before
+/* Runs before every msgpack decoder. It walks untrusted bytes once, without allocating and without
+ * recursion, and says whether they are one well-formed item within the given bounds. It exists
+ * because msgpack-c trusts the counts in the headers: five bytes "array of 2^32 - 1" make it
+ * reserve gigabytes. Here a container's count is checked against the bytes that are left before
  * anything else happens.
  *
- * Accepted is the subset that this project writes: nil, bool, integers, str, bin, array. Maps,
+ * It accepts only the subset that this project writes: nil, bool, integers, str, bin, array. Maps,
  * floats, extension types and the reserved byte 0xc1 are PPN_ERROR_INVALID: none of our messages
  * has them, and a map could carry duplicate keys. Strings are not checked for UTF-8; whoever reads
  * a text validates its alphabet. */
@@ -27,7 +27,7 @@ struct wire_scan_limits {
     bool minimal;       /* integers, lengths and counts only in their shortest form */
 };
 
-/* Walks the first item. *length gets the item's bytes; bytes after it are not looked at.
+/* Walks the first item. *length gets the item's size; bytes after it are ignored.
  * PPN_ERROR_INVALID: truncated or a kind outside the subset; PPN_ERROR_TOO_BIG: over a limit. */
 enum ppn_error wire_scan(struct ppn_slice bytes, const struct wire_scan_limits *limits,
                          size_t *length) PPN_CHECK;

@@ -16,7 +16,7 @@ _Static_assert(REACHED_SIZE_MAX + 0 <= WIRE_REACHED_MAX, "endpoints always fit")
 static const struct wire_scan_limits limits = {
     .bytes_max = WIRE_SETTINGS_MAX, .items_max = 256, .depth_max = WIRE_DEPTH_MAX, .minimal = true};
 
-/* Our own disk wrote it: whatever is wrong is damage, but for a newer program's major version. */
+/* The bytes come from this node's disk. So every error is CORRUPT, except a newer major version. */
 static enum ppn_error finish_stored(const struct wire_codec *c)
 {
     enum ppn_error error = wire_finish(c);

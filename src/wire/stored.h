@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Small values that ppn-node itself keeps in the store, each a versioned array. What the cores
- * persist (log entries, fleet rows, VM rows, signed gossip items) has its own coding. A value
- * that does not decode is PPN_ERROR_CORRUPT, a major version of a newer program PPN_ERROR_VERSION.
- */
+/* Small values that ppn-node itself keeps in the store, each a versioned array. The data of the
+ * cores (log entries, fleet rows, VM rows, signed gossip items) has its own encoding. A value that
+ * does not decode is PPN_ERROR_CORRUPT, a major version of a newer program PPN_ERROR_VERSION. */
 
 #include "base/facts.h"
 #include "base/id.h"
 #include "base/limits.h"
 #include "base/slice.h"
 
-/* What a person set on this node, and what it needs to start again without any flag. */
+/* The user's settings for this node, and the data that it needs to start again without flags. */
 struct wire_settings {
     char name[PPN_NAME_MAX + 1];         /* this node's */
     char network_name[PPN_NAME_MAX + 1]; /* may be "" until known */
@@ -20,7 +19,7 @@ struct wire_settings {
     uint32_t label_count;
     struct ppn_label labels[PPN_LABELS_MAX];
     uint32_t seed_count;
-    struct ppn_endpoint seeds[PPN_SEEDS_MAX]; /* of the first start; kept for a cold restart */
+    struct ppn_endpoint seeds[PPN_SEEDS_MAX]; /* seeds that answered; used at a later start */
 };
 
 /* Where one member was last reached, newest first; the key of the row is its node id. */
