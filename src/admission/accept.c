@@ -74,8 +74,8 @@ static uint32_t power_of(const struct admission *log, const struct admission_aut
     return a->powers[log->identities[identity].admin - 1];
 }
 
-/* Whether every signer has the power. If one has not, the entry is refused; it does not count with
- * the other signatures. */
+/* Whether every signer has the power. If one signer lacks it, the entry is refused, even if the
+ * other signatures would be enough. */
 static bool all_have(const struct admission *log, const struct admission_authority *a,
                      const struct admission_entry *entry, uint32_t power)
 {
@@ -204,7 +204,7 @@ static enum ppn_error check_admin_remove(const struct admission *log,
     return PPN_OK;
 }
 
-/* Checks that the author was admitted and not revoked, by the entry's ancestors. */
+/* Checks that the author was admitted and not revoked, judged by the entry's ancestors. */
 static enum ppn_error check_member(const struct admission *log, const struct admission_authority *a,
                                    const struct admission_attempt *attempt, struct ppn_failure *why)
 {
@@ -269,7 +269,7 @@ static bool recovery_key(const struct admission *log, const struct admission_key
     return false;
 }
 
-/* The recovery keys that the genesis or recovery in force names; returns how many. */
+/* Gets the recovery key hashes of the present genesis or recovery; returns their count. */
 static uint32_t recovery_keys(const struct admission *log, const struct admission_authority *a,
                               struct admission_entry *generation, const struct ppn_hash **hashes,
                               uint32_t *needed)

@@ -3,7 +3,7 @@
 
 #include "admission/state.h"
 
-/* The addresses that a node has by its id. */
+/* The addresses that are derived from a node id. */
 
 static struct ppn_hash node_hash(const struct admission_crypto *crypto, struct ppn_slice domain,
                                  const struct ppn_hash *network, const struct ppn_node_id *node)

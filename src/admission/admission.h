@@ -9,7 +9,7 @@
  * log owns the bytes of all entries that it accepted. It reads no clock: the caller passes the
  * time, which only decides whether a lease has ended.
  *
- * The shell must carry out the updates in the order in which they come out: first write the new
+ * The shell must carry out the updates in the order in which they are listed: first write the new
  * entries to the disk, then drop the WireGuard peers of removed members, then add or change the
  * other peers, and then tell people and other nodes. */
 
@@ -28,18 +28,19 @@ enum {
     ADMISSION_ENTRIES_MAX = 65536,     /* in one log */
     ADMISSION_ADMIN_SEQ_MAX = 32768,   /* entries of one admin key */
     ADMISSION_MEMBER_SEQ_MAX = 2048,   /* REDEEM, REKEY and VM entries of one node */
-    ADMISSION_SEALS_MISSED_MAX = 2,    /* so many seals may omit an entry of a removed author */
+    ADMISSION_SEALS_MISSED_MAX = 2,    /* seals that may omit an entry of a removed author */
     ADMISSION_PENDING_MAX = 1024,      /* entries that wait for a parent */
-    ADMISSION_PENDING_PER_SOURCE = 256 /* so many of these from one sender */
+    ADMISSION_PENDING_PER_SOURCE = 256 /* pending entries from one sender */
 };
 
-/* A fork is an entry with a number that its author used before. A log takes a fork while it holds
- * fewer than so many of that author. The author can give other forks to each node, and honest
- * entries may follow them. So the limit for those who pass them on is many times higher. The same
- * limits hold for the entries of all keys together whose admission is void. */
+/* A fork is an entry with a sequence number that its author used before. These are the limits for
+ * the forks of one author; the sender decides which limit applies. An author can send different
+ * forks to each node, and honest entries may name them as parents. So the limit is much higher for
+ * senders that only forward them. The same limits apply to the total of all entries by keys whose
+ * admission is void. */
 enum {
     ADMISSION_FORKS_FROM_AUTHOR = 8,
-    ADMISSION_FORKS_FROM_RENTED = 256, /* and from a sender that is no member */
+    ADMISSION_FORKS_FROM_RENTED = 256, /* also from a sender that is not a member */
     ADMISSION_FORKS_FROM_OWN = 8192    /* from a machine of the owner */
 };
 
@@ -47,8 +48,8 @@ struct admission; /* opaque; admission_new, admission_free */
 
 struct admission_config {
     const struct admission_crypto *crypto; /* NULL: admission_crypto_sodium() */
-    /* Id of the network. If it is zero, the first genesis that is ingested founds the network: when
-     * a network is founded, or when a joiner trusts what it sees first. */
+    /* Id of the network. If it is zero, the first genesis that is ingested sets the id. This
+     * happens when a network is founded, or when a joiner trusts the first genesis that it sees. */
     struct ppn_hash network;
     /* An attacker must not be able to guess it. Otherwise he could fill one bucket of a hash
      * table. */
@@ -59,7 +60,7 @@ struct admission_config {
 struct admission *admission_new(const struct admission_config *config);
 void admission_free(struct admission *log);
 
-/* ---- what comes out ---- */
+/* ---- output ---- */
 
 struct admission_member {
     struct ppn_node_id id;
@@ -77,15 +78,15 @@ struct admission_member {
 };
 
 enum admission_update_kind {
-    ADMISSION_PERSIST, /* write `bytes` under `id` to the disk before anybody sees what follows */
+    ADMISSION_PERSIST,        /* store `bytes` under `id` before any later update takes effect */
     ADMISSION_MEMBER_REMOVED, /* `member` as it was before: drop its WireGuard peer now */
     ADMISSION_MEMBER_ADDED,
     ADMISSION_MEMBER_CHANGED, /* name, WireGuard key, rights, labels, lease or guest addresses */
     ADMISSION_HEADS_CHANGED,
     ADMISSION_EQUIVOCATION, /* `author` signed two entries with one number: raise an alarm */
-    /* two seals have one number, so one authority runs twice: raise an alarm */
+    /* two seals have the same number, so an authority runs twice: raise an alarm */
     ADMISSION_SEAL_CONFLICT,
-    /* root allows a version that this program cannot read: raise an alarm */
+    /* the policy allows a log version that this program cannot read: raise an alarm */
     ADMISSION_FROZEN
 };
 
@@ -108,7 +109,7 @@ struct admission_update {
 void admission_update_reset(struct admission_update *update);
 void admission_update_free(struct admission_update *update);
 
-/* ---- what goes in ---- */
+/* ---- input ---- */
 
 enum admission_verdict {
     /* it is new and in the log now, and so is each pending entry that waited for it */
@@ -135,7 +136,7 @@ void admission_tick(struct admission *log, struct ppn_wall now, struct admission
  * may have set the clock. */
 struct ppn_wall admission_deadline(const struct admission *log);
 
-/* Makes the fold again from the accepted entries, for tests and for --verify. The result must be
+/* Computes the fold again from the accepted entries, for tests and for --verify. The result must be
  * the same as before. */
 void admission_refold(struct admission *log);
 
@@ -153,7 +154,7 @@ void admission_mesh_address(const struct ppn_hash *network, const struct ppn_nod
                             uint8_t address[static 16]);
 enum { ADMISSION_MESH_PREFIX_BITS = 96 };
 
-/* The /48 of the guests' IPv6 addresses, by any mesh address of the network. */
+/* Computes the /48 of the guests' IPv6 addresses from any mesh address of the network. */
 void admission_guest_network(const uint8_t mesh[static 16], uint8_t network[static 16]);
 
 /* The range of IPv4 addresses from which members get blocks for their guests. Only after the
@@ -184,29 +185,29 @@ const struct admission_member *admission_member_by_address(const struct admissio
 enum ppn_error admission_member_find(const struct admission *log, const char *text,
                                      const struct admission_member **member) PPN_CHECK;
 
-/* The rights that a new admission gives if the admin names none: the rights that the node has by
- * the log, even if its lease has ended, or else PPN_RIGHTS_OWN. */
+/* The default rights for a new admission of this node: its present rights in the log, even if its
+ * lease has ended. A node without an admission gets PPN_RIGHTS_OWN. */
 uint32_t admission_rights_before(const struct admission *log, const struct ppn_node_id *node);
 
-/* Finds a node by its name, fingerprint or whole id, also if it is no member any more. If several
- * had the name, the last one. */
+/* Finds a node by its name, fingerprint or whole id, even if it is no longer a member. If several
+ * nodes had the name, it finds the last one. */
 bool admission_node_find(const struct admission *log, const char *text, struct ppn_node_id *node);
 
-/* The node's id, and the ids that its machine had before, as the admins said. The newest comes
- * first. Returns how many: 1 or more. */
+/* Lists the node's id and the earlier ids of its machine (`replaces` in each admission), newest
+ * first. Returns the count: 1 or more. */
 enum { ADMISSION_IDENTITIES_MAX = 8 };
 uint32_t admission_identities(const struct admission *log, const struct ppn_node_id *node,
                               struct ppn_node_id ids[static ADMISSION_IDENTITIES_MAX]);
 
-/* Which node the last admission of this node replaces, even if this node was revoked later. Zero:
- * none. Each new admission of a node must name it again. */
+/* Returns `replaces` of this node's last admission, even if this node was revoked later. Zero: it
+ * replaces no node. Each new admission of the node must repeat this value. */
 struct ppn_node_id admission_replaced(const struct admission *log, const struct ppn_node_id *node);
 
 /* The labels that the member's admission gives it. */
 void admission_member_labels(const struct admission *log, const struct admission_member *member,
                              struct admission_labels *labels);
 
-/* What the log says of a node id. A REVOKED node never becomes a member again. */
+/* The state of a node id in the log. A REVOKED node never becomes a member again. */
 enum admission_membership {
     ADMISSION_STRANGER, /* the log does not know it */
     ADMISSION_MEMBER,
@@ -222,10 +223,10 @@ enum admission_membership admission_membership(const struct admission *log,
 
 struct admission_admin {
     struct admission_key key;
-    uint32_t powers; /* what it may do now; for a removed admin what it could do before */
+    uint32_t powers; /* its present powers; for a removed admin, its former powers */
     bool live;
     char name[PPN_NAME_MAX + 1]; /* "" for a root key of the genesis */
-    struct ppn_hash granted_by;  /* entry */
+    struct ppn_hash granted_by;  /* id of the entry that made it an admin */
 };
 
 /* Every key that was ever an admin, by ascending key. */
@@ -235,7 +236,8 @@ const struct admission_admin *admission_admin_at(const struct admission *log, ui
 /* NULL if the key was never an admin. */
 const struct admission_admin *admission_admin_by_key(const struct admission *log,
                                                      const struct admission_key *key);
-/* The genesis or recovery whose root keys rule now. The next recovery must name it as its base. */
+/* The genesis or recovery whose root keys are valid now. The next recovery must name it as its
+ * base. */
 struct ppn_hash admission_roots_by(const struct admission *log);
 struct admission_policy admission_policy_now(const struct admission *log);
 
@@ -244,7 +246,7 @@ struct admission_invite_state {
     struct ppn_hash id; /* its entry */
     struct admission_key key;
     uint32_t uses;
-    uint32_t used; /* how many admissions by it count */
+    uint32_t used; /* valid admissions that used this invite */
     int64_t expires_unix_ms;
     uint64_t lease_ms; /* lease of the machines that it admits; 0: it never ends */
     /* it is valid, not closed and not used up. The caller must compare the expiry with its clock */
@@ -259,16 +261,16 @@ bool admission_invite_at(const struct admission *log, uint32_t index,
 /* ---- devices of people ---- */
 
 struct admission_device_state {
-    struct ppn_hash id; /* of its entry; who revokes the device names it */
+    struct ppn_hash id; /* of its entry; a REVOKE of the device names this id */
     struct admission_device device;
-    bool live;    /* it counts */
-    bool revoked; /* it was taken away; else a device that does not count is void */
+    bool live;    /* its entry is valid */
+    bool revoked; /* if neither this nor `live` is set, its entry is void */
 };
 uint32_t admission_device_count(const struct admission *log);
 bool admission_device_at(const struct admission *log, uint32_t index,
                          struct admission_device_state *state);
 
-/* Its addresses. Zero: its member has none, or is no member now. */
+/* The addresses of a device. Zero: its member has no guest addresses, or is no longer a member. */
 void admission_device_addresses(const struct admission *log, const struct admission_device *device,
                                 uint8_t ipv4[static 16], uint8_t ipv6[static 16]);
 
@@ -277,7 +279,8 @@ uint32_t admission_device_free_number(const struct admission *log, const struct 
 
 /* ---- VMs ---- */
 
-/* What the log says of a VM. False: nothing, so the member has it that was asked to run it. */
+/* Finds the entry that says which member has a VM. False: there is no such entry; then the VM
+ * belongs to the member that was asked to run it. */
 bool admission_vm_find(const struct admission *log, const struct ppn_request_id *id,
                        struct admission_vm *vm);
 
@@ -285,17 +288,19 @@ bool admission_vm_find(const struct admission *log, const struct ppn_request_id 
 struct admission_loan {
     struct ppn_request_id vm;
     struct ppn_node_id home, to; /* members; home may be revoked */
-    uint8_t ipv4[16], ipv6[16];  /* among the guests of `home`; IPv4 zero: it has none */
+    uint8_t ipv4[16], ipv6[16];  /* guest addresses of `home`; ipv4 is zero if it has none */
 };
 
-/* All of them by ascending IPv6 address, each address once. None to a rented machine, and none from
- * one: rules tell rented machines by their addresses. The caller frees the list. */
+/* Lists all loans by ascending IPv6 address, each address once. There are no loans to or from a
+ * rented machine, because firewall rules recognise rented machines by their addresses. The caller
+ * frees the list. */
 uint32_t admission_loans(const struct admission *log, struct admission_loan **loans);
-/* Which numbers of a member's addresses went with VMs to other nodes. Also where there is no loan: it
- * comes back with the rights or the lease of the other node. */
+/* Marks the address numbers of `home` that moved with VMs to other nodes. This includes numbers
+ * that have no loan now: the loan returns when the other node gets its rights or its lease back. */
 void admission_numbers_lent(const struct admission *log, const struct ppn_node_id *home,
                             bool lent[static ADMISSION_VM_LAST + 1]);
-/* The node among whose guests this IPv6 address is, also a revoked one. False: none. */
+/* Finds the node that owns this IPv6 guest address, even if it is revoked. False: no node owns
+ * it. */
 bool admission_guest_home(const struct admission *log, const uint8_t ipv6[static 16],
                           struct ppn_node_id *home);
 
@@ -314,7 +319,7 @@ struct admission_record {
     struct admission_key author;
     uint64_t seq;
     int64_t time_unix_ms;
-    bool live; /* it counts today */
+    bool live; /* it is valid now */
 };
 struct admission_record admission_record_at(const struct admission *log, uint32_t index);
 bool admission_record_find(const struct admission *log, const struct ppn_hash *id, uint32_t *index);
@@ -335,10 +340,11 @@ uint32_t admission_heads(const struct admission *log, struct ppn_hash *heads, ui
 /* BLAKE2b-256 of the sorted heads. Logs with the same digest have the same entries. */
 struct ppn_hash admission_digest(const struct admission *log);
 
-/* BLAKE2b-256 of members, devices, VMs, admins and policy. Folds with the same digest are the same. */
+/* BLAKE2b-256 of members, devices, VMs, admins and policy. Folds with the same digest are the
+ * same. */
 struct ppn_hash admission_members_digest(const struct admission *log);
 
-/* The ids of the missing parents of the pending entries that `sender` sent; NULL: that anybody sent.
- * Copies at most `max` of them and returns how many it copied. */
+/* Lists the missing parents of the pending entries from `sender` (NULL: from any sender). Copies at
+ * most `max` ids and returns how many it copied. */
 uint32_t admission_missing(const struct admission *log, const struct ppn_node_id *sender,
                            struct ppn_hash *ids, uint32_t max);

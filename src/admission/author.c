@@ -7,7 +7,7 @@
 #include "admission/state.h"
 #include "base/assert.h"
 
-/* The author's last entry; 0 if there is none. */
+/* The author's last entry, + 1; 0: none. */
 static uint32_t chain_end(const struct admission *log, const struct admission_key *author)
 {
     uint32_t identity;
@@ -44,7 +44,7 @@ static bool leads_to(const struct admission *log, uint32_t head, uint32_t index)
     return head == index || admission_before(log, index, head);
 }
 
-/* Makes the entry an ancestor, if a place is left for the head that leads to it. */
+/* Makes the entry an ancestor: adds a head that leads to it, unless the list of parents is full. */
 static void cover(const struct admission *log, uint32_t index, struct parents *parents)
 {
     for (uint32_t i = 0; i < parents->count; i++) {
@@ -59,9 +59,10 @@ static void cover(const struct admission *log, uint32_t index, struct parents *p
     }
 }
 
-/* The heads are the parents, as many as fit. The author's own last entry must be one of the
- * ancestors. The admissions of members come next: a revocation makes the redemptions void that it does
- * not know, and their author can make any number of other heads. */
+/* Chooses the parents from the heads, as many as fit. First comes a head that leads to the author's
+ * last entry, which must be an ancestor. Next come heads that lead to the admissions of members.
+ * Otherwise a member could hide its redemptions behind many other heads, and its revocation would
+ * make them void. */
 static void fill_parents(const struct admission *log, uint32_t own, struct admission_entry *entry)
 {
     struct parents parents = {0};

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Makes entries: fills network, seq, prev, parents and seal by the present log, encodes the entry
- * and signs it. It does not change the log: the caller must ingest the envelope (source 0), like
- * any other. Do that before you make the next entry with the same key. Otherwise both get the same
- * number, and the key contradicts itself. The daemon never sees an admin key: ppn and ppn-admin
- * call these functions. */
+/* Makes entries: fills network, seq, prev, parents and seal from the present log, encodes the entry
+ * and signs it. It does not change the log: the caller must ingest the envelope (with sender NULL),
+ * like any other. Do that before you make the next entry with the same key. Otherwise both get the
+ * same number, and the key contradicts itself. The daemon never sees an admin key: ppn and
+ * ppn-admin call these functions. */
 
 #include "admission/admission.h"
 #include "admission/request.h"
@@ -28,8 +28,8 @@ struct admission_authors {
     uint32_t count;
 };
 
-/* Only the body, if the keys sign in several places. The caller sets `kind` and `as`; this fills
- * the rest and encodes it. cosigners: the keys besides the author's. */
+/* Makes only the body, for keys that sign on different machines. The caller sets `kind` and `as`;
+ * this fills the rest and encodes it. cosigners: the keys besides the author's. */
 enum ppn_error admission_make_body(const struct admission *log, const struct admission_key *author,
                                    const struct admission_key *cosigners, uint32_t cosigner_count,
                                    struct ppn_wall now, struct admission_entry *entry,
@@ -40,7 +40,8 @@ enum ppn_error admission_make(const struct admission *log, struct admission_auth
                               struct ppn_wall now, struct admission_entry *entry,
                               struct admission_made *made, struct ppn_failure *why) PPN_CHECK;
 
-/* The first entry of a new network; needs no log. Where the policy is zero, one key is enough. */
+/* The first entry of a new network; needs no log. If the policy is zero, every entry needs only one
+ * signature. */
 enum ppn_error admission_make_genesis(const struct admission_crypto *crypto,
                                       struct admission_authors roots, struct ppn_wall now,
                                       const struct admission_genesis *genesis,

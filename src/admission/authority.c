@@ -6,16 +6,16 @@
 
 #include "base/assert.h"
 
-/* Which key has which power, by a set of ancestors. The steps run in this order, so that no rule
- * depends on its own result:
+/* Computes the powers of all keys from a set of ancestors. The steps run in this order, so that no
+ * rule depends on its own result:
  *
  * 1. Recoveries.
  * 2. Removals by root with trust_until.
- * 3. The grants that these two do not void. Removals need no others.
+ * 3. The grants that these two do not void. Removals depend only on these grants.
  * 4. Forks, and removals by a root quorum or by the key itself.
  * 5. Grants. This tells who is a root key.
- * 6. The other removals, which spare root keys; then grants again. This changes no grant of root
- *    power, because only root keys sign these.
+ * 6. The other removals, which cannot remove root keys; then grants again. This changes no
+ *    grant of root power, because only root keys sign these.
  * 7. The seals that count. Up to here no seal had an effect.
  * 8. Steps 4 to 6 again, now with the seals. */
 
@@ -82,10 +82,9 @@ static void drop(const struct admission *log, struct admission_authority *a, uin
 }
 
 /* A recovery drops each root key that it does not name again: the keys of the genesis or recovery
- * before it, and the root keys that its ancestors added. If an entry that does not know the
- * recovery adds a root key, that key does not become root. But other admins can make it an admin,
- * so it is not dropped: a dropped root key must not take away the power of the keys that it
- * names. */
+ * before it, and the root keys that its ancestors added. A key that a concurrent entry adds as root
+ * does not become root, but it is not dropped either. Other admins may have made it an admin, and
+ * an old root key must not be able to take that power away just by naming the key. */
 static void drop_roots(const struct admission *log, struct admission_authority *a,
                        uint32_t recovery)
 {
@@ -121,7 +120,7 @@ static void drop_roots(const struct admission *log, struct admission_authority *
 }
 
 /* Follows the recoveries from the genesis on. If several name the same base, the one with the
- * lowest id rules. */
+ * lowest id wins. */
 static void find_generation(const struct admission *log, struct admission_authority *a)
 {
     uint32_t current = 0;
@@ -183,8 +182,8 @@ static void apply_root_removals(const struct admission *log, struct admission_au
     free(recovered);
 }
 
-/* Finds the grants of power that removals may rely on, ancestors first; and the keys that somebody
- * removed, rightly or not. */
+/* Finds the grants that removals may rely on, ancestors first. It also marks each key that a
+ * trusted removal names as suspect, even if that removal turns out to be void. */
 static void find_trusted(const struct admission *log, struct admission_authority *a)
 {
     for (uint32_t i = 0; i < a->controls; i++) {
@@ -226,7 +225,7 @@ static void taint_losers(const struct admission *log, struct admission_authority
 }
 
 /* Finds the removals that are valid, and the grants that their trust_until voids. Removals that
- * spare root keys wait until the root keys are known. Returns whether some wait. */
+ * cannot remove root keys wait until the root keys are known. Returns whether some wait. */
 static bool validate_removals(const struct admission *log, struct admission_authority *a,
                               bool roots_known)
 {

@@ -19,8 +19,8 @@ enum {
 /* 198.18.0.0/15. RFC 2544 keeps it for measurements, so hardly any network uses it. */
 struct admission_range admission_range_usual(void);
 
-/* Whether the range lies within addresses that nobody has on the internet. Otherwise a founder
- * could take packets that other members send to the internet. */
+/* Whether the range holds no public internet addresses. Otherwise a founder could capture packets
+ * that other members send to the internet. */
 bool admission_range_valid(const struct admission_range *range);
 
 /* How many blocks there are: a power of two. */
@@ -29,8 +29,8 @@ uint32_t admission_range_blocks(const struct admission_range *range);
 /* The first address of a block. */
 uint32_t admission_block_address(const struct admission_range *range, uint32_t block);
 
-/* No member gets block 0: its first addresses are the same on every node. Nor a block in
- * 198.19.0.0/22, which each node uses for itself, between it and its VMs. */
+/* Whether no member may get this block. Block 0 is reserved: its first addresses are the same on
+ * every node. So is 198.19.0.0/22: each node uses it for the links to its own VMs. */
 bool admission_block_reserved(const struct admission_range *range, uint32_t block);
 
 /* The order in which a node tries the blocks. */
@@ -38,7 +38,7 @@ struct admission_block_order {
     uint16_t first, step;
 };
 
-/* The block that it tries after `tries` others. With as many tries as there are blocks it tries
- * each of them once. */
+/* The block that a node tries after `tries` others. The order visits each block once before it
+ * repeats. */
 uint32_t admission_block_try(const struct admission_block_order *order,
                              const struct admission_range *range, uint32_t tries);

@@ -44,8 +44,8 @@ static void pack_cosigners(struct admission_pack *pack, struct admission_entry *
                              sizeof entry->cosigners[0], ADMISSION_KEY_SIZE);
 }
 
-/* What holds for all kinds: only the genesis has no network, and only the first entry of an author
- * has no prev. */
+/* Rules for all kinds: only the genesis has no network, and only the first entry of an author has
+ * no prev. */
 static bool header_consistent(const struct admission_entry *entry)
 {
     bool genesis = entry->kind == ADMISSION_GENESIS;

@@ -3,7 +3,7 @@
 
 /* One entry of the admission log: as a struct, as canonical bytes, and its id. docs/PROTOCOL.md has
  * the bytes. The id is BLAKE2b-256("ppn-log-1" || body). Each signature is over "ppn-log-sign-1" ||
- * id, so the signatures are not part of the id. The envelope is what nodes send and store: [body,
+ * id, so the signatures are not part of the id. Nodes send and store the envelope: [body,
  * [signature of the author, signature of each cosigner]].
  *
  * This file does not know what an entry means; admission/admission.h does. */
@@ -41,20 +41,20 @@ enum {
 enum admission_kind {
     ADMISSION_GENESIS = 1, /* root keys, recovery key hashes, first policy */
     ADMISSION_ADMIT = 2,   /* an admin admits a node */
-    /* an admin denies a node; wins over an ADMIT that did not know it */
+    /* an admin denies a node; wins over a concurrent ADMIT */
     ADMISSION_DENY = 3,
     ADMISSION_REVOKE = 4,    /* an admin removes a node or a device for ever, or closes an invite */
     ADMISSION_INVITE = 5,    /* an admin allows N machines to join with a one-time key */
     ADMISSION_REDEEM = 6,    /* a member admits a node that has an invite */
     ADMISSION_ADMIN_ADD = 7, /* admins give powers to a key */
-    ADMISSION_ADMIN_REMOVE = 8, /* admins remove a key, and can void what it signed before */
+    ADMISSION_ADMIN_REMOVE = 8, /* admins remove a key, and can void its earlier entries */
     ADMISSION_REKEY = 9,        /* a node changes its own WireGuard key */
     /* root changes how many keys must sign, or allows a higher version */
     ADMISSION_POLICY = 10,
     /* root or a key with the power to seal ends an epoch, and can renew leases */
     ADMISSION_SEAL = 11,
     ADMISSION_RECOVER = 12, /* recovery keys replace the root keys */
-    ADMISSION_RIGHTS = 13,  /* an admin says what a member may do from now on */
+    ADMISSION_RIGHTS = 13,  /* an admin sets the rights of a member */
     /* an admin lets a phone or laptop without PPN reach VMs, through a member */
     ADMISSION_DEVICE = 14,
     /* a member with the right `operate` says who has a VM from now on */
@@ -70,15 +70,15 @@ enum {
     ADMISSION_POWER_SEAL = 1u << 3,
     ADMISSION_POWER_ROOT = 1u << 4,
     ADMISSION_POWERS_ALL = (1u << 5) - 1,
-    /* What `ppn admin add` gives if nothing else is said. */
+    /* The default powers of `ppn admin add`. */
     ADMISSION_POWERS_ADMIN = ADMISSION_POWER_ADMIT | ADMISSION_POWER_REVOKE | ADMISSION_POWER_ADMIN
 };
 
 /* How many different keys must sign an entry, by its kind; each number is 1 to
  * ADMISSION_SIGNATURES_MAX. */
 struct admission_policy {
-    /* the highest that entries may have; if above ADMISSION_VERSION, this program accepts no
-     * more */
+    /* the highest version that entries may have; if it is above ADMISSION_VERSION, this program
+     * accepts only a RECOVER */
     uint32_t version;
     uint32_t admit;  /* ADMIT, DENY, INVITE, RIGHTS, DEVICE */
     uint32_t revoke; /* REVOKE */
@@ -117,7 +117,7 @@ struct admission_admit {
     uint32_t rights;
     uint64_t lease_ms; /* 0: it never ends */
     struct admission_labels labels;
-    /* the node id that the machine had before, whose VMs it gets; or zero */
+    /* the machine's previous node id; the new node takes over its VMs. Zero: none */
     struct ppn_node_id replaces;
 };
 
@@ -170,8 +170,8 @@ struct admission_rekey {
 
 struct admission_seal {
     uint64_t number;         /* the highest seal number among its ancestors, + 1 */
-    struct ppn_hash members; /* hash of the members by its ancestors; see PROTOCOL */
-    /* leases of members that it covers last at least until then; 0: no change */
+    struct ppn_hash members; /* hash of the members that its ancestors admit; see PROTOCOL */
+    /* extends the leases of the members that the seal covers to this time; 0: no change */
     int64_t renew_unix_ms;
 };
 
@@ -198,7 +198,8 @@ struct admission_rights {
     uint32_t rights; /* all rights that it has from then on */
 };
 
-/* The numbers of devices among the guests of a member. VMs have lower ones. */
+/* An address number is the last byte of a guest address. Devices get these numbers, and VMs get
+ * lower ones. */
 enum {
     ADMISSION_DEVICE_FIRST = 191,
     ADMISSION_DEVICE_LAST = 254,
@@ -209,19 +210,19 @@ struct admission_device {
     uint8_t wg_key[ADMISSION_WG_KEY_SIZE];
     char name[PPN_NAME_MAX + 1];
     struct ppn_node_id node; /* the member where its tunnel ends */
-    uint32_t number;         /* of its addresses, among that member's guests */
+    uint32_t number;         /* its address number at that member */
 };
 
-/* The numbers of VMs among the guests of a member. */
+/* The address numbers that VMs get. */
 enum { ADMISSION_VM_FIRST = 2, ADMISSION_VM_LAST = ADMISSION_DEVICE_FIRST - 1 };
 
 struct admission_vm {
     struct ppn_request_id id;
-    struct ppn_node_id home; /* the member that has its addresses among those of its guests */
-    /* who has the VM by an assignment with this number or a lower one has it no more */
+    struct ppn_node_id home; /* the member that owns the VM's addresses */
+    /* cancels all assignments of the VM with this number or a lower one */
     uint32_t attempt;
-    struct ppn_node_id to; /* the member that has it from now on; zero: nobody has */
-    uint32_t number;       /* of its addresses, among the guests of `home`; 0: it has none */
+    struct ppn_node_id to; /* the member that has the VM from now on; zero: none */
+    uint32_t number;       /* its address number at `home`; 0: it has none */
 };
 
 struct admission_entry {
@@ -288,11 +289,11 @@ struct ppn_hash admission_body_id(const struct admission_crypto *crypto, struct 
 
 enum { ADMISSION_SIGN_TRANSCRIPT = 14 + PPN_HASH_SIZE };
 
-/* What the author and every cosigner sign. */
+/* The bytes that the author and every cosigner sign. */
 struct ppn_slice admission_sign_transcript(const struct ppn_hash *id,
                                            uint8_t buffer[static ADMISSION_SIGN_TRANSCRIPT]);
 
-/* What a genesis or recovery says of a recovery key. The key itself stays unknown until it is
- * used. */
+/* The hash of a recovery key, as a genesis or recovery stores it. The key itself stays unknown
+ * until it is used. */
 struct ppn_hash admission_recovery_hash(const struct admission_crypto *crypto,
                                         const struct admission_key *key);

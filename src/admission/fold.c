@@ -7,8 +7,8 @@
 
 /* Computes the members from the accepted entries. If several admissions claim the same thing, the
  * first one gets it. So the fold takes them in an order that is the same on every node: by the
- * epoch (the first seal that covers them), kind, height and id. Ancestors come before their
- * descendants. */
+ * epoch (the first seal that covers them), kind, height and id. Within one kind, ancestors come
+ * before their descendants. */
 
 struct ranked {
     const struct admission_item *item;
@@ -58,8 +58,7 @@ static bool seal_counts(const struct admission *log, uint32_t index)
     return false;
 }
 
-/* Finds out which entries count by the authority alone. Entries that nodes sign are decided
- * later. */
+/* Decides which entries of admins are valid. Entries that nodes sign are decided later. */
 static void validate_items(struct admission *log)
 {
     const struct admission_authority *a = &log->now;
@@ -114,7 +113,7 @@ static void set_void(struct admission *log, uint32_t index, enum admission_void 
 static uint32_t revocation(const struct admission *log, uint32_t identity, uint32_t index, bool any)
 {
     if (!log->identities[identity].revoked)
-        return 0; /* a member can make the list below long */
+        return 0; /* skip the search, because a member can make the list long */
     for (uint32_t at = log->identities[identity].first_about; at != 0;
          at = log->items[at - 1].next_of_subject) {
         const struct admission_item *item = &log->items[at - 1];
@@ -141,8 +140,9 @@ static bool author_admitted(const struct admission *log, uint32_t index)
     return false;
 }
 
-/* A contradiction of its author does not make a redemption void: the invite's key decided it. Else a
- * rented machine could put out all that joined through it. */
+/* Decides whether an entry that a node signed is valid. A fork of the author does not void a
+ * redemption, because the invite's key authorised it. Otherwise a rented machine could remove all
+ * members that joined through it. */
 static void validate_by_node(struct admission *log, uint32_t index)
 {
     const struct admission_item *item = &log->items[index];
@@ -158,7 +158,7 @@ static void validate_by_node(struct admission *log, uint32_t index)
         set_void(log, index, ADMISSION_VOID_NOT, 0);
 }
 
-/* Whether the node has redeemed this invite already. It uses up only one place, even if several
+/* Whether the node has redeemed this invite already. It counts as only one use, even if several
  * members admitted it. */
 static bool redeemed_already(const struct admission *log, uint32_t index, uint32_t invite)
 {
@@ -198,10 +198,9 @@ static bool use_invite(struct admission *log, uint32_t index)
     return true;
 }
 
-/* The DENY that makes an admission void, + 1; 0: none. It does so if neither of the two knew the
- * other. If a machine used an invite, the DENY also wins when the redemption knew it, because
- * whoever has the token must not overrule an admin. A DENY that knew the admission changes
- * nothing. */
+/* The DENY that makes an admission void, + 1; 0: none. A concurrent DENY always wins. An earlier
+ * DENY wins only over a REDEEM, because the holder of a token must not overrule an admin. A later
+ * DENY changes nothing. */
 static uint32_t denial(const struct admission *log, uint32_t index)
 {
     const struct admission_item *item = &log->items[index];
@@ -238,8 +237,8 @@ static bool claims_free(struct admission *log, uint32_t index)
     return true;
 }
 
-/* If the admission knew the node's last REKEY, the WireGuard key in the admission is the newer
- * one. */
+/* If the node's last REKEY is an ancestor of the admission, the admission has the newer WireGuard
+ * key. */
 static void take_force(const struct admission *log, struct admission_identity *node, uint32_t index)
 {
     node->force = index + 1;

@@ -126,7 +126,7 @@ static bool fold_seal(struct admission *log, uint32_t index)
     return true;
 }
 
-/* Whether nothing can make void what this author signs. */
+/* Whether no removal, fork or recovery can void the entries of this author. */
 static bool plain_author(const struct admission *log, const struct admission_item *item)
 {
     uint32_t admin = log->identities[item->author].admin;

@@ -7,7 +7,7 @@
 
 /* Which member owns which addresses for its guests. docs/protocol-admission.md has the rules. */
 
-/* Whether the entry knew that this node was revoked. */
+/* Whether a valid revocation of this node is an ancestor of the entry. */
 static bool knew_revoked(const struct admission *log, uint32_t identity, uint32_t index)
 {
     if (!log->identities[identity].revoked)
@@ -22,9 +22,9 @@ static bool knew_revoked(const struct admission *log, uint32_t identity, uint32_
     return false;
 }
 
-/* The first block that nobody ever owned. If there is none, the first one of a node of which the
- * admission knew that it is revoked; so no member can have the one admission without the other
- * revocation. 0: none. */
+/* Finds the first block that nobody ever owned; 0: no block is free. If all were owned, it reuses
+ * the block of a revoked node. That revocation must be an ancestor of the admission, so that no
+ * member sees two owners of the block. */
 static uint32_t find_block(const struct admission *log, uint32_t index)
 {
     const struct admission_facts *facts = &log->facts[log->items[index].facts - 1];

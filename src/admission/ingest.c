@@ -65,7 +65,8 @@ static enum ppn_error wait_for(struct admission *log, const struct admission_att
     return PPN_OK;
 }
 
-/* What a node has stored, it took once. So it has no limit for itself. */
+/* The limit of forks for this sender. Entries from the node itself have no limit, because it must
+ * be able to load all entries that it has stored. */
 static uint32_t forks_max(const struct admission *log, const struct admission_key *author,
                           const struct ppn_node_id *sender)
 {
@@ -79,7 +80,8 @@ static uint32_t forks_max(const struct admission *log, const struct admission_ke
                                                                       : ADMISSION_FORKS_FROM_OWN;
 }
 
-/* A member can make any number of such keys, with an invite that is used up. */
+/* Whether the author is a node without a valid admission. A member can make any number of such keys
+ * with an invite that is used up. */
 static bool by_unadmitted(const struct admission *log, const struct admission_entry *entry)
 {
     uint32_t author;
@@ -138,7 +140,7 @@ static enum ppn_error enter(struct admission *log, struct admission_attempt *att
 }
 
 /* Adds the pending entries whose parents are there now, until none is left. An entry that is
- * refused is dropped; nobody is told, because only its sender could have known. */
+ * refused is dropped without a report. */
 static void release(struct admission *log, struct admission_update *update)
 {
     struct admission_attempt attempt;

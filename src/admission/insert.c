@@ -89,8 +89,8 @@ static uint32_t subject_of(struct admission *log, const struct admission_entry *
     case ADMISSION_RIGHTS:
         key = admission_node_key(&entry->as.rights.node);
         break;
-    /* Not its WireGuard key: somebody could name a member's id there, and who then revokes the
-     * device would revoke the member. */
+    /* The subject of a device is its entry id, not its WireGuard key. Otherwise somebody could give
+     * a member's id as the key, and revoking the device would revoke the member. */
     case ADMISSION_DEVICE:
         memcpy(key.bytes, id->bytes, sizeof key.bytes);
         break;

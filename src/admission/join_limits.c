@@ -171,7 +171,7 @@ static void wait(struct join_limits *limits, struct join_session *session, struc
     limits->news += update->tell;
 }
 
-/* Decides by what the log says of the machine now. */
+/* Decides the request from the machine's present membership. */
 static void decide(struct join_limits *limits, struct join_session *session, struct ppn_instant now,
                    enum admission_membership membership, struct join_update *update)
 {

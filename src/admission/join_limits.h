@@ -3,10 +3,10 @@
 
 /* Limits of the join port: which connections are accepted, how long each may last, and what is done
  * with each join request. This is a pure core: it reads no packet and holds no key.
- * node/membership/join_server.c carries out what it answers.
+ * node/membership/join_server.c carries out its decisions.
  *
  * Anybody can connect to the join port. So cheap checks come before expensive ones, every table has
- * a fixed size, and every state ends.
+ * a fixed size, and every state has a timeout.
  *
  *     accept --> HANDSHAKE --proven--> REQUEST --request--> SENDING (a member)
  *       |                                 |---------------> REDEEMING --> SENDING or denied
@@ -35,18 +35,18 @@ enum {
     JOIN_SESSIONS_PER_NETWORK = 24, /* from one IPv6 /64 */
     JOIN_COOKIES_ABOVE =
         16, /* above this number of unproven sessions, new ones must return a cookie */
-    JOIN_PENDING_MAX = 40,        /* sessions that wait for an admin's decision */
-    JOIN_HANDSHAKE_S = 10,        /* time to prove a key and to send the request */
-    JOIN_HANDSHAKES_PER_MIN = 30, /* from one address, or from one IPv6 /64 */
-    JOIN_NEWS_PER_MIN = 60,       /* new requests that this node reports to the members */
-    JOIN_MESSAGES_PER_MIN = 30,   /* in one session; a correct joiner sends four */
-    JOIN_SILENCE_S = 45,          /* a session without a message for so long ends */
-    JOIN_REPEAT_S = 15,           /* how often the members are told of a waiting request */
-    JOIN_PROGRESS_S = 60, /* while the log is sent, the joiner must take some of it in this time */
-    JOIN_SENDING_S = 900, /* to send the whole log */
-    JOIN_SOURCES = 512,   /* handshake counters in one row */
-    JOIN_SOURCE_ROWS = 2, /* a source has one counter in each row; the lowest counts */
-    JOIN_ADMINS_MAX = 4,  /* admin sessions at the same time */
+    JOIN_PENDING_MAX = 40,             /* sessions that wait for an admin's decision */
+    JOIN_HANDSHAKE_S = 10,             /* time to prove a key and to send the request */
+    JOIN_HANDSHAKES_PER_MIN = 30,      /* from one address, or from one IPv6 /64 */
+    JOIN_NEWS_PER_MIN = 60,            /* new requests that this node reports to the members */
+    JOIN_MESSAGES_PER_MIN = 30,        /* in one session; a correct joiner sends four */
+    JOIN_SILENCE_S = 45,               /* a session without a message for so long ends */
+    JOIN_REPEAT_S = 15,                /* how often the members are told of a waiting request */
+    JOIN_PROGRESS_S = 60,              /* the joiner must read some of the log within this time */
+    JOIN_SENDING_S = 900,              /* to send the whole log */
+    JOIN_SOURCES = 512,                /* handshake counters in one row */
+    JOIN_SOURCE_ROWS = 2,              /* a source has one counter in each row; the lowest counts */
+    JOIN_ADMINS_MAX = 4,               /* admin sessions at the same time */
     JOIN_ADMIN_MESSAGES_PER_MIN = 600, /* in one admin session; a command sends about ten */
     JOIN_ADMIN_SILENCE_S = 120,        /* long enough for a person to read and answer */
     JOIN_ADMIN_S = 900                 /* the longest admin session */
@@ -73,7 +73,7 @@ enum join_event_kind {
     JOIN_EVENT_ADMIN,      /* the other side asks for an admin session */
     JOIN_EVENT_REDEEMED,   /* the entry that redeems the invite was written, or failed */
     JOIN_EVENT_MEMBERSHIP, /* `membership` may have changed */
-    JOIN_EVENT_DRAINED,    /* the other side took some of the bytes */
+    JOIN_EVENT_DRAINED,    /* the other side has read some of the bytes */
     JOIN_EVENT_CLOSED,     /* the connection is closed */
     JOIN_EVENT_TICK        /* send it again until the answer is JOIN_NOTHING */
 };
@@ -90,7 +90,7 @@ struct join_event {
 
 enum join_act {
     JOIN_NOTHING,
-    JOIN_BUSY,   /* tell it that this node is busy, if the socket takes that at once; then close */
+    JOIN_BUSY,   /* send "busy" if that does not block; then close */
     JOIN_OPEN,   /* start a session; ask for a cookie first if `cookie` is set */
     JOIN_END,    /* close the connection without an answer; the session has ended */
     JOIN_ADMIT,  /* tell it that it is a member, and send the log */
@@ -98,7 +98,7 @@ enum join_act {
     JOIN_DENY,   /* send `denial` and close; the session has ended */
     JOIN_WAIT,   /* tell it that it must wait; tell the members, too, if `tell` is set */
     JOIN_TELL,   /* tell the members again that it waits */
-    JOIN_SERVE   /* pass what this admin asks to the part of the API that is for admins */
+    JOIN_SERVE   /* forward this admin's requests to the admin API */
 };
 
 enum join_denial {
@@ -138,7 +138,7 @@ struct join_limits {
     struct join_session sessions[JOIN_SESSIONS_MAX];
 };
 
-/* seed: an attacker must not be able to guess it. Else he could choose addresses that share a
+/* seed: an attacker must not be able to guess it. Otherwise he could choose addresses that share a
  * counter with somebody else and use that counter up. */
 void join_limits_init(struct join_limits *limits, struct ppn_instant now, uint64_t seed);
 

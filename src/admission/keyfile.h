@@ -3,7 +3,7 @@
 
 /* The content of an admin key file: an Ed25519 seed, either plain or encrypted with a passphrase
  * (Argon2id 1.3, RFC 9106, then XSalsa20-Poly1305). It is text, so that people can copy it. The
- * caller reads and writes the file and draws the salt. */
+ * caller reads and writes the file and generates the salt. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,7 +19,8 @@ enum {
     ADMISSION_PASSPHRASE_MAX = 1024
 };
 
-/* The cost of Argon2id. The file says it, and nobody can change it there. */
+/* The cost of Argon2id. It is stored in the file; if somebody changes it there, decryption
+ * fails. */
 struct admission_keyfile_cost {
     uint32_t passes;
     uint32_t memory_kib;
@@ -31,7 +32,7 @@ struct admission_keyfile_cost admission_keyfile_default_cost(void);
 enum ppn_error admission_keyfile_plain(const uint8_t seed[static ADMISSION_SEED_SIZE],
                                        char text[static ADMISSION_KEYFILE_TEXT_MAX]) PPN_CHECK;
 
-/* Takes as long as the cost says, so a daemon must call it in a worker thread. NO_MEMORY. */
+/* The cost decides how long this takes, so a daemon must call it in a worker thread. NO_MEMORY. */
 enum ppn_error admission_keyfile_locked(const uint8_t seed[static ADMISSION_SEED_SIZE],
                                         struct ppn_slice passphrase,
                                         struct admission_keyfile_cost cost,

@@ -6,9 +6,10 @@
 #include "base/endpoint.h"
 #include "base/rights.h"
 
-/* Which addresses go with a VM to another member. It all follows from the VM entries that decide. */
+/* Computes the loans: the addresses that move with a VM to another member. Only the winning VM
+ * entry of each VM counts. */
 
-/* The node itself, or the member that took its place. NULL: nobody did. */
+/* The node itself if it is a member, or the member that replaced it. NULL: neither exists. */
 static const struct admission_member *successor(const struct admission *log,
                                                 const struct ppn_node_id *node)
 {
@@ -43,8 +44,9 @@ static bool home_blocks(const struct admission *log, const struct ppn_node_id *h
     return !ppn_address_is_zero(blocks->guests6);
 }
 
-/* The entry, if it decides and says that a VM took addresses along. Its new node must have signed it:
- * so a member that lied has no addresses of others left when it is revoked. */
+/* Decodes a VM entry. True: it is the winning entry, and the VM moved with its addresses. The VM's
+ * new node must be the author. So when a lying member is revoked, all addresses that it took are
+ * free again. */
 static bool read_move(const struct admission *log, uint32_t index, struct admission_entry *entry)
 {
     const struct admission_item *item = &log->items[index];
@@ -75,7 +77,8 @@ static bool read_loan(const struct admission *log, uint32_t index, struct admiss
     return true;
 }
 
-/* Two halves of a pool can lend one address to two VMs. The lower id keeps it. */
+/* The two sides of a partition can lend the same address to two VMs. The VM with the lower id keeps
+ * it. */
 static int compare(const void *one, const void *two)
 {
     const struct admission_loan *a = one, *b = two;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A recovery key as twelve words on paper. They stand for 88 random bits and a byte that finds
- * errors: one word of words.h for each byte. Argon2id computes the key's seed from them. Every
- * member knows the hash of the key, and Argon2id makes it too slow to find the words by trying. The
- * caller draws the random bits. */
+/* A recovery key as twelve words on paper. They stand for 88 random bits and a checksum byte: one
+ * word of words.h for each byte. Argon2id computes the key's seed from them. Every member knows the
+ * hash of the key, and Argon2id makes it too slow to find the words by trying. The caller generates
+ * the random bits. */
 
 #include "admission/crypto.h"
 #include "admission/words.h"
@@ -16,7 +16,7 @@ enum {
     ADMISSION_PAPER_TEXT = ADMISSION_PAPER_WORDS * (ADMISSION_WORD_MAX + 1) + 8
 };
 
-/* What the user is told with the words, for printf. */
+/* The printf format of the text that shows the words to the user. */
 #define ADMISSION_PAPER_NOTE                                                                       \
     "\nThe recovery key of the new network. Write it on paper now, it is shown only here:\n\n"     \
     "%s\n\n"                                                                                       \

@@ -24,7 +24,7 @@ void admission_pack_ascending(struct admission_pack *pack, const void *first, ui
     }
 }
 
-/* A key or node id; the zero key is nobody's. */
+/* A key or node id. A key of all zeros is invalid. */
 static void pack_key(struct admission_pack *pack, uint8_t bytes[static 32])
 {
     static const uint8_t zero[32];
@@ -76,7 +76,7 @@ static bool is_usual(const struct admission_range *range)
     return range->bits == 0 || (range->bits == usual.bits && range->address == usual.address);
 }
 
-/* The usual range is never written. */
+/* The default range is left out of the genesis, so it is invalid here. */
 static void pack_range(struct admission_pack *pack, struct admission_range *range)
 {
     admission_pack_array(pack, 2);

@@ -14,8 +14,8 @@
  *
  * Every mute ends, so that a member can take part again after it was repaired, or after this
  * program was updated. Meanwhile this node gets entries from other members. The penalty is for the
- * member that sent the entry, not for the entry's author: what a muted member wrote is still
- * accepted from others. */
+ * member that sent the entry, not for the entry's author: this node still accepts a muted member's
+ * entries from other senders. */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -371,7 +371,7 @@ static void add_to_digest(struct ppn_hash *digest, const struct ppn_hash *id)
         digest->bytes[i] ^= id->bytes[i];
 }
 
-/* Of the devices that count, and of the entries that say who has a VM, whatever their order. */
+/* The digest of the valid devices and the winning VM entries. Their order makes no difference. */
 static struct ppn_hash rest_digest(const struct admission *log)
 {
     struct ppn_hash digest = {{0}};

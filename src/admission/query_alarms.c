@@ -32,8 +32,8 @@ static bool removed_by_entry(const struct admission *log, uint32_t identity)
     return false;
 }
 
-/* Whether the key is still a danger: only its contradiction has ended its power, or it still is a
- * member. */
+/* Whether a key with a fork still needs an alarm: it is a member, or an admin that no removal or
+ * recovery has removed. */
 static bool matters(const struct admission *log, uint32_t identity)
 {
     const struct admission_identity *who = &log->identities[identity];

@@ -16,14 +16,14 @@ struct admission_contradicted {
 };
 
 struct admission_alarms {
-    /* the version of the log, if it is above ADMISSION_VERSION: then this node accepts nothing
-     * more; 0: it is not */
+    /* the version of the log if it is above ADMISSION_VERSION, otherwise 0. With such a version
+     * this node accepts only a RECOVER */
     uint32_t frozen_version;
     /* the lowest number that two seals have since the last recovery: an authority runs twice; 0:
      * none */
     uint64_t seal_conflict;
-    /* Admin keys that contradicted themselves and that no entry has removed yet, and members that
-     * did. `more` counts those that do not fit. */
+    /* Keys that used a sequence number twice: admins that are not removed yet, and members. `more`
+     * counts the keys that do not fit into the array. */
     uint32_t contradicted_count, more;
     struct admission_contradicted contradicted[ADMISSION_CONTRADICTED_MAX];
 };

@@ -26,8 +26,8 @@ static void copy_item(const struct admission *log, uint32_t index, struct admiss
     (void)admission_insert(own, &attempt);
 }
 
-/* A log that holds only these ancestors. Each of them was accepted by its own ancestors, which are
- * the same here. So nothing is checked again. */
+/* A log that holds only these ancestors. Each of them was accepted on the basis of its own
+ * ancestors, which are the same here. So nothing is checked again. */
 static struct admission *replay(const struct admission *log,
                                 const struct admission_ancestors *ancestors)
 {

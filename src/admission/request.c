@@ -71,7 +71,7 @@ static void pack_fields(struct admission_pack *pack, struct admission_request *r
         admission_pack_fail(pack, PPN_ERROR_INVALID);
 }
 
-/* What the node signs: the domain, then the bytes of the fields as they are sent. */
+/* The bytes that the node signs: the domain, then the bytes of the fields as they are sent. */
 static struct ppn_slice transcript_of(struct ppn_slice fields,
                                       uint8_t buffer[static ADMISSION_REQUEST_MAX + 16])
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A join request: what a machine says of itself when it wants to become a member, signed with its
- * node key. It is never an entry of the log. Whoever approves it makes an entry. */
+/* A join request: a machine that wants to become a member describes itself, and signs with its node
+ * key. It is never an entry of the log. Whoever approves it makes an entry. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,7 +19,8 @@ enum {
     ADMISSION_REQUEST_MAX = 1024 /* encoded bytes */
 };
 
-/* What the machine has, by its own word. The admin who decides sees it; no program relies on it. */
+/* The hardware, as the machine itself reports it. The admin who decides sees it; no program relies
+ * on it. */
 struct admission_offer_facts {
     char arch[PPN_ARCH_MAX + 1];
     char os[ADMISSION_OS_MAX + 1]; /* printable ASCII, "Debian GNU/Linux 12" */
@@ -44,8 +45,9 @@ struct admission_request {
 
 enum { ADMISSION_INVITE_TRANSCRIPT_MAX = 13 + 32 + 32 + 32 + 32 + 1 + PPN_NAME_MAX };
 
-/* What the key of the invite signs: "ppn-invite-1" and NUL, network, invite key, node id, WireGuard
- * key, length of the name, name. So the invite admits this node with this key, and no other. */
+/* The bytes that the key of the invite signs: "ppn-invite-1" and NUL, network, invite key, node id,
+ * WireGuard key, length of the name, name. So the invite admits this node with this key, and no
+ * other. */
 struct ppn_slice
 admission_invite_transcript(const struct ppn_hash *network, const struct admission_key *invite,
                             const struct ppn_node_id *node,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "admission/state.h"
 
-/* What a member may do: its latest RIGHTS entry says so, or else its admission. */
+/* The rights of a member come from its latest RIGHTS entry, or else from its admission. */
 
 static const uint32_t GIVEN = PPN_RIGHTS_ALL & ~(uint32_t)PPN_RIGHT_RENTED;
 
@@ -10,9 +10,9 @@ static const struct admission_item *item_of(const struct admission *log, uint32_
     return &log->items[index];
 }
 
-/* Whether the entry says what the node may do. A new ADMIT replaces all that was said before it. A
- * REDEEM does not, because any member can repeat one: it gives the rights of its invite only where
- * no admin has said anything else. */
+/* Whether the entry sets the node's rights. A new ADMIT replaces all earlier rights. A REDEEM does
+ * not, because any member can repeat one. The rights of an invite apply only if no admin has set
+ * others. */
 static bool sets_rights(const struct admission *log, uint32_t identity, uint32_t index)
 {
     const struct admission_item *item = item_of(log, index);
@@ -25,13 +25,12 @@ static bool sets_rights(const struct admission *log, uint32_t identity, uint32_t
     return admitted && force == index + 1;
 }
 
-/* Whether the entry is one of those that say what the identity may do now. */
+/* Whether the entry sets the rights of the identity, and no later entry replaces it. */
 static bool admission_rights_rule(const struct admission *log, uint32_t identity, uint32_t index)
 {
     if (!sets_rights(log, identity, index))
         return false;
-    /* An entry that knows this one comes later in the list. If it also sets the rights, this one is
-     * replaced. */
+    /* A descendant comes later in the list. If it also sets the rights, it replaces this entry. */
     for (uint32_t at = item_of(log, index)->next_of_subject; at != 0;
          at = item_of(log, at - 1)->next_of_subject) {
         if (sets_rights(log, identity, at - 1) && admission_before(log, index, at - 1))
@@ -40,8 +39,8 @@ static bool admission_rights_rule(const struct admission *log, uint32_t identity
     return true;
 }
 
-/* Whether the entry is a word on its node's rights that did not know `index`: one by an admin, or the
- * redemption of an invite. */
+/* Whether the entry `at` sets its node's rights and is not a descendant of `index`. With by_admin
+ * it must be an ADMIT or RIGHTS, otherwise a REDEEM. */
 static bool is_word(const struct admission *log, uint32_t at, uint32_t index, bool by_admin)
 {
     const struct admission_item *item = item_of(log, at);
@@ -51,7 +50,7 @@ static bool is_word(const struct admission *log, uint32_t at, uint32_t index, bo
     return kind && counts && !admission_before(log, index, at);
 }
 
-/* Of several last words all must give the right. */
+/* If several concurrent entries are the latest, all of them must give the right. */
 static bool gave_operate(const struct admission *log, uint32_t index, bool by_admin, bool *said)
 {
     for (uint32_t at = log->identities[item_of(log, index)->author].first_about; at != 0;

@@ -4,7 +4,10 @@
 /* The inside of a log, for the files of this folder only. Entries and keys have numbers, in the
  * order in which this log first saw them. Every node sees them in another order, so no rule may
  * depend on the numbers. Only one thing is sure: an ancestor has a lower number than its
- * descendants. */
+ * descendants.
+ *
+ * In this folder, an entry "knows" its ancestors. Two entries are concurrent if neither knows the
+ * other. "+ 1" marks a number that is stored plus one, so that 0 can mean "none". */
 
 #include "admission/admission.h"
 #include "admission/blocks.h"
@@ -24,20 +27,20 @@ enum admission_void {
     /* by: a removal of its author that does not have this entry among its ancestors */
     ADMISSION_VOID_REMOVED,
     ADMISSION_VOID_FORKED,    /* its author signed two entries with one number */
-    ADMISSION_VOID_UNTRUSTED, /* by: what trusts its author only until an earlier entry */
+    ADMISSION_VOID_UNTRUSTED, /* by: the entry whose trust_until excludes it */
     ADMISSION_VOID_RECOVERED, /* by: a recovery that overrules it */
-    ADMISSION_VOID_ROOT,      /* by: the entry that makes the key that it removes a root key */
+    ADMISSION_VOID_ROOT,      /* it removes a root key; by: the grant of that root key */
     ADMISSION_VOID_BACKDATED, /* by: a seal that does not cover it, though it claims to be older */
     ADMISSION_VOID_CHAIN,     /* the grant that gave its author the power is void */
-    ADMISSION_VOID_DENIED,    /* by: a denial that is no ancestor of it */
+    ADMISSION_VOID_DENIED,    /* by: the DENY that wins over it */
     ADMISSION_VOID_REVOKED,   /* by: the revocation of the node */
     ADMISSION_VOID_ADDRESS,
     ADMISSION_VOID_WG_KEY,
     ADMISSION_VOID_INVITE,  /* the invite is closed or void */
     ADMISSION_VOID_USED_UP, /* by: the redemption that used the invite up */
-    ADMISSION_VOID_WITNESS, /* it was signed by a node that was no member */
-    ADMISSION_VOID_RIGHTS,  /* ... or that had not the right to sign it */
-    /* a seal with the number of another one; a recovery that another one beat */
+    ADMISSION_VOID_WITNESS, /* its author was not a member */
+    ADMISSION_VOID_RIGHTS,  /* its author did not have the right to sign it */
+    /* a seal with the same number as another one, or a recovery that lost against another one */
     ADMISSION_VOID_CONFLICT
 };
 
@@ -47,17 +50,17 @@ struct admission_item {
     uint16_t size;
     uint16_t body_at, body_size;
     uint8_t kind;
-    bool root_tier; /* signed by a root quorum, by its own ancestors */
+    bool root_tier; /* a root quorum signed it, judged by its ancestors */
     bool has_child;
     bool special;
     uint8_t cosigners; /* count */
-    uint8_t quorum;    /* how many keys had to sign it, by its own ancestors */
+    uint8_t quorum;    /* signatures that it needed, judged by its ancestors */
     uint8_t why;       /* enum admission_void */
     uint32_t by;       /* the entry that made it void, + 1; 0: none */
     uint32_t author;
-    uint32_t facts;   /* + 1 */
+    uint32_t facts;   /* its number in log->facts, + 1 */
     uint32_t control; /* its number in log->control; UINT32_MAX: none */
-    /* the identity that it is about; of REKEY and REDEEM the node; UINT32_MAX: none */
+    /* the identity that it is about (for REKEY and REDEEM: the node); UINT32_MAX: none */
     uint32_t subject;
     uint32_t height;
     uint64_t seq;
@@ -66,7 +69,7 @@ struct admission_item {
     uint64_t epoch;
     int64_t time_unix_ms;
     struct admission_ancestors ancestors;
-    uint32_t next_of_author, next_of_subject; /* + 1 */
+    uint32_t next_of_author, next_of_subject; /* next entry in each list, + 1 */
 };
 
 /* An entry that decides who has which power: the decoded fields that authority.c needs. */
@@ -109,7 +112,7 @@ struct admission_facts {
     uint32_t invite; /* REDEEM: number of the INVITE */
     uint32_t uses;   /* INVITE */
     int64_t expires_unix_ms;
-    uint32_t used; /* INVITE, set by the fold: how many admissions by it count */
+    uint32_t used; /* INVITE, set by the fold: valid admissions that used it */
     uint32_t last; /* INVITE, set by the fold: the last of these admissions, + 1 */
 };
 
@@ -121,8 +124,8 @@ struct admission_identity { /* any key: of an admin, a node or an invite; or a V
     uint32_t first_about, last_about; /* first and last entry about it, + 1 */
     uint64_t fork_seq;                /* the lowest number that it used twice; 0: none */
     uint32_t forks;
-    /* It contradicted itself, or is trusted only until some entry. Then the ancestors of its own
-     * entries decide which entries it cosigned in time. */
+    /* The key has a fork or a trust_until. Then an entry that it cosigned counts only if it is an
+     * ancestor of the key's last trusted entry. */
     bool watched;
     /* Set by the fold: */
     uint32_t force;  /* the entry that admits it, + 1; 0: it is not admitted */
@@ -136,10 +139,11 @@ struct admission_identity { /* any key: of an admin, a node or an invite; or a V
     uint32_t vm;      /* of a VM: the entry that says who has it, + 1; 0: none */
 };
 
-/* Which key has which power, by a set of ancestors. The arrays by admin run over log->admins, those
- * by control entry over log->control; `admins` and `controls` are their sizes. */
+/* The powers of all keys, computed from a set of ancestors. An array "by admin" has the same
+ * indexes as log->admins, an array "by control entry" the same as log->control. `admins` and
+ * `controls` are their sizes. */
 struct admission_authority {
-    /* the ancestors while this is being made; NULL: all entries */
+    /* the set of ancestors, only during the computation; NULL: all entries */
     const struct admission_ancestors *view;
     uint32_t admins, controls;
     uint32_t *powers;   /* by admin; 0: it has no power */
@@ -147,7 +151,7 @@ struct admission_authority {
     /* by admin: seq of its last entry that root still trusts; UINT64_MAX: all */
     uint64_t *trust_all_until;
     uint32_t *trust_all_until_by; /* the entry that says so, + 1 */
-    uint64_t *trust_grants_until; /* the same, said by other admins; later removals stay valid */
+    uint64_t *trust_grants_until; /* the same, set by any admin; it voids only grants */
     uint32_t *trust_grants_until_by;
     /* by admin: the RECOVER that no longer names this root key, + 1; 0: none */
     uint32_t *dropped_by;
@@ -158,13 +162,13 @@ struct admission_authority {
     bool *suspect;     /* by admin: somebody removed it, or it used a number twice */
     uint64_t conflict; /* the lowest number of two different seals; 0: none */
     struct admission_policy policy;
-    uint32_t generation; /* the GENESIS or RECOVER whose root keys rule */
+    uint32_t generation; /* the GENESIS or RECOVER whose root keys are valid */
     bool *tainted;       /* by admin: some of its grants may be void */
     bool clean;          /* there is no removal, fork or recovery: all grants are valid */
 };
 
-/* TRUSTED: gives power, and neither a recovery nor a removal by root with trust_until voids it or
- * the grants behind it. */
+/* TRUSTED: the entry gives power, and removals may rely on it. No recovery, and no removal by root
+ * with trust_until, voids the entry or the grants that it depends on. */
 enum { ADMISSION_IS_ANCESTOR = 1, ADMISSION_IS_VALID = 2, ADMISSION_IS_TRUSTED = 4 };
 
 enum { ADMISSION_MEMO = 8 };
@@ -231,7 +235,7 @@ struct admission {
     uint32_t device_count, device_capacity;
     uint32_t *vms; /* VM entries */
     uint32_t vm_count, vm_capacity;
-    struct admission_authority now; /* by all entries */
+    struct admission_authority now; /* computed from all entries */
     bool now_valid;
     struct admission_memo memo[ADMISSION_MEMO];
     uint64_t memo_clock;
@@ -241,9 +245,9 @@ struct admission {
     uint32_t *member_order;    /* numbers of members, by ascending node id */
     uint32_t member_count, member_capacity, identity_side_capacity, order_capacity;
     uint32_t renamed; /* how many members have another name than they asked for */
-    /* They give a number in members. */
+    /* These tables hold indexes into `members`. */
     struct admission_table by_name, by_member_wg, by_member_address;
-    /* They give the entry that made the claim. */
+    /* These tables hold the first entry that used a key or an address. */
     struct admission_table wg_claims, address_claims, device_claims;
     struct admission_admin *admin_view; /* for admission_admin_at */
     uint32_t admin_view_capacity;
@@ -300,7 +304,8 @@ static inline bool admission_before(const struct admission *log, uint32_t index,
 
 void admission_authority_free(struct admission_authority *authority);
 
-/* The same from the cache, if it is there. The result is valid until the next call. */
+/* The authority for a set of ancestors, from the cache if possible. The result is valid until the
+ * next call. */
 const struct admission_authority *
 admission_authority_at(struct admission *log, const struct admission_ancestors *ancestors);
 
@@ -308,15 +313,15 @@ admission_authority_at(struct admission *log, const struct admission_ancestors *
 bool admission_removed(const struct admission *log, const struct admission_authority *authority,
                        uint32_t identity);
 
-/* The authority by all entries. */
+/* The authority computed from all entries. */
 const struct admission_authority *admission_authority_now(struct admission *log);
 
 /* The power that an entry of this kind needs; 0: it needs none. And how many keys must sign it. */
 uint32_t admission_power_needed(uint32_t kind);
 uint32_t admission_quorum(const struct admission_policy *policy, uint32_t kind);
 
-/* Whether this is an ADMIN_REMOVE that neither a trusted root quorum nor the key itself signed. It
- * removes no root key. */
+/* Whether this is an ADMIN_REMOVE that neither a trusted root quorum nor the key itself signed.
+ * Such an entry cannot remove a root key. */
 bool admission_spares_roots(const struct admission *log,
                             const struct admission_authority *authority, uint32_t index);
 
@@ -334,15 +339,14 @@ bool admission_sealed_against(const struct admission *log,
 uint64_t admission_fork_in(const struct admission *log, const struct admission_ancestors *ancestors,
                            uint32_t identity);
 
-/* Whether a valid seal has the grant among its ancestors, and none of these: two entries of the
- * signer with one number. If the signer is the author, the seal may have such entries with higher
- * numbers. */
+/* Whether a valid seal covers the grant but no fork of the signer. If the signer is the grant's
+ * author, forks with a higher sequence number than the grant are ignored. */
 bool admission_sealed_unforked(const struct admission *log,
                                const struct admission_authority *authority, uint32_t signer,
                                uint32_t grant);
 
-/* Whether a key may sign this removal or ADMIN_ADD, by grants that are trusted; and whether enough
- * of the entry's signers may. */
+/* The first tells whether trusted grants allow this key to sign the removal or ADMIN_ADD. The
+ * second tells whether that is true for enough of the entry's signers. */
 bool admission_signer_trusted(const struct admission *log,
                               const struct admission_authority *authority, uint32_t signer,
                               uint32_t index);
@@ -416,14 +420,14 @@ void admission_fold_all(struct admission *log, struct admission_update *update);
 
 /* ---- rights.c ---- */
 
-/* Whether the author of the entry had the right `operate` and was not rented, as far as the log knew
- * when it signed. Words on its rights that did not know the entry, and that the entry did not know,
- * count, too. */
+/* Whether the author had the right `operate` and was not rented when it signed the entry. The
+ * entry's ancestors decide, together with concurrent entries that set the author's rights. */
 bool admission_operated(const struct admission *log, uint32_t index);
 
-/* What an admitted identity may do: bits of enum ppn_right. */
+/* The rights of an admitted identity: bits of enum ppn_right. */
 uint32_t admission_rights_of(const struct admission *log, uint32_t identity);
-/* Whether the last words on its rights said that it is rented, also if it is out since. */
+/* Whether the last entries that set its rights mark it as rented, even if it is no longer a
+ * member. */
 bool admission_was_rented(const struct admission *log, uint32_t identity);
 
 /* ---- address.c ---- */
@@ -457,7 +461,7 @@ uint32_t admission_wg_owner(const struct admission *log, const uint8_t *wg_key);
 uint32_t admission_address_owner(const struct admission *log, const uint8_t *address);
 void admission_claim(struct admission *log, uint32_t index);
 
-/* The same for a device. Which one claimed its addresses, + 1; 0: none. */
+/* The same for a device: the first DEVICE entry that used its addresses, + 1; 0: none. */
 uint32_t admission_device_owner(const struct admission *log, uint32_t index);
 void admission_device_claim(struct admission *log, uint32_t index);
 
@@ -477,20 +481,21 @@ void admission_guests_of(const struct admission *log, uint32_t identity,
 
 /* ---- devices.c ---- */
 
-/* Finds out which devices count, after all admissions. */
+/* Decides which devices are valid. Call it after all admissions are folded. */
 void admission_devices_all(struct admission *log);
 
 /* ---- vms.c ---- */
 
-/* Under this key the log keeps what is said of a VM. */
+/* The key of the identity that stands for a VM in the log. */
 struct admission_key admission_vm_key(const struct ppn_request_id *id);
 
-/* Finds out who has which VM. It is known which of these entries a member signed. */
+/* Decides which member has which VM. The caller must have checked that the authors of the VM
+ * entries were members. */
 void admission_vms_all(struct admission *log);
 
 /* ---- query.c ---- */
 
-/* Updates what admission_admin_at returns. Call it after each new authority. */
+/* Updates the list that admission_admin_at returns. Call it after each new authority. */
 void admission_admins_refresh(struct admission *log);
 
 /* ---- update.c ---- */

@@ -3,11 +3,14 @@
 
 #include "base/assert.h"
 
-/* Whether an entry by admins counts today. A grant counts only while its signer still has the
- * power. A removal counts if the signer had the power by the entry's ancestors. Only a recovery, or
- * a removal by root with trust_until, makes it void. These also make it void if they void the
- * grants that gave the signer its power. Otherwise the owner of a key that was put out could go on
- * with new keys that he adds himself. And only root keys, or the key itself, remove a root key. */
+/* Decides whether an entry of admins is valid now.
+ *
+ * A grant is valid only while its signer still has the power. A removal is valid if the entry's
+ * ancestors gave the signer the power. Only a recovery, or a removal by root with trust_until,
+ * voids a removal. They also void it if they void the grants that gave the signer its power.
+ * Otherwise the owner of a removed key could continue with new keys that he added himself.
+ *
+ * Only root keys, or the key itself, can remove a root key. */
 
 uint32_t admission_power_needed(uint32_t kind)
 {
@@ -72,7 +75,7 @@ static bool acknowledged(const struct admission *log, const struct admission_anc
     return false;
 }
 
-/* Whether the signer had signed the entry `index` by its own entry with the number `seq`. */
+/* Whether the signer signed the entry `index` no later than its own entry number `seq`. */
 static bool within(const struct admission *log, const struct admission_ancestors *view,
                    uint32_t signer, uint64_t seq, uint32_t index)
 {
@@ -167,11 +170,11 @@ static uint32_t killing_removal(const struct admission *log,
     return 0;
 }
 
-/* Whether this recovery overrules an entry that does not know it. If the recovery does not know the
- * entry either, then nobody becomes a root key, no trust_until by root counts, and no key that the
- * recovery names is removed. Otherwise a thief who has the old root keys could act against the new
- * ones. A policy with a higher version than the recovery is void even if the recovery knows it.
- * Otherwise the thief could end the log with a version that no program can read. */
+/* Whether this recovery overrules an entry that does not know it. An entry that is concurrent with
+ * the recovery cannot add a root key, set a trust_until as root, or remove a key that the recovery
+ * names. Otherwise a thief who has the old root keys could act against the new ones. A policy with
+ * a higher version than the recovery is void even if the recovery knows it. Otherwise the thief
+ * could end the log with a version that no program can read. */
 static bool overrules(const struct admission *log, const struct admission_control *recovery,
                       uint32_t index)
 {
@@ -192,7 +195,7 @@ uint32_t admission_overruled(const struct admission *log,
 {
     uint8_t kind = log->items[index].kind;
     if (authority->generation == log->control[0].index)
-        return 0; /* no recovery rules */
+        return 0; /* there is no valid recovery */
     if (kind != ADMISSION_ADMIN_ADD && kind != ADMISSION_ADMIN_REMOVE && kind != ADMISSION_POLICY)
         return 0;
     for (uint32_t i = 1; i < authority->controls; i++) {
@@ -345,7 +348,7 @@ static enum admission_void signed_by(const struct admission *log,
     return removal_by(log, authority, signer, index, by);
 }
 
-/* Whether a valid seal has the entry among its ancestors, and nothing against its author. */
+/* Whether a valid seal covers the entry, but no fork and no removal of its author. */
 static bool sealed_unsuspected(const struct admission *log,
                                const struct admission_authority *authority, uint32_t author,
                                uint32_t index)
@@ -363,8 +366,9 @@ static bool sealed_unsuspected(const struct admission *log,
     return false;
 }
 
-/* Ends backdating. If an author was removed or contradicted itself, only a few seals may omit an
- * older entry by it. After that the entry is void. Returns the seal that omits it, + 1; 0: none. */
+/* Stops backdated entries. If an author was removed or contradicted itself, only a few seals may
+ * omit an older entry by it. After that the entry is void. Returns the seal that omits it, + 1; 0:
+ * none. */
 static uint32_t omitting_seal(const struct admission *log,
                               const struct admission_authority *authority, uint32_t index)
 {

@@ -3,10 +3,10 @@
 
 #include "admission/state.h"
 
-/* Who has a VM, where that is not the member on which it was made. docs/protocol-admission.md has the
- * rules. */
+/* Decides which member has a VM that has left the member where it was made.
+ * docs/protocol-admission.md has the rules. */
 
-/* A node id with 16 zero bytes at the end exists for nobody. */
+/* The key cannot collide with a node id: nobody can make a key that ends with 16 zero bytes. */
 struct admission_key admission_vm_key(const struct ppn_request_id *id)
 {
     struct admission_key key = {{0}};
@@ -22,7 +22,7 @@ static struct admission_vm vm_of(const struct admission *log, uint32_t index)
     return entry.as.vm;
 }
 
-/* Whether the one entry about a VM beats the other: both sides of a partition decide alike. */
+/* Whether entry a wins over entry b about the same VM. Every node gets the same result. */
 static bool beats(const struct admission *log, uint32_t a, uint32_t b)
 {
     const struct admission_item *one = &log->items[a], *two = &log->items[b];

@@ -22,7 +22,7 @@ struct ppn_slice admission_wg_transcript(const struct ppn_hash *network,
     return ppn_slice(buffer, ADMISSION_WG_TRANSCRIPT);
 }
 
-/* SHA-512 of the three parts, as a number of the curve's order. */
+/* SHA-512 of the three parts, modulo the order of the curve. */
 static void hash_to_scalar(const uint8_t first[static 32], const uint8_t second[static 32],
                            struct ppn_slice message, uint8_t scalar[static SCALAR])
 {
@@ -43,7 +43,7 @@ static void hash_to_scalar(const uint8_t first[static 32], const uint8_t second[
 static void sign(const uint8_t secret[static SCALAR], const struct admission_key *key,
                  struct ppn_slice message, struct admission_signature *signature)
 {
-    static const uint8_t apart[32] = "ppn-wg-nonce-1"; /* no other hash of the secret is this one */
+    static const uint8_t apart[32] = "ppn-wg-nonce-1"; /* domain separation */
     uint8_t nonce[SCALAR], challenge[SCALAR], *sum = signature->bytes + 32;
     hash_to_scalar(apart, secret, message, nonce);
     int failed = crypto_scalarmult_ed25519_base_noclamp(signature->bytes, nonce);
@@ -62,7 +62,7 @@ void admission_wg_prove(const uint8_t private_key[static ADMISSION_WG_KEY_SIZE],
 {
     uint8_t secret[SCALAR], buffer[ADMISSION_WG_TRANSCRIPT];
     memcpy(secret, private_key, sizeof secret);
-    secret[0] &= 248; /* as X25519 reads every private key */
+    secret[0] &= 248; /* clamp the key, as X25519 does */
     secret[31] = (uint8_t)((secret[31] & 127) | 64);
     int failed = crypto_scalarmult_ed25519_base_noclamp(proof->key.bytes, secret);
     failed |= crypto_sign_ed25519_pk_to_curve25519(wg_key, proof->key.bytes);

@@ -4,7 +4,7 @@
 /* Six words that two people compare by telephone before a machine is admitted. They stand for 48
  * bits of H("ppn-words-1" || network || node id || WireGuard key): one of 256 words for each byte.
  * An attacker who wants the same six words for his own machine must try 2^47 key pairs on average.
- * If N requests wait and any of them will do, it takes N times fewer. */
+ * If he may match any of N waiting requests, he needs 1/N of the tries. */
 
 #include <stdint.h>
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Admin keys as files. They are on the machine of the admin who signs: a laptop that is no member,
- * a USB stick, or the node that founded the network. Only the command that signs reads the key. The
- * key never goes to a daemon, into arguments or into the environment. */
+/* Admin keys as files. They are on the machine of the admin who signs: a laptop that is not a
+ * member, a USB stick, or the node that founded the network. Only the command that signs reads the
+ * key. The key never goes to a daemon, into arguments or into the environment. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,9 +18,10 @@
 typedef bool admin_ask_fn(void *context, const char *path,
                           char text[static ADMISSION_PASSPHRASE_MAX + 1]);
 
-/* Reads a key file: one by admin_key_create, or the 32 raw bytes that a founding node has. Takes as
- * long as the cost of Argon2id in the file says. NOT_FOUND, PERMISSION (others may read it),
- * CORRUPT, UNAUTHORIZED (wrong passphrase, or nobody to ask), IO. Wipe the pair after use. */
+/* Reads a key file. It was written by admin_key_create, or holds the 32 raw bytes of a founding
+ * node's key. The Argon2id cost in the file decides how long this takes. NOT_FOUND, PERMISSION
+ * (others can read the file), CORRUPT, UNAUTHORIZED (wrong passphrase, or nobody to ask), IO. Wipe
+ * the pair after use. */
 enum ppn_error admin_key_read(const char *path, admin_ask_fn *ask, void *context,
                               struct admission_keypair *pair,
                               struct ppn_failure *failure) PPN_CHECK;
@@ -29,7 +30,7 @@ enum ppn_error admin_key_read(const char *path, admin_ask_fn *ask, void *context
 enum ppn_error admin_key_public(const char *path, struct admission_key *key, bool *locked,
                                 struct ppn_failure *failure) PPN_CHECK;
 
-/* Draws a new key and writes it with mode 0600, encrypted unless passphrase is NULL. EXISTS: there
- * is such a file already; it is never changed. */
+/* Generates a new key and writes it with mode 0600, encrypted unless passphrase is NULL. EXISTS:
+ * there is such a file already; it is never changed. */
 enum ppn_error admin_key_create(const char *path, const char *passphrase, struct admission_key *key,
                                 struct ppn_failure *failure) PPN_CHECK;

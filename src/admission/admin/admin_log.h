@@ -3,13 +3,13 @@
 
 /* The log on an admin's own machine. A node exports it, and this machine checks it from the genesis
  * on. So a node can hide entries, but it cannot invent any. The admin's commands make new entries
- * by this copy (see admission/author.h) and can hand them to any node. */
+ * from this copy (see admission/author.h) and can submit them to any node. */
 
 #include "admission/admission.h"
 #include "base/error.h"
 #include "base/slice.h"
 
-enum { ADMIN_EXPORT_MAX = 256 * 1024 * 1024 }; /* ADMISSION_ENTRIES_MAX of the largest */
+enum { ADMIN_EXPORT_MAX = 256 * 1024 * 1024 }; /* for ADMISSION_ENTRIES_MAX large entries */
 
 /* exported: the envelopes, each after its length in 4 bytes, as GET /v1/log/export gives them.
  * network: the id that the genesis must have; zero accepts any, and then the caller shows it to the

@@ -3,12 +3,11 @@
 
 /* The last entry that a key signed, in a file FILE.last beside the key's own FILE.
  *
- * A key that signs two entries with one number contradicts itself, and loses its power for good.
- * That must not happen to an honest admin. It could happen when a command is interrupted, or when
- * the admin asks another node that has not yet received the last entry. So a command first writes
- * the signed envelope to this file and then hands it in. The next command reads the file. If a node
- * does not have that entry yet, the command hands it in first, or waits. The file holds nothing
- * secret. */
+ * A key that signs two entries with the same sequence number loses its power forever. That must not
+ * happen to an honest admin. It could happen when a command is interrupted, or when the admin asks
+ * another node that has not yet received the last entry. So a command first writes the signed
+ * envelope to this file and then submits it. The next command reads the file. If a node does not
+ * have that entry yet, the command submits it first, or waits. The file holds nothing secret. */
 
 #include "admission/admission.h"
 #include "base/error.h"
@@ -34,10 +33,11 @@ bool admin_overtaken(const struct admission *log, const struct admission_entry *
 
 enum last_signed {
     LAST_SIGNED_SETTLED, /* it is in the log, or no node will ever accept it */
-    LAST_SIGNED_MISSING, /* it was missing, and is in this copy now: hand it in before any other */
-    LAST_SIGNED_BEHIND   /* the log lacks its ancestors: sign nothing by this copy */
+    LAST_SIGNED_MISSING, /* it was missing and is now in this copy: submit it first */
+    LAST_SIGNED_BEHIND   /* this copy of the log lacks its ancestors: do not sign */
 };
 
-/* An entry that is refused here is refused by all nodes, because only its ancestors decide. */
+/* Adds the last signed entry to this copy of the log, if it is missing. An entry that is refused
+ * here is refused by all nodes, because only its ancestors decide. */
 enum last_signed last_signed_settle(struct admission *log, struct ppn_wall now,
                                     struct ppn_slice envelope);

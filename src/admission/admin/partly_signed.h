@@ -2,7 +2,7 @@
 #pragma once
 
 /* An entry that several keys must sign, while some signatures are still missing. It is a text file
- * that goes from one place to the next. It holds the body and the signatures so far:
+ * that goes from one signer to the next. It holds the body and the signatures so far:
  *
  *     ppn-entry-1
  *     body HEX
@@ -27,7 +27,7 @@ struct partly_signed {
     uint32_t body_size, count;
     uint8_t body[ADMISSION_BODY_MAX];
     struct admission_key keys[ADMISSION_SIGNATURES_MAX];
-    struct admission_signature signatures[ADMISSION_SIGNATURES_MAX]; /* beside keys */
+    struct admission_signature signatures[ADMISSION_SIGNATURES_MAX]; /* one for each key */
 };
 
 /* Starts with a body that admission_make_body wrote. INVALID. */

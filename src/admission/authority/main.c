@@ -86,7 +86,7 @@ static bool load(struct agent *agent)
     return true;
 }
 
-/* The port may report late that somebody listens: after his first bytes. So this waits a little. If
+/* The port may report a listener only after the listener's first bytes. So this waits a little. If
  * nobody listens, the answer is dropped, and the other side asks again. */
 static void send_answer(const struct agent *agent, const char *text)
 {
@@ -111,7 +111,7 @@ static void send_answer(const struct agent *agent, const char *text)
     }
 }
 
-/* False: the state cannot be kept, and nothing more may be signed. */
+/* False: the state cannot be saved, and nothing more may be signed. */
 static bool take_byte(struct agent *agent, char byte)
 {
     char answer[AUTHORITY_LINE_MAX];
@@ -163,7 +163,7 @@ static int serve(struct agent *agent)
         if (poll(&port, 1, -1) < 0 && errno != EINTR)
             return 1;
         ssize_t got = read(agent->port, bytes, sizeof(bytes));
-        if (got <= 0) { /* the host's end is closed: what was begun is void */
+        if (got <= 0) { /* the host closed its end: drop the incomplete line */
             agent->size = 0;
             agent->skip = false;
             (void)poll(NULL, 0, PAUSE_MS);
