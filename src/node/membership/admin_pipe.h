@@ -14,10 +14,11 @@ struct node_admin_pipe_config {
     struct os_loop *loop;
     const char *socket; /* of that part of the API */
     void *context;
-    /* Both may close the pipe. */
-    /* At most WIRE_JOIN_DATA_MAX bytes of the API. True: go on; false: pause, or it was closed. */
+    /* Both callbacks may close the pipe. */
+    /* Delivers at most WIRE_JOIN_DATA_MAX bytes from the API. Return true to get more. Return false
+     * to pause, or after closing the pipe. */
     bool (*on_data)(void *context, struct ppn_slice bytes);
-    /* The API ended it; the pipe is gone. */
+    /* The API closed the connection. The pipe is already freed. */
     void (*on_end)(void *context);
 };
 
@@ -25,12 +26,12 @@ enum ppn_error node_admin_pipe_open(const struct node_admin_pipe_config *config,
                                     struct node_admin_pipe **pipe,
                                     struct ppn_failure *failure) PPN_CHECK;
 
-/* FULL: the API does not take as much; CLOSED. */
+/* FULL: too many bytes wait for the API; CLOSED. */
 enum ppn_error node_admin_pipe_write(struct node_admin_pipe *pipe,
                                      struct ppn_slice bytes) PPN_CHECK;
 
-/* After on_data said false. */
+/* Continues to read after on_data returned false. */
 void node_admin_pipe_resume(struct node_admin_pipe *pipe);
 
-/* NULL is fine. */
+/* NULL is allowed. */
 void node_admin_pipe_close(struct node_admin_pipe *pipe);

@@ -3,13 +3,13 @@
 
 #include <stdio.h>
 
-/* What anybody may say is cut to this, so that no difference overflows. */
+/* Reported times are limited to this value, so that no difference overflows. */
 #define LAST_MS (INT64_C(1) << 52)
 
-/* What more than half of the clocks agree on. */
+/* The time on which more than half of the clocks agree. */
 struct agreement {
     bool found;
-    bool trusted; /* not by members with a lease alone */
+    bool trusted; /* at least one of these clocks belongs to no member with a lease */
     int64_t zero_ms;
 };
 
@@ -68,7 +68,7 @@ struct ppn_wall node_clocks_now(struct node_clocks *clocks, struct ppn_instant s
 {
     struct node_clock own = reading(steady, wall);
     if (clocks->own.until.ns != 0 && apart(own.zero_ms, clocks->own.zero_ms)) {
-        /* One that was wrong already is no witness of what was before it. */
+        /* Keep the old reading as a vote, unless the majority already disagreed with it. */
         struct agreement was = agree(clocks, steady);
         if (!was.found || !apart(was.zero_ms, clocks->own.zero_ms)) {
             clocks->before = clocks->own;

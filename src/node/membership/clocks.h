@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Whose clock is wrong. A machine with a dead battery starts in 1970 or 2036 and is put right
- * minutes later; leases are judged by a clock, so meanwhile it would drop members, or keep those
- * whose lease ended. Each clock is remembered as what it showed at the zero of this machine's
- * steady clock (CLOCK_BOOTTIME): that changes only when the clock is set. Clocks are right when
- * more than half of them agree. This machine's own clock as it was before it was last set counts as
- * one more: so of two machines, too, the one that jumps away is known. Pure; time.c reads the
- * clocks. */
+/* Finds out whose clock is wrong. A machine with an empty clock battery starts in 1970 or 2036, and
+ * gets the right time minutes later. Leases depend on the clock, so until then it would drop
+ * members, or keep members whose lease has ended.
+ *
+ * Each clock is stored as its offset from this machine's steady clock (CLOCK_BOOTTIME). The offset
+ * changes only when somebody sets the clock. Clocks are right when more than half of them agree.
+ * The offset that this machine's clock had before it was last set has a vote, too. So even with two
+ * machines it is clear whose clock jumped.
+ *
+ * All functions are pure; time.c reads the clocks. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,10 +19,10 @@
 #include "base/time.h"
 
 enum {
-    NODE_CLOCKS_MAX = 64,      /* members; the one that was read longest ago makes room */
-    NODE_CLOCKS_OFF_MAX = 4,   /* that people are told of; the others wait for their turn */
+    NODE_CLOCKS_MAX = 64,      /* clocks of members; the oldest reading is replaced */
+    NODE_CLOCKS_OFF_MAX = 4,   /* wrong clocks that are reported at one time */
     NODE_CLOCKS_APART_S = 60,  /* clocks that differ by more do not agree */
-    NODE_CLOCKS_KEEP_S = 3600, /* what was read longer ago does not count */
+    NODE_CLOCKS_KEEP_S = 3600, /* older readings are ignored */
     NODE_CLOCKS_AHEAD_TEXT = 40
 };
 
@@ -28,14 +31,14 @@ enum {
 
 struct node_clock {
     struct ppn_node_id id;
-    bool leased;              /* it gains by a wrong time: see node_clocks_now */
+    bool leased;              /* it has a lease, so it may lie: see node_clocks_now */
     int64_t zero_ms;          /* milliseconds since 1970 at the steady clock's zero */
     struct ppn_instant until; /* it counts until then; zero: never read */
 };
 
-/* Zero is "nothing read yet". */
+/* Initialise it with zero. */
 struct node_clocks {
-    struct node_clock own, before; /* before it was last set */
+    struct node_clock own, before; /* this machine's clock now, and before it was last set */
     uint32_t count;
     struct node_clock list[NODE_CLOCKS_MAX];
 };
@@ -44,17 +47,18 @@ struct node_clocks {
 struct node_clock_off {
     struct ppn_node_id id; /* of a member */
     bool own;              /* it is this machine's clock instead */
-    bool certain;     /* more than half agree against it; else it only differs from this one's */
-    int64_t ahead_ms; /* of the others, or of this machine's; negative: behind */
+    bool certain; /* a majority disagrees with it; false: it only differs from the local clock */
+    int64_t ahead_ms; /* ahead of the majority, or else of the local clock; negative: behind */
 };
 
-/* This machine's clock was read. Returns the time to judge leases by: its own, unless more than
- * half of the clocks agree on another and one of those belongs to a member without a lease (or is
- * this machine's own before it was set), so that nobody prolongs its own lease by lying. */
+/* Records a reading of this machine's clock, and returns the time to use for leases. That is
+ * `wall`, unless more than half of the clocks agree on another time. This majority must include a
+ * member without a lease, or this machine's clock before it was set. So no member can extend its
+ * own lease by lying. */
 struct ppn_wall node_clocks_now(struct node_clocks *clocks, struct ppn_instant steady,
                                 struct ppn_wall wall);
 
-/* A member's clock showed `wall` at `steady` of this machine. */
+/* Records that a member's clock showed `wall` when this machine's steady clock showed `steady`. */
 void node_clocks_heard(struct node_clocks *clocks, const struct ppn_node_id *id, bool leased,
                        struct ppn_instant steady, struct ppn_wall wall);
 

@@ -26,8 +26,8 @@ struct node_gossip {
     struct os_closure tick;
     struct os_closure tell;
     uint32_t epoch, epochs_under_way;
-    /* What the core reported is kept until its step is over: those who hear of it may lead to
-     * further steps, which reuse the core's memory. */
+    /* Changes wait here until the core's step has ended. The hooks can cause further steps, which
+     * reuse the core's memory. */
     struct node_change *changes;
     uint32_t change_count, change_capacity;
     struct ppn_node_id clones[NODE_CLONES_MAX];
@@ -67,7 +67,7 @@ static void epoch_persisted(void *context, enum ppn_error error)
         node_fatal_unwritten(gossip->pool, "gossip-epoch", "the epoch of this start");
         return;
     }
-    /* An earlier one of two: the later is the one to go on under. */
+    /* A newer epoch is still being written: wait for that one. */
     if (gossip->epochs_under_way > 0)
         return;
     struct gossip_event event = {.kind = GOSSIP_EVENT_EPOCH_PERSISTED, .epoch = gossip->epoch};
@@ -105,7 +105,7 @@ static void keep_change(struct node_gossip *gossip, const struct gossip_action *
     os_defer(gossip->pool->loop, &gossip->tell);
 }
 
-/* The alarm stands until the next start, or until the member is revoked. */
+/* The alarm stays until the next start, or until the member is revoked. */
 static void keep_clone(struct node_gossip *gossip, const struct ppn_node_id *node)
 {
     for (uint32_t i = 0; i < gossip->clone_count; i++)
@@ -186,7 +186,7 @@ static void tell_changes(void *context)
     gossip->clone_untold = false;
 }
 
-/* The timer only posts the tick: what waits in the socket is read first. */
+/* The tick is deferred, so that waiting packets are read first. */
 static void on_timer(void *context)
 {
     struct node_gossip *gossip = context;

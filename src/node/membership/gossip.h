@@ -12,7 +12,7 @@ struct node_gossip;
 
 enum { NODE_CLONES_MAX = 8 };
 
-/* A member changed in gossip's eyes; `what` as in gossip_action. */
+/* A change of a member that gossip reports; `what` as in gossip_action. */
 struct node_change {
     struct ppn_node_id node;
     uint32_t what;
@@ -23,38 +23,41 @@ struct node_change {
 struct node_gossip_hooks {
     void *context;
     void (*changed)(void *context, const struct node_change *change);
-    /* The machine slept: addresses and paths may be others now. */
+    /* The machine woke from sleep: addresses and paths may have changed. */
     void (*resumed)(void *context);
 };
 
 struct node_gossip_config {
-    struct node_pool *pool; /* pool->gossip is its core while there is a mesh */
+    struct node_pool *pool; /* pool->gossip points to the core while the mesh is up */
     struct node_gossip_hooks hooks;
 };
 
-/* NULL: out of memory. It takes no part before node_gossip_open. */
+/* NULL: out of memory. It sends and receives nothing before node_gossip_open. */
 struct node_gossip *node_gossip_new(const struct node_gossip_config *config);
-/* There is a mesh: makes pool->gossip, restores the persisted view and adds the log's members. */
+/* Call it when the mesh is up. It makes pool->gossip, adds the log's members and restores the
+ * stored view. */
 enum ppn_error node_gossip_open(struct node_gossip *gossip, struct ppn_failure *failure) PPN_CHECK;
-/* The bodies were published and the members added: take part. */
+/* Starts to gossip. Call it after profile and load are published and the members are added. */
 void node_gossip_start(struct node_gossip *gossip);
-/* It may open again. NULL is allowed. */
+/* Stops gossip; node_gossip_open can be called again. NULL is allowed. */
 void node_gossip_shut(struct node_gossip *gossip);
-/* After the store is closed. NULL is allowed. */
+/* Call it after the store is closed. NULL is allowed. */
 void node_gossip_free(struct node_gossip *gossip);
 
-/* The mesh interface was made anew: the socket belongs to the old one. */
+/* Opens a new socket. Call it when the mesh interface was made again, because the old socket is
+ * bound to the old interface. */
 enum ppn_error node_gossip_rebind(struct node_gossip *gossip,
                                   struct ppn_failure *failure) PPN_CHECK;
 
-/* This node's body of a plane changed. */
+/* Announces this node's new profile or load; `plane` says which. */
 void node_gossip_publish(struct node_gossip *gossip, enum gossip_plane plane,
                          struct ppn_slice body);
 /* Does nothing while there is no mesh. */
 void node_gossip_members(struct node_gossip *gossip, const struct ppn_node_id *nodes,
                          uint32_t count, bool added);
-/* Says goodbye; the datagrams are out when it returns. */
+/* Tells the members that this node leaves. The datagrams are sent before it returns. */
 void node_gossip_leave(struct node_gossip *gossip);
-/* Members under whose keys two machines spoke since the start, this node perhaps among them. */
+/* Lists the members whose key was used by two machines since the start. This node can be one of
+ * them. */
 uint32_t node_gossip_clones(const struct node_gossip *gossip,
                             struct ppn_node_id nodes[static NODE_CLONES_MAX]);

@@ -28,7 +28,7 @@
 enum {
     ANSWER_TIMEOUT_S = 20,
     CONNECT_TIMEOUT_S = 8,
-    PATIENT_ATTEMPTS = 8 /* after so many it asks twice a minute */
+    PATIENT_ATTEMPTS = 8 /* this count of attempts sets a long retry delay */
 };
 
 struct node_join_client {
@@ -36,7 +36,7 @@ struct node_join_client {
     struct node_log *log;
     struct node_join_client_hooks hooks;
     bool up;
-    bool looks; /* for the address of the seed */
+    bool looks; /* the seed's name is being resolved */
     struct node_host seeds[PPN_SEEDS_MAX];
     uint32_t seed_count, seed;
     bool has_token;
@@ -45,7 +45,7 @@ struct node_join_client {
     struct os_timer keepalive; /* of the present connection */
     struct os_stream *stream;
     struct ppn_endpoint to;
-    struct ppn_node_id server; /* that answers there */
+    struct ppn_node_id server; /* the node that answers at `to` */
     struct ppn_instant heard;
     uint32_t attempts;
     bool ready, shown, settled;
@@ -157,7 +157,8 @@ static bool send_request(struct node_join_client *client)
     return send_message(client, &message);
 }
 
-/* Who asks whom: what two people compare before one of them types `ppn admit`. */
+/* Shows the identities of joiner and network. Two people compare them before one types `ppn
+ * admit`. */
 static void show_identities(struct node_join_client *client, const struct ppn_node_id *seed)
 {
     struct node_pool *pool = client->pool;
@@ -176,7 +177,7 @@ static void show_identities(struct node_join_client *client, const struct ppn_no
     ppn_log(PPN_LOG_INFO, "join-network", "words=\"%s\" seed=%s", network, their);
 }
 
-/* For a start that finds nobody where they were: kept durably, newest first. */
+/* Stores the seed, newest first. A later start needs it if no member answers at its old address. */
 static void remember_seed(struct node_pool *pool, const struct ppn_endpoint *seed)
 {
     struct wire_settings *settings = &pool->settings;
@@ -221,7 +222,7 @@ static void take_hints(struct node_join_client *client, struct ppn_slice bytes)
     if (wire_join_hints_decode(bytes, hints, WIRE_JOIN_HINTS_MAX, &count) != PPN_OK)
         return;
     for (uint32_t i = 0; i < count; i++) {
-        /* How the seed was reached is known better than it knows itself. */
+        /* Skip the seed's hint about itself: this node already has an endpoint that works. */
         if (hints[i].endpoint_count > 0 && !ppn_node_id_equal(&hints[i].node, &client->server))
             hooks->reached(hooks->context, &hints[i].node, hints[i].endpoints,
                            hints[i].endpoint_count);
@@ -281,13 +282,13 @@ static void take_status(struct node_join_client *client, const struct wire_join_
         show(client, "join-waiting", text);
         return;
     }
-    /* Whoever sits at a seed's address does not decide about a member; the log does. */
+    /* A seed cannot end a membership; only the log can. */
     if (pool->phase == NODE_MEMBER) {
         note_refusal(client, status);
         return;
     }
     pool->phase = NODE_DENIED;
-    if (status->error != PPN_ERROR_BUSY) /* nothing that changes soon */
+    if (status->error != PPN_ERROR_BUSY) /* the answer will not change soon */
         client->attempts = PATIENT_ATTEMPTS;
     (void)snprintf(text, sizeof(text), "refused: %.*s", (int)status->reason.size,
                    (const char *)status->reason.data);
@@ -478,7 +479,7 @@ static void add_remembered(struct node_join_client *client)
     }
 }
 
-/* A member that was never a joiner knows where others were reached. */
+/* Adds a member's stored endpoint as a seed. A founder never joined, so it has no other seeds. */
 static bool add_path(void *context, struct ppn_slice key, struct ppn_slice value,
                      enum ppn_error error)
 {
@@ -514,7 +515,7 @@ static enum ppn_error take_token(struct node_join_client *client, struct ppn_fai
     return node_log_pin(client->log, &token.network, failure);
 }
 
-/* Whom to ask. */
+/* Fills the list of seeds to try. */
 static enum ppn_error choose_seeds(struct node_join_client *client, bool was_member,
                                    struct ppn_failure *failure)
 {
@@ -522,7 +523,8 @@ static enum ppn_error choose_seeds(struct node_join_client *client, bool was_mem
     enum ppn_error error = PPN_OK;
     for (uint32_t i = 0; i < pool->options.seed_count; i++)
         add_seed(client, pool->options.seeds[i].host, pool->options.seeds[i].port);
-    /* An invite is for those who are in no network; its file may be gone when it was used. */
+    /* Only a node without a log reads the token. The token file may have been deleted after the
+     * join. */
     if (pool->options.token[0] != '\0' && !admission_founded(pool->log))
         error = take_token(client, failure);
     if (client->seed_count == 0)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Where the members were last seen, for one that joins (wire/join.h). */
+/* Tells a joiner where the members were last seen (wire/join.h). */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -13,12 +13,12 @@
 
 struct node_pool;
 
-/* Where the mesh reaches a member now; false: nowhere. */
+/* Gets the endpoint that the mesh uses for a member now. False: there is none. */
 typedef bool node_endpoint_fn(void *context, const struct ppn_node_id *id,
                               struct ppn_endpoint *endpoint);
 
 struct node_join_hints {
-    const struct ppn_node_id *but; /* who joins */
+    const struct ppn_node_id *but; /* the joiner, which is left out of the hints */
     node_endpoint_fn *endpoint;
     void *context;
 };

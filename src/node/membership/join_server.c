@@ -32,11 +32,11 @@ struct session {
     struct node_join_server *server;
     struct os_stream *stream;
     struct ppn_endpoint from;
-    uint64_t id; /* in the limits */
+    uint64_t id; /* of the session in join_limits */
     struct wire_channel channel;
     struct ppn_node_id peer;
     uint32_t next_entry;
-    struct node_admin_pipe *pipe; /* of an admin */
+    struct node_admin_pipe *pipe; /* only in an admin session */
     struct admission_request request;
     size_t request_size;
     uint8_t request_bytes[ADMISSION_REQUEST_MAX];
@@ -49,7 +49,7 @@ struct node_join_server {
     struct node_log *log;
     struct node_joins *joins;
     struct node_join_server_hooks hooks;
-    struct os_listener *listener; /* NULL: it lets nobody in */
+    struct os_listener *listener; /* NULL: it does not listen */
     struct os_timer timer;
     struct join_limits limits;
     struct ppn_instant cookie_until;
@@ -80,7 +80,7 @@ static void step(struct node_join_server *server, const struct join_event *event
     arm(server);
 }
 
-/* The limits may have ended the session already. */
+/* join_limits may have ended the session already. */
 static void end_session(struct session *session, bool flush)
 {
     struct node_join_server *server = session->server;
@@ -120,13 +120,13 @@ static bool send_status(struct session *session, enum wire_join_state state, enu
     struct wire_join_message message = {.kind = WIRE_JOIN_STATUS,
                                         .status = {.state = state, .error = error}};
     message.status.reason = ppn_slice(reason, strnlen(reason, WIRE_JOIN_REASON_MAX));
-    if (state == WIRE_JOIN_ADMITTED) /* a stranger compares words */
+    if (state == WIRE_JOIN_ADMITTED) /* strangers do not get the network's name */
         (void)ppn_text_copy(message.status.network_name, sizeof(message.status.network_name),
                             session->server->pool->network_name);
     return send_message(session, &message);
 }
 
-/* Tells why not and ends the session. */
+/* Sends the reason of the denial and ends the session. */
 static void deny(struct session *session, enum ppn_error error, const char *reason)
 {
     struct wire_join_message done = {.kind = WIRE_JOIN_DONE};
@@ -149,7 +149,7 @@ static bool send_hints(struct session *session)
     return count == 0 || send_message(session, &message);
 }
 
-/* Sends as much of the log as the connection takes; goes on when it drained. */
+/* Sends the log until the connection is congested. on_drain continues. */
 static void send_log(struct session *session)
 {
     static uint8_t bytes[WIRE_LOG_BATCH_MAX];
@@ -189,7 +189,7 @@ static void tell_members(struct session *session)
                      ppn_slice(session->request_bytes, session->request_size), &session->from);
 }
 
-/* The session may be over when the log answers. */
+/* Holds the session's id, because the session may end before the entry is stored. */
 struct redemption {
     struct node_join_server *server;
     uint64_t session;
@@ -280,7 +280,7 @@ static void redeem(struct session *session)
     node_log_submit(server->log, admission_made_slice(&made), on_redeemed, redemption);
 }
 
-/* Hands an event to the limits and does what they answer. The session may be gone after that. */
+/* Passes an event to join_limits and carries out the decision. This may free the session. */
 static void handle_event(struct session *session, struct join_event *event)
 {
     struct join_update update;
@@ -344,7 +344,7 @@ static void take_request(struct session *session, const struct wire_join_message
     handle_event(session, &event);
 }
 
-/* False when the session is gone. Whether it may speak is asked before what it says. */
+/* Checks the limits before it decodes the message. False: the session has ended. */
 static bool take_message(struct session *session, struct ppn_slice bytes)
 {
     struct wire_join_message message;
@@ -432,7 +432,8 @@ static void on_close(void *context, enum ppn_error reason, const char *text)
 static const struct os_stream_handler stream_handler = {
     .on_read = on_read, .on_drain = on_drain, .on_close = on_close};
 
-/* Made anew when somebody comes; a cookie is good for one life or two. */
+/* Replaces an old secret when a connection comes. A cookie is valid for one or two periods of
+ * COOKIE_LIFE_S. */
 static void rotate_secrets(struct node_join_server *server)
 {
     struct ppn_instant now = os_now(server->pool->loop);
@@ -467,7 +468,7 @@ static enum ppn_error start_channel(struct session *session, bool cookie)
     return wire_channel_init(&session->channel, &config, &nothing);
 }
 
-/* Says "busy" where the socket takes it at once: nothing is kept or waited for here. */
+/* Sends "busy" if that does not block, and closes. It keeps no state for the connection. */
 static void turn_away(struct node_join_server *server, int fd)
 {
     uint8_t bytes[WIRE_CHANNEL_HANDSHAKE_MAX];
@@ -560,7 +561,7 @@ enum ppn_error node_join_server_listen(struct node_join_server *server, struct p
     const struct node_options *options = &server->pool->options;
     struct os_listener_config config = {
         .bind.port = options->listen.port,
-        .connections_max = JOIN_SESSIONS_MAX + 1, /* the last one is told that it is busy */
+        .connections_max = JOIN_SESSIONS_MAX + 1, /* one more, to answer "busy" */
         .on_accept = on_accept,
         .context = server,
     };

@@ -2,7 +2,8 @@
 #pragma once
 
 /* The seed's end of the join channel: TCP on the public port, open to anybody.
- * admission/join_limits.h decides whom it accepts and for how long; this file does it. */
+ * admission/join_limits.h decides whom it accepts and for how long; this file carries out these
+ * decisions. */
 
 #include "base/error.h"
 #include "node/membership/join_hints.h"
@@ -16,7 +17,7 @@ struct node_time;
 struct node_join_server_hooks {
     void *context;
     node_endpoint_fn *endpoint;
-    /* The socket of the API's part for admins from afar. */
+    /* Returns the socket of the API for remote admins. */
     const char *(*admin_socket)(void *context);
 };
 
@@ -28,7 +29,7 @@ struct node_join_server_config {
     struct node_join_server_hooks hooks;
 };
 
-/* NULL: out of memory. It lets nobody in before node_join_server_listen. */
+/* NULL: out of memory. It accepts no connection before node_join_server_listen. */
 struct node_join_server *node_join_server_new(const struct node_join_server_config *config);
 /* EXISTS: the port is taken. */
 enum ppn_error node_join_server_listen(struct node_join_server *server,
@@ -40,5 +41,5 @@ void node_join_server_free(struct node_join_server *server);
 /* Whether it listens. */
 bool node_join_server_up(const struct node_join_server *server);
 
-/* The fold changed: those who wait may have been admitted or denied. */
+/* Call it when the fold has changed: waiting joiners may have been admitted or denied. */
 void node_join_server_members(struct node_join_server *server);

@@ -83,7 +83,7 @@ static void keep(struct node_joins *joins, const struct admission_request *reque
         os_timer_after(&joins->timer, ppn_seconds(5));
 }
 
-/* The same request told again is older than the time in it. */
+/* Whether this request is a repetition. Then its time is old, and is not a reading of the clock. */
 static bool is_told_again(const struct node_joins *joins, const struct admission_request *request)
 {
     uint32_t at = 0;
@@ -120,7 +120,7 @@ enum ppn_error node_joins_told(struct node_joins *joins, const struct ppn_node_i
     enum ppn_error error =
         admission_request_decode(admission_crypto_sodium(), frame->join.request, &request);
     if (error == PPN_ERROR_VERSION)
-        return PPN_OK; /* a newer machine knocked at a newer member */
+        return PPN_OK; /* the joiner and the member run a newer version */
     if (error != PPN_OK)
         return error;
     if (!ppn_hash_equal(&request.network, &joins->pool->network))

@@ -21,9 +21,9 @@ struct node_time;
 
 enum {
     NODE_JOINS_MAX = 256,
-    NODE_JOINS_PER_MEMBER_MAX = 128, /* of these, told by one member (or knocking here) */
-    NODE_JOIN_REPEAT_S = 15,         /* how often a waiting request is told again */
-    NODE_JOIN_EXPIRY_S = 50          /* forgotten when not told again */
+    NODE_JOINS_PER_MEMBER_MAX = 128, /* requests that came through one member, or this node */
+    NODE_JOIN_REPEAT_S = 15,         /* how often a waiting request is repeated */
+    NODE_JOIN_EXPIRY_S = 50          /* a request that is not repeated in this time is removed */
 };
 
 struct node_join {
@@ -36,7 +36,7 @@ struct node_join {
 
 struct node_joins_hooks {
     void *context;
-    /* A request came; ended: it was decided, or is told no more. */
+    /* A request was added. With `ended`, it was removed: it was decided or has expired. */
     void (*changed)(void *context, const struct node_join *join, bool ended);
 };
 
@@ -52,17 +52,19 @@ struct node_joins *node_joins_open(const struct node_joins_config *config);
 /* NULL is allowed. */
 void node_joins_close(struct node_joins *joins);
 
-/* A request that knocked here (its signature was checked): shown, and told to the other members. */
+/* Adds a request that a joiner sent to this node, and forwards it to the other members. The caller
+ * has checked its signature. */
 void node_joins_knock(struct node_joins *joins, const struct admission_request *request,
                       struct ppn_slice bytes, const struct ppn_endpoint *from);
-/* Another member's word that somebody knocked there. An error: it is malformed, and was not told by
- * an honest one. */
+/* Adds a request that another member forwarded. An error means that the request is invalid; an
+ * honest member never forwards such a request. */
 enum ppn_error node_joins_told(struct node_joins *joins, const struct ppn_node_id *by,
                                const struct wire_peer_frame *frame) PPN_CHECK;
 
-/* The log changed: requests that it decides are removed. Those told no more go within 5 s. */
+/* Removes decided and expired requests. Call it when the log has changed; a timer also calls it
+ * every 5 s. */
 void node_joins_sweep(struct node_joins *joins);
 
 uint32_t node_joins_count(const struct node_joins *joins);
-/* NULL beyond the end; ordered by time of asking. */
+/* The requests in the order in which they came; NULL after the last one. */
 const struct node_join *node_joins_at(struct node_joins *joins, uint32_t index);

@@ -2,7 +2,7 @@
 #include "node/membership/key_turns.h"
 
 enum {
-    ROUNDING_MS = 500 /* of full seconds: between what two clocks say, less than one of them */
+    ROUNDING_MS = 500 /* margin for comparing the two clocks; less than a second */
 };
 
 void node_key_turns_use(struct node_key_turns *turns, bool next, struct ppn_instant now,

@@ -1,40 +1,42 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Which of its two WireGuard keys this node uses while a new one replaces the old (rekey.h has the
- * whole story). Pure; rekey.c asks and does it. */
+/* Decides which WireGuard key this node uses while a new key replaces the old one (see rekey.h).
+ * All functions are pure; rekey.c carries out the decisions. */
 
 #include <stdbool.h>
 
 #include "base/time.h"
 
 enum {
-    NODE_KEY_SWAP_MS = 1000, /* and up to a second more from the commit to the change */
-    NODE_KEY_TURN_S = 20,    /* of a key that nobody answers */
-    NODE_KEY_ALIVE_S = 15    /* who is alive so long after a change is alive by that key */
+    NODE_KEY_SWAP_MS = 1000, /* delay from the commit to the key change, plus up to 1 s */
+    NODE_KEY_TURN_S = 20,    /* how long one key is tried before the other */
+    NODE_KEY_ALIVE_S = 15    /* a member that is alive this long after a change uses that key */
 };
 
 struct node_key_turns {
-    bool next;                 /* the device has the next key */
-    bool named;                /* the log names the next key */
-    struct ppn_instant since;  /* the device has that key */
-    struct ppn_duration slack; /* since the full second before that: handshakes have no more */
-    struct ppn_instant until;  /* then it is the turn of the other one */
+    bool next;                /* the device has the next key */
+    bool named;               /* the log names the next key */
+    struct ppn_instant since; /* when the device got its present key */
+    /* time from the last full second to `since`; handshake times have only full seconds */
+    struct ppn_duration slack;
+    struct ppn_instant until; /* when the device gets the other key */
 };
 
-/* The device has the next key, or the old one, from now on. */
+/* Records that the device now has the next key, or the old one. */
 void node_key_turns_use(struct node_key_turns *turns, bool next, struct ppn_instant now,
                         struct ppn_wall wall);
 
-/* The fold changed. True: it names the next key since now, and turns->until is when the device is
- * to get it. A second of the wall clock begins then: the device tells handshakes in full seconds,
- * and one just before the change could be taken for one after it. */
+/* Call it when the fold has changed. Returns true if the log has just named the next key; the
+ * device must then get that key at turns->until. That time is a full second of the wall clock,
+ * because the device reports handshakes in full seconds. Otherwise a handshake just before the
+ * change could look like one after it. */
 bool node_key_turns_named(struct node_key_turns *turns, bool named, struct ppn_instant now,
                           struct ppn_wall wall);
 
-/* Whether a member met this node by the key that the device has now. */
+/* Whether a member has reached this node with the key that the device has now. */
 struct node_key_meeting {
-    bool shook_hands; /* ever */
+    bool shook_hands; /* there was a handshake; `age` is the time since the last one */
     struct ppn_duration age;
     bool alive;
 };
@@ -42,11 +44,12 @@ bool node_key_turns_met(const struct node_key_turns *turns, struct ppn_instant n
                         const struct node_key_meeting *member);
 
 enum node_key_act {
-    NODE_KEY_REST,  /* nothing, until the fold changes */
-    NODE_KEY_LOOK,  /* nothing now; ask again soon */
+    NODE_KEY_REST,  /* do nothing until the fold changes */
+    NODE_KEY_LOOK,  /* do nothing now; call again soon */
     NODE_KEY_SWAP,  /* the device gets the other key */
-    NODE_KEY_SETTLE /* the old key can go */
+    NODE_KEY_SETTLE /* delete the old key */
 };
-/* device: there is one. met: somebody met this node by the key that it has, or there is nobody. */
+/* device: the WireGuard device exists. met: a member has reached this node with the present key, or
+ * there is no other member. */
 enum node_key_act node_key_turns_act(const struct node_key_turns *turns, struct ppn_instant now,
                                      bool device, bool met);

@@ -20,13 +20,13 @@ struct node_log {
     struct node_log_hooks hooks;
     struct admission *core;
     struct admission_update update;
-    struct os_timer timer; /* leases */
-    uint64_t next_key;     /* above those of what is stored */
+    struct os_timer timer; /* checks for ended leases */
+    uint64_t next_key;     /* higher than all stored keys */
     uint32_t stored;       /* entries handed to the store so far */
-    bool member;           /* this node, as was told last */
+    bool member;           /* whether this node is a member, as last reported to hooks.self */
 };
 
-/* What waits for one commit. */
+/* The changes and the callback that wait for one commit. */
 struct commit {
     struct node_log *log;
     uint32_t first, end; /* entries that it makes durable */
@@ -74,14 +74,15 @@ static void on_committed(void *context, enum ppn_error error)
         return;
     }
     if (error != PPN_OK) {
-        /* The core already counts on these entries; without the disk they must not be shown. */
+        /* The core has accepted these entries, but they must not take effect unless they are
+         * stored. So the daemon stops. */
         node_fatal_unwritten(log->pool, "log-write", "the admission log");
         (void)ppn_fail(&failure, error, "the entry could not be stored: %s", ppn_error_text(error));
     } else if (commit->end > commit->first || commit->added_count + commit->removed_count > 0) {
         const struct node_log_hooks *hooks = &log->hooks;
         hooks->members(hooks->context, commit->added, commit->added_count, commit->removed,
                        commit->removed_count);
-        /* First: the news may be that this node is no member any more. */
+        /* Pass the entries on before check_self, because they may end this node's membership. */
         hooks->committed(hooks->context, commit->first, commit->end, commit->made_here);
         check_self(log);
     }
@@ -147,7 +148,7 @@ static void note(struct node_log *log, const struct admission_update_item *item,
     PPN_UNREACHABLE();
 }
 
-/* Makes what the core appended to the update durable, then obeys it. */
+/* Stores the new entries of the update. on_committed then applies the changes. */
 static void commit_update(struct node_log *log, bool made_here, node_log_done_fn *done,
                           void *context, const struct ppn_failure *failure)
 {
@@ -222,7 +223,7 @@ enum ppn_error node_log_batch(struct node_log *log, const struct ppn_node_id *se
     return error;
 }
 
-/* Leases end. */
+/* Removes the members whose leases have ended. */
 static void on_timer(void *context)
 {
     struct node_log *log = context;
@@ -232,7 +233,7 @@ static void on_timer(void *context)
     os_timer_after(&log->timer, ppn_seconds(TICK_S));
 }
 
-/* ---- life ---- */
+/* ---- open and close ---- */
 
 struct load {
     struct node_log *log;
@@ -406,8 +407,9 @@ static void fill_genesis(const struct node_options *options, const char *network
     }
 }
 
-/* The key of this node; or one that signs these entries, retires itself, and is forgotten before
- * anybody hears of the network. */
+/* The key that signs the first entries: this node's admin key. If the admin key is on another
+ * machine, it is a temporary key. That key removes itself, and is erased before any other node sees
+ * the network. */
 static void founding_key(const struct node_pool *pool, struct admission_keypair *pair)
 {
     uint8_t seed[ADMISSION_SEED_SIZE];

@@ -16,7 +16,7 @@
 enum {
     LOOK_S = 5,
     SYNC_PERIOD_S = 20,
-    FORWARD_COUNT = 2 /* whom a receiver of news tells besides the author's own push */
+    FORWARD_COUNT = 2 /* a receiver forwards new entries to about this many members */
 };
 
 struct node_log_sync {
@@ -28,7 +28,7 @@ struct node_log_sync {
     struct ppn_instant sync_at;
     struct ppn_random random;
     struct admission_peer_penalties penalties; /* of members that send entries */
-    bool awaits; /* the answer of `asked`, which may show that the log here is the latest */
+    bool awaits; /* waits for the answer of `asked`, which may show that this log is the latest */
     struct ppn_node_id asked;
 };
 
@@ -55,8 +55,8 @@ static void send_log_frame(struct node_log_sync *sync, const struct ppn_node_id 
         ppn_log(PPN_LOG_DEBUG, "log-unsent", "cause=\"%s\"", ppn_error_text(error));
 }
 
-/* New entries to everybody who may hear them when they were made here, to a few others when they
- * came from elsewhere: their author told everybody it could reach. */
+/* Entries that were made here go to all members that may be reachable. Other entries go only to a
+ * few, because their author has already sent them to all members that it could reach. */
 void node_log_sync_push(struct node_log_sync *sync, uint32_t first, uint32_t end, bool made_here)
 {
     static uint8_t bytes[WIRE_LOG_BATCH_MAX];
@@ -84,8 +84,9 @@ void node_log_sync_push(struct node_log_sync *sync, uint32_t first, uint32_t end
     }
 }
 
-/* Whose word that the log here is the latest counts: a member with the right `operate`, or any
- * where no other has it. A false word would make the keys of this node contradict themselves. */
+/* Whether this peer may confirm that the local log is the latest. It needs the right `operate`,
+ * unless no other member has it. After a false confirmation, the keys of this node could use a
+ * sequence number twice. */
 static bool may_vouch(const struct node_log_sync *sync, const struct ppn_node_id *peer)
 {
     struct node_member member;
@@ -132,7 +133,7 @@ void node_log_sync_meet(struct node_log_sync *sync, const struct ppn_node_id *pe
     if (ppn_node_id_equal(peer, &sync->pool->identity.id))
         return;
     send_heads(sync, peer);
-    /* Heads alone are not answered where they are the same. */
+    /* A peer with the same heads does not answer LOG_HEADS, but it answers LOG_WANT. */
     if (!node_log_latest(sync->log) && may_vouch(sync, peer))
         send_want(sync, peer, from_start);
     node_time_ask(sync->time, peer);
@@ -154,7 +155,7 @@ static void answer_heads(struct node_log_sync *sync, const struct ppn_node_id *p
 {
     struct ppn_hash heads[ADMISSION_SYNC_HEADS_MAX];
     uint32_t count = admission_heads(sync->pool->log, heads, ADMISSION_SYNC_HEADS_MAX);
-    /* A full list may lack some of their heads. */
+    /* A list of the maximum length may be incomplete. */
     if (wire_hashes_count(theirs) >= ADMISSION_SYNC_HEADS_MAX || !knows_all(sync, theirs)) {
         send_want(sync, peer, from_start);
         return;
@@ -164,12 +165,12 @@ static void answer_heads(struct node_log_sync *sync, const struct ppn_node_id *p
         struct ppn_hash hash = wire_hashes_at(theirs, i);
         same = ppn_hash_equal(&hash, &heads[i]);
     }
-    /* They lack something of ours: our heads make them ask. */
+    /* The peer lacks some entries. It will ask for them when it sees this node's heads. */
     if (!same)
         send_heads(sync, peer);
 }
 
-/* Who asks learns that it lacks nothing. */
+/* Sends an empty batch, so that the peer knows that it lacks nothing. */
 static void answer_nothing(struct node_log_sync *sync, const struct ppn_node_id *peer)
 {
     uint8_t bytes[16];
@@ -215,7 +216,7 @@ static bool is_empty(struct ppn_slice batch)
     return wire_log_read_start(&reader, batch) == PPN_OK && reader.left == 0;
 }
 
-/* Of a batch that the log took, and that is not empty. */
+/* The id of the last entry of an ingested batch that is not empty. */
 static struct ppn_hash last_id(struct ppn_slice batch)
 {
     struct wire_log_reader reader;
@@ -252,7 +253,8 @@ static void take_entries(struct node_log_sync *sync, const struct ppn_node_id *p
                    ppn_node_id_equal(&sync->asked, peer);
     if (answers)
         sync->awaits = false;
-    /* What others sent does not count: anybody can send an entry whose parent never comes. */
+    /* Only pending entries from this peer count: anybody can send an entry whose parent never
+     * comes. */
     bool lacks = more || admission_missing(sync->pool->log, peer, &missing, 1) > 0;
     if (lacks && !is_empty(frame->batch))
         send_want(sync, peer,
@@ -275,7 +277,7 @@ void node_log_sync_frame(struct node_log_sync *sync, struct node_link *link,
         take_entries(sync, &peer, frame);
 }
 
-/* Compares heads and clocks with one member, drawn by chance. */
+/* Compares heads and clocks with one random member. */
 static void meet_somebody(struct node_log_sync *sync)
 {
     struct node_member member, chosen, voucher;
@@ -298,8 +300,9 @@ static void on_timer(void *context)
 {
     struct node_log_sync *sync = context;
     struct ppn_instant now = os_now(sync->pool->loop);
-    /* Others are asked more often while the clock is wrong, so that its alarm ends soon after it
-     * was set, and while the keys here wait to hear that this log is the latest. */
+    /* Ask more often while a clock is wrong, so that the alarm ends soon after it is corrected.
+     * Also ask more often until this log is known to be the latest, because no key signs here
+     * before. */
     bool hurry = node_time_check(sync->time) || !node_log_latest(sync->log);
     if (hurry || ppn_due(sync->sync_at, now)) {
         if (sync->pool->phase == NODE_MEMBER)

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Exchanges the admission log with other members. It pushes new entries to all who may have
- * them. It asks for the entries that this node missed because of a lost connection or a restart. */
+/* Exchanges the admission log with other members. It pushes new entries to the members that it may
+ * reach. It asks for the entries that this node missed because of a lost connection or a
+ * restart. */
 
 #include <stdint.h>
 
@@ -28,10 +29,10 @@ struct node_log_sync *node_log_sync_open(const struct node_log_sync_config *conf
 /* NULL is allowed. */
 void node_log_sync_close(struct node_log_sync *sync);
 
-/* LOG_* frames of a member. */
+/* Handles a LOG_* frame from a member. */
 void node_log_sync_frame(struct node_log_sync *sync, struct node_link *link,
                          const struct wire_peer_frame *frame);
-/* A member came into reach: compare logs and clocks with it. */
+/* Compares logs and clocks with a member that has become reachable. */
 void node_log_sync_meet(struct node_log_sync *sync, const struct ppn_node_id *peer);
-/* Entries were committed (node_log_hooks). */
+/* Sends newly committed entries to other members (see node_log_hooks). */
 void node_log_sync_push(struct node_log_sync *sync, uint32_t first, uint32_t end, bool made_here);

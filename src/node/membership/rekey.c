@@ -19,7 +19,7 @@ struct node_rekey {
     struct node_rekey_hooks hooks;
     struct node_key_turns turns;
     struct os_timer timer;
-    bool working; /* a key is being written, or handed in */
+    bool working; /* a key is being written, or its entry is being submitted */
     node_log_done_fn *done;
     void *context; /* of done */
 };
@@ -77,7 +77,8 @@ static void use(struct node_rekey *rekey, bool next)
     ppn_log(PPN_LOG_INFO, "wireguard-key", "use=%s", next ? "new" : "old");
 }
 
-/* Somebody met this node by the key that the device has, or there is nobody. */
+/* Whether a member has reached this node with the device's present key. Also true if there is no
+ * other member. */
 static bool met(const struct node_rekey *rekey)
 {
     const struct node_pool *pool = rekey->pool;
@@ -177,7 +178,7 @@ void node_rekey_check(struct node_rekey *rekey)
         os_timer_after(&rekey->timer, ppn_ms(LOOK_MS));
 }
 
-/* ---- a person asks ---- */
+/* ---- the user asks for a new key ---- */
 
 static void answer(void *context, const struct ppn_failure *failure)
 {
@@ -226,7 +227,8 @@ static void on_written(void *context, bool cancelled)
         answer(rekey, &failure);
 }
 
-/* The entry reaches the others by the old key, so somebody must be there. */
+/* Whether another member is alive, or there is none. The entry must reach a member while the old
+ * key is still in use. */
 static bool heard(const struct node_pool *pool)
 {
     struct node_member member;
@@ -268,7 +270,7 @@ void node_rekey_begin(struct node_rekey *rekey, node_log_done_fn *done, void *co
     rekey->done = done;
     rekey->context = context;
     rekey->working = true;
-    if (rekey->pool->identity.has_next) { /* of an attempt that was cut off */
+    if (rekey->pool->identity.has_next) { /* left from an interrupted attempt */
         submit(rekey);
         return;
     }
@@ -281,7 +283,7 @@ void node_rekey_begin(struct node_rekey *rekey, node_log_done_fn *done, void *co
     }
 }
 
-/* ---- life ---- */
+/* ---- open and close ---- */
 
 struct node_rekey *node_rekey_open(const struct node_rekey_config *config)
 {

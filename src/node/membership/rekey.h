@@ -21,13 +21,13 @@
 struct node_pool;
 struct node_rekey;
 
-/* The WireGuard device, of which there is none while there is no mesh. */
+/* Access to the WireGuard device. It exists only while the mesh is up. */
 struct node_rekey_hooks {
     void *context;
     bool (*device)(void *context);
-    /* The device has this private key from now on. */
+    /* Gives the device this private key. */
     void (*use)(void *context, const uint8_t private_key[static 32]);
-    /* How long ago it shook hands with a member; false: never. */
+    /* Gets the age of the last handshake with a member. False: there was none. */
     bool (*handshake)(void *context, const struct ppn_node_id *id, struct ppn_duration *age);
 };
 
@@ -39,20 +39,20 @@ struct node_rekey_config {
 
 /* NULL: out of memory. */
 struct node_rekey *node_rekey_open(const struct node_rekey_config *config);
-/* After the worker is closed. NULL is allowed. */
+/* Call it after the worker is closed. NULL is allowed. */
 void node_rekey_close(struct node_rekey *rekey);
 
-/* The key that the device has, or is to be made with. */
+/* The key pair that the device has, or that a new device must get. */
 void node_rekey_keys(const struct node_rekey *rekey, uint8_t private_key[static 32],
                      uint8_t public_key[static 32]);
 
-/* What to do when the log names a key that this node does not hold: its disk is an older copy. Else
- * NULL. */
+/* Returns advice for the user if the log names a key that this node does not have: then its disk is
+ * an older copy. Otherwise NULL. */
 const char *node_rekey_problem(const struct node_pool *pool);
 
-/* The fold changed: whether it names the new key. */
+/* Call it when the fold has changed. It checks whether the log names the new key. */
 void node_rekey_check(struct node_rekey *rekey);
 
-/* A person wants a new key. done comes once the log names it, or with the failure; perhaps inside
- * the call. */
+/* Starts a key change. `done` is called when the log names the new key, or with the failure. It may
+ * be called from inside this call. */
 void node_rekey_begin(struct node_rekey *rekey, node_log_done_fn *done, void *context);

@@ -8,14 +8,14 @@
 #include "node/pool/pool.h"
 #include "os/os_clock.h"
 
-/* An answer that took longer says too little: one of the two may have slept. */
+/* A slower answer is ignored, because one of the two machines may have been asleep. */
 enum { ROUND_TRIP_MAX_S = 10 };
 
 struct node_time {
     const struct node_pool *pool;
     struct node_peers *peers;
     struct node_clocks clocks;
-    bool told; /* people know that some clock is wrong */
+    bool told; /* the alarm about a wrong clock was raised */
 };
 
 struct node_time *node_time_new(const struct node_pool *pool, struct node_peers *peers)
@@ -65,7 +65,7 @@ void node_time_frame(struct node_time *time, struct node_link *link,
         answer(link, frame->token);
         return;
     }
-    /* Other PINGs only keep a connection open; their tokens are no such time. */
+    /* Ignore the answers to keepalive PINGs: their tokens are not recent times. */
     bool recent =
         frame->pong.token <= (uint64_t)now.ns &&
         (uint64_t)now.ns - frame->pong.token <= (uint64_t)ppn_seconds(ROUND_TRIP_MAX_S).ns;

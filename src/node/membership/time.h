@@ -18,19 +18,19 @@ struct node_time *node_time_new(const struct node_pool *pool, struct node_peers 
 /* NULL is allowed. */
 void node_time_free(struct node_time *time);
 
-/* This machine's clock, or that of the other members when it is this one that is wrong. */
+/* The time of this machine's clock. If that clock is wrong, the time of the other members. */
 struct ppn_wall node_time_now(struct node_time *time);
 
-/* Asks a member what its clock shows. */
+/* Asks a member for its time. */
 void node_time_ask(struct node_time *time, const struct ppn_node_id *id);
-/* PING and PONG. */
+/* Handles PING and PONG frames. */
 void node_time_frame(struct node_time *time, struct node_link *link,
                      const struct wire_peer_frame *frame);
-/* A machine whose lease ended by the clock here says this time while it asks to come back: that
- * clock may be why. */
+/* Records the time in the join request of a machine whose lease has ended. The lease may only seem
+ * to have ended, because this machine's clock is wrong. */
 void node_time_knock(struct node_time *time, const struct ppn_node_id *id, struct ppn_wall wall);
 
-/* Whether a clock is wrong; people are told when that changes. To be called every few seconds. */
+/* Returns whether a clock is wrong, and updates the alarms. Call it every few seconds. */
 bool node_time_check(struct node_time *time);
 /* Clocks that are wrong, as node_clocks_off says. */
 uint32_t node_time_off(const struct node_time *time,
