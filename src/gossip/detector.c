@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "gossip/internal.h"
 
-/* The failure detector: which member to probe when, and what this node reports after an answer or a
- * silence. probe.c carries out one probe. */
+/* The failure detector. It decides which member to probe when, and which report follows from the
+ * result. probe.c carries out one probe. */
 
 enum {
     RANDOM_EVERY = 8, /* after so many probes, one more goes to a random member */
@@ -10,12 +10,13 @@ enum {
     PERIOD_SMALL_MS = 1000,
     SMALL_MEMBERS = 8,
     HISTORY = 32,
-    HISTORY_BAD = 24, /* lost pings of the last 32: the link is degraded. 80 % loss shows, 40 % each
-                       * way does not */
+    /* A link is degraded when this many of the last 32 pings are lost. A loss of 80 % reaches this
+     * limit; a loss of 40 % in each direction does not. */
+    HISTORY_BAD = 24,
     HISTORY_GOOD = 14,
     LATELY = 0xff, /* bits of the last eight pings */
     TURNS_TRIED = 4,
-    SILENT_PINGS = 25 /* lost in a row: a member with a degraded link is silent */
+    SILENT_PINGS = 25 /* after this many lost pings in a row, a degraded member is silent */
 };
 
 /* The estimator of RFC 6298, in units of 32 us. */
@@ -81,9 +82,10 @@ static bool bad_everywhere(const struct gossip *g)
     return 2 * bad > g->target_count;
 }
 
-/* Whether the link to a member is degraded. It begins at HISTORY_BAD lost pings and ends below
- * HISTORY_GOOD. After a member was lost, its history begins again. Until it is full, this node
- * keeps to its own older report, because one answer does not clear a degraded link. */
+/* Whether the link to a member is degraded. It becomes degraded at HISTORY_BAD lost pings and
+ * recovers below HISTORY_GOOD. The ping history starts again after a member was lost. Until the
+ * history is full, this node keeps its older report, because one answer does not clear a degraded
+ * link. */
 static bool degraded(struct gossip *g, uint16_t index)
 {
     const struct gossip_report *mine = gossip_report_by(g, index, g->self);
@@ -100,7 +102,7 @@ static bool degraded(struct gossip *g, uint16_t index)
     return target->degraded;
 }
 
-/* Reports what an answer means: "ok", or still "degraded". */
+/* Makes the report after an answer: "ok", or still "degraded". */
 static void answer_judge(struct gossip *g, struct ppn_instant now, uint16_t index)
 {
     bool bad = degraded(g, index);
@@ -176,8 +178,8 @@ static void probe_fail(struct gossip *g, struct ppn_instant now, struct gossip_p
         (done.kind == GOSSIP_PROBE_LOST && !gossip_is_lost(&g->slots[done.index])))
         return;
     if (done.kind == GOSSIP_PROBE_LOST) {
-        /* A new observer of a lost member reports it too. Otherwise the proof would vanish with the
-         * members that gave it. */
+        /* A new observer of a lost member reports it too. Otherwise no report would remain after
+         * the earlier observers are removed. */
         gossip_report_make(g, now, done.index, GOSSIP_REPORT_NO_ANSWER);
         return;
     }
@@ -196,7 +198,8 @@ static void probe_fail(struct gossip *g, struct ppn_instant now, struct gossip_p
         gossip_probe_tell_requesters(g, &done, GOSSIP_OUTCOME_FAILED);
         return;
     }
-    /* A helper that is no observer only answers the requester. Nobody would count its report. */
+    /* A helper that is not an observer only answers the requester. Nobody would count its
+     * report. */
     bool mine_to_say = done.kind == GOSSIP_PROBE_RING || gossip_is_target(g, done.index);
     bool merely = merely_degraded(g, &done);
     if (mine_to_say && !merely)
@@ -238,8 +241,8 @@ void gossip_detector_pinged(struct gossip *g, struct ppn_instant now, uint16_t i
             number % GOSSIP_PROBE_NUMBERS == 0 ? now : (struct ppn_instant){INT64_MIN / 2};
 }
 
-/* The subject's own kernel refused the ping: the machine lives, but no agent listens. A second ping
- * makes sure, because an agent that restarts refuses for a moment too. */
+/* The subject's own kernel refused the ping: the machine is up, but ppn-node does not listen. A
+ * second ping must confirm this, because a node that restarts also refuses for a moment. */
 void gossip_detector_refused(struct gossip *g, struct ppn_instant now, uint16_t index)
 {
     struct gossip_probe *probe = gossip_probe_to(g, index);
@@ -303,8 +306,8 @@ static struct ppn_duration round_of(const struct gossip *g)
     return ppn_ns(gossip_stretch(g, period * others));
 }
 
-/* Two members observe each other, so one ping serves both. The one that was pinged lately leaves
- * its own ping out, unless there is any doubt about the member or the link. */
+/* Two members observe each other, so one ping is enough for both. A node that was pinged recently
+ * skips its own ping, unless there is any doubt about the member or the link. */
 static bool pinged_lately(const struct gossip *g, struct ppn_instant now,
                           const struct gossip_target *target, struct ppn_duration round)
 {
@@ -321,9 +324,9 @@ static void probe_random(struct gossip *g, struct ppn_instant now)
         gossip_probe_start(g, now, index, GOSSIP_PROBE_RANDOM, NULL);
 }
 
-/* When to probe a target again: after one round, give or take a tenth. Of a few such moments it is
- * the one farthest from the other probes. So the probes of one member come at even intervals, and
- * its death shows soon. */
+/* The time of the next probe of a target: one round from now, plus or minus 10 %. It draws a few
+ * random times and takes the one that is farthest from this node's other probes. So the probes come
+ * at even intervals, and a death is detected soon. */
 static struct ppn_instant own_turn(struct gossip *g, struct ppn_instant now,
                                    const struct gossip_target *target, struct ppn_duration round)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* The entrance of the core: one event at a time, members that come and go, start and leave. The
- * protocol is described in gossip.h. */
+/* The entry point of the core. It handles one event at a time: added and removed members, the
+ * start, and leaving. The protocol is described in gossip.h. */
 #include "gossip/gossip.h"
 
 #include <stdlib.h>
@@ -191,7 +191,8 @@ static void epoch_persisted(struct gossip *g, struct ppn_instant now, uint32_t e
     gossip_self_sign_all(g, now);
     gossip_state_set(g, now, g->self, GOSSIP_ALIVE, GOSSIP_CAUSE_NONE, GOSSIP_REASON_LIFE);
     gossip_rings_refresh(g, now);
-    /* Greetings go first: a member that starts later is not pinged five times for nothing. */
+    /* Greetings go first. They have fewer pings than a normal probe, so fewer pings are wasted on a
+     * member that has not started yet. */
     for (uint32_t i = 0; i < g->slot_capacity; i++) {
         g->slots[i].flags &= (uint8_t)~SLOT_INTRODUCED;
         if (gossip_in_ring(g, (uint16_t)i) && i != g->self)
@@ -210,8 +211,8 @@ static void was_late(struct gossip *g, struct ppn_instant now, struct ppn_durati
     gossip_verdicts_postpone(g, now, late);
 }
 
-/* Whether this node was away. It must know that before it looks at any event. Packets wait in the
- * socket: the first may complete a quorum, and the next may refute it. */
+/* Detects that this node was stalled. This must happen before any event is handled, because packets
+ * wait in the socket: the first may complete a quorum, and the next may refute the reports. */
 static void lateness(struct gossip *g, struct ppn_instant now)
 {
     struct ppn_instant due = gossip_deadline(g);

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The gossip core. It finds out which members are alive, and it brings what each member says of
- * itself to all the others. It opens no socket, reads no clock and knows no addresses.
+/* The gossip core. It finds out which members are alive, and it spreads each member's signed items
+ * to all other members. It opens no socket, reads no clock and knows no addresses.
  *
  * 1. Every member has K observers. A hash chooses them, so all nodes know them (rings.c).
- * 2. Two observers of each other exchange one ping a round. When no answer comes, the one that
- *    pinged does so again and asks the other observers to ping too: the indirect probe (detector.c,
- *    probe.c).
- * 3. An observer signs a report about what it found. Every node counts the reports and decides for
+ * 2. Two members that observe each other exchange one ping per round. When no answer comes, the
+ *    sender repeats the ping and asks the other observers to ping too: the indirect probe
+ *    (detector.c, probe.c).
+ * 3. An observer signs a report about the result. Every node counts the reports and decides for
  *    itself: alive, suspect, unreachable or dead (quorum.c, verdict.c).
  * 4. A member that two observers report signs a higher incarnation. This refutation voids all
  *    reports about the lower one (self.c).
- * 5. News travels on every packet (spread.c). Anti-entropy finds what was missed (sync.c).
+ * 5. News travels on every packet (spread.c). Anti-entropy repairs lost news (sync.c).
  *
  * This is SWIM (Das, Gupta, Motivala, 2002) with Lifeguard (Dadgar, Phillips, Currey, 2018) and the
  * observers of Rapid (Suresh et al., 2018). It differs from SWIM in four points:
@@ -20,10 +20,10 @@
  * - Observers are fixed, not random, so the time to notice a death does not grow with the network.
  * - A probe repeats its ping, and one report is not enough. So lost packets and slow nodes make
  *   nobody suspect.
- * - Reports and all that a member says of itself are signed, so nobody can speak for others.
+ * - Every item is signed by its author, so nobody can speak for others.
  * - A node that reaches only a minority of the members declares nobody dead, only unreachable.
  *
- * The caller gives events in this order: RESTORE (what was persisted), MEMBERS, SELF_BODY of both
+ * The caller gives events in this order: MEMBERS, RESTORE (the persisted items), SELF_BODY of both
  * planes, START. It answers PERSIST_EPOCH with EPOCH_PERSISTED, and only then does the core send.
  * Only TICK runs timers. Give all waiting PACKETs before a TICK that is due, or an answer that has
  * arrived counts as missing. docs/protocol-gossip.md has the bytes, the times and the numbers. */
@@ -72,10 +72,10 @@ struct gossip *gossip_init(const struct gossip_config *config, struct ppn_instan
                            uint64_t seed);
 void gossip_free(struct gossip *gossip);
 
-/* Node ids, their positions on the rings, and signed items, for all cores that share the pool. So a
- * simulator of N nodes stores N items and not N*N. NULL: out of memory. */
+/* Holds node ids, ring positions and signed items for all cores that share the pool. So a simulator
+ * of N nodes stores N items and not N*N. NULL: out of memory. */
 struct gossip_pool *gossip_pool_new(void);
-void gossip_pool_free(struct gossip_pool *pool); /* after all its cores */
+void gossip_pool_free(struct gossip_pool *pool); /* free its cores first */
 
 enum gossip_plane { GOSSIP_PLANE_PROFILE, GOSSIP_PLANE_LOAD };
 
@@ -91,7 +91,7 @@ enum gossip_state {
 enum gossip_cause {
     GOSSIP_CAUSE_NONE,
     GOSSIP_CAUSE_NO_ANSWER, /* the machine cannot be reached */
-    GOSSIP_CAUSE_REFUSED,   /* the machine answers, the agent on it does not run */
+    GOSSIP_CAUSE_REFUSED,   /* the machine answers, but ppn-node does not run on it */
     GOSSIP_CAUSE_DEGRADED   /* most packets to it are lost (SUSPECT only) */
 };
 
@@ -100,7 +100,7 @@ enum gossip_reason {
     GOSSIP_REASON_NONE,
     GOSSIP_REASON_LIFE,      /* it signed a new LIFE item: it starts, refutes or leaves */
     GOSSIP_REASON_HEARD,     /* it sent a packet */
-    GOSSIP_REASON_PEER,      /* a peer holds it as alive */
+    GOSSIP_REASON_PEER,      /* a peer says that it is alive */
     GOSSIP_REASON_ANSWERED,  /* it answered a ping */
     GOSSIP_REASON_REPORTS,   /* enough observers report it */
     GOSSIP_REASON_TIMEOUT,   /* it did not refute the reports in time */
@@ -140,8 +140,8 @@ enum gossip_action_kind {
     GOSSIP_DO_PERSIST_ITEM,  /* view row: key (`node`, `item_kind`), value `bytes` */
     GOSSIP_DO_FORGET,        /* delete the view rows of `node` */
     GOSSIP_DO_MEMBER,        /* `node` changed: `what`, `was`, `state`, `cause`, `reason` */
-    GOSSIP_DO_CLONE,         /* proof: two different items of `node` under one number */
-    GOSSIP_DO_FORGED /* `node` sent an item whose signature is wrong, or spoke for another */
+    GOSSIP_DO_CLONE,         /* `node` signed two different items with the same number */
+    GOSSIP_DO_FORGED         /* `node` sent an item with a wrong signature */
 };
 
 /* Bits of gossip_action.what: which part of the member changed. */
@@ -199,7 +199,7 @@ struct gossip_member {
     struct ppn_slice profile, load; /* size 0: none yet */
     uint32_t rtt_us;                /* smoothed; 0: not measured */
     struct ppn_instant heard;       /* last packet from it; ns INT64_MIN: never */
-    struct ppn_instant since;       /* of the present state */
+    struct ppn_instant since;       /* when the present state began */
 };
 
 /* PPN_ERROR_NOT_FOUND: not a member. */

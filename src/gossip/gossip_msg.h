@@ -31,16 +31,16 @@ enum gossip_outcome {
     GOSSIP_OUTCOME_REACHED = 1, /* the subject answered the helper */
     GOSSIP_OUTCOME_PENDING,     /* no answer yet, but the helper is alive (Lifeguard's nack) */
     GOSSIP_OUTCOME_FAILED,      /* no answer; the helper's signed report is among the items */
-    GOSSIP_OUTCOME_REFUSED,     /* its host refused: no agent listens there */
+    GOSSIP_OUTCOME_REFUSED,     /* its machine refused: ppn-node does not listen there */
     GOSSIP_OUTCOME_END
 };
 
 /* The first byte of an item. */
 enum gossip_item_kind {
-    GOSSIP_ITEM_LIFE = 1, /* by the member: it lives, or leaves, under this epoch and incarnation */
+    GOSSIP_ITEM_LIFE = 1, /* by the member: it is alive or leaves, with epoch and incarnation */
     GOSSIP_ITEM_PROFILE,  /* by the member: its profile */
     GOSSIP_ITEM_LOAD,     /* by the member: its load */
-    GOSSIP_ITEM_REPORT,   /* by an observer: what its probes found */
+    GOSSIP_ITEM_REPORT,   /* by an observer: the result of its probes */
     GOSSIP_ITEM_KIND_END
 };
 
@@ -64,8 +64,8 @@ enum {
     GOSSIP_ROWS_MAX = 36,
     GOSSIP_WANTS_MAX = 64,
 
-    /* Upper bounds of the encoded sizes. The core fills packets by them, and src/wire keeps to
-     * them. */
+    /* Upper bounds of the encoded sizes. The core uses them to fill packets, and src/wire never
+     * exceeds them. */
     GOSSIP_ENCODED_HEADER_MAX = 48, /* a packet without items and parts */
     GOSSIP_ENCODED_ITEM_OVERHEAD = 3,
     GOSSIP_ENCODED_CHECK_MAX = 24, /* subject, epoch, incarnation, outcome */
@@ -142,8 +142,8 @@ struct gossip_packet {
     enum gossip_packet_kind kind;
     uint32_t probe;       /* pairs PING with ACK and CHECK with CHECKED; else 0 */
     uint64_t view_digest; /* of the sender's view without loads */
-    uint64_t load_digest; /* of the loads in it */
-    uint8_t health;       /* Lifeguard's local health of the sender; 0 is well */
+    uint64_t load_digest; /* of the loads in the sender's view */
+    uint8_t health;       /* Lifeguard's local health of the sender; 0: healthy */
     uint32_t item_count;
     struct ppn_slice items[GOSSIP_ITEMS_MAX]; /* whole items, signature included; borrowed */
     union {
@@ -158,7 +158,7 @@ struct gossip_packet {
         struct {
             gossip_tag first, last; /* inclusive; no row: unknown to the sender */
             uint32_t count;
-            struct gossip_row rows[GOSSIP_ROWS_MAX]; /* rising by tag */
+            struct gossip_row rows[GOSSIP_ROWS_MAX]; /* sorted by tag, ascending */
         } range;
         struct {
             uint32_t count;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the files of the gossip core share. One struct gossip is one node's view; pool.h holds what
- * several views may share. Members are named by their index in the pool throughout.
+/* Declarations for the files of the gossip core only. One struct gossip is one node's view; pool.h
+ * holds the data that several views may share. Members are named by their index in the pool
+ * throughout.
  *
  * Each file calls only files that stand before it in this list, which is also the order of the
  * declarations below. The test unit_gossip_layers fails when two files call each other:
@@ -30,7 +31,7 @@
 enum {
     GOSSIP_TRIES = 5,                /* pings of one probe while few packets are lost */
     GOSSIP_TRIES_MAX = 20,           /* pings of one probe while most packets are lost */
-    GOSSIP_PROBE_NUMBERS = 32,       /* the first ping of a probe has a multiple of it */
+    GOSSIP_PROBE_NUMBERS = 32,       /* each probe gets a block of this many ping numbers */
     GOSSIP_PROBES_MAX = 96,          /* probes that run at one time, for other observers too */
     GOSSIP_REQUESTERS_MAX = 8,       /* members that are told the outcome of one probe */
     GOSSIP_TARGETS_MAX = 20,         /* members that this node observes */
@@ -38,20 +39,20 @@ enum {
     GOSSIP_REPORTS_MAX = 16,         /* reports about one member */
     GOSSIP_QUEUE_MAX = 4096,         /* items in each queue of news */
     GOSSIP_MUTED_MAX = 8,            /* members that are ignored after a bad signature */
-    GOSSIP_CLONED_MAX = 8,           /* proofs of copied keys that raise no second alarm */
+    GOSSIP_CLONED_MAX = 8,           /* remembered proofs of copied keys; each raises one alarm */
     GOSSIP_TOKENS_SECONDS = 8,       /* the burst, in seconds of the bandwidth cap */
     GOSSIP_LOAD_DIRECT_MAX = 64,     /* with more members, others pass loads on */
     GOSSIP_LOAD_SHARE = 4,           /* LOAD items get the cap divided by this */
     GOSSIP_LOAD_RECONCILE_MAX = 128, /* with more members, anti-entropy leaves loads out */
-    GOSSIP_GREET_MAX = 32,           /* with more members, a new one meets its observers only */
-    GOSSIP_RANGE_DIRECT_MAX = 32     /* with more members, bucket digests go before rows */
+    GOSSIP_GREET_MAX = 32,           /* with more members, a new one greets only its observers */
+    GOSSIP_RANGE_DIRECT_MAX = 32     /* with more members, bucket digests are compared first */
 };
 
 _Static_assert(GOSSIP_TARGETS_MAX > GOSSIP_OBSERVERS_MAX + 1, "small networks observe everybody");
 
 /* Times of the protocol. */
 enum {
-    /* Probes: the wait for an answer follows the round trip, between these two. */
+    /* Probes. The timeout of a ping depends on the round-trip time, within these two limits. */
     GOSSIP_RTO_MIN_MS = 25,
     GOSSIP_RTO_MAX_MS = 500,
     GOSSIP_RTO_FIRST_MS = 100, /* while the round trip is unknown */
@@ -65,15 +66,15 @@ enum {
 
     /* From reports to a verdict. */
     GOSSIP_REFUTE_MS = 500,         /* a suspect has this long to refute */
-    GOSSIP_REFUSED_WINDOW_MS = 150, /* the same when its host refuses */
+    GOSSIP_REFUSED_WINDOW_MS = 150, /* the same when its machine refuses */
     GOSSIP_SILENCE_MS = 2500,       /* then observers that report nothing no longer count */
-    GOSSIP_SETTLE_MS = 400,         /* of several suspects: no new one for this long */
+    GOSSIP_SETTLE_MS = 400,         /* several suspects: wait this long after the newest */
     GOSSIP_SETTLE_MAX_MS = 2500,
     GOSSIP_REPORT_TTL_MS = 20000,
     GOSSIP_DEGRADED_TTL_MS = 300000,
     GOSSIP_DEGRADED_AGAIN_MS = 120000,
     GOSSIP_MAJORITY_MS = 60000,  /* members lost for longer do not count in the majority */
-    GOSSIP_GRACE_NEW_MS = 15000, /* nobody reports a member that it never heard of */
+    GOSSIP_GRACE_NEW_MS = 15000, /* a member that was never heard of is not reported sooner */
     GOSSIP_GRACE_RESTORED_MS = 8000,
 
     /* A member that dies and returns again and again is flapping. */
@@ -83,10 +84,10 @@ enum {
     GOSSIP_PARTITION_LATE_MS = 300000,
 
     /* This node itself. */
-    GOSSIP_LATE_MS = 150,      /* a timer this late: the node was away */
+    GOSSIP_LATE_MS = 150,      /* a timer this late means that the node was stalled */
     GOSSIP_CATCH_UP_MS = 1500, /* then it declares nobody lost for this long */
     GOSSIP_ISOLATED_MS = 2000, /* without any answer: the fault is probably here */
-    GOSSIP_RELEARN_MS = 30000, /* after the start, peers may teach a lost epoch */
+    GOSSIP_RELEARN_MS = 30000, /* this long after the start, a higher own epoch is no alarm */
     GOSSIP_REFUTE_EVERY_MS = 100,
     GOSSIP_MUTE_MS = 1000,
 
@@ -94,7 +95,7 @@ enum {
     GOSSIP_PUSH_MS = 50,
     GOSSIP_PUSH_LOAD_MS = 200,
     GOSSIP_SYNC_EVERY_MS = 500,
-    GOSSIP_SYNC_PATIENCE_MS = 1000 /* views that differ for less are news under way */
+    GOSSIP_SYNC_PATIENCE_MS = 1000 /* a shorter difference of views is only news in transit */
 };
 
 /* Bits of gossip_slot.flags. */
@@ -102,7 +103,7 @@ enum {
     SLOT_MEMBER = 1,
     SLOT_PATH_DEGRADED = 2,
     SLOT_LOST_AT_PEER = 4, /* this node never heard of it, and a peer says that it is lost */
-    SLOT_INTRODUCED = 8    /* it has got this node's items since both started */
+    SLOT_INTRODUCED = 8    /* it has received this node's items since both started */
 };
 
 /* One member in one view. A simulation of N nodes has N*N of these, so they are small. `heard` and
@@ -123,7 +124,7 @@ _Static_assert(sizeof(struct gossip_slot) == 32, "the simulator's memory depends
 /* A member that sent a CHECK and waits for the outcome. */
 struct gossip_requester {
     uint16_t index;
-    uint32_t number; /* of its own probe */
+    uint32_t number; /* the number of the requester's probe */
 };
 
 enum gossip_probe_kind {
@@ -156,7 +157,7 @@ struct gossip_probe {
 /* A member that this node observes, and its last 32 pings. */
 struct gossip_target {
     uint16_t index;
-    uint8_t seen;              /* how many of the 32 there were */
+    uint8_t seen;              /* how many bits of `lost` are valid */
     bool degraded;             /* it lost most of them and has not recovered yet */
     uint32_t lost;             /* one bit for each ping; 1: no answer */
     struct ppn_instant next;   /* when to probe it; ns 0: not set yet */
@@ -169,14 +170,14 @@ struct gossip_lost {
     struct ppn_instant next;
 };
 
-/* What one observer says of one member. */
+/* The report of one observer about one member. */
 struct gossip_report {
     uint16_t reporter;
     uint8_t kind; /* enum gossip_report_kind */
     uint8_t health;
-    uint32_t record; /* 0: an unsigned CHECKED packet said so */
+    uint32_t record; /* 0: the report came in an unsigned CHECKED packet */
     struct ppn_instant heard;
-    uint32_t degraded; /* this reporter's older record "degraded" under a worse report; 0: none */
+    uint32_t degraded; /* the record of the "degraded" report that this one replaced; 0: none */
     struct ppn_instant degraded_heard;
 };
 
@@ -189,8 +190,8 @@ struct gossip_suspicion {
     struct ppn_instant first;     /* since when somebody reports it; PPN_NEVER: nobody does */
     struct ppn_instant suspected; /* since when the reports suffice for SUSPECT; PPN_NEVER */
     struct ppn_instant refused;   /* since when the refusals suffice for DEAD; PPN_NEVER */
-    struct ppn_instant probed;    /* `suspected` of the last time that this node probed it itself */
-    struct ppn_instant flapped;   /* when it last returned from the dead */
+    struct ppn_instant probed;    /* the value of `suspected` when this node last probed it */
+    struct ppn_instant flapped;   /* when it last returned from the state DEAD */
     struct ppn_instant held;      /* it stays SUSPECT until then, because it flaps */
     struct ppn_instant next;      /* when to count the reports again */
     struct gossip_report reports[GOSSIP_REPORTS_MAX];
@@ -233,7 +234,7 @@ struct gossip {
     struct ppn_random random;
     struct ppn_instant origin;    /* coarse ticks count from here */
     struct ppn_instant late_at;   /* when this node last noticed that it was late */
-    struct ppn_instant caught_up; /* it was away and declares nobody lost before this */
+    struct ppn_instant caught_up; /* after a stall, this node declares nobody lost until then */
 
     /* view */
     struct gossip_slot *slots;
@@ -268,7 +269,7 @@ struct gossip {
     struct ppn_instant acked; /* the last ACK from any member */
     uint32_t failed_since_ack;
     uint32_t loss;  /* lost pings per million, smoothed */
-    uint8_t health; /* Lifeguard's local health; 0: well */
+    uint8_t health; /* Lifeguard's local health; 0: healthy */
 
     /* verdicts */
     struct gossip_suspicion *suspicions;
@@ -276,7 +277,7 @@ struct gossip {
     struct ppn_instant suspicion_next, suspected_last;
     struct ppn_instant losses_from; /* `losses` members were lost since then */
     uint32_t losses;
-    struct ppn_instant partition_at; /* when so many were lost that the network must have broken */
+    struct ppn_instant partition_at; /* when many members were last lost at once: a partition */
 
     /* dissemination */
     struct gossip_queue queues[GOSSIP_CLASSES];
@@ -286,9 +287,8 @@ struct gossip {
 
     /* anti-entropy */
     struct ppn_instant sync_next, differs_since;
-    uint32_t
-        giving;     /* the packet that is being filled for a peer, as its number in this step + 1 */
-    uint32_t given; /* how many such packets went out in this step */
+    uint32_t giving; /* index + 1 of the packet that is being filled for a peer; 0: none */
+    uint32_t given;  /* how many such packets went out in this step */
 
     struct gossip_muted muted[GOSSIP_MUTED_MAX];
     struct gossip_cloned cloned[GOSSIP_CLONED_MAX];
@@ -361,7 +361,7 @@ bool gossip_may_observe(const struct gossip *g, uint16_t observer, uint16_t subj
 bool gossip_is_target(const struct gossip *g, uint16_t index);
 uint16_t gossip_random_member(struct gossip *g, bool targets_too);
 
-/* reports.c: what observers report about each member. */
+/* reports.c: the observers' reports about each member. */
 struct gossip_suspicion *gossip_suspicion_of(struct gossip *g, uint16_t subject);
 struct gossip_suspicion *gossip_suspicion_open(struct gossip *g, uint16_t subject);
 void gossip_suspicion_drop(struct gossip *g, uint16_t subject);
@@ -379,7 +379,7 @@ struct ppn_instant gossip_report_expiry(const struct gossip *g, const struct gos
 struct gossip_tally {
     uint32_t failing, refused, degraded, oks; /* reports that count, by kind */
     uint32_t live;      /* observers that can report; those that stay silent drop out in time */
-    uint32_t observers; /* the same, but nobody drops out, and suspects count */
+    uint32_t observers; /* like `live`, but silent and suspect observers count too */
     struct ppn_instant next; /* when to count again */
 };
 

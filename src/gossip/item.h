@@ -7,11 +7,11 @@
 #include "base/slice.h"
 #include "gossip/gossip_msg.h"
 
-/* What an observer reports about a member. */
+/* The kinds of report that an observer makes about a member. */
 enum gossip_report_kind {
     GOSSIP_REPORT_OK = 1,    /* it answers */
     GOSSIP_REPORT_NO_ANSWER, /* it answered no ping of a whole probe */
-    GOSSIP_REPORT_REFUSED,   /* its host refused the ping: nobody listens there */
+    GOSSIP_REPORT_REFUSED,   /* its machine refused the ping: nobody listens there */
     GOSSIP_REPORT_DEGRADED,  /* it answers, but most pings are lost */
     GOSSIP_REPORT_END
 };
@@ -33,7 +33,7 @@ struct gossip_item {
     struct ppn_slice bytes;
 };
 
-/* PPN_ERROR_INVALID: a byte is out of place. The slices point into `bytes`. */
+/* PPN_ERROR_INVALID: the item is malformed. The slices point into `bytes`. */
 enum ppn_error gossip_item_read(struct ppn_slice bytes, struct gossip_item *item) PPN_CHECK;
 
 /* Writes everything except the signature. */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What several cores in one process share: node ids with their positions on the rings, signed
- * items, and memory for one step. A daemon's core has its own pool. The cores of a simulator share
- * one, so each item is stored only once. Not thread-safe. */
+/* The data that several cores in one process share: node ids with their positions on the rings,
+ * signed items, and memory for one step. A daemon's core has its own pool. The cores of a simulator
+ * share one, so each item is stored only once. Not thread-safe. */
 
 #include "gossip/gossip.h"
 
@@ -34,7 +34,7 @@ struct pool_record {
 };
 
 struct pool_order {
-    uint64_t *keys;      /* rising */
+    uint64_t *keys;      /* ascending */
     uint16_t *nodes;     /* by position */
     uint16_t *positions; /* by node */
 };
@@ -94,5 +94,5 @@ void gossip_pool_step(struct gossip_pool *pool);
 struct gossip_action *gossip_pool_action(struct gossip_pool *pool);
 struct gossip_packet *gossip_pool_packet(struct gossip_pool *pool);
 
-/* Grows an array of `size`-byte elements to hold at least `wanted`; false out of memory. */
+/* Grows an array of `size`-byte elements to hold at least `wanted`; false: out of memory. */
 bool gossip_pool_grow(void **array, uint32_t *capacity, uint32_t wanted, size_t size);

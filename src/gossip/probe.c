@@ -19,7 +19,7 @@ enum {
     COLD_WINDOW_MS = 1000,
 };
 
-/* Lifeguard's local health: a node that has reason to doubt itself waits longer for the others. */
+/* Lifeguard's local health: a node that may be slow itself waits longer for answers. */
 int64_t gossip_stretch(const struct gossip *g, int64_t ns)
 {
     return ns / 4 * (4 + g->health);
@@ -96,8 +96,8 @@ static void attach_reports(struct gossip *g, struct gossip_packet *packet, uint1
             attached += gossip_packet_item(g, packet, s->reports[i].record);
 }
 
-/* Adds this node's own items to the first ping. A member that only others reach gets them when it
- * answers: its probes go on for ever. */
+/* Adds this node's own items to the first ping. A lost or degraded member gets them only after it
+ * answers, because it may be probed for ever. */
 static bool introduce(struct gossip *g, struct gossip_packet *packet, uint16_t index)
 {
     const struct gossip_slot *slot = &g->slots[index];
@@ -184,8 +184,8 @@ void gossip_probe_start(struct gossip *g, struct ppn_instant now, uint16_t index
     probe_open(g, now, index, kind, requester, false);
 }
 
-/* In a small network everybody pings everybody who is new. The ping and its answer carry all items
- * of both sides, so a crowd that starts at once has one view as soon as the last one answers. */
+/* In a small network every member pings each new member. The ping and its answer carry the items of
+ * both sides. So nodes that start together have the same view as soon as the last one answers. */
 void gossip_probe_greet(struct gossip *g, struct ppn_instant now, uint16_t index)
 {
     if (g->members <= GOSSIP_GREET_MAX)
@@ -197,8 +197,9 @@ void gossip_probe_in_turn(struct gossip *g, struct ppn_instant now, uint16_t ind
     probe_open(g, now, index, GOSSIP_PROBE_RING, NULL, true);
 }
 
-/* Asks the subject's other observers to probe it: the first few, or the rest. Without bandwidth it asks
- * nobody: a node to which no member answers would send hundreds of questions a second. */
+/* Asks the subject's other observers to probe it: the first few, or the rest. It asks nobody when
+ * the bandwidth is used up. Otherwise an isolated node would send hundreds of CHECK packets per
+ * second. */
 void gossip_probe_ask_helpers(struct gossip *g, struct gossip_probe *probe, bool all)
 {
     uint16_t helpers[GOSSIP_TARGETS_MAX];

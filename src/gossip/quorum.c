@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "gossip/internal.h"
 
-/* How many observers of a member can report, how many do, and whether they are enough. */
+/* Counts the observers of a member and their reports, and decides whether the reports are
+ * enough. */
 
 enum { HEALTH_POOR = 6 };
 
@@ -127,8 +128,8 @@ struct gossip_tally gossip_reports_count(struct gossip *g, struct ppn_instant no
     return tally;
 }
 
-/* DEAD takes two reports of silence at least, and half of all observers. The caller makes an
- * exception for a host that refuses. */
+/* DEAD needs reports of silence from at least two observers, and from at least half of all
+ * observers. The caller makes an exception for a machine that refuses. */
 bool gossip_enough_reports(const struct gossip *g, const struct gossip_suspicion *s,
                            const struct gossip_tally *tally)
 {

@@ -23,8 +23,8 @@ static void life_took_effect(struct gossip *g, struct ppn_instant now, uint16_t 
         gossip_detector_retry_lost(g, now);
 }
 
-/* Whether this clone raised an alarm already. Its items still travel, and each copy would cost a
- * signature check and another alarm. */
+/* Whether this proof of a copied key raised an alarm already. Members keep forwarding the item, and
+ * each copy would cost a signature check and another alarm. */
 static bool clone_known(const struct gossip *g, const struct gossip_item *item, uint16_t author)
 {
     for (uint32_t i = 0; i < GOSSIP_CLONED_MAX; i++) {
@@ -83,8 +83,8 @@ static void self_receive(struct gossip *g, struct ppn_instant now, uint16_t from
         action->epoch = g->epoch;
 }
 
-/* The author itself sends an item that is older than the one held here. So it lost its store, and
- * this node sends it its own newest items, once for all old items in a packet. */
+/* A member sent its own item, but this node has a newer one. So the member lost its store. This
+ * node sends the member's newest items back to it, at most once per received packet. */
 static void send_own_items(struct gossip *g, uint16_t from, uint16_t author)
 {
     if (from != author || g->given > 0 || g->tokens <= 0)
@@ -237,8 +237,7 @@ void gossip_receive(struct gossip *g, struct ppn_instant now, uint16_t from,
     default:
         break;
     }
-    /* This node receives packets of a lost member. One ping shows whether that member receives
-     * packets too. */
+    /* A packet came from a lost member. A probe shows whether the other direction works too. */
     if (lost && gossip_is_lost(&g->slots[from]))
         gossip_probe_start(g, now, from, GOSSIP_PROBE_LOST, NULL);
     gossip_sync_consider(g, now, from, packet);

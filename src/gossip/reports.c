@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "gossip/internal.h"
 
-/* The reports that this node holds about each member: at most one of each observer. verdict.c draws
- * the conclusions. */
+/* The reports that this node holds about each member: at most one per observer. verdict.c computes
+ * the state from them. */
 
 struct gossip_suspicion *gossip_suspicion_of(struct gossip *g, uint16_t subject)
 {
@@ -93,8 +93,8 @@ const struct gossip_report *gossip_report_by(const struct gossip *g, uint16_t su
     return NULL;
 }
 
-/* Replaces a report by a newer one of the same reporter. Under a worse report, an older one that
- * says "degraded" is kept for gossip_report_withdraw. */
+/* Replaces a report by a newer one of the same reporter. If a worse report replaces a "degraded"
+ * report, the old one is kept for gossip_report_withdraw. */
 static void replace(struct gossip *g, struct gossip_report *old, const struct gossip_report *entry)
 {
     struct gossip_report was = *old;

@@ -7,9 +7,9 @@
  * So two members always observe each other, and one ping tells both that the other one lives. All
  * nodes compute the same rings from the same members, so they need no messages for this.
  *
- * Lost members are skipped, and the next live member observes X instead. Whoever is next to a row
- * of lost members on a ring keeps pinging all of them, so every lost member has somebody who looks
- * for it.
+ * Lost members are skipped, and the next live member observes X instead. A live member keeps
+ * pinging all lost members between itself and the next live one. So every lost member is still
+ * pinged.
  *
  * Two views may differ for a moment. So a report is accepted when its reporter is near the subject
  * on a ring, not only when it is the next member. With K + 1 members or fewer, everybody observes

@@ -77,9 +77,9 @@ static struct ppn_duration load_interval(const struct gossip *g)
     return ppn_ms(ms < LOAD_EVERY_MS ? LOAD_EVERY_MS : ms);
 }
 
-/* A few changes of the load go out at once, so that a new VM shows without delay. Then they must
- * wait for each other. In large networks each change waits, because many nodes may have one at the
- * same time. */
+/* Limits the rate of LOAD items. The first few changes are sent at once, so that a new VM is
+ * visible without delay. Later changes wait for load_interval. Large networks allow no such burst,
+ * because the loads of many nodes may change at the same time. */
 void gossip_self_tick(struct gossip *g, struct ppn_instant now)
 {
     if (!g->load_pending || !g->may_send || !ppn_due(g->load_next, now))

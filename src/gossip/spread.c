@@ -6,11 +6,11 @@
  * refers to the view, so an item that was replaced is never sent. Every packet takes along the news
  * that fits. In addition, a few random members get a packet of news every GOSSIP_PUSH_MS. Each item
  * is passed on a number of times that grows with the logarithm of the number of members.
- * Anti-entropy finds those that it missed.
+ * Anti-entropy brings it to the members that missed it.
  *
- * A token bucket limits what a node sends. Answers to probes always go out and are paid for later;
- * news waits for tokens. Loads also have a smaller bucket of their own, and they wait until the
- * large one is half full. So loads are the first to be delayed. */
+ * A token bucket limits the bytes that a node sends. Answers to probes are sent even when the
+ * bucket is empty; news waits for tokens. Loads also have a smaller bucket of their own, and they
+ * wait until the large one is half full. So loads are the first to be delayed. */
 
 enum {
     PUSH_FANOUT = 3,
@@ -36,9 +36,9 @@ static uint32_t log2_up(uint32_t n)
     return n <= 1 ? 0 : 32 - (uint32_t)__builtin_clz(n - 1);
 }
 
-/* How often this node passes an item on. When everybody does so, a share of e^-copies of the
- * members misses it. While the queue is long, three copies must do: the next item is worth more
- * than a fourth copy, and anti-entropy finds the members that were missed. */
+/* How many times this node forwards an item. When all nodes do so, the fraction e^-copies of the
+ * members misses it. While the queue is long, it sends only three copies: the next item is more
+ * useful than a fourth copy, and anti-entropy repairs the gaps. */
 static uint32_t copies(const struct gossip *g, enum gossip_item_kind kind)
 {
     uint32_t others = g->members > 1 ? g->members - 1 : 1;
@@ -58,8 +58,9 @@ static void queue_drop(struct gossip *g, struct gossip_queue *queue, uint32_t at
     queue->entries[at] = queue->entries[--queue->count];
 }
 
-/* The first profile and load of a start are in the greetings of their author. Later loads it sends
- * to everybody itself. In large networks the others pass on both. */
+/* Whether the item is spread through the news queues. In a small network the author itself sends
+ * its first profile and load in its greetings, and later loads directly to every member. In a large
+ * network the other members forward both. */
 bool gossip_others_pass_on(const struct gossip *g, enum gossip_item_kind kind, uint32_t sequence)
 {
     if (kind != GOSSIP_ITEM_PROFILE && kind != GOSSIP_ITEM_LOAD)
@@ -220,8 +221,8 @@ static bool loads_may_go(const struct gossip *g)
  * the others. */
 void gossip_packet_fill(struct gossip *g, struct gossip_packet *packet, uint16_t to)
 {
-    /* A member that does not answer gets no news: the packet may be lost, and each item has only so
-     * many copies. */
+    /* A member that does not answer gets no news: the packet may be lost, and each item is sent
+     * only a limited number of times. */
     if (g->tokens <= 0 || !gossip_in_ring(g, to) || g->slots[to].state == GOSSIP_SUSPECT)
         return;
     uint32_t free_bytes = PPN_DATAGRAM_MAX - gossip_packet_size_max(packet);
@@ -238,8 +239,8 @@ void gossip_packet_fill(struct gossip *g, struct gossip_packet *packet, uint16_t
     fill_class(g, packet, to, GOSSIP_CLASS_PROFILE, false, PPN_DATAGRAM_MAX);
 }
 
-/* Adds all own items to a packet for a member that may not have them, and returns whether it did. When
- * bandwidth is scarce, that member asks for them. */
+/* Adds this node's own items to a packet for a member that may not have them, and returns whether
+ * it did. When bandwidth is scarce, that member asks for them. */
 bool gossip_packet_introduce(struct gossip *g, uint16_t to, struct gossip_packet *packet)
 {
     const struct gossip_slot *self = &g->slots[g->self];
@@ -253,8 +254,8 @@ bool gossip_packet_introduce(struct gossip *g, uint16_t to, struct gossip_packet
     return true;
 }
 
-/* The member answered a ping. If that ping did not have the items, they follow: the first ping is often
- * lost when the way to the member is new. */
+/* The member answered a ping. Sends this node's items now if that ping did not carry them. Only the
+ * first ping carries them, and it is often lost on a new path. */
 void gossip_introduced(struct gossip *g, uint16_t to, bool in_ping)
 {
     if (!in_ping && (g->slots[to].flags & SLOT_INTRODUCED) == 0) {
@@ -281,7 +282,7 @@ void gossip_packet_send(struct gossip *g, uint16_t to, struct gossip_packet *pac
     for (uint32_t i = 0; i < packet->item_count; i++)
         if (packet->items[i].data[0] == GOSSIP_ITEM_LOAD)
             load += GOSSIP_ENCODED_ITEM_OVERHEAD + (uint32_t)packet->items[i].size;
-    /* A packet with nothing but loads counts as load as a whole. */
+    /* If a packet holds only loads, its header counts as load too. */
     if (packet->kind == GOSSIP_NEWS && load + GOSSIP_ENCODED_HEADER_MAX == size)
         load = size;
     g->tokens -= size;
@@ -350,8 +351,8 @@ void gossip_push_tick(struct gossip *g, struct ppn_instant now)
         g->push_next = ppn_after(now, ppn_ms(wait));
 }
 
-/* In a small network this node's load goes straight to everybody, which takes a third of the copies
- * that rumours take. Anti-entropy brings it to those that missed it. */
+/* In a small network this node sends its load directly to every member. Forwarding would need three
+ * times as many copies. Anti-entropy brings the load to members that missed it. */
 void gossip_load_tell(struct gossip *g)
 {
     uint32_t load = g->slots[g->self].load;

@@ -2,16 +2,16 @@
 #include "base/assert.h"
 #include "gossip/internal.h"
 
-/* Anti-entropy: two nodes make their views equal without sending all of them. Every packet carries
- * a digest of its sender's view. When two views differ for a while, the nodes compare in three
- * steps:
+/* Anti-entropy: two nodes make their views equal without sending the whole views. Every packet
+ * carries a digest of its sender's view. When two views differ for a while, the nodes compare in
+ * three steps:
  *
  *     DIGEST   one digest for each of 64 buckets of members; small networks skip this step
  *     RANGE    the version numbers of the members in a few buckets that differ
  *     WANT     a request for exactly the items that are newer at the peer
  *
- * Reports about lost members take part. So everybody learns of a death in this way too, and a node
- * that knows better can answer. */
+ * Reports about lost members are compared too. So anti-entropy also spreads the news of a death,
+ * and a node with newer information can correct it. */
 
 enum {
     BUCKETS_LEAST = 3, /* buckets in one answer */
@@ -100,8 +100,8 @@ static void send_range(struct gossip *g, uint16_t to, gossip_tag first, gossip_t
     }
 }
 
-/* After a restart this node knows all version numbers, but not who is alive. So it falsifies the
- * digest of each bucket with a member that it has not heard of. The peer then sends the rows of
+/* After a restart this node knows all version numbers, but not who is alive. So it sends a wrong
+ * digest for each bucket with a member that it has not heard of. The peer then sends the rows of
  * that bucket. */
 static void send_digest(struct gossip *g, uint16_t to)
 {
@@ -120,8 +120,9 @@ static void send_digest(struct gossip *g, uint16_t to)
     gossip_packet_send(g, to, packet);
 }
 
-/* Whether a member is alive whose first profile did not come. In a small network only its author
- * sends it, perhaps to a node that it cannot reach before the node has that very profile. */
+/* Whether this node lacks the first profile of a live member. In a small network only the author
+ * sends that profile. But the author may have no path to this node until this node has the
+ * profile. */
 static bool lacks_profile(const struct gossip *g)
 {
     if (g->members > GOSSIP_GREET_MAX)
@@ -229,7 +230,8 @@ static struct exchange compare(const struct gossip *g, const struct gossip_row *
     return exchange;
 }
 
-/* What a peer's row says of a member that this node has not heard of since its start. */
+/* Takes the state of a member from a peer's row, if this node has not heard of the member since its
+ * start. */
 static void row_believe(struct gossip *g, struct ppn_instant now, uint16_t index,
                         const struct gossip_row *theirs)
 {
@@ -308,7 +310,7 @@ static void range_receive(struct gossip *g, struct ppn_instant now, uint16_t fro
         want_add(want, theirs.tag, exchange.want);
         if (listed && index != from)
             gossip_sync_give(g, from, index, exchange.give);
-        /* Only this node lost the member, so no report needs a refutation. One ping decides it. */
+        /* The member is lost here but not at the peer. A probe shows who is right. */
         if ((exchange.give & GOSSIP_WANT_REPORT) != 0 && index != g->self)
             gossip_probe_start(g, now, index, GOSSIP_PROBE_LOST, NULL);
     }
@@ -317,8 +319,8 @@ static void range_receive(struct gossip *g, struct ppn_instant now, uint16_t fro
         gossip_packet_send(g, from, want);
 }
 
-/* A peer asks for the reports about a member that this node holds as lost. So perhaps only this node
- * lost it, and one ping decides that. */
+/* Sends the items that a peer asks for. If the peer asks for the reports about a lost member,
+ * perhaps only this node lost it. A probe checks that. */
 static void want_receive(struct gossip *g, struct ppn_instant now, uint16_t from,
                          const struct gossip_packet *packet)
 {
@@ -334,7 +336,8 @@ static void want_receive(struct gossip *g, struct ppn_instant now, uint16_t from
     gossip_sync_give_end(g, from);
 }
 
-/* Without bandwidth nothing is compared: the views still differ later, and are compared again. */
+/* Nothing is compared while the bandwidth is used up. The views will still differ, so a later
+ * packet starts the comparison again. */
 void gossip_sync_receive(struct gossip *g, struct ppn_instant now, uint16_t from,
                          const struct gossip_packet *packet)
 {

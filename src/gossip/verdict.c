@@ -26,8 +26,8 @@ enum {
 
 static void publish(struct gossip *g, struct ppn_instant now, struct gossip_suspicion *s)
 {
-    /* When nobody answers this node, the fault is probably here. Then it keeps the reports to
-     * itself. */
+    /* When nobody answers this node, the fault is probably here. Then it does not spread the
+     * reports. */
     if (s->published || gossip_isolated(g, now))
         return;
     s->published = true;
@@ -37,8 +37,8 @@ static void publish(struct gossip *g, struct ppn_instant now, struct gossip_susp
 }
 
 /* Sends the reports straight to the subject, which has only a moment to refute them. A node with a
- * report of its own always does so. Of the others about eight do: the observers may have withdrawn
- * their reports in packets that this node missed. */
+ * report of its own always does so. About eight other nodes do so too, because the observers may
+ * have withdrawn their reports in packets that this node missed. */
 static void tell_subject(struct gossip *g, const struct gossip_suspicion *s)
 {
     if (gossip_report_by(g, s->subject, g->self) == NULL &&
@@ -81,7 +81,7 @@ static void declare_lost(struct gossip *g, struct ppn_instant now, struct gossip
     bool whole = gossip_majority(g, now);
     bool certain = cause == GOSSIP_CAUSE_REFUSED || (gossip_enough_reports(g, s, tally) && whole);
     publish(g, now, s);
-    /* This side has the majority, but few reports. The others were probably lost on the way. */
+    /* This side has the majority, but few reports. The other reports were probably lost. */
     if (!certain && whole)
         gossip_ask_observers(g, s->subject, GOSSIP_WANT_REPORT);
     gossip_state_set(g, now, s->subject, certain ? GOSSIP_DEAD : GOSSIP_UNREACHABLE, cause,
@@ -116,11 +116,12 @@ static bool judge_refused(struct gossip *g, struct ppn_instant now, struct gossi
     return true;
 }
 
-/* Probes the subject from here before a verdict, and returns true when that is done or not
- * necessary. The reports may be old, and their withdrawal lost. Or only the reporters cannot reach
- * the subject. An observer has probed it already. When three quarters of all observers report it,
- * there is no doubt. When many members are suspect at once, the network broke, and more probes
- * would only add traffic. */
+/* Probes the subject from this node before a verdict, because the reports may be out of date, or
+ * only the reporters cannot reach the subject. Returns true when the probe is done or not needed.
+ *
+ * It is not needed if this node observes the subject, or if three quarters of all observers report
+ * it. It is also skipped when bandwidth is low or many members are suspect: then the network is
+ * probably broken, and more probes would only add traffic. */
 static bool probed_here(struct gossip *g, struct ppn_instant now, struct gossip_suspicion *s,
                         struct gossip_tally *tally)
 {
@@ -250,9 +251,10 @@ void gossip_verdicts_tick(struct gossip *g, struct ppn_instant now)
     }
 }
 
-/* This node was away: its timer was late, or the machine slept. All times of suspicions move by
- * that time. It may have missed refutations. So it asks the observers of each suspect and starts
- * anti-entropy, and until both had time to answer it declares nobody lost. */
+/* This node was stalled: its timer was late, or the machine slept. All suspicion timers are
+ * postponed by that delay. After a long delay this node may have missed refutations. So it asks the
+ * observers of each suspect, starts anti-entropy, and declares nobody lost for
+ * GOSSIP_CATCH_UP_MS. */
 void gossip_verdicts_postpone(struct gossip *g, struct ppn_instant now, struct ppn_duration late)
 {
     for (uint32_t i = 0; i < g->suspicion_count; i++) {
@@ -296,8 +298,8 @@ void gossip_suspicion_refuted(struct gossip *g, struct ppn_instant now, uint16_t
     s->suspected = PPN_NEVER;
     s->refused = PPN_NEVER;
     s->published = false;
-    /* A member that dies and returns again and again stays SUSPECT for a while. It gets no new VMs
-     * each time that a broken link works for a moment. */
+    /* A member that dies and returns again and again stays SUSPECT for a while. Otherwise it would
+     * get new VMs whenever its broken link works for a moment. */
     if (died) {
         bool again = ppn_before(now, ppn_after(s->flapped, ppn_ms(GOSSIP_FLAP_MEMORY_MS)));
         s->flaps = (uint8_t)(again && s->flaps < 5 ? s->flaps + 1 : again ? s->flaps : 1);
@@ -351,8 +353,8 @@ static bool worth_reporting(struct gossip *g, struct ppn_instant now, uint16_t s
                (mine == NULL && s != NULL && s->published && s->first.ns != PPN_NEVER.ns);
     if (too_early(g, now, subject))
         return false;
-    /* Only observers ping a member often enough to judge its link. A node that is no observer any
-     * more lets its old report expire. */
+    /* Only observers ping a member often enough to judge its link. A node that is no longer an
+     * observer lets its old report expire. */
     if (kind == GOSSIP_REPORT_DEGRADED && !gossip_is_target(g, subject))
         return false;
     if (mine == NULL || mine->kind != kind)
@@ -433,9 +435,9 @@ static bool report_applies(const struct gossip *g, uint16_t subject, const struc
     return item->subject_incarnation == gossip_incarnation_of(g, subject);
 }
 
-/* A member passed on a report that this node is gone, about an older epoch or incarnation. So it
- * does not know the present one and is sent the LIFE item. Right after a refutation that is not
- * necessary: the news is still on its way. */
+/* A member forwarded a report of silence about an older epoch or incarnation of this node. So that
+ * member lacks the present LIFE item, and this node sends it. Right after a refutation that is not
+ * necessary, because the item is still spreading. */
 static bool send_present_life(struct gossip *g, struct ppn_instant now, uint16_t from,
                               const struct gossip_item *item)
 {
@@ -499,8 +501,8 @@ void gossip_report_receive(struct gossip *g, struct ppn_instant now, uint16_t fr
     uint16_t observers[GOSSIP_TARGETS_MAX];
     uint32_t count = gossip_observers_of(g, subject, observers);
     bool lost = gossip_is_lost(&g->slots[subject]);
-    /* The reporter is told what this node's probe finds. Number 0 belongs to no probe of the
-     * reporter. */
+    /* The reporter gets the result of this node's probe. The number 0 matches none of the
+     * reporter's own probes. */
     struct gossip_requester requester = {reporter, 0};
     for (uint32_t i = 0; i < count && !lost && item->report != GOSSIP_REPORT_OK; i++)
         if (observers[i] == g->self && gossip_report_by(g, subject, g->self) == NULL)
