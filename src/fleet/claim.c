@@ -12,9 +12,9 @@
  * target has received anything.
  *
  * Two origins always find each other. Each makes its record before it asks, and a node does not
- * answer while its record is on the way to the disk. So there are two cases. Either one origin has
- * finished asking already, and the other follows it. Or both are still asking, and the one with the
- * higher id follows the other.
+ * answer while its record is being written. So there are two cases. Either one origin has finished
+ * asking already, and the other follows it. Or both are still asking, and the one with the higher
+ * id follows the other.
  *
  * A member can lie. A doubted member's answer neither settles the request nor makes this origin
  * follow. If no other member's answer settles it, the request fails and names the doubted
@@ -334,7 +334,7 @@ void fleet_on_claim(struct fleet *fleet, const struct ppn_node_id *from,
             fleet_follow(fleet, request, from);
         fleet_describe(request, &answer);
     }
-    /* A VM on this node is a better answer than the origin that this node follows. */
+    /* If this node has a hold, it answers with the hold, not with the origin that it follows. */
     if (hold != NULL && unowned) {
         if (!fleet_sure(&hold->disk))
             return;

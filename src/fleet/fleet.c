@@ -120,7 +120,8 @@ static void defaults(struct fleet_config *config)
     for (size_t i = 0; i < sizeof(table) / sizeof(*table); i++)
         if (table[i].field->ns == 0)
             *table[i].field = table[i].value;
-    /* A tombstone must outlive every commit that could still be redone because of its absence. */
+    /* A tombstone must be kept longer than commit_trust. Otherwise a late commit could start its VM
+     * a second time. */
     PPN_ASSERT(config->commit_trust.ns + config->clock_skew.ns < config->history_keep.ns);
     PPN_ASSERT(config->hold_query.ns < config->hold_release.ns);
 }
@@ -161,7 +162,8 @@ void fleet_free(struct fleet *fleet)
 }
 
 enum {
-    /* One record may act, be written and act again within a step; more waits for the next. */
+    /* A record may act, be written and act again within one step. Further work waits for the next
+     * step. */
     ROUNDS_MAX = 4,
     PERSIST_RETRY_MS = 1000,
     SWEEP_S = 600,
@@ -212,7 +214,7 @@ static void sweep(struct fleet *fleet)
         fleet->sweep = ppn_after(fleet->now, ppn_seconds(SWEEP_S));
 }
 
-/* Frees what is gone and finds the next deadline. */
+/* Frees the records that are marked `gone`, and computes the next deadline. */
 static void settle_tables(struct fleet *fleet)
 {
     struct ppn_instant next = fleet->sweep;
@@ -304,7 +306,7 @@ static enum ppn_error on_persisted(struct fleet *fleet, const struct fleet_event
             return PPN_OK;
         }
     }
-    return PPN_OK; /* of a forgotten one */
+    return PPN_OK; /* the ticket belongs to a deleted record */
 }
 
 /* Refuses numbers that no correct node sends. A target may write a record for each attempt, so this

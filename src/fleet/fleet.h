@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* One request from the first call to its VM. The origin (the node that a person asked) and the
- * target (the node that runs the VM) both keep durable records, and at the end there is exactly one
- * VM. This is a pure core: it knows no machine facts, no scores, no disks and no QEMU. It asks the
- * shell for candidates, for the fit check and for the work by actions, and gets the answers as
- * events. The top of fleet.c has the protocol, its invariants and a table of failures.
+/* Handles a request for a VM, from the first call until the VM runs. The origin (the node that a
+ * person asked) and the target (the node that runs the VM) both keep durable records, and at the
+ * end there is exactly one VM. This is a pure core: it knows no machine facts, no scores, no disks
+ * and no QEMU. It asks the shell for candidates, for the fit check and for the work by actions, and
+ * gets the answers as events. The top of fleet.c has the protocol, its invariants and a table of
+ * failures.
  *
  * The order of calls: fleet_init; one RESTORE event for each stored row; START; then any events.
  *
@@ -14,7 +15,7 @@
  * where it must. Rows must reach the disk in the order of their actions. If an action sends a
  * message to this node itself, the shell hands it back as a MESSAGE event from this node. The shell
  * reports by NODE which nodes are DEAD or REMOVED: right after START, and whenever that changes. A
- * node in a restored row that is no member any more is REMOVED.
+ * node in a restored row that is no longer a member is REMOVED.
  *
  * After a restart the core asks for the same work again, so a repeated action must do no harm:
  * - PREPARE starts from scratch, even if files of an earlier try are there.
@@ -42,7 +43,7 @@ enum {
     FLEET_HOLDS_OPEN_MAX = 64,     /* of these, neither in service nor tombstones */
     FLEET_HOLDS_OPEN_PER_ORIGIN_MAX = FLEET_HOLDS_OPEN_MAX / 4, /* for each node but this one */
     FLEET_HOLDS_PER_ORIGIN_MAX = 1024,
-    /* Places for this node's own requests, however many requests other nodes send. */
+    /* Holds that are reserved for this node's own requests. */
     FLEET_HOLDS_OPEN_OWN = 16,
     FLEET_HOLDS_OWN = 1024,
     FLEET_ATTEMPTS_MAX = 16,   /* of one request; after them it fails */
@@ -61,15 +62,17 @@ struct fleet_config {
     struct ppn_duration claim_patience;  /* 10 s: then a silent member counts as not reachable */
     struct ppn_duration fit_silence;     /* 5 s: the shell must answer CHECK_FIT by then */
     struct ppn_duration hold_query;      /* 30 s: a prepared target asks its origin */
-    struct ppn_duration hold_release;    /* 10 min without a word from the origin, or
-                                            prepared and without its decision: released */
-    struct ppn_duration clock_skew;      /* 60 s: between any two wall clocks */
-    struct ppn_duration history_keep;    /* 3 days: settled requests and tombstones */
+    /* 10 min: the target releases a reservation if the origin is silent for this long, or does not
+     * commit a prepared attempt */
+    struct ppn_duration hold_release;
+    struct ppn_duration clock_skew;   /* 60 s: between any two wall clocks */
+    struct ppn_duration history_keep; /* 3 days: settled requests and tombstones */
     /* 1 day: an older commit that the target does not know is not done again */
     struct ppn_duration commit_trust;
 };
 
-/* What a prepared VM takes from the target, as the shell's fit check counted it. */
+/* The resources that a prepared VM reserves on the target, as the shell's fit check counted
+ * them. */
 struct fleet_reserve {
     uint64_t memory_bytes; /* with QEMU's overhead */
     uint64_t disk_bytes;
@@ -83,7 +86,7 @@ enum fleet_request_state {
     FLEET_REQUEST_FOLLOWING = 2, /* another origin owns the request; never stored */
     FLEET_REQUEST_PLACING = 3,   /* no attempt under way */
     FLEET_REQUEST_PREPARING = 4, /* attempt `attempt` at `node` */
-    FLEET_REQUEST_COMMITTED = 5, /* the same, and the origin cannot take it back */
+    FLEET_REQUEST_COMMITTED = 5, /* the same attempt; the origin can no longer cancel it */
     FLEET_REQUEST_IN_SERVICE = 6,
     FLEET_REQUEST_FAILED = 7, /* no VM, code and reason say why */
     FLEET_REQUEST_LOST = 8    /* committed to a node that was removed, or too long ago */
@@ -112,7 +115,7 @@ struct fleet_abandoned {
 
 enum fleet_row_kind { FLEET_ROW_REQUEST = 1, FLEET_ROW_HOLD = 2 };
 
-/* What identifies a row: the table (kind) and the key (the request; for a hold also the origin). */
+/* Identifies a row: the table (kind) and the key (the request; for a hold also the origin). */
 struct fleet_key {
     enum fleet_row_kind kind;
     struct ppn_request_id request;
@@ -200,8 +203,8 @@ struct fleet_event {
 
 /* ---- updates ---- */
 
-/* What the origin tells the client that waits for a request. The last three kinds end the
- * waiting. */
+/* News from the origin for the client that waits for a request. The last three kinds end the
+ * wait. */
 enum fleet_news {
     FLEET_NEWS_ACCEPTED,      /* durable here; it will be settled, even if this node restarts */
     FLEET_NEWS_FOLLOWING,     /* the node `node` owns the same request; its result counts */
@@ -214,9 +217,10 @@ enum fleet_news {
     FLEET_NEWS_LAUNCH_FAILED, /* `node`: `code`, `reason` */
     FLEET_NEWS_WAITING,       /* no node can take it now; the origin asks again: `reason` */
     FLEET_NEWS_IN_SERVICE,    /* at `node` */
-    FLEET_NEWS_FAILED, /* `code`, `reason`. Accepted before: there is no VM and never will be. Not
-                          accepted: nothing was done here, the same id may be tried again */
-    FLEET_NEWS_LOST    /* committed to `node`, which is dead or removed; settled if it returns */
+    /* `code`, `reason`. If the request was accepted, it will never give a VM. If it was not,
+     * nothing was done here, and the same id may be tried again. */
+    FLEET_NEWS_FAILED,
+    FLEET_NEWS_LOST /* committed to `node`, which is dead or removed; settled if it returns */
 };
 
 enum fleet_action_kind {
@@ -278,13 +282,13 @@ enum ppn_error fleet_step(struct fleet *fleet, struct ppn_instant now,
 /* When the next TICK is due. */
 struct ppn_instant fleet_deadline(const struct fleet *fleet);
 
-/* ---- what `ppn ps`, the API and the reservations read; views live until the next step ---- */
+/* ---- views for `ppn ps`, the API and the reservations; valid until the next step ---- */
 
 struct fleet_request_view {
     struct ppn_request_id id;
     enum fleet_request_state state;
     uint32_t attempt;
-    struct ppn_node_id node; /* target, or whom it follows; zero: none */
+    struct ppn_node_id node; /* the target, or the origin that it follows; zero: none */
     bool durable;            /* accepted */
     bool lost;               /* committed, and the target is dead now */
     int64_t created_unix_ms, changed_unix_ms;

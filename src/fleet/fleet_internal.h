@@ -4,7 +4,7 @@
 /* For the files of this folder only. Origin and target work in the same way. An event handler
  * changes a record and marks it `dirty` (its row must reach the disk) and `due` (it has something
  * to do). Then fleet_step() writes the dirty records and lets the others act. A record never acts
- * while its row is on the way to the disk. */
+ * while its row is being written. */
 
 #include "base/assert.h"
 #include "base/random.h"
@@ -17,9 +17,9 @@ struct blob {
     uint8_t bytes[];
 };
 
-/* What of a record is on the disk. */
+/* How far a record is written to the disk. */
 struct disk {
-    uint64_t ticket; /* of the row under way, 0: none */
+    uint64_t ticket; /* of the write in progress; 0: none */
     bool dirty;      /* changed since the last PERSIST */
     bool stored;     /* some row of it is on the disk */
 };
@@ -54,13 +54,13 @@ struct request_work {
     struct claim claim;
     uint32_t candidate_count, candidate_next;
     struct ppn_node_id candidates[FLEET_CANDIDATES_MAX];
-    uint32_t refused_count; /* nodes that said no in this life of the origin */
+    uint32_t refused_count; /* nodes that refused since the origin started */
     struct ppn_node_id refused[FLEET_ATTEMPTS_MAX];
     uint32_t abandoned_count;
     struct abandoned abandoned[FLEET_ATTEMPTS_MAX];
     struct ppn_duration backoff;
     struct ppn_instant due;   /* for the work of this state; a CANCEL may be due earlier */
-    struct ppn_instant since; /* of this state */
+    struct ppn_instant since; /* when this state began */
     struct ppn_instant heard; /* last message from the node that was asked */
     /* how long it may wait for candidates; NEVER: it does not wait yet */
     struct ppn_instant patience;
@@ -98,14 +98,14 @@ struct hold {
     struct fleet_reserve reserve;
     struct disk disk;
     struct ppn_instant due;
-    struct ppn_instant since; /* of this state */
+    struct ppn_instant since; /* when this state began */
     struct ppn_instant heard; /* last message from the origin */
     bool announced;
     bool commit_waits; /* COMMIT came while it is being prepared again */
     bool gone;
     enum fleet_step step;
     uint32_t percent;
-    struct blob *spec; /* NULL once in service or dead */
+    struct blob *spec; /* NULL once the VM is in service or the attempt has ended */
 };
 
 struct fleet {
@@ -117,7 +117,7 @@ struct fleet {
     int64_t listening_unix_ms; /* listening since then, without a restart or a sleep */
     struct ppn_instant next;   /* deadline, as of the last step */
     uint64_t ticket;
-    struct ppn_instant sweep; /* next look for what has expired */
+    struct ppn_instant sweep; /* when to look for expired records again */
     struct blob *garbage;
     uint32_t request_count, hold_count;
     struct request *requests[FLEET_REQUESTS_MAX];
@@ -130,9 +130,10 @@ struct fleet {
 };
 
 enum {
-    /* One handler or act may use so many actions. fleet_step() stops before fewer are left. */
+    /* One event handler or *_act function may add this many actions. fleet_step() stops when less
+     * room is left. */
     FLEET_ACTIONS_SPARE = 24,
-    FLEET_CLAIM_WINDOW = 16 /* claims sent by one act */
+    FLEET_CLAIM_WINDOW = 16 /* CLAIM messages that one call of fleet_claim_act sends */
 };
 
 _Static_assert(FLEET_CLAIM_WINDOW < FLEET_ACTIONS_SPARE, "one act fits the spare room");
@@ -171,7 +172,8 @@ void fleet_reason(char *to, enum ppn_error code, const char *reason);
 
 struct request *fleet_find_request(const struct fleet *fleet, const struct ppn_request_id *id);
 bool fleet_settled(const struct request *request);
-/* Whether the record is on the disk as it is. Only then may other nodes hear of it. */
+/* Whether the present state of the record is on the disk. Only then may this node tell it to
+ * others. */
 bool fleet_sure(const struct disk *disk);
 void fleet_request_enter(struct fleet *fleet, struct request *request,
                          enum fleet_request_state state);
@@ -189,7 +191,7 @@ void fleet_request_on_node(struct fleet *fleet, const struct fleet_event *event)
 /* Handles `node_state`. */
 void fleet_request_on_node_state(struct fleet *fleet, struct request *request);
 
-/* ---- answer.c: what the origin makes of the target's words ---- */
+/* ---- answer.c: the origin handles the target's messages ---- */
 
 void fleet_request_on_message(struct fleet *fleet, const struct ppn_node_id *from,
                               const struct fleet_msg *message);
@@ -211,14 +213,14 @@ void fleet_claim_on_removed(struct fleet *fleet, struct request *request,
 void fleet_follow_act(struct fleet *fleet, struct request *request);
 void fleet_on_follow_status(struct fleet *fleet, struct request *request,
                             const struct ppn_node_id *from, const struct fleet_msg *message);
-/* Fills a message with what this node's own record says of the request. */
+/* Writes the state of the request into a message. */
 void fleet_describe(const struct request *request, struct fleet_msg *message);
 
 /* ---- target.c ---- */
 
 void fleet_hold_act(struct fleet *fleet, struct hold *hold);
 void fleet_hold_free(struct fleet *fleet, struct hold *hold);
-/* A hold of the request that is not just a tombstone; a tombstone of the kind REMOVED counts, too.
+/* Finds a hold of the request. It skips holds in the state TOMB, except those of the kind REMOVED.
  * NULL: none. */
 const struct hold *fleet_find_holder(const struct fleet *fleet, const struct ppn_request_id *id);
 void fleet_hold_refused_by_disk(struct fleet *fleet, struct hold *hold, enum ppn_error code);

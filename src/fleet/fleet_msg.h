@@ -14,7 +14,8 @@
 #include "base/machine.h"
 #include "base/slice.h"
 
-/* The encoded struct ppn_vm_spec, opaque here. Fits one peer frame with room. */
+/* The limit of an encoded struct ppn_vm_spec, which this core does not read. It fits into one peer
+ * frame. */
 enum { FLEET_SPEC_MAX = 96 * 1024 };
 
 /*  X(KIND, number, word)        from -> to; fields used beside `request` */
@@ -39,7 +40,7 @@ enum fleet_msg_kind {
 #undef X
 };
 
-/* What the target is doing. `percent` is the progress of this step, 0..100. */
+/* The target's present step. `percent` is the progress of this step, 0..100. */
 enum fleet_step {
     FLEET_STEP_RESERVE,
     FLEET_STEP_IMAGE,
@@ -49,8 +50,8 @@ enum fleet_step {
     FLEET_STEP_COUNT
 };
 
-/* What a node knows of a request or of one attempt, in STATUS and CLAIM_ANSWER. `node` is zero if
- * the phase names none. */
+/* The state of a request or of one attempt, in STATUS and CLAIM_ANSWER. `node` is zero if the phase
+ * names none. */
 enum fleet_phase {
     FLEET_PHASE_UNKNOWN,    /* nothing is known here; for an attempt: it will never be committed */
     FLEET_PHASE_CLAIMING,   /* a client asked here, too; nobody owns the request yet */
@@ -59,7 +60,7 @@ enum fleet_phase {
     FLEET_PHASE_COMMITTED,  /* this node owns it, committed to `node`; for an attempt: launch it */
     FLEET_PHASE_IN_SERVICE, /* settled: the VM runs (or ran) on `node` */
     FLEET_PHASE_FAILED,     /* settled: no VM; code and reason say why */
-    FLEET_PHASE_LOST,       /* committed to `node`, which is dead or no member any more */
+    FLEET_PHASE_LOST,       /* committed to `node`, which is dead or no longer a member */
     FLEET_PHASE_HELD,       /* this node is the target, for the origin `node`; not settled */
     FLEET_PHASE_COUNT
 };

@@ -22,7 +22,7 @@ bool fleet_sure(const struct disk *disk)
     return !disk->dirty && disk->ticket == 0;
 }
 
-/* Whether a row of the request is on the disk, or on the way to it. */
+/* Whether a row of the request is on the disk, or is being written. */
 static bool recorded(const struct request *request)
 {
     return request->disk.stored || request->disk.ticket != 0;
@@ -321,7 +321,8 @@ static uint32_t open_requests(const struct fleet *fleet)
     return count;
 }
 
-/* An id may be a repeated one whose result was deleted, if it is older than the records. */
+/* Whether the id is older than the kept records. Such a request may be a repetition, and its result
+ * may be deleted already. */
 static bool too_old(const struct fleet *fleet, const struct ppn_request_id *id)
 {
     int64_t made_ms;

@@ -173,8 +173,8 @@ enum ppn_error fleet_on_restore(struct fleet *fleet, const struct fleet_row *row
     return row->key.kind == FLEET_ROW_HOLD ? restore_hold(fleet, row) : PPN_ERROR_CORRUPT;
 }
 
-/* Deletes what is older than history_keep. A commit without an answer is settled as lost first, so
- * that dead nodes cannot fill the table. */
+/* Deletes a settled request that is older than history_keep. A commit without an answer is settled
+ * as lost first, so that dead nodes cannot fill the table. */
 static void expire_request(struct fleet *fleet, struct request *request, int64_t before_ms)
 {
     if (request->gone || request->changed_unix_ms >= before_ms || !fleet_sure(&request->disk))

@@ -55,7 +55,8 @@ static bool another_is_fitted(const struct fleet *fleet)
     return false;
 }
 
-/* Lets the next hold ask for its check, which counts what the one before it reserved. */
+/* Lets the next hold ask for its fit check. The checks run one at a time, so that each one sees the
+ * earlier reservations. */
 static void wake_fitting(struct fleet *fleet)
 {
     for (uint32_t i = 0; i < fleet->hold_count; i++)
@@ -116,8 +117,8 @@ static void send_about(struct fleet *fleet, const struct hold *hold, enum fleet_
     fleet_send(fleet, &hold->origin, &message);
 }
 
-/* Tells the origin the state of the hold. While its row is on the way to the disk it says nothing;
- * the answer follows later. */
+/* Tells the origin the state of the hold. It sends nothing while the row is being written; the
+ * answer follows later. */
 static void answer(struct fleet *fleet, const struct hold *hold)
 {
     static const enum fleet_msg_kind finals[] = {[FLEET_TOMB_CANCELLED] = FLEET_MSG_CANCELLED,
@@ -323,7 +324,8 @@ static void begin(struct fleet *fleet, struct hold *hold, const struct ppn_node_
     enter(fleet, hold, FLEET_HOLD_FITTING);
 }
 
-/* Answers a message about an earlier attempt: it is dead, and the row on the disk proves it. */
+/* Answers a message about an earlier attempt: that attempt has ended, and the row on the disk
+ * proves it. */
 static void answer_old(struct fleet *fleet, const struct hold *hold, uint32_t attempt)
 {
     if (!fleet_sure(&hold->disk) || !hold->disk.stored)
