@@ -73,8 +73,8 @@ static void measure(const struct placement_node *node, const struct ppn_demand *
     verdict->vcpus_free = vcpus_free > UINT32_MAX ? UINT32_MAX : (uint32_t)vcpus_free;
 }
 
-/* The provider of a rented machine can read what runs there, and whoever broke into it could ask
- * for VMs: so it gets no private ones, and has none on the owner's machines. */
+/* A rented machine gets no private VMs, because its provider can read them. It also may not start
+ * VMs on the owner's machines without the right `operate`, because an attacker could control it. */
 static enum placement_reason judge_rented(const struct placement_node *node,
                                           const struct placement_request *request)
 {
@@ -86,7 +86,7 @@ static enum placement_reason judge_rented(const struct placement_node *node,
     return asker_rented && !rented ? PLACEMENT_OWN : PLACEMENT_FITS;
 }
 
-/* Whether it was asked for at all, and could ever hold the machine if it were empty. */
+/* Checks that the request allows this node, and that the VM would fit if the node were empty. */
 static enum placement_reason judge_kind(const struct placement_node *node,
                                         const struct ppn_demand *demand,
                                         struct placement_verdict *verdict)
@@ -135,8 +135,8 @@ static enum placement_reason judge_state(const struct placement_node *node,
     return node->load->disk_failed ? PLACEMENT_DISK_FAILED : PLACEMENT_FITS;
 }
 
-/* What the machine is. Emulation must be allowed in so many words: QEMU promises no isolation under
- * TCG, whatever the level asked for. */
+/* Checks the node's profile. The request must allow emulation explicitly, whatever isolation level
+ * it asks for, because QEMU gives no isolation under TCG. */
 static enum placement_reason judge_profile(const struct placement_node *node,
                                            const struct placement_request *request,
                                            const struct placement_verdict *verdict)
@@ -154,9 +154,9 @@ static enum placement_reason judge_profile(const struct placement_node *node,
     return profile->cordoned ? PLACEMENT_CORDONED : PLACEMENT_FITS;
 }
 
-/* A machine on battery will be carried away or run dry at any level of charge; a closed lid off the
- * mains is about to sleep. Who names the node has seen it and decides. A battery that reports 0 %
- * while on mains is merely dead, so the level is not judged. */
+/* A machine on battery may be carried away or run out of power. A machine with a closed lid and
+ * without mains power will soon sleep. A request that names the node skips both rules. The charge
+ * level is ignored: 0 % on mains power only means a broken battery. */
 static enum placement_reason judge_power(const struct ppn_load *load,
                                          const struct ppn_demand *demand)
 {
@@ -167,8 +167,9 @@ static enum placement_reason judge_power(const struct ppn_load *load,
     return load->lid_closed && load->power != PPN_POWER_MAINS ? PLACEMENT_LID : PLACEMENT_FITS;
 }
 
-/* MemAvailable is only a veto: other programs may have what nobody promised, but what guests have
- * not touched yet makes it look larger than what is free to promise. */
+/* MemAvailable is only an additional check, because other programs may use memory that is not
+ * reserved. It cannot replace the reservations: it counts memory as free that VMs have not touched
+ * yet. */
 static enum placement_reason judge_room(const struct placement_node *node,
                                         const struct ppn_demand *demand,
                                         const struct placement_verdict *verdict)
@@ -182,8 +183,8 @@ static enum placement_reason judge_room(const struct placement_node *node,
     return verdict->disk_need_bytes > verdict->disk_free_bytes ? PLACEMENT_DISK : PLACEMENT_FITS;
 }
 
-/* Power is no merit: on battery a node takes only what names it, and a closed lid on mains is how
- * many laptops serve. */
+/* Power does not affect the class. A node on battery takes only requests that name it, and many
+ * laptops run as servers on mains power with the lid closed. */
 static uint32_t class_of(const struct placement_node *node, const struct placement_verdict *verdict)
 {
     const struct ppn_load *load = node->load;

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Where a machine should run: a pure function of (what this node knows of the others, the request).
- * Filter, classify, draw; integers only, so that every platform gets the same answer from the same
- * view. Advisory: the target calls placement_fit() again with what it really has, and may refuse.
- * Nothing here is stored, sent or remembered; all input is borrowed for the call.
+/* Chooses the node for a VM. It is a pure function of the request and of this node's view. It
+ * filters the nodes, sorts them into classes, and draws among them. It uses only integers, so that
+ * every platform gets the same answer from the same view. The result is only advice: the target
+ * calls placement_fit() again with its real numbers, and may refuse. Nothing is stored or sent; all
+ * input is borrowed for the call.
  *
  * Nodes of a better class come first (enum placement_merit). Among nodes of one class, weighted
  * rendezvous hashing decides (Thaler, Ravishankar 1998; weights by Schindelhauer, Schomaker 2005):
- * each node draws -w / ln(u), u a hash of (seed, node), and the largest draw wins. A node
- * is thus chosen with probability proportional to its weight, and many requests on one stale view
- * spread instead of all meeting on the same node. */
+ * each node draws -w / ln(u), where u is a hash of (seed, node), and the largest draw wins. A node
+ * is thus chosen with probability proportional to its weight, and many requests that use the same
+ * stale view do not all go to the same node. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -23,27 +24,29 @@
 
 /* Constants of the rules. */
 enum {
-    PLACEMENT_VCPUS_PER_CPU = 4,    /* promised vcpus per CPU; idle guests share well */
-    PLACEMENT_ROOMY_SHARE = 5,      /* less than this part of the memory left: nearly full */
+    PLACEMENT_VCPUS_PER_CPU = 4, /* vcpus that may be reserved per CPU; most VMs are idle */
+    PLACEMENT_ROOMY_SHARE = 5,   /* a node with less than 1/5 of its memory left is nearly full */
     PLACEMENT_BUSY_PER_MILLE = 1000 /* load of a node whose CPUs are all busy */
 };
 
 #define PLACEMENT_MIB (UINT64_C(1) << 20)
 
-/* QEMU's own memory beside the guest's, an upper estimate: the program with its devices; stacks and
- * rings of a vcpu; page tables and caches that grow with the guest; TCG's translation cache. */
+/* An upper estimate of the memory that QEMU needs in addition to the VM's. BASE: the program and
+ * its devices. VCPU: stacks and rings. MEMORY: page tables and caches, which grow with the VM. TCG:
+ * the translation cache. */
 #define PLACEMENT_OVERHEAD_BASE_BYTES     (96 * PLACEMENT_MIB)
 #define PLACEMENT_OVERHEAD_VCPU_BYTES     (4 * PLACEMENT_MIB)
 #define PLACEMENT_OVERHEAD_MEMORY_DIVISOR 64
 #define PLACEMENT_OVERHEAD_TCG_BYTES      (96 * PLACEMENT_MIB)
-/* Never promised to guests: the host's own system and this daemon. */
+/* Memory for the machine's own system and this daemon. VMs never get it. */
 #define PLACEMENT_HOST_RESERVE_BYTES (256 * PLACEMENT_MIB)
 
-/* As gossip sees the node; a core includes no other core, so the caller translates. */
+/* The state of the node in gossip. The caller translates it, because a core includes no other
+ * core. */
 enum placement_state {
     PLACEMENT_STATE_ALIVE,
     PLACEMENT_STATE_SUSPECT,
-    PLACEMENT_STATE_UNREACHABLE, /* lost from here; nobody may call it dead */
+    PLACEMENT_STATE_UNREACHABLE, /* this node cannot reach it, but it may be alive */
     PLACEMENT_STATE_DEAD,
     PLACEMENT_STATE_LEFT
 };
@@ -54,23 +57,24 @@ struct placement_node {
     struct ppn_node_id id;
     const char *name;                  /* valid name, never NULL */
     uint32_t rights;                   /* PPN_RIGHT_*, as the log says */
-    const struct ppn_profile *profile; /* NULL: nothing heard of it yet */
-    const struct ppn_load *load;       /* NULL: nothing heard of it yet */
+    const struct ppn_profile *profile; /* NULL: not received yet */
+    const struct ppn_load *load;       /* NULL: not received yet */
     enum placement_state state;
-    bool path_degraded; /* from here: through a relay, or lossy */
-    uint64_t age_ms;    /* of the load record; shown, not judged */
+    bool path_degraded; /* the path from this node uses a relay, or loses packets */
+    uint64_t age_ms;    /* of the load record; only for display */
 };
 
 struct placement_request {
-    uint64_t seed; /* of the draw among nodes of one class; another for each request */
+    uint64_t seed; /* for the draw among nodes of one class; differs for each request */
     const struct ppn_demand *demand;
     const char *arch;      /* of the image, as `uname -m` says it; "" : any */
     uint32_t asker_rights; /* of the member that asks */
 };
 
-/* Why a node cannot take a machine, in the order in which the rules are tried. Up to DISK_TOTAL,
- * only another request helps: this one is not meant for the node, or the node is too small. Then
- * what a person can change least comes first. So the reason shown is the one that matters. */
+/* Why a node cannot take a VM, in the order in which the rules are checked. Up to DISK_TOTAL, only
+ * a different request helps: the request excludes the node, or the node is too small. The remaining
+ * reasons begin with those that are hardest to change. So the user sees the most important
+ * reason. */
 #define PLACEMENT_REASONS(X)                                                                       \
     X(FITS, "fits")                                                                                \
     X(NOT_NAMED, "not_named")                                                                      \
@@ -106,28 +110,28 @@ enum placement_reason {
         PLACEMENT_REASON_COUNT
 };
 
-/* What puts a node before others, the weightiest first. */
+/* Properties that rank a node higher, the most important first. */
 enum placement_merit {
     PLACEMENT_OWNED = 32, /* not rented */
     PLACEMENT_REAL = 16,  /* KVM, no emulation */
-    PLACEMENT_ROOMY = 8,  /* not nearly full with this machine */
+    PLACEMENT_ROOMY = 8,  /* not nearly full after it takes this VM */
     PLACEMENT_CABLED = 4, /* not on Wi-Fi */
-    PLACEMENT_DIRECT = 2, /* reached well, and without a relay */
+    PLACEMENT_DIRECT = 2, /* its path is good and uses no relay */
     PLACEMENT_RESTED = 1  /* neither busy nor slowed down by heat */
 };
 
-/* The numbers a verdict rests on; filled as far as the rules got (zero where nothing was known). */
+/* The result for one node, and the numbers behind it. Numbers that are not known are zero. */
 struct placement_verdict {
     enum placement_reason reason;
     uint32_t class;              /* FITS: sum of its merits; the larger class is the better one */
     bool emulated;               /* would run under TCG: no isolation */
     bool image_present;          /* its gossiped tag list names the image */
     uint64_t memory_need_bytes;  /* with QEMU's overhead */
-    uint64_t memory_total_bytes; /* what may be promised while there is no VM */
-    uint64_t memory_free_bytes;  /* what may still be promised */
-    uint64_t disk_need_bytes;    /* with the image, where it must be fetched */
-    uint64_t disk_total_bytes;   /* of an empty disk, less what stays free (base/disk.h) */
-    uint64_t disk_free_bytes;    /* likewise, as it is */
+    uint64_t memory_total_bytes; /* memory for VMs when the node has none */
+    uint64_t memory_free_bytes;  /* the part of it that is not reserved yet */
+    uint64_t disk_need_bytes;    /* includes the image if that must be fetched */
+    uint64_t disk_total_bytes;   /* the size of the disk minus its reserve (base/disk.h) */
+    uint64_t disk_free_bytes;    /* the free space minus the same reserve */
     uint32_t vcpus_free;         /* under the overcommit limit */
     uint32_t label;              /* index of the demand's label that did not match (LABEL) */
 };
@@ -142,27 +146,29 @@ struct placement_row {
 /* The stable lower-case word for programs, never NULL. */
 const char *placement_reason_name(enum placement_reason reason);
 
-/* Memory to reserve for a machine: guest maximum plus overhead. Saturates, never wraps. The one
- * formula for placement, reservations and shown figures. */
+/* The memory to reserve for a VM: its maximum plus QEMU's overhead. The sum saturates and never
+ * wraps. Placement, reservations and displayed numbers all use this formula. */
 uint64_t placement_memory_need_bytes(const struct ppn_demand *demand, bool emulated);
 
-/* Whether a machine like this would run under TCG on that profile. */
+/* Whether this VM would run under TCG on a node with this profile. */
 bool placement_emulated(const struct ppn_profile *profile, const struct ppn_demand *demand);
 
-/* The shared rule of chooser and target. Returns verdict->reason. */
+/* Checks whether the VM fits on the node. Origin and target both use it. Returns
+ * verdict->reason. */
 enum placement_reason placement_fit(const struct placement_node *node,
                                     const struct placement_request *request,
                                     struct placement_verdict *verdict);
 
 /* Whether a VM that this node has already may start now: FITS, RENTED, OWN, KVM, MEMORY or
- * MEMORY_AVAILABLE. What else a request may ask for was judged when the VM was made. Returns
+ * MEMORY_AVAILABLE. The other demands were checked when the VM was created. Returns
  * verdict->reason. */
 enum placement_reason placement_start(const struct placement_node *node,
                                       const struct placement_request *request,
                                       struct placement_verdict *verdict);
 
-/* One sentence for people: the cause in numbers and, where there is one, the next step; for a node
- * that fits, the merits that it lacks. Always terminated; cut to capacity. */
+/* Writes one sentence for the user: the cause with its numbers, and the next step if there is one.
+ * For a node that fits, it lists the missing merits. The text is cut to capacity and always ends
+ * with NUL. */
 void placement_verdict_text(const struct placement_node *node,
                             const struct placement_request *request,
                             const struct placement_verdict *verdict, char *text, size_t capacity);
@@ -173,7 +179,8 @@ void placement_verdict_text(const struct placement_node *node,
 size_t placement_rank(const struct placement_node *nodes, size_t count,
                       const struct placement_request *request, struct placement_row *rows);
 
-/* Why nothing fits: each reason once, with one of its nodes and the next step, the nearest to
- * fitting first; what does not fit into the text is left out. For rows of which none fits. */
+/* Explains why no node fits; no row may be FITS. It lists each reason once, with one of its nodes
+ * and the next step. Nodes that almost fit come first. Reasons that exceed the capacity are left
+ * out. */
 void placement_none_text(const struct placement_row *rows, size_t count,
                          const struct placement_request *request, char *text, size_t capacity);

@@ -7,8 +7,8 @@
 #include "base/hash.h"
 
 enum {
-    SLOTS_MAX = 64,   /* beyond that, more room makes no node a better choice */
-    IMAGE_WEIGHT = 3, /* the image is there already: a fetch takes longer than all the rest */
+    SLOTS_MAX = 64,   /* room for more VMs than this does not raise the weight */
+    IMAGE_WEIGHT = 3, /* for a node that has the image: fetching is the slowest step */
     LOG_BITS = 24,    /* fraction bits of the logarithm */
     DRAW_SHIFT = 54
 };
@@ -36,7 +36,7 @@ static uint64_t minus_log2(uint64_t u)
     return log ? log : 1;
 }
 
-/* The hash key is part of the rule: another one would rank differently. */
+/* Do not change the hash key: the ranking depends on it. */
 static uint64_t rendezvous(uint64_t seed, const struct ppn_node_id *node)
 {
     struct ppn_hash_key key = {seed, 0x70706e2d706c6163};
@@ -44,7 +44,7 @@ static uint64_t rendezvous(uint64_t seed, const struct ppn_node_id *node)
     return u ? u : 1;
 }
 
-/* How many such machines the node could still take. */
+/* How many more VMs of this size the node could take. */
 static uint32_t slots(const struct placement_verdict *verdict, const struct ppn_demand *demand)
 {
     uint64_t fits = SLOTS_MAX;

@@ -7,7 +7,8 @@
 
 enum { SIZE_TEXT = 32 };
 
-/* "640 MiB", "1.5 GiB": tenths, cut; needs are given as they are so that the two compare. */
+/* Formats a size as "640 MiB" or "1.5 GiB". Needed and free sizes are both rounded down, so that
+ * the user can compare them. */
 static const char *size_text(uint64_t bytes, char text[static SIZE_TEXT])
 {
     uint64_t mib = bytes / PLACEMENT_MIB;
@@ -51,12 +52,12 @@ static const char *isolation_text(enum ppn_isolation isolation)
     return (unsigned)isolation < sizeof(names) / sizeof(*names) ? names[isolation] : "unknown";
 }
 
-/* Reasons that rest on the request: another one would fit. */
+/* Reasons that depend on the request: a different request could fit. */
 static void text_of_kind(const struct placement_node *node, const struct ppn_demand *demand,
                          const struct placement_verdict *verdict, char *text, size_t capacity)
 {
     char need[SIZE_TEXT], have[SIZE_TEXT];
-    switch ((int)verdict->reason) { /* the rest is the other functions' */
+    switch ((int)verdict->reason) { /* other functions handle the other reasons */
     case PLACEMENT_NOT_NAMED:
         snprintf(text, capacity, "the request names another node, %s", demand->node);
         return;
@@ -81,12 +82,12 @@ static void text_of_kind(const struct placement_node *node, const struct ppn_dem
     }
 }
 
-/* Reasons that rest on what the node is or on how it is seen. */
+/* Reasons that depend on the node's properties or on its state in gossip. */
 static void text_of_node(const struct placement_node *node, const struct placement_request *request,
                          const struct placement_verdict *verdict, char *text, size_t capacity)
 {
     const struct ppn_profile *profile = node->profile;
-    switch ((int)verdict->reason) { /* the rest is the other functions' */
+    switch ((int)verdict->reason) { /* other functions handle the other reasons */
     case PLACEMENT_LEFT:
         snprintf(text, capacity, "it left the pool; start ppn-node on it again");
         return;
@@ -135,12 +136,12 @@ static void text_of_node(const struct placement_node *node, const struct placeme
     }
 }
 
-/* Reasons that rest on the moment. */
+/* Temporary reasons. */
 static void text_of_room(const struct placement_node *node, const struct placement_request *request,
                          const struct placement_verdict *verdict, char *text, size_t capacity)
 {
     char need[SIZE_TEXT], have[SIZE_TEXT];
-    switch ((int)verdict->reason) { /* the rest is the other functions' */
+    switch ((int)verdict->reason) { /* other functions handle the other reasons */
     case PLACEMENT_CORDONED:
         snprintf(text, capacity, "it is cordoned; `ppn uncordon %s` ends that", node->name);
         return;
@@ -175,7 +176,7 @@ static void text_of_room(const struct placement_node *node, const struct placeme
     }
 }
 
-/* What puts a node that fits behind others. */
+/* Lists the merits that a fitting node lacks. */
 static void text_of_class(uint32_t class, char *text, size_t capacity)
 {
     static const struct {
@@ -208,8 +209,8 @@ void placement_verdict_text(const struct placement_node *node,
         text_of_room(node, request, verdict, text, capacity);
 }
 
-/* "; m3 and 2 more: REASON", after what is there already. The first is cut when it does not fit,
- * any other left out. */
+/* Appends "; m3 and 2 more: REASON" to the text. If that is too long, the first reason is cut, and
+ * a later reason is left out. */
 static void add_reason(const struct placement_row *row, uint32_t others, bool first,
                        const struct placement_request *request, char *text, size_t capacity)
 {
@@ -223,8 +224,8 @@ static void add_reason(const struct placement_row *row, uint32_t others, bool fi
         snprintf(text + used, capacity - used, "%s", part);
 }
 
-/* Every reason once, since the commonest (nodes that a person cordoned) may be the one that nobody
- * means to change. */
+/* Lists every reason once. The most common reason alone may not help: for example, the user
+ * cordoned those nodes on purpose. */
 void placement_none_text(const struct placement_row *rows, size_t count,
                          const struct placement_request *request, char *text, size_t capacity)
 {
@@ -235,13 +236,13 @@ void placement_none_text(const struct placement_row *rows, size_t count,
         PPN_ASSERT(rows[i].verdict.reason != PLACEMENT_FITS);
         counts[rows[i].verdict.reason]++;
     }
-    /* Where a node was named only that one is of interest. */
+    /* If the request names a node, the other nodes are not listed. */
     counts[PLACEMENT_NOT_NAMED] = 0;
     if (count == 1)
         snprintf(text, capacity, "no node can take it");
     else
         snprintf(text, capacity, "none of %zu nodes can take it", count);
-    /* Rows come nearest to fitting first. */
+    /* The rows are sorted: nodes that almost fit come first. */
     for (size_t i = 0; i < count; i++) {
         uint32_t *alike = &counts[rows[i].verdict.reason];
         if (*alike == 0)
