@@ -26,22 +26,22 @@ enum {
     LEFTOVER_WAIT_MS = 2 * WG_OUTLIVES_MS,
     RESTART_MIN_MS = 200,
     RESTART_MAX_MS = 10000,
-    LINK_TRIES_MAX = 6, /* of `ip link add` without a clear answer: a minute when each times out */
+    LINK_TRIES_MAX = 6, /* of `ip link add` without a clear answer; about a minute at most */
     LINK_AGAIN_MS = 1000,
-    EARLY_ENDS_MAX = 4 /* of wireguard-go before it was ever up: then it never will be */
+    EARLY_ENDS_MAX = 4 /* give up if wireguard-go ends this often before it is first ready */
 };
 
 /* Making the device, in order; each phase waits for one child or one timer. */
 enum phase {
     PHASE_LINK_ADD,   /* `ip link add ... type wireguard` */
-    PHASE_LINK_AGAIN, /* that gave no clear answer; the next try is awaited */
-    PHASE_LINK_SHOW,  /* it exists: what is it? */
-    PHASE_LEFTOVER,   /* an earlier wireguard-go is still going away */
-    PHASE_SOCKET,     /* wireguard-go started, its control socket awaited */
+    PHASE_LINK_AGAIN, /* it gave no clear answer; waits to try again */
+    PHASE_LINK_SHOW,  /* the interface exists; `ip link show` tells its type */
+    PHASE_LEFTOVER,   /* waits for an earlier wireguard-go to end */
+    PHASE_SOCKET,     /* waits for the control socket of wireguard-go */
     PHASE_KEY,        /* `wg set` private key and port */
     PHASE_ADDRESS,    /* `ip -batch`: address, MTU, up, route */
     PHASE_UP,         /* carries out updates */
-    PHASE_BACKOFF,    /* wireguard-go ended; its restart is awaited */
+    PHASE_BACKOFF,    /* wireguard-go ended; waits to restart it */
     PHASE_FAILED
 };
 
@@ -57,8 +57,8 @@ struct wg_device {
     bool busy;        /* an update is being carried out */
     bool key_due;     /* the device has another private key than the configuration */
     bool address_due; /* somebody took its address or route away, or it has new ones */
-    bool guests_new;  /* these are for guests */
-    enum chore chore; /* what the tool that runs does, beside updates */
+    bool guests_new;  /* the addresses for guests changed, so this is not a repair */
+    enum chore chore; /* the job of the running tool, if it is not an update */
     struct ppn_mends mends;
     uint32_t link_tries;
     struct wg_update update;
@@ -80,7 +80,7 @@ static void say_failed(void *context)
     device->config.on_ready(device->config.context, WG_BACKEND_NONE, &device->failure);
 }
 
-/* The device can never be made. */
+/* Gives up creating the device. */
 static void fail(struct wg_device *device, enum ppn_error code, const char *what, const char *next)
 {
     device->phase = PHASE_FAILED;
@@ -93,7 +93,7 @@ static void fail(struct wg_device *device, enum ppn_error code, const char *what
 
 static void tool_ended(void *context, const struct os_child_result *result);
 
-/* It is due again, before the next update. */
+/* The chore is tried again before the next update. */
 static void chore_failed(struct wg_device *device)
 {
     device->key_due = device->key_due || device->chore == CHORE_KEY;
@@ -101,8 +101,8 @@ static void chore_failed(struct wg_device *device)
     device->chore = CHORE_NONE;
 }
 
-/* Starts a tool in the present phase. A failure to start is a result like any other, told later
- * where the caller is wg_device_run. */
+/* Starts a tool. If it cannot start, this is handled like a failed run. In PHASE_UP the failure is
+ * deferred, because wg_device_run must not call back. */
 static void run_tool(struct wg_device *device, const char *const *argv, struct ppn_slice input)
 {
     PPN_ASSERT(device->tool == NULL);
@@ -180,7 +180,7 @@ static void set_address(struct wg_device *device)
     give_address(device);
 }
 
-/* What is due on a device that is up, the key first. False: nothing is. */
+/* Sets the key if that is due, else the address. False: neither is due. */
 static bool start_chore(struct wg_device *device)
 {
     if (!device->key_due && !device->address_due)
@@ -268,7 +268,8 @@ static void timer_fired(void *context)
     PPN_UNREACHABLE();
 }
 
-/* The kernel did not say no: a busy machine, or one that still boots. */
+/* Tries again later, because the kernel did not refuse. The machine may be busy or still
+ * booting. */
 static void link_add_again(struct wg_device *device, const struct os_child_result *result)
 {
     ppn_log(PPN_LOG_WARN, "mesh-interface", "interface=%s cause=\"%s\" try=%u of=%d",
@@ -300,8 +301,8 @@ static void link_added(struct wg_device *device, const struct os_child_result *r
     }
 }
 
-/* An interface with our name is there. The kernel's is adopted with its sessions; a TUN one belongs
- * to a wireguard-go that is about to end with the daemon that had it. */
+/* An interface with our name exists. A kernel interface is adopted with its sessions. A TUN
+ * interface belongs to the wireguard-go of the previous daemon, which will end soon. */
 static void link_shown(struct wg_device *device, const struct os_child_result *result)
 {
     bool userspace = device->config.mode == WG_MODE_USERSPACE;
@@ -330,7 +331,7 @@ static void key_set(struct wg_device *device, const struct os_child_result *resu
         return;
     }
     if (device->backend == WG_BACKEND_USERSPACE && result->error != PPN_ERROR_NOT_FOUND) {
-        /* It may be dying; its end is reported, and then it is started again. */
+        /* wireguard-go may be failing. The supervisor starts it again after it has ended. */
         ppn_log(PPN_LOG_ERROR, "wg-set-failed", "interface=%s cause=\"%s\"",
                 device->config.interface, wg_tool_cause(result));
         os_child_terminate(device->daemon.child, ppn_seconds(1));
@@ -408,7 +409,7 @@ static void carry_out(struct wg_device *device)
     run_tool(device, device->command.argv, ppn_slice(NULL, 0));
 }
 
-/* A chore that failed does not hold up the update that waits. */
+/* The waiting update runs even if the chore failed. */
 static void chore_done(struct wg_device *device, const struct os_child_result *result)
 {
     bool address = device->chore == CHORE_ADDRESS;
@@ -561,7 +562,7 @@ void wg_device_guests(struct wg_device *device, const struct wg_guests *guests)
     start_chore_if_idle(device);
 }
 
-/* Own repairs are changes of the network too: they lead here again and find all well. */
+/* A repair changes the network too, so this is called again. It then finds nothing to do. */
 void wg_device_check(struct wg_device *device)
 {
     if (device->phase == PHASE_UP)

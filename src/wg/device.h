@@ -20,10 +20,10 @@
  *
  * Rules of policy routing put all these routes before the routing table of a VPN.
  *
- * A kernel interface outlives the daemon, and with it the sessions, so that a restart interrupts
- * nothing: open adopts it. wireguard-go ends WG_OUTLIVES_MS after a daemon that was killed.
- * wg_device_close(remove=true) takes away what open made. The private key goes to the tools through
- * a pipe, never in arguments. */
+ * A kernel interface and its sessions stay when the daemon ends, and wg_device_open adopts them. So
+ * a restart interrupts nothing. wireguard-go ends WG_OUTLIVES_MS after the daemon is killed.
+ * wg_device_close(remove=true) undoes wg_device_open. The private key goes to the tools through a
+ * pipe, never in arguments. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -37,8 +37,9 @@ struct wg_device;
 enum {
     WG_INTERFACE_MAX = 15,
     WG_PATH_MAX = 255,
-    /* Long enough for every observer's next probe (gossip's period is half a second), and over
-     * before the service manager starts the next daemon (dist/ppn-node.service.in: 2 s). */
+    /* How long wireguard-go keeps running after the daemon dies. It is long enough for every
+     * observer's next probe (gossip's period is half a second). It is shorter than the restart
+     * delay of the service (dist/ppn-node.service.in: 2 s). */
     WG_OUTLIVES_MS = 1500
 };
 
@@ -54,8 +55,8 @@ enum ppn_error wg_mode_parse(const char *text, enum wg_mode *mode) PPN_CHECK;
 
 /* Addresses of the members' guests. */
 struct wg_guests {
-    uint8_t own4[16];   /* of this node among them, as ::ffff:a.b.c.d; zero: no IPv4 is set up */
-    uint8_t range4[16]; /* where all IPv4 addresses of guests are */
+    uint8_t own4[16];   /* this node's address in range4, as ::ffff:a.b.c.d; zero: no IPv4 */
+    uint8_t range4[16]; /* the range of all IPv4 addresses of guests */
     uint8_t range4_bits;
     uint8_t network6[16]; /* a /48: the same for IPv6; zero: none */
 };
@@ -81,19 +82,21 @@ struct wg_device_config {
 enum ppn_error wg_device_open(struct os_loop *loop, const struct wg_device_config *config,
                               struct wg_device **device, struct ppn_failure *failure) PPN_CHECK;
 
-/* Starts carrying out APPLY or OBSERVE (copied); exactly one on_event answers it. Only after
- * on_ready, and only one at a time: both are asserted. */
+/* Starts carrying out APPLY or OBSERVE (copied); exactly one on_event answers it. Call it only
+ * after on_ready, and for one update at a time. Assertions check both. */
 void wg_device_run(struct wg_device *device, const struct wg_update *update);
 
-/* From now on the device has this private key: set between two updates, or with the making that is
- * under way. Sessions end with the old key. A failure is tried again before the next update. */
+/* Changes the private key. The device gets it between two updates, or during its setup if that is
+ * still running. Sessions with the old key end. After a failure it tries again before the next
+ * update. */
 void wg_device_key(struct wg_device *device, const uint8_t private_key[static WG_KEY_SIZE]);
 
 /* From now on these are the addresses of guests. Does nothing if they were the same. */
 void wg_device_guests(struct wg_device *device, const struct wg_guests *guests);
 
-/* The machine's network changed: should something have taken away the interface's address or route
- * (NetworkManager does), they come back; at once, unless that happens again and again. */
+/* Call it when the machine's network changed. It restores the interface's addresses and routes if
+ * another program removed them (NetworkManager does). The repair is immediate, but is delayed if it
+ * is needed again and again. */
 void wg_device_check(struct wg_device *device);
 
 /* Stops everything, frees the device, calls nothing back. Ends wireguard-go and waits for it at

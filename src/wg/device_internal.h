@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the device's files share: the tools' arguments and output as pure functions
- * (device_tools.c), and what the device does to the system without looking back
- * (device_system.c). */
+/* Declarations for the device's files only. device_tools.c has pure functions for the arguments and
+ * the output of the tools. device_system.c has the operations on the system that need no
+ * callback. */
 
 #include "base/slice.h"
 #include "base/time.h"
@@ -34,27 +34,27 @@ struct wg_set_command {
 void wg_set_command(struct wg_set_command *command, const char *interface,
                     const struct wg_update *update);
 
-/* Lines for `ip -batch -`: the routes of an update that holds nothing else. */
+/* Writes the input of `ip -batch -` for an update that holds only routes. */
 size_t wg_routes_script(char text[static WG_ROUTES_TEXT_MAX], const char *interface,
                         const struct wg_update *update);
 
-/* The output of `wg show NAME dump`: the interface's line, then one line a peer. Strict: a field
- * too many, a malformed number or an unfinished line is CORRUPT, more than WG_DEVICE_PEERS_MAX
- * peers TOO_BIG. *peers is malloc'ed (free it), also when there are none. */
+/* Parses the output of `wg show NAME dump`: the interface's line, then one line per peer. CORRUPT:
+ * an extra field, a malformed number or an unfinished line. TOO_BIG: more than WG_DEVICE_PEERS_MAX
+ * peers. The caller frees *peers, even if there are no peers. */
 enum ppn_error wg_dump_parse(struct ppn_slice text, struct ppn_wall now, struct wg_observed **peers,
                              size_t *count) PPN_CHECK;
 
 /* "ADDRESS/length" with the address's host bits cleared. `length` counts all 128 bits, but the text
- * for an IPv4 address says how many of the 32. */
+ * for an IPv4 address has the IPv4 prefix length (0..32). */
 void wg_cidr_text(const uint8_t address[static 16], uint8_t length, char text[static WG_CIDR_TEXT]);
 
-/* Whether a tool said these words, and what it said went wrong: its own first words, or why it
- * could not run. The text lives until the next call. */
+/* wg_tool_mentions: whether the tool's output contains these words. wg_tool_cause: the first line
+ * of its error output, or else why it failed. That text is valid until the next call. */
 bool wg_tool_mentions(const struct os_child_result *result, const char *words);
 const char *wg_tool_cause(const struct os_child_result *result);
 
-/* What came of `ip link add ... type wireguard`. Only the kernel itself can say that it has no
- * WireGuard; a tool that took too long says nothing. */
+/* The result of `ip link add ... type wireguard`. UNSUPPORTED needs a clear answer from the kernel;
+ * a timeout is UNCLEAR. */
 enum wg_link {
     WG_LINK_MADE,
     WG_LINK_EXISTS,
@@ -65,13 +65,13 @@ enum wg_link {
 };
 enum wg_link wg_link_of(const struct os_child_result *result);
 
-/* Lines for `ip -batch -` that give the interface its addresses, MTU and routes, and set it up;
- * right again whatever of that is there. */
+/* Writes the input of `ip -batch -` that gives the interface its addresses, MTU and routes, and
+ * brings it up. It also works if some of these exist already. */
 size_t wg_address_script(char text[static WG_ADDRESS_TEXT_MAX],
                          const struct wg_device_config *device, enum wg_backend backend);
 
-/* Puts or takes away the rules that keep packets for the mesh and for guests out of a VPN with its
- * own routing table. A failure is ignored: a kernel without such rules has no such VPN. */
+/* Adds or removes the rules that keep packets for the mesh and for guests out of a VPN with its own
+ * routing table. A failure is ignored: a kernel without such rules has no such VPN. */
 void wg_set_rules(const struct wg_device_config *config, bool wanted);
 
 bool wg_interface_name_valid(const char *name);
@@ -80,18 +80,18 @@ bool wg_interface_name_valid(const char *name);
 
 /* wireguard-go's control socket. */
 void wg_socket_path(const char *interface, char path[static WG_PATH_MAX]);
-/* One that a killed wireguard-go left would be taken for the next one's. */
+/* Removes the socket that a killed wireguard-go left. Otherwise the next wireguard-go would seem
+ * ready too early. */
 void wg_remove_socket(const char *interface);
 
-/* In the foreground, and ended when this process dies, however that happens: a wireguard-go without
- * its daemon would keep peers that the log may have revoked. Not in the same moment, though, see
- * hold_main.c. */
+/* Starts wireguard-go in the foreground. It ends shortly after this process dies, for whatever
+ * reason (hold_main.c). Without the daemon it would keep peers that the log may have revoked. */
 bool wg_start_userspace(struct os_supervisor *supervisor, const char *interface) PPN_CHECK;
 
 /* Whether the interface has its addresses and their routes. */
 bool wg_holds_addresses(const struct wg_device_config *config);
 
-/* The refusals of wg_device_open. */
+/* Checks the configuration for wg_device_open. */
 enum ppn_error wg_check_config(const struct wg_device_config *config,
                                struct ppn_failure *failure) PPN_CHECK;
 

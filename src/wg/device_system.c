@@ -28,7 +28,7 @@ void wg_remove_socket(const char *interface)
 
 bool wg_start_userspace(struct os_supervisor *supervisor, const char *interface)
 {
-    /* The variable silences its advice to use the kernel's module. */
+    /* WG_PROCESS_FOREGROUND stops wireguard-go from advising the kernel's module. */
     static const char *const environment[] = {
         "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
         "WG_PROCESS_FOREGROUND=1", NULL};

@@ -140,7 +140,7 @@ size_t wg_address_script(char text[static WG_ADDRESS_TEXT_MAX],
     return (size_t)size;
 }
 
-/* IFNAMSIZ less the NUL, of the characters that no tool takes for something else. */
+/* At most IFNAMSIZ - 1 characters, and none with a special meaning for a tool. */
 bool wg_interface_name_valid(const char *name)
 {
     static const char allowed[] =
@@ -352,7 +352,7 @@ static bool parse_peer(char *const fields[static DUMP_PEER_FIELDS], struct ppn_w
            parse_number(fields[5], &peer->rx_bytes) && parse_number(fields[6], &peer->tx_bytes);
 }
 
-/* Cuts a line at its tabs; the number of fields, of which at most `max` are stored. */
+/* Splits a line at its tabs and stores at most `max` fields. Returns the number of all fields. */
 static size_t split(char *line, char **fields, size_t max)
 {
     size_t count = 0;

@@ -7,9 +7,9 @@
 #include "wg/path_internal.h"
 
 enum {
-    LATE_MS = 250, /* so late a TICK means that this machine was busy, not that the path is dead */
+    LATE_MS = 250, /* a TICK this late means that this machine was busy; the path may work */
     GRACE_MS = 200,
-    KEEPALIVES_BYTES = 64, /* two keepalives of WireGuard are no traffic */
+    KEEPALIVES_BYTES = 64, /* two keepalives of WireGuard do not count as traffic */
     LEARN_GAP_MIN_MS = 2000
 };
 
@@ -126,7 +126,7 @@ static void ask_relay(struct path *path, struct path_candidate *candidate, struc
                                              .nonce = candidate->bind.nonce});
 }
 
-/* Sends the requests that rest. all: also those that wait for their time. */
+/* Makes the paused requests due now. all: also those that are planned for later. */
 static void wake(struct path *path, struct ppn_instant now, bool all)
 {
     for (size_t i = 0; i < path->candidate_count; i++) {
@@ -142,7 +142,7 @@ static void wake(struct path *path, struct ppn_instant now, bool all)
     }
 }
 
-/* Pings all candidates that are not proven, now and then often for a while. */
+/* Pings all unproven candidates now, and resets their backoff. */
 static void probe_all(struct path *path, struct ppn_instant now)
 {
     for (size_t i = 0; i < path->candidate_count; i++) {
@@ -161,7 +161,7 @@ static void probe_all(struct path *path, struct ppn_instant now)
     wake(path, now, true);
 }
 
-/* ---- what the device shows ---- */
+/* ---- the state of the device ---- */
 
 static void take_wireguard(struct path *path, struct ppn_instant now,
                            const struct path_event *event)
@@ -387,7 +387,7 @@ static void send_probe_request(struct path *path, struct ppn_instant now,
         probe_all(path, now);
 }
 
-/* True: send it now. A request that is due but not needed rests until wake() is called. */
+/* True: send it now. A request that is due but not needed is paused until wake() is called. */
 static bool due(const struct path *path, const struct path_candidate *candidate,
                 struct path_request *request, struct ppn_instant now)
 {

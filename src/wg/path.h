@@ -33,7 +33,7 @@ enum {
     PATH_RELAYS_MAX = 4,
     PATH_BRIDGES_MAX = 2, /* relays over TCP */
     PATH_HEARD_MAX = 2,   /* endpoints that the peer did not name but sent requests from */
-    /* So many endpoints, and no more, can a peer make this node ping. */
+    /* A peer can make this node ping at most this many endpoints. */
     PATH_CANDIDATES_MAX = PPN_ENDPOINTS_MAX + PATH_HEARD_MAX + PATH_RELAYS_MAX + PATH_BRIDGES_MAX,
     PATH_UPDATES_MAX = 3 * PATH_CANDIDATES_MAX + 2,
 
@@ -56,13 +56,13 @@ enum {
     /* On other proven paths, and between two BINDs. A bind lives three times as long. */
     PATH_PING_SPARE_MS = 15000,
 
-    PATH_TRAFFIC_MS = 5000, /* traffic counts as going on so long after the last packet */
-    PATH_NEEDED_MS = 60000, /* and other candidates get pings so long after that */
-    PATH_RETRY_MS = 500,    /* until the next ping without an answer; doubled each time */
+    PATH_TRAFFIC_MS = 5000, /* the path counts as active this long after the last packet */
+    PATH_NEEDED_MS = 60000, /* other candidates get pings for this long after that */
+    PATH_RETRY_MS = 500,    /* the pause after an unanswered ping; doubled each time */
     PATH_RETRY_MAX_MS = 32000,
     PATH_PROBE_REQUEST_MS = 5000,     /* between probe requests; doubled up to PATH_RETRY_MAX_MS */
     PATH_PROBE_REQUEST_SOON_MS = 250, /* after a change: WireGuard has the new endpoint by then */
-    PATH_STAY_MS = 10000,             /* a path is used so long before a faster one replaces it */
+    PATH_STAY_MS = 10000,             /* minimum use of a path before a faster one replaces it */
 
     /* Time between two packets that keep a NAT's mapping alive. Some NATs forget it after 30 s (RFC
      * 4787). If one forgets it sooner, the time gets shorter, down to _MIN_MS. */
@@ -73,7 +73,7 @@ enum {
     PATH_MTU_MAX = 1420,             /* of the mesh interface */
     PATH_MTU_HEADER = 32,            /* WireGuard adds this to each packet */
     PATH_MTU_CHECK_MS = 30000,       /* between two checks of the MTU of the path in use */
-    PATH_MTU_RAISE_FIRST_MS = 60000, /* until a larger MTU is tried; doubled up to the next */
+    PATH_MTU_RAISE_FIRST_MS = 60000, /* until a larger MTU is tried; doubled up to _RAISE_MS */
     PATH_MTU_RAISE_MS = 600000       /* PMTU_RAISE_TIMER of RFC 8899 section 5.1.1 */
 };
 
@@ -115,7 +115,7 @@ enum path_event_kind {
     PATH_TICK,
     PATH_CANDIDATES, /* the complete list. A candidate that was on the last one keeps its state */
     PATH_PONG,
-    PATH_MAILBOX_IS, /* port 0: the relay has no mailbox to give now */
+    PATH_MAILBOX_IS, /* port 0: the relay has no free mailbox */
     PATH_BOUND,
     PATH_STALE,           /* the counter of a request was too low: send it again with a new one */
     PATH_TOO_BIG,         /* this machine's own network refuses a PING of that size */
@@ -168,7 +168,7 @@ struct path_updates {
 
 struct path_request {
     bool waiting;  /* for the answer to `nonce` */
-    bool late;     /* the time to wait was made longer once, because this machine was busy */
+    bool late;     /* the timeout was extended once, because this machine was busy */
     uint8_t stale; /* STALE answers in a row */
     uint64_t nonce;
     struct ppn_instant sent_at;

@@ -143,7 +143,7 @@ enum ppn_error path_take_candidates(struct path *path, struct ppn_instant now,
     return PPN_OK;
 }
 
-/* Copies what is known of the same endpoint from another candidate. */
+/* Copies the state of another candidate that has the same endpoint. */
 static void inherit(struct path_candidate *candidate, const struct path_candidate *from)
 {
     struct path_candidate own = *candidate;
@@ -166,7 +166,8 @@ void path_mailbox(struct path *path, struct path_candidate *candidate, uint16_t 
     candidate->ping.at = PPN_NEVER;
     candidate->endpoint.port = port;
     candidate->bind.at = ppn_after(now, ppn_ms(port == 0 ? PATH_PING_SPARE_MS : 0));
-    /* Before the mailbox was known, its endpoint may have been taken for one of the peer's own. */
+    /* Before the mailbox was known, its endpoint may have been mistaken for one of the peer's
+     * own. */
     struct path_candidate *twin = NULL;
     for (size_t i = 0; i < path->candidate_count; i++) {
         struct path_candidate *other = &path->candidates[i];
@@ -182,8 +183,8 @@ void path_mailbox(struct path *path, struct path_candidate *candidate, uint16_t 
     path->candidate_count--;
 }
 
-/* The relay at this address whose mailbox is not known yet: the endpoint is most likely that
- * one. */
+/* Finds a relay at this address whose mailbox is not known yet. `from` is most likely that
+ * mailbox. */
 static struct path_candidate *relay_unknown(struct path *path, const struct ppn_endpoint *from)
 {
     for (size_t i = 0; i < path->candidate_count; i++) {

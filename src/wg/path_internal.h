@@ -13,7 +13,7 @@ struct path_candidate *path_used(struct path *path);
 void path_request_sent(struct path *path, struct path_request *request,
                        const struct path_candidate *candidate, struct ppn_instant now);
 
-/* Whether the time to wait for the answer is over. If this machine was busy and looks late, it
+/* Whether the time to wait for the answer is over. If this machine was busy and checks late, it
  * waits a little longer: the answer may be in the socket already. */
 bool path_request_missed(struct path_request *request, struct ppn_instant now);
 
@@ -40,7 +40,7 @@ enum ppn_error path_take_candidates(struct path *path, struct ppn_instant now,
  * most likely a relay's. */
 struct path_candidate *path_heard_candidate(struct path *path, const struct ppn_endpoint *from,
                                             struct ppn_instant now);
-/* The relay told the port of the peer's mailbox. 0: it has none to give. */
+/* Handles the relay's answer with the port of the peer's mailbox. 0: no mailbox is free. */
 void path_mailbox(struct path *path, struct path_candidate *candidate, uint16_t port,
                   struct ppn_instant now);
 

@@ -9,13 +9,13 @@
 #include "wg/wg_internal.h"
 
 /* The device is read often while a peer is being connected to, else less often: one read is one
- * short child process (1 ms) and some microseconds a peer. */
+ * short child process (1 ms) and some microseconds per peer. */
 enum {
     OBSERVE_BUSY_MS = 1000,
-    OBSERVE_MS = 2000,    /* a dead path can stay unnoticed for so long */
-    OBSERVE_PEER_MS = 10, /* more for each peer: a thousandth of a CPU, however many */
+    OBSERVE_MS = 2000,    /* a dead path can stay unnoticed this long */
+    OBSERVE_PEER_MS = 10, /* added per peer, so reading stays at about 0.1 % of a CPU */
     OBSERVE_ALONE_MS = 10000,
-    BUSY_S = 30, /* an unreachable peer is a reason to read often for so long */
+    BUSY_S = 30, /* read often for this long after a peer became unreachable */
     RETRY_MIN_MS = 500,
     RETRY_MAX_MS = 8000,
     /* On a proven path a handshake takes one round trip. If both sides start one at the same time,
@@ -100,7 +100,7 @@ static void allow(struct wg_allowed *allowed, const uint8_t address[static 16], 
     memcpy(prefix->address, address, bits / 8);
 }
 
-/* What was known of its endpoint before. */
+/* Copies the peer's state from the previous member list. */
 static void inherit(const struct wg *wg, struct wg_peer *peer)
 {
     const struct wg_peer *before = peer_find(wg, &peer->node);
@@ -118,7 +118,7 @@ static void inherit(const struct wg *wg, struct wg_peer *peer)
     peer->add_again_at = PPN_NEVER;
 }
 
-/* Sorts an index of keys or of addresses and says whether any two are equal. */
+/* Fills and sorts an index of keys or of addresses. False: two are equal. */
 static bool index_fill(struct wg_index *index, const struct wg_peer *peers, size_t count, bool keys)
 {
     for (size_t i = 0; i < count; i++) {
@@ -195,7 +195,8 @@ static enum ppn_error take_members(struct wg *wg, const struct wg_event *event)
     return PPN_OK;
 }
 
-/* The entry for a peer that was read, with what was known of its path before. */
+/* Builds the entry for a peer that was read from the device. It keeps the earlier state of the
+ * path. */
 static struct wg_entry observe_entry(const struct wg *wg, struct ppn_instant now,
                                      const struct wg_observed *seen)
 {
@@ -244,7 +245,7 @@ static void follow(struct wg_peer *peer, const struct wg_entry *entry, struct pp
         peer->good = seen->endpoint;
 }
 
-/* No handshake followed on a proven path. */
+/* Marks the peer to be added again if no handshake followed on a proven path. */
 static void begin_again(struct wg *wg, struct wg_peer *peer, const struct wg_entry *entry,
                         struct ppn_instant now)
 {

@@ -5,7 +5,7 @@
  * core: it compares both and returns the changes that the device needs. wg/device.h makes them.
  * wg/path.h chooses the endpoints.
  *
- * What always holds:
+ * Invariants:
  *  - AllowedIPs of a peer come from the log alone. Nothing that is learnt about paths changes them.
  *  - A peer on the device that is not in the log is removed, whoever added it.
  *  - Only one batch of changes is under way at a time. Each batch is computed from the newest log
@@ -46,10 +46,10 @@ struct wg_key {
     uint8_t bytes[WG_KEY_SIZE];
 };
 
-/* A member of the network, from the log. Its AllowedIPs are the /96 around its mesh address, and the
- * addresses of its guests: an IPv4 /24 (::ffff:a.b.c.0) and a /96. Where these are zero, it has
- * none.
- * Or a device without PPN whose tunnel ends at this node: it has the guest addresses alone. */
+/* A member of the network, from the log. Its AllowedIPs are the /96 around its mesh address, and
+ * the addresses of its guests: an IPv4 /24 (::ffff:a.b.c.0) and a /96. Where these are zero, it has
+ * none. The struct can also describe a phone or laptop without PPN whose tunnel ends at this node.
+ * That has only the guest addresses. */
 struct wg_member {
     struct ppn_node_id node;
     struct wg_key key;   /* X25519, public */
@@ -58,8 +58,8 @@ struct wg_member {
     bool device; /* `node` is the id of its entry in the log; `address` is zero */
 };
 
-/* Single addresses that a member has beside its own: those of VMs that moved there. WireGuard sends
- * to the longest prefix. */
+/* An additional address of a member: the address of a VM that moved there. WireGuard sends to the
+ * longest prefix. */
 struct wg_single {
     struct ppn_node_id node;
     uint8_t address[16];
@@ -75,7 +75,7 @@ struct wg_allowed {
         uint8_t bits;        /* of all 128, also for IPv4; less than 128 */
     } list[WG_ALLOWED_MAX];
     uint32_t single_count; /* single addresses, */
-    uint64_t singles;      /* and the sum of their hashes, which tells whether they are the same */
+    uint64_t singles;      /* and the sum of their hashes, for comparing two lists */
 };
 
 void wg_allow_single(struct wg_allowed *allowed, const uint8_t address[static 16]);
@@ -99,7 +99,7 @@ enum wg_event_kind {
     WG_EVENT_APPLIED,    /* the batch was made, or failed; then parts of it may be on the device */
     WG_EVENT_OBSERVED,   /* the device's complete peer list */
     WG_EVENT_RESET,      /* the device is new and has no peers; nothing is outstanding any more */
-    WG_EVENT_ROUTES_GONE /* the device has no route for any single peer */
+    WG_EVENT_ROUTES_GONE /* the routes for single peers were removed */
 };
 
 /* Slices and arrays are borrowed for the call. */
@@ -202,8 +202,8 @@ void wg_free(struct wg *wg);
 
 /* Writes all of *update; its kind is NONE when there is nothing to do. After an error the state is
  * as it was and the kind NONE: INVALID (counts, MTU; two members with one node id, key or address),
- * STALE (an older log version), NO_MEMORY. An APPLIED or OBSERVED that answers nothing outstanding
- * is ignored, since RESET may cross it. */
+ * STALE (an older log version), NO_MEMORY. An unexpected APPLIED or OBSERVED is ignored, because a
+ * RESET may have come before it. */
 enum ppn_error wg_step(struct wg *wg, struct ppn_instant now, const struct wg_event *event,
                        struct wg_update *update) PPN_CHECK;
 

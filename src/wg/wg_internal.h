@@ -11,10 +11,10 @@ struct wg_peer {
     struct wg_key key;
     struct wg_allowed allowed;    /* first the /96 of the node itself */
     size_t single_first;          /* its single addresses begin here in wg->singles */
-    struct ppn_endpoint endpoint; /* the last one that was told or seen; port 0: none */
-    struct ppn_endpoint good; /* the last that worked, else the first that was told; port 0: none */
-    bool due;                 /* the device does not have that endpoint yet */
-    bool proven;              /* the peer answered pings there */
+    struct ppn_endpoint endpoint; /* the last one from a PATH event or the device; port 0: none */
+    struct ppn_endpoint good;     /* the last that worked, else the first known; port 0: none */
+    bool due;                     /* the device does not have that endpoint yet */
+    bool proven;                  /* the peer answered pings there */
     uint16_t keepalive_s, mtu;
     uint16_t route_mtu; /* as on the device; 0: the peer has no own routes */
     bool add_again;     /* remove it and add it again, so that it starts a session at once */
@@ -29,14 +29,14 @@ struct wg_index {
     uint32_t peer;
 };
 
-/* A peer on the device, and what is known of its path. */
+/* A peer on the device, and the state of its path. */
 struct wg_entry {
     struct wg_observed seen; /* the state at seen_at */
     struct ppn_instant seen_at;
     struct ppn_instant tried_at; /* when it got the present endpoint */
     uint64_t tx_at_try; /* tx_bytes at that time: if it did not grow, the endpoint was not tried */
     struct ppn_instant heard_at;  /* when rx_bytes last grew */
-    uint64_t tx_at_heard;         /* tx_bytes at that time: what was sent since got no answer */
+    uint64_t tx_at_heard;         /* tx_bytes at that time; later bytes got no answer */
     struct ppn_instant unwell_at; /* when the path last stopped working */
     struct ppn_duration dwell;    /* how long the endpoint is tried */
     uint32_t tries;               /* endpoints tried since the last session */
@@ -50,7 +50,7 @@ bool wg_path_good(const struct wg_entry *entry, struct ppn_instant now);
 /* The keys of the last handshake are still valid. */
 bool wg_session_alive(const struct wg_entry *entry, struct ppn_instant now);
 
-/* Packets were sent to the present endpoint, or it is not known; no handshake followed. */
+/* Whether packets were sent since the peer got its present endpoint. */
 bool wg_path_tried(const struct wg_entry *entry);
 
 /* Notes that the device now has another endpoint. */
@@ -60,17 +60,19 @@ void wg_entry_tried(struct wg *wg, struct wg_entry *entry, struct ppn_instant no
 
 /* Takes the single addresses of the members and of devices. NULL: no memory. The caller frees it. */
 struct wg_single *wg_singles_take(const struct wg_event *event, size_t *count);
-/* The peer's part of them. */
+/* Gives the peer its own addresses from that list. */
 void wg_singles_give(const struct wg_single *singles, size_t count, struct wg_peer *peer);
 
 /* wg_diff.c */
 
 bool wg_allowed_equal(const struct wg_allowed *a, const struct wg_allowed *b);
 
-/* The next batch from members and entries; false when they agree. Writes all of *update. */
+/* Computes the next batch from the difference between members and entries. False: there is no
+ * difference. Writes all of *update. */
 bool wg_diff(const struct wg *wg, struct ppn_instant now, struct wg_update *update);
 
-/* Carries the batch that was applied over to the entries. Room for its additions was reserved. */
+/* Updates the entries after a batch was applied. The memory for its additions is reserved
+ * already. */
 void wg_diff_applied(struct wg *wg, struct ppn_instant now, const struct wg_update *update);
 
 /* wg.c */

@@ -5,7 +5,7 @@
 #include "base/endpoint.h"
 #include "wg/wg_internal.h"
 
-/* FNV-1a. Nobody gains by two lists with the same sum: only root changes the device. */
+/* FNV-1a. The hash need not resist attacks, because only root can change the device. */
 static uint64_t hash(const uint8_t address[static 16])
 {
     uint64_t value = 14695981039346656037u;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 
 /* The node's end of a bridge. On the loopback it opens a UDP port for each port of the relay that
- * is in use, with the same number, and sends what arrives there through the connection. So
- * WireGuard and the path packets use a relay over TCP as they use one over UDP. Only the port for
- * the WireGuard of the relay's node has another number, because this node's own WireGuard most
- * likely uses that one. */
+ * is in use, with the same number, and sends the datagrams that arrive there through the
+ * connection. So WireGuard and the path packets use a relay over TCP as they use one over UDP. Only
+ * the port for the WireGuard of the relay's node has another number, because this node's own
+ * WireGuard most likely uses that one. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -43,7 +43,7 @@ struct connect {
     struct os_timer tick, again;
     struct ppn_duration backoff;
     struct bridge_report report;
-    struct local ports[LOCAL_MAX]; /* the first two stay */
+    struct local ports[LOCAL_MAX]; /* the first two are never closed */
 };
 
 static void count(uint64_t *packets, uint64_t *bytes, size_t size)

@@ -2,12 +2,12 @@
 #pragma once
 
 /* Decides whether this network blocks UDP, and which relays are then used over TCP. A pure core; a
- * node has one. It returns the relays to ping and the bridges that there should be.
+ * node has one. It returns the relays to ping and the bridges that should exist.
  *
  * UDP works if a relay answered by UDP in the last FALLBACK_FRESH_S. The path core's own requests
- * are mostly enough to know. If there was no answer, or one is missing for FALLBACK_DOUBT_MS, all
- * relays get a ping every FALLBACK_ASK_MS. After FALLBACK_ASKS pings without an answer the fallback
- * is on. It counts pings, not time, so that a busy machine does not miss the answers.
+ * usually show this. If there was no answer, or one is missing for FALLBACK_DOUBT_MS, all relays
+ * get a ping every FALLBACK_ASK_MS. After FALLBACK_ASKS pings without an answer the fallback is on.
+ * It counts pings, not time, so that a busy machine does not miss the answers.
  *
  * While it is on, there are bridges to FALLBACK_BRIDGES_MAX relays. A bridge without a connection
  * is replaced by one to another relay after FALLBACK_REPLACE_MS. The relays still get pings by UDP.
@@ -60,7 +60,7 @@ struct fallback {
     bool on;
     bool relays;    /* at least one relay offers TCP */
     bool asking;    /* relays get pings; always true while on */
-    uint32_t asked; /* pings since then */
+    uint32_t asked; /* pings since `asking` became true */
     bool unanswered;
     struct ppn_instant heard_at, unanswered_at, next_at, linger_until;
     bool ipv4; /* this machine has IPv4 */
@@ -109,7 +109,7 @@ struct fallback_update {
 };
 
 void fallback_init(struct fallback *fallback, struct ppn_instant now);
-/* Afterwards `bridges` are the ones that there should be. */
+/* After the call, `bridges` lists the bridges that should exist. */
 void fallback_step(struct fallback *fallback, struct ppn_instant now,
                    const struct fallback_event *event, struct fallback_update *update);
 /* When a TICK is due. */

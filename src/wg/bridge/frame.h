@@ -3,7 +3,7 @@
 
 /* Sends datagrams through a byte stream, for networks that block UDP. A bridge is one TLS
  * connection from a node to a relay's machine. It carries the node's WireGuard and path packets
- * unchanged, and has no key to them.
+ * unchanged, and cannot decrypt them.
  *
  * A frame is a size, a port and a datagram. Size (1 to BRIDGE_DATAGRAM_MAX) and port have 16 bits
  * each, big-endian. The port is the UDP port on the relay's machine that the datagram goes to or
@@ -14,8 +14,8 @@
  *    that the other end is a bridge and that it is alive.
  *
  * A wrong size or version ends the connection. If the connection is slower than the datagrams, new
- * datagrams are dropped, as a router with a full queue does. Path packets and handshakes may still
- * wait when data may not. */
+ * datagrams are dropped, as a router with a full queue does. The queue has extra room for path
+ * packets and handshakes. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -44,7 +44,7 @@ struct bridge_frame {
 /* False: the datagram is empty or too long, and nothing is written. *writer must have the room. */
 bool bridge_frame_put(struct ppn_writer *writer, uint16_t port, struct ppn_slice datagram);
 
-/* Whether this datagram may wait behind `queued` bytes. */
+/* Whether this datagram fits into a queue that holds `queued` bytes. */
 bool bridge_frame_fits(size_t queued, struct ppn_slice datagram);
 
 /* Puts frames together that arrive in pieces. Zero at the start. */
@@ -62,14 +62,14 @@ enum bridge_read bridge_reader_next(struct bridge_reader *reader, struct ppn_sli
 
 /* Finds out whether the other end is alive. Used by the end that connected. */
 enum {
-    BRIDGE_QUIET_MS = 10000,  /* ask after so long without a frame */
+    BRIDGE_QUIET_MS = 10000,  /* ask after this time without a frame */
     BRIDGE_DOUBT_MS = 2000,   /* the same while datagrams are sent */
-    BRIDGE_PATIENCE_MS = 4000 /* no answer for so long: DEAD */
+    BRIDGE_PATIENCE_MS = 4000 /* no answer within this time: DEAD */
 };
 
 struct bridge_alive {
     struct ppn_instant heard_at, sent_at, asked_at;
-    bool sent, asked; /* since something was heard */
+    bool sent, asked; /* since the last frame arrived */
 };
 
 enum bridge_alive_verdict { BRIDGE_ALIVE, BRIDGE_ASK, BRIDGE_DEAD };

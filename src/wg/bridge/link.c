@@ -10,7 +10,7 @@
 
 enum {
     CONNECT_S = 5,
-    KERNEL_QUEUE = 32 * 1024, /* unsent bytes in the kernel: what waits there cannot be dropped */
+    KERNEL_QUEUE = 32 * 1024, /* small, because bytes in the kernel cannot be dropped */
     WRITE_MAX = 256 * 1024    /* of records; frames are dropped long before that */
 };
 
@@ -25,7 +25,7 @@ struct link {
     void *context;
     bool open;
     uint32_t depth; /* callbacks running */
-    bool closed;    /* freed once none runs */
+    bool closed;    /* it is freed when no callback runs any more */
     struct os_closure flush;
     struct bridge_reader reader;
     size_t pending; /* bytes of frames that are not in a record yet */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* One TLS connection between two bridges. It sends and receives frames. Both ends use it; what the
- * other end may do is decided elsewhere. */
+/* One TLS connection between two bridges. It sends and receives frames. Both ends use it; it does
+ * not check permissions. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,14 +16,14 @@
 
 struct link;
 
-/* The owner may call link_close in any of them; after on_close the link is gone by itself. */
+/* The owner may call link_close in any callback. After on_close the link frees itself. */
 struct link_handler {
     void (*on_open)(void *context);
     void (*on_frame)(void *context, const struct bridge_frame *frame);
     void (*on_close)(void *context, const char *text);
 };
 
-/* Takes the socket over, also when it fails. */
+/* Takes ownership of the socket, even on failure. */
 enum ppn_error link_accept(struct os_loop *loop, const struct tls_context *tls, int fd,
                            const struct link_handler *handler, void *context, struct link **link,
                            struct ppn_failure *failure) PPN_CHECK;

@@ -103,8 +103,8 @@ enum tcp_limits_verdict tcp_limits_down(struct tcp_limits *limits, struct ppn_in
 /* Counts a datagram that could not be sent. */
 void tcp_limits_dropped(struct tcp_limits *limits, size_t size);
 
-/* The connection ended. True: keep its UDP port open, and ignore what comes there, until
- * tcp_limits_expired returns the slot. */
+/* The connection ended. True: keep its UDP port open, and ignore the datagrams that arrive there,
+ * until tcp_limits_expired returns the slot. */
 bool tcp_limits_close(struct tcp_limits *limits, struct ppn_instant now, uint32_t slot);
 
 /* Returns a slot whose time is over, or TCP_LIMITS_NONE. *reserved is true: close the UDP port; the

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: ISC
 
-/* ppn-relay: forwards other nodes' WireGuard packets without a key to them. ppn-node starts it
- * on a node that has the right relay; it becomes a user without rights as soon as its
- * ports are open, before it is told anything. It knows who the members are and the keys of their
- * path packets to this relay, and nothing else: no WireGuard key, no identity, no log. The
- * decisions are those of wg/relay/relay.h. */
+/* ppn-relay forwards other nodes' WireGuard packets and cannot decrypt them. ppn-node starts it on
+ * a node that has the right `relay`. It drops its privileges as soon as its ports are open, before
+ * it reads any input. It knows only the members and the keys of their path packets to this relay.
+ * It has no WireGuard key, no identity and no log. wg/relay/relay.h makes the decisions. */
 
 #include <errno.h>
 #include <getopt.h>
@@ -33,10 +32,10 @@ struct shell {
     uint64_t tag;
     uint16_t port, first_mailbox;
     uint32_t mailboxes;
-    uint64_t rate, user; /* 0: as started */
+    uint64_t rate, user; /* rate 0: no limit; user 0: do not change the user */
     uint64_t counter;
     struct os_timer sweep, report;
-    uint64_t failed_before; /* sends, already counted as drops */
+    uint64_t failed_before; /* failed sends that are already counted as drops */
     struct os_io control;
     uint8_t *in; /* RELAY_CONTROL_MEMBERS_MAX */
     size_t in_size;
@@ -48,7 +47,7 @@ struct shell {
 
 /* ---- packets ---- */
 
-/* Types 1 to 4 and three reserved zero bytes: all that WireGuard ever sends. Cookie replies, the
+/* Every WireGuard message begins with a type from 1 to 4 and three zero bytes. Cookie replies, the
  * shortest of the fixed ones, are 64 bytes; an empty data message has 32. */
 static bool looks_like_wireguard(const uint8_t *bytes, size_t size)
 {
@@ -162,8 +161,8 @@ static struct ppn_slice segment(const struct os_batch_packet *packet, size_t at)
     return ppn_slice(packet->bytes.data + at, left < packet->segment ? left : packet->segment);
 }
 
-/* The packet may be several segments of one sender. They are forwarded together if all of them may
- * be. */
+/* The packet may be several segments of one sender. They are forwarded together, and only if all of
+ * them are allowed. */
 static void on_packet(void *context, const struct os_batch_packet *packet)
 {
     struct shell *shell = context;
@@ -193,7 +192,7 @@ static void on_packet(void *context, const struct os_batch_packet *packet)
     os_batch_forward(shell->batch, packet, route.mailbox + 1, &route.to, &own);
 }
 
-/* ---- the daemon's end ---- */
+/* ---- the socket to ppn-node ---- */
 
 static void take_members(struct shell *shell, const uint8_t *items, uint32_t count)
 {
@@ -201,7 +200,7 @@ static void take_members(struct shell *shell, const uint8_t *items, uint32_t cou
     struct relay_answer none;
     struct relay_member *list = calloc(count > 0 ? count : 1, sizeof(*list));
     if (list == NULL) {
-        os_loop_stop(shell->loop); /* no relay is better than one that serves revoked members */
+        os_loop_stop(shell->loop); /* the old list may hold revoked members */
         return;
     }
     for (uint32_t i = 0; i < count; i++)
@@ -383,7 +382,8 @@ static enum ppn_error start(struct shell *shell, struct ppn_failure *failure)
     error = os_batch_open(shell->loop, on_packet, shell, &shell->batch, failure);
     if (error == PPN_OK)
         error = open_ports(shell, failure);
-    /* Root was needed for buffers over the system's limit, and the daemon sent nothing yet. */
+    /* Drops root before anything is read from the daemon. Root was needed for socket buffers above
+     * the system's limit. */
     if (error == PPN_OK && shell->user != 0)
         error = os_process_become((uid_t)shell->user, failure);
     if (error != PPN_OK)

@@ -3,8 +3,8 @@
 
 /* Decides what a relay does with each packet. A pure core; src/wg/relay/main.c has the sockets.
  *
- * A relay forwards WireGuard packets between members that cannot reach each other. It has no key to
- * the packets and does not look into them.
+ * A relay forwards WireGuard packets between members that cannot reach each other. It cannot
+ * decrypt the packets.
  *
  * Each member has a mailbox: a UDP port of the relay. To reach member Y, member X sends to Y's
  * mailbox. First X binds there: an authenticated packet tells the relay from which address X sends
@@ -31,8 +31,8 @@
 enum {
     RELAY_MAILBOXES_MAX = 1024,
     RELAY_MAILBOXES_DEFAULT = 256, /* each is a UDP port to open in the firewall */
-    RELAY_BINDS_MAX = 65536,       /* enough for all pairs of the default's members */
-    RELAY_LIFETIME_S = 45,         /* of a bind; members renew it three times as often */
+    RELAY_BINDS_MAX = 65536,       /* enough for all pairs of RELAY_MAILBOXES_DEFAULT members */
+    RELAY_LIFETIME_S = 45,         /* of a bind; members renew it after a third of this time */
     RELAY_KEY_SIZE = 32,
     RELAY_BURST_MIN = 256 * 1024 /* a full bucket is enough for a whole batch of the kernel */
 };
@@ -146,8 +146,8 @@ enum ppn_error relay_step(struct relay *relay, struct ppn_instant now,
 /* When a TICK is due: the end of the oldest bind. */
 struct ppn_instant relay_deadline(const struct relay *relay);
 
-/* `packets` packets of `bytes` bytes together that came from `source` at a mailbox's port. *route
- * is set when the verdict is FORWARD. */
+/* Decides about `packets` packets, `bytes` bytes in total, that came from `source` to a mailbox.
+ * *route is set when the verdict is FORWARD. */
 enum relay_verdict relay_forward(struct relay *relay, struct ppn_instant now, uint32_t mailbox,
                                  const struct ppn_endpoint *source, uint32_t packets,
                                  uint64_t bytes, struct relay_route *route);
@@ -155,7 +155,7 @@ enum relay_verdict relay_forward(struct relay *relay, struct ppn_instant now, ui
 /* Counts packets that the shell dropped. */
 void relay_drop(struct relay *relay, enum relay_verdict why, uint32_t packets, uint64_t bytes);
 
-/* The index of a member, RELAY_NONE for a tag that is none. Valid until the next MEMBERS. */
+/* The index of a member, RELAY_NONE for an unknown tag. Valid until the next MEMBERS. */
 uint32_t relay_find(const struct relay *relay, uint64_t tag);
 const uint8_t *relay_member_key(const struct relay *relay, uint32_t member);
 uint64_t relay_member_tag(const struct relay *relay, uint32_t member);
@@ -163,7 +163,7 @@ uint64_t relay_member_tag(const struct relay *relay, uint32_t member);
 /* The packets of a member that were forwarded, and those that were over its rate. */
 void relay_member_counts(const struct relay *relay, uint32_t member, struct relay_count *forwarded,
                          struct relay_count *over_rate);
-/* Indices of members are below this; not every one below it is a member (tag 0 by _tag). */
+/* All indices of members are below this limit. For an unused index, relay_member_tag returns 0. */
 uint32_t relay_member_limit(const struct relay *relay);
 
 void relay_stats(const struct relay *relay, struct relay_stats *stats);

@@ -14,11 +14,11 @@ enum {
 _Static_assert((RELAY_BUCKETS & (RELAY_BUCKETS - 1)) == 0, "hashes are cut by a mask");
 _Static_assert((RELAY_TAG_BUCKETS & (RELAY_TAG_BUCKETS - 1)) == 0, "hashes are cut by a mask");
 
-/* A member in its slot; `used` slots keep their index until the member goes. */
+/* One member. It keeps the index of its slot until it is removed. */
 struct relay_slot {
-    bool used, kept; /* kept: still on the list that is being taken over */
+    bool used, kept; /* kept: it is also on the new member list */
     uint32_t mailbox;
-    uint32_t bind_count; /* of those that it made */
+    uint32_t bind_count; /* binds that this member made */
     uint32_t first_to;   /* binds of others at its mailbox */
     uint32_t next;       /* in its bucket, or in the free list */
     uint64_t tag, counter;
@@ -28,11 +28,11 @@ struct relay_slot {
     struct relay_count forwarded, over_rate;
 };
 
-/* (member, to) is at source. */
+/* `member` sends to the mailbox of `to` from the address `source`. */
 struct relay_bind {
     bool used;
     uint32_t member, to;
-    uint32_t reverse;                /* (to, member) */
+    uint32_t reverse;                /* the bind for the opposite direction */
     uint32_t next_pair, next_source; /* in their buckets; next_pair also in the free list */
     uint32_t next_to, previous_to;   /* at the same mailbox */
     uint32_t older, newer;           /* by the time of the last BIND */
@@ -71,10 +71,11 @@ static inline uint64_t relay_mix(uint64_t value)
 /* relay_bind.c */
 
 void relay_bind_drop(struct relay *relay, uint32_t index);
-/* Binds made before now - lifetime. */
+/* Drops the binds that have expired. */
 void relay_bind_expire(struct relay *relay, struct ppn_instant now);
 uint32_t relay_bind_by_source(const struct relay *relay, uint32_t to,
                               const struct ppn_endpoint *source);
-/* Makes or moves (member, to); false when the member's share or the table is used up. */
+/* Creates or updates the bind from `member` to `to`. False: the member's quota or the table is
+ * full. */
 bool relay_bind_put(struct relay *relay, struct ppn_instant now, uint32_t member, uint32_t to,
                     const struct ppn_endpoint *source, const uint8_t own[static 16]);
