@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Endpoints (struct ppn_endpoint: IPv4 is ::ffff:a.b.c.d) from and to text and socket addresses. */
+/* Converts endpoints to and from text and socket addresses. In struct ppn_endpoint, IPv4 is
+ * ::ffff:a.b.c.d. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,7 +13,7 @@
 #include "os/os_loop.h"
 #include "os/os_worker.h"
 
-enum { OS_ENDPOINT_TEXT = 56 }; /* "[IPv6]:65535" and NUL, with room */
+enum { OS_ENDPOINT_TEXT = 56 }; /* enough for "[IPv6]:65535" and NUL */
 enum { OS_HOST_MAX = 253, OS_RESOLVED_MAX = 8 };
 
 bool os_endpoint_equal(const struct ppn_endpoint *a, const struct ppn_endpoint *b);

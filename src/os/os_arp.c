@@ -18,10 +18,10 @@
 
 enum {
     TIMES = 3,
-    ASK_MS = 250,       /* between questions */
+    ASK_MS = 250,       /* between ARP probes */
     ANNOUNCE_MS = 1200, /* Linux ignores a change within a second of the one before */
     AGAIN_MS = 1000,    /* until it asks again for an address that another machine has */
-    JITTER_MS = 1000,   /* so that two that give way to each other do not ask at once again */
+    JITTER_MS = 1000,   /* so that two machines in conflict do not retry at the same time */
     READS_MAX = 64
 };
 
@@ -34,16 +34,16 @@ struct os_arp {
     uint8_t mac[ETH_ALEN];
     uint8_t address[4];
     uint32_t sent;
-    bool asks;            /* whether somebody has the address; else this machine answers there */
-    bool holds;           /* the address, once nobody else has it */
-    bool told;            /* that another machine has it */
+    bool asks;            /* true: probing for the address; false: answering for it */
+    bool holds;           /* it takes the address as soon as that is free */
+    bool told;            /* the conflict with another machine was logged */
     os_arp_done_fn *done; /* of a probe that is not done */
     void *context;
 };
 
 static const uint8_t everybody[ETH_ALEN] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 
-/* To a question with zeros as the sender nobody's table changes (RFC 5227). */
+/* A request with the sender address 0.0.0.0 changes no ARP cache (RFC 5227). */
 static void send_arp(const struct os_arp *arp, uint16_t operation, const uint8_t *from,
                      const uint8_t *to, const uint8_t *to_mac)
 {
@@ -62,7 +62,7 @@ static void send_arp(const struct os_arp *arp, uint16_t operation, const uint8_t
     if (to_mac != everybody)
         memcpy(packet.arp_tha, to_mac, ETH_ALEN);
     memcpy(link.sll_addr, to_mac, ETH_ALEN);
-    /* A lost one is sent again, or asked for again. */
+    /* Errors are ignored, because ARP requests are repeated. */
     (void)!sendto(arp->fd, &packet, sizeof(packet), 0, (struct sockaddr *)&link, sizeof(link));
 }
 
@@ -191,7 +191,7 @@ enum ppn_error os_arp_hold(struct os_loop *loop, const char *interface,
 void os_arp_announce(struct os_arp *arp)
 {
     if (arp->asks)
-        return; /* it will, as soon as nobody else has the address */
+        return; /* it is announced as soon as no other machine has it */
     arp->sent = 0;
     on_timer(arp);
 }

@@ -26,7 +26,7 @@ struct batch_socket {
 };
 
 union control {
-    size_t align; /* as struct cmsghdr begins */
+    size_t align; /* the alignment of struct cmsghdr */
     uint8_t bytes[CONTROL_SIZE];
 };
 
@@ -47,7 +47,7 @@ struct os_batch {
     struct os_batch_stats stats;
     uint32_t socket_count, out_count;
     bool no_segments; /* the kernel refused UDP_SEGMENT once */
-    uint8_t *bytes;   /* OS_BATCH_PACKETS * OS_BATCH_BYTES, touched as used */
+    uint8_t *bytes;   /* OS_BATCH_PACKETS * OS_BATCH_BYTES; unused pages cost no memory */
     struct mmsghdr in[OS_BATCH_PACKETS], ready[OS_BATCH_PACKETS];
     struct iovec in_vectors[OS_BATCH_PACKETS];
     struct sockaddr_storage in_from[OS_BATCH_PACKETS];
@@ -95,7 +95,7 @@ static void add_control(struct msghdr *header, union control *control, int level
     memcpy(CMSG_DATA(item), data, size);
 }
 
-/* From which of this machine's addresses. An IPv6 socket takes mapped IPv4 ones, too. */
+/* Sets the source address. An IPv6 socket takes mapped IPv4 ones, too. */
 static void add_own(struct msghdr *header, union control *control, int family,
                     const struct os_batch_own *own)
 {
@@ -144,7 +144,7 @@ static bool send_one(const struct os_batch *batch, const struct outgoing *out,
     return sendmsg(socket->fd, &header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
 }
 
-/* One datagram a call: for a kernel or a device without segmentation. */
+/* Sends each datagram with its own call, for a kernel or a device without segmentation. */
 static void send_singly(struct os_batch *batch, const struct outgoing *out)
 {
     const uint8_t *bytes = out->vector.iov_base;
@@ -158,8 +158,8 @@ static void send_singly(struct os_batch *batch, const struct outgoing *out)
     }
 }
 
-/* What sendmmsg stopped at is given one more try, since the error may be an earlier datagram's (an
- * ICMP message that came back), and then given up. */
+/* If sendmmsg fails at a datagram, that one is tried once more and then dropped. The error may be
+ * an ICMP error for an earlier datagram. */
 static void send_run(struct os_batch *batch, uint32_t socket, struct outgoing **run, size_t count)
 {
     size_t done = 0;
@@ -186,7 +186,7 @@ static void send_run(struct os_batch *batch, uint32_t socket, struct outgoing **
     }
 }
 
-/* Packets that leave from one socket go together, those of one flow in their order. */
+/* Sends the packets of each socket together. The packets of one flow keep their order. */
 static void flush(struct os_batch *batch)
 {
     struct outgoing *run[OS_BATCH_PACKETS];
@@ -254,7 +254,7 @@ bool os_batch_answer(struct os_batch *batch, uint32_t socket, const struct ppn_e
 
 /* ---- in ---- */
 
-/* The size of its segments, and which of this machine's addresses it was sent to. */
+/* Reads the packet's segment size and its destination address. */
 static void read_control(struct msghdr *header, struct os_batch_packet *packet)
 {
     static const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Many UDP sockets that hand packets on to each other, for a relay: read and sent in batches by one
- * system call each, and where the kernel can, several packets of one flow at once (UDP_GRO on the
- * way in, UDP_SEGMENT on the way out). One set of buffers serves all sockets. Nothing is queued:
- * what the kernel does not take at once is dropped and counted. */
+/* Forwards packets between many UDP sockets, for a relay. One system call reads or sends a whole
+ * batch. If the kernel supports it, several packets of one flow are handled as one (UDP_GRO for
+ * input, UDP_SEGMENT for output). All sockets share one set of buffers. There is no queue: a packet
+ * that the kernel does not take at once is dropped and counted. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,7 +16,7 @@
 
 enum {
     OS_BATCH_PACKETS = 64,  /* read or sent by one call; each may hold many segments */
-    OS_BATCH_BYTES = 65536, /* of one of them */
+    OS_BATCH_BYTES = 65536, /* the largest size of one such packet */
     OS_BATCH_SOCKETS_MAX = 1025,
     OS_BATCH_ROUNDS = 4 /* reads of one socket before others get their turn */
 };
@@ -24,13 +24,14 @@ enum {
 struct os_batch;
 
 /* An address of this machine, IPv4 mapped. All zero: the kernel chooses by its routes. A machine
- * with several must answer from the one that was asked: routers and firewalls know no other. */
+ * with several addresses must answer from the address that received the request, because routers
+ * and firewalls drop other answers. */
 struct os_batch_own {
     uint8_t address[16];
 };
 
-/* One or more datagrams of one sender, back to back: each `segment` bytes long, the last one
- * perhaps shorter. A lone datagram is its own segment. */
+/* One or more datagrams of one sender, one after the other. Each is `segment` bytes long; the last
+ * one may be shorter. For a single datagram, `segment` is its size. */
 struct os_batch_packet {
     uint32_t socket; /* as numbered by os_batch_listen */
     struct ppn_endpoint from;
@@ -54,9 +55,9 @@ enum ppn_error os_batch_open(struct os_loop *loop, os_batch_fn *on_packet, void 
 enum ppn_error os_batch_listen(struct os_batch *batch, uint16_t port,
                                struct ppn_failure *failure) PPN_CHECK;
 
-/* Sends bytes that came with a packet on from another socket, at the end of this batch of reads.
- * `own` of the other family than `to`, or that is no address of this machine any more: not sent.
- * Only from inside on_packet, at most once a packet. */
+/* Forwards a received packet from `socket`, at the end of this batch of reads. The packet is not
+ * sent if `own` and `to` differ in their family, or if this machine no longer has the address
+ * `own`. Call it only inside on_packet, at most once per packet. */
 void os_batch_forward(struct os_batch *batch, const struct os_batch_packet *packet, uint32_t socket,
                       const struct ppn_endpoint *to, const struct os_batch_own *own);
 

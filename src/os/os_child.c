@@ -142,7 +142,7 @@ static void on_exited(void *context, unsigned ready)
 {
     (void)ready;
     struct os_child *child = context;
-    /* While the leader is not reaped, its group number cannot be anybody else's. */
+    /* Kill the group before its leader is reaped. Until then, the group id cannot be reused. */
     if (child->phase == PHASE_TERM || child->phase == PHASE_KILL)
         kill_group(child, SIGKILL);
     if (!child->adopted &&
@@ -179,7 +179,8 @@ static void on_timer(void *context)
     }
 }
 
-/* Appends what fits; the rest is read and thrown away, so that the child never blocks on us. */
+/* Appends bytes up to the limit; the rest is read and thrown away, so that the child never blocks
+ * on us. */
 static void keep(struct capture *capture, const uint8_t *bytes, size_t size)
 {
     struct os_child *child = capture->child;
@@ -245,7 +246,8 @@ static bool make_pipe(int *ours, int *theirs)
     return fcntl(*ours, F_SETFL, O_NONBLOCK) == 0;
 }
 
-/* Input goes through a memory file: whole before the start, so that nothing has to be fed. */
+/* The whole input is written to a memory file before the start, so the loop need not write to a
+ * pipe. */
 static bool make_input(struct ppn_slice input, int *fd)
 {
     if (input.size == 0) {
@@ -443,7 +445,7 @@ void os_child_abandon(struct os_child *child)
         release(child);
         return;
     }
-    /* Stays only to be reaped. */
+    /* The struct is kept only to reap the child. */
     child->orphaned = true;
     os_timer_stop(&child->timer);
     child->orphan.drop = drop_orphan;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Child processes by argument vector, never a shell. Each child is watched through a pidfd, so that
- * nothing else in the process is reaped and a reused pid is never signalled. A child gets a clean
- * signal mask and default handlers, only the descriptors named here (close_range), its own process
- * group, and the time that it was given. */
+/* Runs child processes from an argument vector, never through a shell. A pidfd watches each child,
+ * so that no other child is reaped and a reused pid is never signalled. A child gets an empty
+ * signal mask, default signal handlers, its own process group and an optional timeout. It inherits
+ * only the descriptors that its config names (close_range). */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -27,12 +27,12 @@ enum {
 enum os_child_output {
     OS_CHILD_CAPTURE, /* into the result, bounded; more is read and thrown away */
     OS_CHILD_NULL,    /* /dev/null */
-    OS_CHILD_INHERIT, /* ours */
+    OS_CHILD_INHERIT, /* the output of this process */
     OS_CHILD_FD       /* both to output_fd (a log file) */
 };
 
 struct os_child_fd {
-    int fd;       /* ours; stays ours */
+    int fd;       /* in this process; the caller still owns it */
     int child_fd; /* its number in the child, >= 3 */
 };
 
@@ -53,7 +53,7 @@ struct os_child_config {
     gid_t groups[OS_CHILD_GROUPS_MAX];
     uint32_t group_count;
     bool no_new_privileges;
-    bool ends_with_us;           /* SIGTERM when this process dies, however it does */
+    bool ends_with_us;           /* it gets SIGTERM when this process dies for any reason */
     bool drop_bounding_set;      /* no capability can ever come back by exec */
     bool new_session;            /* setsid: survives a terminal's hang-up and outlives the daemon */
     int cgroup_fd;               /* > 0: an open cgroup.procs which the child enters before exec */
@@ -63,15 +63,16 @@ struct os_child_config {
     struct ppn_duration grace;   /* after SIGTERM, then SIGKILL; 0: 2 s */
 };
 
-/* How it ended. error: OK it ran to its end (whatever the exit code), TIMEOUT it was killed for
- * taking too long, NOT_FOUND / PERMISSION / IO it could not be started (text says why). */
+/* How the child ended. Values of `error`: OK: it ran to its end, with any exit code. TIMEOUT: it
+ * took too long and was killed. NOT_FOUND, PERMISSION, IO: it could not be started; `text` says
+ * why. */
 struct os_child_result {
     enum ppn_error error;
     int exit_code;             /* -1 when a signal ended it or it never ran */
     int signal;                /* 0 unless a signal ended it */
     struct ppn_slice out, err; /* captured; each followed by a NUL not counted in size */
-    bool truncated;            /* either had more than output_max */
-    char text[160];            /* one line for people when this is not a clean success, else "" */
+    bool truncated;            /* out or err was longer than output_max */
+    char text[160];            /* one line that describes the failure; "" on success */
 };
 
 /* True when it ran and exited 0. */
@@ -82,8 +83,9 @@ static inline bool os_child_ok(const struct os_child_result *result)
 
 struct os_child;
 
-/* Called once from the loop, after the last output was read; the handle and the slices end with the
- * call. Output that a surviving grandchild holds open is waited for one second at most. */
+/* Called once from the loop, after the last output was read. The handle and the slices are invalid
+ * after the call. If a grandchild keeps the output open, the call comes at most one second after
+ * the child's end. */
 typedef void os_child_exit_fn(void *context, const struct os_child_result *result);
 
 /* `child` may be NULL when the caller wants no handle; on_exit may be NULL too. */
@@ -91,8 +93,8 @@ enum ppn_error os_child_spawn(struct os_loop *loop, const struct os_child_config
                               os_child_exit_fn *on_exit, void *context, struct os_child **child,
                               struct ppn_failure *failure) PPN_CHECK;
 
-/* Watches a process that is not our child (an earlier daemon started it). Takes the pidfd over.
- * The result has no exit code: its exit_code is -1 and signal 0. */
+/* Watches a process that is not our child (an earlier daemon started it). Takes ownership of the
+ * pidfd. The result has no exit code: its exit_code is -1 and signal 0. */
 enum ppn_error os_child_adopt(struct os_loop *loop, pid_t pid, int pidfd, os_child_exit_fn *on_exit,
                               void *context, struct os_child **child,
                               struct ppn_failure *failure) PPN_CHECK;
@@ -113,8 +115,9 @@ void os_child_kill(struct os_child *child);
 enum ppn_error os_process_open(pid_t pid, uint64_t start_ticks, int *pidfd) PPN_CHECK;
 enum ppn_error os_process_start_ticks(pid_t pid, uint64_t *start_ticks) PPN_CHECK;
 
-/* Runs a child to its end on this thread: for start-up, tools, worker threads and tests, never on
- * the running loop. Without a time-out in the config, 30 s. Free the result. Any thread. */
+/* Runs a child and blocks until it ends. It is for start-up, tools, worker threads and tests. Any
+ * thread may call it, but never from the running loop. The default timeout is 30 s. The caller
+ * frees the result. */
 enum ppn_error os_child_run_sync(const struct os_child_config *config,
                                  struct os_child_result *result,
                                  struct ppn_failure *failure) PPN_CHECK;

@@ -16,8 +16,8 @@
 #include "base/assert.h"
 #include "os/os_file.h"
 
-/* Descriptors that the child keeps are first copied above this number, so that no copy to its final
- * number can hit another one's source. */
+/* Descriptors that the child keeps are first copied above this number, so that moving one to its
+ * final number cannot overwrite another one. */
 enum { FD_NUMBER_MAX = OS_CHILD_FD_NUMBER_MAX, CAPABILITY_MAX = 64 };
 
 static const char default_path[] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -94,7 +94,7 @@ static void reset_signals(void)
     struct sigaction action = {.sa_handler = SIG_DFL};
     sigset_t none;
     for (int number = 1; number < NSIG; number++)
-        sigaction(number, &action, NULL); /* SIGKILL and SIGSTOP refuse, rightly */
+        sigaction(number, &action, NULL); /* fails for SIGKILL and SIGSTOP; that is harmless */
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
@@ -154,7 +154,7 @@ static bool drop_bounding_set(void)
     return true;
 }
 
-/* The folder of the program, opened while we may still enter it. */
+/* Opens the program's directory before the change of user, which may take away the access. */
 static int open_folder(const char *program)
 {
     char folder[OS_PATH_MAX];
@@ -189,7 +189,7 @@ _Noreturn void os_exec_run(const struct os_exec_plan *const_plan)
     int folder = config->set_user ? open_folder(plan.program) : -1;
     if (config->set_user && !become_user(config))
         give_up(plan.status, STAGE_USER);
-    /* After the change of the user, which resets it. */
+    /* This must follow the change of user, because that resets the signal. */
     if (config->ends_with_us && prctl(PR_SET_PDEATHSIG, SIGTERM, 0, 0, 0) != 0)
         give_up(plan.status, STAGE_PRIVILEGES);
     if (config->no_new_privileges && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
@@ -198,7 +198,8 @@ _Noreturn void os_exec_run(const struct os_exec_plan *const_plan)
         config->environment ? (char *const *)(uintptr_t)config->environment : default_environment;
     char *const *argv = (char *const *)(uintptr_t)config->argv;
     execve(plan.program, argv, environment);
-    /* A program built below a home directory: its user may run it, and not walk the path to it. */
+    /* The new user may be allowed to run the program but not to search its path, for example below
+     * a home directory. */
     if (errno == EACCES && folder >= 0)
         execveat(folder, strrchr(plan.program, '/') + 1, argv, environment, 0);
     give_up(plan.status, STAGE_EXEC);

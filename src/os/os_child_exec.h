@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What happens between fork and exec. Between the two only async-signal-safe calls are allowed,
- * since other threads may have held any lock, so everything is prepared before the fork. */
+/* The code between fork and exec. Only async-signal-safe calls are allowed there, because another
+ * thread may have held a lock at the fork. So everything is prepared before the fork. */
 
 #include "os/os_child.h"
 

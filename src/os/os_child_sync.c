@@ -93,7 +93,7 @@ enum ppn_error os_process_open(pid_t pid, uint64_t start_ticks, int *pidfd)
     *pidfd = pidfd_open(pid, 0);
     if (*pidfd < 0)
         return os_errno(errno);
-    /* Looked at after the open: the descriptor now holds this very process. */
+    /* Check the start time after the open, so that the pidfd surely refers to the same process. */
     enum ppn_error error = os_process_start_ticks(pid, &ticks);
     if (error == PPN_OK && ticks != start_ticks)
         error = PPN_ERROR_NOT_FOUND;

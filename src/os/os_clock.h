@@ -8,5 +8,5 @@
 struct ppn_instant os_clock_monotonic(void);
 /* Like monotonic, but goes on while the machine sleeps. */
 struct ppn_instant os_clock_boottime(void);
-/* For people, leases and invites only: it jumps. */
+/* The wall clock can jump. Use it only for display, leases and invites. */
 struct ppn_wall os_clock_wall(void);

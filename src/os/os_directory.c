@@ -10,7 +10,7 @@
 #include "base/assert.h"
 #include "os/os_file.h"
 
-/* Directories nested deeper than this are not ours, and are refused rather than followed. */
+/* PPN never nests directories deeper than this, so it refuses to remove deeper ones. */
 enum { REMOVE_DEPTH_MAX = 32 };
 
 static enum ppn_error fail_path(struct ppn_failure *failure, const char *verb, const char *path)
@@ -86,7 +86,7 @@ enum ppn_error os_directory_each(const char *path, os_directory_fn *fn, void *co
 
 static bool remove_entry(int parent, const char *name, dev_t device, int depth);
 
-/* Empties the directory behind fd (taken over). Recursion is bounded by REMOVE_DEPTH_MAX. */
+/* Empties the directory `fd` and closes `fd`. Recursion is bounded by REMOVE_DEPTH_MAX. */
 static bool empty(int fd, dev_t device, int depth)
 {
     DIR *directory = fdopendir(fd);

@@ -231,7 +231,7 @@ enum ppn_error os_file_replace(const char *path, struct ppn_slice bytes, mode_t 
     return sync_parent(path, failure);
 }
 
-/* Over what is there, so that its blocks are used again. */
+/* Overwrites the file in place, so that its blocks are used again. */
 static enum ppn_error write_over(const char *path, struct ppn_slice bytes, mode_t mode,
                                  struct ppn_failure *failure)
 {
@@ -258,7 +258,7 @@ enum ppn_error os_file_exchange(const char *path, const char *other, struct ppn_
     bool first = errno == ENOENT;
     if (!first && errno != EINVAL && errno != ENOSYS)
         return fail_path(failure, "replace", path);
-    /* The first one, or a file system that cannot exchange names. */
+    /* The file does not exist yet, or the file system cannot exchange names. */
     if (rename(other, path) != 0)
         return fail_path(failure, "replace", path);
     error = write_over(other, bytes, mode, failure);
@@ -334,7 +334,7 @@ enum ppn_error os_file_lock(const char *path, int *out, struct ppn_failure *fail
     }
     int size = snprintf(owner, sizeof owner, "%ld\n", (long)getpid());
     PPN_ASSERT(size > 0);
-    /* The pid only helps people; a full disk must not keep the daemon from starting. */
+    /* The pid is only for error messages; a full disk must not keep the daemon from starting. */
     if (ftruncate(fd, 0) == 0 && pwrite(fd, owner, (size_t)size, 0) < 0)
         errno = 0;
     *out = fd;

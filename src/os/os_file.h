@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Files, plainly and safely. Callable from any thread; may block, so big or synced ones belong in a
- * worker. Failures name the path and the cause. */
+/* File operations. Any thread may call them. They may block, so use a worker for large files and
+ * for fsync. A failure names the path and the cause. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,21 +18,22 @@ enum { OS_PATH_MAX = 4096 };
 enum ppn_error os_path_join(char *path, size_t capacity, const char *directory,
                             const char *name) PPN_CHECK;
 
-/* The whole file, at most `max` bytes (more is TOO_BIG), NUL-terminated after *size. Free *bytes.
- * Also for /proc and /sys, whose sizes are not known before. */
+/* Reads the whole file and adds a NUL, which *size does not count. TOO_BIG: more than `max` bytes.
+ * The caller frees *bytes. It also works for /proc and /sys, where sizes are not known in
+ * advance. */
 enum ppn_error os_file_read(const char *path, size_t max, uint8_t **bytes, size_t *size,
                             struct ppn_failure *failure) PPN_CHECK;
-/* Into a caller's buffer, NUL-terminated, one trailing newline removed; TOO_BIG when it does not
- * fit. */
+/* Reads the file into the caller's buffer, removes one trailing newline and adds a NUL. TOO_BIG: it
+ * does not fit. */
 enum ppn_error os_file_read_text(const char *path, char *text, size_t capacity) PPN_CHECK;
 
 /* Atomic replace: a temporary file beside it, fsync, rename, fsync of the directory. mode 0600 for
  * secrets. The old content survives any failure. */
 enum ppn_error os_file_replace(const char *path, struct ppn_slice bytes, mode_t mode,
                                struct ppn_failure *failure) PPN_CHECK;
-/* The same for a small file that must be written on a full disk too. The file `other` beside it has
- * the content before this one: the new content is written over it, which needs no free space, and
- * then the two change places at once. */
+/* Atomic replace of a small file that also works on a full disk. The file `other`, in the same
+ * directory, holds the previous version. The new content overwrites `other`, which needs no free
+ * space. Then the two names are exchanged atomically. */
 enum ppn_error os_file_exchange(const char *path, const char *other, struct ppn_slice bytes,
                                 mode_t mode, struct ppn_failure *failure) PPN_CHECK;
 /* A plain write(2) to an existing file, for /proc, /sys and cgroups. */
@@ -40,30 +41,30 @@ enum ppn_error os_file_write_control(const char *path, const char *text,
                                      struct ppn_failure *failure) PPN_CHECK;
 
 bool os_file_exists(const char *path);
-/* Removing what is not there succeeds. */
+/* Succeeds also if the file does not exist. */
 enum ppn_error os_file_remove(const char *path, struct ppn_failure *failure) PPN_CHECK;
 
-/* Makes a directory (parents must exist) or sets the mode of ours; a symlink, another owner or
- * something that is no directory is an error. */
+/* Creates a directory, or sets its mode if it exists. The parents must exist. It fails if the path
+ * is a symlink, has another owner, or is not a directory. */
 enum ppn_error os_directory_make(const char *path, mode_t mode,
                                  struct ppn_failure *failure) PPN_CHECK;
-/* The same with missing parents made 0755. */
+/* The same, but it creates missing parents with mode 0755. */
 enum ppn_error os_directory_make_all(const char *path, mode_t mode,
                                      struct ppn_failure *failure) PPN_CHECK;
 /* fsync of a directory, so that names made or removed in it survive a power cut. */
 enum ppn_error os_directory_sync(const char *path, struct ppn_failure *failure) PPN_CHECK;
-/* Each name but "." and ".."; return false to stop. Order is the file system's. */
+/* Called for each name except "." and "..", in the file system's order. Return false to stop. */
 typedef bool os_directory_fn(void *context, const char *name);
 enum ppn_error os_directory_each(const char *path, os_directory_fn *fn, void *context,
                                  struct ppn_failure *failure) PPN_CHECK;
-/* Removes directory/name and all beneath, never following a symlink nor leaving the directory or
- * its file system. `name` is one path component. What is not there counts as removed. */
+/* Removes directory/name recursively. It never follows a symlink and never leaves the directory or
+ * its file system. `name` is one path component. Succeeds also if `name` does not exist. */
 enum ppn_error os_directory_remove(const char *directory, const char *name,
                                    struct ppn_failure *failure) PPN_CHECK;
 
-/* Opens a relative path beneath a directory, through no symlink and over no "..": for names that
- * came from elsewhere (openat2 RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS). flags as open(2);
- * O_CLOEXEC is added. */
+/* Opens a relative path inside a directory. The path may not contain a symlink or leave the
+ * directory. Use it for untrusted names (openat2 RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS). flags as
+ * open(2); O_CLOEXEC is added. */
 enum ppn_error os_file_open_beneath(const char *directory, const char *path, int flags, mode_t mode,
                                     int *fd, struct ppn_failure *failure) PPN_CHECK;
 

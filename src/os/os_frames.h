@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Frames over a stream: a 4-byte big-endian length (of what follows), then 1..PPN_FRAME_MAX bytes.
- * A length of zero or over the limit ends the connection (PPN_ERROR_INVALID, PPN_ERROR_TOO_BIG).
- * Life and callback rules are those of os_stream. */
+/* Frames over a stream: a 4-byte big-endian length of the payload, then the payload of
+ * 1..PPN_FRAME_MAX bytes. A length of zero or over the limit ends the connection
+ * (PPN_ERROR_INVALID, PPN_ERROR_TOO_BIG). The rules for lifetime and callbacks are those of
+ * os_stream. */
 
 #include "os/os_stream.h"
 
@@ -13,7 +14,7 @@ struct os_frames;
 
 struct os_frames_handler {
     void (*on_connect)(void *context);                         /* outgoing only; may be NULL */
-    void (*on_frame)(void *context, struct ppn_slice payload); /* payload lives in the call */
+    void (*on_frame)(void *context, struct ppn_slice payload); /* valid during the call */
     void (*on_drain)(void *context);                           /* may be NULL */
     void (*on_close)(void *context, enum ppn_error reason, const char *text);
 };
@@ -23,15 +24,14 @@ struct os_frames_config {
     void *context;
     struct ppn_duration connect_timeout;
     struct ppn_duration idle_timeout;
-    size_t write_max; /* 0: OS_STREAM_WRITE_MAX */
-    uint32_t
-        frame_max; /* of received frames, before the peer has proven who it is; 0: PPN_FRAME_MAX */
+    size_t write_max;   /* 0: OS_STREAM_WRITE_MAX */
+    uint32_t frame_max; /* limit for frames from a peer not yet authenticated; 0: PPN_FRAME_MAX */
 };
 
 enum ppn_error os_frames_connect(struct os_loop *loop, const struct os_stream_target *target,
                                  const struct os_frames_config *config, struct os_frames **frames,
                                  struct ppn_failure *failure) PPN_CHECK;
-/* Takes a connected socket over, at failure too. */
+/* Takes ownership of a connected socket, even on failure. */
 enum ppn_error os_frames_adopt(struct os_loop *loop, int fd, const struct os_frames_config *config,
                                struct os_frames **frames, struct ppn_failure *failure) PPN_CHECK;
 

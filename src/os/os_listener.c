@@ -16,7 +16,8 @@
 enum {
     BACKLOG = 1024, /* clients that wait while the loop is busy; the kernel may allow fewer */
     ACCEPTS_A_ROUND = 16,
-    /* Out of descriptors, accept fails at once and for ever while the socket stays readable. */
+    /* The pause when no descriptor is free. Without it the loop would spin, because accept fails at
+     * once and the socket stays readable. */
     BACK_OFF_MS = 200
 };
 
@@ -82,8 +83,7 @@ static void on_ready(void *context, unsigned ready)
         watch(listener);
 }
 
-/* Whether somebody answers on a UNIX socket; only a socket that nobody answers on may be replaced.
- */
+/* Removes an old UNIX socket file, but only if no process listens on it. */
 static enum ppn_error clear_stale(const char *path, const struct sockaddr_un *address,
                                   struct ppn_failure *failure)
 {
@@ -117,7 +117,7 @@ enum ppn_error os_listen_unix(const char *path, mode_t mode, gid_t group, int *o
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return ppn_fail(failure, os_errno(errno), "cannot make a socket: %s", strerror(errno));
-    /* Nobody can connect before listen, so the mode set after bind leaves no gap. */
+    /* It is safe to set the mode after bind, because nobody can connect before listen. */
     if (bind(fd, (struct sockaddr *)&address, sizeof address) != 0 || chmod(path, mode) != 0 ||
         (group != (gid_t)-1 && lchown(path, (uid_t)-1, group) != 0) || listen(fd, BACKLOG) != 0) {
         int number = errno;

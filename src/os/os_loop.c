@@ -24,7 +24,7 @@ struct os_loop {
     struct ev_loop *ev;
     ev_check wake_up;
     ev_prepare sleep;
-    ev_idle busy; /* active while closures wait, so that the loop does not sleep on them */
+    ev_idle busy; /* active while closures wait, so that the loop does not sleep */
     ev_signal signal_watchers[SIGNAL_COUNT];
     os_signal_fn *signal_fn;
     void *signal_context;
@@ -72,8 +72,8 @@ static void on_busy(struct ev_loop *ev, ev_idle *watcher, int events)
     (void)events;
 }
 
-/* Runs what was posted before this call; what closures post themselves stays for the next round.
- * False when there was none. */
+/* Runs the closures that were deferred before this call. Closures that they defer wait for the next
+ * round. False: there were none. */
 static bool run_closures(struct os_loop *loop)
 {
     struct os_closure *head = &loop->closures;
@@ -102,7 +102,7 @@ static void on_sleep(struct ev_loop *ev, ev_prepare *watcher, int events)
     bool ran = run_closures(loop);
     for (uint32_t i = 0; i < loop->hook_count; i++)
         loop->hooks[i].fn(loop->hooks[i].context);
-    /* A single turn in which closures ran does not sleep on top of them. */
+    /* os_loop_turn must return without sleeping if closures ran. */
     if (loop->closures.next == &loop->closures && !(ran && loop->turning))
         ev_idle_stop(ev, &loop->busy);
 }
@@ -237,7 +237,7 @@ static void on_timer(struct ev_loop *ev, ev_timer *watcher, int events)
     (void)ev;
     (void)events;
     struct os_timer *timer = watcher->data;
-    /* libev reads the clock at another moment than we do; never tell a core too early. */
+    /* libev reads the clock at another moment than os_now. The timer must not fire early. */
     if (!ppn_due(timer->at, timer->loop->now)) {
         timer_start(timer);
         return;

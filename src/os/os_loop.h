@@ -2,11 +2,12 @@
 #pragma once
 
 /* The event loop of a process: timers, descriptors, signals, deferred closures. One thread runs it,
- * and every function of src/os is called from that thread unless its header says otherwise.
- * libev sits behind it (environment ignored) and shows nowhere outside src/os.
+ * and every function of src/os is called from that thread unless its header says otherwise. It uses
+ * libev, ignores libev's environment variables, and hides libev from all code outside src/os.
  *
- * Timers, watchers and closures are embedded in whatever owns them: starting one allocates nothing
- * and cannot fail. Their memory must be zero or initialised, and stopped before it is freed. */
+ * Timers, watchers and closures are embedded in their owner's struct, so starting one allocates
+ * nothing and cannot fail. Their memory must be zero or initialised. Stop them before you free
+ * it. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,13 +24,13 @@ enum ppn_error os_loop_open(struct os_loop **loop, struct ppn_failure *failure) 
 /* Everything that was started on it must have been stopped or closed before. NULL is allowed. */
 void os_loop_close(struct os_loop *loop);
 
-/* Runs until os_loop_stop, or until nothing is left that could ever happen. */
+/* Runs until os_loop_stop, or until there is nothing left to wait for. */
 void os_loop_run(struct os_loop *loop);
-/* Ends os_loop_run after the present callbacks; callable from any of them. Before os_loop_run: that
- * returns at once, so that a start that failed is not run. */
+/* Ends os_loop_run after the present callbacks; any callback may call it. If it is called before
+ * os_loop_run, that function returns at once. So the loop does not run after a failed start. */
 void os_loop_stop(struct os_loop *loop);
-/* One round: waits until something happens (a posted closure is something), handles all that is
- * ready, returns. For tests and start-up. */
+/* Runs one round: waits for an event or a deferred closure, handles all ready events, and returns.
+ * For tests and start-up. */
 void os_loop_turn(struct os_loop *loop);
 
 /* CLOCK_MONOTONIC as read once at this wake-up; the same for all callbacks of the round. */
@@ -40,13 +41,13 @@ struct ppn_instant os_now(const struct os_loop *loop);
 struct ppn_duration os_suspend_gap(struct os_loop *loop);
 
 /* One callback for SIGTERM, SIGINT and SIGHUP, called in the loop, not in a signal handler.
- * `number` is the signal. Without it those signals act as the system says. */
+ * `number` is the signal. Without it those signals have their default action. */
 typedef void os_signal_fn(void *context, int number);
 void os_loop_on_signal(struct os_loop *loop, os_signal_fn *fn, void *context);
 
 /* Hooks called in the order of registration each time before the loop sleeps, so that a shell can
- * flush what the round produced and rearm one timer to its earliest deadline. At most
- * OS_HOOKS_MAX; they stay for the life of the loop. */
+ * flush the output of the round and rearm one timer to its earliest deadline. At most OS_HOOKS_MAX;
+ * they stay for the life of the loop. */
 enum { OS_HOOKS_MAX = 8 };
 void os_loop_before_sleep(struct os_loop *loop, os_fn *fn, void *context);
 
@@ -66,8 +67,9 @@ void os_timer_after(struct os_timer *timer, struct ppn_duration delay);
 void os_timer_stop(struct os_timer *timer);
 bool os_timer_armed(const struct os_timer *timer);
 
-/* Readiness of any descriptor, an epoll descriptor included (libmicrohttpd's). Level-triggered.
- * The descriptor stays the caller's: stop first, then close it. */
+/* Watches whether a descriptor is ready, level-triggered. It may be an epoll descriptor
+ * (libmicrohttpd has one). The caller still owns the descriptor, and must stop the watcher before
+ * closing it. */
 enum { OS_READABLE = 1, OS_WRITABLE = 2 };
 typedef void os_io_fn(void *context, unsigned ready);
 struct os_io {
@@ -82,8 +84,9 @@ void os_io_init(struct os_io *io, struct os_loop *loop, int fd, os_io_fn *fn, vo
 void os_io_want(struct os_io *io, unsigned wanted);
 void os_io_stop(struct os_io *io);
 
-/* A closure run once, before the loop sleeps next; posting a posted one changes nothing. One posted
- * from a closure runs in the next round, so that a chain cannot starve the sockets. */
+/* A deferred call. It runs once, before the loop sleeps again. Deferring a closure that already
+ * waits changes nothing. A closure that another closure defers runs in the next round, so that a
+ * chain of closures cannot block the sockets. */
 struct os_closure {
     os_fn *fn;
     void *context;

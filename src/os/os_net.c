@@ -126,7 +126,7 @@ static bool has(const char *interface, const char *what, char *path, size_t capa
     return size > 0 && (size_t)size < capacity && os_file_exists(path);
 }
 
-/* Goes on to the next one, from a port that is a VM's. */
+/* Stops at the first port that has a hardware device. This skips the ports of VMs. */
 static bool take_member(void *context, const char *name)
 {
     char path[128];
@@ -150,7 +150,7 @@ enum ppn_link os_net_link(const char *interface)
     if (has(interface, "wireless", path, sizeof path) ||
         has(interface, "phy80211", path, sizeof path))
         return PPN_LINK_WIFI;
-    /* Only what has a device behind it is a cable; tunnels and taps are not. */
+    /* Only an interface with a hardware device counts as cable. Tunnels and taps have none. */
     if (has(interface, "device", path, sizeof path) && has(interface, "type", path, sizeof path) &&
         os_file_read_text(path, type, sizeof type) == PPN_OK && strcmp(type, "1") == 0)
         return PPN_LINK_CABLE;
@@ -232,10 +232,10 @@ enum ppn_error os_net_apply(struct os_loop *loop, const struct os_net_change *ch
     const char *set_link[] = {
         "ip", "link", "set", "dev", apply->interface, change->remove ? "down" : "up", NULL};
     const char *const *argv = set_link;
-    /* `replace` succeeds where the address is already there; without duplicate address detection
-     * it can be bound to at once, and nobody else in the mesh can have it. */
+    /* `replace` also succeeds if the address exists. Without duplicate address detection, a socket
+     * can bind to it at once. No other member can have the same address. */
     const char *add[] = {"ip", "address", "replace", prefix, "dev", apply->interface, NULL, NULL};
-    static const char *const nothing[] = {"true", NULL}; /* it is as wanted already */
+    static const char *const nothing[] = {"true", NULL}; /* there is nothing to change */
     const char *remove[] = {"ip", "address", "delete", prefix, "dev", apply->interface, NULL};
     if (change->address) {
         os_address_text(change->address, text);

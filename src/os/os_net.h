@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The machine's own network: addresses, default route, changes, and the few changes that a mesh
- * needs (through the `ip` tool, in a child). */
+/* Reads the machine's addresses and default routes, and watches them for changes. It also makes the
+ * few changes that PPN needs, through netlink or the `ip` tool. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -40,44 +40,46 @@ struct os_net_networks {
     struct os_net_network list[OS_NET_NETWORKS_MAX];
 };
 
-/* The addresses of all interfaces but loopback, and the routes of the main table; of more than fit
- * the first. What cannot be read is left out. */
+/* Lists the networks of all interfaces except loopback, and the routes of the main table. Entries
+ * that do not fit or cannot be read are left out. */
 void os_net_ipv4_networks(struct os_net_networks *networks);
 
 /* The interface of the main table's default route (IPv4 first, then IPv6), "" when there is none. */
 void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1]);
-/* Where packets to the internet leave: the same, unless a VPN takes all of IPv4. */
+/* The interface for packets to the internet. It is the LAN interface, unless a VPN takes all IPv4
+ * traffic. */
 void os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1]);
 
-/* How this machine sends to what is far. */
+/* A default route of this machine. */
 struct os_net_route {
     char interface[OS_INTERFACE_NAME_MAX + 1]; /* "": no default route of the family */
-    uint8_t gateway[16];      /* IPv4 mapped; zeros: none, the far is on the link */
-    uint8_t source[16];       /* the address that the kernel prefers for it */
-    uint32_t carrier_changes; /* of the interface, since it is there */
+    uint8_t gateway[16];                       /* IPv4 mapped; zeros: the route has no gateway */
+    uint8_t source[16];                        /* the source address that the kernel prefers */
+    uint32_t carrier_changes;                  /* since the interface was created */
 };
 struct os_net_routes {
     struct os_net_route ipv4, ipv6;
 };
-/* Both default routes, those of the lowest metric. What is not known is zero, and there is no
- * padding: two of them may be compared byte by byte. */
+/* Reads the default route with the lowest metric for each family. Unknown fields are zero and there
+ * is no padding, so two results may be compared byte by byte. */
 void os_net_default_routes(struct os_net_routes *routes);
 
-/* Wi-Fi, cable or unknown, by /sys/class/net. Bridges and bonds count as their first member, without
- * those of VMs. */
+/* Wi-Fi, cable or unknown, by /sys/class/net. A bridge or bond has the type of its first port that
+ * does not belong to a VM. */
 enum ppn_link os_net_link(const char *interface);
 bool os_net_interface_exists(const char *interface);
 /* 1..15 of [a-zA-Z0-9_.-], not "." or "..", not starting with '-'. */
 bool os_net_interface_name_valid(const char *interface);
 
-/* Whether an interface that exists has this address, and a route of its own to the network of
- * prefix_bits (of the family) around another one of that family: other software takes them away. True
- * when the kernel's tables cannot be read. */
+/* Whether an existing interface still has `address` and a route to network/prefix_bits. Other
+ * software sometimes removes them. Both addresses have the same family, and prefix_bits counts in
+ * that family. True also when the kernel's tables cannot be read. */
 bool os_net_holds(const char *interface, const uint8_t address[static 16],
                   const uint8_t network[static 16], uint8_t prefix_bits);
 
-/* Puts the address of one machine, a route to it, or its hardware address on an interface. It is
- * there when the call returns, and replaces what was there for this address. No duplicate detection. */
+/* These add a single address, a route to it, or a neighbour entry for it to an interface. The
+ * change is complete when the call returns, and replaces an earlier entry for this address. There
+ * is no duplicate address detection. */
 enum ppn_error os_net_put_address(const char *interface, const uint8_t address[static 16]);
 enum ppn_error os_net_put_route(const char *interface, const uint8_t address[static 16]);
 enum ppn_error os_net_put_neighbour(const char *interface, const uint8_t address[static 16],
@@ -91,15 +93,15 @@ struct os_net_rule {
     uint8_t protocol;       /* says whose rule it is */
     uint32_t priority;      /* the lowest comes first */
 };
-/* Puts it, or takes it away. Doing what is already so succeeds. */
+/* Adds or removes the rule. Succeeds also if there is nothing to change. */
 enum ppn_error os_net_set_rule(const struct os_net_rule *rule, bool wanted);
 
-/* An interface with a hardware address of its own on the cable of another one (macvlan), down. It goes
- * when that one goes. */
+/* Creates a macvlan interface with its own hardware address on the interface `below`. It is down at
+ * first. The kernel removes it together with `below`. */
 enum ppn_error os_net_put_card(const char *name, const char *below, const uint8_t mac[static 6]);
-/* Sends everything that comes in on one interface out on another; this machine takes none of it. */
+/* Sends all packets that arrive on `from` out through `to`. This machine does not process them. */
 enum ppn_error os_net_redirect(const char *from, const char *to);
-/* Up, and for all multicast groups. */
+/* Brings the interface up and lets it receive all multicast groups. */
 enum ppn_error os_net_up(const char *name);
 enum ppn_error os_net_remove(const char *name);
 
@@ -110,8 +112,9 @@ enum ppn_error os_net_watch_open(struct os_loop *loop, os_fn *on_change, void *c
                                  struct ppn_failure *failure) PPN_CHECK;
 void os_net_watch_close(struct os_net_watch *watch);
 
-/* Asynchronous changes; done once, from the loop, failure NULL at success. Doing what is already so
- * succeeds. prefix_bits as above. The call itself fails only when no child can be made. */
+/* Makes a change asynchronously. The loop calls `done` once; `failure` is NULL on success. It
+ * succeeds also if there is nothing to change. prefix_bits counts in the address's family. The call
+ * itself fails only for an invalid interface name, or when the child cannot be started. */
 typedef void os_net_done_fn(void *context, const struct ppn_failure *failure);
 struct os_net_change {
     const char *interface;

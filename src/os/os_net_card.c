@@ -50,7 +50,7 @@ enum ppn_error os_net_up(const char *name)
     return os_net_message_send(&message);
 }
 
-/* The queue for what comes in, and a filter without a condition, whose action sends it on. */
+/* Adds an ingress qdisc and a filter that redirects every packet. */
 enum ppn_error os_net_redirect(const char *from, const char *to)
 {
     struct tcmsg traffic = {.tcm_ifindex = (int)if_nametoindex(from),

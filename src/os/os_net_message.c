@@ -17,7 +17,7 @@ struct os_net_message os_net_message(uint16_t type, size_t body)
                    .nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE}};
 }
 
-/* After the body comes each attribute, all aligned. */
+/* The attributes follow the body, and each is aligned. */
 void os_net_message_add(struct os_net_message *message, uint16_t type, const void *value,
                         size_t size)
 {

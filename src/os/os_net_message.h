@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Changes of the machine's network through rtnetlink: a tool in a child would take some milliseconds
- * for each, and an interface of a VM is off until all are done. For os_net_*.c alone. */
+/* Changes the machine's network through rtnetlink. A child process would take some milliseconds per
+ * change, and a VM's interface is down until all changes are done. For os_net_*.c only. */
 
 #include <linux/fib_rules.h>
 #include <linux/if_addr.h>
@@ -27,12 +27,13 @@ struct os_net_message {
     uint8_t attributes[256];
 };
 
-/* One that makes or replaces; body: the size of its part of the union. */
+/* Begins a message that creates or replaces an object. body: the size of its member of the
+ * union. */
 struct os_net_message os_net_message(uint16_t type, size_t body);
 void os_net_message_add(struct os_net_message *message, uint16_t type, const void *value,
                         size_t size);
-/* What is added between the two calls is inside of this attribute. */
+/* Attributes that are added between these two calls are nested in this attribute. */
 size_t os_net_message_open(struct os_net_message *message, uint16_t type);
 void os_net_message_close(struct os_net_message *message, size_t opened);
-/* It is done when this returns. */
+/* The change is complete when this returns. */
 enum ppn_error os_net_message_send(const struct os_net_message *message);

@@ -21,12 +21,12 @@
 enum {
     ROUTES_TEXT_MAX = 256 * 1024,
     ROUTE_ANSWER_MAX = 1024,
-    DEFAULT_BITS_MAX = 1 /* some VPNs put two halves in the place of a default route */
+    DEFAULT_BITS_MAX = 1 /* some VPNs use two /1 routes instead of a default route */
 };
 
 static const uint8_t far4[16] = {[10] = 0xff, 0xff, 192, 0, 2, 1}; /* RFC 5737 */
 
-/* Calls fn for each line of a table of /proc/net; for none, and false, when it cannot be read. */
+/* Calls fn for each line of a table in /proc/net. False: the table cannot be read. */
 static bool each_line(const char *path, void (*fn)(void *context, const char *line), void *context)
 {
     uint8_t *bytes;
@@ -49,7 +49,8 @@ struct best_route {
     struct os_net_route route;
 };
 
-/* Of equal ones the first counts: the kernel's own order, which stays while nothing changes. */
+/* Among routes with the same metric the first one wins. The kernel's order is stable while the
+ * routes do not change. */
 static bool consider(struct best_route *best, unsigned metric, const char *interface)
 {
     if ((best->route.interface[0] && metric >= best->metric) || strcmp(interface, "lo") == 0)
@@ -73,7 +74,7 @@ static void route4_line(void *context, const char *line)
     if (gateway == 0)
         return;
     memset(best->route.gateway + 10, 0xff, 2);
-    memcpy(best->route.gateway + 12, &gateway, 4); /* the table shows it as it lies in memory */
+    memcpy(best->route.gateway + 12, &gateway, 4); /* already in network byte order */
 }
 
 static void route6_line(void *context, const char *line)
@@ -90,8 +91,8 @@ static void route6_line(void *context, const char *line)
     memcpy(best->route.gateway, bytes, sizeof bytes);
 }
 
-/* The address from which the kernel would send to a far one: connecting a datagram socket asks the
- * routing table, and sends nothing. */
+/* Finds the source address for packets to the internet. Connecting a datagram socket only looks up
+ * the route and sends nothing. */
 static void find_source(struct os_net_route *route, bool ipv4)
 {
     struct ppn_endpoint endpoint = {.port = 9};
@@ -115,7 +116,7 @@ struct link_query {
     struct ifinfomsg link;
 };
 
-/* A number among the attributes of an answer of this type, behind its body; 0 if it has none. */
+/* Reads the 32-bit attribute `wanted` from a netlink answer of this type. 0: it is missing. */
 static uint32_t number_in(const uint8_t *bytes, size_t size, uint16_t type, size_t body,
                           uint16_t wanted)
 {
@@ -143,7 +144,8 @@ static uint32_t number_in(const uint8_t *bytes, size_t size, uint16_t type, size
     return 0;
 }
 
-/* The size of the answer, or 0. The kernel answers within the call that asks; nothing is waited for. */
+/* Sends a netlink query and returns the size of the answer, or 0. It never waits, because the
+ * kernel answers before send returns. */
 static size_t ask(const void *query, size_t size, uint8_t *answer, size_t capacity)
 {
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
@@ -156,8 +158,9 @@ static size_t ask(const void *query, size_t size, uint8_t *answer, size_t capaci
     return got > 0 ? (size_t)got : 0;
 }
 
-/* A cable pulled and put into another socket, a Wi-Fi left for another of the same addresses: only
- * the kernel's count of it shows that. Asked by netlink, for /sys may show another namespace. */
+/* The machine may move to another cable or Wi-Fi network and keep its addresses. Only the kernel's
+ * count of carrier changes shows this. It is read by netlink, because /sys may show another
+ * namespace. */
 static void count_carrier(struct os_net_route *route)
 {
     uint8_t answer[16384];
@@ -196,7 +199,7 @@ void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
     memcpy(name, best.route.interface, sizeof best.route.interface);
 }
 
-/* /proc shows the main table alone, so this asks which route the kernel takes to a far address. */
+/* /proc shows only the main table, so this asks the kernel for its route to an internet address. */
 void os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
 {
     uint8_t answer[ROUTE_ANSWER_MAX] = {0};
@@ -252,7 +255,7 @@ void os_net_ipv4_networks(struct os_net_networks *networks)
     (void)each_line("/proc/net/route", network_line, networks);
 }
 
-/* Looked for in a table: a network, or an address, of one interface. */
+/* A search for a network or an address of one interface in a kernel table. */
 struct held {
     const char *interface;
     uint8_t network[16];
@@ -265,8 +268,7 @@ static void held_route4(void *context, const char *line)
     struct held *held = context;
     char interface[32];
     unsigned destination, mask, wanted;
-    memcpy(&wanted, held->network + 12,
-           sizeof wanted); /* the table shows it as it lies in memory */
+    memcpy(&wanted, held->network + 12, sizeof wanted); /* the table has network byte order */
     if (sscanf(line, "%31s %x %*x %*x %*u %*u %*u %x", interface, &destination, &mask) == 3 &&
         strcmp(interface, held->interface) == 0 && destination == wanted &&
         __builtin_popcount(mask) == held->bits)

@@ -21,8 +21,8 @@ struct os_net_watch {
     void *context;
 };
 
-/* What changed does not matter: whoever is told looks at everything anew. So the messages are only
- * drained, and an overrun (ENOBUFS) is a change like any other. */
+/* The messages are discarded, because the owner reads the whole state again after any change. An
+ * overrun (ENOBUFS) counts as a change too. */
 static void on_ready(void *context, unsigned ready)
 {
     (void)ready;

@@ -105,8 +105,8 @@ void os_nft_hear(struct os_nft_view *view, const uint8_t *bytes, size_t size, bo
     }
 }
 
-/* The answer may overtake the message of the same change, so it is compared a whole period later.
- * The number wraps around. */
+/* The answer may arrive before the message of the same change, so it is compared a whole period
+ * later. The number wraps around. */
 void os_nft_doubt(struct os_nft_view *view)
 {
     if (view->asked == 0 || view->told == 0 || (int32_t)(view->asked - view->told) <= 0)
@@ -170,7 +170,7 @@ enum ppn_error os_nft_watch_open(struct os_loop *loop, const char *table, os_fn 
         return ppn_fail(failure, os_errno(number), "cannot watch the firewall for changes: %s",
                         strerror(number));
     }
-    /* A smaller buffer only costs a repair too many. */
+    /* A failure is harmless: a smaller buffer can only cause an unnecessary reload. */
     (void)setsockopt(watch->fd, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof bytes);
     watch->view.table = table;
     watch->on_change = on_change;
@@ -198,7 +198,7 @@ void os_nft_watch_loading(struct os_nft_watch *watch, char line[static OS_NFT_LI
     (void)snprintf(line, OS_NFT_LINE_MAX, "add chain inet %s %s\n", view->table, view->mark);
 }
 
-/* The kernel tells of a change before the tool that made it hears of its success. */
+/* The kernel reports a change before it answers `nft`, so the messages are here already. */
 bool os_nft_watch_loaded(struct os_nft_watch *watch)
 {
     drain(watch);
@@ -229,6 +229,6 @@ void os_nft_watch_check(struct os_nft_watch *watch)
     os_nft_doubt(&watch->view);
     if (watch->view.harmed)
         watch->on_change(watch->context);
-    /* An unanswered question is asked again the next time. */
+    /* If this fails, the next call asks again. */
     (void)!send(watch->fd, &question, sizeof question, 0);
 }

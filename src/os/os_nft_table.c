@@ -24,13 +24,13 @@ _Static_assert((int)OS_NFT_TEXT_MAX + (int)OS_NFT_LINE_MAX <= (int)OS_CHILD_STDI
 struct os_nft_table {
     struct os_loop *loop;
     struct os_nft_table_config config;
-    struct os_nft_watch *watch; /* NULL: what others do goes unnoticed */
+    struct os_nft_watch *watch; /* NULL: changes by other programs are not detected */
     struct os_timer load, check;
     struct os_closure unstarted;
     struct os_child *nft; /* while it loads the table */
     bool again;           /* an update came meanwhile */
     bool stands;
-    char *text; /* that nft was given last */
+    char *text; /* the last input of nft */
     size_t size;
     struct ppn_instant fails_since; /* PPN_NEVER: the last loading did not fail */
     struct ppn_mends mends;
@@ -45,8 +45,8 @@ static void load_after(struct os_nft_table *table, struct ppn_duration delay)
         os_timer_after(&table->load, delay);
 }
 
-/* It waits as long as loading has failed so far. The number of failures says nothing: each update
- * is tried at once, and a start brings many. */
+/* The delay equals the time since the first failure. It does not depend on the number of failures,
+ * because each update is tried at once, and there are many updates at the start. */
 static struct ppn_duration retry_after(struct os_nft_table *table)
 {
     struct ppn_instant now = os_now(table->loop);
@@ -55,7 +55,8 @@ static struct ppn_duration retry_after(struct os_nft_table *table)
     return ppn_ms(ms < RETRY_MIN_MS ? RETRY_MIN_MS : ms > RETRY_MAX_MS ? RETRY_MAX_MS : ms);
 }
 
-/* The old text may stand still, so the next one is loaded even if it equals the one that failed. */
+/* The kernel may still have the old table. So the next text is loaded even if it equals the one
+ * that failed. */
 static void failed(struct os_nft_table *table, const char *why)
 {
     struct ppn_duration wait = retry_after(table);

@@ -8,5 +8,5 @@
 
 /* For example "READY=1\nSTATUS=alone in network home". */
 void os_notify(const char *state);
-/* Whether there is one: this process is a service. */
+/* Whether $NOTIFY_SOCKET is set, which means that this process runs as a service. */
 bool os_notify_wanted(void);

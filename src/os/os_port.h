@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Whether a program of this machine takes a port. */
+/* Checks whether a program on this machine uses a port. */
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "base/error.h"
 
-/* EXISTS, with the user whose program listens there on an address that other machines reach.
- * `but`: an interface whose addresses do not matter. */
+/* EXISTS: a program listens on the port at an address that other machines can reach. The failure
+ * names its user. The addresses of the interface `but` are ignored. */
 enum ppn_error os_port_check(bool udp, uint16_t port, const char *but,
                              struct ppn_failure *failure) PPN_CHECK;

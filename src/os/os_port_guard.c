@@ -34,8 +34,8 @@ static int bpf(enum bpf_cmd command, union bpf_attr *arguments)
         .code = (operation), .dst_reg = (to), .src_reg = (from), .off = (jump), .imm = (value)     \
     }
 
-/* bind() is refused when the port is in a range, who asks is neither root nor `user`, and the
- * socket belongs to the network with this cookie. */
+/* bind() is refused when the port is in a range, the caller is neither root nor `user`, and the
+ * socket belongs to the network namespace with this cookie. */
 static uint32_t write_code(const struct os_port_range *ranges, uint32_t count, uid_t user,
                            uint64_t cookie, struct bpf_insn code[static CODE_MAX])
 {
@@ -48,7 +48,7 @@ static uint32_t write_code(const struct os_port_range *ranges, uint32_t count, u
     const struct bpf_insn rest[] = {
         CODE(BPF_JMP | BPF_JA, 0, 0, 11, 0), /* in no range: to "allowed" */
         CODE(BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_get_current_uid_gid),
-        CODE(BPF_ALU | BPF_MOV | BPF_X, BPF_REG_0, BPF_REG_0, 0, 0), /* the user's half */
+        CODE(BPF_ALU | BPF_MOV | BPF_X, BPF_REG_0, BPF_REG_0, 0, 0), /* keep only the uid */
         CODE(BPF_JMP | BPF_JEQ | BPF_K, BPF_REG_0, 0, 8, 0),
         CODE(BPF_JMP | BPF_JEQ | BPF_K, BPF_REG_0, 0, 7, (int32_t)user),
         CODE(BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_1, BPF_REG_6, 0, 0),
@@ -98,7 +98,7 @@ static int attach(enum bpf_cmd command, int group, enum bpf_attach_type type, in
     return bpf(command, &arguments);
 }
 
-/* The program with this number, when an earlier call made it; else -1. */
+/* Opens the BPF program with this id if an earlier call loaded it. Otherwise returns -1. */
 static int open_ours(uint32_t id)
 {
     struct bpf_prog_info info = {0};
@@ -118,7 +118,7 @@ static int open_ours(uint32_t id)
     return -1;
 }
 
-/* The new program is there before the old one goes: no moment is without. */
+/* Attaches the new program before it detaches the old one, so the ports are always guarded. */
 static bool replace(int group, enum bpf_attach_type type, const struct bpf_insn *code,
                     uint32_t size)
 {
@@ -154,8 +154,8 @@ static bool replace(int group, enum bpf_attach_type type, const struct bpf_insn 
     return true;
 }
 
-/* What others have reserved stays. A port that is freed again stays too: all it costs is one of
- * thousands for outgoing connections. */
+/* Adds the ranges to the kernel's reserved ports and keeps the existing entries. A freed port also
+ * stays reserved. That is harmless, because outgoing connections have thousands of others. */
 static enum ppn_error reserve(const struct os_port_range *ranges, uint32_t count,
                               struct ppn_failure *failure)
 {
@@ -201,7 +201,7 @@ enum ppn_error os_port_guard(const struct os_port_range *ranges, uint32_t count,
         return error;
     if (count > 0)
         size = write_code(ranges, count, user, cookie, code);
-    /* Version 2 beside version 1, or alone. */
+    /* The first path exists if cgroup v2 is mounted beside v1. */
     int group = open("/sys/fs/cgroup/unified", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (group < 0)
         group = open("/sys/fs/cgroup", O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Ports that only root may take, as it is by nature with those below 1024, and one user beside it:
- * nobody else binds them, and no outgoing connection gets them by chance. The kernel sees to it,
- * with a program of a few instructions at the root of the control groups. It needs no process, so
- * it also holds while the daemon is away, until the machine starts anew. */
+/* Reserves ports for root and one other user, similar to the ports below 1024. Nobody else can bind
+ * them, and no outgoing connection gets them by chance. A small BPF program in the root cgroup
+ * checks each bind. It needs no process, so it also works while the daemon is not running, until
+ * the next reboot. */
 
 #include <stdint.h>
 #include <sys/types.h>
@@ -17,8 +17,8 @@ struct os_port_range {
     uint16_t first, last; /* TCP and UDP */
 };
 
-/* Takes the place of what an earlier call guarded; none: frees all. Only in this process's network
- * namespace: containers with a network of their own are not concerned. Needs root.
- * UNSUPPORTED: a kernel without such programs; PERMISSION. */
+/* Replaces the ranges of an earlier call; count 0 frees all ports. It affects only this process's
+ * network namespace, not containers with their own network. Needs root, else PERMISSION.
+ * UNSUPPORTED: the kernel cannot run such programs. */
 enum ppn_error os_port_guard(const struct os_port_range *ranges, uint32_t count, uid_t user,
                              struct ppn_failure *failure) PPN_CHECK;

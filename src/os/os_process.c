@@ -23,8 +23,8 @@ void os_process_harden(void)
     umask(077);
 }
 
-/* Leaving the user id 0 clears every set of capabilities but the bounding one, which an exec alone
- * could draw from: no_new_privs forbids that. */
+/* Leaving user id 0 clears all capability sets except the bounding set. Only an exec could regain
+ * capabilities from that set, and no_new_privs prevents it. */
 enum ppn_error os_process_become(uid_t uid, struct ppn_failure *failure)
 {
     PPN_ASSERT(uid != 0);
@@ -88,5 +88,5 @@ uint32_t os_process_open_files(void)
     for (const struct dirent *entry = readdir(directory); entry; entry = readdir(directory))
         count += entry->d_name[0] != '.';
     closedir(directory);
-    return count - 1; /* less the directory itself */
+    return count - 1; /* without the descriptor of the directory itself */
 }

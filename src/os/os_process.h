@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a process does to itself at its start. */
+/* Settings that a process applies to itself at its start. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -13,15 +13,15 @@
 
 /* No core dumps and no ptrace by the same user, since keys are in memory; umask 077. */
 void os_process_harden(void);
-/* Becomes a user without groups and, for good, without capabilities, after what needed them was
- * opened. PERMISSION: the process goes on as it was and should end. */
+/* Changes to this user and permanently drops all groups and capabilities. Open everything that
+ * needs them first. PERMISSION: the change failed, and the process should end. */
 enum ppn_error os_process_become(uid_t uid, struct ppn_failure *failure) PPN_CHECK;
 /* Keeps a key out of swap; false when the limit (RLIMIT_MEMLOCK) forbids it, which is no error. */
 bool os_process_lock_memory(void *bytes, size_t size);
-/* Raises the soft limit of open files to the hard one, at most `wanted`; returns what it is now. */
+/* Raises the soft limit of open files to the hard one, at most `wanted`; returns the new limit. */
 uint64_t os_process_file_limit(uint64_t wanted);
-/* Where another of our programs is: beside this one, else its bare name, for PATH. name: at most 32
- * bytes. */
+/* The path of another PPN program in the directory of this one. If it is not there, the result is
+ * only its name, for a search in PATH. name: at most 32 bytes. */
 enum { OS_PROGRAM_MAX = 512 };
 void os_process_program(const char *name, char path[static OS_PROGRAM_MAX]);
 bool os_process_is_root(void);

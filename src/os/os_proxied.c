@@ -27,7 +27,7 @@ struct proxied {
     void *context;
 };
 
-/* A proxy sends all of it at once, and before anything else. */
+/* A proxy sends the whole header at once, before any other data. */
 static bool read_client(int fd, struct ppn_endpoint *client)
 {
     uint8_t header[HEADER], addresses[ADDRESSES_IPV6];

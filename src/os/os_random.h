@@ -2,7 +2,7 @@
 #pragma once
 
 /* Random bytes of the kernel (getrandom). Waits at most for the kernel's first seed after boot; any
- * other failure ends the process, because nothing sound can follow. Any thread. */
+ * other failure ends the process, because it is not safe to continue. Any thread. */
 
 #include <stddef.h>
 #include <stdint.h>

@@ -217,7 +217,7 @@ enum ppn_error os_raw_udp_send(struct os_raw_udp *raw, const struct ppn_endpoint
             return PPN_ERROR_IO;
         header.uh_sum = htons(checksum(&source, &destination.sin_addr, &header, datagram));
     } else {
-        /* A raw IPv6 socket takes the protocol for the port. */
+        /* A raw IPv6 socket reads the port field as a protocol number. */
         struct sockaddr_in6 destination;
         memcpy(&destination, &address, sizeof destination);
         destination.sin6_port = 0;

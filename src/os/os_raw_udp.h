@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* UDP datagrams from and to a port that another socket of this machine owns (WireGuard's), by raw
- * sockets: IPv4 and IPv6. Received is only what is for that port and begins with one chosen byte; a
- * classic BPF filter in the kernel sees to it, so WireGuard's own packets cost nothing here. The
- * owner of the port gets those datagrams, too, and has to ignore them. Needs CAP_NET_RAW. */
+/* Sends and receives UDP datagrams on a port that another socket (WireGuard's) owns. It uses raw
+ * sockets for IPv4 and IPv6. A classic BPF filter in the kernel passes only datagrams for that port
+ * that begin with one chosen byte. So WireGuard's own packets cost nothing here. The owner of the
+ * port also gets the chosen datagrams and must ignore them. Needs CAP_NET_RAW. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,7 +22,7 @@ struct os_raw_udp;
 struct os_raw_udp_config {
     uint16_t port;
     uint8_t first_byte;
-    os_udp_receive_fn *on_receive; /* closing the socket inside is not allowed */
+    os_udp_receive_fn *on_receive; /* must not close the socket */
     void *context;
 };
 
@@ -31,7 +31,7 @@ enum ppn_error os_raw_udp_open(struct os_loop *loop, const struct os_raw_udp_con
                                struct os_raw_udp **raw, struct ppn_failure *failure) PPN_CHECK;
 void os_raw_udp_close(struct os_raw_udp *raw);
 
-/* Never fragmented (RFC 8899 section 3): TOO_BIG when the own link cannot carry it; otherwise a
- * datagram that was not taken is PPN_ERROR_IO and lost, as in a network. */
+/* Sends without fragmentation (RFC 8899 section 3). TOO_BIG: the datagram exceeds the MTU of the
+ * local link. PPN_ERROR_IO: it was dropped for another reason. */
 enum ppn_error os_raw_udp_send(struct os_raw_udp *raw, const struct ppn_endpoint *to,
                                struct ppn_slice datagram) PPN_CHECK;

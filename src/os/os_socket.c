@@ -13,7 +13,7 @@
 #include "os/os_address.h"
 #include "os/os_file.h"
 
-/* Any user can open thousands of sockets; reading on must not take long. */
+/* Limits the time for reading /proc/net, because any user can open thousands of sockets. */
 enum { SOCKETS_READ_MAX = 10000 };
 
 static bool is_any(const struct ppn_endpoint *endpoint)
@@ -35,13 +35,13 @@ static int choose_family(const struct os_socket_config *config)
     return os_endpoint_is_ipv4(decides) ? AF_INET : AF_INET6;
 }
 
-/* "local" as /proc/net has it: each 4 bytes as a number of this machine, in hexadecimal. */
+/* `local` is an address as /proc/net prints it: 32-bit words in host byte order, in hexadecimal. */
 static bool overlaps(const char *local, const struct ppn_endpoint *bind)
 {
     char own[2 * sizeof(bind->address) + 1];
     uint32_t words[4];
     bool ipv4 = strlen(local) == 8;
-    /* The kernel lets both be open: an IPv4 socket takes nothing from one IPv6 address. */
+    /* An IPv4 socket does not conflict with a socket on a specific IPv6 address. */
     if (ipv4 && !os_endpoint_is_ipv4(bind) && !is_any(bind))
         return false;
     memcpy(words, bind->address, sizeof(words));
@@ -51,7 +51,8 @@ static bool overlaps(const char *local, const struct ppn_endpoint *bind)
            strcmp(local, ipv4 ? own + 24 : own) == 0;
 }
 
-/* Which program it is, the kernel tells only who may debug it; the daemon may not. */
+/* Finds only the user. Finding the program needs the permission to debug it, which the daemon
+ * lacks. */
 static bool find_user(const char *path, int type, const struct ppn_endpoint *bind, uid_t *user)
 {
     char line[512], local[33];

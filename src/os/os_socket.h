@@ -20,13 +20,13 @@ struct os_socket_config {
     bool bind_skip_any; /* do not bind an all-zero endpoint at all (outgoing connections) */
 };
 
-/* A non-blocking, close-on-exec socket. Any address: IPv6 that also takes IPv4, or IPv4 alone where
- * the kernel has no IPv6. */
+/* Opens a non-blocking, close-on-exec socket. For the wildcard address it is a dual-stack IPv6
+ * socket, or an IPv4 socket if the kernel has no IPv6. */
 enum ppn_error os_socket_open(const struct os_socket_config *config, int *fd, int *family,
                               struct ppn_failure *failure) PPN_CHECK;
-/* The user whose program has that port; false: the kernel names nobody. */
+/* Finds the user whose program uses the port. False: none was found. */
 bool os_socket_user(int type, const struct ppn_endpoint *bind, uid_t *user);
-/* EXISTS, with that user and what to do. */
+/* Returns EXISTS. The failure names that user and the next step. */
 enum ppn_error os_socket_taken(int type, const struct ppn_endpoint *bind,
                                struct ppn_failure *failure);
 enum ppn_error os_socket_local(int fd, struct ppn_endpoint *endpoint) PPN_CHECK;

@@ -14,7 +14,7 @@
 #include "os/os_file.h"
 #include "os/os_stream_internal.h"
 
-/* How long a stream that its owner let go may take to send its last bytes. */
+/* How long a stream may take to send its last bytes after os_stream_close_after_write. */
 enum { FAREWELL_MS = 5000 };
 
 static void bytes_free(struct os_bytes *bytes)
@@ -140,7 +140,8 @@ static void fail_errno(struct os_stream *stream, const char *what, int number)
     os_stream_fail(stream, os_errno(number), "%s: %s", what, strerror(number));
 }
 
-/* Shows `bytes`, which are not in the buffer; *consumed of them are done with. False: closed. */
+/* Passes `bytes`, which are not in the stream's buffer, to on_read and sets *consumed. False: the
+ * stream was closed. */
 static bool show(struct os_stream *stream, struct ppn_slice bytes, size_t *consumed)
 {
     *consumed = 0;
@@ -162,7 +163,7 @@ static bool show_buffered(struct os_stream *stream)
     size_t consumed;
     if (stream->in.size == 0)
         return true;
-    /* Taken out of the stream meanwhile, so that its end cannot free what a callback looks at. */
+    /* Detach the buffer during the callback, so that closing the stream cannot free it. */
     struct os_bytes taken = stream->in;
     stream->in = (struct os_bytes){0};
     bool alive = show(stream, ppn_slice(taken.data + taken.start, taken.size), &consumed);
@@ -178,7 +179,7 @@ static bool show_buffered(struct os_stream *stream)
     return true;
 }
 
-/* New bytes in the loop's scratch buffer. False: closed. */
+/* Handles new bytes in the loop's scratch buffer. False: the stream was closed. */
 static bool take_in(struct os_stream *stream, struct ppn_slice bytes)
 {
     size_t consumed = 0;
@@ -199,11 +200,11 @@ static bool take_in(struct os_stream *stream, struct ppn_slice bytes)
 
 static bool peer_finished(struct os_stream *stream)
 {
-    /* Reading goes on since a moment: what was kept comes before the end. */
+    /* Reading was just resumed. Deliver the buffered bytes before the end of the stream. */
     if (stream->show_again) {
         if (!show_buffered(stream))
             return false;
-        if (stream->paused) /* the end is read once more when that is over */
+        if (stream->paused) /* the end is read again after the pause */
             return true;
     }
     stream->ended = true;
@@ -244,7 +245,7 @@ static bool on_readable(struct os_stream *stream)
     return !stream->closed;
 }
 
-/* Sends what the socket takes; an error ends the stream. */
+/* Sends as many bytes as the socket takes; an error ends the stream. */
 static void send_queued(struct os_stream *stream)
 {
     while (stream->out.size > 0) {
@@ -323,13 +324,13 @@ static bool connected(struct os_stream *stream)
 static void on_ready(void *context, unsigned ready)
 {
     struct os_stream *stream = context;
-    enter(stream); /* whatever happens below, it is not freed before the end */
+    enter(stream); /* keeps the stream allocated until leave() */
     bool open = true;
     if (stream->connecting) {
         open = connected(stream);
     } else {
-        /* Reading first: the last words of a peer that closed are worth more than the error that
-         * sending to it gives. */
+        /* Read first. If the peer has closed, a write would fail and its last bytes would be
+         * lost. */
         if (ready & OS_READABLE)
             open = on_readable(stream);
         if (open && (ready & OS_WRITABLE) && !stream->failed)
@@ -455,7 +456,7 @@ void os_stream_finish(struct os_stream *stream)
 }
 
 /* Sends both parts at once when nothing is queued; returns how many bytes the socket took. An error
- * is met again, and told, when the socket is next ready. */
+ * is ignored here; it occurs again and is reported when the socket is next ready. */
 static size_t send_now(struct os_stream *stream, struct ppn_slice first, struct ppn_slice second)
 {
     if (stream->connecting || stream->out.size > 0)

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Byte streams: TCP and UNIX connections, with bounded buffers both ways, and listeners for both.
+/* Byte streams: TCP and UNIX connections, with bounded buffers in both directions, and listeners
+ * for both.
  *
- * Life: a stream lives until its on_close callback has returned (the stream ended by itself: peer,
- * error, time-out) or until os_stream_close (the owner ended it; no callback follows). Both may
+ * A stream can end by itself, because of the peer, an error or a timeout. Then it is valid until
+ * on_close returns. Or its owner ends it with os_stream_close, and no callback follows. Both may
  * happen inside any callback of the stream. on_close comes exactly once, never after
  * os_stream_close, and never from inside os_stream_connect, _write or _finish. */
 
@@ -21,20 +22,21 @@
 #include "os/os_loop.h"
 
 enum {
-    OS_STREAM_READ_MAX = PPN_FRAME_MAX + 4096, /* bytes kept that nobody consumed */
+    OS_STREAM_READ_MAX = PPN_FRAME_MAX + 4096, /* limit of received bytes not yet consumed */
     OS_STREAM_WRITE_MAX = 4 * PPN_FRAME_MAX,   /* default limit of the write queue */
-    OS_UNIX_PATH_MAX = 107                     /* sun_path less its NUL */
+    OS_UNIX_PATH_MAX = 107                     /* sun_path without its NUL */
 };
 
 struct os_stream;
 
-/* Why a stream ended, for on_close: CLOSED the peer closed (or reset) it, TIMEOUT the connect or
- * idle deadline passed, REFUSED/UNREACHABLE/PERMISSION/NOT_FOUND connecting failed, TOO_BIG the
- * consumer left more than OS_STREAM_READ_MAX unread, IO anything else. `text` lives in the call. */
+/* The reasons for on_close: CLOSED: the peer closed or reset the stream. TIMEOUT: the connect or
+ * idle deadline passed. REFUSED, UNREACHABLE, PERMISSION, NOT_FOUND: connecting failed. TOO_BIG:
+ * more than OS_STREAM_READ_MAX bytes were not consumed. IO: anything else. `text` is valid during
+ * the call. */
 struct os_stream_handler {
     void (*on_connect)(void *context); /* outgoing only; may be NULL */
-    /* Everything unconsumed so far. Returns how much was consumed (<= bytes.size); the rest is
-     * shown again together with what follows. */
+    /* Gets all bytes that are not consumed yet. Returns how many it consumed (<= bytes.size). The
+     * next call gets the rest again, followed by the new bytes. */
     size_t (*on_read)(void *context, struct ppn_slice bytes);
     /* The write queue fell below a quarter of its limit after it had been over half. May be NULL.
      */
@@ -50,7 +52,7 @@ struct os_stream_config {
     struct ppn_duration connect_timeout; /* 0: 10 s */
     struct ppn_duration idle_timeout;    /* nothing read and nothing written; 0: none */
     size_t write_max;                    /* 0: OS_STREAM_WRITE_MAX */
-    size_t kernel_queue_max;             /* TCP_NOTSENT_LOWAT; 0: as much as the kernel likes */
+    size_t kernel_queue_max;             /* TCP_NOTSENT_LOWAT; 0: the kernel's default */
 };
 
 struct os_stream_target {
@@ -67,7 +69,7 @@ enum ppn_error os_stream_connect_unix(struct os_loop *loop, const char *path,
                                       const struct os_stream_config *config,
                                       struct os_stream **stream,
                                       struct ppn_failure *failure) PPN_CHECK;
-/* Takes a connected socket over, at failure too. */
+/* Takes ownership of a connected socket, even on failure. */
 enum ppn_error os_stream_adopt(struct os_loop *loop, int fd, const struct os_stream_config *config,
                                struct os_stream **stream, struct ppn_failure *failure) PPN_CHECK;
 
@@ -77,9 +79,9 @@ enum ppn_error os_stream_pair(int fds[static 2], struct ppn_failure *failure) PP
 /* Ends it now; unsent bytes are lost. NULL is allowed. */
 void os_stream_close(struct os_stream *stream);
 /* Ends it as soon as the queue is sent: no more reads and no callbacks at all from now on. Gives up
- * after five seconds. The handle is no longer the caller's. */
+ * after five seconds. The caller must not use the handle again. */
 void os_stream_close_after_write(struct os_stream *stream);
-/* Half-close: no more writing; what is queued is sent first. */
+/* Half-close: no more writing; the queued bytes are sent first. */
 void os_stream_finish(struct os_stream *stream);
 
 /* Copies the bytes and sends them as the socket takes them. All or nothing: PPN_ERROR_FULL when the
@@ -89,7 +91,8 @@ size_t os_stream_queued(const struct os_stream *stream);
 /* True while the queue is over half its limit: stop producing until on_drain. */
 bool os_stream_congested(const struct os_stream *stream);
 
-/* Stops and starts reading (back-pressure to the peer). Starting shows unconsumed bytes again. */
+/* Stops and starts reading (back-pressure to the peer). After resuming, on_read gets the unconsumed
+ * bytes again. */
 void os_stream_read_pause(struct os_stream *stream);
 void os_stream_read_resume(struct os_stream *stream);
 
@@ -101,7 +104,7 @@ void os_stream_handler(struct os_stream *stream, const struct os_stream_handler 
 
 struct os_listener;
 
-/* A connection to take over with os_stream_adopt, or to close(2). */
+/* Gets a new connection. The callback must pass `fd` to os_stream_adopt or close it. */
 typedef void os_accept_fn(void *context, int fd, const struct ppn_endpoint *from);
 
 struct os_listener_config {
@@ -111,7 +114,7 @@ struct os_listener_config {
     const char *unix_path; /* not NULL: a UNIX socket instead; a stale one is replaced */
     mode_t unix_mode;
     gid_t unix_group;         /* (gid_t)-1: unchanged */
-    uint32_t connections_max; /* of this listener at once; more wait in the kernel's queue */
+    uint32_t connections_max; /* open at one time; more wait in the kernel's queue */
     os_accept_fn *on_accept;
     void *context;
 };
@@ -119,9 +122,9 @@ struct os_listener_config {
 enum ppn_error os_listener_open(struct os_loop *loop, const struct os_listener_config *config,
                                 struct os_listener **listener,
                                 struct ppn_failure *failure) PPN_CHECK;
-/* Connections taken from it live on. NULL is allowed. */
+/* Accepted connections stay open. NULL is allowed. */
 void os_listener_close(struct os_listener *listener);
-/* The owner says that one of the accepted connections ended, so that the next may come in. */
+/* Call it when an accepted connection has ended, so that the listener can accept another one. */
 void os_listener_release(struct os_listener *listener);
 struct ppn_endpoint os_listener_local(const struct os_listener *listener);
 

@@ -13,11 +13,12 @@
 #include "os/os_socket.h"
 #include "os/os_stream_internal.h"
 
-/* Small frames must not wait for each other, and a peer that vanished without a word must be
- * noticed while we wait for nothing but it: TCP_USER_TIMEOUT bounds unacknowledged data, keepalive
- * bounds silence. Silence is rare: who waits for an answer sends pings of its own, and connections
- * without work are closed before the first keepalive, which would cost a network of idle nodes more
- * than its gossip does. */
+/* Small frames must be sent without delay, and a peer that disappears must be detected.
+ * TCP_USER_TIMEOUT limits the wait for an acknowledgement, and keepalive limits silence.
+ *
+ * Keepalives are rarely needed: a caller that waits for an answer sends its own pings, and idle
+ * connections are closed before the first keepalive. Earlier keepalives would cost an idle network
+ * more than its gossip does. */
 enum {
     USER_TIMEOUT_MS = 30000,
     KEEPALIVE_IDLE_S = 120,
@@ -27,7 +28,7 @@ enum {
 
 static void set(int fd, int level, int option, int value)
 {
-    /* Refusal only makes detection slower. */
+    /* If this fails, a dead peer is only detected later. */
     if (setsockopt(fd, level, option, &value, sizeof value) != 0)
         errno = 0;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A stream's inside, shared by the files that connect it and that move its bytes. */
+/* The internals of a stream, for the files of src/os only. */
 
 #include "os/os_loop_internal.h"
 #include "os/os_stream.h"
@@ -15,11 +15,11 @@ struct os_stream {
     struct os_loop *loop;
     int fd;
     bool unix_socket;
-    const struct os_stream_handler *handler; /* NULL once nobody listens any more */
+    const struct os_stream_handler *handler; /* NULL: no more callbacks */
     void *context;
     struct os_io io;
-    struct os_timer timer;   /* the connect, idle or farewell deadline */
-    struct os_closure later; /* on_close, and bytes to be shown again */
+    struct os_timer timer;   /* the deadline for connecting, idling or the last write */
+    struct os_closure later; /* calls on_close, or on_read with the buffered bytes */
     struct os_bytes in, out;
     size_t write_max;
     struct ppn_duration idle_timeout;
@@ -28,23 +28,24 @@ struct os_stream {
     uint32_t depth;               /* callbacks running */
     bool connecting, connected;
     bool paused, show_again;
-    bool ended;            /* the peer finished */
-    bool finish, finished; /* we want to finish; we did */
+    bool ended;            /* the peer finished sending */
+    bool finish, finished; /* our half-close is requested; it is done */
     bool congested;
     bool farewell; /* os_stream_close_after_write */
     bool failed;   /* on_close is due */
-    bool closed;   /* freed once no callback runs */
+    bool closed;   /* it is freed when no callback runs any more */
     enum ppn_error reason;
     char text[160];
 };
 
-/* A stream around a socket, which it takes over at failure too. */
+/* Creates a stream for a socket. Takes ownership of the socket, even on failure. */
 enum ppn_error os_stream_make(struct os_loop *loop, int fd, bool unix_socket, bool connecting,
                               const struct os_stream_config *config, struct os_stream **stream,
                               struct ppn_failure *failure) PPN_CHECK;
 /* os_stream_write of two parts as one. */
 enum ppn_error os_stream_write_two(struct os_stream *stream, struct ppn_slice first,
                                    struct ppn_slice second) PPN_CHECK;
-/* Ends it by itself: on_close follows before the loop sleeps. The first reason stays. */
+/* Marks the stream as failed; on_close follows before the loop sleeps. Only the first reason is
+ * kept. */
 void os_stream_fail(struct os_stream *stream, enum ppn_error reason, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -64,7 +64,7 @@ static void on_drain(void *context)
         config->drain(config->context);
 }
 
-/* The child's end follows and says why. */
+/* Nothing is reported here. The child will exit, and its exit gives the cause. */
 static void on_close(void *context, enum ppn_error reason, const char *text)
 {
     struct os_supervisor *supervisor = context;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A child that is to run all the time: when it ends it is started again, later and later unless it
- * ran for a while. Where it has something to say there is a socket pair between it and its owner;
- * the child ends when that closes. */
+/* Keeps a child process running. When the child ends, it is restarted after a delay. The delay
+ * grows each time, unless the child ran for a while. An optional socket pair connects the child to
+ * its owner; the child ends when that closes. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,21 +16,21 @@
 
 struct os_supervisor_config {
     void *context;
-    struct ppn_duration first, most; /* before it is started again */
-    /* Time to start it: calls os_supervisor_run. */
+    struct ppn_duration first, most; /* the first and the longest restart delay */
+    /* Called when the child should start. It must call os_supervisor_run. */
     void (*start)(void *context);
-    /* It ended, or could not be started, for this reason; `start` follows after `wait`. The last
-     * thing that is done with the supervisor, so it may be stopped and freed. */
+    /* The child ended or could not be started; `start` follows after `wait`. This callback may stop
+     * and free the supervisor. */
     void (*ended)(void *context, const char *cause, struct ppn_duration wait);
-    int control_fd;   /* of the socket pair, in the child; 0: there is none */
+    int control_fd;   /* the child's descriptor of the socket pair; 0: no socket pair */
     size_t write_max; /* as in os_stream_config */
-    /* As in os_stream_handler; NULL: nothing is read, nobody waits for room. */
+    /* Like on_read and on_drain of os_stream_handler. Each may be NULL. */
     size_t (*read)(void *context, struct ppn_slice bytes);
     void (*drain)(void *context);
 };
 
-/* Embedded in its owner. child and stream may be read: NULL while it does not run, and where it
- * closed its end or has none. */
+/* Embedded in its owner, who may read `child` and `stream`. Both are NULL while the child does not
+ * run. `stream` is also NULL if the child closed its socket or has none. */
 struct os_supervisor {
     struct os_loop *loop;
     struct os_supervisor_config config;
@@ -43,12 +43,12 @@ struct os_supervisor {
 
 void os_supervisor_init(struct os_supervisor *supervisor, struct os_loop *loop,
                         const struct os_supervisor_config *config);
-/* Starts the child that `start` describes, whose output is captured for the reason of its end. False:
- * it could not be started, and `ended` was told. */
+/* Starts the child. Its captured output gives the cause for `ended`. False: it could not be
+ * started, and `ended` was called. */
 bool os_supervisor_run(struct os_supervisor *supervisor, const struct os_child_config *child);
-/* Ends it as if it had ended by itself, for this reason: it does what it should not. */
+/* Kills a child that misbehaves. `ended` gets this cause, and the usual restart follows. */
 void os_supervisor_restart(struct os_supervisor *supervisor, const char *cause);
-/* Ends it for good; nothing is called any more. */
+/* Ends the child without a restart. No callback follows. */
 void os_supervisor_stop(struct os_supervisor *supervisor);
-/* It runs, or is to start again. */
+/* Whether the child runs or waits for its restart. */
 bool os_supervisor_active(const struct os_supervisor *supervisor);

@@ -91,7 +91,7 @@ static bool read_error(struct os_udp *udp)
             continue;
         const struct sock_extended_err *error = (const void *)CMSG_DATA(part);
         if (error->ee_errno == EMSGSIZE)
-            continue; /* path MTU news, not a verdict on the host */
+            continue; /* about the path MTU; the machine may still be reachable */
         udp->stats.unreachable++;
         if (udp->on_unreachable && !udp->closed)
             udp->on_unreachable(udp->context, &to, from_host(error, &to));
@@ -177,7 +177,8 @@ enum ppn_error os_udp_open(struct os_loop *loop, const struct os_udp_config *con
     setsockopt(udp->fd, IPPROTO_IP, IP_RECVERR, &on, sizeof on);
     if (udp->family == AF_INET6)
         setsockopt(udp->fd, IPPROTO_IPV6, IPV6_RECVERR, &on, sizeof on);
-    /* Root may go over the system's limit; the kernel's default holds under 100 full datagrams. */
+    /* Root may go over the system's limit; the kernel's default holds fewer than 100 full
+     * datagrams. */
     const int *size = &config->receive_buffer_bytes;
     if (*size > 0 && setsockopt(udp->fd, SOL_SOCKET, SO_RCVBUFFORCE, size, sizeof *size) != 0)
         setsockopt(udp->fd, SOL_SOCKET, SO_RCVBUF, size, sizeof *size);

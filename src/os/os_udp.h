@@ -2,7 +2,7 @@
 #pragma once
 
 /* A bound UDP socket. Datagrams are read in batches and handed out one by one; sending never blocks
- * and never queues: what the kernel does not take is dropped and counted, as a network would. */
+ * and never queues. A datagram that the kernel does not take is dropped and counted. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -20,12 +20,12 @@ enum {
 
 struct os_udp;
 
-/* The slice lives until the callback returns. Closing the socket inside is allowed. */
+/* The slice is valid until the callback returns. The callback may close the socket. */
 typedef void os_udp_receive_fn(void *context, const struct ppn_endpoint *from,
                                struct ppn_slice datagram);
 
 /* An ICMP error for a datagram that this socket sent to `to`. host_answers: the machine itself said
- * "port unreachable", so it lives and the agent there does not; otherwise a router or the local
+ * "port unreachable", so it is up but nothing listens on the port. Otherwise a router or the local
  * stack said that it cannot be reached. */
 typedef void os_udp_unreachable_fn(void *context, const struct ppn_endpoint *to, bool host_answers);
 
@@ -51,8 +51,8 @@ enum ppn_error os_udp_open(struct os_loop *loop, const struct os_udp_config *con
                            struct os_udp **udp, struct ppn_failure *failure) PPN_CHECK;
 void os_udp_close(struct os_udp *udp);
 
-/* EXISTS when a user other than root and this process's has the port, which a child or the kernel
- * is to take: they would fail without a word of who it is. */
+/* Checks a port before a child or the kernel binds it, because their error would not say who uses
+ * it. EXISTS: it is used by a user other than root and the user of this process. */
 enum ppn_error os_udp_check(const struct ppn_endpoint *bind, struct ppn_failure *failure) PPN_CHECK;
 
 /* False when it was dropped (see the counters); callers usually need not care. */

@@ -86,8 +86,8 @@ static bool take(struct os_worker *worker, struct ring *ring, struct job *job)
     return any;
 }
 
-/* One report a call: a callback may close the worker. The event counter is put back while more
- * wait. */
+/* Reports only one job per call, because its callback may close the worker. The rest of the count
+ * is written back to the eventfd, so the loop calls again. */
 static void on_finished(void *context, unsigned ready)
 {
     (void)ready;
@@ -116,7 +116,7 @@ static enum ppn_error start_threads(struct os_worker *worker, uint32_t threads)
     sigfillset(&all);
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, STACK_SIZE);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are the loop's business */
+    pthread_sigmask(SIG_SETMASK, &all, &before); /* only the loop's thread gets signals */
     for (uint32_t i = 0; i < threads && error == 0; i++) {
         error = pthread_create(&worker->threads[i], &attributes, run, worker);
         worker->thread_count += error == 0;

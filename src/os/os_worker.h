@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A few threads for what would block the loop: hashing, fsync, name lookup, big copies. */
+/* A few threads for work that would block the loop: hashing, fsync, name lookup, big copies. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,17 +17,17 @@ struct os_worker;
 enum ppn_error os_worker_open(struct os_loop *loop, uint32_t threads, struct os_worker **worker,
                               struct ppn_failure *failure) PPN_CHECK;
 
-/* Waits for running jobs (a job that may last looks at os_worker_stopping), then calls `done` with
- * cancelled = true for every job that had not started, and `done` for those that finished. */
+/* Waits for the running jobs; a long job should check os_worker_stopping. Then it calls `done` for
+ * every job, with cancelled = true if the job had not started. */
 void os_worker_close(struct os_worker *worker);
 
-/* In a worker thread: touches nothing of the loop. */
+/* Runs in a worker thread. It must not use the loop. */
 typedef void os_work_fn(void *context);
-/* In the loop. cancelled: the work never ran. */
+/* Runs in the loop. cancelled: the work never ran. */
 typedef void os_work_done_fn(void *context, bool cancelled);
 
 /* PPN_ERROR_BUSY when OS_WORKER_JOBS_MAX jobs are waiting, running or not yet reported. */
 enum ppn_error os_worker_submit(struct os_worker *worker, os_work_fn *work, os_work_done_fn *done,
                                 void *context) PPN_CHECK;
-/* Any thread. */
+/* Any thread may call it. */
 bool os_worker_stopping(struct os_worker *worker);
