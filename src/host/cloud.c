@@ -6,8 +6,9 @@
 #include "host/facts.h"
 #include "host/host_read.h"
 
-/* What the firmware of a machine says of who made it. A provider names itself, or a hypervisor that
- * also runs at home: then an address that the whole internet reaches decides. */
+/* Vendor names in the firmware. Some providers give their own name. Others give the name of a
+ * hypervisor that people also use at home (at_home). Such a machine counts as rented only if it has
+ * a public address. */
 static const struct {
     const char *field, *start, *cloud;
     bool at_home;

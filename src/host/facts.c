@@ -44,7 +44,8 @@ static void cgroup_path(const char *root, const char *controller, char path[stat
     }
 }
 
-/* The least limit from our cgroup up to the top, with what is used beneath it. */
+/* Applies the smallest memory limit of our cgroup and its parents, and the usage under that
+ * limit. */
 static void cgroup_limit(const char *root, const char *mount, const char *controller,
                          const char *limit_name, const char *used_name, struct host_memory *memory)
 {

@@ -14,7 +14,7 @@ bool host_read(const char *root, const char *path, char text[static HOST_TEXT_MA
 /* The first bytes of a file that may be longer. */
 bool host_read_start(const char *root, const char *path, char text[static HOST_TEXT_MAX]);
 
-/* The decimal number after leading blanks; what follows it is not looked at. */
+/* Parses a decimal number after leading blanks, and ignores the rest of the text. */
 bool host_number(const char *text, uint64_t *value);
 
 bool host_read_number(const char *root, const char *path, uint64_t *value);

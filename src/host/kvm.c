@@ -20,7 +20,7 @@
 enum {
     PROBE_NAME_MAX = 1024,
     KILL_GRACE_MS = 200,
-    HANG_MS = 2000, /* a killed child that is still not gone sits in the kernel for good */
+    HANG_MS = 2000, /* a child that survives SIGKILL this long is stuck in the kernel */
     VERSION_MS = 5000,
     OUTPUT_MAX = 64 * 1024
 };
@@ -37,14 +37,14 @@ struct host_kvm_probe {
     char key[HOST_KVM_KEY_MAX];
     enum step step;
     size_t rung;
-    bool hung; /* a second process would hang beside the first */
+    bool hung; /* a child is stuck; do not probe again, or the next one will be stuck too */
     struct os_child *child;
     struct os_timer watchdog;
     struct os_closure next;
 };
 
-/* From the best CPU down. Without arch-capabilities: some hosts' KVM refuses the MSR behind it, and
- * QEMU aborts (MSR 0x10a, seen on nested EPYC). */
+/* CPU models to try, the best first. The second one is for machines whose KVM refuses the MSR of
+ * arch-capabilities, which makes QEMU abort (MSR 0x10a, seen on nested EPYC). */
 static const char *const ladder[] = {"host", "host,-arch-capabilities", "qemu64"};
 enum { LADDER = sizeof(ladder) / sizeof(ladder[0]) };
 
@@ -56,7 +56,7 @@ const char *host_kvm_level_name(enum ppn_kvm_level level)
     return level_names[level];
 }
 
-/* The loop of a boot sector: prints its message on COM1, then writes to QEMU's exit port. */
+/* Builds a boot sector that prints its message on COM1 and then writes to QEMU's exit port. */
 static void boot_sector(uint8_t sector[static 512])
 {
     static const uint8_t code[] = {
@@ -83,7 +83,7 @@ static void say_done(struct host_kvm_probe *probe)
     struct ppn_failure failure;
     os_timer_stop(&probe->watchdog);
     probe->step = STEP_DONE;
-    /* A guest that ran too slowly may have shared the CPU with a machine that boots. */
+    /* The guest may have been slow only because the machine was busy, for example while booting. */
     report->unsure = report->level != PPN_KVM_BOOTS &&
                      (report->unsure || report->level == PPN_KVM_RUNS) && !report->claimed &&
                      !probe->hung;
@@ -284,10 +284,10 @@ static void first_step(void *context)
     else if (os_file_exists(probe->device))
         ask_version(probe);
     else
-        measure(probe); /* it says why; no cache is needed */
+        measure(probe); /* the child reports why the device is unusable; no cache is needed */
 }
 
-/* Labs place VMs by levels that this machine does not have; nobody else may. */
+/* Lets a test lab set a KVM level that this machine does not have. It needs PPN_LAB=1. */
 static bool claim(struct host_kvm_report *report)
 {
     const char *lab = getenv("PPN_LAB"), *level = getenv("PPN_LAB_KVM");

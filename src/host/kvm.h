@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* How far KVM is proven on this machine. /dev/kvm opening proves nothing: nested or emulated
- * virtualisation may run a thousand times too slowly, or never reach the firmware. So three steps:
+/* Tests how well KVM works on this machine. It is not enough that /dev/kvm opens: nested or
+ * emulated virtualisation may be a thousand times too slow, or never reach the firmware. So there
+ * are four levels:
  *
  *  device  /dev/kvm opens
  *  runs    a guest executed instructions
@@ -11,10 +12,10 @@
  *  boots   QEMU itself, with the accelerator and CPU string that VMs will get, ran a boot sector
  *          that printed on the serial port; the CPU strings are tried from the best one down
  *
- * The first three run in a child of their own (`ppn-probe-kvm`), the last is QEMU, also a child;
- * each has a deadline after which it is killed. Nothing of KVM is ever touched by the daemon's own
- * process, since an ioctl there may never return. The result of a completed probe is kept in a file
- * and believed as long as kernel release, QEMU version and microcode are the same. */
+ * The child `ppn-probe-kvm` tests the first three levels, and a QEMU child tests the last. Each
+ * child is killed at its deadline. The daemon itself never uses KVM, because an ioctl there may
+ * never return. The result `boots` is cached in a file. It is valid while the kernel release, the
+ * QEMU version, the CPU model and the microcode stay the same. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -37,9 +38,9 @@ enum {
 struct host_kvm_report {
     enum ppn_kvm_level level;
     char cpu[HOST_CPU_MAX + 1];           /* QEMU's -cpu value that booted; "" below `boots` */
-    char reason[HOST_KVM_REASON_MAX + 1]; /* why no higher level, for people; "" at `boots` */
+    char reason[HOST_KVM_REASON_MAX + 1]; /* why the next level failed; "" at `boots` */
     uint64_t loop_iterations_per_second;  /* 0: not measured */
-    bool unsure;  /* something took too long, which a busy machine explains: ask again later */
+    bool unsure;  /* a step was too slow, perhaps because the machine was busy: probe again later */
     bool cached;  /* read from the cache file */
     bool claimed; /* PPN_LAB_KVM, not a measurement */
 };
@@ -64,5 +65,6 @@ const char *host_kvm_level_name(enum ppn_kvm_level level);
 enum ppn_error host_kvm_start(struct os_loop *loop, const struct host_kvm_config *config,
                               struct host_kvm_probe **probe, struct ppn_failure *failure) PPN_CHECK;
 
-/* Kills what runs and frees; on_done is not called if it was not yet. Needed after on_done too. */
+/* Kills a running child and frees the probe. No on_done follows. It must also be called after
+ * on_done. */
 void host_kvm_free(struct host_kvm_probe *probe);

@@ -49,7 +49,7 @@ void host_kvm_key(const char *root, const char *qemu_version, char key[static HO
     struct host_identity identity;
     char cpuinfo[HOST_TEXT_MAX], model[64], microcode[32];
     host_identity(root, &identity);
-    /* One CPU's worth is enough, and the whole file may be longer than the buffer. */
+    /* The entry of the first CPU is enough, and the whole file may be longer than the buffer. */
     if (!host_read_start(root, "/proc/cpuinfo", cpuinfo))
         cpuinfo[0] = '\0';
     cpu_field(cpuinfo, "model name", model, sizeof(model));

@@ -24,8 +24,8 @@ static bool number_of(const char *root, const char *directory, const char *entry
     return host_read_number(root, path, value);
 }
 
-/* Several batteries: the fullest counts, for the machine runs as long as one of them lasts. The
- * battery of a mouse (scope Device) is none of the machine's. */
+/* With several batteries the fullest one counts, because the machine runs until all are empty.
+ * Batteries of devices such as a mouse (scope Device) are ignored. */
 void host_power(const char *root, struct host_power *power)
 {
     static const char supplies[] = "/sys/class/power_supply";
@@ -70,7 +70,7 @@ bool host_lid_closed(const char *root)
     return false;
 }
 
-/* A fan that turns is no throttling; the cooling devices that slow a processor down are. */
+/* Only cooling devices that slow a processor down count. Fans do not. */
 bool host_throttled(const char *root)
 {
     static const char thermal[] = "/sys/class/thermal";
@@ -89,8 +89,8 @@ bool host_throttled(const char *root)
     return false;
 }
 
-/* /proc/net/route: the interface with destination and mask zero and the least metric; from
- * /proc/net/ipv6_route likewise when there is no IPv4 route. */
+/* Finds the interface of the default route with the lowest metric in /proc/net/route. If there is
+ * none, it looks in /proc/net/ipv6_route. */
 static bool default_interface(const char *root, char name[static 16])
 {
     char text[HOST_TEXT_MAX], *state = NULL;
@@ -130,7 +130,7 @@ enum ppn_link host_link(const char *root)
     struct host_names ports, names;
     if (!default_interface(root, name) || strchr(name, '/') != NULL || name[0] == '.')
         return PPN_LINK_UNKNOWN;
-    /* A bridge is what its first port is that is no VM's. */
+    /* A bridge has the type of its first port that does not belong to a VM. */
     snprintf(path, sizeof(path), "/sys/class/net/%s/brif", name);
     host_list(root, path, &ports);
     bool device = false;

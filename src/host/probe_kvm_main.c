@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 
-/* ppn-probe-kvm [DEVICE]: how far KVM gets, one line for each step reached ("device", "runs",
- * "rate N", "fast"), so that whoever kills a hanging probe still knows how far it came. Why it went
- * no further is said on standard error. Its own process because an ioctl of a broken nested KVM may
- * never return. */
+/* ppn-probe-kvm [DEVICE] tests KVM. It prints one line after each step ("device", "runs", "rate N",
+ * "fast"), so the caller knows the last good step even if it must kill the probe. The cause of a
+ * failure goes to standard error. It is a separate process, because an ioctl of a broken nested KVM
+ * may never return. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -39,7 +39,8 @@ struct machine {
     uint8_t *memory;
 };
 
-/* SIGALRM arrives before or inside KVM_RUN: immediate_exit covers the one, EINTR the other. */
+/* If SIGALRM arrives before KVM_RUN, immediate_exit stops the guest. If it arrives during KVM_RUN,
+ * the call returns EINTR. */
 static struct kvm_run *volatile running;
 
 static void alarm_rang(int number)
@@ -129,7 +130,7 @@ static uint64_t now_ns(void)
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-/* Runs the loop until it halts or the time is up; says the rate, and "fast" when it halted. */
+/* Runs the loop until it halts or the time is up; prints the rate, and "fast" when it halted. */
 static int measure(struct machine *machine)
 {
     struct kvm_regs registers;
