@@ -39,7 +39,8 @@ static void end(struct image_check *check)
     unlink_check(check);
     if (!check->failure.code)
         image = image_store_by_hash(check->store, &check->hash);
-    /* Two names, one content: the caller gets the entry with the name it asked for. */
+    /* An image may have several names. The caller gets the entry with the name that it asked
+     * for. */
     const struct image *named =
         image && check->name[0] ? image_store_find(check->store, check->name) : image;
     check->done(check->context, named, image ? NULL : &check->failure);
@@ -65,7 +66,7 @@ static void cancelled(struct image_check *check)
     (void)ppn_fail(&check->failure, PPN_ERROR_CANCELLED, "ppn-node is stopping");
 }
 
-/* The table is full, so no list would show the file that has its final name now. */
+/* Removes the renamed file when the table is full, because no list would show it. */
 static void remove_unlisted(const struct image_check *check)
 {
     char name[IMAGE_FILE_NAME_MAX];
@@ -108,7 +109,7 @@ static void place(struct image_check *check)
     }
 }
 
-/* The second opinion: QEMU's own reader must see what our parser saw. */
+/* A second check: qemu-img must report the same facts as our parser. */
 static bool agrees(const struct image_check *check, struct ppn_slice text)
 {
     json_error_t where;
@@ -146,7 +147,8 @@ static void on_info(void *context, const struct os_child_result *result)
     }
 }
 
-/* qemu-img reads hostile bytes: as nobody, by an open descriptor, with bounded memory and time. */
+/* qemu-img reads untrusted bytes. So it runs as the user nobody, gets the file as an open
+ * descriptor, and has limits on memory and time. */
 static void ask_qemu_img(struct image_check *check)
 {
     static const char *const argv[] = {"prlimit",
@@ -260,7 +262,8 @@ void image_check_start(struct image_check *check)
     }
 }
 
-/* A job of the worker may be writing the check's failure at this moment, so it is left alone. */
+/* Uses its own failure struct, because a worker job may be writing check->failure at this
+ * moment. */
 static void end_cancelled(struct image_check *check)
 {
     struct ppn_failure failure;

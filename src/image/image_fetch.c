@@ -35,8 +35,8 @@ static void fail(struct image_fetch *fetch, struct image_fetch_updates *updates)
     add(updates, update);
 }
 
-/* A peer that sends a chunk now and then would hold the fetch, and its place on this node, for
- * days. */
+/* Demands a minimum speed. Otherwise a very slow peer could keep the fetch open for days and block
+ * other fetches. */
 static void start_pace(struct image_fetch *fetch, struct ppn_instant now)
 {
     fetch->pace_end = ppn_after(now, ppn_seconds(IMAGE_PACE_S));
@@ -59,7 +59,7 @@ static void ask_on(struct image_fetch *fetch, struct ppn_instant now,
             (struct image_fetch_update){
                 .kind = IMAGE_FETCH_ASK, .peer = *peer, .offset = fetch->asked, .length = length});
         fetch->asked += length;
-        /* The size is not known yet: one answer first. */
+        /* The size is not known yet, so wait for the first answer. */
         if (fetch->file_bytes == 0)
             break;
     }
@@ -102,7 +102,7 @@ void image_fetch_init(struct image_fetch *fetch, const struct image_fetch_config
     fetch->file_bytes = config->file_bytes;
     fetch->written = config->have_bytes;
     if (fetch->file_bytes > 0 && fetch->written > fetch->file_bytes) {
-        /* Of some other file: nothing of it can be trusted. */
+        /* The partial file is larger than the image, so its content is wrong. */
         fetch->written = fetch->config.have_bytes = 0;
         add(updates, (struct image_fetch_update){.kind = IMAGE_FETCH_RESET});
     }
@@ -116,7 +116,7 @@ void image_fetch_init(struct image_fetch *fetch, const struct image_fetch_config
         ask_on(fetch, now, updates);
 }
 
-/* The prefix grows over chunks that came before it. */
+/* Records a chunk. The complete prefix also grows over later chunks that arrived early. */
 static void advance(struct image_fetch *fetch, uint64_t offset, uint32_t length)
 {
     bool moved = true;
@@ -193,7 +193,8 @@ static void start_anew(struct image_fetch *fetch, struct ppn_instant now,
     fetch->config.have_bytes = 0;
     fetch->corrupt_count++;
     add(updates, (struct image_fetch_update){.kind = IMAGE_FETCH_RESET});
-    /* What was resumed may have been damaged before: the same peer is tried once more. */
+    /* The damage may be in the partial file of an earlier fetch, so the same peer gets one more
+     * try. */
     if (fetch->corrupt_count == 1) {
         forget_window(fetch);
         start_pace(fetch, now);

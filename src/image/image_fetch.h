@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Fetching one image from peers in chunks: which (offset, length) to ask of whom next. Pure: the
- * shell sends the asks, writes what comes, and verifies the whole hash at the end. Chunks arrive in
- * any order from one peer at a time; written bytes are a prefix of the file, so a fetch that was
- * cut resumes where the partial file ends. A peer that is slow, lies or lacks the image costs time
- * and is passed over; the fetch fails only when no peer is left. */
+/* Fetches one image from peers in chunks. This pure core decides which chunk to request from which
+ * peer. The shell sends the requests, writes the chunks, and verifies the hash at the end.
+ *
+ * Chunks come from one peer at a time, in any order. The core tracks the complete prefix of the
+ * file, so an interrupted fetch can resume there. A peer that is slow, sends wrong data or lacks
+ * the image is skipped. The fetch fails only when no peer is left. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -26,8 +27,8 @@ enum {
 struct image_fetch_config {
     struct ppn_hash hash;
     uint64_t file_bytes;            /* 0: learn it from the first answer */
-    uint64_t have_bytes;            /* of a partial file from before; 0: start anew */
-    struct ppn_duration chunk_wait; /* no chunk for so long: next peer; 0: 10 s */
+    uint64_t have_bytes;            /* of an earlier partial file; 0: start from the beginning */
+    struct ppn_duration chunk_wait; /* no chunk within this time: next peer; 0: 10 s */
     uint32_t peer_count;            /* the best first */
     struct ppn_node_id peers[IMAGE_PEERS_MAX];
 };
@@ -36,8 +37,8 @@ enum image_fetch_event_kind {
     IMAGE_FETCH_TIME,     /* the deadline came */
     IMAGE_FETCH_DATA,     /* a chunk from `peer` */
     IMAGE_FETCH_REFUSED,  /* `peer` lacks it, is busy, or the connection ended */
-    IMAGE_FETCH_VERIFIED, /* outcome of IMAGE_FETCH_VERIFY */
-    IMAGE_FETCH_CORRUPT   /* the same, wrong hash: all of it is thrown away */
+    IMAGE_FETCH_VERIFIED, /* answer to IMAGE_FETCH_VERIFY: the hash is right */
+    IMAGE_FETCH_CORRUPT   /* the hash is wrong; the whole file is discarded */
 };
 
 struct image_fetch_event {
@@ -75,20 +76,20 @@ struct image_fetch {
     uint32_t peer;              /* the one in use; == peer_count: none left */
     uint64_t file_bytes;        /* 0: not known yet */
     uint64_t written;           /* prefix that is on the disk */
-    uint64_t asked;             /* everything below was asked for of the present peer */
+    uint64_t asked;             /* the present peer was asked for all bytes below this offset */
     uint64_t got[IMAGE_WINDOW]; /* offsets of chunks written beyond `written`, UINT64_MAX: none */
     struct ppn_instant deadline;
-    struct ppn_instant pace_end; /* until then `written` has to reach pace_goal */
+    struct ppn_instant pace_end; /* `written` must reach pace_goal by this time */
     uint64_t pace_goal;
     bool verifying, over;
     uint32_t corrupt_count;
     enum ppn_error last_error;
 };
 
-/* Fills the first asks. */
+/* Writes the first requests into *updates. */
 void image_fetch_init(struct image_fetch *fetch, const struct image_fetch_config *config,
                       struct ppn_instant now, struct image_fetch_updates *updates);
-/* INVALID: a chunk nobody asked for, or one that contradicts the size; the peer is passed over. */
+/* INVALID: the chunk was not requested, or contradicts the file size. The peer is then skipped. */
 enum ppn_error image_fetch_step(struct image_fetch *fetch, struct ppn_instant now,
                                 const struct image_fetch_event *event,
                                 struct image_fetch_updates *updates) PPN_CHECK;

@@ -40,7 +40,7 @@ static uint64_t u64_at(struct ppn_slice header, size_t at)
     return ppn_read_u64(header.data + at);
 }
 
-/* Formats that people hand over by mistake, by the first bytes. */
+/* Recognises unsupported formats that users often give by mistake. */
 static const char *foreign(struct ppn_slice header)
 {
     static const struct {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What an image file is, from its first bytes alone, and whether it may be trusted with a guest.
- * The header is hostile: a qcow2 that names a backing or data file would make QEMU read a file of
- * the host. Pure; reads at most IMAGE_HEADER_MAX bytes. */
+/* Finds the format of an image from its first bytes, and checks that it is safe for a VM. The
+ * header is untrusted: a qcow2 that names a backing or data file would make QEMU read a file of the
+ * host. Pure; reads at most IMAGE_HEADER_MAX bytes. */
 
 #include <stdint.h>
 

@@ -30,17 +30,17 @@ enum { PART_KEPT_S = 24 * 3600 };
 struct image_part {
     struct image_store *store;
     struct image_part *next;
-    uint64_t file_bytes, end_bytes; /* as announced, 0: unknown; of the file as it is */
+    uint64_t file_bytes, end_bytes; /* the announced size (0: unknown); the present size */
     int fd;
     char path[IMAGE_PATH_MAX + 1];
     struct ppn_hash hash;
-    bool finishing, closed; /* closed while it finishes: the check's end frees it */
-    bool keep;              /* once closed */
+    bool finishing, closed; /* if both are set, the part is freed when the check ends */
+    bool keep;              /* keep the file after closing */
     image_done_fn *done;
     void *context;
 };
 
-/* What is still to come of images that are being fetched. */
+/* The bytes that are still missing in all running fetches. */
 static uint64_t under_way(const struct image_store *store)
 {
     uint64_t sum = 0;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The inside of the image store, shared by its files and nobody else. */
+/* The internals of the image store, for its own files only. */
 
 #include "image/image_store.h"
 #include "os/os_child.h"
@@ -10,7 +10,7 @@
 
 enum { IMAGE_FILE_NAME_MAX = 80, IMAGE_HEX_MAX = 2 * PPN_HASH_SIZE + 1 };
 
-/* One entry a name; an image without a name has one entry with "". */
+/* There is one entry per name; an image without a name has one entry with "". */
 struct image_store {
     struct os_loop *loop;
     struct os_worker *worker;
@@ -26,10 +26,11 @@ struct image_store {
 
 /* "SHA256.qcow2" or "SHA256.raw". */
 void image_file_name(const struct ppn_hash *hash, enum image_format format, char *name);
-/* Adds or finds the image and gives it the name, if any; sorted, names.json not yet written. */
+/* Adds or finds the image and gives it the name, if any. It keeps the table sorted but does not
+ * write names.json. */
 enum ppn_error image_table_add(struct image_store *store, const struct ppn_hash *hash,
                                const struct image_facts *facts, const char *name);
-/* It has no name, and goes when no VM rests on it. */
+/* Marks an image without a name as fetched for a VM. It is removed when no VM uses it. */
 void image_mark_for_vm(struct image_store *store, const struct ppn_hash *hash);
 enum ppn_error image_names_load(struct image_store *store, struct ppn_failure *failure);
 enum ppn_error image_names_save(const struct image_store *store, struct ppn_failure *failure);
@@ -37,31 +38,33 @@ enum ppn_error image_names_save(const struct image_store *store, struct ppn_fail
 /* Removes partial files that nobody wrote to for a day. */
 void image_parts_sweep(struct image_store *store);
 
-/* From a file full of bytes to an image in its place: hash and header (worker), qemu-img (child),
- * rename and sync (worker), name. */
+/* Turns a temporary file into a stored image. The steps: check hash and header (worker), run
+ * qemu-img (child), rename and sync (worker), set the name. */
 struct image_check {
     struct image_store *store;
     struct image_check *next;
-    char path[IMAGE_PATH_MAX + 1]; /* of the temporary file; placed or, at an error, left */
-    int fd;                        /* of the same; the check closes it */
+    char path[IMAGE_PATH_MAX + 1]; /* the temporary file; renamed on success, kept on error */
+    int fd;                        /* of that file; the check closes it */
     char name[PPN_NAME_MAX + 1];
     bool has_wanted;
     struct ppn_hash wanted; /* CORRUPT when the hash differs */
-    /* error PPN_OK: the image is in the table. The check is freed after the call. */
+    /* On success `failure` is NULL and the image is in the table. The check is freed after the
+     * call. */
     void (*done)(void *context, const struct image *image, const struct ppn_failure *failure);
     void *context;
 
     struct os_worker *worker; /* copies: the store may be closed while a job runs */
     char directory[IMAGE_PATH_MAX + 1];
     bool working;   /* a job of the worker is under way */
-    bool abandoned; /* by the store; that job frees it */
+    bool abandoned; /* the store was closed; the check is freed when that job ends */
     struct ppn_hash hash;
     struct image_facts facts;
     struct ppn_failure failure;
     struct os_child *child;
 };
 
-/* Takes the check over; done follows from the loop. */
+/* Takes ownership of the check. The loop calls `done` later; if the worker's queue is full, `done`
+ * is called at once. */
 void image_check_start(struct image_check *check);
-/* At close: all end with CANCELLED. */
+/* Ends all checks with CANCELLED when the store closes. */
 void image_check_cancel_all(struct image_store *store);

@@ -22,7 +22,8 @@ void image_mark_for_vm(struct image_store *store, const struct ppn_hash *hash)
             store->images[i].for_vm = store->images[i].name[0] == '\0';
 }
 
-/* Where the list is lost the images stay. */
+/* Marks the images that were fetched for VMs. If this list is lost, they are never removed
+ * automatically. */
 static bool take_for_vms(struct image_store *store, const json_t *list)
 {
     size_t index;

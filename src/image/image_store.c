@@ -87,7 +87,8 @@ enum ppn_error image_table_add(struct image_store *store, const struct ppn_hash 
     return PPN_OK;
 }
 
-/* A file with its final name was whole when it got it; its header says the rest. */
+/* A file with a final name was verified before it got that name. So only its header is read
+ * here. */
 static void add_file(struct image_store *store, const char *file, const struct ppn_hash *hash)
 {
     struct ppn_failure failure = {0};
