@@ -44,7 +44,7 @@ struct os_net_networks {
  * that do not fit or cannot be read are left out. */
 void os_net_ipv4_networks(struct os_net_networks *networks);
 
-/* The interface of the main table's default route (IPv4 first, then IPv6), "" when there is none. */
+/* The interface of the main table's default route (IPv4 first, then IPv6); "": none. */
 void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1]);
 /* The interface for packets to the internet. It is the LAN interface, unless a VPN takes all IPv4
  * traffic. */
@@ -105,7 +105,7 @@ enum ppn_error os_net_redirect(const char *from, const char *to);
 enum ppn_error os_net_up(const char *name);
 enum ppn_error os_net_remove(const char *name);
 
-/* Tells that links, addresses, routes, their rules or forwarding changed, at most once per 250 ms. */
+/* Reports changes of links, addresses, routes, rules or forwarding, at most once per 250 ms. */
 struct os_net_watch;
 enum ppn_error os_net_watch_open(struct os_loop *loop, os_fn *on_change, void *context,
                                  struct os_net_watch **watch,

@@ -5,8 +5,8 @@
  *
  * A candidate is an endpoint that may lead to the peer: one of the peer's own, or its mailbox at a
  * relay. The core sends pings to the candidates (wire/path.h). When the peer answers, the path is
- * proven. The core gives WireGuard only endpoints of proven paths. If there is none, WireGuard keeps
- * the endpoint that it has.
+ * proven. The core gives WireGuard only endpoints of proven paths. If there is none, WireGuard
+ * keeps the endpoint that it has.
  *
  * The path in use is replaced when
  *  - it stops answering pings. This takes 5 s at most if packets are sent, otherwise 15 s.

@@ -58,7 +58,7 @@ void wg_entry_tried(struct wg *wg, struct wg_entry *entry, struct ppn_instant no
 
 /* wg_singles.c */
 
-/* Takes the single addresses of the members and of devices. NULL: no memory. The caller frees it. */
+/* Lists the single addresses of members and devices. NULL: no memory. The caller frees it. */
 struct wg_single *wg_singles_take(const struct wg_event *event, size_t *count);
 /* Gives the peer its own addresses from that list. */
 void wg_singles_give(const struct wg_single *singles, size_t count, struct wg_peer *peer);
