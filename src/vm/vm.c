@@ -34,7 +34,7 @@ void vm_set_reason(struct vm *vm, const char *text)
 {
     char *reason = vm->record.reason;
     (void)snprintf(reason, sizeof(vm->record.reason), "%s", text ? text : "");
-    /* QEMU's words may hold anything; what is stored and sent is printable ASCII. */
+    /* QEMU's messages may contain any byte. Only printable ASCII is stored and sent. */
     for (; *reason; reason++)
         if ((unsigned char)*reason < 0x20 || (unsigned char)*reason > 0x7e)
             *reason = '?';
@@ -67,13 +67,13 @@ void vm_init(struct vm *vm, const struct vm_config *config, const struct vm_reco
     no_deadlines(vm);
 }
 
-/* Whether the process is to end, by whoever's wish. */
+/* Whether the process must end, because of a request or a shutdown of the machine. */
 bool vm_ending(const struct vm *vm)
 {
     return !vm->record.want_running || vm->host_off;
 }
 
-/* Everything that belonged to the process that just ended. */
+/* Resets all state of the process that just ended. */
 void vm_process_ended(struct vm *vm)
 {
     vm->process = VM_PROCESS_NONE;
@@ -135,7 +135,7 @@ void vm_press(struct vm *vm, struct ppn_instant now, struct vm_update *update)
 {
     vm->press_at = ppn_after(now, vm->config.press_interval);
     if (vm->pause != VM_PAUSE_NONE)
-        vm_add_update(update, VM_UPDATE_CONTINUE); /* a held guest hears no button */
+        vm_add_update(update, VM_UPDATE_CONTINUE); /* a paused guest ignores the button */
     vm_add_update(update, VM_UPDATE_POWERDOWN);
 }
 
@@ -151,7 +151,7 @@ static void ask_to_end(struct vm *vm, struct ppn_instant now, struct ppn_duratio
         vm_press(vm, now, update);
 }
 
-/* A VM that is wanted, has no process and is not to have one. */
+/* Stops a VM that waits to be started. */
 static void give_up_waiting(struct vm *vm, struct vm_update *update)
 {
     vm->start_at = PPN_NEVER;
@@ -164,7 +164,7 @@ static enum ppn_error on_stop(struct vm *vm, struct ppn_instant now, struct ppn_
                               struct vm_update *update)
 {
     if (vm->record.removing || vm->record.state == PPN_VM_PAUSED)
-        return PPN_ERROR_CONFLICT; /* what a paused guest has not written yet would be lost */
+        return PPN_ERROR_CONFLICT; /* a paused guest would lose its unwritten data */
     if (vm->record.state == PPN_VM_WAITING) {
         give_up_waiting(vm, update);
         return PPN_OK;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The life of one VM: what was asked for against what is observed, and what to do about it. Pure:
- * no process, no file, no clock. The shell (vm_host.h) carries the updates out and reports what
- * came of them. Nothing here draws lots, so there is no seed.
+/* The state machine of one VM. It compares the requested state with the observed state and decides
+ * the next step. Pure: no process, no file, no clock, no random numbers. The shell (vm_host.h)
+ * carries out the updates and reports the results.
  *
  *   PREPARED --start--> STARTING --QMP says running--> RUNNING --stop--> STOPPING --exit--> STOPPED
  *                          ^                            |   ^ |
@@ -12,11 +12,11 @@
  *
  *   any, off --remove--> TRASHED --restore--> STOPPED      TRASHED --purge, or 7 days--> no VM
  *
- * The owner's wish (record.want_running) and the state are two things. Only start, stop, kill and
- * remove change the wish, and a guest that switches itself off. What ends in any other way while it
- * is wanted is WAITING: it starts again, after a pause that doubles from 5 s to 5 min, when the
- * shell finds that the host has room (vm_start.h). Three cases are not started again: restart is
- * NEVER, the VM never served (its request tries another node), and the host is shutting down.
+ * record.want_running is separate from the state. It changes only with start, stop, kill and
+ * remove, or when the guest switches itself off. A wanted VM that ends for another reason becomes
+ * WAITING. It starts again when the machine has room (vm_start.h), after a pause that doubles from
+ * 5 s to 5 min. It does not start again if restart is NEVER, if it never ran (its request tries
+ * another node), or while the machine shuts down.
  *
  *   what dies                   then
  *   QEMU                        WAITING, started again
@@ -35,12 +35,12 @@ enum { VM_LOOK_AGAIN_S = 10 }; /* after NO_ROOM */
 
 struct vm_config {
     struct ppn_duration start_timeout;      /* launch to QMP's first answer, then it is killed */
-    struct ppn_duration first_boot_timeout; /* cloud-init not done by then: its disk is kept */
+    struct ppn_duration first_boot_timeout; /* if cloud-init takes longer, the disk is kept */
     struct ppn_duration stop_timeout;       /* ACPI power-down to exit, then it is killed */
-    struct ppn_duration press_interval;     /* the power button again: early guests miss it */
+    struct ppn_duration press_interval;     /* repeats the power button; booting guests miss it */
     struct ppn_duration reconnect_interval; /* to QMP, while the process lives */
     struct ppn_duration restart_first, restart_max; /* the pause before a start after a crash */
-    struct ppn_duration calm;                       /* ran so long: the next pause is the first */
+    struct ppn_duration calm;                       /* running this long resets the pause */
     uint32_t trash_hours;                           /* then the files are deleted */
 };
 
@@ -49,19 +49,19 @@ struct vm_config vm_config_default(void);
 
 enum vm_event_kind {
     VM_EVENT_TIME, /* the deadline came; also safe at any other time */
-    /* Asked for. */
+    /* Requests. */
     VM_EVENT_START,
     VM_EVENT_STOP, /* power-down, and a kill after the time-out */
     VM_EVENT_KILL,
     VM_EVENT_REMOVE,    /* into the trash; ends the guest at once, if it runs; text: why, or NULL */
-    VM_EVENT_RESTORE,   /* out of it; text: a new name, or NULL */
+    VM_EVENT_RESTORE,   /* out of the trash; text: a new name, or NULL */
     VM_EVENT_PURGE,     /* TRASHED: deletes the files; text: why, or NULL */
     VM_EVENT_PUBLISH,   /* publication: one more. FULL */
     VM_EVENT_UNPUBLISH, /* publication: all with this port, protocol and domain. NOT_FOUND */
     /* Decided by the shell. */
     VM_EVENT_AUTOSTART, /* a WAITING one may start now */
     VM_EVENT_NO_ROOM,   /* it may not: text */
-    VM_EVENT_HOST_OFF,  /* the host shuts down: power-down, and the wish stays */
+    VM_EVENT_HOST_OFF,  /* the machine shuts down: power-down; want_running stays */
     VM_EVENT_ROOM,      /* there is free space on the disk again */
     VM_EVENT_HOUR,      /* TRASHED: one more hour */
     /* Observed. */
@@ -69,16 +69,16 @@ enum vm_event_kind {
     VM_EVENT_RESTORED_DEAD,  /* ... holds the VM's lock, or none does */
     VM_EVENT_DISK_MADE,
     VM_EVENT_DISK_FAILED,   /* text */
-    VM_EVENT_LAUNCHED,      /* text: what it has to do without, for people, or NULL */
+    VM_EVENT_LAUNCHED,      /* text: a missing feature, for people, or NULL */
     VM_EVENT_LAUNCH_FAILED, /* text */
     VM_EVENT_RUNNING,       /* QMP negotiated, and QEMU says that the guest's CPUs run */
-    VM_EVENT_PAUSED,        /* QEMU holds them: text; disk_full */
+    VM_EVENT_PAUSED,        /* QEMU paused the guest: text; disk_full */
     VM_EVENT_BEGUN,         /* the guest's cloud-init said that it begins */
-    VM_EVENT_READY,         /* and its last first-boot stage that it ended */
+    VM_EVENT_READY,         /* cloud-init finished the first boot */
     VM_EVENT_GUEST_OFF,     /* the guest switched itself off */
     VM_EVENT_GUEST_RESET,
     VM_EVENT_QMP_LOST,
-    VM_EVENT_EXITED, /* text: QEMU's last words, may be "" */
+    VM_EVENT_EXITED, /* text: QEMU's last message, may be "" */
     VM_EVENT_FILES_REMOVED,
     VM_EVENT_KINDS
 };
@@ -91,9 +91,9 @@ struct vm_event {
     bool disk_full;                   /* PAUSED: goes on by itself once there is room */
 };
 
-/* What is to be done. Each kind is pending or it is not: said twice, it is done once. The shell
- * carries them out in this order, those of the second group only when the record, as it is then, is
- * on the disk. So a disk that cannot be written keeps no guest from being ended. */
+/* Work for the shell. A kind that is requested twice while pending is done once. The shell works in
+ * this order. The second group waits until the present record is on the disk. The first does not,
+ * so a guest can be ended even if the disk cannot be written. */
 enum vm_update_kind {
     VM_UPDATE_PUBLISH,      /* vm_info() differs from what was published */
     VM_UPDATE_CONNECT,      /* QMP to the process: RUNNING, PAUSED or QMP_LOST */
@@ -104,8 +104,8 @@ enum vm_update_kind {
     VM_UPDATE_REMOVE_FILES, /* the VM's directory: FILES_REMOVED */
     VM_UPDATE_PERSIST,      /* write vm->record */
 
-    VM_UPDATE_REMOVED,   /* for everybody else it is gone: in the trash */
-    VM_UPDATE_MAKE_DISK, /* an empty overlay, what is there goes aside: DISK_MADE or _FAILED */
+    VM_UPDATE_REMOVED,   /* report that the VM is in the trash */
+    VM_UPDATE_MAKE_DISK, /* a new overlay; the old one is kept: DISK_MADE or _FAILED */
     VM_UPDATE_LAUNCH,    /* LAUNCHED or LAUNCH_FAILED */
     VM_UPDATE_KINDS
 };
@@ -117,11 +117,11 @@ struct vm_update {
     enum vm_update_kind kinds[VM_UPDATES_MAX];
 };
 
-/* Where the machinery is, beneath the state that people see. */
+/* The state of the QEMU process. People do not see it. */
 enum vm_process {
     VM_PROCESS_NONE,
     VM_PROCESS_DISK,      /* the overlay is being made */
-    VM_PROCESS_LAUNCHING, /* LAUNCH was said, its outcome is open */
+    VM_PROCESS_LAUNCHING, /* LAUNCH was requested; no result yet */
     VM_PROCESS_ALIVE      /* runs until EXITED */
 };
 
@@ -131,14 +131,14 @@ struct vm {
     struct vm_config config;
     struct vm_record record;
     enum vm_process process;
-    bool answers;       /* QMP does */
-    bool ran;           /* QMP said so of this process */
-    bool killed;        /* KILL was said for this process */
+    bool answers;       /* QMP answers */
+    bool ran;           /* QMP reported that this process runs the guest */
+    bool killed;        /* KILL was requested for this process */
     bool guest_off;     /* the guest switched itself off, the exit is due */
-    bool host_off;      /* it ends because the host does */
+    bool host_off;      /* it ends because the machine shuts down */
     bool first_process; /* nothing ran on this disk before */
     enum vm_pause pause;
-    char note[PPN_REASON_MAX + 1]; /* what this process has to do without */
+    char note[PPN_REASON_MAX + 1]; /* a feature that this process lacks */
     uint32_t resets;               /* of this process, before ready */
     uint32_t crashes;              /* in a row */
     struct ppn_instant running;    /* since when; PPN_NEVER: not */
@@ -150,8 +150,8 @@ struct vm {
  * one read back, which VM_EVENT_RESTORED_* must follow. */
 void vm_init(struct vm *vm, const struct vm_config *config, const struct vm_record *record);
 
-/* Fills *update. INVALID never happens by timing: an observation that no longer matters is ignored.
- * CONFLICT: what was asked for does not fit the state (the update is empty). */
+/* Fills *update. A late observation is ignored and never causes INVALID. CONFLICT: the request does
+ * not fit the state, and the update is empty. */
 enum ppn_error vm_step(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                        struct vm_update *update) PPN_CHECK;
 
@@ -165,19 +165,19 @@ struct ppn_vm_info vm_info(const struct vm *vm);
 #define VM_DISK_MAX   ((uint64_t)1 << 42)
 enum { VM_VCPUS_MAX = 64 };
 
-/* A record of a new VM that is sound enough to run: names, sizes, enums and slot in range. Also for
- * records read back. */
+/* Checks that names, sizes, enums and slot are in range, for new records and those from the
+ * disk. */
 enum ppn_error vm_record_check(const struct vm_record *record) PPN_CHECK;
 
-/* The slot in the record of a VM. The folder of another machine, or of a backup, comes with one
- * that somebody may have here. */
+/* The slot in the record of a VM. A folder from another machine or a backup may have a slot that is
+ * in use here. */
 struct vm_slot {
-    uint32_t slot; /* PPN_VMS_MAX: not known; of a fixed one only */
+    uint32_t slot; /* PPN_VMS_MAX: unknown (only if fixed) */
     bool fixed;    /* its guest runs there, or its record is damaged */
     bool moved;    /* out: another one has its slot, so it got a free one */
 };
 
-/* Leaves each slot to one VM: to a fixed one, else to the first in the list. */
+/* Makes the slots unique. In a conflict a fixed VM keeps its slot, else the first in the list. */
 void vm_slots_separate(struct vm_slot *slots, uint32_t count);
 
 /* Memory of the host that a VM may take in all: guest memory, QEMU itself, and under TCG its
@@ -185,16 +185,16 @@ void vm_slots_separate(struct vm_slot *slots, uint32_t count);
 uint64_t vm_host_memory_bytes(uint64_t guest_bytes, bool kvm);
 uint32_t vm_tb_mib(uint64_t guest_bytes);
 
-/* QEMU has a thread for each vCPU and up to 64 for its disks. Where there are no control groups the
- * limit is one of its user, whom nodes in namespaces of one machine share. */
+/* QEMU has a thread for each vCPU and up to 64 for its disks. Without control groups the limit
+ * applies to its user id. Nodes in namespaces of one machine share that id. */
 enum { VM_TASKS_MAX = 1024 };
 _Static_assert(VM_TASKS_MAX >= 2 * (VM_VCPUS_MAX + 64), "a healthy QEMU stays far below its limit");
 
-/* What the host gives a VM's processes at most. A healthy VM never meets the limits of memory and
- * tasks: they are for a QEMU that somebody broke into. */
+/* Limits for the processes of a VM. A healthy VM never reaches the memory and task limits; they
+ * restrict a QEMU that an attacker controls. */
 struct vm_limits {
     uint64_t memory_bytes;
-    uint32_t cpus;  /* as much time as so many CPUs have */
+    uint32_t cpus;  /* CPU time, as a number of CPUs */
     uint32_t tasks; /* processes and threads */
 };
 struct vm_limits vm_limits(const struct vm_record *record);

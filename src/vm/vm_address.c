@@ -22,7 +22,7 @@ void vm_address_gateway(const struct vm_address *address, uint8_t gateway[static
     gateway[15] |= 1;
 }
 
-/* QEMU's own prefix, then what differs between the guests of a pool. */
+/* QEMU's own prefix, then address bytes that differ between the guests of a pool. */
 void vm_address_mac(const struct vm_address *address, uint8_t mac[static 6])
 {
     static const uint8_t prefix[3] = {0x52, 0x54, 0x00};
@@ -40,7 +40,7 @@ bool vm_address_on_lan(const struct vm_address *address)
 
 void vm_address_lan_mac(const struct ppn_request_id *id, uint8_t mac[static 6])
 {
-    mac[0] = 2; /* given by nobody but us */
+    mac[0] = 2; /* a locally administered address */
     memcpy(mac + 1, id->bytes + PPN_REQUEST_ID_SIZE - 5, 5);
 }
 
@@ -72,7 +72,7 @@ bool vm_address_choose(const struct vm_block *block, uint8_t ipv4_range, bool gr
     return false;
 }
 
-/* Whether somebody before it, or who is fixed, has the address. */
+/* Whether an earlier or a fixed holder has the address. */
 static bool taken(const struct vm_holder *holders, uint32_t count, uint32_t index)
 {
     for (uint32_t i = 0; i < count; i++)

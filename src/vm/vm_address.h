@@ -10,8 +10,8 @@
 #include "vm/vm_msg.h"
 
 /* 0 is the block itself, 1 the machine. VMs of the default group have the numbers below
- * VM_NUMBER_GROUPED, all others those from it on. So rules tell them apart on each machine, without a
- * list that could be old. From 191 on they are for people's devices. */
+ * VM_NUMBER_GROUPED, and other VMs have the rest. So firewall rules distinguish them without a list
+ * that could be out of date. Numbers from 191 on are for people's devices. */
 enum { VM_NUMBER_FIRST = 2, VM_NUMBER_GROUPED = 128, VM_NUMBER_LAST = 190 };
 
 /* The guests of a machine have a /96 that differs from the machine's own in one bit. */
@@ -32,7 +32,7 @@ void vm_address_mac(const struct vm_address *address, uint8_t mac[static 6]);
 
 /* A guest on the LAN gets its addresses there from the LAN's own router. */
 bool vm_address_on_lan(const struct vm_address *address);
-/* The address of that card: the same for life, since it is made of the VM's id. */
+/* The MAC address of the LAN card. It comes from the VM's id, so it never changes. */
 void vm_address_lan_mac(const struct ppn_request_id *id, uint8_t mac[static 6]);
 
 /* The lowest number of the block that none of `taken` has; grouped: for a VM that is not of the
@@ -40,13 +40,14 @@ void vm_address_lan_mac(const struct ppn_request_id *id, uint8_t mac[static 6]);
 bool vm_address_choose(const struct vm_block *block, uint8_t ipv4_range, bool grouped,
                        const struct vm_address *taken, uint32_t count, struct vm_address *address);
 
-/* The address in the record of a VM. The folder of a backup comes with one that another VM may have
- * by now. */
+/* The address in the record of a VM. A folder from a backup may have an address that another VM now
+ * uses. */
 struct vm_holder {
     struct vm_address address;
     bool fixed; /* its guest runs, or its record is damaged */
     bool moved; /* out: another VM has its address, so it got another one of the same block */
 };
 
-/* Leaves each address to one VM: to a fixed one, else to the first in the list. */
+/* Makes the addresses unique. In a conflict a fixed VM keeps its address, else the first in the
+ * list. */
 void vm_addresses_separate(struct vm_holder *holders, uint32_t count);

@@ -75,8 +75,8 @@ static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
     option(argv, "-boot", "strict=on");
 }
 
-/* Every node has an explicit driver, and the base an explicit empty backing, so that no header can
- * make QEMU open anything. */
+/* Every block node has an explicit driver, and the base an explicit empty backing, so that no
+ * header can make QEMU open anything. */
 static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     add(argv, "-add-fd");
@@ -98,8 +98,8 @@ static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
     option(argv, "-blockdev",
            "{\"driver\":\"qcow2\",\"node-name\":\"disk\",\"file\":\"disk-file\","
            "\"backing\":\"base\",\"discard\":\"unmap\"}");
-    /* A write that fails holds the guest, whatever the cause: told of an error it would take its
-     * file system for broken. */
+    /* Any failed write pauses the guest. If the guest saw the error, it would treat its file system
+     * as broken. */
     option(argv, "-device", "virtio-blk-pci,drive=disk,bootindex=1,werror=stop");
     option(argv, "-blockdev",
            "{\"driver\":\"file\",\"node-name\":\"seed-file\",\"filename\":\"seed.img\","

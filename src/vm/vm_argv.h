@@ -31,7 +31,7 @@ enum {
 #define VM_READY_CHARDEV "ready"
 enum { VM_READY_BUFFER = 4096 };
 
-/* Lines between a program in the guest and members; see vm_host_channel_attach. */
+/* Carries lines of text between a program in the guest and members; see vm_host_channel_attach. */
 #define VM_CHANNEL_PORT "org.ppn.channel.0"
 
 struct vm_qemu {
@@ -55,7 +55,7 @@ struct vm_argv {
     const char *list[VM_ARGV_MAX + 1]; /* NULL at the end */
     uint32_t count;
     char uuid[PPN_UUID_TEXT];
-    char text[VM_ARGV_TEXT]; /* what list points into, besides constants */
+    char text[VM_ARGV_TEXT]; /* storage for the arguments that are not constants */
     size_t text_size;
 };
 

@@ -9,15 +9,15 @@
 #include "vm/vm_log.h"
 #include "vm/vm_start.h"
 
-/* What a host does for its VMs without being asked: every few seconds it looks at their logs and
- * disks; every hour it ages the trash; and while a VM waits to be started, it looks for room. */
+/* Periodic work of vm_host. Every few seconds it checks logs and disks. Every hour it ages the
+ * trash. While a VM waits to start, it checks for room. */
 
 enum {
     START_LOOK_MS = 1000,
     HOUR_S = 3600,
-    SHORT_S = 600,         /* a full disk lasts so long before the trash gives way ... */
-    SHORT_PAUSED_S = 30,   /* ... or so long while a guest stands */
-    TRASH_SLOTS_FREE = 16, /* fewer places for VMs left: the trash gives way */
+    SHORT_S = 600,         /* a disk is full this long before trash is deleted */
+    SHORT_PAUSED_S = 30,   /* the same while a guest is paused */
+    TRASH_SLOTS_FREE = 16, /* with fewer free slots, trash is deleted */
 };
 
 /* ---- starts ---- */
@@ -74,7 +74,7 @@ static uint64_t used_bytes(const struct vm_instance *instance)
     return (uint64_t)about.st_blocks * 512;
 }
 
-/* The one that is longest in the trash, of those that are not spared. */
+/* The oldest VM in the trash that may be deleted. */
 static struct vm_instance *oldest_trash(const struct vm_host *host)
 {
     struct vm_instance *oldest = NULL;
@@ -98,7 +98,7 @@ static void purge_early(struct vm_host *host, const char *why)
     vm_instance_event(trash, VM_EVENT_PURGE, why);
 }
 
-/* The trash gives way to what runs, one VM at a time and only as long as that is needed. */
+/* Deletes VMs from the trash to make room, one at a time and only while necessary. */
 static void look_at_trash(struct vm_host *host, bool room, bool paused)
 {
     struct ppn_instant now = os_now(host->loop);

@@ -14,8 +14,8 @@
 
 enum { MEMBERSHIP_MAX = 4096, GROUP_PATH = 1024, VALUE_MAX = 64, CPU_PERIOD_US = 100000 };
 
-/* The group that systemd keeps for ours: the folder of the "0::" line (cgroups(7)). "": none, or
- * one that is outside of what this namespace shows. */
+/* The parent of our control group, from the "0::" line (cgroups(7)). "": there is none, or it is
+ * outside this namespace. */
 static void own_folder(char path[static GROUP_PATH])
 {
     char text[MEMBERSHIP_MAX];
@@ -60,7 +60,7 @@ static bool offer_controllers(const char *group)
     return all;
 }
 
-/* The group above those of the VMs; *limits: whether they can have some. Version 2 alone, or beside
+/* The parent group of all VMs. *limits: whether it supports limits. Version 2 alone, or beside
  * version 1 ("hybrid", where version 1 has the controllers). */
 static void group_above(char path[static GROUP_PATH], bool *limits)
 {

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A control group (version 2) for each VM, with the limits that hold for a QEMU that was broken
- * into. They are beneath a group that is there for them alone: that of the unit ppn-vms.service
- * where systemd runs ppn-node, else one at the root. Not beneath ppn-node's own, because the kernel
- * lets no process into a group whose children have limits: ppn-node could not start again while VMs
- * run. */
+/* Each VM has a control group (version 2), whose limits restrict a QEMU that an attacker controls.
+ * The parent group is that of ppn-vms.service under systemd, else a group at the root. It is not
+ * the group of ppn-node: the kernel lets no process into a group whose children have limits, so
+ * ppn-node could not restart while VMs run. */
 
 #include <stdbool.h>
 

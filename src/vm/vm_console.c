@@ -16,7 +16,7 @@ struct vm_viewer {
 
 struct vm_console {
     struct os_loop *loop;
-    struct os_stream *stream; /* NULL while nobody looks */
+    struct os_stream *stream; /* NULL while there is no viewer */
     char path[OS_UNIX_PATH_MAX + 1];
     uint32_t count;
     struct vm_viewer *viewers[VM_CONSOLE_VIEWERS_MAX];
@@ -25,7 +25,7 @@ struct vm_console {
 static size_t on_read(void *context, struct ppn_slice bytes)
 {
     struct vm_console *console = context;
-    /* A viewer may detach inside, also another one than itself, and so end the stream. */
+    /* Iterate over a copy: a callback may detach any viewer, which may end the stream. */
     struct vm_viewer *viewers[VM_CONSOLE_VIEWERS_MAX];
     uint32_t count = console->count;
     memcpy(viewers, console->viewers, sizeof(viewers));

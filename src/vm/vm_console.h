@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The serial console of one VM for several viewers. QEMU serves one client, so this is it,
- * connected only while somebody looks: a client that stops reading would stall the guest, and the
- * log, which QEMU writes by itself, has the past. A viewer that does not keep up is the caller's
- * concern: output is handed over as it comes. */
+/* Shares the serial console of one VM among several viewers, because QEMU serves only one client.
+ * It is connected only while there is a viewer, since a client that stops reading would stall the
+ * guest. QEMU's log has the earlier output. Output is delivered at once; the caller must handle
+ * slow viewers. */
 
 #include "base/error.h"
 #include "base/slice.h"

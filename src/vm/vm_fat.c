@@ -11,7 +11,7 @@ enum {
     SECTORS = VM_FAT_BYTES / SECTOR,
     RESERVED = 1,
     FATS = 2,
-    FAT_SECTORS = 2, /* 12 bits a cluster */
+    FAT_SECTORS = 2, /* 12 bits per cluster */
     ROOT_ENTRIES = 64,
     ENTRY = 32,
     ROOT_SECTORS = ROOT_ENTRIES * ENTRY / SECTOR,
@@ -45,14 +45,14 @@ static void put_boot_sector(uint8_t *image, const char label[11])
     static const uint8_t start[] = {0xeb, 0x3c, 0x90, 'P', 'P', 'N', ' ', ' ', ' ', ' ', ' '};
     memcpy(image, start, sizeof(start));
     put16(image + 11, SECTOR);
-    image[13] = 1; /* sectors a cluster */
+    image[13] = 1; /* sectors per cluster */
     put16(image + 14, RESERVED);
     image[16] = FATS;
     put16(image + 17, ROOT_ENTRIES);
     put16(image + 19, SECTORS);
     image[21] = 0xf8; /* fixed disk */
     put16(image + 22, FAT_SECTORS);
-    put16(image + 24, 32); /* geometry that nobody asks for */
+    put16(image + 24, 32); /* disk geometry; unused */
     put16(image + 26, 2);
     image[36] = 0x80;
     image[38] = 0x29; /* serial, label and type follow */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A small FAT12 file system with a few files in its root: the seed's medium. Written here because
- * it is one page of code and no child process, where mkfs.vfat and mcopy are two of each. Pure. */
+/* A small FAT12 file system with a few files in its root: the seed's medium. This short code avoids
+ * running mkfs.vfat and mcopy. Pure. */
 
 #include <stdint.h>
 

@@ -88,7 +88,7 @@ char *vm_file_text(const struct vm_record *record)
     return text;
 }
 
-/* Reads field after field; the first one that is wrong sticks. */
+/* Reads the fields in turn and remembers the first invalid one. */
 struct fields {
     const json_t *root;
     const char *wrong;

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A VM's record as a file beside its disk: STATE/vms/UUID/record.json. Text, so that a person can
- * read and mend it, and a folder with record and disk is the whole VM, whatever else of the state
- * is lost. It is always the old one or the new one, never a part, and can be changed on a full
- * disk. record.old.json is the one before. */
+/* Stores a VM's record beside its disk, in STATE/vms/UUID/record.json. It is text, so a person can
+ * read and repair it. The folder is the whole VM, even if all other state is lost. A write is
+ * atomic and works on a full disk. record.old.json is the previous version. */
 
 #include "base/error.h"
 #include "base/slice.h"
@@ -14,10 +13,10 @@ enum { VM_FILE_VERSION = 1, VM_FILE_MAX = 16384 };
 #define VM_FILE_NAME "record.json"
 #define VM_FILE_OLD  "record.old.json"
 
-/* Free it. NULL: out of memory. */
+/* The record as text; the caller frees it. NULL: out of memory. */
 char *vm_file_text(const struct vm_record *record);
 
-/* Pure. VERSION: a newer PPN wrote it; INVALID: it is no sound record. The text says what and
+/* Pure. VERSION: a newer PPN wrote it; INVALID: the record is not valid. The text says what and
  * where. The fields of *record are set as far as they could be read. */
 enum ppn_error vm_file_parse(struct ppn_slice text, struct vm_record *record,
                              struct ppn_failure *failure) PPN_CHECK;

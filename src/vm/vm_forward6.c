@@ -7,7 +7,7 @@
 
 #include "vm/vm_sysctl.h"
 
-enum { WITH_FORWARDING = 2 }; /* accept_ra: an interface that forwards takes them, too */
+enum { WITH_FORWARDING = 2 }; /* accept_ra: accept router advertisements even when forwarding */
 
 static int get(const char *interface, const char *name)
 {
@@ -28,9 +28,9 @@ struct before {
     int forwarding, accept_ra;
 };
 
-/* For a moment all interfaces forward. The kernel then forgets the default routes of those that take
- * no router advertisements any more. The default goes first: if ppn-node is killed here, the next one
- * must not think that somebody else switched it on. */
+/* For a moment all interfaces forward. The kernel then forgets the default routes of those that
+ * take no router advertisements any more. The default is reset first: if ppn-node is killed here,
+ * the next one must not think that somebody else switched it on. */
 static void switch_on(const struct if_nameindex *all, struct before *before, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {

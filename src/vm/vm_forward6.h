@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Forwarding of IPv6, between the mesh and VMs. Linux before 6.17 switches it for the whole machine
- * only. So PPN's rules first hold back what comes in anywhere else (vm_nic_rules), and it is on only
- * while there is a VM with a network.
+/* IPv6 forwarding between the mesh and VMs. Linux before 6.17 enables it only for the whole
+ * machine. So PPN first loads rules that block forwarding from other interfaces (vm_nic_rules), and
+ * enables it only while a VM has a network.
  *
- * The switch for all interfaces sets that of each interface, too, and the default for new ones. An
- * interface with its own switch on takes no router advertisements, so PPN puts these back. So does
- * nobody else: forwarding is on by somebody else's wish when the default is on. Then PPN holds
- * nothing back, and leaves it on. */
+ * The global switch also sets the switch of each interface and the default for new ones. An
+ * interface that forwards ignores router advertisements, so PPN restores those switches. Other
+ * programs do not. So if the default is on, somebody else enabled forwarding. Then PPN blocks
+ * nothing and leaves it on. */
 
 #include <stdbool.h>
 
-/* Whether somebody else wants it. */
+/* Whether somebody else enabled forwarding. */
 bool vm_forward6_others(void);
 void vm_forward6_start(void);
-/* Leaves it on when somebody else wants it. */
+/* Disables forwarding, unless somebody else enabled it. */
 void vm_forward6_stop(void);

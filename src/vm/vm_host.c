@@ -29,7 +29,7 @@ uid_t vm_host_uid(const struct vm_host *host, uint32_t slot)
     return host->uid_base ? host->uid_base + slot : 0;
 }
 
-/* The rules are there, or will not be: launches that waited go on. */
+/* The rules were loaded, or loading failed. Waiting launches continue. */
 static void on_network(void *context)
 {
     struct vm_host *host = context;
@@ -108,7 +108,7 @@ void vm_host_close(struct vm_host *host)
 {
     if (!host)
         return;
-    os_worker_close(host->writer); /* what is being written comes to its end */
+    os_worker_close(host->writer); /* waits for the writes in progress */
     host->closing = true;
     while (host->instance_count > 0)
         vm_instance_drop(host->instances[host->instance_count - 1]);
@@ -130,7 +130,7 @@ const struct vm_damaged *vm_damaged_find(const struct vm_host *host,
     return NULL;
 }
 
-/* The slot belongs to whom the disk belongs to: a guest may still run as that user. */
+/* Derives the slot from the owner of the disk file, because a guest may still run as that user. */
 static uint32_t slot_of_disk(const struct vm_host *host, const char *directory)
 {
     char disk[OS_PATH_MAX];
@@ -142,7 +142,7 @@ static uint32_t slot_of_disk(const struct vm_host *host, const char *directory)
     return about.st_uid - host->uid_base;
 }
 
-/* Keeps a directory out of use, and tells people why. record: what could be read of it. */
+/* Keeps a directory out of use, and tells people why. record: the fields that could be read. */
 static void set_damaged(struct vm_host *host, const struct ppn_request_id *id,
                         const struct vm_record *record, const char *why)
 {
@@ -169,8 +169,8 @@ static void set_damaged(struct vm_host *host, const struct ppn_request_id *id,
                        uuid + sizeof(uuid) - 13); /* the id's last, random part */
 }
 
-/* A record that was damaged is taken from the one before it. What changed in between is not known,
- * so a person starts the VM, and its disk counts as in use. */
+/* Uses the previous record in place of a damaged one. Later changes are unknown, so the VM stays
+ * off until a person starts it, and its disk counts as in use. */
 static bool take_old(const char *directory, struct vm_record *record)
 {
     struct vm_record old;
@@ -334,7 +334,7 @@ static enum ppn_error ask(struct vm_host *host, const struct ppn_request_id *id,
     if (!instance)
         return vm_preparation_find(host, id) ? PPN_ERROR_BUSY : PPN_ERROR_NOT_FOUND;
     if (instance->preparation)
-        return PPN_ERROR_BUSY; /* not on record yet */
+        return PPN_ERROR_BUSY; /* its record is not written yet */
     if (instance->find_tries > 0)
         return PPN_ERROR_BUSY; /* not known yet whether it runs */
     return vm_instance_step(instance, event);

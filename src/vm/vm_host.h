@@ -2,18 +2,17 @@
 #pragma once
 
 /* All VMs of this node: carries the vm core's updates out with QEMU, QMP, files and the network,
- * and feeds back what happens. What node uses of the vm folder; everything else here is its inside.
+ * and feeds back what happens. It is the interface of src/vm for the daemon.
  *
- * One thread, the loop's. A VM outlives this object and the process: vm_host_close leaves QEMU
- * running, and vm_host_restore finds it again.
+ * It runs in the loop's thread. A VM outlives this object and the process: vm_host_close leaves
+ * QEMU running, and vm_host_restore finds it again.
  *
  * On the disk: STATE/vms/UUID/ is the whole VM: record.json, disk.qcow2, seed.img, console.log,
  * qemu.log, lock and the sockets. QEMU holds a lock on `lock` for its whole life, which is how a
  * later daemon knows, without trusting a pid file, whether it is alive.
  *
- * Besides what it is asked, a host starts the VMs that should run and do not (vm_start.h), lets
- * guests go on that a full disk holds, and empties the trash. No file of a VM that ran is deleted
- * in any other way. */
+ * By itself, vm_host starts the VMs that should run and do not (vm_start.h), resumes guests that a
+ * full disk paused, and empties the trash. No file of a VM that ran is deleted in any other way. */
 
 #include "base/error.h"
 #include "base/machine.h"
@@ -55,13 +54,13 @@ struct vm_host_config {
     const char *qemu_path; /* NULL: qemu-system-x86_64 on PATH */
     const char *cpu;       /* -cpu under KVM, as host/kvm.h proved it; NULL or "": QEMU's default */
     uint32_t uid_base;     /* 0: VM_UID_BASE; the VM in slot N runs as user uid_base + N */
-    bool network;          /* false: VMs have no network card's other end */
+    bool network;          /* false: VMs get no tap */
     const struct vm_host_hooks *hooks;
     void *context;
 };
 
-/* Above what useradd gives people to run containers with (/etc/subuid, up to 600100000) and what
- * sssd gives the users of a directory: whoever has a VM's user can read its memory. */
+/* Above the ids that useradd assigns for containers (/etc/subuid, up to 600100000) and that sssd
+ * assigns to directory users. A user with the id of a VM could read its memory. */
 enum { VM_UID_BASE = 2100000000 };
 
 /* Makes the directories. Without root everything still works, but QEMU runs as our own user and VMs
@@ -71,15 +70,15 @@ enum ppn_error vm_host_open(const struct vm_host_config *config, struct vm_host 
 /* Leaves every QEMU running. NULL is allowed. */
 void vm_host_close(struct vm_host *host);
 
-/* Once, before anything else: reads the records of all VMs, re-attaches to the living, continues
- * what was cut off, and removes what is left of preparations. A directory whose record cannot be
- * used (of a newer version, damaged, one too many) is left as it is and shown as a DAMAGED VM. */
+/* Once, before anything else: reads the records of all VMs, re-attaches to running VMs, continues
+ * interrupted work, and removes unfinished preparations. A directory whose record cannot be used
+ * (of a newer version, damaged, one too many) is left as it is and shown as a DAMAGED VM. */
 enum ppn_error vm_host_restore(struct vm_host *host, struct ppn_failure *failure) PPN_CHECK;
 
 /* The members of the pool, or their addresses, changed. NULL: this machine is no member. Copied. */
 enum ppn_error vm_host_pool(struct vm_host *host, const struct vm_pool *pool) PPN_CHECK;
 
-/* Who is in one group with VMs here (vm_nic_pairs). */
+/* Sets the VMs that share a group with VMs here (vm_nic_pairs). */
 enum ppn_error vm_host_pairs(struct vm_host *host, const struct vm_pair *pairs,
                              uint32_t count) PPN_CHECK;
 /* Published ports. As vm_host_start, and FULL or NOT_FOUND; unpublishing looks at port,
@@ -88,20 +87,20 @@ enum ppn_error vm_host_publish(struct vm_host *host,
                                const struct ppn_publication *publication) PPN_CHECK;
 enum ppn_error vm_host_unpublish(struct vm_host *host,
                                  const struct ppn_publication *publication) PPN_CHECK;
-/* Of all VMs but those in the trash; the first PPN_PUBLICATIONS_MAX. */
+/* The publications of all VMs outside the trash; at most PPN_PUBLICATIONS_MAX. */
 void vm_host_publications(const struct vm_host *host, struct ppn_publications *publications);
-/* What this machine does for published ports (vm_published.h); copied. */
+/* Sets the published ports that this machine handles (vm_published.h). Copied. */
 enum ppn_error vm_host_answer(struct vm_host *host, const struct vm_published *published,
                               uint32_t count) PPN_CHECK;
 
-/* The KVM probe has ended: the CPU string. VMs that wait are started from here on. */
+/* Sets the CPU string after the KVM probe. Waiting VMs start only after this call. */
 void vm_host_set_cpu(struct vm_host *host, const char *cpu);
 
-/* Another assignment for a VM: its own one names another node, or was for another name. */
+/* Replaces the assignment of a VM, when the old one has another node or another name. */
 void vm_host_assign(struct vm_host *host, const struct ppn_request_id *id,
                     const struct ppn_vm_assignment *assignment);
 
-/* What stands in the way of full isolation or network here, for `ppn status`; "" when nothing. */
+/* Why VMs here lack full isolation or a network, for `ppn status`; "": no problem. */
 const char *vm_host_warning(const struct vm_host *host);
 
 /* Makes disk and seed and then the durable record; the VM is PREPARED. done comes once: failure
@@ -121,7 +120,7 @@ struct vm_prepare {
 enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *prepare,
                                struct ppn_failure *failure) PPN_CHECK;
 
-/* Asks the hook `room` for one that is off: false with the reason. True for any other. */
+/* For a VM that is off, returns the answer of the hook `room`. True for any other VM. */
 bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id,
                   char why[static PPN_REASON_MAX + 1]);
 
@@ -134,10 +133,12 @@ enum ppn_error vm_host_stop(struct vm_host *host, const struct ppn_request_id *i
                             struct ppn_duration timeout) PPN_CHECK; /* 0: 60 s, then killed */
 enum ppn_error vm_host_kill(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
 enum ppn_error vm_host_remove(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
-/* The same where nobody asked this machine. The trash shows the reason, which must stay where it is. */
+/* Removes a VM without a request to this machine. The trash shows the reason; the string must stay
+ * valid. */
 enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id *id,
                               const char *reason) PPN_CHECK;
-/* Out of the trash: STOPPED, with a new name unless it is NULL; or deleted for good. */
+/* Restore a VM from the trash as STOPPED (with a new name, unless NULL), or delete it
+ * permanently. */
 enum ppn_error vm_host_untrash(struct vm_host *host, const struct ppn_request_id *id,
                                const char *name) PPN_CHECK;
 enum ppn_error vm_host_purge(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
@@ -146,11 +147,11 @@ enum ppn_error vm_host_purge(struct vm_host *host, const struct ppn_request_id *
 bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id);
 
 /* This machine shuts down: asks all guests to switch themselves off and kills those that do not
- * within 60 s, and starts no other one. The owner's wishes stay, so the next start of ppn-node
+ * within 60 s, and starts no other one. want_running does not change, so the next start of ppn-node
  * starts them again. */
 void vm_host_off(struct vm_host *host);
 bool vm_host_is_off(const struct vm_host *host);
-/* What people are told then. */
+/* The message for people during the shutdown. */
 #define VM_HOST_OFF_TEXT                                                                           \
     "the machine runs no VMs since \"ppn vms-off\". Unless it shuts down, run on it: sudo "        \
     "systemctl restart ppn-node"
@@ -160,7 +161,7 @@ uint32_t vm_host_running(const struct vm_host *host);
 
 bool vm_host_find(const struct vm_host *host, const struct ppn_request_id *id,
                   struct ppn_vm_info *info);
-/* How a person gets into the guest. */
+/* The data for a login to the guest. */
 struct vm_guest {
     char user[PPN_USER_MAX + 1];
     uint8_t login_secret[32];  /* vm_login.h */
@@ -173,25 +174,25 @@ bool vm_host_guest(const struct vm_host *host, const struct ppn_request_id *id,
 /* At most `capacity` VMs, those in the trash and damaged ones included; returns how many there are:
  * PPN_VMS_MAX at most. */
 uint32_t vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos, uint32_t capacity);
-/* Whether some VM's overlay rests on this image. */
+/* Whether a VM uses this image as its base. */
 bool vm_host_uses_image(const struct vm_host *host, const struct ppn_hash *hash);
 
 struct vm_host_usage {
     uint64_t memory_bytes;  /* of all VMs that run, are about to, or should, with overhead */
-    uint64_t waiting_bytes; /* of these, of VMs that should run and wait */
+    uint64_t waiting_bytes; /* the part for VMs that wait to start */
     uint64_t disk_bytes;    /* by how much overlays may still grow */
     uint32_t vcpus, vm_count;
 };
 struct vm_host_usage vm_host_usage(const struct vm_host *host);
 
-/* The serial log, written by QEMU itself; kept to about VM_CONSOLE_LOG_MAX. Offsets count bytes
- * ever written as far as this log reaches back: reading at an offset that was cut off continues at
- * the oldest byte there is. Returns bytes read (0: nothing new, poll again) and the next offset. */
+/* The serial log, written by QEMU itself; kept to about VM_CONSOLE_LOG_MAX. Offsets also count the
+ * bytes that were cut off. A read at such an offset continues at the oldest remaining byte. Returns
+ * bytes read (0: nothing new, poll again) and the next offset. */
 enum { VM_CONSOLE_LOG_MAX = 4 * 1024 * 1024 };
 enum ppn_error vm_host_log_read(struct vm_host *host, const struct ppn_request_id *id,
                                 uint64_t offset, uint8_t *bytes, size_t capacity, size_t *size,
                                 uint64_t *next_offset) PPN_CHECK;
-/* Where the last `tail` bytes start, for logs --tail and for what a new console shows first. */
+/* Where the last `tail` bytes start, for logs --tail and for the first output of a new console. */
 uint64_t vm_host_log_tail(struct vm_host *host, const struct ppn_request_id *id, uint64_t tail);
 
 /* The serial console, shared by up to VM_CONSOLE_VIEWERS_MAX at once. Output since the attachment
@@ -206,9 +207,9 @@ enum ppn_error vm_host_console_attach(struct vm_host *host, const struct ppn_req
                                       const struct vm_viewer_handler *handler, void *context,
                                       struct vm_viewer **viewer,
                                       struct ppn_failure *failure) PPN_CHECK;
-/* The guest's channel port, for one at a time (BUSY): what a program in the guest says to members
- * and they to it, without a network. Bytes as they come; an older QEMU process has none
- * (NOT_FOUND). */
+/* Attaches to the guest's channel port. It carries raw bytes between a program in the guest and a
+ * member, without a network. BUSY: it is in use. NOT_FOUND: an older QEMU process has no such
+ * port. */
 enum ppn_error vm_host_channel_attach(struct vm_host *host, const struct ppn_request_id *id,
                                       const struct vm_viewer_handler *handler, void *context,
                                       struct vm_viewer **viewer,

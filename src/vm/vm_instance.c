@@ -37,7 +37,7 @@ static void forget_process(struct vm_instance *instance)
     os_timer_stop(&instance->retry);
 }
 
-/* Everything QEMU had to say was heard, so the core may judge why it ended. */
+/* All of QEMU's events have been read, so the core can decide why it ended. */
 static void process_over(struct vm_instance *instance)
 {
     char words[PPN_REASON_MAX + 1];
@@ -145,7 +145,7 @@ static bool image_of(struct vm_instance *instance, struct vm_image *image)
     return host->hooks.image(host->context, &instance->vm.record.image_hash, image);
 }
 
-/* Its file is named, since an image of the same name may be another version. */
+/* The message names the file, because an image with the same name may be another version. */
 static void without_image(struct vm_instance *instance, enum vm_event_kind kind)
 {
     const uint8_t *hash = instance->vm.record.image_hash.bytes;
@@ -157,7 +157,7 @@ static void without_image(struct vm_instance *instance, enum vm_event_kind kind)
     vm_instance_event(instance, kind, text);
 }
 
-/* Opens its cards; text says what it starts without. False: they can be opened soon. */
+/* Opens the network cards; `text` names a missing one. False: not possible yet, try again later. */
 static bool open_cards(struct vm_instance *instance, struct vm_launch *what,
                        char text[static PPN_REASON_MAX + 1])
 {
@@ -241,8 +241,8 @@ bool vm_disk_aside(const char *directory, uint32_t number, char path[OS_PATH_MAX
     return size > 0 && size < OS_PATH_MAX;
 }
 
-/* The disk of a first boot that was cut off may still hold what somebody wants. False: so many were
- * cut off that this one goes on as it is. */
+/* Keeps the disk of an interrupted first boot, because it may hold useful data. False: too many are
+ * kept already, so the VM continues with this disk. */
 static bool set_aside(const struct vm_instance *instance)
 {
     char disk[OS_PATH_MAX], aside[OS_PATH_MAX];
@@ -379,7 +379,7 @@ void vm_instance_continue(struct vm_instance *instance)
             continue;
         instance->pending &= ~(1u << kind);
         carry(instance, kind);
-        kind = UINT32_MAX; /* from the first one again: it may have brought new ones */
+        kind = UINT32_MAX; /* restart the loop: new updates may be pending */
     }
     instance->carrying = false;
 }
@@ -429,7 +429,7 @@ static void on_write_again(void *context)
     vm_instance_continue(context);
 }
 
-/* One timer for the few things that are tried again; at most one of them is under way. */
+/* One timer for the few things that are tried again; at most one of them is pending. */
 static void on_retry(void *context)
 {
     struct vm_instance *instance = context;
@@ -459,7 +459,7 @@ void vm_instance_adopt(struct vm_instance *instance)
         restored(instance, VM_EVENT_RESTORED_DEAD);
         return;
     }
-    /* A launch that was cut off may not have reached its exec yet. */
+    /* An interrupted launch may not have reached its exec yet. */
     enum ppn_error error =
         vm_process_find(&instance->vm.record.id,
                         vm_host_uid(instance->host, instance->vm.record.slot), &pid, &pidfd);

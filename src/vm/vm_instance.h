@@ -17,14 +17,14 @@
 #include "vm/vm_qmp.h"
 
 enum {
-    VM_FIND_TRIES = 50, /* looks for a process that holds the lock but is not to be seen yet */
+    VM_FIND_TRIES = 50, /* searches for a process that holds the lock but is not visible yet */
     VM_FIND_MS = 100,
     VM_WRITE_RETRY_MS = 2000,
-    VM_CARE_MS = 5000,       /* logs, disks, paused guests are looked at */
-    VM_LAST_EVENTS_MS = 1000 /* after the exit, for what QEMU still said through QMP */
+    VM_CARE_MS = 5000,       /* between checks of logs, disks and paused guests */
+    VM_LAST_EVENTS_MS = 1000 /* wait for the last QMP events after the exit */
 };
 
-/* So long a person can take back a `ppn rm`, also on a full disk. */
+/* A person can undo `ppn rm` for at least this time, even on a full disk. */
 enum { VM_TRASH_SPARED_S = 600 };
 
 struct vm_instance {
@@ -34,11 +34,11 @@ struct vm_instance {
     char directory[VM_PATH_MAX + 1];
     int directory_fd; /* for socket paths; -1 while there is no process */
     uint32_t pending; /* a bit for each vm_update_kind */
-    bool carrying;    /* in vm_instance_continue: what becomes pending now is carried by it */
+    bool carrying;    /* vm_instance_continue runs and also handles new updates */
     bool wants_tap;   /* the launch waits for the network's rules */
     bool exited;      /* the process ended; its last QMP events are still awaited */
     uint32_t find_tries;
-    bool remove_asked; /* while it was looked for */
+    bool remove_asked; /* a removal came during the search for its process */
     const char *remove_reason;
     struct os_timer timer; /* the core's deadline */
     struct os_timer retry; /* look for the process again, last events, remove files again */
@@ -78,8 +78,8 @@ struct vm_damaged {
     struct ppn_request_id id;
     uint32_t slot;              /* stays taken; PPN_VMS_MAX: not known */
     struct vm_address address;  /* likewise; not set: not known */
-    uint64_t memory_bytes;      /* of a guest that runs all the same */
-    struct ppn_hash image_hash; /* zero: not known, so it may rest on any image */
+    uint64_t memory_bytes;      /* if its guest still runs */
+    struct ppn_hash image_hash; /* zero: unknown, so it may use any image */
     char name[PPN_NAME_MAX + 1];
     char reason[PPN_REASON_MAX + 1];
 };
@@ -87,7 +87,7 @@ struct vm_damaged {
 struct vm_host {
     struct os_loop *loop;
     struct os_worker *worker;
-    struct os_worker *writer; /* of records alone: none waits behind the hash of an image */
+    struct os_worker *writer; /* only for records, so that hashing an image delays none */
     struct vm_host_hooks hooks;
     void *context;
     char root[VM_PATH_MAX + 1]; /* STATE/vms */
@@ -98,16 +98,16 @@ struct vm_host {
     bool closing;
     uint32_t jobs;      /* of the worker, not yet reported */
     struct vm_nic *nic; /* NULL: no network asked for */
-    bool member;        /* of a pool, where these are this machine's addresses for guests: */
+    bool member;        /* this machine is a member, and the block below is valid */
     struct vm_block block;
     uint8_t ipv4_range;
     bool lent[VM_NUMBER_LAST + 1]; /* as in vm_pool.h */
     struct os_timer care;          /* vm_care.c */
     struct os_timer start;         /* a VM waits to be started */
     struct ppn_instant next_hour;
-    struct ppn_instant looked;      /* for VMs to start, the last time */
+    struct ppn_instant looked;      /* the last search for VMs to start */
     struct ppn_instant short_since; /* the disk is full; PPN_NEVER: it is not */
-    bool may_start;                 /* it is known what this machine can run */
+    bool may_start;                 /* the KVM probe has ended */
     bool off;                       /* it shuts down */
     uint32_t instance_count, preparation_count, damaged_count;
     uint32_t surplus; /* VMs beyond PPN_VMS_MAX, left alone */
@@ -121,38 +121,39 @@ const struct vm_damaged *vm_damaged_find(const struct vm_host *host,
                                          const struct ppn_request_id *id);
 /* NULL: out of memory. The record is checked. */
 struct vm_instance *vm_instance_add(struct vm_host *host, const struct vm_record *record);
-/* Into the order of creation. */
+/* Sorts the instances by creation time. */
 void vm_instances_sort(struct vm_host *host);
-/* Frees it and what it watches; QEMU runs on. */
+/* Frees the instance and its watches. QEMU keeps running. */
 void vm_instance_drop(struct vm_instance *instance);
 
-/* One event into the core, and its updates carried out. */
+/* Gives one event to the core and carries out its updates. */
 enum ppn_error vm_instance_step(struct vm_instance *instance, const struct vm_event *event);
 void vm_instance_event(struct vm_instance *instance, enum vm_event_kind kind, const char *text);
-/* The first record of a new VM. */
+/* Writes the first record of a new VM. */
 void vm_instance_record(struct vm_instance *instance);
 bool vm_instance_written(const struct vm_instance *instance);
 /* Outcomes of its jobs (vm_jobs.c). */
 void vm_instance_recorded(struct vm_instance *instance, const struct ppn_failure *failure);
 void vm_instance_files_removed(struct vm_instance *instance, enum ppn_error error);
-/* Carries out what is pending and may be: after a write, or when the network's rules are there. */
+/* Carries out the pending updates that are possible now. Call it after a write, or when the
+ * firewall rules are loaded. */
 void vm_instance_continue(struct vm_instance *instance);
-/* Takes up the process that holds the lock. */
+/* Finds and watches the process that holds the lock. */
 void vm_instance_adopt(struct vm_instance *instance);
 
-/* Work on a VM's directory that may block: writes its record; removes the directory. BUSY: too much
- * waits; try again. */
+/* Work on a VM's directory that may block: writes its record; removes the directory. BUSY: the
+ * queue is full; try again. */
 enum ppn_error vm_job_record(struct vm_instance *instance) PPN_CHECK;
 enum ppn_error vm_job_remove(struct vm_instance *instance) PPN_CHECK;
 /* The instance is freed. Its job still runs to the end. */
 void vm_job_orphan(struct vm_files_job *job);
-/* Removes the directory root/name at once for everybody who looks: it gets another name first,
- * which the next start removes if this was cut off. Any thread. */
+/* Removes the directory root/name atomically: it renames it first. If the removal is interrupted,
+ * the next start finishes it. Any thread. */
 enum ppn_error vm_files_remove(const char *root, const char *name,
                                struct ppn_failure *failure) PPN_CHECK;
 #define VM_GONE_SUFFIX ".gone"
 
-/* What the host does by itself (vm_care.c). */
+/* Periodic work (vm_care.c). */
 void vm_care_open(struct vm_host *host);
 void vm_care_close(struct vm_host *host);
 /* Call it when a VM changed. It looks for a VM that waits to be started. */
@@ -162,9 +163,9 @@ void vm_care_look(struct vm_host *host);
 void vm_host_directory(const struct vm_host *host, const struct ppn_request_id *id, char *path);
 uid_t vm_host_uid(const struct vm_host *host, uint32_t slot);
 
-/* The disks of first boots that were cut off stay until one was READY. */
+/* The disks of interrupted first boots are kept until a boot reaches READY. */
 enum { VM_DISKS_ASIDE_MAX = 4 };
-/* The path of the one with this number; false when it is too long. */
+/* The path of the kept disk with this number. False: it is too long. */
 bool vm_disk_aside(const char *directory, uint32_t number, char path[OS_PATH_MAX]);
 /* qemu-img making an empty overlay in the VM's directory. */
 enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
@@ -178,7 +179,7 @@ void vm_disk_failure(const struct os_child_result *result, struct ppn_failure *f
 void vm_preparation_recorded(struct vm_preparation *preparation, const struct ppn_failure *failure);
 struct vm_preparation *vm_preparation_find(const struct vm_host *host,
                                            const struct ppn_request_id *id);
-/* It ends as soon as its parts do, with CANCELLED and without a trace. */
+/* The preparation ends with CANCELLED when its jobs have ended, and leaves no files. */
 void vm_preparation_cancel(struct vm_preparation *preparation);
 /* At close: ends without calling `done`. The next start removes its directory. */
 void vm_preparation_close(struct vm_preparation *preparation);

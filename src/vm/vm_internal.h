@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The inside of the vm core, shared by its files: vm.c has what is asked and decided, vm_observed.c
- * what is seen, vm_trash.c the way into the trash and out of it. Each function changes the VM and
- * adds to the update of the present step. */
+/* Shared by the files of the vm core. vm.c handles requests and decisions, vm_observed.c
+ * observations, and vm_trash.c the trash. Each function changes the VM and adds to the update of
+ * the present step. */
 
 #include "vm/vm.h"
 
 void vm_add_update(struct vm_update *update, enum vm_update_kind kind);
 /* NULL: none. A long text is cut. */
 void vm_set_reason(struct vm *vm, const char *text);
-/* A state that both the disk and people get to see. */
+/* Sets the state, and asks the shell to store and publish it. */
 void vm_change(struct vm *vm, enum ppn_vm_state state, struct vm_update *update);
 
-/* Whether its process is to end, by whoever's wish. */
+/* Whether the process must end, because of a request or a shutdown of the machine. */
 bool vm_ending(const struct vm *vm);
 void vm_process_ended(struct vm *vm);
 void vm_press(struct vm *vm, struct ppn_instant now, struct vm_update *update);
@@ -25,14 +25,13 @@ void vm_stopped(struct vm *vm, enum ppn_vm_state state, const char *reason,
 void vm_observed(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                  struct vm_update *update);
 
-/* Somebody asked for its removal and it has no process: into the trash, or gone when it never ran.
- */
+/* Removes a VM that has no process. It goes into the trash, or is deleted if it never ran. */
 void vm_removed(struct vm *vm, struct vm_update *update);
-/* name: a new one, or NULL. INVALID when it is none. */
+/* name: a new name, or NULL. INVALID: the name is not valid. */
 enum ppn_error vm_restore(struct vm *vm, const char *name, struct vm_update *update);
 enum ppn_error vm_purge(struct vm *vm, const char *reason, struct vm_update *update);
 void vm_trash_hour(struct vm *vm, struct vm_update *update);
 
-/* vm_publish.c; what they change is not written yet. */
+/* In vm_publish.c. They change the record only in memory. */
 enum ppn_error vm_publish(struct vm_record *record, const struct ppn_publication *publication);
 enum ppn_error vm_unpublish(struct vm_record *record, const struct ppn_publication *publication);

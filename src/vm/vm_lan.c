@@ -17,10 +17,11 @@ enum { NAME_SIZE = OS_INTERFACE_NAME_MAX + 1 };
 struct found {
     uint32_t taps[PPN_VMS_MAX], owns[PPN_VMS_MAX];
     uint32_t count;
-    const char *before; /* the problem that there was */
+    const char *before; /* the previous problem */
 };
 
-/* All from one question: to ask for one by its name would have the kernel look for a module. */
+/* Lists all interfaces at once. Asking for a missing name would make the kernel search for a
+ * module. */
 static void find(struct found *found)
 {
     struct if_nameindex *all = if_nameindex();
@@ -39,14 +40,14 @@ static void find(struct found *found)
         if_freenameindex(all);
 }
 
-/* The machine itself says nothing on it: it would do so with the address of the guest. */
+/* Disables IPv6, so that the machine sends nothing with the guest's MAC address. */
 static void silence(const char *name)
 {
     if (vm_sysctl_get("ipv6/conf", name, "disable_ipv6") == 0)
         vm_sysctl_set("ipv6/conf", name, "disable_ipv6", 1);
 }
 
-/* The tap is up only when all it says leaves for the LAN. */
+/* Brings the tap up only after all its packets are redirected to the LAN. */
 static enum ppn_error join(const char *tap, const char *own, const char *cable,
                            const uint8_t mac[static 6])
 {
@@ -75,8 +76,8 @@ static void mend_one(struct vm_lan *lan, uint32_t slot, const struct found *foun
     uint32_t at = cable[0] ? if_nametoindex(cable) : joint->cable;
     if (found->taps[slot] != 0 && joint->tap == found->taps[slot] && joint->cable == at &&
         joint->own == found->owns[slot]) {
-        /* What failed is not tried again with the same interfaces: each try changes the network, and
-         * so would lead to the next one. */
+        /* Do not retry with the same interfaces. Each try changes the network, which would trigger
+         * the next try. */
         if (joint->own == 0)
             (void)ppn_text_copy(lan->problem, sizeof(lan->problem), found->before);
         return;

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The second card of VMs, on the LAN of their machine. QEMU holds a tap, ppncard0 for slot 0. An
- * interface with the hardware address of the guest is on the machine's cable, ppnlan0. The kernel
- * hands on what comes from one to the other. The machine itself takes nothing of it, so the guest
- * reaches no port of its machine this way, and the rules for VMs do not concern it.
+/* The second network card of a VM, on the LAN of its machine. QEMU holds a tap (ppncard0 for slot
+ * 0). A second interface (ppnlan0) has the guest's MAC address and sits on the machine's wired
+ * interface. The kernel redirects packets between the two. The machine itself receives none of
+ * them, so this card reaches no port of the machine, and the firewall rules for VMs do not apply.
  *
- * A macvtap would do the same with one interface. But it goes for good when the cable's interface
- * goes, as one at USB does, and only a restart of QEMU brings the card back. Here it is joined to
- * the LAN again. */
+ * A macvtap would need only one interface. But it disappears with the wired interface, for example
+ * a USB adapter, and only a restart of QEMU brings it back. A tap can be connected again. */
 
 #include <stdint.h>
 
@@ -19,13 +18,13 @@
 #define VM_LAN_TAP_PREFIX "ppncard"
 
 struct vm_lan {
-    /* The interfaces by their numbers, which never come again; own is zero: that failed. */
+    /* Interface indexes, which the kernel does not reuse. own is zero if connecting failed. */
     struct vm_lan_joint {
         uint32_t tap, own, cable;
     } joints[PPN_VMS_MAX];
     char problem[PPN_FAILURE_TEXT_MAX]; /* why some VM is not on the LAN; "": all are */
 };
 
-/* Joins each tap to the LAN that is not, moves those on another cable than that of the default route,
- * and removes what VMs left behind. Guests by slot. */
+/* Connects each unconnected tap to the LAN, moves taps to the interface of the default route, and
+ * removes the interfaces of ended VMs. `guests` is indexed by slot. */
 void vm_lan_mend(struct vm_lan *lan, const struct vm_address guests[PPN_VMS_MAX]);

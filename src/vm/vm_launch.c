@@ -62,8 +62,8 @@ bool vm_process_alive(const char *directory)
     return alive;
 }
 
-/* What QEMU writes belongs to its user; the directory stays ours, so that it can replace nothing.
- */
+/* QEMU's user owns the files that it writes. We own the directory, so QEMU cannot replace a
+ * file. */
 static enum ppn_error give_files(const struct vm_launch *launch, int directory,
                                  struct ppn_failure *failure)
 {
@@ -74,8 +74,8 @@ static enum ppn_error give_files(const struct vm_launch *launch, int directory,
     close(log);
     if (launch->uid == 0)
         return PPN_OK;
-    /* The folder of another machine, or of a backup, may come to another slot and so to another
-     * user, who must get in. */
+    /* A folder from another machine or a backup may get a new slot, and so a new user. That user
+     * needs access. */
     if (chown(launch->directory, 0, launch->uid) < 0)
         return ppn_fail(failure, os_errno(errno), "%s: %s", launch->directory, strerror(errno));
     if (fchownat(directory, "seed.img", 0, launch->uid, AT_SYMLINK_NOFOLLOW) < 0 ||

@@ -30,7 +30,7 @@ enum ppn_error vm_log_read(const char *directory, uint64_t base, uint64_t offset
     *next_offset = offset;
     int fd = open_log(directory, O_RDONLY);
     if (fd < 0)
-        return PPN_OK; /* never started: nothing was said yet */
+        return PPN_OK; /* never started: there is no log yet */
     uint64_t end = base + size_of(fd);
     if (offset < base)
         offset = base;

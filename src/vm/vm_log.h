@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reading and bounding a VM's serial log, which QEMU appends to by itself. Small reads of a file
- * that is in the page cache, so they are done where they are asked for. */
+/* Reading and bounding a VM's serial log, which QEMU appends to by itself. The reads are small and
+ * hit the page cache, so they need no worker thread. */
 
 #include <stddef.h>
 #include <stdint.h>
@@ -13,6 +13,6 @@
 enum ppn_error vm_log_read(const char *directory, uint64_t base, uint64_t offset, uint8_t *bytes,
                            size_t capacity, size_t *size, uint64_t *next_offset) PPN_CHECK;
 uint64_t vm_log_end(const char *directory, uint64_t base);
-/* Keeps the last half of `max` once it is longer than `max`; adds to *base what was cut off. What
- * the guest writes in that very moment may be lost. */
+/* If the log is longer than `max`, keeps its last max / 2 bytes and adds the removed size to *base.
+ * Output that the guest writes meanwhile may be lost. */
 void vm_log_trim(const char *directory, uint64_t max, uint64_t *base);

@@ -88,7 +88,7 @@ void vm_login_host_file(const uint8_t secret[static VM_LOGIN_SECRET],
     struct pair pair = pair_of(secret, VM_LOGIN_HOST);
     uint8_t bytes[BLOB_MAX], inner_bytes[BLOB_MAX];
     struct ppn_writer inner = ppn_writer(inner_bytes, sizeof(inner_bytes));
-    ppn_write_u64(&inner, 0); /* two equal numbers tell that nothing was encrypted */
+    ppn_write_u64(&inner, 0); /* two equal check numbers, as the format requires */
     put_text(&inner, KEY_TYPE);
     put(&inner, pair.public, KEY_BYTES);
     put(&inner, pair.secret, sizeof(pair.secret));
@@ -141,7 +141,7 @@ static bool parse_key(const char *line, uint8_t key[static KEY_BYTES])
     return memcmp(blob, expected, sizeof(blob)) == 0;
 }
 
-/* What sshd lets the person do: all that an ordinary key may. In the order that OpenSSH demands. */
+/* The certificate permits the same as an ordinary key. OpenSSH requires this order. */
 static void put_extensions(struct ppn_writer *to)
 {
     static const char *const names[] = {"permit-X11-forwarding", "permit-agent-forwarding",
@@ -173,7 +173,7 @@ enum ppn_error vm_login_certify(const uint8_t secret[static VM_LOGIN_SECRET],
     ppn_write_u32(&blob, USER_CERTIFICATE);
     put_text(&blob, ask->key_id);
     put(&blob, principal, principals.size);
-    ppn_write_u64(&blob, 0); /* valid since ever: the guest's clock may be behind */
+    ppn_write_u64(&blob, 0); /* no start time: the guest's clock may be behind */
     ppn_write_u64(&blob, ask->until_unix_s);
     put_text(&blob, ""); /* critical options */
     put_extensions(&blob);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a node keeps of a VM of its own: STATE/vms/UUID/record.json, beside the VM's disk
- * (vm_file.h). The vm core is the only one that changes it. It is written when disk and seed exist,
- * so a directory without a record is a VM that was never finished. */
+/* The record of a VM on this node: STATE/vms/UUID/record.json, beside the VM's disk (vm_file.h).
+ * The vm core is the only one that changes it. It is written when disk and seed exist, so a
+ * directory without a record is a VM that was never finished. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,16 +12,16 @@
 #include "base/machine.h"
 #include "base/publication.h"
 
-/* What may be thrown away with the overlay. A guest that is killed while cloud-init sets it up has
- * lost part of that for good (steps are marked as done before they are on the disk), so such an
- * overlay is made anew at the next start. Any other one is the person's data. */
+/* Whether the overlay may be replaced. If a guest is killed during cloud-init, part of its setup is
+ * lost, because cloud-init marks steps as done before their data is on the disk. So the next start
+ * makes a new overlay. Any other overlay holds the person's data. */
 enum vm_disk {
     VM_DISK_FRESH,      /* never booted */
     VM_DISK_FIRST_BOOT, /* cloud-init said that it began, and not yet that it ended */
     VM_DISK_KEPT        /* in use */
 };
 
-/* What a guest has for life. */
+/* The permanent addresses of a guest. */
 struct vm_address {
     uint8_t ipv4[16];   /* ::ffff:a.b.c.d; zero: none */
     uint8_t ipv4_range; /* length of the prefix of the range that all guests are in */
@@ -45,12 +45,12 @@ struct vm_record {
     bool private_only; /* never on a rented machine */
     enum ppn_restart restart;
     bool want_running; /* the owner's wish; a crash or a power cut does not change it */
-    bool removing;     /* asked to go: into the trash, or out of it for good */
-    bool served;       /* ran once; until then a failure is the request's, which tries elsewhere */
+    bool removing;     /* it is being moved to the trash, or deleted from it */
+    bool served;       /* ran once; before that, a failure makes the request try another node */
     bool ready;        /* first boot finished once */
     enum vm_disk disk;
     enum ppn_vm_state state; /* up to PPN_VM_TRASHED */
-    uint32_t trash_hours;    /* TRASHED: how long already, while ppn-node ran */
+    uint32_t trash_hours;    /* hours in the trash, counted while ppn-node ran */
     enum ppn_isolation isolation;
     int64_t created_unix_ms;
     char reason[PPN_REASON_MAX + 1];

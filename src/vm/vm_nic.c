@@ -20,7 +20,7 @@
 enum {
     NFT_TIMEOUT_S = 10,
     LOOK_DELAY_MS = 1000,      /* others change their rules in many steps */
-    RULESET_MAX = 1024 * 1024, /* of all programs together; a longer one is not looked through */
+    RULESET_MAX = 1024 * 1024, /* of all programs together; a longer one is not checked */
 };
 
 _Static_assert((int)VM_NIC_TEXT_MAX <= (int)OS_NFT_TEXT_MAX, "the largest pool fits");
@@ -32,16 +32,16 @@ struct vm_nic {
     struct os_closure begin;
     bool usable;   /* taps and rules can be made here */
     bool standing; /* the rules are in the kernel, whole; else every tap is down */
-    bool told;     /* how the first loading ended */
+    bool told;     /* the result of the first load was reported */
     struct os_nft_table *rules;
-    struct vm_uplinks given, held; /* by the rules loaded last; by those that stand */
-    bool given6, held6;            /* the same: all but the mesh and VMs, for IPv6 */
+    struct vm_uplinks given, held; /* in the rules written last; in the active rules */
+    bool given6, held6;            /* the same for the rule that limits IPv6 forwarding */
     struct ppn_instant cut_at;
     struct ppn_mends tap_mends;
-    struct os_timer mend;       /* of taps that others changed, when that happens often */
+    struct os_timer mend;       /* delays the repair of taps that others change often */
     struct os_child *look;      /* lists everybody's rules, or adds some to Docker's */
-    bool added;                 /* the latter, since nobody cut VMs off */
-    struct os_timer look_again; /* after others changed theirs */
+    bool added;                 /* rules were added to Docker's chain and have not helped yet */
+    struct os_timer look_again; /* after other programs changed their rules */
     struct ppn_mends looks;
     struct os_net_watch *watch;
     struct vm_address guests[PPN_VMS_MAX]; /* by slot */
@@ -55,13 +55,13 @@ struct vm_nic {
     struct vm_lan lan;
     char uplink[OS_INTERFACE_NAME_MAX + 1];
     char problem[PPN_FAILURE_TEXT_MAX];
-    char forward_problem[PPN_FAILURE_TEXT_MAX]; /* somebody else's rules drop what VMs send */
+    char forward_problem[PPN_FAILURE_TEXT_MAX]; /* another firewall blocks VMs */
 };
 
 /* Packets for VMs come in by the default route's interface and by the mesh, so these must forward. */
 static void forward_uplinks(struct vm_nic *nic)
 {
-    char lan[OS_INTERFACE_NAME_MAX + 1]; /* beside a VPN: it may leave some addresses out */
+    char lan[OS_INTERFACE_NAME_MAX + 1]; /* with a VPN, some traffic may still use the LAN */
     const char *const names[] = {nic->uplink, nic->pool.mesh, lan};
     os_net_default_interface(nic->uplink);
     os_net_lan_interface(lan);
@@ -73,7 +73,7 @@ static void forward_uplinks(struct vm_nic *nic)
     }
     vm_uplinks_stop(&nic->held);
     for (uint32_t i = 0; i < sizeof(names) / sizeof(*names); i++)
-        /* The rules hold back nothing on interfaces beyond VM_UPLINKS_MAX. */
+        /* Forward only where the rules protect the interface; they cover at most VM_UPLINKS_MAX. */
         if (vm_uplinks_have(&nic->held, names[i]) && os_net_interface_exists(names[i]))
             vm_uplink_forward(names[i]);
     for (uint32_t i = 0; nic->published_count > 0 && i < nic->held.count; i++)
@@ -120,14 +120,14 @@ static size_t write_rules(void *context, char *text, size_t capacity)
     return vm_nic_rules(&rules, text, capacity);
 }
 
-/* What the rules are made of may have changed. */
+/* The input of the rules may have changed. */
 static void update(struct vm_nic *nic)
 {
     if (nic->rules)
         os_nft_table_update(nic->rules);
 }
 
-/* Without the rules a VM would reach this machine and its neighbours: it reaches nothing. */
+/* Takes all taps down. Without the rules a VM could reach this machine and its LAN. */
 static void cut(struct vm_nic *nic)
 {
     uint32_t count = vm_taps_cut();
@@ -175,7 +175,7 @@ static void on_rules(void *context)
     nic->on_settled(nic->context);
 }
 
-/* ---- what others do to the network ---- */
+/* ---- network changes by other programs ---- */
 
 static void look_soon(void *context);
 
@@ -251,13 +251,13 @@ static void mend_taps(void *context)
     ppn_log(PPN_LOG_WARN, "vm-network-mended",
             "vms=%u text=\"something took away the addresses or routes of VMs; they are back\"",
             count);
-    /* Not armed: the next damage is mended as soon as it is seen. */
+    /* Without the timer, the next change is repaired at once. */
     struct ppn_duration wait = ppn_mend_after(&nic->tap_mends, os_now(nic->loop));
     if (wait.ns > 0)
         os_timer_after(&nic->mend, wait);
 }
 
-/* Links, addresses, routes or the forwarding changed, which a VM's own tap does too. */
+/* Links, addresses, routes or forwarding changed. The tap of a VM also causes this. */
 static void on_net_change(void *context)
 {
     struct vm_nic *nic = context;
@@ -271,7 +271,7 @@ static void on_net_change(void *context)
 
 /* ---- */
 
-/* Without a watch VMs have their network all the same; what is not noticed then is told. */
+/* If the watch fails, VMs still have their network, so only log a warning. */
 static void open_watch(struct vm_nic *nic)
 {
     struct ppn_failure why = {0};

@@ -6,36 +6,35 @@
  * fe80::1. The tap answers ARP for all other guests (proxy ARP), and has a route and a permanent
  * neighbour entry for its own one.
  *
- * One nftables table holds all rules but one: that for ARP needs a table of its own family. A guest
- * may send only with its own card and addresses. It reaches the internet (IPv4), and the guests of
- * its group on the owner's machines. The machine of the guest that is called decides that, and that
- * of the caller refuses at once what would not pass. It reaches no port of any node but DNS
+ * One nftables table holds all rules except the ARP rule, which needs a table of its own family. A
+ * guest may send only with its own card and addresses. It reaches the internet (IPv4), and the
+ * guests of its group on the owner's machines. The destination machine enforces this; the source
+ * machine also rejects forbidden packets at once. It reaches no port of any node but DNS
  * (node/vms/names.h), and no private, shared, link-local or multicast range. The owner's machines
- * reach it, too. Guests of a rented machine reach the internet alone. To the internet a guest has
+ * reach it, too. Guests of a rented machine reach the internet alone. On the internet a guest uses
  * the address of its node.
  *
- * A device of people whose tunnel ends here reaches the guests on the owner's machines and nothing
- * else. Nobody opens a connection to it.
+ * A device whose tunnel ends here reaches the guests on the owner's machines and nothing else.
+ * Nobody opens a connection to it.
  *
- * Forwarding is switched on only while there is a VM with a network, or such a device. For IPv4 that
- * is on the taps and
- * on a few more interfaces alone (vm_uplink.h), for IPv6 see vm_forward6.h.
+ * Forwarding is switched on only while there is a VM with a network, or such a device. For IPv4
+ * that is on the taps and on a few more interfaces alone (vm_uplink.h), for IPv6 see vm_forward6.h.
  *
- * A tap lives as long as a process holds it, which after the start is QEMU alone: nothing is left
- * to clean up, whoever dies.
+ * A tap lives as long as a process holds it, which after the start is QEMU alone. So no crash
+ * leaves a tap behind.
  *
  * Other software on the host changes all this: `systemctl restart nftables` flushes the rules,
- * NetworkManager takes addresses and routes away, sysctl ends the forwarding. The kernel tells of
- * each (netlink), and it is put right at once, more slowly when somebody undoes it again and again.
- * While the rules are missing every tap is down: a guest has no network, rather than the run of
- * this machine and its neighbours. Between the flush and the taps being down lie 0 to 6 ms, and the
- * network is back after 30 to 80 ms (measured by tests/chaos/firewall on 2 busy cores; 0 of 900
- * packets passed meanwhile). While no ppn-node runs nobody does this; its start puts all right.
+ * NetworkManager takes addresses and routes away, sysctl ends the forwarding. The kernel reports
+ * each change (netlink), and PPN repairs it at once, or with a delay if it repeats. While the rules
+ * are missing every tap is down, so that no guest gets free access to this machine and its LAN. The
+ * taps are down 0 to 6 ms after the flush, and the network is back after 30 to 80 ms (measured by
+ * tests/chaos/firewall on 2 busy cores; 0 of 900 packets passed meanwhile). Nothing is repaired
+ * while ppn-node is stopped; it repairs everything when it starts.
  *
- * Rules of others can drop what guests send to the internet or to the DNS server here, and no rule
- * of ours can overrule that in nftables: a packet passes when every table lets it. Docker does so as
- * a side effect and has a chain for the rules of others: PPN adds its two there. All else is
- * somebody's decision: it is told to people, with the rule that they have to add. */
+ * Rules of other programs can drop the packets of guests to the internet or to the DNS server here,
+ * and no rule of ours can overrule that in nftables: a packet passes only if every table accepts
+ * it. Docker drops them as a side effect and has a chain for the rules of others: PPN adds two
+ * rules there. PPN changes no other firewall; it tells people which rule to add. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -52,15 +51,15 @@ struct vm_nic;
 #define VM_NIC_TABLE "ppn_vm" /* of the families inet and arp */
 
 enum {
-    /* the longest addresses */
+    /* Enough for the longest addresses. */
     VM_NIC_TEXT_MAX = PPN_MEMBERS_MAX * 52 + VM_PAIRS_MAX * 120 + 96 * 1024 + VM_PUBLISHED_TEXT,
-    /* Of the DNS server for VMs and this machine, TCP and UDP. Rules redirect from 53 to it, which
-     * another DNS server here may have on all addresses. Only root takes ports below 1024. */
+    /* The TCP and UDP port of PPN's DNS server. Rules redirect port 53 to it, because another DNS
+     * server may use 53 on all addresses. Only root can bind ports below 1024. */
     VM_NIC_DNS_PORT = 253
 };
 
 struct vm_rules {
-    const struct vm_address *guests; /* PPN_VMS_MAX, by slot; without a network: none there */
+    const struct vm_address *guests; /* PPN_VMS_MAX, by slot; not set: no guest */
     const struct vm_pool *pool;      /* NULL: this machine is no member */
     const struct vm_pair *pairs;
     uint32_t pair_count;
@@ -73,12 +72,12 @@ struct vm_rules {
 /* The whole table as `nft -f -` takes it. Pure. Returns the length, 0 when it does not fit. */
 size_t vm_nic_rules(const struct vm_rules *rules, char *text, size_t capacity);
 
-/* Whether somebody's rules, as `nft list ruleset` shows them, drop what VMs send through this
- * machine, or ask its DNS server; then text says whose, and the rule to add. Pure. */
+/* Whether other rules in the output of `nft list ruleset` drop the forwarded packets or DNS queries
+ * of VMs. If so, `text` names the firewall and the rule to add. Pure. */
 bool vm_nic_forward_problem(const char *ruleset, char *text, size_t capacity);
 
-/* The rules that let VMs through where Docker drops what this machine forwards, for `nft`. They are
- * for the chain that Docker has for others. False: none are missing. Pure. */
+/* The nft commands that let the packets of VMs pass Docker's firewall, in the chain DOCKER-USER.
+ * False: no rule is missing. Pure. */
 enum { VM_NIC_DOCKER_TEXT = 512 };
 bool vm_nic_docker_rules(const char *ruleset, char rules[static VM_NIC_DOCKER_TEXT]);
 
@@ -89,26 +88,26 @@ enum ppn_error vm_nic_open(struct os_loop *loop, os_fn *on_settled, void *contex
 /* Leaves taps and rules as they are: VMs go on. NULL is allowed. */
 void vm_nic_close(struct vm_nic *nic);
 
-/* Why VMs have no network here, or none that leads outside; "" when they have, or it is not known
- * yet. */
+/* Why VMs have no network or no internet. "": no problem is known. */
 const char *vm_nic_problem(const struct vm_nic *nic);
 
 /* Which addresses belong to which machine; NULL: this one is no member. Copied. */
 enum ppn_error vm_nic_pool(struct vm_nic *nic, const struct vm_pool *pool) PPN_CHECK;
 
-/* Who is in one group with VMs here, without the default group; at most VM_PAIRS_MAX. Copied. */
+/* Sets the VMs that share a group with VMs here, without the default group; at most VM_PAIRS_MAX.
+ * Copied. */
 enum ppn_error vm_nic_pairs(struct vm_nic *nic, const struct vm_pair *pairs,
                             uint32_t count) PPN_CHECK;
 
 /* The guest that runs, or is about to, in this slot. */
 void vm_nic_guest(struct vm_nic *nic, uint32_t slot, const struct vm_address *address);
 
-/* The ports that this machine answers at for VMs, or lets others answer for its own. Copied; at most
- * VM_PUBLISHED_MAX, each port and address once. */
+/* Sets the published ports that this machine answers, or that other machines forward to its VMs.
+ * Copied; at most VM_PUBLISHED_MAX, each port and address once. */
 enum ppn_error vm_nic_publish(struct vm_nic *nic, const struct vm_published *published,
                               uint32_t count) PPN_CHECK;
 
-/* A tap of this slot, up as soon and as long as the rules stand; the descriptor is the caller's.
+/* Opens the tap of this slot. It is up while the rules are loaded. The caller owns the descriptor.
  * BUSY: the rules are being loaded for the first time, wait for on_settled. Anything else: the VM
  * starts without a network card. */
 enum ppn_error vm_nic_attach(struct vm_nic *nic, uint32_t slot, int *tap_fd,

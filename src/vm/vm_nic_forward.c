@@ -4,17 +4,17 @@
 
 #include "vm/vm_nic.h"
 
-/* What a scan of `nft list ruleset` is in the middle of. */
+/* The state of a scan of `nft list ruleset`. */
 struct scan {
-    bool input;        /* it is about what comes to this machine, else about what it forwards */
-    char table[64];    /* "ip filter" */
-    char chain[64];    /* the present one */
-    bool hooked;       /* the kernel itself calls that chain for it */
-    char blocker[64];  /* the chain of this table that drops that, "": none */
-    bool lets_through; /* some rule of this table accepts what comes from taps */
-    bool docker, ufw;  /* who made the table */
+    bool input;                     /* checks the input hook, else the forward hook */
+    char table[64];                 /* "ip filter" */
+    char chain[64];                 /* the present one */
+    bool hooked;                    /* the chain is attached to that hook */
+    char blocker[64];               /* the chain of this table that drops packets; "": none */
+    bool lets_through;              /* a rule of this table accepts packets from taps */
+    bool docker, ufw;               /* who made the table */
     char found[128], by[12];        /* the first table that blocks: "ip filter FORWARD" */
-    char added[VM_NIC_DOCKER_TEXT]; /* to each table of Docker that blocks */
+    char added[VM_NIC_DOCKER_TEXT]; /* rules to add to each Docker table that blocks */
 };
 
 /* As `iptables -I DOCKER-USER -i ppn+ -j ACCEPT` and `-o` do it, so that iptables can read them. */
@@ -107,7 +107,7 @@ bool vm_nic_docker_rules(const char *ruleset, char rules[static VM_NIC_DOCKER_TE
     return rules[0] != 0;
 }
 
-/* What lets VMs through, or into the DNS server here. */
+/* The command that lets VMs pass this firewall, or reach the DNS server here. */
 static const char *fix_of(const struct scan *scan)
 {
     if (strcmp(scan->by, "firewalld") == 0)

@@ -66,7 +66,7 @@ static void add_guests(struct text *text, const struct vm_address *guests, bool 
     end_set(text, any);
 }
 
-/* Without the bit of guests one element stands for the machine and its guests. */
+/* The mask clears the guest bit, so one element matches a machine and its guests. */
 #define MACHINE6 "& fffe:ffff:ffff:ffff:ffff:ffff::"
 #define MACHINE4 "& 255.255.255.0"
 
@@ -159,9 +159,9 @@ static void add_sets(struct text *text, const struct vm_rules *rules)
 
 #define NEIGHBOURS "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert }"
 
-/* The kernel remembers everybody who asks for an address of this machine, 1024 on all interfaces
- * together. A guest that asks as many would cut this machine off. Link-local addresses are chosen
- * by the guest, so only their rate can be limited. */
+/* The kernel's neighbour table has 1024 entries for all interfaces together. A guest that fills it
+ * would disconnect this machine. The guest chooses its link-local addresses itself, so only their
+ * rate can be limited. */
 #define FEW "update @neighbours { iifname limit rate 10/second burst 20 packets }"
 
 /* The same for IPv4. A table of the family inet sees no ARP. */
@@ -175,7 +175,7 @@ static void add_arp(struct text *text, const struct vm_address *guests)
               "  }\n}\n");
 }
 
-/* What a guest may send at all, and what the node takes from guests. */
+/* Rules against forged source addresses, and for packets from guests to this machine. */
 static void add_guards(struct text *text, const struct vm_pool *pool)
 {
     add(text, "  chain spoof {\n"
@@ -220,8 +220,8 @@ static const char *mesh_too(const struct vm_pool *pool, char text[static OS_INTE
     return text;
 }
 
-/* To the DNS server of this machine: what VMs ask the host's end of their card, and what this machine
- * asks its own address in the mesh. */
+/* Redirects DNS queries to PPN's server: those from VMs to their gateway, and those from this
+ * machine to its own mesh address. */
 static void add_dns(struct text *text, const struct vm_pool *pool)
 {
     static const char *const protocols[] = {"udp", "tcp"};
@@ -237,7 +237,7 @@ static void add_dns(struct text *text, const struct vm_pool *pool)
         memcpy(gateway, pool->range4, sizeof(gateway));
         gateway[15] = 1;
         os_address_text(gateway, own);
-        /* Only those whose tunnel ends here: rented machines do not learn names. */
+        /* Only for devices whose tunnel ends here, so that rented machines do not learn names. */
         for (uint32_t i = 0; i < 2; i++)
             add(text,
                 "    iifname \"%s\" ip saddr %s/24 ip saddr @devices4 ip daddr %s %s dport 53 "
@@ -270,7 +270,7 @@ static void add_nat(struct text *text, const struct vm_pool *pool)
 
 _Static_assert(VM_NUMBER_GROUPED == 0x80, "one bit tells the default group");
 
-/* Whether two guests are of one group; the one that is called may be here or elsewhere. */
+/* Accepts packets between guests of one group. The destination may be here or elsewhere. */
 static void add_group(struct text *text)
 {
     add(text, "  chain group {\n"
@@ -283,7 +283,7 @@ static void add_group(struct text *text)
               "  }\n");
 }
 
-/* What a device reaches through the mesh, after the answers to it. */
+/* Rules for devices. They must come after the rules that accept replies. */
 static void add_device_rules(struct text *text, const struct vm_pool *pool)
 {
     char guests6[OS_ENDPOINT_TEXT];
@@ -329,7 +329,8 @@ static void add_between(struct text *text, const struct vm_pool *pool)
         "    iifname " TAPS
         " oifname \"%s\" ct state established,related ct direction reply accept\n",
         mesh, mesh);
-    /* People at the owner's machines reach VMs on rented ones, and the VMs there do not. */
+    /* VMs on a rented machine are in no group. The owner's machines reach them, but other VMs do
+     * not. */
     if (pool->rented)
         return;
     os_address_text(pool->network6, guests6);
@@ -343,7 +344,7 @@ static void add_between(struct text *text, const struct vm_pool *pool)
         mesh, mesh, mesh, mesh, guests6);
 }
 
-/* Who reaches guests. */
+/* Rules for packets to guests. */
 static void add_inwards(struct text *text, const struct vm_rules *rules)
 {
     const struct vm_pool *pool = rules->pool;
@@ -352,7 +353,7 @@ static void add_inwards(struct text *text, const struct vm_rules *rules)
         char guests4[OS_ENDPOINT_TEXT], guests6[OS_ENDPOINT_TEXT];
         os_address_text(pool->range4, guests4);
         os_address_text(pool->network6, guests6);
-        /* Only WireGuard vouches for the addresses of the pool. */
+        /* A source address of the pool is trusted only on the mesh interface and on taps. */
         add(text,
             "    oifname " TAPS " iifname != { " TAPS ", \"%s\" } ip saddr %s/%u drop\n"
             "    oifname " TAPS " iifname != { " TAPS ", \"%s\" } ip6 saddr %s/48 drop\n",
@@ -383,8 +384,8 @@ static void add_inwards(struct text *text, const struct vm_rules *rules)
               "    oifname " TAPS " drop\n");
 }
 
-/* What comes in where only PPN forwards, and is for no guest: the kernel would not have forwarded
- * it by itself. */
+/* Drops packets that are not for a guest, on interfaces where only PPN enabled forwarding. Without
+ * PPN the kernel would not forward them either. */
 static void add_uplinks(struct text *text, const struct vm_rules *rules)
 {
     const struct vm_uplinks *uplinks = &rules->uplinks;
@@ -400,7 +401,7 @@ static void add_uplinks(struct text *text, const struct vm_rules *rules)
     add(text, " } drop\n");
 }
 
-/* What guests reach. */
+/* Rules for packets from guests. */
 static void add_outwards(struct text *text, const struct vm_rules *rules)
 {
     char mesh[OS_INTERFACE_NAME_MAX + 5];
@@ -422,8 +423,9 @@ size_t vm_nic_rules(const struct vm_rules *rules, char *buffer, size_t capacity)
     add_dns(&text, rules->pool);
     add_nat(&text, rules->pool);
     add_published(&text, rules, vm_published_maps);
-    /* People use their own machines. On a rented one, only ppn-node carries them into VMs, but for
-     * what is published. The DNS server, which answers guests, has no rights either. */
+    /* On the owner's machines, every user may connect to VMs. On a rented machine only root
+     * (ppn-node) may, except for published ports. Replies pass, because the DNS server does not run
+     * as root. */
     if (!rules->pool || rules->pool->rented) {
         add(&text, "  chain ssh {\n"
                    "    type filter hook output priority filter - 5; policy accept;\n"

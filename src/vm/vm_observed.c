@@ -6,7 +6,7 @@
 #include "base/retry.h"
 #include "vm/vm_internal.h"
 
-/* What the shell saw happen to a VM: its process, its guest, its disk. */
+/* Handles the shell's observations of a VM's process, guest and disk. */
 
 enum { RESETS_TOLD = 3 }; /* a guest may well restart once in its first boot */
 
@@ -18,7 +18,7 @@ static void wait(struct vm *vm, struct ppn_instant start_at, const char *reason,
     vm_change(vm, PPN_VM_WAITING, update);
 }
 
-/* It ended, or did not start, although it is wanted. */
+/* The VM should run, but it ended or did not start. */
 static void crashed(struct vm *vm, struct ppn_instant now, const char *reason,
                     struct vm_update *update)
 {
@@ -33,7 +33,7 @@ static void crashed(struct vm *vm, struct ppn_instant now, const char *reason,
     vm->crashes = calm ? 1 : vm->crashes + 1;
     struct ppn_duration pause =
         ppn_doubled(vm->config.restart_first, vm->crashes - 1, vm->config.restart_max);
-    /* What is said last must be readable, so a long cause gives way. */
+    /* Shorten a long cause, so that the end of the message fits. */
     int room = PPN_REASON_MAX - 40;
     (void)snprintf(text, sizeof(text), "%.*s; started again after %lld s", room, reason,
                    (long long)(pause.ns / 1000000000));
@@ -46,7 +46,7 @@ static void host_went_off(struct vm *vm, struct vm_update *update)
     wait(vm, PPN_NEVER, "its machine shuts down; it starts again with ppn-node", update);
 }
 
-/* The disk is made, or not: an outcome without a process. */
+/* A start ended before there was a process. */
 static void no_process(struct vm *vm, struct ppn_instant now, const char *reason,
                        struct vm_update *update)
 {
@@ -103,8 +103,8 @@ static void answered(struct vm *vm)
     vm->reconnect_at = PPN_NEVER;
 }
 
-/* People hear of a guest that is held or goes on before the record is written, for its disk may be
- * the full one. The difference needs no record: a later daemon asks QEMU. */
+/* Publishes a pause or a resume without waiting for the record, because the disk may be full. The
+ * record need not hold it: a later daemon asks QEMU. */
 static void served(struct vm *vm, enum ppn_vm_state state, const char *reason,
                    struct vm_update *update)
 {
@@ -197,7 +197,7 @@ static void on_exited(struct vm *vm, struct ppn_instant now, const struct vm_eve
     if (vm->process != VM_PROCESS_ALIVE)
         return;
     if (vm->guest_off && !vm->killed)
-        vm->record.disk = VM_DISK_KEPT; /* in order: what is on the disk is the guest's own */
+        vm->record.disk = VM_DISK_KEPT; /* a clean shutdown: the disk holds the guest's data */
     else if (vm->first_process && !vm->ran && !vm->killed && vm->record.disk == VM_DISK_KEPT)
         vm->record.disk = VM_DISK_FRESH; /* QEMU refused to start, so no guest ran */
     if (!vm->record.want_running)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What VMs here need to know of the pool: which addresses belong to which machines, and which VMs
- * are of one group. */
+/* Facts about the pool for the network of VMs: which addresses belong to which machines, and which
+ * VMs share a group. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,7 +15,8 @@ struct vm_pair {
     struct vm_block guest, other; /* their addresses; IPv4 zero: none */
 };
 
-/* All others of a group reach each of its VMs here. Pairs beyond that do not reach each other. */
+/* Each VM here needs one pair for each other VM of its group. Pairs beyond this limit cannot reach
+ * each other. */
 enum { VM_PAIRS_MAX = 4096 };
 enum { VM_DEVICES_MAX = 256 };
 
@@ -26,12 +27,11 @@ struct vm_pool {
     uint8_t network6[16];                 /* all IPv6 addresses of guests: a /48 */
     struct vm_block own;                  /* of this machine */
     bool lent[VM_NUMBER_LAST + 1]; /* numbers of its addresses that a VM took to another machine */
-    bool rented;                   /* so is this machine: its guests reach nobody in the pool */
+    bool rented;                   /* this machine is rented: its guests reach nobody in the pool */
     uint32_t machine_count;
-    const struct vm_block *machines; /* those of the owner, this one too if it is his */
-    /* People's devices, wherever their tunnel ends. They reach the VMs here if this machine is the
-     * owner's. */
+    const struct vm_block *machines; /* all machines that are not rented, perhaps this one too */
+    /* All devices of the pool. They reach the VMs here unless this machine is rented. */
     uint32_t device_count;
     struct vm_block devices[VM_DEVICES_MAX];
-    bool carries_devices; /* the tunnel of one ends here */
+    bool carries_devices; /* the tunnel of a device ends here */
 };

@@ -95,7 +95,7 @@ void vm_preparation_recorded(struct vm_preparation *preparation, const struct pp
     done(context, &id, NULL);
 }
 
-/* Disk or seed came to an end; both must. */
+/* The disk or the seed is finished. Continues when both are. */
 static void part_done(struct vm_preparation *preparation)
 {
     if (preparation->disk || preparation->seed_pending)
@@ -282,7 +282,7 @@ static enum ppn_error make_directory(struct vm_preparation *preparation,
 {
     char uuid[PPN_UUID_TEXT];
     ppn_request_id_text(&preparation->record.id, uuid);
-    /* A leftover of a preparation that was cut off: no VM that is known has this id. */
+    /* Remove the files of an interrupted preparation. No known VM has this id. */
     enum ppn_error error = vm_files_remove(preparation->host->root, uuid, failure);
     if (!error)
         error = os_directory_make(preparation->directory, 0710, failure);

@@ -20,8 +20,8 @@ struct search {
     pid_t pid;
 };
 
-/* Whether the argument vector of a process holds "-uuid" and this id after it. Every user sees
- * these words, and can start a program with them. */
+/* Whether the argument vector of a process holds "-uuid" and this id after it. It also checks the
+ * user, because anybody can start a program with these arguments. */
 static bool is_ours(const char *pid, const char *uuid, uid_t user)
 {
     char path[64], words[CMDLINE_MAX];

@@ -3,10 +3,10 @@
 
 #include "vm/vm_internal.h"
 
-/* The ports of a VM at which machines answer for it. They stay in its record while it is off, and in
- * the trash. */
+/* The published ports of a VM. They stay in its record while it is off or in the trash. */
 
-/* The same port of the same node, or of the LAN, where a new address takes the place of the old one. */
+/* Whether both have the same port on the same node or on the LAN. A new LAN address replaces the
+ * old one. */
 static bool replaces(const struct ppn_publication *known, const struct ppn_publication *publication)
 {
     return known->port == publication->port && known->udp == publication->udp &&

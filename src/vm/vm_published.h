@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What this machine does for published ports: it answers at them and sends the connections to VMs,
- * its own or others' through the mesh; and it lets in what other machines send to its own VMs.
+/* Firewall rules for published ports. This machine accepts connections and forwards them to a VM,
+ * here or through the mesh. It also lets in connections that other machines forward to its VMs.
  *
- * All of it is in maps of the one nftables table of VMs. The rules beside them are the same for one
- * port and for a thousand, and without a published port there are none. A VM here sees the address
- * of its client; to a VM elsewhere the client is this machine. */
+ * The ports are elements of maps in the nftables table of VMs, so the number of rules does not grow
+ * with them. Without a published port there are no such rules. A VM here sees the address of its
+ * client; a VM elsewhere sees the address of this machine. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,7 +18,7 @@ struct vm_rules;
 
 enum {
     VM_PUBLISHED_MAX = 128,
-    VM_PUBLISHED_TEXT = VM_PUBLISHED_MAX * 256 + 4096 /* the longest, in the rules */
+    VM_PUBLISHED_TEXT = VM_PUBLISHED_MAX * 256 + 4096 /* the longest text of the rules */
 };
 
 struct vm_published {
@@ -26,13 +26,13 @@ struct vm_published {
     uint16_t port, vm_port;
     bool udp;
     bool proxied; /* a program of this machine connects to the VM; no port of the machine answers */
-    /* Another machine answers, and the VM is here: that machine's block. Zero: this one answers. */
+    /* The block of the other machine that answers for a VM here. Zero: this machine answers. */
     struct vm_block from;
-    uint8_t address[16]; /* only there, and only for its LAN; zero: on all own addresses */
+    uint8_t address[16]; /* a LAN address, only for that LAN; zero: all own addresses */
     uint8_t address_bits;
 };
 
-/* Parts of the table of vm_nic_rules: its maps and own chains; and what the chain for forwarded
- * packets lets pass. Pure. */
+/* Write parts of the table of vm_nic_rules: maps and chains, and the rules for the forward chain.
+ * Pure. */
 void vm_published_maps(const struct vm_rules *rules, struct ppn_writer *text);
 void vm_published_through(const struct vm_rules *rules, struct ppn_writer *text);

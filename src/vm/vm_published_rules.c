@@ -32,7 +32,7 @@ static bool is_elsewhere(const struct vm_published *published)
     return !ppn_address_is_zero(published->from.ipv6);
 }
 
-/* The address of the machine itself in the mesh: connections that it sends on come from there. */
+/* The machine's own address in the mesh. It is the source of the connections that it forwards. */
 static void machine_address(const struct vm_block *block, bool ipv4, uint8_t address[static 16])
 {
     memcpy(address, ipv4 ? block->ipv4 : block->ipv6, 16);
@@ -85,7 +85,7 @@ static void element(const struct vm_published *published, enum part part, bool i
     }
 }
 
-/* nft refuses an empty list of elements, and some kinds of sets one that is there twice. */
+/* nft refuses an empty list of elements. Some kinds of sets also refuse duplicates. */
 static void add_part(struct ppn_writer *text, const struct vm_rules *rules, enum part part,
                      bool ipv4)
 {
@@ -106,8 +106,8 @@ static void add_part(struct ppn_writer *text, const struct vm_rules *rules, enum
     add(text, "%s  }\n", any ? "\n    }\n" : "");
 }
 
-/* A guest on the LAN sends by its card there to all that is not of the pool. So clients of its
- * published ports seem to be this machine. */
+/* A guest on the LAN would reply through its LAN card to addresses outside the pool. So clients of
+ * its published ports get this machine's address as their source. */
 static void add_lan_guests(struct ppn_writer *text, const struct vm_rules *rules, const char *own6)
 {
     for (uint32_t i = 0; i < PPN_VMS_MAX; i++) {
@@ -142,7 +142,8 @@ static void add_chains(struct ppn_writer *text, const struct vm_rules *rules)
      * it. */
     add(text, "    meta l4proto { tcp, udp } th dport < 1024 socket wildcard { 0, 1 } accept\n%s",
         at_own_addresses);
-    /* People on this machine itself. The kernel sends nothing from 127.0.0.1 to another one. */
+    /* For clients on this machine. The kernel does not route packets from 127.0.0.1 to other
+     * machines. */
     add(text, "  chain published_here {\n    type nat hook output priority -100; policy accept;\n"
               "    ip daddr 127.0.0.0/8 accept\n    ip6 daddr ::1 accept\n");
     add(text, "    dnat ip to ip daddr . meta l4proto . th dport map @held4\n"
@@ -157,7 +158,7 @@ static void add_chains(struct ppn_writer *text, const struct vm_rules *rules)
     os_address_text(own, own4);
     machine_address(&rules->pool->own, false, own);
     os_address_text(own, own6);
-    /* So that answers come back this way. */
+    /* Source NAT, so that replies return through this machine. */
     add(text, "  chain published_from {\n"
               "    type nat hook postrouting priority srcnat - 5; policy accept;\n");
     add_lan_guests(text, rules, own6);
@@ -213,7 +214,7 @@ void vm_published_through(const struct vm_rules *rules, struct ppn_writer *text)
     const char *mesh = rules->pool && rules->pool->mesh[0] ? rules->pool->mesh : "lo";
     if (rules->published_count == 0)
         return;
-    /* Nothing else answers at an address that is a VM's, and nobody from elsewhere reaches it. */
+    /* Drop all other packets to a VM's LAN address: other ports, and clients outside the LAN. */
     add(text, "    ip daddr @held drop\n");
     for (uint32_t i = 0; i < 2; i++) {
         const char *v = i == 0 ? "" : "6";
@@ -231,7 +232,7 @@ void vm_published_through(const struct vm_rules *rules, struct ppn_writer *text)
             "@doors%u accept\n",
             mesh, v, v, number);
     }
-    /* Among them "the packet is too big for the mesh". */
+    /* Related ICMP errors, such as "packet too big". */
     add(text,
         "    ct status dnat ct state related iifname { " TAPS ", \"%s\" } meta l4proto { "
         "icmp, icmpv6 } accept\n",

@@ -13,7 +13,7 @@
 #include "vm/vm_argv.h"
 
 enum { ID_CAPABILITIES = 1, ID_STATUS, ID_DISKS, ID_POWERDOWN, ID_CONTINUE, ID_READY };
-enum { LOOKS_MAX = 20, LOOK_MS = 50 }; /* for the line after the guest opened the port */
+enum { LOOKS_MAX = 20, LOOK_MS = 50 }; /* polls for the line after the guest opened the port */
 
 struct vm_qmp {
     struct os_loop *loop;
@@ -31,7 +31,8 @@ struct vm_qmp {
 
 static void send_text(struct vm_qmp *qmp, const char *text)
 {
-    /* A full queue means that QEMU does not read; the stream's end or a time-out tells. */
+    /* A full queue means that QEMU does not read. The end of the stream or a time-out reports
+     * that. */
     (void)!os_stream_write(qmp->stream, ppn_slice(text, strlen(text)));
 }
 
@@ -187,7 +188,7 @@ static size_t on_read(void *context, struct ppn_slice bytes)
         free(qmp);
         return used;
     }
-    /* A line that never ends is nothing that QEMU says. */
+    /* Drop a line that is too long. A healthy QEMU sends none. */
     if (bytes.size - used > VM_QMP_LINE_MAX)
         used = bytes.size;
     return used;

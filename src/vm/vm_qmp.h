@@ -2,10 +2,10 @@
 #pragma once
 
 /* QEMU's machine protocol (docs/interop/qmp-spec.txt of QEMU): lines of JSON over the VM's socket.
- * The other end is QEMU, which a guest may have taken over: every line is bounded, and what makes
- * no sense is skipped.
+ * The other end is QEMU, which a guest may have taken over: every line is bounded, and invalid
+ * lines are skipped.
  *
- * A client negotiates, asks whether the guest's CPUs run, and then tells what happens. The guest's
+ * A client negotiates, asks whether the guest's CPUs run, and then reports events. The guest's
  * readiness line is read from QEMU's ring buffer, at connect and whenever the guest touched the
  * port, so that it is not lost while no daemon runs. */
 
@@ -33,14 +33,14 @@ struct vm_qmp_message {
     bool guest;                       /* EVENT: data.guest */
     bool running;                     /* RETURN of query-status */
     bool disk_full;                   /* RETURN of query-block: why a disk was stopped */
-    char text[VM_QMP_TEXT_MAX + 1];   /* RETURN of ringbuf-read; ERROR: what people may read */
+    char text[VM_QMP_TEXT_MAX + 1];   /* RETURN of ringbuf-read; ERROR: its message */
 };
 
-/* One line without its end. Garbage is VM_QMP_OTHER. Pure. */
+/* Parses one line without its newline. Garbage is VM_QMP_OTHER. Pure. */
 void vm_qmp_parse(struct ppn_slice line, struct vm_qmp_message *message);
 
-/* Finds "ready UUID ok|errors" for this instance in what the guest wrote; false when it is not
- * there (yet). Pure. */
+/* Finds "ready UUID ok|errors" for this instance in the guest's output; false when it is not there
+ * (yet). Pure. */
 bool vm_ready_parse(const char *text, const char *uuid, bool *errors);
 /* The same for "begun UUID". */
 bool vm_begun_parse(const char *text, const char *uuid);
@@ -52,7 +52,7 @@ struct vm_qmp;
  * vm_qmp_open, nor after vm_qmp_close. Closing inside a callback is allowed. */
 struct vm_qmp_handler {
     void (*on_running)(void *context);
-    /* QEMU holds the guest. disk_full: because a write found no space. */
+    /* QEMU paused the guest. disk_full: because a write found no space. */
     void (*on_paused)(void *context, const char *why, bool disk_full);
     void (*on_begun)(void *context); /* cloud-init in the guest */
     void (*on_ready)(void *context, bool errors);
@@ -69,5 +69,5 @@ enum ppn_error vm_qmp_open(struct os_loop *loop, const char *path, const char *u
 void vm_qmp_close(struct vm_qmp *qmp);
 /* The ACPI power button. */
 void vm_qmp_powerdown(struct vm_qmp *qmp);
-/* Lets a held guest go on. What comes of it is told as on_running or on_paused. */
+/* Resumes a paused guest. on_running or on_paused reports the result. */
 void vm_qmp_continue(struct vm_qmp *qmp);

@@ -87,8 +87,7 @@ uint64_t vm_host_memory_bytes(uint64_t guest_bytes, bool kvm)
     return guest_bytes + overhead;
 }
 
-/* Beside what was reserved for it: QEMU's caches of a busy disk, and pages of the disk that the
- * host keeps as long as there is room. */
+/* Memory beyond the reservation, for QEMU's disk caches and the machine's page cache. */
 #define MEMORY_MARGIN (256 * MIB)
 
 struct vm_limits vm_limits(const struct vm_record *record)

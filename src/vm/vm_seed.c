@@ -16,8 +16,8 @@
 
 enum { MTU = 1420 }; /* of the mesh */
 
-/* A boothook runs before cloud-init changes anything for good: from here on a guest that is cut off
- * is half set up. An image without cloud-init never says it. */
+/* A boothook runs before cloud-init changes anything permanently. A guest that is interrupted after
+ * it is only half set up. An image without cloud-init never sends this line. */
 static const char begun_script[] = "#!/bin/sh\n"
                                    "port=/dev/virtio-ports/" VM_READY_PORT "\n"
                                    "[ ! -e $port ] || echo 'begun %s' >$port\n";
@@ -157,8 +157,8 @@ static json_t *pool_route(const struct vm_address *address, uint8_t bit)
     return json_pack("{s:o, s:s}", "to", json_sprintf("%s/48", prefix), "via", "fe80::1");
 }
 
-/* A guest on the LAN has its default route from the router there, so that answers to those behind that
- * router go back the way they came. The first card leads to the pool alone. A second default route for
+/* A guest on the LAN has its default route from the router there, so that replies to clients behind
+ * that router return through it. The first card leads to the pool alone. A second default route for
  * the time without a router would need a metric, and cloud-init without netplan drops that. The DNS
  * server of the machine knows the names of the LAN, too. */
 static json_t *lan_card(const struct vm_address *address, json_t *first)

@@ -19,7 +19,7 @@
 #include "vm/vm_address.h"
 
 struct vm_seed {
-    const struct ppn_vm_spec *spec; /* one that vm_seed_check took */
+    const struct ppn_vm_spec *spec; /* it has passed vm_seed_check */
     const uint8_t *login_secret;    /* vm_login.h */
     struct vm_address address;      /* not set: no network card */
 };

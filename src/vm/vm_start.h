@@ -13,7 +13,7 @@
 
 enum { VM_STARTS_MAX = 2 }; /* guests that boot at the same time */
 
-/* Whether it still loads the disk as a booting guest does: for 20 s after its start. */
+/* Whether the VM counts as booting, which keeps the disk busy: for 20 s after its start. */
 bool vm_boots(const struct vm *vm, struct ppn_instant now);
 
 /* The VMs that are due, the one to start first at [0]. `due` has room for `count`; returns how many
@@ -21,8 +21,8 @@ bool vm_boots(const struct vm *vm, struct ppn_instant now);
 uint32_t vm_start_order(struct vm *const *vms, uint32_t count, struct ppn_instant now,
                         struct vm **due);
 
-/* When somebody must look again: PPN_NEVER when no VM waits. */
+/* The time of the next check; PPN_NEVER if no VM waits. */
 struct ppn_instant vm_start_next(struct vm *const *vms, uint32_t count);
 
-/* Free space with which guests that a full disk holds go on: a twentieth of it, 1 GiB at most. */
+/* The free space needed to resume guests that a full disk paused: 5% of the disk, at most 1 GiB. */
 uint64_t vm_room_bytes(uint64_t disk_bytes);

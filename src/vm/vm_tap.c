@@ -18,8 +18,8 @@
 #include "os/os_net.h"
 #include "vm/vm_sysctl.h"
 
-/* The interfaces that there are come from one question: to ask for one by its name would have the
- * kernel look for a module of that name when it is missing. */
+/* Lists all interfaces at once. Asking for a missing name would make the kernel search for a
+ * module. */
 static void each_tap(int s, void (*fn)(void *context, int s, uint32_t slot, const char *name),
                      void *context)
 {
@@ -81,7 +81,7 @@ uint32_t vm_taps_cut(void)
     return cut;
 }
 
-/* False: it was so already. */
+/* False: it already had this value. */
 static bool set(const char *kind, const char *interface, const char *name, int value)
 {
     if (vm_sysctl_get(kind, interface, name) == value)
@@ -93,7 +93,7 @@ static bool set(const char *kind, const char *interface, const char *name, int v
 /* The link-local gateway of all guests. */
 static const uint8_t gateway6[16] = {0xfe, 0x80, [15] = 1};
 
-/* One family of a tap: its own end, and the way to its guest. */
+/* Sets the gateway address of a tap and the route to its guest, for one address family. */
 static enum ppn_error lead(const char *name, const uint8_t gateway[static 16],
                            const uint8_t address[static 16], const uint8_t mac[static 6],
                            bool *wrong)

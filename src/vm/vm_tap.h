@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The taps of VMs as interfaces of this machine: ppnvm0 for slot 0, and so on. The kernel is asked
- * which there are, since those of VMs that an earlier ppn-node started belong to them too.
+/* The taps of VMs as interfaces of this machine: ppnvm0 for slot 0, and so on. The list comes from
+ * the kernel, so it includes VMs that an earlier ppn-node started.
  *
- * A tap that is down passes nothing in either direction, neither to this machine nor through it,
- * while its VM runs on and notices only silence. */
+ * A tap that is down passes nothing in either direction, neither to this machine nor through it.
+ * Its VM keeps running. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,8 +23,8 @@ enum ppn_error vm_tap_open(const char *prefix, uint32_t slot, int *fd,
 /* Takes every tap down. Returns how many were up. */
 uint32_t vm_taps_cut(void);
 
-/* Puts every tap right that is not: its addresses, its guest's routes, up, forwarding. One whose guest
- * is not known stays down. Returns how many needed it; what cannot be done is logged. */
+/* Repairs every tap: addresses, routes to its guest, link state and forwarding. A tap with an
+ * unknown guest stays down. Returns the number of taps that needed repair. Failures are logged. */
 uint32_t vm_taps_mend(const struct vm_address guests[PPN_VMS_MAX]);
 
 bool vm_taps_any(void);

@@ -5,7 +5,7 @@
 #include "vm/vm_internal.h"
 
 /* A removed VM stays where it is, with its disk and its record; only its state says that it is in
- * the trash. So no step on the way in or out can lose a file. Its age is counted in hours in which
+ * the trash. So removing and restoring cannot lose a file. Its age is counted in hours in which
  * ppn-node ran: a clock that jumps deletes nothing. */
 
 void vm_removed(struct vm *vm, struct vm_update *update)

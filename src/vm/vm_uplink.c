@@ -19,7 +19,7 @@ static void set(const char *interface, const char *name, int value)
     vm_sysctl_set(kind, interface, name, value);
 }
 
-/* "all" is net.ipv4.ip_forward: who sets it switches every interface. */
+/* "all" is net.ipv4.ip_forward; setting it switches every interface. */
 static bool all_forward(void)
 {
     return forwards("all");

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Forwarding of IPv4 on the interface of the default route, where answers to VMs come in, and on the
- * mesh's. The kernel switches it for an interface as a whole, so whoever is on that network could
- * send through this machine to all others that it is in. So PPN's rules first hold back what comes
- * in there and is for no VM (vm_nic_rules), and it forwards only while there is a VM with a network.
+/* IPv4 forwarding on the mesh interface and on the interface of the default route, where replies to
+ * VMs arrive. The kernel enables it for a whole interface, so anybody on that network could use
+ * this machine as a router. So PPN first loads rules that drop packets that are not for a VM
+ * (vm_nic_rules). It forwards only while a VM has a network.
  *
- * Where the machine forwards by somebody else's wish (Docker, libvirt, its owner) nothing is held
- * back or switched off. PPN knows its own doing by the interface's `tag`, a number that the kernel
- * keeps for whoever wants to use it: it lasts as long as the switch beside it, also when ppn-node
- * starts anew. */
+ * If somebody else enabled forwarding (Docker, libvirt, the owner), PPN blocks and disables
+ * nothing. PPN marks its own interfaces with the sysctl `tag`, a number that is free for any use.
+ * The tag lasts as long as the forwarding switch, also across a restart of ppn-node. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -27,14 +26,15 @@ struct vm_uplinks {
     char names[VM_UPLINKS_MAX][OS_INTERFACE_NAME_MAX + 1];
 };
 
-/* `uplink` and `mesh` ("": none), unless they forward by somebody else's wish, and earlier ones that
- * PPN switched on: connections of VMs may still use them. At most VM_UPLINKS_MAX. */
+/* Lists `uplink` and `mesh` ("": none), unless somebody else enabled forwarding there. Adds
+ * interfaces that PPN enabled earlier, because connections of VMs may still use them. At most
+ * VM_UPLINKS_MAX. */
 void vm_uplinks_read(const char *uplink, const char *mesh, struct vm_uplinks *uplinks);
-/* One more, unless it forwards by somebody else's wish or there is no room. */
+/* Adds an interface, unless somebody else enabled forwarding there or the list is full. */
 void vm_uplinks_add(struct vm_uplinks *uplinks, const char *name);
 bool vm_uplinks_have(const struct vm_uplinks *uplinks, const char *name);
 
 /* Switches it on, if it is not. */
 void vm_uplink_forward(const char *uplink);
-/* Switches off what PPN switched on, except `kept` (NULL: none). */
+/* Disables forwarding where PPN enabled it, except on `kept` (NULL: none). */
 void vm_uplinks_stop(const struct vm_uplinks *kept);
