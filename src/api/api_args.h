@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a request asks, typed and already checked: the router fills these from path, query and JSON
+/* The arguments of requests, typed and checked. The router fills these from path, query and JSON
  * body, and a backend never sees unchecked text. They belong to the request and live as long as it;
- * a backend that needs them longer copies (spec.user_data included). */
+ * a backend that needs them longer copies them (spec.user_data included). */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -52,7 +52,7 @@ struct api_who {
  */
 struct api_run {
     struct ppn_vm_spec spec;
-    bool fresh;      /* the client made the id for this very request: nobody can know it yet */
+    bool fresh;      /* the client just made the id, so no node knows it yet */
     bool wait_ready; /* answer when the first boot has finished, not when the VM is in service */
 };
 
@@ -68,11 +68,12 @@ struct api_publish {
     uint16_t port;
     uint16_t vm_port;
     bool udp;
-    char node[PPN_NAME_MAX + 1]; /* that answers; "": a machine in the LAN of the VM's node, for
-                                  * a domain the only one with a public address */
+    /* The answering node; "": a machine in the LAN of the VM's node, or for a domain the only
+     * machine with a public address. */
+    char node[PPN_NAME_MAX + 1];
 };
 
-/* A person logs in to a VM with a key that was made for this once. */
+/* A login to a VM with a one-time key. */
 struct api_login {
     struct api_vm_ref vm;
     char public_key[PPN_SSH_KEY_TEXT_MAX + 1];
@@ -86,8 +87,8 @@ struct api_logs {
 
 struct api_admit {
     struct api_who who;
-    bool has_rights;        /* else it gets those that it had, or those of one's own machine */
-    bool relay;             /* and the right to relay, whatever the others are */
+    bool has_rights;        /* false: it gets its earlier rights, or the default for own machines */
+    bool relay;             /* adds the right `relay` to the other rights */
     uint32_t rights;        /* PPN_RIGHT_* */
     uint32_t lease_seconds; /* how long it is a member, unless renewed; 0: for ever */
     char replaces[PPN_NAME_MAX + 2]; /* a node whose VMs it gets, by name or fingerprint; or "" */
@@ -102,21 +103,21 @@ struct api_rights {
 
 struct api_revoke {
     struct api_who who;
-    bool dry_run; /* only whether it could be done */
+    bool dry_run; /* only check whether it is possible */
     char reason[PPN_REASON_MAX + 1];
 };
 
 struct api_invite {
     uint32_t uses;          /* 1 .. API_INVITE_USES_MAX */
     uint32_t ttl_seconds;   /* 1 .. API_TTL_SECONDS_MAX */
-    uint32_t rights;        /* of who comes in by it */
-    uint32_t lease_seconds; /* of who comes in by it; 0: for ever */
+    uint32_t rights;        /* for machines that join with it */
+    uint32_t lease_seconds; /* for machines that join with it; 0: for ever */
     uint32_t label_count;
     struct ppn_label labels[PPN_LABELS_MAX];
 };
 
 struct api_latest {
-    bool force; /* a person says so: nobody is left who could be asked */
+    bool force; /* a person confirms that no other member is left */
 };
 
 /* Bytes of signed entries as GET /v1/log/export gives them; not looked at by the router. */
@@ -126,7 +127,7 @@ struct api_entries {
 
 struct api_image_put {
     char name[PPN_NAME_MAX + 1];
-    uint64_t size_bytes; /* announced; 0: unknown. A backend checks what really came */
+    uint64_t size_bytes; /* announced; 0: unknown. A backend checks the real size */
     bool has_sha256;
     uint8_t sha256[PPN_HASH_SIZE]; /* the file must have it */
 };

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a node can be asked, one function a request kind: implemented by src/node, called by the
- * router with checked arguments. A NULL function is answered "unsupported" by the router, so a
- * capability that does not exist yet is left out and never pretended.
+/* One function for each kind of request. src/node implements them, and the router calls them with
+ * checked arguments. For a NULL function the router answers "unsupported".
  *
  * Each function answers now or later through api_request.h. Nothing here blocks. */
 
@@ -12,7 +11,7 @@
 
 struct api_backend {
     void *context;
-    const char *closed; /* said of what is NULL here; NULL: that this version cannot do it */
+    const char *closed; /* error text for NULL functions; NULL: the default text */
 
     void (*status)(void *context, struct api_request *request);
     void (*nodes)(void *context, struct api_request *request);
@@ -36,7 +35,7 @@ struct api_backend {
     void (*trash)(void *context, struct api_request *request);
     void (*trash_restore)(void *context, struct api_request *request,
                           const struct api_trash_ref *ref);
-    /* Deletes its disk for good: api_reply_done(). */
+    /* Deletes its disk permanently: api_reply_done(). */
     void (*trash_purge)(void *context, struct api_request *request,
                         const struct api_trash_ref *ref);
     /* This machine shuts down: asks its guests to do so too, answers when the last one is off. */
@@ -52,11 +51,11 @@ struct api_backend {
     /* api_reply_port(). */
     void (*vm_publish)(void *context, struct api_request *request,
                        const struct api_publish *publish);
-    /* Its `port` and `udp`, wherever that is: api_reply_done(). */
+    /* Removes the publications with this `port` and `udp` on any node: api_reply_done(). */
     void (*vm_unpublish)(void *context, struct api_request *request,
                          const struct api_publish *publish);
 
-    /* api_reply_login(): a certificate for the person's key, and what he meets there. */
+    /* api_reply_login(): a certificate for the person's key, and the VM's user and host key. */
     void (*vm_login)(void *context, struct api_request *request, const struct api_login *login);
     /* api_upgrade(): bytes to and from the guest's SSH server. */
     void (*vm_ssh)(void *context, struct api_request *request, const struct api_vm_ref *vm);
@@ -83,8 +82,8 @@ struct api_backend {
     void (*log)(void *context, struct api_request *request);
     /* API_STREAM_BYTES. */
     void (*log_export)(void *context, struct api_request *request);
-    /* Answers when this log was compared with another member's since the start, refuses after some
-     * seconds: before that this node's admin key signs nothing. */
+    /* Answers when the log has been compared with another member's since the start, or refuses
+     * after some seconds. The admin key of this node signs nothing before that comparison. */
     void (*log_latest)(void *context, struct api_request *request, const struct api_latest *latest);
     void (*log_submit)(void *context, struct api_request *request,
                        const struct api_entries *entries);

@@ -20,7 +20,7 @@ struct api_client {
     CURL *idle; /* of the last call, with its connection; NULL: none, or a call uses it */
 };
 
-/* One call under way. */
+/* One call in progress. */
 struct transfer {
     const struct api_client_call *call;
     CURL *curl;
@@ -165,7 +165,7 @@ static enum ppn_error no_daemon(const struct api_client *client, long number,
                     path);
 }
 
-/* The error that the daemon told, or what is known without one. */
+/* Reads the error from the daemon's answer, or makes a general one. */
 static enum ppn_error told(struct ppn_slice text, long status, struct api_client_failure *failure)
 {
     json_error_t why;
@@ -305,7 +305,7 @@ static bool send_all(int fd, const char *bytes, size_t size)
     return true;
 }
 
-/* Byte by byte up to the empty line, so that nothing of what follows is taken. */
+/* Reads byte by byte up to the empty line, so that it consumes nothing after the head. */
 static bool receive_head(int fd, char head[static HEAD_MAX])
 {
     size_t size = 0;

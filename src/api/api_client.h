@@ -47,8 +47,8 @@ struct api_client_call {
     bool (*on_bytes)(void *context, struct ppn_slice bytes);
 };
 
-/* Carries it out. *text: the whole answer (NUL-terminated, caller frees) when neither callback is
- * set; may be NULL. An answer of a status over 299 is an error made of its "error" object. */
+/* Makes the call. *text: the whole answer (NUL-terminated, caller frees) when neither callback is
+ * set; may be NULL. An answer with a status over 299 is an error made of its "error" object. */
 enum ppn_error api_client_do(struct api_client *client, const struct api_client_call *call,
                              char **text, struct api_client_failure *failure) PPN_CHECK;
 

@@ -23,8 +23,8 @@ static void leave(struct api_connection *connection)
     }
 }
 
-/* The end is a half-close: the asker sees it, closes, and only then does the HTTP library get its
- * descriptor back, so that nothing queued is cut off. */
+/* Ends with a half-close. The HTTP library gets its descriptor back only after the asker has
+ * closed, so no queued bytes are lost. */
 static void pump(void *context)
 {
     uint8_t bytes[PUMP_BYTES];

@@ -11,8 +11,8 @@
 
 enum { JSON_DEPTH_MAX = 8, JSON_VALUES_MAX = 4096 };
 
-/* jansson allocates about a hundred bytes for a value of two: count before it does. Not a parser,
- * an upper bound; it errs only on text that is no JSON anyway. */
+/* Counts the values before parsing, because jansson allocates about 100 bytes for a value of two
+ * bytes. The count is an upper bound for all valid JSON. */
 static enum ppn_error bounded(struct ppn_slice body, struct ppn_failure *failure)
 {
     size_t depth = 0, values = 0;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reading the fields of a JSON body, strictly: each function checks one field and takes it out, and
- * what is left at the end was not understood and is an error. Absent fields leave the value as it
+/* Reading the fields of a JSON body, strictly: each function checks one field and removes it. A
+ * field that is left at the end is unknown, which is an error. Absent fields leave the value as it
  * was. Errors name the field and what it should be. Inside src/api only. */
 
 #include <jansson.h>
@@ -22,7 +22,7 @@ struct api_fields {
 /* Parses; an empty body is {}. After any error all reading functions do nothing. */
 struct api_fields api_fields_open(struct ppn_slice body, struct ppn_failure *failure);
 
-/* The first error of all, INVALID for a field that nobody took; frees. */
+/* Frees the fields and returns the first error. INVALID if a field was not read. */
 enum ppn_error api_fields_close(struct api_fields *fields) PPN_CHECK;
 
 /* Records an error, unless one is recorded already. */

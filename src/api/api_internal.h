@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the files of src/api share: the request's insides, routes, and the checks of bodies. */
+/* Shared by the files of src/api: the request struct, routes, and the checks of bodies. */
 
 #include <jansson.h>
 
@@ -26,8 +26,8 @@ enum api_route_shape {
     API_SHAPE_CONSOLE, /* may become two raw streams */
 };
 
-/* From whom a route is taken. Whatever needs the key or the files of this very machine is for
- * people on it alone: another member may be broken or evil. */
+/* Who may use a route. Routes that need the key or the files of this machine are local, because
+ * another member may be broken or hostile. */
 enum api_scope { API_SCOPE_LOCAL, API_SCOPE_MEMBERS };
 
 enum { API_SEGMENTS_MAX = 5, API_SEGMENT_MAX = 80, API_QUERY_MAX = 8 };
@@ -39,7 +39,7 @@ struct api_query {
     char values[API_QUERY_MAX][API_SEGMENT_MAX + 1];
 };
 
-/* What a route's parser and caller see. argument: the segment that stood for "*" in the pattern. */
+/* The input of a route's parser and caller. argument: the path segment that matched "*". */
 struct api_call {
     const char *argument;
     const struct api_query *query;
@@ -55,11 +55,11 @@ struct api_route {
     size_t queue_max;
     const char *query;     /* the parameters it knows, space-separated, or "" */
     bool takes_body;       /* else a body is refused */
-    size_t arguments_size; /* of what parse fills; 0: nothing to parse */
+    size_t arguments_size; /* of the struct that parse fills; 0: nothing to parse */
     /* Fills *arguments (zeroed). */
     enum ppn_error (*parse)(const struct api_call *call, void *arguments,
                             struct ppn_failure *failure);
-    void (*release)(void *arguments); /* what parse allocated; may be NULL */
+    void (*release)(void *arguments); /* frees the memory of parse; may be NULL */
     bool (*present)(const struct api_backend *backend);
     void (*call)(const struct api_backend *backend, struct api_request *request,
                  const void *arguments);
@@ -108,28 +108,28 @@ struct api_request {
     char target[API_TARGET_MAX + 1];
     char argument[API_SEGMENT_MAX + 1];
     struct api_query query;
-    const struct api_route *route; /* NULL: the question was wrong */
+    const struct api_route *route; /* NULL: the request was invalid */
     void *arguments;
     uint8_t *body;
     size_t body_size, body_capacity;
     bool body_whole;
-    bool dispatched;  /* the backend has it and owes an answer */
-    bool owed;        /* it still does */
+    bool dispatched;  /* the backend was called */
+    bool owed;        /* the backend has not finished its answer */
     bool answering;   /* `answer` is set */
     bool ended;       /* nothing will be added to the queue */
-    bool failed;      /* it ended early, where no line can say so */
-    bool was_full;    /* `writable` is owed once there is room */
+    bool failed;      /* it ended early, and no error line can be sent */
+    bool was_full;    /* call `writable` when there is room */
     bool body_paused; /* the watch took less than offered */
     struct api_answer answer;
     size_t queue_max; /* the route's, or API_RELAY_QUEUE_MAX */
     struct api_queue queue;
     struct api_watch watch;
-    bool orphan;       /* released while owed: its answer goes nowhere */
+    bool orphan;       /* released before the answer, which is then dropped */
     bool list_started; /* a list has an element already */
     bool list_failed;  /* it did not fit */
 };
 
-/* The answer's head, and the end of the backend's hold on the request (which may free it). */
+/* Set the head of the answer, and end the backend's use of the request (which may free it). */
 void api_request_answer_begin(struct api_request *request, enum api_answer_kind kind,
                               unsigned status, const char *content_type);
 void api_request_answer_end(struct api_request *request);

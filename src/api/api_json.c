@@ -9,8 +9,8 @@
 #include "base/endpoint.h"
 #include "base/rights.h"
 
-/* jansson's *_new functions take NULL values and then fail, so an object that ran out of memory
- * while it grew is found by looking at the result of each addition. */
+/* jansson's *_new functions fail on a NULL value. So checking each addition detects that memory ran
+ * out. */
 static void put(json_t *object, const char *key, json_t *value, bool *failed)
 {
     if (json_object_set_new(object, key, value) != 0)

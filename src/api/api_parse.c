@@ -145,7 +145,7 @@ static enum ppn_error parse_protocol(const char *word, bool *udp, struct ppn_fai
                : ppn_fail(failure, PPN_ERROR_INVALID, "the protocol must be tcp or udp");
 }
 
-/* Upper case is the same domain. */
+/* Domains are not case-sensitive. */
 static enum ppn_error parse_domain(struct api_publish *publish, struct ppn_failure *failure)
 {
     for (char *c = publish->domain; *c != '\0'; c++)

@@ -144,7 +144,7 @@ static void read_network(struct api_fields *fields, struct ppn_vm_spec *spec)
     api_field_bool(fields, "network", &network);
     spec->no_network = !network;
     api_field_bool(fields, "lan", &spec->demand.lan);
-    /* The LAN is the owner's: the VM is on no other one later, either. */
+    /* A VM on the LAN must never run on a rented machine. */
     spec->demand.private_only |= spec->demand.lan;
     if (!network && spec->demand.lan)
         api_fields_fail(fields, "\"lan\" needs a network");
@@ -197,7 +197,7 @@ static void default_name(struct ppn_vm_spec *spec)
     PPN_ASSERT(ppn_name_valid(spec->name));
 }
 
-/* Those in no other group are in the default group. Its name says the same. */
+/* The name "default" means the same as no group. */
 static void read_group(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     api_field_name(fields, "group", false, spec->group, sizeof(spec->group));

@@ -12,7 +12,7 @@ static const char json_media_type[] = "application/json";
 static const char lines_type[] = "application/x-ndjson";
 static const char bytes_type[] = "application/octet-stream";
 
-/* Bounded by API_REPLY_MAX. What does not fit (or finds no memory) is told by failed_reply(). */
+/* False if the reply exceeds API_REPLY_MAX or memory runs out; reply_failed() reports that. */
 static bool reply_add(struct api_request *request, const char *bytes, size_t size)
 {
     if (request->orphan)
@@ -314,7 +314,7 @@ static enum ppn_error stream_line(struct api_request *request, char *text)
     if (text == NULL)
         return PPN_ERROR_NO_MEMORY;
     size_t size = strlen(text);
-    text[size] = '\n'; /* in the NUL's place: the length is carried beside */
+    text[size] = '\n'; /* replaces the NUL; the length is passed separately */
     enum ppn_error error = api_stream_bytes(request, ppn_slice(text, size + 1));
     free(text);
     return error;

@@ -88,7 +88,7 @@ void api_request_answer_end(struct api_request *request)
     bool paused = request->body_paused;
     request->body_paused = false;
     if (paused && request->transport.resume != NULL)
-        request->transport.resume(request->transport.context, request); /* to be swallowed */
+        request->transport.resume(request->transport.context, request); /* the rest is dropped */
     if (request->orphan)
         destroy(request);
     else
@@ -287,7 +287,7 @@ void api_request_release(struct api_request *request)
 {
     request->transport = (struct api_transport){0};
     if (request->owed && request->watch.gone == NULL) {
-        request->orphan = true; /* the backend still answers, to nobody */
+        request->orphan = true; /* the backend's answer will be dropped */
         api_queue_free(&request->queue);
         return;
     }

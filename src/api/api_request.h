@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* One request and its answer, whatever it came over. On one side stands a transport (the HTTP
- * server on the local socket, or the peer connection over which another node forwards a person's
- * request); on the other a backend that answers now or later. Between them this object keeps the
- * bounded queue of bytes, so that neither side knows the other.
+/* One request and its answer, independent of the transport. The transport is the local HTTP server,
+ * or a peer connection over which another node forwards a request. The backend answers now or
+ * later. This object keeps a bounded queue of bytes between them, so neither knows the other.
  *
- * Life: the transport opens it, feeds the body, pulls the answer and releases it. The backend is
- * called once by the router with checked arguments and owes exactly one answer: a reply, or a
- * stream ended, or an upgrade ended. With that call its pointer is void. When the asker goes away
- * first, `gone` (if watched) is called once instead, and the pointer is void after it. One thread
- * only; calls may nest (a backend may answer inside the call that asked it). */
+ * The transport opens the request, feeds the body, pulls the answer and releases the request. The
+ * router calls the backend once with checked arguments. The backend must finish exactly once: it
+ * replies, or ends its stream or upgrade. Its pointer is invalid after that. If the asker
+ * disconnects first, `gone` (if set) is called once, and the pointer is invalid after it. One
+ * thread only. Calls may nest: a backend may answer inside the router's call. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,9 +29,9 @@ enum {
     API_BODY_MAX = 256 * 1024,         /* a body that is not streamed; keys and user data in JSON */
     API_REPLY_MAX = 64 * 1024 * 1024,  /* one reply: a list over PPN_MEMBERS_MAX nodes fits */
     API_STREAM_QUEUE_MAX = 256 * 1024, /* unsent bytes of a stream */
-    /* Likewise, another node's answer: it may be ahead of a slow asker by a whole serial log. */
+    /* The same for a forwarded answer. A whole serial log may wait there for a slow asker. */
     API_RELAY_QUEUE_MAX = 8 * 1024 * 1024,
-    API_EVENT_QUEUE_MAX = 48 * 1024 * 1024, /* likewise, events: the present state of everything */
+    API_EVENT_QUEUE_MAX = 48 * 1024 * 1024, /* the same for events; the whole state fits */
     API_REQUESTS_MAX = 256                  /* at a time, over all transports */
 };
 
@@ -42,7 +41,7 @@ const char *api_method_name(enum api_method method);
 /* PPN_ERROR_INVALID for any other word. */
 enum ppn_error api_method_parse(const char *name, enum api_method *method) PPN_CHECK;
 
-/* Who asks: a person on this machine, or a member forwarding what a person there asked. */
+/* Who asks: a person on this machine, or a member that forwards a person's request. */
 struct api_asker {
     bool local;
     struct ppn_node_id member; /* when not local: authenticated by the mesh address */
@@ -55,11 +54,11 @@ enum api_method api_request_method(const struct api_request *request);
 const char *api_request_target(const struct api_request *request);
 /* The whole body of a request that is not streamed, for forwarding. */
 struct ppn_slice api_request_body_bytes(const struct api_request *request);
-/* Whether it goes on sending after the question: a console, a channel, SSH. */
+/* Whether the asker keeps sending after the request: a console, a channel, SSH. */
 bool api_request_is_stream(const struct api_request *request);
 struct api_asker api_request_asker(const struct api_request *request);
 
-/* What a backend wants to hear while it holds a request; members may be NULL. */
+/* Callbacks for a backend while it holds a request. Each may be NULL. */
 struct api_watch {
     void *context;
     /* Bytes of a streamed body (image upload) or of the console. Returns how many were taken; fewer
@@ -67,10 +66,10 @@ struct api_watch {
     size_t (*body)(void *context, struct api_request *request, struct ppn_slice bytes);
     /* The streamed body is whole. (A console has no such end: its asker goes away.) */
     void (*body_end)(void *context, struct api_request *request);
-    /* A stream that had been over half of its queue is below it again. */
+    /* The queue of the stream was more than half full and is now below half. */
     void (*writable)(void *context, struct api_request *request);
-    /* The asker went away. The pointer is void after this. Whoever streams or may answer much later
-     * sets it; without it the request lives on until it is answered, to nobody. */
+    /* The asker disconnected; the pointer is invalid afterwards. Set it for streams and slow
+     * answers. Without it, the request lives until it is answered, and the answer is dropped. */
     void (*gone)(void *context, struct api_request *request);
 };
 
@@ -99,8 +98,8 @@ void api_reply_path(struct api_request *request, const struct api_path_view *pat
 /* The member that was admitted, denied, revoked, ...: {"schema":1,"node":{"id","name"}}. */
 void api_reply_node(struct api_request *request, const struct ppn_node_id *id, const char *name);
 
-/* Lists: begin, add each, end; all in one call of the backend or over several. The members' order
- * is the order of adding. end is the answer. */
+/* Lists: call begin, add each element, then end, which sends the answer. The calls may span several
+ * turns of the loop. Elements keep their order. */
 enum api_list {
     API_LIST_NODES,
     API_LIST_VMS,
@@ -134,8 +133,7 @@ size_t api_stream_room(const struct api_request *request);
 /* Queues raw bytes, all or none. PPN_ERROR_FULL: wait for `writable`. */
 enum ppn_error api_stream_bytes(struct api_request *request, struct ppn_slice bytes) PPN_CHECK;
 
-/* The answer is whole; what is queued is still sent. Where none was begun, the answer is an error.
- */
+/* Ends the answer; queued bytes are still sent. If no stream was begun, the answer is an error. */
 void api_stream_end(struct api_request *request);
 
 /* Lines of a run, an image upload or a fetch. The first begins the stream by itself. A progress
@@ -145,20 +143,21 @@ void api_stream_progress(struct api_request *request, const struct api_progress 
 void api_stream_vm(struct api_request *request, const struct api_vm_view *vm);
 void api_stream_image(struct api_request *request, const struct api_image_view *image);
 
-/* One event as a line; the first begins the stream. PPN_ERROR_FULL: the asker is far behind; it
- * got {"type":"overrun"} as its last line, the stream is ended and the pointer is void. */
+/* One event as a line; the first begins the stream. PPN_ERROR_FULL: the asker is far behind; it got
+ * {"type":"overrun"} as its last line, the stream is ended and the pointer is invalid. */
 enum ppn_error api_stream_event(struct api_request *request,
                                 const struct api_event *event) PPN_CHECK;
 
-/* The request becomes two raw byte streams (console): bytes out by api_stream_bytes(), bytes in by
- * `body`; over by api_stream_end() or `gone`. Only where the route allows it; checked. */
+/* Turns the request into two raw byte streams (console). Send with api_stream_bytes() and receive
+ * with `body`. It ends with api_stream_end() or `gone`. The route must allow it; that is
+ * checked. */
 void api_upgrade(struct api_request *request);
 
 /* ---- for backends that forward: another node's answer, as it is ---- */
 
 /* The other node's head; then api_stream_bytes() and api_stream_end(). status 101 upgrades a
- * console. What makes no sense (a second head, an upgrade of anything else) is ignored or becomes
- * 502: the other node may be broken. */
+ * console. An invalid head (a second head, an upgrade of anything else) is ignored or becomes 502,
+ * because the other node may be broken. */
 void api_forward_head(struct api_request *request, unsigned status, const char *content_type);
 
 /* ---- for transports ---- */
@@ -191,15 +190,15 @@ struct api_question {
     struct api_asker asker;
 };
 
-/* Routes and checks. Always sets *request unless PPN_ERROR_FULL or NO_MEMORY: a question that is
- * wrong becomes a request whose answer is the error. Streamed routes reach the backend here, the
- * others at the end of their body. */
+/* Routes and checks. Always sets *request unless PPN_ERROR_FULL or NO_MEMORY. An invalid request
+ * gets the error as its answer. Streamed routes reach the backend here, the others at the end of
+ * their body. */
 enum ppn_error api_request_open(struct api_request **request, const struct api_backend *backend,
                                 const struct api_transport *transport,
                                 const struct api_question *question) PPN_CHECK;
 
 /* Returns how many bytes were taken; fewer only where a streamed body is paused (see `resume`).
- * Bytes for a request that is answered already are swallowed. */
+ * Bytes for a request that is answered already are dropped. */
 size_t api_request_feed(struct api_request *request, struct ppn_slice bytes);
 void api_request_feed_end(struct api_request *request);
 
@@ -216,6 +215,5 @@ enum api_pull api_request_pull(struct api_request *request, uint8_t *bytes, size
 /* At API_PULL_END: the answer was cut short and its asker should see that. */
 bool api_request_failed(const struct api_request *request);
 
-/* The transport is done with it, whether the answer was whole or the asker went (then the backend
- * hears `gone`). Frees it. */
+/* The transport releases the request. If the answer is unfinished, the backend gets `gone`. */
 void api_request_release(struct api_request *request);

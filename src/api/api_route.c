@@ -5,8 +5,8 @@
 #include "api/api_internal.h"
 #include "base/assert.h"
 
-/* Each backend function with its present-check and its call, in one of three shapes: without
- * arguments, or with arguments of a type. */
+/* For each backend function, these macros define a check that it exists and a call, with or without
+ * typed arguments. */
 #define BARE(name)                                                                                 \
     static bool has_##name(const struct api_backend *backend)                                      \
     {                                                                                              \

@@ -64,11 +64,11 @@ static void resume(struct api_connection *connection)
     connection->suspended = false;
     os_io_stop(&connection->hang_up);
     MHD_resume_connection(connection->http);
-    /* Resuming is carried out by the next MHD_run, and nothing becomes readable for it. */
+    /* The next MHD_run resumes it. No descriptor becomes readable, so schedule that run. */
     os_defer(connection->server->loop, &connection->server->again);
 }
 
-/* A suspended connection became readable: its end, or bytes for later. */
+/* A suspended connection became readable: it was closed, or it has bytes to read later. */
 static void on_hang_up(void *context, unsigned ready)
 {
     struct api_connection *connection = context;
@@ -193,8 +193,8 @@ static const char *header(struct api_connection *connection, const char *name)
     return MHD_lookup_connection_value(connection->http, MHD_HEADER_KIND, name);
 }
 
-/* A browser must never speak to this socket, not even through a proxy that somebody put before it:
- * no page's request, and no name that an outsider's DNS could answer for. */
+/* A browser must never use this socket, not even through a proxy. So refuse requests from web
+ * pages, and host names that an attacker's DNS could resolve. */
 static bool from_browser(struct api_connection *connection)
 {
     static const char *const hosts[] = {"localhost", "ppn"};
@@ -238,7 +238,7 @@ static enum MHD_Result begin(struct api_connection *connection, const char *meth
     if (api_request_open(&connection->request, connection->server->backend, &transport,
                          &question) != PPN_OK)
         return answer_fixed(connection, 503, "busy", "too many requests at a time, try again");
-    /* A body that is waiting for our word need not be sent when the answer is known. */
+    /* A client that waits for "100 Continue" need not send its body if the answer is known. */
     const char *expect = header(connection, "Expect");
     if (expect != NULL && api_request_answer(connection->request) != NULL)
         return answer(connection);
@@ -333,7 +333,7 @@ static void on_library_log(void *context, const char *format, va_list arguments)
     ppn_log(PPN_LOG_DEBUG, "http", "text=\"%s\"", text);
 }
 
-/* ---- life ---- */
+/* ---- open and close ---- */
 
 static gid_t find_group(const char *name)
 {

@@ -14,10 +14,10 @@ struct api_connection {
     struct api_connection *next, *previous;
     struct api_server *server;
     struct MHD_Connection *http;
-    struct api_request *request;     /* NULL before it begins and after the asker went */
-    char target[API_TARGET_MAX + 2]; /* one over the limit still shows that it is over */
+    struct api_request *request;     /* NULL before it begins and after the asker left */
+    char target[API_TARGET_MAX + 2]; /* one extra byte detects a target that is too long */
     bool begun, fed, suspended;
-    struct os_io hang_up; /* only while suspended: libmicrohttpd does not look then */
+    struct os_io hang_up; /* watches the socket while libmicrohttpd has suspended it */
 
     struct os_stream *stream; /* of a console */
     struct MHD_UpgradeResponseHandle *upgrade;
@@ -41,9 +41,9 @@ void api_console_begin(void *context, struct MHD_Connection *http, void *request
                        const char *extra, size_t extra_size, MHD_socket fd,
                        struct MHD_UpgradeResponseHandle *upgrade);
 
-/* The backend has bytes, or takes some again. */
+/* The backend has output, or accepts input again. */
 void api_console_wake(struct api_connection *connection);
 void api_console_resume(struct api_connection *connection);
 
-/* Ends it now; the backend hears `gone` if it still owed. */
+/* Closes the console now. The backend gets `gone` if it has not finished. */
 void api_console_close(struct api_connection *connection);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What answers show, typed: a backend fills these and the api writes the JSON, so that every node
- * says the same thing in the same words. Text pointers are borrowed for the call only; a NULL or
- * empty text is left out of the JSON, and so is a number whose comment says so. */
+/* The typed contents of answers. A backend fills these and the api writes the JSON, so that every
+ * node uses the same format. Text pointers are borrowed for the call only; a NULL or empty text is
+ * left out of the JSON, and so is a number whose comment says so. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,9 +30,9 @@ struct api_node_view {
     uint32_t rights;                   /* PPN_RIGHT_* */
     const struct ppn_profile *profile; /* NULL: nothing heard of it yet */
     int64_t lease_until_unix_ms;       /* 0: it is a member for ever; left out */
-    uint32_t given_label_count;        /* of the profile's labels the first are an admin's */
+    uint32_t given_label_count;        /* the first N labels of the profile come from an admin */
     const struct ppn_load *load;       /* NULL likewise */
-    uint64_t memory_free_bytes;        /* what placement would count on; shown when load is there */
+    uint64_t memory_free_bytes;        /* as placement counts it; shown if load is set */
     bool relays;                       /* it forwards through the relay of the node that answers */
     uint64_t relayed_bytes, relayed_over_rate_packets; /* of its packets; shown if relays */
     int64_t seen_ms_ago;                               /* -1: never, or itself */
@@ -56,7 +56,7 @@ struct api_port_view {
     const char *domain; /* "": a port */
     uint16_t port, vm_port;
     bool udp;
-    const char *node; /* that answers; NULL: none */
+    const char *node; /* the answering node; NULL: none */
     bool lan_only;    /* clients elsewhere get no answer */
     uint32_t address_count;
     uint8_t addresses[PPN_ENDPOINTS_MAX][16]; /* where people find it */
@@ -65,14 +65,14 @@ struct api_port_view {
 
 enum api_mesh_mode { API_MESH_STARTING, API_MESH_KERNEL, API_MESH_USERSPACE, API_MESH_PLAIN };
 
-/* What membership costs this node, since it started. Bytes are encoded payloads. */
+/* The gossip traffic of this node since its start. Bytes are encoded payloads. */
 struct api_gossip_view {
     uint64_t packets_sent, packets_received;
     uint64_t membership_bytes_sent; /* all but the signed heartbeats */
     uint64_t heartbeat_bytes_sent;
     uint64_t rejected; /* items thrown away as forged or malformed */
     uint64_t deferred; /* packets held back by the bandwidth cap */
-    uint32_t health;   /* Lifeguard's multiplier of this node: 0 is well */
+    uint32_t health;   /* Lifeguard's multiplier of this node: 0 is healthy */
 };
 
 /* The relay of this node, since it started. */
@@ -83,15 +83,15 @@ struct api_relay_view {
     /* Dropped packets, by reason. */
     uint64_t unbound;   /* from an address that nobody bound, or no WireGuard packet */
     uint64_t one_sided; /* the other end is not bound */
-    uint64_t over_rate; /* a node's share used up */
+    uint64_t over_rate; /* a node exceeded its rate limit */
     uint64_t forged;    /* path packets that no member made, or repeated ones */
-    uint64_t not_taken; /* by this machine's network */
+    uint64_t not_taken; /* this machine could not send them */
     /* For nodes without UDP. */
     uint16_t tcp_port; /* 0: none, and the others are zero */
     uint64_t tcp_connections, tcp_refused, tcp_bytes, tcp_dropped_packets;
 };
 
-/* What the admission log proves to be wrong. */
+/* A proven fault. */
 struct api_alarm_view {
     const char *code; /* "frozen", "contradiction", "seal-conflict", "clone" */
     const char *text; /* what is wrong */
@@ -106,11 +106,11 @@ struct api_status {
     const char *version;
     const uint8_t *mesh_address; /* 16 bytes, or NULL */
     const char *phase;           /* "starting", "joining", "waiting for approval", "member", ... */
-    const char *words;           /* that people compare while it waits; NULL: left out */
+    const char *words;           /* people compare them while it waits; NULL: left out */
     enum api_mesh_mode mesh;
     const char *mesh_interface;
     uint16_t listen_port;
-    bool no_recovery;           /* nobody could decide any more if one key were lost */
+    bool no_recovery;           /* losing one key would leave the pool without an admin */
     bool admin;                 /* an admin key is on this node */
     const char *admin_key_file; /* where, for a person on this machine; NULL: none */
     bool cordoned;
@@ -127,7 +127,7 @@ struct api_status {
     bool udp_blocked;                   /* relays answer over TCP alone */
     uint32_t alarm_count;
     const struct api_alarm_view *alarms;
-    const char *problem; /* what a person should look at, with the next step; NULL: all is well */
+    const char *problem; /* a problem and the next step; NULL: none */
 };
 
 struct api_join_view {
@@ -150,7 +150,7 @@ struct api_log_entry_view {
     const char *author_name;        /* NULL: not a member (an admin key of its own) */
     uint64_t sequence;              /* of its author */
     int64_t unix_ms;                /* as the author claims */
-    const char *subject;            /* name of who it is about (of an invite its id), or NULL */
+    const char *subject;            /* the name of its subject (an invite: its id), or NULL */
     struct ppn_node_id subject_id;  /* zero: none */
     bool effective;                 /* false: overruled by the fold */
     const char *text;               /* the entry in words */
@@ -167,7 +167,7 @@ struct api_image_view {
     bool here;                /* on the node that answers */
     const char *const *nodes; /* names of alive nodes that have it */
     uint32_t node_count;
-    uint32_t used_by;      /* VMs here on top of it */
+    uint32_t used_by;      /* VMs here that use it as their base */
     int64_t added_unix_ms; /* 0: left out */
 };
 
@@ -177,14 +177,14 @@ struct api_placement_row {
     const char *node;
     bool fits;
     uint32_t rank;      /* 1 is the first choice; 0 when it does not fit */
-    const char *reason; /* why not, with numbers; or what puts it behind others */
+    const char *reason; /* why it does not fit, or why it ranks lower */
 };
 
 enum { API_CANDIDATES_MAX = 16 };
 
 /* A candidate path that was tried. */
 struct api_candidate_view {
-    const char *path;         /* as of a node */
+    const char *path;         /* as in api_node_view */
     const char *endpoint;     /* the node's, or its mailbox at the relay */
     const char *relay;        /* name; or NULL */
     const char *state;        /* "used", "spare", "narrow", "resting", "lost", "silent", "no-relay",
@@ -193,14 +193,14 @@ struct api_candidate_view {
     int64_t round_trip_us;    /* -1: unknown */
     int64_t loss_per_mille;   /* -1: unknown */
     int64_t answered_ms_ago;  /* -1: never */
-    uint64_t asked, answered; /* questions */
+    uint64_t asked, answered; /* probes */
     uint32_t mtu;             /* of packets inside the mesh; 0: unknown */
 };
 
 struct api_path_view {
     struct ppn_node_id id;
     const char *node;
-    const char *path;         /* as of a node; "none", "self" */
+    const char *path;         /* as in api_node_view, or "none" or "self" */
     const char *endpoint;     /* where packets go now, as text; or NULL */
     int64_t handshake_ms_ago; /* -1: never */
     int64_t round_trip_us;    /* -1: unknown */
@@ -208,7 +208,7 @@ struct api_path_view {
     uint64_t received_bytes, sent_bytes;
     const char *reason;   /* why this path, in words */
     const char *advice;   /* what the person can do; or NULL */
-    int64_t since_ms_ago; /* the path is used; -1: nothing is probed there, or nothing is proven */
+    int64_t since_ms_ago; /* since the path is in use; -1: not probed, or not proven */
     uint32_t mtu;         /* of packets inside the mesh to that node; 0: as the interface has */
     const char *relay;    /* name; or NULL */
     uint32_t candidate_count;
@@ -250,7 +250,7 @@ enum api_event_type {
     API_EVENT_VM_UPDATED, /* a new VM, or any change people see */
     API_EVENT_VM_REMOVED,
     API_EVENT_ALARM,
-    API_EVENT_SYNCED, /* the present state is told; changes follow */
+    API_EVENT_SYNCED, /* the present state was sent; changes follow */
     API_EVENT_COUNT
 };
 
