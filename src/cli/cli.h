@@ -22,7 +22,7 @@ enum cli_exit {
     CLI_NO_DAEMON,   /* ppn-node does not answer on the socket */
     CLI_REFUSED,     /* refused, not allowed, or no node can take it */
     CLI_NOT_FOUND,   /* no such VM, node or image */
-    CLI_TIMEOUT,     /* no end in time; it may still come */
+    CLI_TIMEOUT,     /* not finished in time; it may still finish */
     CLI_UNSUPPORTED, /* this ppn-node cannot do it */
     CLI_PROBLEMS     /* ppn doctor found problems, ppn log --verify a broken log */
 };
@@ -31,7 +31,7 @@ enum cli_exit {
 
 struct cli {
     const char *socket;
-    const char *own_socket;    /* of this machine's node; another one leads elsewhere */
+    const char *own_socket;    /* the socket of this machine's node */
     const char *node;          /* HOST[:PORT] of --node; NULL: this machine's */
     const char *node_key;      /* the admin key of --key before the command */
     struct cli_tunnel *tunnel; /* to that node */
@@ -42,7 +42,7 @@ struct cli {
     bool terminal;          /* standard output is one */
     struct api_client *api; /* opened on first use */
     const struct cli_command *command;
-    int exit; /* what an option already decided: usage or help */
+    int exit; /* the exit code, if an option set one: usage or help */
 };
 
 struct cli_command {
@@ -53,7 +53,7 @@ struct cli_command {
     int (*run)(struct cli *cli, int argc, char **argv);
 };
 
-/* The table, ended by a NULL name, and its finder. */
+/* The table of commands, ended by a NULL name, and the lookup by name. */
 extern const struct cli_command cli_commands[];
 const struct cli_command *cli_find(const char *name);
 
@@ -62,7 +62,8 @@ int cli_main(int argc, char **argv);
 
 /* ---- options ---- */
 
-/* One table a subcommand; names without a short form use values from CLI_LONG on. */
+/* Each subcommand has a table of options. Those without a short form use values from CLI_LONG
+ * on. */
 enum { CLI_LONG = 256 };
 
 #define CLI_COMMON_OPTIONS                                                                         \
@@ -72,7 +73,7 @@ enum { CLI_LONG = 256 };
         NULL, 0, NULL, 0                                                                           \
     }
 
-/* Of commands that may sign with the key of the node. */
+/* Options of commands that may sign with the key of the node. */
 #define CLI_SIGNING_OPTIONS {"force", no_argument, NULL, 'F'}, CLI_COMMON_OPTIONS
 
 /* getopt_long that takes the common options by itself. -1 at the end or when cli->exit was set
@@ -103,22 +104,23 @@ void cli_new_request_id(struct ppn_request_id *id);
 /* ---- the API ---- */
 
 /* The whole answer as JSON (caller releases), and as text when text is not NULL (caller frees).
- * NULL: it was told to the user, *code is the exit code. body is released. */
+ * NULL: the error was printed, and *code is the exit code. body is released. */
 json_t *cli_call(struct cli *cli, enum api_method method, const char *target, json_t *body,
                  char **text, int *code);
 
-/* Tells an error on standard error (or as JSON with --json on a stream) and gives its exit code. */
+/* Prints an error on standard error (or as JSON with --json on a stream) and returns its exit
+ * code. */
 int cli_failed(struct cli *cli, const struct api_client_failure *failure);
 int cli_exit_code(enum ppn_error error);
 
-/* The client, opened once; ends the program when memory is out. */
+/* The client, opened once; ends the program when out of memory. */
 struct api_client *cli_api(struct cli *cli);
 
 /* "/v1/<folder>/<name><rest>", name percent-encoded. */
 bool cli_target(char *target, size_t capacity, const char *folder, const char *name,
                 const char *rest);
 
-/* A call whose answer is only told: prints the JSON with --json, else nothing; the exit code. */
+/* Makes a call and returns the exit code. Prints the answer only with --json. */
 int cli_simple(struct cli *cli, enum api_method method, const char *target, json_t *body,
                json_t **answer);
 

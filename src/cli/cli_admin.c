@@ -89,7 +89,7 @@ bool cli_keys_add(struct cli *cli, struct cli_keys *keys, const char *path)
     return true;
 }
 
-/* The network's id as the node states it: a node that names another than its log has is caught. */
+/* Fetches the network id that the node claims. The log is later checked against it. */
 static int fetch_status(struct cli *cli, struct ppn_hash *network, char path[static CLI_PATH_MAX])
 {
     json_t *status;
@@ -107,8 +107,8 @@ static int fetch_status(struct cli *cli, struct ppn_hash *network, char path[sta
     return CLI_OK;
 }
 
-/* Who is asked from afar must be a member by the log that it shows, in the network that it named
- * when it proved its key. */
+/* A remote node must be a member in the log that it sent. That log must belong to the network that
+ * the node named in the handshake. */
 static int check_far(struct cli *cli, struct admission **log)
 {
     struct ppn_failure why = {0};
@@ -221,8 +221,8 @@ int cli_admin_open_log(struct cli *cli, struct cli_admin *admin)
     return code == CLI_OK ? fetch_log(cli, &network, &admin->log, &admin->broken) : code;
 }
 
-/* What the key signed last, where this node has not heard of it. The node's own key needs no note:
- * its log is where it signs. */
+/* Submits the last entry that the key signed, if this node lacks it. The node's own key needs no
+ * such record, because it signs directly into the node's log. */
 static int settle_last(struct cli *cli, struct cli_admin *admin)
 {
     uint8_t bytes[ADMISSION_ENVELOPE_MAX];
@@ -240,7 +240,8 @@ static int settle_last(struct cli *cli, struct cli_admin *admin)
     case LAST_SIGNED_SETTLED:
         return CLI_OK;
     case LAST_SIGNED_MISSING:
-        /* A revoked machine shows a log without its own revocation; this key may know better. */
+        /* A revoked machine can hide its revocation, but the last entry of this key may be that
+         * revocation. */
         if (check_far(cli, &admin->log) != CLI_OK)
             return CLI_REFUSED;
         (void)fprintf(stderr, "ppn %s: handing in first what this key signed before\n",

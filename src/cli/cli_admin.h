@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Commands that sign entries of the admission log here, on the machine of the person, and hand them
- * to the node: the log is fetched and checked from its genesis, the entry is made from that copy,
- * tried on it, and only then sent. */
+/* For commands that sign log entries on the person's machine. They fetch the log and verify it from
+ * the genesis. Then they make the entry, test it on that copy, and send it to the node. */
 
 #include <stdbool.h>
 
@@ -14,9 +13,9 @@
 
 enum { CLI_KEYS_MAX = ADMISSION_SIGNATURES_MAX, CLI_PATH_MAX = 4096 };
 
-/* --key FILE, repeatable: the first signs as the author, the others as its cosigners.
- * --key at:KEY: one more signs, elsewhere; the entry goes there as a file (ppn sign).
- * --key vm:NAME:FILE: the authority in the VM of this name signs what the key in FILE asks for. */
+/* --key FILE, repeatable: the first signs as the author, the others as its cosigners. --key at:KEY:
+ * a cosigner on another machine, who gets the entry as a file (ppn sign). --key vm:NAME:FILE: the
+ * authority in the VM of this name signs at the request of the key in FILE. */
 struct cli_keys {
     uint32_t count;
     const char *paths[CLI_KEYS_MAX];
@@ -30,7 +29,7 @@ struct cli_admin {
     struct admission *log;
     struct cli_authority *authority;
     const char *author_path; /* of the key that signs as the author; NULL: the node's own */
-    int lock;                /* on that file, + 1; 0: none */
+    int lock;                /* descriptor of the lock on that file, plus 1; 0: none */
     uint32_t count;
     uint32_t away_count;
     struct admission_key away[CLI_KEYS_MAX]; /* of cosigners that are elsewhere */
@@ -41,71 +40,73 @@ struct cli_admin {
 /* Whether this command signs, and not the node: a key was named, here or before the command. */
 bool cli_signs_here(const struct cli *cli, const struct cli_keys *keys);
 
-/* Before the node's own admin key signs: waits until the node compared its log with another
- * member's, so that it signs nothing from an old copy; --force where no other is left. An exit
- * code. */
+/* Call it before the node's own admin key signs. Waits until the node has compared its log with
+ * another member's, so that the key does not sign from an old copy. --force skips this if no other
+ * member is left. Returns an exit code. */
 int cli_own_key(struct cli *cli);
 
-/* False, having told the person, when there are too many. */
+/* Prints an error and returns false if there are too many keys. */
 bool cli_keys_add(struct cli *cli, struct cli_keys *keys, const char *path);
 
-/* Fetches and checks the log. An exit code; cli_admin_close in every case. */
+/* Fetches and verifies the log. Returns an exit code. Always call cli_admin_close afterwards. */
 int cli_admin_open_log(struct cli *cli, struct cli_admin *admin);
 
-/* That, and opens the keys: those named, or else the one of --node, or else the one that the node
- * itself was founded with. */
+/* The same, and opens the keys: the named ones, else the key of --node, else the node's own admin
+ * key. */
 int cli_admin_open(struct cli *cli, const struct cli_keys *keys, struct cli_admin *admin);
 void cli_admin_close(struct cli_admin *admin);
 
-/* Hands an envelope to the node. An exit code. */
+/* Hands an envelope to the node. Returns an exit code. */
 int cli_admin_submit(struct cli *cli, struct ppn_slice envelope);
 
-/* The error of this failure, told. */
+/* Prints the failure and returns its exit code. */
 int cli_admin_failed(struct cli *cli, enum ppn_error error, const struct ppn_failure *failure);
 
-/* Prepares the entry for keys that are elsewhere: a file in the present directory. CLI_TIMEOUT when
- * that is done: it is not in force yet. */
+/* Writes the entry to a file in the current directory, for cosigners on other machines. Returns
+ * CLI_TIMEOUT on success, because the entry is not in the log yet. */
 int cli_cosign_begin(struct cli *cli, struct cli_admin *admin, struct admission_entry *entry);
 
-/* Fills, signs, tries and submits the entry whose kind and content are set. An exit code. */
+/* Fills, signs, tries and submits the entry whose kind and content are set. Returns an exit
+ * code. */
 int cli_admin_sign(struct cli *cli, struct cli_admin *admin, struct admission_entry *entry);
 
-/* What the options --rented and --relay make of the "rights" in the body of an admission. */
+/* Applies the option --rented or --relay to "rights" in the body of an admission. */
 void cli_add_right(json_t *body, uint32_t right);
-/* The "rights" of a body or of a node as the API shows it; those of one's own machine if absent. */
+/* Reads "rights" from a body or a node of the API. If absent: the default for own machines. */
 uint32_t cli_take_rights(const json_t *body);
-/* Whether the node that is asked runs on a rented machine; if it does not say, it counts as one. An
- * exit code. */
+/* Whether the node that is asked runs on a rented machine; if it does not say, it counts as one.
+ * Returns an exit code. */
 int cli_on_rented(struct cli *cli, bool *rented);
 
-/* By its name, fingerprint or id. */
+/* Whether `who` is the name, fingerprint or id of this node. */
 bool cli_node_meant(const json_t *node, const char *who);
 
-/* What ppn admit, deny and revoke do with --key. body: "rights", "lease_seconds" and "labels",
- * taken over. */
+/* ppn admit, deny and revoke with --key. body: "rights", "lease_seconds" and "labels"; the function
+ * releases it. */
 int cli_sign_admit(struct cli *cli, const struct cli_keys *keys, const char *who, json_t *body);
-/* What ppn invite does with --key. body: "uses", "ttl_seconds", "rights", "lease_seconds" and
- * "labels", taken over. */
+/* ppn invite with --key. body: "uses", "ttl_seconds", "rights", "lease_seconds" and "labels"; the
+ * function releases it. */
 int cli_sign_invite(struct cli *cli, const struct cli_keys *keys, json_t *body, json_t **answer);
 int cli_sign_deny(struct cli *cli, const struct cli_keys *keys, const char *who);
 /* vms: see cli_settle_vms, which comes between opening the keys and signing. */
 int cli_sign_revoke(struct cli *cli, const struct cli_keys *keys, const char *who, const char *vms,
                     const char *reason);
 
-/* What ppn revoke --invite does, with any key or none named. who: as ppn invites shows it. */
+/* ppn revoke --invite, with or without --key. who: the id that ppn invites shows. */
 int cli_close_invite(struct cli *cli, const struct cli_keys *keys, const char *who,
                      const char *reason);
 
-/* Closes what the key of a removed admin still lets in, and names each invite; now false: only says
- * how, for the removal is not in force yet. Expired ones, too: that one expired is the word of the
- * member that lets a machine in. An exit code. */
+/* Closes the invites of a removed admin and prints each. If `now` is false, the removal is not in
+ * force yet, and it only prints how to close them. It includes expired invites, because only the
+ * member that lets a machine in checks the expiry. Returns an exit code. */
 int cli_close_invites_of(struct cli *cli, struct cli_admin *admin, const struct admission_key *key,
                          bool now);
 
-/* Before a person is asked whether a node is meant to be revoked: VMs there may be unknown here. */
+/* Warns, before a person confirms a revocation, that the node may have VMs that are unknown
+ * here. */
 void cli_warn_unseen(struct cli *cli, const char *who);
 
-/* Before a node is revoked: what becomes of its VMs. who: as a person names it; how: "keep",
+/* Keeps or ends the VMs of a node before it is revoked. who: as a person names it; how: "keep",
  * "stop", "kill", or NULL to ask when VMs run there. CLI_OK: go on. */
 int cli_settle_vms(struct cli *cli, const char *who, const char *how);
 

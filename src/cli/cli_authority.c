@@ -79,8 +79,8 @@ static bool next_line(struct cli_authority *authority)
     }
 }
 
-/* Asks, again when no answer comes (each request may be repeated), and cuts the answer to this very
- * request into words; an exit code. */
+/* Sends the request and splits its answer into words. Without an answer it sends again; every
+ * request is safe to repeat. Returns an exit code. */
 static int ask(struct cli *cli, struct cli_authority *authority, const char *request,
                char *words[WORDS])
 {
@@ -192,7 +192,7 @@ static uint64_t log_seq(const struct admission *log, const struct admission_key 
     return seq;
 }
 
-/* What it signed last, when a command was cut off before it handed that in. */
+/* Submits the authority's last entry, if an interrupted command did not. */
 static int catch_up(struct cli *cli, struct cli_admin *admin)
 {
     struct cli_authority *authority = admin->authority;

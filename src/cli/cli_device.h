@@ -8,9 +8,9 @@
 
 enum { CLI_ENDPOINT_MAX = 300 };
 
-/* Of the nodes that the API lists the one named via. Without via, of the owner's machines: this one
- * before others, and before both one that has a public address, which it must have unless somebody says
- * where the device finds it (is_found). NULL: none. */
+/* Chooses a node from the API's list: the one named `via`, or else one that is not rented. It
+ * prefers a node with a public address, and then this node. The public address is required unless
+ * the person gave an endpoint (is_found). NULL: no node fits. */
 const json_t *cli_device_node(const json_t *nodes, const char *via, bool is_found);
 
 /* A name or address, with or without a port, as WireGuard writes it. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* With what a person logs in to a new VM. */
+/* The SSH keys and the password for a new VM. */
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -9,10 +9,10 @@
 #include "base/machine.h"
 
 /* Adds the person's public keys, of ~/.ssh and of the agent, to the array of texts: at most
- * PPN_SSH_KEYS_MAX in all. Under sudo those of who called it. No key is no error: ppn ssh needs
- * none. */
+ * PPN_SSH_KEYS_MAX in all. Under sudo it reads the keys of the calling user. Finding no key is
+ * fine, because ppn ssh needs none. */
 void cli_login_keys(json_t *keys);
 
-/* Asks twice for a password, on the terminal, and makes its hash (crypt(5)). False: it was told
- * why there is none. */
+/* Asks twice for a password, on the terminal, and makes its hash (crypt(5)). False: it failed and
+ * printed the reason. */
 bool cli_login_password(char hash[static PPN_PASSWORD_HASH_MAX + 1]);

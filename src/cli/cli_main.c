@@ -233,7 +233,7 @@ static void print_commands(FILE *out)
     (void)fprintf(out, "\n\"ppn COMMAND --help\" tells more, \"man ppn\" all of it.\n");
 }
 
-/* What the bash completion asks: the commands, or one command's long options. */
+/* For bash completion: prints the commands, or the long options of one command. */
 static int print_words(const char *name)
 {
     for (const struct cli_command *command = cli_commands; command->name != NULL; command++) {

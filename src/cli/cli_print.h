@@ -35,7 +35,7 @@ void cli_cell(struct cli_table *table, enum cli_colour colour, const char *forma
 /* Prints and frees. */
 void cli_table_print(const struct cli *cli, struct cli_table *table, FILE *out);
 
-/* One line: a name of at most 9 characters and what there is to say. */
+/* Prints one line: a name of at most 9 characters, and its value. */
 void cli_fact(const struct cli *cli, const char *name, enum cli_colour colour, const char *format,
               ...) __attribute__((format(printf, 4, 5)));
 
@@ -56,14 +56,16 @@ size_t cli_width(const char *text);
 /* Replaces control characters, C1 included, in place. */
 void cli_clean(char *text);
 
-/* Shorthands for members of answers; "" and fallback where absent or of another type. */
+/* Read fields of an answer. They return "" or the fallback if the field is absent or has another
+ * type. */
 const char *cli_text(const json_t *object, const char *key);
 int64_t cli_number(const json_t *object, const char *key, int64_t fallback);
 bool cli_flag(const json_t *object, const char *key);
 
 int64_t cli_now_ms(void);
 
-/* Progress on standard error: one line rewritten in place on a terminal, else a line a change. */
+/* Progress on standard error: one line rewritten in place on a terminal, else one line per
+ * change. */
 struct cli_progress {
     const struct cli *cli;
     char last[256];
@@ -75,7 +77,7 @@ struct cli_progress {
 
 void cli_progress_show(struct cli_progress *progress, int percent, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Shows on a terminal that it still goes on, and since when. */
+/* Shows on a terminal that the work continues, and the elapsed time. */
 void cli_progress_tick(struct cli_progress *progress);
 /* Wipes the line on a terminal. */
 void cli_progress_clear(struct cli_progress *progress);

@@ -24,7 +24,7 @@ enum { HOST_MAX = 255, PORT_TEXT = 6, QUEUE = 8 };
 struct cli_tunnel {
     struct admission_keypair pair;
     struct cli_tunnel_target target;
-    struct cli_tunnel_seen *seen; /* shared with the process beside */
+    struct cli_tunnel_seen *seen; /* shared with the child process */
     char host[HOST_MAX + 1], port[PORT_TEXT];
     char directory[32];
     char socket[48];
@@ -76,7 +76,7 @@ static bool split_host(struct cli_tunnel *tunnel, const char *text)
     return true;
 }
 
-/* The network for which the key signed last: nobody can show it another one. */
+/* The network for which the key signed last. The tunnel accepts no other network. */
 static struct ppn_hash pinned(const char *key_path)
 {
     uint8_t bytes[ADMISSION_ENVELOPE_MAX];

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* --node HOST[:PORT] --key FILE before a command: the API of a node of which this machine is no
- * member, over its join port, proven by an admin's key. A process beside this one holds a private
- * socket; what the command asks there it carries through the encrypted channel (wire/channel.h),
- * one connection for each question. It ends with the command. */
+/* Implements --node HOST[:PORT] --key FILE. A machine that is not a member reaches the API of a
+ * node over its join port, and authenticates with an admin key. A child process listens on a
+ * private socket and forwards each request through its own encrypted connection (wire/channel.h).
+ * It ends with the command. */
 
 #include "admission/admission.h"
 #include "cli/cli.h"
@@ -16,22 +16,22 @@ struct cli_tunnel;
 int cli_tunnel_open(struct cli *cli);
 void cli_tunnel_close(struct cli_tunnel *tunnel);
 
-/* Of --key; borrowed. */
+/* The key pair of --key; borrowed. */
 const struct admission_keypair *cli_tunnel_pair(const struct cli_tunnel *tunnel);
 
-/* Whether who answered is a member of the network of this log. CONFLICT, UNAUTHORIZED. */
+/* Checks that the answering node is a member in this log. Errors: CONFLICT, UNAUTHORIZED. */
 enum ppn_error cli_tunnel_check(const struct cli_tunnel *tunnel, const struct admission *log,
                                 struct ppn_failure *failure) PPN_CHECK;
 
-/* ---- cli_tunnel_pump.c: the process beside ---- */
+/* ---- cli_tunnel_pump.c: the child process ---- */
 
 struct cli_tunnel_target {
     const char *host, *port;
     const struct admission_keypair *pair;
-    struct ppn_hash network; /* zero: whichever it is */
+    struct ppn_hash network; /* zero: any network */
 };
 
-/* Who answered, for the other process. */
+/* The node that answered; the parent process reads this. */
 struct cli_tunnel_seen {
     struct ppn_node_id server;
     struct ppn_hash network;

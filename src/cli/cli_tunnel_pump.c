@@ -211,7 +211,7 @@ static void carry(struct far *far, int alive)
     }
 }
 
-/* As the API would answer, so that the command tells it like any other error. */
+/* Answers in the API's format, so that the command prints it like any other error. */
 static void answer_failure(const struct far *far)
 {
     char head[256], body[TEXT_MAX * 2 + 64], question[4096];
@@ -226,7 +226,7 @@ static void answer_failure(const struct far *far)
                         "HTTP/1.1 502 Bad Gateway\r\nContent-Type: application/json\r\n"
                         "Content-Length: %zu\r\nConnection: close\r\n\r\n",
                         size);
-    /* A socket closed with unread bytes loses what was sent. */
+    /* Read the request first: closing a socket with unread bytes can discard the answer. */
     if (poll(&fd, 1, REQUEST_MS) > 0 && recv(far->near, question, sizeof(question), 0) > 0 &&
         send_all(far->near, ppn_slice(head, (size_t)told)) &&
         send_all(far->near, ppn_slice(body, size)))

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Lines of an upload, a fetch: progress until {"image":...} or {"error":...}. */
+/* Uploads and fetches of images. They answer with progress lines, then {"image":...} or
+ * {"error":...}. */
 
 #include "cli/cli.h"
 #include "cli/cli_print.h"

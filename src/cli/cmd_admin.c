@@ -70,7 +70,7 @@ static bool ask_new(char passphrase[static ADMISSION_PASSPHRASE_MAX + 1])
     return same;
 }
 
-/* Draws a recovery key and shows it on the terminal, whatever standard output is. */
+/* Generates a recovery key and shows it on the terminal, even if standard output is redirected. */
 static int show_paper(struct admission_key *key)
 {
     uint8_t bits[ADMISSION_PAPER_BITS / 8];
@@ -95,8 +95,8 @@ static int show_paper(struct admission_key *key)
     return cli_exit_code(error);
 }
 
-/* recovery: of a new network, drawn and shown before the file is made, so that whoever gives up at
- * the paper leaves none that looks like a key in use; or NULL. */
+/* recovery: receives the recovery key of a new network; may be NULL. That key is shown before the
+ * file is made, so a person who cancels leaves no unused key file. */
 static int make_key(const char *path, bool plain, struct admission_key *recovery,
                     struct admission_key *key)
 {
@@ -149,7 +149,7 @@ static int key_new(const char *path, bool plain)
 static int key_found(const char *path, bool plain)
 {
     struct admission_key admin, recovery;
-    /* Before anybody writes twelve words down for nothing. */
+    /* Check that the file can be made before the person writes down twelve words. */
     int fd = path != NULL ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
     if (path != NULL && (fd < 0 || close(fd) != 0 || unlink(path) != 0)) {
         (void)fprintf(stderr, "ppn key: cannot make %s: %s\n", path, strerror(errno));
@@ -267,7 +267,7 @@ int cmd_admins(struct cli *cli, int argc, char **argv)
     return cli_finish(code);
 }
 
-/* By name, 64 digits, or fingerprint; NULL after it told the person. */
+/* By name, 64 digits, or fingerprint; NULL: an error was printed. */
 static const struct admission_admin *find_admin(struct cli *cli, const struct admission *log,
                                                 const char *who)
 {

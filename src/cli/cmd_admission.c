@@ -38,8 +38,8 @@ static bool holds_key(struct cli *cli)
     return holds;
 }
 
-/* By fingerprint: the name may be another machine's when the command is typed. The file of an admin
- * key never comes to a rented machine. */
+/* The commands use the fingerprint, because another machine may have the name by the time they are
+ * typed. An admin key file must never be copied to a rented machine. */
 static void print_commands(struct cli *cli, const json_t *joins)
 {
     json_t *join;
@@ -165,8 +165,8 @@ bool cli_node_meant(const json_t *node, const char *who)
            strcmp(cli_text(node, "id"), who) == 0;
 }
 
-/* A name goes over to whoever takes it next, and may be mistyped: so a member that lives is shown
- * before something is taken from it. One that does not exist is refused by the node. */
+/* Shows a living member and asks for confirmation, because a name may be mistyped or may now belong
+ * to another machine. The node itself refuses an unknown name. */
 static int confirm(struct cli *cli, const char *who, const char *question)
 {
     json_t *node;
@@ -219,7 +219,7 @@ int cmd_admit(struct cli *cli, int argc, char **argv)
             (void)json_object_set_new(body, "replaces", json_string(replaces = optarg));
         else if (letter == OPTION_YES)
             yes = true;
-        else if (letter == OPTION_RELAY) /* apart: one admitted again keeps its other rights */
+        else if (letter == OPTION_RELAY) /* separate, so a readmitted node keeps its other rights */
             (void)json_object_set_new(body, "relay", json_true());
         else
             code = add_option(cli, body, letter);
@@ -260,7 +260,8 @@ int cmd_deny(struct cli *cli, int argc, char **argv)
     return code;
 }
 
-/* With the key of this node. Whether it may is asked first: VMs are not ended for a refusal. */
+/* Revokes with the key of this node. A dry run comes first, so that no VM is ended if the
+ * revocation would be refused. */
 static int revoke_by_node(struct cli *cli, const char *who, const char *vms, const char *reason)
 {
     char target[TARGET_MAX];
@@ -504,7 +505,7 @@ static bool same_judgement(const struct admission *log, const json_t *entries)
     return true;
 }
 
-/* Here and not by the node: it has better to do, and could say anything. */
+/* This command verifies the log itself, because the node has other work and could lie. */
 static int verify_log(struct cli *cli, json_t *answer)
 {
     struct cli_admin admin;

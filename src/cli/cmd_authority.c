@@ -33,7 +33,8 @@ static int show(struct cli *cli, const char *vm)
     return code;
 }
 
-/* The VM's key comes in with all powers, seals, and only then the founder's key goes. */
+/* Adds the VM's key with all powers. That key signs a seal. Only then is the founder's key
+ * removed. */
 static int hand_over(struct cli *cli, struct cli_admin *founder, const char *vm,
                      const struct admission_key *key)
 {
@@ -51,7 +52,7 @@ static int hand_over(struct cli *cli, struct cli_admin *founder, const char *vm,
     return code == CLI_OK ? cli_admin_sign(cli, founder, &retire) : code;
 }
 
-/* A lost VM must not be the end of the network: some other root key has to be in force. */
+/* Another valid root key must exist, so that the pool survives the loss of the VM. */
 static bool has_spare(const struct cli_admin *founder, const struct admission_key *vm)
 {
     for (uint32_t i = 0; i < admission_admin_count(founder->log); i++) {

@@ -56,7 +56,7 @@ static bool write_all(int fd, const char *bytes, size_t size)
 
 enum outcome { GOING, DETACHED, ENDED };
 
-/* Keys to the guest; the detach key ends it, on a terminal only. */
+/* Sends keystrokes to the guest. The detach key works only on a terminal. */
 static enum outcome from_keys(int fd, bool terminal, bool *input_open)
 {
     char bytes[BUFFER];
@@ -64,7 +64,7 @@ static enum outcome from_keys(int fd, bool terminal, bool *input_open)
     if (got < 0 && errno == EINTR)
         return GOING;
     if (got <= 0) {
-        *input_open = false; /* a pipe's end; what the guest says is still shown */
+        *input_open = false; /* end of the pipe; the guest's output is still shown */
         return GOING;
     }
     const char *detach = terminal ? memchr(bytes, DETACH, (size_t)got) : NULL;

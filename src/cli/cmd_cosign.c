@@ -26,7 +26,7 @@ static void name_of(const struct admission *log, const struct admission_key *key
                    admin != NULL && admin->name[0] != '\0' ? " " : "", print);
 }
 
-/* Beside, renamed: the old file or the new one. */
+/* Writes a new file and renames it, so the change is atomic. */
 static int write_file(const struct partly_signed *partly, const char *path)
 {
     static char text[PARTLY_SIGNED_TEXT_MAX];
@@ -102,8 +102,7 @@ static int read_partly_signed(const char *path, struct partly_signed *partly)
     return CLI_FAILED;
 }
 
-/* The author's own signature completes it; from then on it may not sign another with that number.
- */
+/* The author signs last. After that it must not sign another entry with the same number. */
 static int hand_in(struct cli *cli, struct cli_admin *admin, const struct partly_signed *partly,
                    const char *path)
 {

@@ -17,8 +17,8 @@
 #include "cli/cli_device.h"
 #include "cli/cli_print.h"
 
-/* Phones and laptops without PPN. Their private key is drawn here and goes into the printed settings
- * alone. */
+/* Phones and laptops without PPN. Their private key is generated here and appears only in the
+ * printed settings. */
 
 enum {
     OPTION_KEY = CLI_LONG,
@@ -135,7 +135,7 @@ static void ipv4_text(uint32_t address, char text[static 16])
                    address & 255);
 }
 
-/* As the WireGuard app and wg-quick take them. */
+/* Writes the settings in the format of the WireGuard app and wg-quick. */
 static void write_config(const struct admission *log, const struct admission_device *device,
                          const struct place *place, const uint8_t secret[static 32],
                          char config[static CONFIG_MAX])
@@ -213,7 +213,7 @@ static int hand_over(struct cli *cli, const struct asked *asked, const struct pl
 
 /* ---- add ---- */
 
-/* The device that counts, or is void, with this name or these first digits of its id. */
+/* Finds a valid or void device by its name or by the first digits of its id. */
 static int find_device(const struct admission *log, const char *who,
                        struct admission_device_state *found)
 {
@@ -289,7 +289,8 @@ static int add(struct cli *cli, const struct asked *asked)
         randombytes_buf(secret, sizeof(secret));
         (void)crypto_scalarmult_base(device->wg_key, secret);
         code = cli_admin_sign(cli, &admin, &entry);
-        /* Where more keys must sign, it connects as soon as they did. */
+        /* Also print the settings if signatures are missing. They work when all keys have
+         * signed. */
         if (code == CLI_OK || (code == CLI_TIMEOUT && admin.away_count > 0)) {
             write_config(admin.log, device, &place, secret, config);
             int shown = hand_over(cli, asked, &place, config, file);

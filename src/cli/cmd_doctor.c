@@ -16,8 +16,8 @@
 #include "cli/cli_admin.h"
 #include "cli/cli_print.h"
 
-/* Each finding has a stable code, what is wrong, and the exact fix. What is well is told too. A
- * problem is what hurts the pool now or lets somebody in; a hint can wait, or is a choice. */
+/* Each finding has a stable code, a description and the exact fix. Passed checks are shown, too. A
+ * problem harms the pool now or is a security risk. A hint can wait, or is a matter of choice. */
 
 enum { TEXT_MAX = 320, LEASE_SHORT_S = 7 * 24 * 3600 };
 
@@ -98,7 +98,7 @@ static void check_programs(struct doctor *doctor)
              "/dev/net/tun is missing: neither wireguard-go nor VM networks can work");
 }
 
-/* One that timedatectl can switch on; it fails where there is none. */
+/* Whether a time service is installed. timedatectl fails without one. */
 static bool has_time_service(void)
 {
     static const char *const units[] = {"systemd-timesyncd", "chrony", "chronyd", "ntp", "ntpsec"};
@@ -185,7 +185,7 @@ static bool network_manager_writes_resolv_conf(void)
     return named;
 }
 
-/* This machine's own name is among those that PPN's DNS server knows. */
+/* Tests DNS with the name of this machine, which PPN's DNS server knows. */
 static void check_names(struct doctor *doctor, const json_t *self)
 {
     char name[PPN_NAME_MAX + 8], fix[TEXT_MAX];
@@ -375,7 +375,7 @@ static void ask(struct doctor *doctor, const char *target,
     free(text);
 }
 
-/* An address of the machine that answers. */
+/* Whether the domain resolves to the machine that answers for it. */
 static bool leads_there(const char *domain, const json_t *addresses)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};

@@ -53,7 +53,7 @@ static bool on_line(void *context, json_t *line, struct ppn_slice text)
     return true;
 }
 
-/* POST or PUT; with fd >= 0 its next `size` bytes are the body. Tells the end. Returns the exit
+/* POST or PUT; with fd >= 0 its next `size` bytes are the body. Prints the result. Returns the exit
  * code. */
 static int cli_image_stream(struct cli *cli, enum api_method method, const char *target, int fd,
                             uint64_t size)

@@ -7,8 +7,8 @@
 #include "cli/cli_admin.h"
 #include "cli/cli_print.h"
 
-/* An invite is called by the fingerprint of its key, as the log calls it; the digits of its entry
- * do as well. */
+/* An invite is named by the fingerprint of its key, as in the log. The id of its entry also
+ * works. */
 
 enum { KEY_HEX_TEXT = 2 * ADMISSION_KEY_SIZE + 1, STATE_MAX = ADMISSION_TEXT_MAX };
 
@@ -114,7 +114,7 @@ static void print_table(struct cli *cli, const struct admission *log)
     cli_table_print(cli, &table, stdout);
 }
 
-/* Names of the members that came in by it. */
+/* The names of the members that joined with this invite. */
 static json_t *members_by(const struct admission *log, const struct ppn_hash *invite)
 {
     static struct admission_entry entry;

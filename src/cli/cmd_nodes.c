@@ -17,7 +17,7 @@ static void note(char text[static NOTE_MAX], const char *words)
     (void)snprintf(text + size, NOTE_MAX - size, "%s%s", size > 0 ? ", " : "", words);
 }
 
-/* What differs from a machine of one's own, or from a rented one. */
+/* Notes how the rights differ from the default for an own or a rented machine. */
 static void note_rights(char text[static NOTE_MAX], uint32_t rights)
 {
     bool rented = (rights & PPN_RIGHT_RENTED) != 0, operates = (rights & PPN_RIGHT_OPERATE) != 0;
@@ -159,7 +159,7 @@ static void age_line(const struct cli *cli, const json_t *answer, const char *ke
     line(cli, name, text);
 }
 
-/* All that was tried. */
+/* Prints all candidate paths. */
 static void print_candidates(const struct cli *cli, const json_t *candidates)
 {
     static const char *const heads[] = {"TRIED",       "VIA",   "ENDPOINT",

@@ -4,7 +4,8 @@
 #include "cli/cli_admin.h"
 #include "cli/cli_print.h"
 
-/* How many keys must sign what, and seals: entries that close what was before them. */
+/* ppn policy sets how many keys must sign each kind of entry. ppn seal signs a seal, which prevents
+ * backdated entries. */
 
 enum {
     OPTION_KEY = CLI_LONG,
@@ -88,7 +89,7 @@ int cmd_policy(struct cli *cli, int argc, char **argv)
     return cli_finish(code);
 }
 
-/* Leases end as they were given unless the seal renews them. */
+/* A seal changes leases only with --renew. */
 int cmd_seal(struct cli *cli, int argc, char **argv)
 {
     static const struct option options[] = {{"key", required_argument, NULL, OPTION_KEY},

@@ -10,7 +10,7 @@
 
 enum { TARGET_MAX = 512, OPTION_ON = CLI_LONG, OPTION_DOMAIN };
 
-/* "http://" where browsers speak to what listens at such a port. */
+/* "http://" or "https://" for the usual web ports, else "". */
 static const char *scheme(const json_t *port)
 {
     int64_t inside = cli_number(port, "vm_port", 0);
@@ -62,7 +62,7 @@ bool cli_publish_parse(char *text, json_t *body)
            json_object_set_new(body, "protocol", json_string(protocol)) == 0;
 }
 
-/* What the owner of the domain has to do. */
+/* Prints the steps for the owner of the domain. */
 static void explain_domain(const char *vm, const json_t *port)
 {
     const char *domain = cli_text(port, "domain");
@@ -199,7 +199,7 @@ int cmd_unpublish(struct cli *cli, int argc, char **argv)
     bool right = cli_arguments(cli, argc, 2, 2);
     char *what = right ? argv[optind + 1] : NULL;
     for (char *c = what; c != NULL && *c != '\0'; c++)
-        *c = (char)tolower((unsigned char)*c); /* upper case is the same domain */
+        *c = (char)tolower((unsigned char)*c); /* domains are not case-sensitive */
     bool domain = right && ppn_domain_valid(what);
     bool parsed = domain || (right && cli_publish_parse(what, body));
     if (domain)

@@ -7,9 +7,9 @@
 #include "cli/cli_admin.h"
 #include "cli/cli_print.h"
 
-/* The way back when a root key was lost or stolen: keys that were hashed into the founding entry,
- * and kept in a drawer, name new root keys. The old ones fall, with what nobody had seen of them;
- * protection is never switched off. */
+/* Recovery after a root key was lost or stolen. The recovery keys are kept offline, and the genesis
+ * holds their hashes. They name new root keys. The old root keys become void, and so do their
+ * entries that nobody had seen. No check is ever switched off. */
 
 enum { OPTION_RECOVERY = CLI_LONG, OPTION_ROOT, OPTION_NEXT, OPTION_TRUST_UNTIL };
 
@@ -72,7 +72,7 @@ static int option(struct cli *cli, struct recovering *asked, int letter)
     return CLI_OK;
 }
 
-/* As the person likes to type them: in one line, or in two as they stand on the paper. */
+/* Reads the words from one line, or from two lines as on the paper. */
 static enum ppn_error ask_paper(struct admission_keypair *pair, struct ppn_failure *why)
 {
     char typed[2 * ADMISSION_PASSPHRASE_MAX + 2] = "", line[ADMISSION_PASSPHRASE_MAX + 1];
@@ -96,8 +96,8 @@ static enum ppn_error ask_paper(struct admission_keypair *pair, struct ppn_failu
     return error;
 }
 
-/* Whoever provides a machine reads what is typed or lies there; one that is asked from elsewhere
- * sees a signature alone. */
+/* The provider of a rented machine could read a key that is typed or stored there. Asking such a
+ * machine from elsewhere is safe, because it sees only a signature. */
 static int refuse_rented(struct cli *cli)
 {
     bool rented;
@@ -115,8 +115,8 @@ static int refuse_rented(struct cli *cli)
     return CLI_REFUSED;
 }
 
-/* Opens recovery keys, behind cli_admin_open_log: they are no admins, and nobody knows them before
- * they are used. One called "paper" is asked for: its words are typed in. Refused on a rented
+/* Opens the recovery keys; call cli_admin_open_log first. They are not admin keys, and the log
+ * knows only their hashes. For the name "paper", the person types the words. Refused on a rented
  * machine. */
 static int open_drawer(struct cli *cli, const struct cli_keys *keys, struct cli_admin *admin)
 {

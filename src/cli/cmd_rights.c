@@ -11,7 +11,7 @@ enum { TARGET_MAX = 512, OPTION_KEY = CLI_LONG, OPTION_YES, OPTION_OWN };
 struct wish {
     const char *who;
     uint32_t rights;
-    bool own; /* it is rented no more */
+    bool own; /* it is not rented any more */
     bool yes;
 };
 
@@ -58,8 +58,8 @@ int cli_on_rented(struct cli *cli, bool *rented)
     return code;
 }
 
-/* A rented machine stays one unless that is taken away in so many words. Whether a person means
- * what gives its provider more: through it he could read private VMs, or read and delete all. */
+/* A machine stays rented unless --own is given. Asks for confirmation before a rented machine gets
+ * more rights, because its provider could then read private VMs, or read and delete all VMs. */
 static int confirm(struct cli *cli, struct wish *wish, const char *name, uint32_t old)
 {
     char answer[16] = "";

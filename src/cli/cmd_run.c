@@ -62,7 +62,7 @@ static const struct option options[] = {{"name", required_argument, NULL, OPTION
                                         {"publish", required_argument, NULL, OPTION_PUBLISH},
                                         CLI_COMMON_OPTIONS};
 
-/* What the command line asks, as the request's JSON body grows. */
+/* The options of the command line, collected as the JSON body of the request. */
 struct ask {
     json_t *body, *keys, *labels, *ports;
     bool wait_ready, dry_run, id_given, password, alone;
@@ -253,7 +253,7 @@ static bool read_ask(struct cli *cli, struct ask *ask, int argc, char **argv)
         (void)cli_usage(cli, "give --group or --alone, not both");
         return false;
     }
-    if (ask->alone) /* a group that nobody else asks for */
+    if (ask->alone) /* it gets a group of its own */
         set(ask, "group", json_string(ask->id));
     set(ask, "image", json_string(argv[optind]));
     if (json_array_size(ask->keys) == 0 && !ask->dry_run)
@@ -345,7 +345,7 @@ static void tell_vm(struct cli *cli, const json_t *vm, bool network)
         (void)fprintf(stderr, "Log in: ppn %s %s\n", network ? "ssh" : "console", name);
 }
 
-/* The VM runs by now; a port that cannot be published leaves it so. */
+/* The VM already runs, and keeps running if a port cannot be published. */
 static int publish(struct cli *cli, const struct ask *ask, const json_t *vm)
 {
     int code = CLI_OK;
@@ -408,8 +408,8 @@ static int run(struct cli *cli, struct ask *ask)
     return code;
 }
 
-/* As a run would find it: by name, or here by the first digits of its hash. True where the list
- * cannot be had. */
+/* Looks the image up like ppn run: by name, or on this node by the first digits of its hash. True
+ * if the list is not available. */
 static bool has_image(struct cli *cli, const char *name)
 {
     json_t *image;
@@ -425,7 +425,7 @@ static bool has_image(struct cli *cli, const char *name)
     return found;
 }
 
-/* What the table does not say. */
+/* Prints hints below the table. */
 static void tell_more(struct cli *cli, const struct ask *ask, unsigned fitting, bool named)
 {
     const char *image = cli_text(ask->body, "image");

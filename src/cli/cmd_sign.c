@@ -13,8 +13,8 @@
 #include "cli/cli_authority.h"
 #include "cli/cli_print.h"
 
-/* A request that waits, as a node tells it: nothing in it is taken on trust, for the words that two
- * people compare are made here from the key and the id that get signed. */
+/* A waiting join request, as a node reports it. The node is not trusted: this command computes the
+ * words that people compare from the key and id that it will sign. */
 struct asked {
     struct ppn_node_id id;
     uint8_t wg_key[ADMISSION_WG_KEY_SIZE];
@@ -159,7 +159,7 @@ int cli_sign_admit(struct cli *cli, const struct cli_keys *keys, const char *who
     return code;
 }
 
-/* Where a joiner may try the node that this command asks. */
+/* Fetches the endpoints at which a joiner can reach the node. */
 static int fetch_endpoints(struct cli *cli, struct admission_token *token)
 {
     json_t *status, *item;
@@ -248,7 +248,7 @@ int cli_sign_deny(struct cli *cli, const struct cli_keys *keys, const char *who)
     return code;
 }
 
-/* What the log would say of the entry, before VMs are ended for it. */
+/* Checks that the keys may revoke, before any VM is ended. */
 static int may_revoke(struct cli *cli, const struct cli_admin *admin)
 {
     uint32_t needed = admission_policy_now(admin->log).revoke;
@@ -300,7 +300,7 @@ int cli_sign_revoke(struct cli *cli, const struct cli_keys *keys, const char *wh
     return code;
 }
 
-/* ---- what becomes of the VMs ---- */
+/* ---- the VMs of a revoked node ---- */
 
 static bool runs_there(const json_t *vm, const char *node)
 {
@@ -353,9 +353,8 @@ static const char *ask_how(const json_t *vms, const char *node)
     return answer[0] == 'k' ? "keep" : answer[0] == 's' ? "stop" : answer[0] == 'e' ? "kill" : NULL;
 }
 
-/* The name under which VMs tell their node, also where a person typed its fingerprint. Whether the
- * node that is asked can end all VMs: from afar none does, and one without "operate" sees its own.
- */
+/* Finds the name of the member, even if the person typed its fingerprint. Returns whether the asked
+ * node can end all VMs. It cannot with --node, or without `operate`. */
 static bool member_name(struct cli *cli, const char *who, char name[static CLI_TEXT_MAX])
 {
     json_t *answer, *node;
@@ -374,8 +373,8 @@ static bool member_name(struct cli *cli, const char *who, char name[static CLI_T
     return operates && cli->tunnel == NULL;
 }
 
-/* They are the pool's from now on: a laptop that died takes none along. But whoever stole it may
- * have asked for some. */
+/* Lists the VMs that the revoked node owns on other machines. They now belong to the pool, so a
+ * broken laptop costs no VM. But a thief may have started some of them. */
 static void name_asked_for(const json_t *vms, const char *node)
 {
     size_t index;

@@ -37,7 +37,7 @@ static void on_signal(int number)
     ended_by = number;
 }
 
-/* ---- the connection: what ssh runs by itself ---- */
+/* ---- the connection: the ProxyCommand of ssh ---- */
 
 static bool copy(int from, int to)
 {
@@ -52,7 +52,7 @@ static bool copy(int from, int to)
     return got > 0;
 }
 
-/* Each way has a process of its own, so that neither waits for the other. */
+/* Each direction has a process of its own, so that neither waits for the other. */
 static int carry(int fd)
 {
     pid_t child = fork();
@@ -134,8 +134,8 @@ static bool save(const char *folder, const char *name, const char *before, const
     return fclose(file) == 0 && ok;
 }
 
-/* The VM's node may be in wrong hands, and ssh runs commands that stand in its settings: so nothing
- * from there is written into them that is not plainly what it should be. */
+/* An attacker may control the VM's node, and ssh runs commands from its configuration. So each
+ * value from that node is checked strictly before it is written. */
 static bool is_sound(const json_t *login)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyz0123456789_-";
@@ -150,7 +150,7 @@ static bool is_sound(const json_t *login)
     return sound;
 }
 
-/* What ssh needs to know. The person's own settings are for other machines. */
+/* Writes the configuration for ssh. The person's own configuration is not used. */
 static bool save_config(const struct cli *cli, const char *folder, const json_t *login)
 {
     char program[PATH_MAX], path[FILE_MAX];
@@ -173,7 +173,7 @@ static bool save_config(const struct cli *cli, const char *folder, const json_t 
     return fclose(file) == 0 && ok;
 }
 
-/* Makes a key, has it signed for this VM, and writes the files. An exit code. */
+/* Makes a key, has it signed for this VM, and writes the files. Returns an exit code. */
 static int prepare(struct cli *cli, const char *folder, const char *vm)
 {
     char key[FILE_MAX], target[TARGET_MAX], *text;
@@ -231,7 +231,7 @@ static int run_for(struct cli *cli, const char *vm, const char *program, int cou
     }
     for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
         (void)sigaction(signals[i], &action, NULL);
-    (void)signal(SIGCHLD, SIG_DFL); /* whoever started ppn may ignore it: then nobody can wait */
+    (void)signal(SIGCHLD, SIG_DFL); /* waitpid fails if the parent left it ignored */
     (void)path_of(folder, "config", config);
     int code = prepare(cli, folder, vm);
     if (code == CLI_OK && ended_by == 0)

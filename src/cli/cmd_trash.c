@@ -21,7 +21,7 @@ static const struct option rm_options[] = {{"yes", no_argument, NULL, OPTION_YES
 
 struct said {
     bool yes, lost;
-    const char *node, *name; /* NULL: not said */
+    const char *node, *name; /* NULL: not given */
 };
 
 static struct said take_options(struct cli *cli, int argc, char **argv,
@@ -154,7 +154,7 @@ static int list(struct cli *cli)
     return cli_finish(CLI_OK);
 }
 
-/* "?node=NAME" where one was said. */
+/* Appends "?node=NAME" if a node was given. */
 static const char *query(const struct said *said, const char *rest, char text[static TARGET_MAX])
 {
     (void)snprintf(text, TARGET_MAX, "%s%s%s", rest, said->node != NULL ? "?node=" : "",

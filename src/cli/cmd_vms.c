@@ -65,10 +65,10 @@ int cmd_ps(struct cli *cli, int argc, char **argv)
 
 /* ---- show ---- */
 
-/* Names that are shown of a group. */
+/* The number of names that are shown for a group. */
 enum { OTHERS_MAX = 8, OTHERS_TEXT = OTHERS_MAX * (PPN_NAME_MAX + 5) + 32 };
 
-/* What the daemon said of all VMs and nodes. */
+/* The daemon's lists of VMs, nodes and ports. */
 struct all {
     const json_t *vms, *nodes, *ports;
 };
@@ -200,12 +200,12 @@ int cmd_show(struct cli *cli, int argc, char **argv)
     return right ? cli_finish(code) : cli->exit;
 }
 
-/* ---- what is done to them ---- */
+/* ---- actions on VMs ---- */
 
 struct verb {
     enum api_method method;
     const char *rest;
-    const char *done; /* told after the name */
+    const char *done; /* printed after the name */
 };
 
 /* One or more VMs, each by itself; the first failure gives the exit code, the rest go on. */

@@ -14,7 +14,8 @@
 #include "cli/cli_upload.h"
 
 /* Cloud images by their publishers' fixed addresses. The checksums come over HTTPS from the same
- * publisher: they prove an undamaged download, and as much as the publisher's certificate does. */
+ * publisher. They detect a damaged download, but are only as trustworthy as the publisher's
+ * certificate. */
 struct source {
     const char *name;
     const char *directory;
@@ -35,7 +36,7 @@ enum {
     URL_MAX = 256,
     CONNECT_SECONDS = 20,
     STALL_SECONDS = 60,
-    STALL_BYTES = 1024 /* fewer a second, for so long, is no download */
+    STALL_BYTES = 1024 /* per second; a download that stays slower is stopped */
 };
 
 struct download {
