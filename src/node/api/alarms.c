@@ -156,7 +156,7 @@ static void add_clocks(const struct node_flows *flows, struct node_alarms *alarm
     }
 }
 
-/* Also of a member that is dead by now: its disk may be why. */
+/* Includes dead members, because the disk may be the cause. */
 static void add_disks(const struct node_flows *flows, struct node_alarms *alarms)
 {
     struct gossip_member seen;

@@ -13,12 +13,11 @@
 struct node_flows;
 
 enum {
-    NODE_ALARMS_REFUSING_MAX =
-        4,                     /* members whose firewall is wrong; the others wait for their turn */
-    NODE_ALARMS_NEWER_MAX = 4, /* members with a newer version; the same */
-    NODE_ALARMS_DISKS_MAX = 4, /* members whose disk failed; the same */
-    NODE_ALARMS_DOUBTED_MAX = 4, /* members that say what is not so of their VMs; the same */
-    NODE_ALARMS_SINGLE = 7,      /* kinds that come once at most */
+    NODE_ALARMS_REFUSING_MAX = 4, /* members with a wrong firewall; more are not shown */
+    NODE_ALARMS_NEWER_MAX = 4,    /* members with a newer version */
+    NODE_ALARMS_DISKS_MAX = 4,    /* members whose disk failed */
+    NODE_ALARMS_DOUBTED_MAX = 4,  /* members that list a VM that is not theirs */
+    NODE_ALARMS_SINGLE = 7,       /* kinds of alarm that appear at most once */
     NODE_ALARMS_MAX = ADMISSION_CONTRADICTED_MAX + NODE_ALARMS_SINGLE + NODE_CLONES_MAX +
                       NODE_ALARMS_REFUSING_MAX + NODE_ALARMS_NEWER_MAX + NODE_ALARMS_DISKS_MAX +
                       NODE_ALARMS_DOUBTED_MAX + NODE_CLOCKS_OFF_MAX,

@@ -18,7 +18,7 @@ struct node_events {
     uint32_t count;
     struct api_request *watchers[WATCHERS_MAX];
     struct node_view_buffer buffer;
-    struct node_alarms alarms; /* that watchers know of; nothing while nobody watches */
+    struct node_alarms alarms; /* already sent to watchers; empty without watchers */
 };
 
 static void drop(struct node_events *events, struct api_request *request)
@@ -125,7 +125,7 @@ void node_events_log_entry(struct node_events *events, uint32_t index)
     node_events_alarms(events);
 }
 
-/* The present state for one new watcher; false when it could not keep up. */
+/* Sends the present state to one new watcher. lost: it could not keep up. */
 struct telling {
     struct node_events *events;
     struct api_request *request;

@@ -18,13 +18,13 @@ struct node_vm;
 struct node_events *node_events_open(const struct node_flows *flows);
 void node_events_close(struct node_events *events);
 
-/* A new watcher: present state, "synced", then changes. */
+/* Adds a watcher. It gets the present state, then "synced", then each change. */
 void node_events_subscribe(struct node_events *events, struct api_request *request);
 
 void node_events_gossip(struct node_events *events, const struct node_change *change);
 void node_events_vm(struct node_events *events, const struct node_vm *vm, bool removed);
 void node_events_join(struct node_events *events, const struct node_join *join, bool ended);
-/* Tells what the log proves to be wrong since it was told last. */
+/* Sends the alarms that are new since the last call. */
 void node_events_alarms(struct node_events *events);
-/* `index` of the admission log's records. New alarms that follow from it come after it. */
+/* Sends the log entry with this index, and then the alarms that it causes. */
 void node_events_log_entry(struct node_events *events, uint32_t index);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* All flows of ppn-node below the API, which asks them by their own headers. node.c makes them and
- * fills this in; they live as long as the daemon. The last three are the API's own. */
+/* The flows that the API calls. node.c makes them and fills this struct; they live as long as the
+ * daemon. The last three belong to the API itself. */
 
 #include "node/pool/pool.h"
 
@@ -39,5 +39,5 @@ struct node_flows {
 
     struct node_events *events;
     struct node_remote *remote;
-    const struct api_backend *backend; /* what answers people and members */
+    const struct api_backend *backend; /* answers the requests of people and members */
 };

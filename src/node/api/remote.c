@@ -11,15 +11,16 @@
 
 enum {
     SWITCHING_PROTOCOLS = 101,
-    ANSWERS_MAX = 128, /* open at a time for other members ... */
+    ANSWERS_MAX = 128, /* open requests of all other members together */
     ANSWERS_PER_MEMBER_MAX = 32
 };
 
 _Static_assert(ANSWERS_MAX + API_CONNECTIONS_MAX <= API_REQUESTS_MAX,
                "members leave room for the people on this machine");
 
-/* One end of a forwarded request. Forwarding: `request` is a person's here and the exchange asks
- * elsewhere. Answering: `request` was opened here for a peer. Credit is what we may still send. */
+/* One end of a forwarded request. Forwarding: `request` is local, and the exchange sends it to
+ * another node. Answering: `request` was opened here for a peer. Credit is the number of bytes that
+ * we may still send. */
 struct forwarded_request {
     struct node_remote *remote;
     struct forwarded_request *next;
@@ -29,11 +30,11 @@ struct forwarded_request {
     bool answering;
     uint32_t rights; /* of the member, when it asked */
     bool head_sent;  /* answering */
-    bool body_over;  /* what we send as the asker */
+    bool body_over;  /* the asker has sent the whole body */
     bool upgrade;
     uint32_t credit; /* at most WIRE_API_WINDOW */
     uint32_t taken;  /* received bytes whose credit was not given back yet */
-    uint8_t *held;   /* answering: those of them that the backend does not take yet, or NULL */
+    uint8_t *held;   /* answering: bytes that the backend has not taken yet, or NULL */
     uint32_t held_size;
     bool held_last; /* nothing follows them */
     struct os_closure pump;
@@ -311,7 +312,7 @@ static bool send_head(struct forwarded_request *forwarded, const struct api_answ
     return forwarded->head_sent;
 }
 
-/* Offers what the backend did not take before. */
+/* Offers the held bytes to the backend again. */
 static void offer_held(struct forwarded_request *forwarded)
 {
     if (forwarded->held_size == 0)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* API requests that another node answers: forwarded over the peer connection, both ends. */
+/* Forwards API requests to another node over the peer connection, and answers forwarded
+ * requests. */
 
 #include "api/api_request.h"
 #include "base/id.h"
@@ -14,11 +15,11 @@ struct wire_peer_frame;
 struct node_remote *node_remote_open(const struct node_flows *flows);
 void node_remote_close(struct node_remote *remote);
 
-/* Hands a request of a person on this machine to another node; its answer becomes this one's, as it
- * is. Nobody forwards for other members: so the one who proved his key is the one who asks. */
+/* Forwards a local request to another node and passes the answer on unchanged. A node never
+ * forwards the request of another member, so the member that proved its key is always the asker. */
 void node_remote_forward(struct node_remote *remote, struct api_request *request,
                          const struct ppn_node_id *to);
-/* Ends what this member reads or types here, where it may not operate any more. */
+/* Ends the open requests of this member if it lost the right `operate`. */
 void node_remote_rights(struct node_remote *remote, const struct ppn_node_id *member);
 /* API_REQUEST of a member. */
 void node_remote_frame(struct node_remote *remote, struct node_link *link,

@@ -34,7 +34,7 @@ struct node_serve {
     char admin_socket[OS_UNIX_PATH_MAX + 1];
 };
 
-/* What a view points into, until it is written out. */
+/* Views point into this buffer until they are written. */
 static struct node_view_buffer view_buffer;
 
 static void serve_status(void *context, struct api_request *request)
@@ -72,7 +72,8 @@ static bool add_vm(void *context, const struct node_vm *vm)
     if ((vm->info.state == PPN_VM_TRASHED) != listing->trash)
         return true;
     node_view_vm(listing->flows, vm, &view_buffer, &view);
-    /* Its machine has a new identity, or its folder was copied from a dead one: the VM lives on. */
+    /* Skip this copy if another node has the VM now. That happens when the machine got a new
+     * identity, or the folder was copied from a dead machine. */
     struct node_vm other;
     bool doubted = node_directory_doubted(listing->flows->directory, &vm->node)[0] != '\0';
     if ((view.node_down || doubted) && !listing->trash &&
@@ -119,7 +120,7 @@ static void serve_placement(void *context, struct api_request *request, const st
     node_spawn_origin_placement(flows->spawn_origin, request, run);
 }
 
-/* A change of the settings on its way to the disk, and who asked for it. */
+/* A change of the settings that is being written, and its request. */
 struct change {
     const struct node_flows *flows;
     struct api_request *request;
@@ -291,8 +292,8 @@ static void fill_backend(struct api_backend *backend, struct node_flows *flows)
     };
 }
 
-/* What a person with an admin's key may use from afar: to read, and to hand in what was signed. It
- * is a list of what is there, so that nothing new is open to it by oversight. */
+/* A remote admin may only read, and submit signed entries. This list names the allowed requests, so
+ * a new request is not opened by mistake. */
 static void fill_admin_backend(struct api_backend *backend, struct node_flows *flows)
 {
     *backend = (struct api_backend){

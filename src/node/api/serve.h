@@ -13,5 +13,5 @@ enum ppn_error node_serve_open(struct node_flows *flows, struct node_serve **ser
                                struct ppn_failure *failure) PPN_CHECK;
 void node_serve_close(struct node_serve *serve);
 
-/* The socket of the part of the API that is open to admins from afar. */
+/* The socket for the part of the API that remote admins may use. */
 const char *node_serve_admin_socket(const struct node_serve *serve);

@@ -17,10 +17,10 @@
 
 enum { LATEST_WAIT_S = 8, LATEST_LOOK_MS = 100 };
 
-/* An entry under way, for the person who asked for it. */
+/* An entry that is being written, and its request. */
 struct deciding {
     const struct node_flows *flows;
-    struct api_request *request; /* NULL: went away; the entry stands all the same */
+    struct api_request *request; /* NULL: the asker left; the entry is still written */
     struct ppn_node_id id;       /* of the machine, or the key of the invite */
     char name[PPN_NAME_MAX + 1];
     bool invite;
@@ -63,8 +63,8 @@ static void refuse_old(struct api_request *request)
                     "on; if the others are lost for good, add --force");
 }
 
-/* False after it answered: only the machine with the admin key decides, and only for a person who
- * sits at it. */
+/* Only a local person on the machine with the admin key may decide. False: the request got an
+ * error. */
 static bool may_decide(const struct node_flows *flows, struct api_request *request)
 {
     if (!flows->pool->identity.has_admin) {
@@ -142,7 +142,7 @@ static bool matches(const struct node_join *join, const struct api_who *who)
     return false;
 }
 
-/* NULL after it answered. */
+/* NULL: the request got an error. */
 static const struct node_join *find_join(const struct node_flows *flows,
                                          struct api_request *request, const struct api_who *who)
 {
@@ -374,7 +374,7 @@ void node_serve_log(void *context, struct api_request *request)
     api_list_end(request);
 }
 
-/* Each envelope behind its length, 4 bytes big-endian. */
+/* The export format: the length of each envelope (4 bytes, big-endian), then the envelope. */
 struct exporting {
     const struct node_flows *flows;
     uint32_t next;
@@ -418,7 +418,7 @@ void node_serve_log_export(void *context, struct api_request *request)
     export_on(exporting, request);
 }
 
-/* Who waits until this log was compared with another one. */
+/* A request that waits until the log has been compared with another member's. */
 struct comparing {
     const struct node_flows *flows;
     struct api_request *request;
@@ -478,9 +478,9 @@ void node_serve_log_latest(void *context, struct api_request *request,
     os_timer_after(&comparing->timer, ppn_ms(LATEST_LOOK_MS));
 }
 
-/* Whether the log has another entry of this author with this number. Taken, the two would prove
- * that the author contradicts itself, and put it out; but a person who signs here from a copy of
- * the log a second old, or holds one key on two machines, is no traitor. */
+/* Whether the log has another entry of this author with this number. Accepting both would prove a
+ * contradiction and remove the author. But the cause may be harmless: the person signed from a
+ * slightly old copy of the log, or has one key on two machines. */
 static bool overtaken(const struct admission *log, struct ppn_slice envelope)
 {
     struct admission_envelope parts;

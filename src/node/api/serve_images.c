@@ -10,7 +10,7 @@
 
 enum { HOLDERS_MAX = 32, ROWS_MAX = 512 };
 
-/* `ppn image ls`: own images, and what the others' lists say. */
+/* `ppn image ls`: the images of this node and of the other members. */
 struct row {
     struct node_image_found image;
     const char *format;
@@ -249,7 +249,7 @@ void node_serve_image_remove(void *context, struct api_request *request,
 
 struct fetching {
     const struct node_flows *flows;
-    struct api_request *request; /* NULL: went away */
+    struct api_request *request; /* NULL: the asker left */
     struct node_image_found image;
     int percent;
 };
@@ -272,8 +272,8 @@ static void fetch_progress(void *context, uint64_t done_bytes, uint64_t total_by
     fetching->percent = percent;
 }
 
-/* A person asked for the image by this name, so it has the name here too. An image that was here
- * keeps what it is called; it may have been asked for by its hash. */
+/* Gives a fetched image the name that the person used. An image that was already here keeps its
+ * name, because the person may have used its hash. */
 static const struct ppn_failure *name_it(struct fetching *fetching, struct ppn_failure *failure)
 {
     struct image_store *store = node_images_store(fetching->flows->images);

@@ -11,16 +11,16 @@
 
 struct node_vm;
 
-/* Finds a VM that is on this node and that whoever asks may handle. False: it was answered why not,
- * or forwarded to the VM's node. */
+/* Finds a VM on this node that the asker may handle. False: the request got an error, or was
+ * forwarded to the VM's node. */
 bool node_serve_find(const struct node_flows *flows, struct api_request *request,
                      const struct api_vm_ref *ref, struct node_vm *vm);
 
-/* The same, wherever it is; for people on this machine. False: it was answered why not. */
+/* Finds a VM on any node, for a local request. False: the request got an error. */
 bool node_serve_which(const struct node_flows *flows, struct api_request *request,
                       const struct api_vm_ref *ref, struct node_vm *vm);
-/* Answers for what was done to a VM here, once that is on the disk: with `done`, or with the VM as it
- * is then (NULL). */
+/* Answers when the change of the VM is on the disk. The answer is the text `done`, or the VM if
+ * `done` is NULL. */
 void node_serve_outcome(const struct node_flows *flows, struct api_request *request,
                         const struct node_vm *vm, enum ppn_error error, const char *done);
 
@@ -72,6 +72,6 @@ void node_serve_image_remove(void *context, struct api_request *request,
 void node_serve_image_fetch(void *context, struct api_request *request,
                             const struct api_image_ref *image);
 
-/* The member meant; false after it answered with the reason. */
+/* Finds the member that the request names. False: the request got an error. */
 bool node_serve_member(const struct node_flows *flows, struct api_request *request,
                        const struct api_who *who, struct node_member *member);

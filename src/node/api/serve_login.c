@@ -15,12 +15,12 @@
 #include "vm/vm_login.h"
 
 /* People log in to VMs of this node: a certificate for the key that they made, and a connection to
- * the guest's SSH server. Both belong to whoever may handle the VM; node_serve_find sees to that. */
+ * the guest's SSH server. node_serve_find checks that the asker may handle the VM. */
 
 enum {
     SSH_PORT = 22,
     CONNECT_S = 3,
-    CERTIFICATE_S = 600 /* the guest's clock may be ahead; a session lives on when it is over */
+    CERTIFICATE_S = 600 /* the guest's clock may be ahead; expiry ends no session */
 };
 
 /* Whether it runs soon without anybody's help. */
@@ -29,7 +29,7 @@ static bool comes(enum ppn_vm_state state)
     return state == PPN_VM_STARTING || state == PPN_VM_WAITING;
 }
 
-/* Answers why nobody can log in, or finds how. */
+/* Finds the login data of the guest, or answers why a login is not possible. */
 static bool find_guest(const struct node_flows *flows, struct api_request *request,
                        const struct api_vm_ref *ref, struct node_vm *vm, struct vm_guest *guest)
 {

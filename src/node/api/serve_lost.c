@@ -11,7 +11,7 @@
 #include "node/vms/directory.h"
 
 /* A VM whose machine is gone. This node signs into the log that the VM belongs to nobody. So every
- * machine knows it, also that one, should it come back. */
+ * machine knows it, even the lost one if it returns. */
 
 struct giving_up {
     const struct node_flows *flows;
@@ -41,7 +41,7 @@ static void on_done(void *context, const struct ppn_failure *failure)
     free(giving_up);
 }
 
-/* False after it answered that the VM's machine is there. */
+/* False: the VM's machine is not lost, and the request got an error. */
 static bool is_lost(const struct node_flows *flows, struct api_request *request,
                     const struct node_vm *vm)
 {

@@ -154,7 +154,7 @@ static void fill_candidate(struct answer *answer, const struct path_candidate *c
     };
 }
 
-/* The one in use first, then best first, as they are named within a class. */
+/* The path in use comes first, then the best class. Candidates of one class keep their order. */
 static void fill_candidates(struct answer *answer)
 {
     const struct path_candidate *used = path_current(answer->core);
@@ -239,7 +239,7 @@ static bool knows_relay(const struct answer *answer)
     return false;
 }
 
-/* True: the machine is there and its daemon is not, so that no other path would help. */
+/* True: the machine is up but its daemon is stopped, so no other path would help. */
 static bool advise_start(struct answer *answer)
 {
     struct gossip_member seen;
@@ -254,7 +254,7 @@ static bool advise_start(struct answer *answer)
     return true;
 }
 
-/* What a person can do for a better path, or for any. */
+/* Advises the person how to get a path, or a better one. */
 static void advise(struct answer *answer, const struct wg_peer_status *status)
 {
     const struct node_flows *flows = answer->flows;

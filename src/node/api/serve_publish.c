@@ -15,7 +15,7 @@
 #include "os/os_clock.h"
 #include "vm/vm_host.h"
 
-/* A port on its way: first the node that is to answer is asked, then the VM's node. */
+/* A port that is being published. The answering node is asked first, then the VM's node. */
 struct publishing {
     const struct node_flows *flows;
     struct api_request *request;
@@ -25,7 +25,7 @@ struct publishing {
     bool is_signed;
 };
 
-/* ---- what people see ---- */
+/* ---- views ---- */
 
 static void add_address(struct api_port_view *view, const uint8_t address[static 16])
 {
@@ -37,8 +37,8 @@ static void add_address(struct api_port_view *view, const uint8_t address[static
         memcpy(view->addresses[view->address_count++], address, 16);
 }
 
-/* The addresses that far clients reach come first. Those of a domain go into the public DNS, so where
- * there are such addresses it has no others. */
+/* Public addresses come first. A domain shows only public addresses if there are any, because they
+ * go into the public DNS. */
 static void add_addresses(const struct node_pool *pool, const struct ppn_node_id *id,
                           struct api_port_view *view)
 {
@@ -62,7 +62,8 @@ struct rival {
     bool found;
 };
 
-/* The rule of node/vms/publish.c: two VMs can get one port while the pool is cut in two. */
+/* Two VMs can get the same port during a network partition. The newer publication wins, as in
+ * node/vms/publish.c. */
 static void look_for_rival(void *context, const struct ppn_publication *other,
                            const struct ppn_node_id *host)
 {
@@ -174,7 +175,8 @@ static void on_answer(void *context, const struct ppn_publication *answer,
         api_reply_port(request, &view);
         return;
     }
-    /* A machine that answers at its own addresses names none where others would answer. */
+    /* Take the address only for a LAN publication. A named machine must not choose an address at
+     * which other machines would answer. */
     if (ppn_node_id_is_zero(&publishing->publication.node)) {
         memcpy(publishing->publication.address, answer->address, sizeof(answer->address));
         publishing->publication.address_bits = answer->address_bits;

@@ -22,7 +22,7 @@ enum {
 };
 
 /* Answers why there is no such VM, or forwards to the VM's node. True: it is here, and whoever asks
- * may handle it. A member that may not hears the same as if there were none. */
+ * may handle it. A member without that right gets the same error as for a missing VM. */
 static bool is_here(const struct node_flows *flows, struct api_request *request, const char *name,
                     const struct node_vm *vm)
 {
@@ -51,8 +51,8 @@ static bool is_here(const struct node_flows *flows, struct api_request *request,
     return false;
 }
 
-/* Whoever may not handle all VMs cannot take a name either: a person who types it means another VM,
- * and may be about to type a password there. */
+/* A member without `operate` cannot reserve a name. A person who types that name may mean another
+ * VM, and might type a password into the wrong one. */
 static void refuse_foreign(const struct node_flows *flows, struct api_request *request,
                            const struct node_vm *vm)
 {
@@ -99,8 +99,8 @@ bool node_serve_find(const struct node_flows *flows, struct api_request *request
     return false;
 }
 
-/* Two nodes may have one VM in their trash, when its first attempt failed: then a node must be
- * named, and a request of another node means this one. */
+/* Two nodes may have the same VM in their trash if its first attempt failed. Then the person must
+ * name a node. A forwarded request always means this node. */
 static bool find_trashed(const struct node_flows *flows, struct api_request *request,
                          const struct api_trash_ref *ref, struct node_vm *vm)
 {
@@ -124,12 +124,12 @@ static bool find_trashed(const struct node_flows *flows, struct api_request *req
     return error == PPN_OK && is_here(flows, request, ref->vm.text, vm);
 }
 
-/* An answer that waits until what was done to the VM is on the disk. */
+/* An answer that waits until the change of the VM is on the disk. */
 struct outcome {
     const struct node_flows *flows;
     struct api_request *request;
     struct node_vm vm;
-    const char *done; /* the word for it; NULL: the VM as it is then */
+    const char *done; /* the text of the answer; NULL: answer with the VM */
     struct ppn_instant until;
     struct os_timer timer;
 };
@@ -253,8 +253,8 @@ void node_serve_trash_restore(void *context, struct api_request *request,
         return;
     const char *name = ref->name[0] != '\0' ? ref->name : vm.info.name;
     struct api_asker asker = api_request_asker(request);
-    /* Its owner signed the name, and the log may say that the VM is nobody's. Then it belongs to this
-     * node, and counts no more as his. */
+    /* A VM that is renamed, or that the log disowned, has no valid assignment. It would belong to
+     * this node and no longer count for its old owner. So this needs `operate`. */
     bool disowned = node_vm_disowned(flows->pool, &vm);
     if ((disowned || strcmp(name, vm.info.name) != 0) && !asker.local &&
         !node_member_operates(flows->pool, &asker.member)) {

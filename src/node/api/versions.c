@@ -10,7 +10,7 @@
 
 enum { NAMES_MAX = 150 }; /* so that the advice fits behind them */
 
-/* What this member's program reads; 0 when it was never heard of. */
+/* The highest entry version that this member can read; 0: unknown. */
 static uint32_t reads(const struct node_pool *pool, const struct ppn_node_id *id)
 {
     struct ppn_profile profile;
@@ -28,7 +28,7 @@ enum ppn_error node_versions_check(const struct node_pool *pool, struct ppn_slic
     size_t used = 0;
     if (admission_envelope_decode(envelope, &parts) != PPN_OK ||
         admission_body_decode(parts.body, &entry) != PPN_OK || entry.kind != ADMISSION_POLICY)
-        return PPN_OK; /* the log says what is wrong with it */
+        return PPN_OK; /* the log reports a malformed entry */
     uint32_t wanted = entry.as.policy.version;
     if (wanted <= admission_policy_now(pool->log).version)
         return PPN_OK;

@@ -9,7 +9,7 @@
 
 struct node_pool;
 
-/* REFUSED when the envelope holds a policy that allows a higher version of entries than every
- * member's program reads: names those to upgrade. Anything else is fine here. */
+/* REFUSED if the envelope holds a policy that allows an entry version that some member cannot read.
+ * The failure names the members to upgrade. Every other envelope passes. */
 enum ppn_error node_versions_check(const struct node_pool *pool, struct ppn_slice envelope,
                                    struct ppn_failure *failure) PPN_CHECK;

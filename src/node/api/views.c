@@ -75,7 +75,7 @@ static uint64_t memory_free(const struct ppn_profile *profile, const struct ppn_
     return left < load->memory_available_bytes ? left : load->memory_available_bytes;
 }
 
-/* What the log says of a machine is known before the machine was ever heard. */
+/* Labels from the log are shown even before the machine has sent a profile. */
 static void show_labels(const struct node_flows *flows, struct node_view_buffer *buffer,
                         struct api_node_view *view)
 {
@@ -191,7 +191,7 @@ void node_view_join(const struct node_flows *flows, const struct node_join *join
     };
 }
 
-/* Who an entry is about, where it is about somebody. */
+/* The subject of an entry, if it has one. */
 static void entry_subject(const struct admission_entry *entry, struct ppn_node_id *id, char *name)
 {
     switch (entry->kind) {
@@ -370,7 +370,7 @@ static const char *join_words(const struct node_flows *flows, struct node_view_b
     return buffer->words;
 }
 
-/* One root key, and nothing that could name another. */
+/* Whether there is only one root key and no recovery key. */
 static bool no_recovery(const struct admission *log)
 {
     struct admission_entry entry;

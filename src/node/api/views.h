@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What flows know, as the API shows it. Views borrow from their buffer and from the flows: use them
- * before anything else happens. */
+/* Turns the state of the flows into API views. A view points into its buffer and into the flows, so
+ * use it at once. */
 
 #include "admission/explain.h"
 #include "admission/words.h"

@@ -11,7 +11,7 @@
 
 enum { LENGTH = sizeof(uint32_t), HELD_MAX = 2 * PPN_FRAME_MAX };
 
-/* Waits for the proof, or is sent. */
+/* Sends the frame, or holds it until the peer's proof arrives. */
 static enum ppn_error queue(struct node_link *link, struct ppn_slice frame)
 {
     uint32_t size = (uint32_t)frame.size;

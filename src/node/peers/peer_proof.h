@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* How two members prove to each other who they are when they connect: each signs, with its node
- * key, both ids and both sides' random numbers. The mesh address alone tells the machine; any
- * program on that machine can use it. Pure.
+/* Two members prove their identity to each other when they connect. Each signs both ids and both
+ * random numbers with its node key. The mesh address is not enough, because any program on the
+ * machine can use it. Pure.
  *
- * Each side's number is new for each connection, and the ids stand in the order signer, other: so a
- * proof is good for this connection, towards this member, and in this direction only. */
+ * The numbers are new for each connection, and the id of the signer comes first. So a proof is
+ * valid only for this connection, this member and this direction. */
 
 #include <stdbool.h>
 #include <stdint.h>

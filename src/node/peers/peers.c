@@ -43,7 +43,7 @@ static void end_exchange(struct node_exchange *exchange, enum ppn_error reason, 
     PPN_UNREACHABLE();
 }
 
-/* The owner of one stream may send on another one of this link while it hears of the end. */
+/* The on_end callback of one stream may send on another stream of this link. */
 static void end_link(struct node_link *link, enum ppn_error reason, const char *text)
 {
     link->frames = NULL;
@@ -362,12 +362,13 @@ static void on_frame(void *context, struct ppn_slice payload)
         break_link(link, error);
         return;
     }
-    /* Answers pile up faster than the peer takes them: hear no more questions until it did. */
+    /* The peer reads our answers too slowly. Stop reading its requests until the queue drains. */
     if (handle_frame(link, &frame) && os_frames_congested(link->frames))
         os_frames_pause(link->frames);
 }
 
-/* Backwards: an exchange that ends meanwhile leaves its place to one that was called already. */
+/* Iterates backwards. If an exchange ends in a callback, one that was already called takes its
+ * index. */
 static void on_drain(void *context)
 {
     struct node_link *link = context;
@@ -393,7 +394,7 @@ static void on_accept(void *context, int fd, const struct ppn_endpoint *from)
     struct ppn_node_id peer;
     struct node_link *link = NULL;
     struct ppn_failure failure = {0};
-    struct node_link *stranger = NULL; /* the first that did not prove anything yet */
+    struct node_link *stranger = NULL; /* the oldest link without a proof */
     uint32_t same = 0, unproven = 0;
     if (!node_member_by_address(peers->pool, from->address, &peer)) {
         char text[OS_ENDPOINT_TEXT];
@@ -412,7 +413,7 @@ static void on_accept(void *context, int fd, const struct ppn_endpoint *from)
         unproven += !link->proven;
         stranger = link->proven ? stranger : link; /* newest first in the list */
     }
-    /* Whoever shares the member's address must not keep the member itself out. */
+    /* Another program at the member's address must not be able to block the member. */
     if (unproven >= NODE_LINKS_UNPROVEN_MAX)
         close_link(stranger, PPN_ERROR_FULL, "too many connections without a proof");
     if (same >= NODE_LINKS_PER_PEER_MAX || add_link(peers, &peer, false, &link) != PPN_OK)
@@ -431,8 +432,8 @@ refuse:
     os_listener_release(peers->listener);
 }
 
-/* Ends exchanges whose patience is over. An owner may close or open others meanwhile, so the search
- * starts anew after each. */
+/* Ends exchanges that timed out. An owner may close or open others meanwhile, so the search starts
+ * again after each. */
 static bool expire_one(struct node_peers *peers, struct ppn_instant now)
 {
     for (struct node_link *link = peers->links; link != NULL; link = link->next) {
@@ -462,7 +463,7 @@ static bool drop_silent(struct node_peers *peers)
     return false;
 }
 
-/* A quiet stream (a console, a followed log) is work, too: it must not be taken for idleness. */
+/* Pings keep a link with a quiet stream (a console, a followed log) from being closed as idle. */
 static void ping(struct node_link *link, struct ppn_instant now)
 {
     struct wire_peer_frame frame = {.kind = WIRE_PEER_PING};
@@ -473,7 +474,7 @@ static void ping(struct node_link *link, struct ppn_instant now)
         ppn_log(PPN_LOG_DEBUG, "peer-ping-unsent", "streams=%u", link->exchange_count);
 }
 
-/* Whoever put the firewall right there wants to see the alarm go. */
+/* Dials refusing members again, so that the alarm ends soon after the firewall is fixed. */
 static void ask_refusing(struct node_peers *peers)
 {
     struct ppn_node_id id;
@@ -573,7 +574,7 @@ void node_peers_shut(struct node_peers *peers)
 {
     if (!peers->up)
         return;
-    /* First: the owners of streams that end here may ask for new ones. */
+    /* Set this first, because the callbacks of ending streams may try to open new ones. */
     peers->up = false;
     os_timer_stop(&peers->sweep);
     while (peers->links != NULL)

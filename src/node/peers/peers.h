@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Connections to the other members inside the mesh: TCP between mesh addresses, wire/peer.h frames.
- * The source address tells the machine, for which WireGuard vouches; a signature on each connection
- * proves that its ppn-node speaks, and no other program there. Each node dials what it
- * wants to talk to and answers on what it accepted; a connection without work is closed after a
- * while. What the frames mean is the business of the flow that owns their kind. */
+/* TCP connections to other members inside the mesh. They carry the frames of wire/peer.h. WireGuard
+ * guarantees that the source address belongs to the machine. A signature on each connection proves
+ * that the sender is ppn-node and not another program there.
+ *
+ * A node sends requests on connections that it dialled, and answers on connections that it
+ * accepted. An idle connection is closed after a while. Other flows interpret the frames. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -24,7 +25,7 @@ struct node_link;
 enum {
     NODE_LINKS_MAX = 1024,       /* connections, both directions together */
     NODE_LINKS_PER_PEER_MAX = 4, /* accepted from one member */
-    NODE_LINKS_UNPROVEN_MAX = 8, /* beside these, from its address and without a proof yet */
+    NODE_LINKS_UNPROVEN_MAX = 8, /* more from its address that have no proof yet */
     NODE_PROVE_S = 15,           /* for the proof, connecting included */
     NODE_ANSWER_S = 5,           /* for a frame from a peer that started again */
     NODE_EXCHANGES_MAX = 64,     /* open streams of one connection */
@@ -32,8 +33,8 @@ enum {
     NODE_DIAL_TIMEOUT_S = 7 /* WireGuard repeats a lost handshake after 5 s (REKEY_TIMEOUT) */
 };
 
-/* One stream, embedded in whatever owns it. Zero is "not open". It ends once: by on_end, or by
- * node_exchange_close, after which nothing is called any more. */
+/* One stream; its owner embeds this struct. Zero means "not open". It ends once, with on_end or
+ * with node_exchange_close. No callback comes after that. */
 struct node_exchange {
     void *context;
     /* A frame of this stream. May close the exchange. */
@@ -48,11 +49,11 @@ struct node_exchange {
     struct ppn_duration patience;
 };
 
-/* Both of this node's own: they live as long as the peers. */
+/* The context must stay valid until node_peers_free. */
 struct node_peers_hooks {
     void *context;
-    /* A frame that opens something or belongs to the connection. UNSUPPORTED: nobody here knows its
-     * kind; another error: what it carries is malformed, which ends the connection. */
+    /* A frame that opens a stream or belongs to the connection. Returns UNSUPPORTED for an unknown
+     * kind. Any other error means that the frame is malformed, and ends the connection. */
     enum ppn_error (*frame)(void *context, struct node_link *link,
                             const struct wire_peer_frame *frame);
 };
@@ -60,7 +61,8 @@ struct node_peers_hooks {
 /* NULL: out of memory. It connects to nobody before node_peers_listen. */
 struct node_peers *node_peers_new(const struct node_pool *pool,
                                   const struct node_peers_hooks *hooks);
-/* There is a mesh: listens on its address (which may not be there yet). EXISTS: the port is taken. */
+/* Call it when the mesh exists. Listens on the mesh address, even if the interface does not have it
+ * yet. EXISTS: the port is in use. */
 enum ppn_error node_peers_listen(struct node_peers *peers, struct ppn_failure *failure) PPN_CHECK;
 /* Ends all connections. It may listen again. */
 void node_peers_shut(struct node_peers *peers);
@@ -68,15 +70,16 @@ void node_peers_free(struct node_peers *peers);
 /* Whether it listens. */
 bool node_peers_up(const struct node_peers *peers);
 
-/* Sends a frame of the connection (stream 0) to a member, dialling if need be. UNREACHABLE for what
- * is no member, and while there is no mesh; FULL when the queue to
- * it is full. Delivery is not promised: the flows retry. */
+/* Sends a frame of the connection (stream 0) to a member, dialling if necessary. UNREACHABLE for a
+ * node that is not a member, and while there is no mesh; FULL when the queue to it is full.
+ * Delivery is not promised: the flows retry. */
 enum ppn_error node_peers_send(struct node_peers *peers, const struct ppn_node_id *to,
                                const struct wire_peer_frame *frame) PPN_CHECK;
 
-/* The member is known to run in this epoch (gossip's count of its starts). A connection to an earlier
- * start leads nowhere, and TCP may find that out minutes later. One to the new start may be older than
- * the news of that start. So each connection must show that it works, and carries nothing new before. */
+/* Tells the present epoch of a member (gossip counts its starts). A connection from before its
+ * restart is dead, but TCP may notice that only minutes later. A working connection may also be
+ * older than this news. So each connection gets a ping, and carries nothing new until the peer
+ * answers. */
 void node_peers_epoch(struct node_peers *peers, const struct ppn_node_id *peer, uint32_t epoch);
 
 /* Answers on the connection that a frame came over (stream as in the frame). */
@@ -105,7 +108,7 @@ bool node_exchange_congested(const struct node_exchange *exchange);
 void node_exchange_close(struct node_exchange *exchange, bool tell, enum ppn_error reason,
                          const char *text);
 
-/* Whether a member that is alive takes no connection (refusals.h). */
+/* Whether the member is alive but refuses connections (refusals.h). */
 bool node_peers_refused(const struct node_peers *peers, const struct ppn_node_id *id);
 
 /* Ends every connection to a member, at once: it was revoked or left. */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Between peers.c, which dials, accepts and hands frames on, and link.c, one connection: there two
- * members prove to each other who they are before anything else passes. */
+/* Shared by peers.c and link.c. peers.c dials, accepts and delivers frames. link.c handles one
+ * connection, on which both members prove their identity before other frames pass. */
 
 #include "node/peers/peers.h"
 #include "node/peers/refusals.h"
@@ -15,13 +15,13 @@ struct node_link {
     struct ppn_node_id peer;
     bool dialled;
     bool greeted; /* its HELLO came */
-    bool proven;  /* and its PROOF: it is who its address says */
+    bool proven;  /* its PROOF came and was valid */
     uint8_t nonce[WIRE_NONCE_SIZE], peer_nonce[WIRE_NONCE_SIZE];
     struct ppn_instant prove_by;
-    struct ppn_instant answer_by; /* since the peer started again; PPN_NEVER: it answered */
+    struct ppn_instant answer_by; /* deadline after a restart of the peer; PPN_NEVER: it answered */
     uint8_t *held; /* frames that wait until it is proven: 4 bytes of length, then the frame */
     size_t held_size;
-    uint32_t epoch; /* the peer's start that was known when it was dialled; 0 for none */
+    uint32_t epoch; /* the peer's epoch when it was dialled; 0: unknown */
     uint32_t next_stream;
     uint32_t last_peer_stream;
     struct ppn_instant ping_at; /* while streams are open */
@@ -44,7 +44,7 @@ struct node_peers {
 
 /* HELLO of this side, with a new nonce. */
 enum ppn_error node_link_greet(struct node_link *link) PPN_CHECK;
-/* Those of the peer. Anything but OK: close the connection with this text. */
+/* Handle the peer's HELLO and PROOF. On an error, close the connection with the returned text. */
 enum ppn_error node_link_hello(struct node_link *link, const struct wire_hello *hello,
                                const char **why) PPN_CHECK;
 enum ppn_error node_link_prove(struct node_link *link, const uint8_t proof[static WIRE_PROOF_SIZE],

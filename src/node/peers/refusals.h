@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Members that are alive and yet take no TCP connection inside the mesh: a firewall there refuses
- * what comes in. Gossip does not notice, since its packets pass as answers to that machine's own;
- * but no VM can be placed there. peers.c notes how its connections end; a member that refused is
- * asked again until it does not, so that the alarm ends soon after its cause. Pure. */
+/* Tracks members that are alive but refuse TCP connections inside the mesh, because of their
+ * firewall. No VM can be placed there. Gossip does not notice it, because the firewall treats
+ * gossip packets as replies. peers.c reports how its connections end. It dials such a member again
+ * until that works, so the alarm ends soon after the repair. Pure. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,7 +18,7 @@ enum {
     NODE_REFUSALS_AGAIN_S = 10 /* after a refusal */
 };
 
-/* In words for people: the port, and the interface of the mesh. */
+/* Messages for people. Their arguments are the port and the mesh interface. */
 #define NODE_REFUSED_TEXT                                                                          \
     "its firewall lets no connection in inside the mesh (TCP %d): no VM can be placed there"
 #define NODE_REFUSED_FIX "sudo ufw allow in on %s (or the same in the firewall that it has)"
@@ -33,10 +33,10 @@ struct node_refusals {
     } list[NODE_REFUSALS_MAX];
 };
 
-/* A connection to this member did not come about. */
+/* A connection to this member failed. */
 void node_refusals_add(struct node_refusals *refusals, const struct ppn_node_id *id,
                        struct ppn_instant now);
-/* One did, or the member is not alive. */
+/* A connection succeeded, or the member is not alive. */
 void node_refusals_clear(struct node_refusals *refusals, const struct ppn_node_id *id);
 /* Whether it is certain that this member refuses connections. */
 bool node_refusals_certain(const struct node_refusals *refusals, const struct ppn_node_id *id);

@@ -9,7 +9,7 @@
 
 enum { NODE_RANGE_TEXT = 20 }; /* "198.18.0.0/15" and NUL, with room */
 
-/* "10.64.0.0/10". INVALID if it is no range that a network may have. */
+/* Parses a range such as "10.64.0.0/10". INVALID if a pool may not use it. */
 enum ppn_error node_guest_range_parse(const char *text, struct admission_range *range,
                                       struct ppn_failure *failure) PPN_CHECK;
 void node_guest_range_text(const struct admission_range *range, char text[static NODE_RANGE_TEXT]);

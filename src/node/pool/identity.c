@@ -115,8 +115,7 @@ enum ppn_error node_identity_settle_next(const char *directory,
     return error == PPN_OK ? os_file_remove(path, failure) : error;
 }
 
-/* A key that replaced the present one already, and was cut off before its own file went, is none.
- */
+/* Ignores a next key that equals the present key. An interrupted key change leaves such a file. */
 static enum ppn_error read_next(const char *directory, struct node_identity *identity,
                                 struct ppn_failure *failure)
 {

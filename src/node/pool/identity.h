@@ -19,8 +19,7 @@ struct node_identity {
     uint8_t secret_key[NODE_SECRET_SIZE]; /* libsodium's form */
     uint8_t wg_private[NODE_WG_KEY_SIZE];
     uint8_t wg_public[NODE_WG_KEY_SIZE];
-    bool has_next; /* a WireGuard key that is to replace it: durable, whether the log names it or
-                      not */
+    bool has_next; /* the next WireGuard key is on the disk; the log may not name it yet */
     uint8_t next_private[NODE_WG_KEY_SIZE];
     uint8_t next_public[NODE_WG_KEY_SIZE];
     bool has_admin;
@@ -28,12 +27,12 @@ struct node_identity {
     uint8_t admin_secret[NODE_SECRET_SIZE];
 };
 
-/* Reads the keys in directory/keys, making what a first start lacks. A file of a wrong size, or one
+/* Reads the keys in directory/keys and creates the missing ones. A file of a wrong size, or one
  * that others may read, is refused: PPN_ERROR_CORRUPT, PPN_ERROR_PERMISSION. */
 enum ppn_error node_identity_open(const char *directory, struct node_identity *identity,
                                   struct ppn_failure *failure) PPN_CHECK;
 
-/* The id alone, and nothing is made: NOT_FOUND when there is no key yet. */
+/* Reads only the id and creates nothing. NOT_FOUND: there is no key yet. */
 enum ppn_error node_identity_peek(const char *directory, struct ppn_node_id *id,
                                   struct ppn_failure *failure) PPN_CHECK;
 
@@ -41,16 +40,17 @@ enum ppn_error node_identity_peek(const char *directory, struct ppn_node_id *id,
 enum ppn_error node_identity_found(const char *directory, struct node_identity *identity,
                                    struct ppn_failure *failure) PPN_CHECK;
 
-/* The next WireGuard key, written to the disk; and that key in the place of the present one, which
- * is gone then. Any thread; identities are not touched: read the file with node_identity_open, or
- * set the fields. */
+/* The first function writes the next WireGuard key to the disk. The second replaces the present key
+ * with it. Both may run in any thread, because they change no struct node_identity. Afterwards call
+ * node_identity_open, or set the fields. */
 enum ppn_error node_identity_write_next(const char *directory,
                                         const uint8_t key[static NODE_WG_KEY_SIZE],
                                         struct ppn_failure *failure) PPN_CHECK;
 enum ppn_error node_identity_settle_next(const char *directory,
                                          const uint8_t key[static NODE_WG_KEY_SIZE],
                                          struct ppn_failure *failure) PPN_CHECK;
-/* Fields of the next key from its private half, and its move into the place of the present one. */
+/* The same two steps in memory: set the next key from its private half, and make it the present
+ * key. */
 void node_identity_set_next(struct node_identity *identity,
                             const uint8_t key[static NODE_WG_KEY_SIZE]);
 void node_identity_use_next(struct node_identity *identity);

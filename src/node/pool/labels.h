@@ -10,15 +10,15 @@
 struct node_pool;
 struct wire_settings;
 
-/* Lays `given` over the profile's labels: a given key replaces the machine's own; where all do not
- * fit (PPN_LABELS_MAX) the machine's last own ones go. */
+/* Adds `given` to the labels of the profile. A given label replaces an own label with the same key.
+ * Beyond PPN_LABELS_MAX, the last own labels are dropped. */
 void node_labels_lay(struct ppn_profile *profile, const struct admission_labels *given);
 
-/* Those of this member's admission; none for a stranger. */
+/* The labels in this member's admission; none if it is not a member. */
 void node_labels_given(const struct node_pool *pool, const struct ppn_node_id *id,
                        struct admission_labels *given);
 
-/* Both of the above: what a member counts as. */
+/* Both of the above: adds the member's labels from the log to its profile. */
 void node_labels_of(const struct node_pool *pool, const struct ppn_node_id *id,
                     struct ppn_profile *profile);
 

@@ -8,7 +8,7 @@
 
 struct node_pool;
 
-/* Anew, from the log. */
+/* Reads the list again from the log. */
 void node_loans_read(struct node_pool *pool);
 void node_loans_free(struct node_pool *pool);
 

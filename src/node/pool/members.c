@@ -56,7 +56,7 @@ bool node_member_by_address(const struct node_pool *pool, const uint8_t address[
                             struct ppn_node_id *id)
 {
     const struct admission_member *member = admission_member_by_address(pool->log, address);
-    /* Only the node itself speaks for the node: the rest of its /96 are its VMs. */
+    /* Only the exact address identifies the node; other addresses of its /96 do not. */
     if (member == NULL || memcmp(member->address, address, sizeof(member->address)) != 0)
         return false;
     *id = member->id;
@@ -167,7 +167,7 @@ bool node_member_may_hear(const struct node_pool *pool, const struct ppn_node_id
             member.state == GOSSIP_SUSPECT);
 }
 
-/* Whether the log ever let another machine in, which may be out by now. */
+/* Whether the log ever admitted another machine, even one that was removed later. */
 static bool had_company(const struct node_pool *pool)
 {
     for (uint32_t i = 0; i < admission_entry_count(pool->log); i++) {
@@ -205,7 +205,7 @@ bool node_device_next(const struct node_pool *pool, uint32_t *cursor, struct nod
         device->node = state.device.node;
         memcpy(device->wg_key, state.device.wg_key, sizeof(device->wg_key));
         admission_device_addresses(pool->log, &state.device, device->guests4, device->guests6);
-        /* Another machine took the place of that one, and has its addresses. */
+        /* A device has no addresses if another machine replaced its member. */
         if (!ppn_address_is_zero(device->guests6))
             return true;
     }

@@ -190,7 +190,7 @@ static enum ppn_error parse_relay_tcp(const char *value, struct node_options *op
                     "relay-tcp: '%s' is neither a port from 1 to 65535 nor off", value);
 }
 
-/* The first port is for asking, at least one more for mailboxes. */
+/* The first port is for requests to the relay. At least one more is needed for mailboxes. */
 static enum ppn_error parse_relay_ports(const char *value, struct node_options *options,
                                         struct ppn_failure *failure)
 {
@@ -470,7 +470,7 @@ static void set_defaults(struct node_options *options)
     options->relay_rate_bytes = UINT64_C(32) << 20;
 }
 
-/* The first of these words on the command line replaces what the file says of joining. */
+/* Any of these options on the command line replaces all of them in the file. */
 static bool is_first_start(const char *key)
 {
     return strcmp(key, "found") == 0 || strcmp(key, "seed") == 0 || strcmp(key, "token") == 0;
@@ -483,7 +483,8 @@ static void forget_first_start(struct node_options *options)
     options->seed_count = 0;
 }
 
-/* What is given on the command line replaces what the file says, lists as a whole. */
+/* An option on the command line replaces the same option in the file. A list is replaced as a
+ * whole. */
 static enum ppn_error read_arguments(int argc, char **argv, struct node_options *options,
                                      struct ppn_failure *failure)
 {

@@ -34,8 +34,7 @@ struct node_options {
     uint32_t seed_count;
     uint32_t recovery_count; /* with found: public keys that may name new roots one day */
     uint8_t recovery[NODE_RECOVERY_KEYS_MAX][NODE_PUBLIC_KEY_SIZE];
-    bool admin_elsewhere; /* with found, on a machine of somebody else: admin_key decides, and its
-                             secret half is not here */
+    bool admin_elsewhere; /* with found, on a rented machine: the secret of admin_key is not here */
     uint8_t admin_key[NODE_PUBLIC_KEY_SIZE];
     struct admission_range guests; /* with found: addresses for all VMs; bits 0: the usual ones */
     struct node_host seeds[PPN_SEEDS_MAX];
@@ -55,11 +54,11 @@ struct node_options {
     uint16_t relay_port;           /* of ppn-relay; its mailboxes are at the ports after it */
     uint16_t relay_port_last;      /* of its mailboxes */
     uint16_t relay_tcp_port;       /* of the bridge beside it; 0: none */
-    uint64_t relay_rate_bytes;     /* a second, of what one node sends through; 0: no limit */
+    uint64_t relay_rate_bytes;     /* bytes per second that one node may send; 0: no limit */
     uint64_t memory_reserve_bytes; /* kept for the machine itself; 0: the default rule of host */
     enum ppn_log_level log_level;
-    char config[NODE_PATH_MAX + 1]; /* that was read; "": none, or a pipe or device */
-    bool found_in_file;             /* `found` stands there: it founds once (founded.h) */
+    char config[NODE_PATH_MAX + 1]; /* the file that was read; "": none, or a pipe or device */
+    bool found_in_file; /* `found` comes from the file: it works only once (founded.h) */
     bool check_config;
     bool guard_ports, free_ports; /* ports.h */
     bool rejoin;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What every part of ppn-node needs and may read: this machine's options, keys and store, who is a
- * member of the pool, who is alive, and what each member says of itself. It knows no other part of
- * the daemon. Who writes a field stands beside it; everybody else only reads. */
+/* State that every part of ppn-node may read: the options, keys and store of this machine, the
+ * members, their liveness, and their profiles and loads. It depends on no other part of the daemon.
+ * A comment beside a field names its writer; all other code only reads it. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -33,12 +33,12 @@ enum node_phase {
     NODE_REVOKED /* no member any more */
 };
 
-/* News that any part may have. node.c says who hears them; a part does not know who does. */
+/* Any part may report these changes. node.c decides who receives them. */
 struct node_news {
     void *context;
-    /* Something that this node says of itself changed. */
+    /* The profile or load of this node changed. */
     void (*self)(void *context);
-    /* Something changed that an alarm may tell of. */
+    /* An alarm may have begun or ended. */
     void (*alarms)(void *context);
 };
 
@@ -53,15 +53,15 @@ struct node_pool {
     int exit_code;
     bool stopping;
 
-    struct node_identity identity;       /* by rekey.c, too */
+    struct node_identity identity;       /* rekey.c writes it, too */
     struct wire_settings settings;       /* settings.h */
-    uint32_t settings_saving;            /* on their way to the disk */
-    char name[PPN_NAME_MAX + 1];         /* as admitted; before that as asked for */
+    uint32_t settings_saving;            /* writes that have not finished */
+    char name[PPN_NAME_MAX + 1];         /* the admitted name; until then the requested one */
     char network_name[PPN_NAME_MAX + 1]; /* "" before the first join */
     struct ppn_hash network;             /* zero before the first join */
     uint8_t mesh_address[16];            /* zero before membership */
     enum node_phase phase;
-    char problem[PPN_FAILURE_TEXT_MAX]; /* what a person should look at, or "" */
+    char problem[PPN_FAILURE_TEXT_MAX]; /* a problem to show to people, or "" */
 
     const struct admission *log;  /* who is a member */
     bool log_latest;              /* node_log_latest */
@@ -83,13 +83,13 @@ void node_tell_alarms(const struct node_pool *pool);
 #define NODE_DISK_COPY                                                                             \
     "copy all of its state directory (usually /var/lib/ppn) now, " NODE_DISK_COPY_TO
 
-/* While store_disk_error() says so. */
+/* Shown while store_disk_error() returns an error. */
 #define NODE_DISK_PROBLEM                                                                          \
     "the disk of this machine cannot be written: " NODE_DISK_COPY ". sudo dmesg shows the cause"
 
-/* Ends the daemon with this exit code once the present callbacks returned. */
+/* Logs the text and ends the daemon with exit code 1 after the running callbacks return. */
 void node_fatal(struct node_pool *pool, const char *event, const char *text);
-/* The same, because the store could not write `what`, without which it cannot go on. */
+/* The same, when the store could not write `what` and the daemon needs it. */
 void node_fatal_unwritten(struct node_pool *pool, const char *event, const char *what);
 
 /* ---- who is a member, as the log says ---- */
@@ -99,7 +99,7 @@ struct node_member {
     const char *name; /* lives until the next change of the log */
     uint8_t address[16];
     uint8_t guests4[16]; /* the first of the 256 IPv4 addresses for its VMs; zero: it has none */
-    uint8_t guests6[16]; /* and of a /96 */
+    uint8_t guests6[16]; /* the first address of its /96 for VMs */
     uint32_t rights;     /* PPN_RIGHT_* */
     int64_t lease_until_unix_ms; /* 0: for ever */
 };
@@ -112,54 +112,56 @@ bool node_member_by_id(const struct node_pool *pool, const struct ppn_node_id *i
                        struct node_member *member);
 bool node_member_by_name(const struct node_pool *pool, const char *name,
                          struct node_member *member);
-/* The admitted name, or the short fingerprint of an id that is none. */
+/* The name of the member, or the short fingerprint if the id is not a member. */
 const char *node_member_name(const struct node_pool *pool, const struct ppn_node_id *id,
                              char scratch[static PPN_FINGERPRINT_TEXT]);
 /* Whether it is `id`, or the same machine with another identity (ppn admit --replaces). */
 bool node_member_was(const struct node_pool *pool, const struct ppn_node_id *member,
                      const struct ppn_node_id *id);
-/* The member that has this identity, or had it before. False: that machine is out. */
+/* The member that has this identity, or had it before. False: that machine is not a member any
+ * more. */
 bool node_member_now(const struct node_pool *pool, const struct ppn_node_id *id,
                      struct node_member *member);
 /* Whether it is a member with the right `operate`. */
 bool node_member_operates(const struct node_pool *pool, const struct ppn_node_id *id);
 /* What this node may do; 0 while it is no member. */
 uint32_t node_rights(const struct node_pool *pool);
-/* What to do when this node is the only member that its network ever had, although it was told where
- * to join: founded by mistake, and then put right in the configuration, which a member does not look
- * at. Else NULL, also for the last machine of a pool whose others were revoked. */
+/* Returns advice if this node founded its own pool by mistake: the pool never had another member,
+ * but the configuration says where to join. A member ignores that setting. Otherwise returns NULL,
+ * also if all other members were revoked. */
 const char *node_alone(const struct node_pool *pool);
-/* Where the addresses of all members' VMs are: the first of an IPv4 range, the length of its prefix,
- * and the first of a /48. */
+/* The address ranges of all VMs: the first IPv4 address, its prefix length, and the first address
+ * of the IPv6 /48. */
 void node_guest_ranges(const struct node_pool *pool, uint8_t range4[static 16],
                        uint8_t *range4_bits, uint8_t network6[static 16]);
 /* All members: start with *cursor = 0; false at the end. */
 bool node_member_next(const struct node_pool *pool, uint32_t *cursor, struct node_member *member);
 
-/* A phone or laptop of people, without PPN. It is no member. */
+/* A phone or laptop without PPN. It is not a member. */
 struct node_device {
     struct ppn_node_id id;            /* of its entry in the log */
     struct ppn_node_id node;          /* the member where its tunnel ends */
     uint8_t wg_key[PPN_ID_SIZE];      /* public */
     uint8_t guests4[16], guests6[16]; /* its addresses, among that member's guests; zero: none */
 };
-/* All devices that count and have addresses: like node_member_next. */
+/* Iterates over the valid devices that have addresses, like node_member_next. */
 bool node_device_next(const struct node_pool *pool, uint32_t *cursor, struct node_device *device);
 
-/* ---- who is alive, and what each says of itself ---- */
+/* ---- liveness, profiles and loads ---- */
 
 /* NOT_FOUND: no member, or there is no mesh. */
 enum ppn_error node_gossip_member(const struct node_pool *pool, const struct ppn_node_id *id,
                                   struct gossip_member *member) PPN_CHECK;
-/* Decoded bodies of a member; false where it never said one. */
+/* Decode the profile or load of a member. False: it never sent one. */
 bool node_member_profile(const struct gossip_member *member, struct ppn_profile *profile);
 bool node_member_load(const struct gossip_member *member, struct ppn_load *load);
-/* What a member says of itself; for this node what it would say now. */
+/* The profile that a member sent; for this node, the present profile. */
 bool node_profile_by_id(const struct node_pool *pool, const struct ppn_node_id *id,
                         struct ppn_profile *profile);
 /* True when work may be sent there now. */
 bool node_member_alive(const struct node_pool *pool, const struct ppn_node_id *id);
-/* Whether this node runs long enough to know who is there. */
+/* Whether this node has run long enough to know which members are alive. */
 bool node_settled(const struct node_pool *pool);
-/* True unless it is lost, dead or left: news is for suspects and for those not heard yet, too. */
+/* True unless the member is unreachable, dead or has left. Suspects and members that were not heard
+ * yet also get news. */
 bool node_member_may_hear(const struct node_pool *pool, const struct ppn_node_id *id);

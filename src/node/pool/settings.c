@@ -60,7 +60,8 @@ struct saving {
     void *context;
 };
 
-/* Each row holds all settings, so one that is still on its way brings an earlier change with it. */
+/* Undoes a failed change, unless another write is pending. Each write holds all settings, so that
+ * write includes this change. */
 static void take_back(struct node_pool *pool)
 {
     struct wire_settings stored;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What this node must know to start again without any option: node->settings, one row in the store.
- */
+/* The settings that let this node restart without options. They are one row in the store. */
 
 #include "base/error.h"
 #include "store/store.h"
@@ -10,19 +9,18 @@
 
 struct node_pool;
 
-/* Start-up: reads the row into node->settings, zero when there is none yet. */
+/* Reads the row into pool->settings at start-up. They are zero if there is no row yet. */
 enum ppn_error node_settings_load(struct node_pool *pool, struct ppn_failure *failure) PPN_CHECK;
 
-/* This node's name: of the options, else of the settings, else of the host. It is in the settings
- * from then on. */
+/* Takes the node's name from the options, else from the settings, else from the host name. Puts it
+ * into the settings. */
 void node_settings_choose_name(struct node_pool *pool);
 
-/* Writes node->settings. done may be NULL; otherwise it hears when they are on the disk, or why
- * not: then labels and cordon in node->settings are again those on the disk. Whatever else failed
- * to be written the daemon goes on with. */
+/* Writes pool->settings and calls done (may be NULL) with the result. If the write fails, labels
+ * and cordon return to their values on the disk. All other fields keep their new values. */
 void node_settings_save(struct node_pool *pool, store_done_fn *done, void *context);
 
-/* The same of any store, waited for: start-up only. */
+/* Blocking access to the settings of any store, for start-up. */
 enum ppn_error node_settings_read(struct store *store, struct wire_settings *settings,
                                   struct ppn_failure *failure) PPN_CHECK;
 enum ppn_error node_settings_write(struct store *store, const struct wire_settings *settings,

@@ -54,7 +54,7 @@ bool node_publication_counts(const struct node_pool *pool,
              (signer.rights & PPN_RIGHT_OPERATE) != 0));
 }
 
-/* An own machine that is alive and in that LAN. */
+/* Whether the member is alive, in that LAN, and not rented. */
 static bool can_answer(const struct node_pool *pool, const struct ppn_publication *publication,
                        const struct node_member *member, const struct ppn_profile *host)
 {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Which member answers at a published port. Each decides for itself: whoever signed it must have the
- * right `operate`, or be that very member. A node that runs a VM can therefore open no port
- * elsewhere. */
+/* Decides which member answers at a published port. Each member checks for itself that the signer
+ * has the right `operate` or is the answering member. So the node that runs a VM cannot open a port
+ * on another machine. */
 
 #include <stdbool.h>
 
@@ -20,7 +20,7 @@ bool node_publication_sound(const struct ppn_publication *publication);
 bool node_publication_concerns(const struct node_pool *pool,
                                const struct ppn_publication *publication,
                                const struct ppn_node_id *member);
-/* Whether `node` may answer for whoever signed it. */
+/* Whether the signer may make `node` answer. */
 bool node_publication_counts(const struct node_pool *pool,
                              const struct ppn_publication *publication,
                              const struct ppn_node_id *node);

@@ -17,7 +17,7 @@ enum {
 
 _Static_assert(PPN_ASSIGNMENT_SIGNATURE == crypto_sign_BYTES, "an Ed25519 signature");
 
-/* Names have no zero byte, so one ends the VM's name. */
+/* A zero byte ends the VM's name; names contain none. */
 static struct ppn_slice transcript(const struct node_assignment_about *about,
                                    const struct ppn_vm_assignment *assignment,
                                    uint8_t to[static TRANSCRIPT_MAX])

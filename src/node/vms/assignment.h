@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The signature of a VM's owner (struct ppn_vm_assignment): who asked for it, in which group, and
- * which node he asked to run it. Members list their VMs themselves; a VM without a good assignment
- * is not believed, so nobody can answer for a VM that another node runs, take its name, or say that
- * it is in another group. Pure. */
+/* The signature of a VM's owner (struct ppn_vm_assignment): it names the owner, the group and the
+ * node that is to run the VM. Members list their VMs themselves; a VM without a valid assignment is
+ * ignored. So nobody can answer for a VM that another node runs, take its name, or say that it is
+ * in another group. Pure. */
 
 #include <stdbool.h>
 #include <stdint.h>

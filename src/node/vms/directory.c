@@ -13,28 +13,28 @@
 enum {
     LIST_PATIENCE_S = 10,
     LIST_RETRY_S = 5,
-    /* For each assignment that was checked: a member cannot keep the loop busy. */
+    /* A pause per checked assignment, so that a member cannot keep the loop busy. */
     CHECK_PAUSE_MS = 10
 };
 
-/* What one member said of its VMs; kept in memory because every `ppn ps` reads it. */
+/* The VM list of one member. It is kept in memory because every `ppn ps` reads it. */
 struct list {
     struct node_directory *directory;
     struct list *next;
     struct ppn_node_id id;
     uint64_t digest;
-    uint64_t wanted;                /* the digest that was last said to be the present one */
-    uint64_t asked;                 /* the one that the open exchange is about */
+    uint64_t wanted;                /* the digest that the member announced last */
+    uint64_t asked;                 /* the digest that the open exchange asks for */
     bool newer;                     /* it has a format that this program does not know */
     char doubted[PPN_NAME_MAX + 1]; /* see node_directory_doubted */
-    bool unassigned;                /* nobody asked it to run that VM; else another lists it, too */
+    bool unassigned; /* the doubted VM has no assignment; false: another node lists it */
     uint32_t count;
     struct ppn_vm_info *infos;
     uint32_t publication_count;
     struct ppn_publication *publications;
     struct node_exchange exchange; /* the list was asked for */
     struct node_directory_wait *waiting;
-    struct ppn_instant quiet; /* it is asked for then at the earliest */
+    struct ppn_instant quiet; /* the earliest time for the next request */
     struct os_timer later;
 };
 
@@ -68,8 +68,8 @@ static struct node_vm heard(const struct list *list, const struct ppn_vm_info *i
     return vm;
 }
 
-/* Replaces a member's list and tells what differs. infos is taken over; NULL: the member is
- * gone, and nobody knows what became of its disks. */
+/* Replaces a member's list and reports the changes. infos is taken over; NULL: the member is gone,
+ * and the state of its disks is unknown. */
 static void replace(struct list *list, uint64_t digest, struct ppn_vm_info *infos, uint32_t count)
 {
     const struct node_directory_hooks *hooks = &list->directory->hooks;
@@ -96,7 +96,7 @@ static void replace(struct list *list, uint64_t digest, struct ppn_vm_info *info
     free(before);
 }
 
-/* What `node`, which lists the VM as `info`, says of that. */
+/* Compares `vm` with `info`, which `node` lists. */
 static enum node_vm_witness hear(const struct node_pool *pool, const struct node_vm *vm,
                                  const struct ppn_vm_info *info, const struct ppn_node_id *node)
 {
@@ -122,7 +122,7 @@ static bool is_contested(const struct node_directory *directory, const struct no
     return witness == NODE_VM_CONTRADICTS;
 }
 
-/* Keeps the VMs that somebody asked this member to run. What was believed before is not checked
+/* Keeps the VMs with a valid assignment for this member. Known assignments are not checked
  * again. */
 static uint32_t believe(struct list *list, struct ppn_vm_info *infos, uint32_t count)
 {
@@ -182,7 +182,7 @@ static bool is_known(const struct list *list, const struct ppn_publication *publ
     return false;
 }
 
-/* Keeps those that somebody signed. */
+/* Keeps the publications with a valid signature. */
 static void take_publications(struct list *list, struct ppn_publications *publications)
 {
     const struct node_directory *directory = list->directory;
@@ -252,8 +252,8 @@ void node_vm_each(const struct node_directory *directory, node_vm_fn *fn, void *
     }
 }
 
-/* Whether its VM runs there, by its addresses. Else each member that ever saw a publication could go
- * on listing it after it was closed. */
+/* Whether the addresses show that the VM runs on this member. Without this check, any member that
+ * saw a publication could keep listing it after it was closed. */
 static bool is_own(const struct node_pool *pool, const struct node_member *member,
                    const struct ppn_publication *publication)
 {
@@ -323,7 +323,8 @@ static enum ppn_error ask(struct list *list, uint64_t digest)
                               ppn_seconds(LIST_PATIENCE_S), &frame);
 }
 
-/* A member says its digest again only when its load changes, perhaps in hours. */
+/* Retries by timer, because a member announces its digest again only when its load changes. That
+ * may take hours. */
 static void ask_again(struct list *list)
 {
     struct os_loop *loop = list->directory->pool->loop;

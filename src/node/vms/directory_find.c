@@ -5,11 +5,11 @@
 
 struct search {
     const struct node_directory *directory;
-    const struct ppn_request_id *id; /* or */
+    const struct ppn_request_id *id; /* search by id, or else by name */
     const char *name;
     bool trash;
     const struct ppn_node_id *on;    /* this node alone; NULL: any */
-    const struct ppn_node_id *asker; /* only what this member may handle here; NULL: all */
+    const struct ppn_node_id *asker; /* only VMs that this member may handle here; NULL: all */
     struct node_vm *found;
     struct node_vm_choice choice;
 };

@@ -21,11 +21,11 @@
 
 enum {
     RESTART_FIRST_MS = 200,
-    RESTART_MAX_S = 30, /* so long after its installation it runs */
+    RESTART_MAX_S = 30, /* haproxy starts at most this long after it is installed */
     SETTLED_MS = 1000,
     CHANGE_MS = 200,
-    /* One that was replaced lives as long as its connections do. A member can change its list each
-     * second. */
+    /* Limits the old haproxy processes. Each lives until its connections end, and a member can
+     * change its list every second. */
     OLD_MAX = 8,
     PATH_TEXT = NODE_PATH_MAX + 32
 };
@@ -41,7 +41,7 @@ struct node_domains {
     pid_t old[OLD_MAX]; /* each haproxy that was started; the last one may be the running one */
     uint32_t old_count;
     struct ppn_instant due;     /* a change waits until then; PPN_NEVER: none does */
-    struct ppn_instant settled; /* no change before */
+    struct ppn_instant settled; /* the earliest time for the next change */
     struct ppn_mends changes;
     char problem[PPN_FAILURE_TEXT_MAX];
 };
@@ -68,7 +68,7 @@ static enum ppn_error open_port(uint16_t port, int *fd, struct ppn_failure *fail
     return *fd >= 0 ? PPN_OK : os_listen_tcp(&any, NULL, false, fd, failure);
 }
 
-/* True when ppn-bridge leaves port 443 just now. */
+/* True if this call made ppn-bridge release port 443. */
 static bool move_bridge(struct node_domains *domains, bool away)
 {
     if (domains->bridge_away == away)
@@ -78,8 +78,8 @@ static bool move_bridge(struct node_domains *domains, bool away)
     return away;
 }
 
-/* It takes the place of a running one, and ends all old ones with their connections when they are too
- * many. */
+/* Starts a haproxy that replaces the running one. If there are too many old ones, it ends them all,
+ * with their connections. */
 static void run(struct node_domains *domains)
 {
     char pids[OLD_MAX][16];
@@ -133,7 +133,7 @@ static void start(void *context)
         run(domains);
         return;
     } else {
-        close_ports(domains); /* port 80 may be that of the same program */
+        close_ports(domains); /* the program at port 443 may need port 80, too */
     }
     os_supervisor_restart(&domains->proxy, failure.text);
 }
@@ -148,8 +148,8 @@ static void on_end(void *context, const char *cause, struct ppn_duration wait)
     node_tell_alarms(domains->pool);
 }
 
-/* Changes come in groups, and the last haproxy first takes its predecessor's place. A member that
- * changes its list all the time does not hold back the changes of others. */
+/* Waits briefly, because changes come in bursts and the last haproxy needs time to take over. A new
+ * change never moves the deadline back, so one member cannot delay the changes of others. */
 static void apply_soon(struct node_domains *domains)
 {
     struct ppn_instant soon = ppn_after(os_now(domains->pool->loop), ppn_ms(CHANGE_MS));

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Published domains that this machine serves: one haproxy at its ports 443 and 80. It sends each
- * connection to a VM by the name in the TLS greeting, without opening it, and plain HTTP by the Host
- * line. It runs only while there is such a domain, as a user without rights, which gets the open
- * ports from here. So a new haproxy replaces the old one without a gap, and the old one ends with its
- * last connection.
+/* Serves published domains with one haproxy at ports 443 and 80. haproxy chooses the VM by the name
+ * in the TLS handshake, without decrypting, or by the Host header of plain HTTP. It runs only while
+ * there is a domain, as an unprivileged user. This flow opens the ports and passes them on, so a
+ * new haproxy replaces the old one without a gap. The old one ends with its last connection.
  *
- * Where the relay has port 443 for networks without UDP, ppn-bridge leaves it: it gets from haproxy
- * what has no published name. */
+ * If ppn-bridge uses port 443 for networks without UDP, it gives the port to haproxy. haproxy then
+ * passes it all connections without a published name. */
 
 #include "base/error.h"
 #include "node/vms/domains_text.h"
@@ -38,5 +37,5 @@ void node_domains_serve(struct node_domains *domains, const struct node_domain *
 /* Whether this machine can serve domains, else why not and what to do. */
 enum ppn_error node_domains_check(const struct node_domains *domains,
                                   struct ppn_failure *failure) PPN_CHECK;
-/* Why it does not serve those that it should; NULL: it does. NULL is allowed. */
+/* Why the domains are not served; NULL: they are. The argument may be NULL. */
 const char *node_domains_problem(const struct node_domains *domains);

@@ -8,8 +8,8 @@
 #include "base/publication.h"
 #include "os/os_address.h"
 
-/* A connection takes 32 KiB: 64 MiB for all of them. One client may have a quarter of the places; with
- * IPv6 it has a whole /64 of addresses. */
+/* A connection takes 32 KiB: 64 MiB for all of them. One client may have a quarter of the
+ * connections. With IPv6, a whole /64 counts as one client. */
 static const char head[] = "global\n"
                            "  maxconn 2000\n"
                            "  hard-stop-after 24h\n"
@@ -67,7 +67,7 @@ char *node_domains_text(const struct node_domain *domains, uint32_t count, const
     if (bridge != NULL)
         (void)fputs("  default_backend bridge\n", out);
     begin(out, "http", "http", NODE_DOMAINS_HTTP_FD);
-    /* One connection would be a hundred, each with its own memory. */
+    /* With HTTP/2, one connection could carry a hundred streams, each with its own memory. */
     (void)fputs("  option disable-h2-upgrade\n", out);
     for (uint32_t i = 0; i < count; i++)
         (void)fprintf(out, "  use_backend http-%s if { req.hdr(host),field(1,:) -i %s }\n",

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Who reaches the VMs of this node that are in a named group: the other VMs of that group. Their
- * addresses and groups are those of everybody's VM lists; the rules are made in vm_nic.h. */
+/* Finds, for each VM of this node in a named group, the other VMs of that group. Addresses and
+ * groups come from the VM lists of all members. vm_nic.h makes the firewall rules. */
 
 #include "base/error.h"
 #include "node/pool/pool.h"
@@ -24,5 +24,6 @@ void node_groups_close(struct node_groups *groups);
 /* A list of VMs or the rights of a member changed. Looked at in the next turn of the loop. NULL is
  * allowed. */
 void node_groups_changed(struct node_groups *groups);
-/* The same at once: this node is a member now, and its first rules must cut no VM off. */
+/* The same, at once. Call it when this node becomes a member, so that its first rules disconnect no
+ * VM. */
 void node_groups_match(struct node_groups *groups);

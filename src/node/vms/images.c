@@ -34,7 +34,7 @@ struct fetch {
     struct os_closure end;
     struct ppn_failure failure;
     bool over;
-    bool keep; /* what came, should it fail */
+    bool keep; /* keep the received part after a failure */
     uint32_t caller_count;
     struct node_fetch_caller callers[FETCH_CALLERS_MAX];
     struct chunk chunks[IMAGE_WINDOW];
@@ -231,7 +231,7 @@ static void ask(struct fetch *fetch, const struct image_fetch_update *update)
             return;
         break;
     }
-    /* Not asked: the core's own deadline passes the peer over. */
+    /* If the request was not sent, the core skips this peer after its timeout. */
 }
 
 static void on_verified(void *context, const struct image *image, const struct ppn_failure *failure)
@@ -298,7 +298,7 @@ static bool has_tag(const struct ppn_profile *profile, const struct ppn_hash *ha
     return false;
 }
 
-/* Those that say they have it first; then the one who asked for the VM, who may have got it only
+/* First the members that announce the image. Then the origin, which may have got it only just
  * now. */
 static void choose_peers(struct node_images *images, const struct ppn_hash *hash,
                          const struct ppn_node_id *from, struct image_fetch_config *config)
@@ -341,7 +341,7 @@ static struct fetch *start_fetch(struct node_images *images, const struct ppn_ha
         return NULL;
     while (slot < NODE_FETCHES_MAX && images->fetches[slot] != NULL)
         slot++;
-    /* Room for this one. */
+    /* Make room for this image. */
     image_store_tidy(images->store, images->hooks.is_used, images->hooks.context);
     fetch->images = images;
     fetch->hash = *hash;
@@ -408,7 +408,7 @@ void node_images_fetch_cancel(struct node_images *images, void *context)
     }
 }
 
-/* ---- what a name means ---- */
+/* ---- resolving a name ---- */
 
 struct resolving {
     struct node_images *images;
@@ -416,11 +416,11 @@ struct resolving {
     node_image_found_fn *found;
     void *context;
     bool hit, ambiguous;
-    bool unheeded; /* somebody has one of that name whose names do not count */
+    bool unheeded; /* a member without `operate` has an image of that name */
     struct node_image_found image;
 };
 
-/* Whoever may not handle the pool's VMs may not say what they boot either. */
+/* Ignores members without `operate`: they must not decide which image a VM boots. */
 static void resolve_each(void *context, const struct node_image_found *image)
 {
     struct resolving *resolving = context;

@@ -17,7 +17,7 @@ enum { NODE_FETCHES_MAX = 4 };
 
 struct node_images_hooks {
     void *context;
-    /* Whether a VM of this node rests on it. */
+    /* Whether a VM of this node uses it as its base image. */
     bool (*is_used)(void *context, const struct ppn_hash *image);
 };
 
@@ -46,16 +46,16 @@ struct node_fetch_caller {
     void *context;
     void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
     void (*done)(void *context, const struct ppn_failure *failure);
-    bool keep; /* should it fail, what came stays for a day and a later try: a person wants it */
+    bool keep; /* after a failure, keep the received part for a day, for another try */
 };
 void node_images_fetch(struct node_images *images, const struct ppn_hash *hash, uint64_t file_bytes,
                        const struct ppn_node_id *from, const struct node_fetch_caller *caller);
-/* The caller does not want to hear of it any more; the fetch goes on if others do. */
+/* Removes this caller. The fetch continues if it has other callers. */
 void node_images_fetch_cancel(struct node_images *images, void *context);
 
-/* Which image a name means anywhere in the pool: own store first, then the lists of members with
- * the right `operate` (asked over the mesh). found comes once, maybe from inside the call: failure
- * NULL and the image, or why not. */
+/* Resolves an image name: first in the own store, then in the lists of members with the right
+ * `operate` (asked over the mesh). `found` is called once, perhaps from inside the call, with the
+ * image or with a failure. */
 typedef void node_image_found_fn(void *context, const struct node_image_found *image,
                                  const struct ppn_failure *failure);
 void node_images_resolve(struct node_images *images, const char *name, node_image_found_fn *found,

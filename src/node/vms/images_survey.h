@@ -13,7 +13,7 @@ struct node_image_found {
     struct ppn_hash hash;
     uint64_t file_bytes, virtual_bytes;
     char name[PPN_NAME_MAX + 1];
-    struct ppn_node_id holder; /* one of them; zero: here */
+    struct ppn_node_id holder; /* one member that has it; zero: this node */
 };
 
 /* `each` comes for every image of every list, `end` once, both maybe from inside the call. */

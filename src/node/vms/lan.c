@@ -19,7 +19,7 @@ bool node_lan_has(const struct node_lan *lan, const uint8_t address[static 16])
            (number(address) ^ number(lan->address)) >> (32 - lan->bits) == 0;
 }
 
-/* The address of the router, as others see it; NULL: not known, or there is none between. */
+/* The public address of the router. NULL: unknown, or there is no NAT. */
 static const uint8_t *outside(const struct node_lan *lan, const struct ppn_profile *profile)
 {
     for (uint32_t i = 0; i < profile->candidate_count; i++) {

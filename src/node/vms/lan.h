@@ -17,12 +17,12 @@ struct node_lan {
 };
 
 bool node_lan_has(const struct node_lan *lan, const uint8_t address[static 16]);
-/* Whether a machine has an address in the LAN of `host`. Many homes have the same prefix: two
- * machines that the internet sees at different addresses are in two of them. */
+/* Whether a machine has an address in the LAN of `host`. Many homes have the same prefix, so two
+ * machines with different public addresses count as being in different LANs. */
 bool node_lan_in(const struct node_lan *lan, const struct ppn_profile *machine,
                  const struct ppn_profile *host);
-/* Of the machines that can answer the one with the lowest number does. */
+/* Among the machines that can answer, the one with the lowest rank answers. */
 uint64_t node_lan_rank(const struct node_lan *lan, const struct ppn_node_id *machine);
-/* The address to try in the turn `tries` for a VM: in the last quarter of the prefix, where routers
- * seldom lend addresses. False: the prefix is too small. */
+/* The address for a VM at try number `tries`. It is in the last quarter of the prefix, which DHCP
+ * servers seldom use. False: the prefix is too small. */
 bool node_lan_choice(struct node_lan *lan, const struct ppn_request_id *vm, uint32_t tries);

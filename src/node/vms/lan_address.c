@@ -12,8 +12,8 @@
 
 enum { TRIES_MAX = 16 };
 
-/* An IPv4 address of this machine in that LAN; without an address in lan: in any, best where the
- * default route leads. */
+/* Finds an IPv4 address of this machine in that LAN. If `lan` has no address, any LAN fits, and
+ * that of the default route is preferred. */
 static bool find_own(const struct node_pool *pool, const struct node_lan *lan,
                      struct os_net_address *found)
 {
@@ -54,7 +54,8 @@ bool node_lan_want(struct node_lan_addresses *held, const struct node_lan *lan)
         return false;
     for (uint32_t i = 0; i < held->count; i++) {
         struct node_lan_held *known = &held->list[i];
-        /* After a change from cable to Wi-Fi it is held anew there, and node_lan_end ends the old. */
+        /* After a change from cable to Wi-Fi, the address gets a new entry. node_lan_end removes
+         * the old one. */
         if (memcmp(known->lan.address, lan->address, sizeof(lan->address)) != 0 ||
             strcmp(known->interface, own.interface) != 0)
             continue;
@@ -102,7 +103,7 @@ bool node_lan_is_taken(const struct node_lan_addresses *held, const uint8_t addr
     return false;
 }
 
-/* ---- a free one ---- */
+/* ---- finding a free address ---- */
 
 static void end(struct node_lan_search *search, const struct ppn_failure *failure)
 {

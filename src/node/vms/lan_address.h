@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Addresses of this machine's LAN for published ports: finding a free one, and answering for those
- * that are this machine's turn (lan.h). */
+/* LAN addresses for published ports. Finds a free address, and answers for the addresses that lan.h
+ * assigns to this machine. */
 
 #include "base/error.h"
 #include "node/vms/lan.h"
@@ -25,16 +25,16 @@ struct node_lan_addresses {
     } list[NODE_LAN_ADDRESSES_MAX];
 };
 
-/* Exactly these are answered for from now on: begin, want each, end. False: this machine has no
- * interface in that LAN. */
+/* Sets the addresses that this machine answers for: call begin, then want for each address, then
+ * end. False: this machine has no interface in that LAN. */
 void node_lan_begin(struct node_lan_addresses *held);
 bool node_lan_want(struct node_lan_addresses *held, const struct node_lan *lan);
 void node_lan_end(struct node_lan_addresses *held);
 /* Whether another device, such as a printer, has this address, so that nobody answers for it here. */
 bool node_lan_is_taken(const struct node_lan_addresses *held, const uint8_t address[static 16]);
 
-/* Looks for an address that nobody has; embedded by its owner. `done` comes once unless it is
- * stopped, failure NULL: lan is set. */
+/* A search for a free address; the caller embeds it. `done` is called once unless the search is
+ * stopped. If failure is NULL, lan holds the result. */
 struct node_lan_search {
     const struct node_pool *pool;
     void *context;

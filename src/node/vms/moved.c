@@ -12,18 +12,18 @@
 
 enum { AGAIN_S = 5 };
 
-/* What this node noticed about a VM here that has addresses of another machine. */
+/* Notes about a local VM that has addresses of another machine. */
 struct notice {
     struct ppn_request_id vm;
     uint32_t attempt;
     bool copied; /* another machine had it while this copy was here, too */
-    bool said;   /* once is enough: if the log does not take it, it never will */
+    bool said;   /* the entry was signed; a second try would not help */
 };
 
 struct node_moved {
     struct node_moved_config config;
     struct os_timer again;
-    uint32_t notice_count; /* of all so far; the oldest make room */
+    uint32_t notice_count; /* total so far; new notices overwrite the oldest */
     struct notice notices[PPN_VMS_MAX];
 };
 
@@ -41,7 +41,7 @@ static struct notice *notice_of(struct node_moved *moved, const struct ppn_vm_in
     return notice;
 }
 
-/* Whether this machine is there and has the VM, or may be. */
+/* Whether that machine may be alive and may have the VM. */
 static bool may_have(const struct node_moved *moved, const struct ppn_node_id *node,
                      const struct ppn_request_id *vm)
 {
@@ -58,8 +58,8 @@ static bool may_have(const struct node_moved *moved, const struct ppn_node_id *n
            !node_directory_lacks(moved->config.directory, &host.id, vm);
 }
 
-/* What the log should say. False: it is right, or does not give this node the VM, or nobody knows whose
- * addresses these are. */
+/* Fills `next` with the entry that the log lacks. False: the log is already right, or it denies
+ * this node the VM, or the home of the addresses is unknown. */
 static bool is_unsaid(const struct node_pool *pool, const struct node_member *self,
                       const struct ppn_vm_info *info, struct admission_vm *said,
                       struct admission_vm *next)
@@ -80,13 +80,13 @@ static bool is_unsaid(const struct node_pool *pool, const struct node_member *se
     return admission_guest_home(pool->log, info->ipv6, &next->home);
 }
 
-/* What all lists say of such a VM. */
+/* The result of searching all lists for such a VM. */
 struct search {
     const struct node_pool *pool;
     const struct ppn_vm_info *info;
     const struct admission_vm *said, *next;
     bool listed;  /* another machine has it, or had it when it was last heard */
-    bool there;   /* and is there */
+    bool there;   /* that machine is alive */
     bool address; /* another VM has its address */
 };
 
@@ -99,7 +99,7 @@ static bool compare(void *context, const struct node_vm *vm)
                           memcmp(vm->info.ipv6, search->info->ipv6, sizeof(vm->info.ipv6)) == 0;
         return true;
     }
-    /* A member that may do little could list any VM. */
+    /* A member without `operate` could list any VM, so not every list counts. */
     bool counts =
         vm->info.state != PPN_VM_TRASHED && !ppn_node_id_equal(&vm->node, &pool->identity.id) &&
         (node_vm_trusted(pool, vm) || node_member_was(pool, &vm->node, &search->next->home) ||
@@ -109,7 +109,7 @@ static bool compare(void *context, const struct node_vm *vm)
     return true;
 }
 
-/* Nobody may lose a VM that runs to a forgotten copy, as soon as its machine is off for a moment. */
+/* A forgotten copy must not take over a running VM when the VM's machine is off for a moment. */
 static bool may_say(struct node_moved *moved, const struct ppn_vm_info *info,
                     const struct admission_vm *said, const struct admission_vm *next)
 {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* VMs that came here with their folder from another machine, which is dead or gave them up. They have
- * addresses of that machine. When such a VM is started, this node says in the log that it has it, so its
- * addresses and name lead here, and the other machine keeps its copy off. */
+/* Handles VMs whose folder was copied from another machine, which is dead or removed them. They
+ * still have addresses of that machine. When such a VM starts, this node records in the log that it
+ * has the VM. Then its addresses and name lead here, and the other machine does not start its
+ * copy. */
 
 #include <stdbool.h>
 
@@ -20,7 +21,7 @@ struct node_moved_config {
     const struct node_own_vms *own_vms;
     const struct node_directory *directory;
     void *context;
-    /* Signs this into the log. False: it cannot now, and is asked again. */
+    /* Signs this entry into the log. False: not possible now; it is called again later. */
     bool (*say)(void *context, const struct admission_vm *vm);
 };
 

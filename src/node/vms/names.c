@@ -21,7 +21,7 @@
 
 enum {
     RESTART_FIRST_MS = 200,
-    RESTART_MAX_S = 30, /* so long after its installation it runs */
+    RESTART_MAX_S = 30, /* dnsmasq starts at most this long after it is installed */
     SETTLED_MS = 1000,  /* a server that runs this long has its port */
     RESOLVECTL_TIMEOUT_S = 10,
     ARGUMENTS_MAX = 4096,
@@ -137,7 +137,7 @@ static void on_old_end(void *context, const struct os_child_result *result)
     start(names);
 }
 
-/* The one of an earlier ppn-node has the port, and perhaps other options. */
+/* Ends the dnsmasq of an earlier ppn-node. It holds the port and may have other options. */
 static bool end_old(struct node_names *names)
 {
     char text[16], path[64];
@@ -173,8 +173,8 @@ static void start(void *context)
     (void)snprintf(folder, sizeof(folder), "--hostsdir=%s", names->folder);
     (void)snprintf(pid_file, sizeof(pid_file), "--pid-file=%s", names->pid_file);
     (void)snprintf(mesh, sizeof(mesh), "--interface=%s", names->pool->options.interface);
-    /* On the addresses of two kinds of interfaces alone, whenever these come. /etc/resolv.conf may name
-     * this server, too: that is noticed. */
+    /* Listens only on taps and on the mesh interface, also if they appear later. dnsmasq detects
+     * the loop if /etc/resolv.conf names this server. */
     const char *argv[] = {"dnsmasq",
                           "--keep-in-foreground",
                           "--conf-file=/dev/null",
@@ -216,9 +216,9 @@ const char *node_names_problem(const struct node_names *names, const char **fix)
 
 /* ---- systemd-resolved ---- */
 
-/* Where it does not run this fails, and ppn doctor says what to do. It keeps the settings over its
- * own restarts. It is told the number of the interface, which is another one in the network
- * namespace of a test: so only the service asks it. */
+/* Fails if systemd-resolved does not run; ppn doctor then gives advice. resolved keeps the settings
+ * across its restarts. Only the systemd service does this: resolved gets an interface index, and an
+ * index from the network namespace of a test would name the wrong interface. */
 void node_names_mesh(struct node_names *names)
 {
     char address[OS_ENDPOINT_TEXT];
@@ -272,7 +272,7 @@ struct node_names *node_names_open(const struct node_pool *pool,
     os_supervisor_init(&names->server, pool->loop, &server);
     os_timer_init(&names->write, pool->loop, write_file, names);
     if (os_process_is_root() && pool->options.mesh != NODE_MESH_PLAIN && set_paths(names)) {
-        node_names_touch(names); /* by then it is known who is a member */
+        node_names_touch(names); /* the members are known when the timer fires */
         start(names);
     }
     return names;

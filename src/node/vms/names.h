@@ -24,10 +24,11 @@ struct node_names *node_names_open(const struct node_pool *pool,
 /* NULL is allowed here and below. */
 void node_names_close(struct node_names *names);
 
-/* A VM, a member, or who is alive changed. */
+/* A VM, a member or the liveness of a member changed. */
 void node_names_touch(struct node_names *names);
-/* There is a new interface of the mesh: systemd-resolved, if it runs, is told to ask for names there. */
+/* Call it when the mesh interface is new. Tells systemd-resolved, if it runs, to resolve names
+ * there. */
 void node_names_mesh(struct node_names *names);
 
-/* Why nothing resolves names, and what to do; NULL: something does. */
+/* Why names are not resolved, and the fix. NULL: no problem. */
 const char *node_names_problem(const struct node_names *names, const char **fix);

@@ -23,7 +23,7 @@ static int compare_vms(const void *a, const void *b)
     return order != 0 ? order : memcmp(&left->word.vm, &right->word.vm, sizeof(left->word.vm));
 }
 
-/* The VM that is meant among these, which have one name; NULL: it is not clear which. */
+/* Chooses among VMs with the same name. NULL: the choice is not clear. */
 static const struct node_named_vm *choose(const struct node_named_vm *vms, uint32_t count)
 {
     struct node_vm_choice choice = {.by_name = true};
@@ -60,7 +60,7 @@ static void write_namesakes(FILE *out, const struct node_named_vm *vms, uint32_t
         for (next = i + 1; next < count && strcmp(vms[next].machine, vms[i].machine) == 0; next++)
             ;
         const struct node_named_vm *here = choose(vms + i, next - i);
-        /* As with ppn ssh: a member that may do little gives no VM a name for all. */
+        /* As with ppn ssh, only the VM of a trusted owner gets the short name VM.ppn. */
         if (here != NULL)
             write_vm(out, here, here == meant && here->word.trusted);
     }

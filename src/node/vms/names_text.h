@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What DNS says of the pool, as a hosts file. NODE.ppn is a machine's address in the mesh,
+/* The DNS names of the pool, as a hosts file. NODE.ppn is a machine's address in the mesh,
  * VM.NODE.ppn the VM of that name there, and VM.ppn the VM that people mean by this name. A machine
- * comes before a VM of the same name. Pure. */
+ * wins over a VM of the same name. Pure. */
 
 #include <stddef.h>
 #include <stdint.h>
@@ -18,8 +18,8 @@ struct node_named_machine {
 
 struct node_named_vm {
     char name[PPN_NAME_MAX + 1];
-    const char *machine;        /* the name of the one that runs it */
-    uint8_t ipv4[16], ipv6[16]; /* zero: none. A VM without addresses holds its name all the same */
+    const char *machine;        /* the name of the machine that runs it */
+    uint8_t ipv4[16], ipv6[16]; /* zero: none. A VM without addresses still reserves its name */
     struct node_vm_word word;
 };
 

@@ -40,8 +40,8 @@ uint64_t node_own_vms_digest(const struct node_own_vms *own)
 
 /* ---- the list ---- */
 
-/* A VM that came with a disk, or with this machine's old identity, has no assignment that is good
- * here: it belongs to this node from now on. Its attempt stays, so that the log can say who has it. */
+/* A VM that came with a disk, or with this machine's old identity, has no valid assignment here. It
+ * belongs to this node from now on. Its attempt stays, so that the log can say who has it. */
 void node_own_vms_settle(struct node_own_vms *own)
 {
     static struct ppn_vm_info infos[PPN_VMS_MAX];
@@ -54,8 +54,8 @@ void node_own_vms_settle(struct node_own_vms *own)
     }
 }
 
-/* A VM may have come from another machine with its addresses. And two halves of a pool can each admit
- * a machine and give both the same IPv4 addresses, until they meet. */
+/* Hides addresses that the VM does not own. It may have brought them from another machine. Or two
+ * halves of a partitioned pool gave the same IPv4 block to two machines. */
 static void forget_lost_address(const struct node_pool *pool, struct ppn_vm_info *info)
 {
     const struct ppn_vm_info had = *info;
@@ -126,8 +126,8 @@ void node_own_vms_tell(const struct node_own_vms *own, const struct ppn_node_id 
         ppn_log(PPN_LOG_DEBUG, "vm-rights-untold", "count=1");
 }
 
-/* People look at the list right after they changed it: the members hear at once, the others by
- * gossip. */
+/* People look at the list right after a change. So up to TOLD_MAX members are told at once; the
+ * others learn it by gossip. */
 static void tell_all(const struct node_own_vms *own)
 {
     const struct node_pool *pool = own->pool;
@@ -155,7 +155,7 @@ static void refresh(void *context)
     own->hooks.list_changed(own->hooks.context);
 }
 
-/* Those of VMs that the member may see, and those for which it may have to answer. */
+/* The publications of VMs that the member may see, and those that it may have to answer. */
 static void visible(const struct node_own_vms *own, const struct ppn_vm_info *infos, uint32_t count,
                     const struct ppn_node_id *member, struct ppn_publications *publications)
 {
@@ -212,7 +212,7 @@ static struct vm_block block_of(const struct node_member *member)
 static void add_devices(const struct node_pool *pool, struct vm_pool *known)
 {
     struct node_device device;
-    /* Its own first, so that others leave them room. */
+    /* The devices of this node come first, so that they fit in the list. */
     for (int here = 1; here >= 0; here--) {
         uint32_t cursor = 0;
         while (known->device_count < VM_DEVICES_MAX && node_device_next(pool, &cursor, &device)) {
@@ -227,8 +227,8 @@ static void add_devices(const struct node_pool *pool, struct vm_pool *known)
     }
 }
 
-/* A VM that moved may have addresses of a machine that was revoked since. For the VMs here it is still
- * one on a machine of the owner. */
+/* A VM that moved may have addresses of a machine that was revoked since. The firewall must still
+ * treat it as a VM on one of the owner's machines. */
 static void add_loans(const struct node_pool *pool, struct vm_block *machines,
                       struct vm_pool *known)
 {
@@ -275,7 +275,7 @@ void node_own_vms_members(struct node_own_vms *own)
     os_defer(pool->loop, &own->publish); /* addresses of a VM may have come or gone */
 }
 
-/* ---- what the host asks and tells ---- */
+/* ---- hooks of vm_host ---- */
 
 static bool find_image(void *context, const struct ppn_hash *hash, struct vm_image *out)
 {
@@ -321,7 +321,7 @@ static const struct vm_host_hooks host_hooks = {
     .removed = on_removed,
 };
 
-/* ---- life ---- */
+/* ---- open and close ---- */
 
 enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
                                  struct node_own_vms **out, struct ppn_failure *failure)

@@ -18,10 +18,10 @@ struct node_own_vms_hooks {
     void *context;
     /* Whether a VM that waits may start now; if not, why, for people. */
     bool (*room)(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1]);
-    /* People see something else of it; or (removed) nobody can use it any more, and only its id is
-     * given. */
+    /* The visible state of a VM changed. If removed, the VM cannot be used any more, and only its
+     * id is set. */
     void (*vm_changed)(void *context, const struct node_vm *vm, bool removed);
-    /* The list that members see is another one. */
+    /* The list that members see changed. */
     void (*list_changed)(void *context);
 };
 
@@ -34,12 +34,12 @@ struct node_own_vms_config {
 
 enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
                                  struct node_own_vms **own, struct ppn_failure *failure) PPN_CHECK;
-/* This node is a member now, so it is known which identities it had: a VM that nobody asked any of
- * them to run belongs to this node. */
+/* Call it when this node becomes a member, because its earlier identities are known then. This node
+ * becomes the owner of each VM that was assigned to none of them. */
 void node_own_vms_settle(struct node_own_vms *own);
-/* Puts the VMs into the trash that this node has no more by the log. */
+/* Moves a VM into the trash if the log says that this node no longer has it. */
 void node_own_vms_obey(struct node_own_vms *own);
-/* The members changed, or this node is one now, or is none any more. */
+/* The members changed, or this node gained or lost its membership. */
 void node_own_vms_members(struct node_own_vms *own);
 /* Leaves the VMs running. The hooks may still be called from inside. */
 void node_own_vms_close(struct node_own_vms *own);
@@ -47,7 +47,7 @@ void node_own_vms_close(struct node_own_vms *own);
 struct vm_host *node_own_vms_host(const struct node_own_vms *own);
 /* The VMs as others see them, each with an assignment; at most PPN_VMS_MAX. Returns how many. */
 uint32_t node_own_vms_list(const struct node_own_vms *own, struct ppn_vm_info *infos);
-/* Of the present list, as published in the load. */
+/* The digest of the present list, as published in the load. */
 uint64_t node_own_vms_digest(const struct node_own_vms *own);
 
 /* VM_LIST_WANT of a member. */

@@ -54,8 +54,8 @@ struct placement_node *node_placement_view(const struct node_pool *pool,
         struct gossip_member seen;
         *row =
             (struct placement_node){.id = member.id, .name = member.name, .rights = member.rights};
-        /* Itself as the others see it, rounded the same way: one view gives one ranking everywhere.
-         */
+        /* This node uses its own gossiped, rounded values, so that all nodes compute the same
+         * ranking. */
         if (ppn_node_id_equal(&member.id, &pool->identity.id)) {
             bool said = node_gossip_member(pool, &member.id, &seen) == PPN_OK &&
                         node_member_profile(&seen, &own->profile) &&

@@ -21,7 +21,7 @@ static struct ppn_slice transcript(const struct ppn_hash *network,
                                    const struct ppn_publication *publication,
                                    uint8_t to[static TRANSCRIPT_SIZE])
 {
-    char name[PPN_DOMAIN_MAX + 1] = ""; /* nothing behind its end is signed */
+    char name[PPN_DOMAIN_MAX + 1] = ""; /* bytes after the end of the name are signed as zeros */
     struct ppn_writer writer = ppn_writer(to, TRANSCRIPT_SIZE);
     memcpy(name, publication->domain, strnlen(publication->domain, PPN_DOMAIN_MAX));
     ppn_write(&writer, ppn_slice(domain, sizeof(domain)));

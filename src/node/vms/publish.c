@@ -36,13 +36,14 @@ struct node_publish {
     struct os_closure update;
     struct judging *judgings;
     struct vm_published answered[VM_PUBLISHED_MAX];
-    struct ppn_publication publications[VM_PUBLISHED_MAX]; /* of those above; a domain has two */
+    /* Parallel to `answered`; a domain has two. */
+    struct ppn_publication publications[VM_PUBLISHED_MAX];
     uint32_t count;
     struct node_domain domains[VM_PUBLISHED_MAX];
     struct node_lan_addresses lans;
 };
 
-/* ---- what this node answers ---- */
+/* ---- ports that this node answers ---- */
 
 static const char *own_use(const struct node_pool *pool, const struct ppn_publication *publication)
 {
@@ -67,8 +68,8 @@ static bool answers_here(const struct vm_published *published)
     return ppn_address_is_zero(published->from.ipv6);
 }
 
-/* Whether this node can answer for one of both only. It may have had another identity when somebody
- * published the other one, so that their nodes differ. */
+/* Whether the two publications conflict on this node. It ignores their node ids, because one may
+ * name an earlier identity of this node. */
 static bool excludes(const struct node_publish *publish, uint32_t i,
                      const struct ppn_publication *publication)
 {
@@ -79,9 +80,9 @@ static bool excludes(const struct node_publish *publish, uint32_t i,
             ppn_publication_contradicts(&other, publication));
 }
 
-/* The one that was signed last counts, on every node: so a machine that goes on listing an old one
- * takes nothing from the VM that has its place. False: another one keeps the place; else those that
- * had it are out. */
+/* The newest signature wins on every node, so a machine cannot take a port by listing an old
+ * publication. False: another publication keeps the port. True: the conflicting ones were
+ * removed. */
 static bool take_place(struct node_publish *publish, const struct ppn_publication *publication)
 {
     uint32_t kept = 0;
@@ -100,7 +101,7 @@ static bool take_place(struct node_publish *publish, const struct ppn_publicatio
     return true;
 }
 
-/* Who signed it did not have to ask this machine. */
+/* Checks the port again, because the signer may not have asked this machine. */
 static bool can_answer(struct node_publish *publish, const struct ppn_publication *publication)
 {
     struct node_lan lan = node_publication_lan(publication);
@@ -109,7 +110,7 @@ static bool can_answer(struct node_publish *publish, const struct ppn_publicatio
     return publication->domain[0] != '\0' || own_use(publish->config.pool, publication) == NULL;
 }
 
-/* An address that its machine lost leads to a VM of another one. */
+/* Uses only addresses that the VM still owns. A lost address leads to a VM of another machine. */
 static void set_guest(const struct node_pool *pool, const struct ppn_publication *publication,
                       const struct ppn_node_id *host, struct vm_published *published)
 {
@@ -165,7 +166,7 @@ static void add(void *context, const struct ppn_publication *publication,
     }
 }
 
-/* By IPv6 only where one of both machines has no IPv4 for guests. */
+/* Connects by IPv6 only if one of the two machines has no IPv4 block. */
 static void serve_domains(struct node_publish *publish)
 {
     const struct node_pool *pool = publish->config.pool;
@@ -268,7 +269,8 @@ static enum ppn_error taken(const struct node_pool *pool, const struct ppn_publi
                     publication->vm_port);
 }
 
-/* EXISTS, with the VM that has the port already. The node of whoever asks knows its name best. */
+/* EXISTS if another VM has the port; the failure names it. The asker's node is the most likely to
+ * know that name. */
 static enum ppn_error check_vms(const struct node_publish *publish,
                                 const struct ppn_publication *publication,
                                 struct ppn_failure *failure)
@@ -297,7 +299,7 @@ static enum ppn_error check_vms(const struct node_publish *publish,
                     node_member_name(pool, &search.taken.node, scratch), what, who, end);
 }
 
-/* EXISTS, with who has the port of this node. */
+/* EXISTS if the port is in use on this node; the failure says by whom. */
 static enum ppn_error check_free(const struct node_publish *publish,
                                  const struct ppn_publication *publication,
                                  struct ppn_failure *failure)
@@ -335,7 +337,7 @@ static void look_whether_written(void *context)
     finish(judging, &failure);
 }
 
-/* Without the right `operate` all members together have half of the places. */
+/* All members without `operate` together may use half of the allowed publications. */
 static bool has_room(const struct node_publish *publish, const struct ppn_node_id *asker)
 {
     const struct node_pool *pool = publish->config.pool;
@@ -347,7 +349,7 @@ static bool has_room(const struct node_publish *publish, const struct ppn_node_i
     return count < PPN_PUBLICATIONS_MAX / 2 || node_member_operates(pool, asker);
 }
 
-/* The VM is here, and whoever asks signed it and may handle the VM. */
+/* Stores the publication if the VM is here, and the asker signed it and may handle the VM. */
 static enum ppn_error keep(struct node_publish *publish, const struct ppn_publication *publication,
                            const struct ppn_node_id *asker, struct ppn_failure *failure)
 {
@@ -555,7 +557,7 @@ void node_publish_forget(struct node_publish *publish, struct node_publish_ask *
     }
 }
 
-/* ---- life ---- */
+/* ---- open and close ---- */
 
 enum ppn_error node_publish_open(const struct node_publish_config *config,
                                  struct node_publish **out, struct ppn_failure *failure)

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Published ports: which of them this node answers, and what members ask before one is published.
+/* Decides which published ports this node answers, and handles requests to publish one.
  *
- * Every member sees in the lists of the others (directory.h) what it has to answer, and decides for
- * itself (answering.h).
+ * Each member finds the publications in the VM lists (directory.h) and decides for itself which it
+ * answers (answering.h).
  *
- * To publish one, the node of the person asks twice (PUBLISH). Without a signature: the node that is
- * to answer says whether the port is free, or the VM's node finds a free address of its LAN. Signed:
- * the VM's node keeps it with the VM. */
+ * The origin sends PUBLISH twice. The first is unsigned: the answering node checks that the port is
+ * free, or the VM's node finds a free LAN address. The second is signed: the VM's node stores it
+ * with the VM. */
 
 #include "base/error.h"
 #include "base/publication.h"
@@ -33,10 +33,10 @@ enum ppn_error node_publish_open(const struct node_publish_config *config,
                                  struct ppn_failure *failure) PPN_CHECK;
 void node_publish_close(struct node_publish *publish);
 
-/* Something changed that decides who answers what: a list, the members, or who is alive. */
+/* Call it when a VM list, the members or their liveness changed. */
 void node_publish_changed(struct node_publish *publish);
 
-/* Whether another device has the address in the LAN. Only the machine whose turn it is knows. */
+/* Whether another device has the address in the LAN. Only the machine that answers for it knows. */
 bool node_publish_is_taken(const struct node_publish *publish,
                            const struct ppn_publication *publication);
 
@@ -50,7 +50,7 @@ struct node_publish_ask {
 };
 void node_publish_ask(struct node_publish *publish, const struct ppn_node_id *to,
                       const struct ppn_publication *publication, struct node_publish_ask *ask);
-/* `done` does not come any more. */
+/* Cancels the question; `done` is not called. */
 void node_publish_forget(struct node_publish *publish, struct node_publish_ask *ask);
 
 /* PUBLISH of a member. */

@@ -71,7 +71,7 @@ static struct fleet_reserve room_of(const struct node_pool *pool)
                                   .vcpus = pool->profile.cpus * PLACEMENT_VCPUS_PER_CPU};
 }
 
-/* A VM that is off has its disk, also in the trash. One that waits is looked at when it starts. */
+/* A VM that is off or in the trash uses only its disk. A waiting VM is checked when it starts. */
 static struct fleet_reserve held_by(const struct ppn_vm_info *info)
 {
     struct fleet_reserve held = {.disk_bytes = info->disk_bytes};
@@ -85,7 +85,7 @@ static struct fleet_reserve held_by(const struct ppn_vm_info *info)
     return held;
 }
 
-/* Whoever is out asks for nothing more: its VMs are the pool's. */
+/* A removed member has no limit: it cannot ask for more, and its VMs now belong to the pool. */
 static bool is_limited(const struct node_pool *pool, const struct ppn_node_id *owner)
 {
     struct node_member member;

@@ -29,7 +29,7 @@ const struct fleet *node_spawn_core(const struct node_spawn *spawn)
     return spawn->core;
 }
 
-/* ---- events: queued, because the memory of an update ends with the core's next step ---- */
+/* ---- events: queued, because the core's next step overwrites the present update ---- */
 
 struct queued {
     struct queued *next;
@@ -132,7 +132,7 @@ static void commit_row(struct node_spawn *spawn, const struct fleet_action *acti
     store_commit(spawn->pool->store, &batch, on_stored, ticket);
 }
 
-/* The spec that is sent carries this node's assignment for the one that is asked. */
+/* Adds this node's signed assignment for the target to the spec. */
 static struct ppn_slice sign_spec(const struct node_pool *pool, const struct fleet_action *action,
                                   uint8_t bytes[static WIRE_SPEC_MAX])
 {
@@ -249,7 +249,7 @@ void node_spawn_member(struct node_spawn *spawn, const struct ppn_node_id *id,
     node_spawn_event(spawn, &event);
 }
 
-/* ---- life ---- */
+/* ---- open and close ---- */
 
 static bool restore_row(void *context, struct ppn_slice key, struct ppn_slice value,
                         enum ppn_error error)
@@ -272,7 +272,7 @@ static bool restore_row(void *context, struct ppn_slice key, struct ppn_slice va
     return true;
 }
 
-/* Who is no member any more since this node ran last. */
+/* Tells the core about members that were removed while this node was off. */
 static void tell_removed(struct node_spawn *spawn)
 {
     struct fleet_request_view request;

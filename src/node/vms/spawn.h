@@ -13,7 +13,7 @@ struct node_pool;
 struct node_spawn;
 struct wire_peer_frame;
 
-/* Called from the loop. They give no event to the core at once: node_spawn_event. */
+/* Called from the loop. They must not step the core; they queue events with node_spawn_event. */
 struct node_spawn_hooks {
     void *context;
     /* NEWS, NEED_CANDIDATES, NEED_MEMBERS. */
@@ -28,7 +28,7 @@ struct node_spawn_config {
     struct node_spawn_hooks hooks;
 };
 
-/* With the requests and reservations of earlier starts. */
+/* Also restores the requests and reservations of earlier starts. */
 enum ppn_error node_spawn_open(const struct node_spawn_config *config, struct node_spawn **spawn,
                                struct ppn_failure *failure) PPN_CHECK;
 void node_spawn_close(struct node_spawn *spawn);
@@ -42,6 +42,6 @@ enum ppn_error node_spawn_step(struct node_spawn *spawn, struct fleet_event *eve
 /* FLEET frame of a member. An error: it is malformed. */
 enum ppn_error node_spawn_frame(struct node_spawn *spawn, const struct ppn_node_id *from,
                                 const struct wire_peer_frame *frame) PPN_CHECK;
-/* A member's state changed, or it is none any more. */
+/* A member's state changed, or it is not a member any more. */
 void node_spawn_member(struct node_spawn *spawn, const struct ppn_node_id *id,
                        enum fleet_node_state state);

@@ -26,19 +26,19 @@ struct node_spawn_origin {
     struct node_spawn_origin_hooks hooks;
     struct os_timer ready_timer;
     struct run *runs;
-    uint64_t seed; /* of the draw for the next request that is placed */
+    uint64_t seed; /* the random seed for the next placement */
 };
 
-/* Somebody who waits for a request's outcome. The request itself does not need them. */
+/* A client that waits for the result of a request. The request continues without it. */
 struct run {
     struct node_spawn_origin *origin;
     struct run *next;
-    struct api_request *request; /* NULL: went away */
+    struct api_request *request; /* NULL: the client left */
     struct ppn_vm_spec spec;     /* user_data owned */
     bool fresh, wait_ready, placement_only;
     bool resolving; /* the image, or a member's list of VMs, is being looked for */
     struct node_directory_wait list;
-    bool in_service; /* its end is only shown yet, or the first boot is waited for */
+    bool in_service; /* waits only for the VM to be listed, or for its first boot */
     struct ppn_node_id target;
     struct ppn_instant shown_until;
 };
@@ -109,7 +109,7 @@ static void free_ranking(struct ranking *ranking)
     free(ranking->nodes);
 }
 
-/* ---- what the core asks ---- */
+/* ---- actions of the core ---- */
 
 static void choose_candidates(struct node_spawn_origin *origin, const struct fleet_action *action)
 {
@@ -134,8 +134,7 @@ static void choose_candidates(struct node_spawn_origin *origin, const struct fle
     node_spawn_event(origin->spawn, &event);
 }
 
-/* A member without `operate` is believed only where an owner who counts here signed that it runs
- * this VM. */
+/* A member without `operate` is believed only if a trusted owner signed that it runs this VM. */
 static bool is_doubted(const struct node_spawn_origin *origin, const struct node_member *member,
                        const struct ppn_request_id *id)
 {
@@ -206,8 +205,7 @@ static void finish_run(struct run *run)
         origin->hooks.answer(origin->hooks.context, request, &vm);
 }
 
-/* Looks whether what is waited for has come: the VM in this node's own view, or its first boot's
- * end. */
+/* Checks for each waiting client whether its VM is listed here, or has finished its first boot. */
 static void look_for_ready(void *context)
 {
     struct node_spawn_origin *origin = context;
@@ -514,7 +512,8 @@ void node_spawn_origin_run(struct node_spawn_origin *origin, struct api_request 
         resolve(run);
         return;
     }
-    /* The list may be older than its owner's last word, above all right after a restart. */
+    /* The stored list may be out of date, especially after a restart. Ask for it before
+     * refusing. */
     run->list = (struct node_directory_wait){.context = run, .done = on_list};
     run->resolving = true;
     if (ppn_node_id_equal(&vm.node, &origin->pool->identity.id) ||
@@ -545,7 +544,7 @@ void node_spawn_origin_act(struct node_spawn_origin *origin, const struct fleet_
         list_members(origin, action);
 }
 
-/* ---- life ---- */
+/* ---- open and close ---- */
 
 enum ppn_error node_spawn_origin_open(const struct node_spawn_origin_config *config,
                                       struct node_spawn_origin **out, struct ppn_failure *failure)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The people who asked this node for a VM and wait for it, and what the fleet core asks of the node
- * where a request was made: candidates, and the members that may have it already. */
+/* The origin's side of a request for a VM. It answers the people who wait. It also gives the fleet
+ * core the candidates, and the members that may already have the request. */
 
 #include "api/api_request.h"
 #include "base/error.h"
@@ -41,7 +41,7 @@ void node_spawn_origin_close(struct node_spawn_origin *origin);
 /* See struct node_spawn_hooks. */
 void node_spawn_origin_act(struct node_spawn_origin *origin, const struct fleet_action *action);
 
-/* A person's run: progress lines, then the VM or the failure. */
+/* Handles `ppn run`: sends progress lines, then the VM or the failure. */
 void node_spawn_origin_run(struct node_spawn_origin *origin, struct api_request *request,
                            const struct api_run *run);
 /* The table for explain and --dry-run: the order in which the next run here asks the nodes. */

@@ -23,7 +23,7 @@ struct node_spawn_target {
     struct work *works;
 };
 
-/* What the core asked for, until it is answered. */
+/* An action of the core that is in progress. */
 enum work_kind { WORK_IMAGE, WORK_DISK, WORK_LAUNCH, WORK_RELEASE };
 
 struct work {
@@ -88,7 +88,7 @@ static void answer(struct node_spawn_target *target, enum fleet_event_kind kind,
     node_spawn_event(target->spawn, &event);
 }
 
-/* Answers what the work was asked by, and forgets it. */
+/* Reports the result to the core and frees the work. */
 static void end_work(struct work *work, enum ppn_error code, const char *reason)
 {
     static const enum fleet_event_kind answers[] = {
@@ -157,8 +157,7 @@ static void describe_self(struct node_spawn_target *target, struct placement_nod
     };
 }
 
-/* The one who sent it, whose connection proved who it is, signed that this node is to run the VM.
- */
+/* Whether the authenticated sender signed that this node is to run the VM. */
 static bool is_assigned_by(const struct node_pool *pool, const struct fleet_action *action,
                            const struct ppn_vm_spec *spec)
 {
@@ -176,7 +175,7 @@ static struct fleet_reserve need(const struct placement_verdict *verdict,
                                   demand->vcpus};
 }
 
-/* Ids are no secret: whoever asks for a VM with the id of another's must not get at that one. */
+/* Ids are not secret. A member must not get access to another member's VM by using its id. */
 static bool is_of_another(const struct node_spawn_target *target, const struct fleet_action *action)
 {
     const struct node_pool *pool = target->pool;
@@ -342,8 +341,7 @@ static bool take_spec(struct work *work, struct ppn_slice bytes)
     return work->spec.user_data != NULL;
 }
 
-/* A node fetches few images at once: a member without the right operate must not take all places.
- */
+/* Only a few fetches run at once. A member without `operate` must not use all of them. */
 static bool fetches_another(const struct work *work)
 {
     const struct node_pool *pool = work->target->pool;
@@ -485,7 +483,7 @@ void node_spawn_target_act(struct node_spawn_target *target, const struct fleet_
         release(target, action);
 }
 
-/* Machines that went while this node did not run. */
+/* Tells the core about VMs that disappeared while this node was off. */
 static void tell_gone(struct node_spawn_target *target)
 {
     struct fleet_hold_view hold;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the fleet core asks of this node as the one that is to run a VM: whether it fits, its image,
- * its disk, its start. */
+/* The target's side of a request for a VM. For the fleet core, it checks that the VM fits, fetches
+ * the image, makes the disk and starts the VM. */
 
 #include "base/error.h"
 #include "fleet/fleet.h"
@@ -28,8 +28,8 @@ void node_spawn_target_close(struct node_spawn_target *target);
 /* See struct node_spawn_hooks. */
 void node_spawn_target_act(struct node_spawn_target *target, const struct fleet_action *action);
 
-/* What is promised to requests whose VM is not among this node's VMs yet: those count themselves.
- */
+/* Resources reserved for requests whose VM does not exist here yet. Existing VMs are counted
+ * separately. */
 struct fleet_reserve node_spawn_target_reserved(const struct node_spawn_target *target);
 /* Whether this VM of this node may start now; if not, why, for people. */
 bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_record *record,

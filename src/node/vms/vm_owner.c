@@ -51,7 +51,7 @@ bool node_vm_assigned(const struct node_pool *pool, const struct node_vm *vm)
 bool node_vm_disowned(const struct node_pool *pool, const struct node_vm *vm)
 {
     struct admission_vm said;
-    /* Nothing is above the highest attempt: who has the VM by that one keeps it. */
+    /* No attempt can follow PPN_ATTEMPT_MAX, so a node with that attempt keeps the VM. */
     return vm->info.assignment.attempt < PPN_ATTEMPT_MAX &&
            admission_vm_find(pool->log, &vm->info.id, &said) &&
            vm->info.assignment.attempt <= said.attempt &&

@@ -14,7 +14,7 @@
 struct node_member;
 struct node_pool;
 
-/* As last heard. */
+/* A VM as its node last listed it. */
 struct node_vm {
     struct ppn_vm_info info;
     struct ppn_node_id node; /* that runs it */
@@ -23,24 +23,26 @@ struct node_vm {
 /* Whether a member may see and handle this VM: it asked for it, or has the right `operate`. */
 bool node_vm_allows(const struct node_pool *pool, const struct ppn_vm_info *info,
                     const struct ppn_node_id *member);
-/* The digest of the part of a list that this member may see, so that it asks anew when its rights
- * change. */
+/* The digest of the part of a list that this member may see. It changes with the member's rights,
+ * so the member asks again. */
 uint64_t node_vm_list_digest(const struct node_pool *pool, const struct ppn_node_id *member,
                              uint64_t digest);
 
-/* Whether its owner may handle all VMs anyway, or is this node. Only such a VM holds a name against
- * others. */
+/* Whether its owner may handle all VMs anyway, or is this node. Only such a VM reserves its name in
+ * the pool. */
 bool node_vm_trusted(const struct node_pool *pool, const struct node_vm *vm);
 /* Whether its owner asked that node to run it. */
 bool node_vm_assigned(const struct node_pool *pool, const struct node_vm *vm);
 
-/* Whether the log says that this node has the VM no more: it belongs to another member, or to nobody. */
+/* Whether the log says that this node no longer has the VM: it belongs to another member, or to
+ * nobody. */
 bool node_vm_disowned(const struct node_pool *pool, const struct node_vm *vm);
-/* The number for an assignment that this node signs for a VM of its own: the log says nothing of it. */
+/* The attempt number for an assignment that this node signs for its own VM. It is above the attempt
+ * in the log, up to PPN_ATTEMPT_MAX. */
 uint32_t node_vm_next_attempt(const struct node_pool *pool, const struct ppn_request_id *vm);
 
-/* Takes the addresses away that are not this VM's while `member` runs it: names lead there, and rules
- * let them in. Its own are those of the member's guests, or came with it by the log. */
+/* Clears each address that the VM may not have on `member`, because DNS and firewall rules trust
+ * these addresses. An address must be in the member's block, or be a loan for this VM. */
 void node_vm_own_addresses(const struct node_pool *pool, const struct node_member *member,
                            struct ppn_vm_info *info);
 
@@ -48,5 +50,5 @@ void node_vm_own_addresses(const struct node_pool *pool, const struct node_membe
 void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm_info *info,
                                char text[static PPN_REASON_MAX + 1]);
 
-/* What the node that lists this VM says of it. */
+/* The statement of the node that lists this VM. */
 struct node_vm_word node_vm_word_of(const struct node_pool *pool, const struct node_vm *vm);

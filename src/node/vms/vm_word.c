@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/vm_word.h"
 
-/* Only a VM of somebody who is trusted holds a name or an id against others. A rented machine can
- * list a VM that it removed long ago: its name belongs to one elsewhere. */
+/* A VM with a trusted owner wins a name or an id. For names, a rented machine ranks lower, because
+ * it can list a VM that was removed long ago. */
 static uint32_t rank_of(const struct node_vm_word *word, bool by_name)
 {
     if (!word->trusted)
@@ -12,7 +12,7 @@ static uint32_t rank_of(const struct node_vm_word *word, bool by_name)
 
 enum pick { OLD, NEW, UNCLEAR };
 
-/* Of two words with one rank. */
+/* Chooses between two statements of equal rank. */
 static enum pick pick(const struct node_vm_word *old, const struct node_vm_word *new)
 {
     if (!ppn_request_id_equal(&old->vm, &new->vm) || old->trashed)
