@@ -101,7 +101,7 @@ paths:
     post:
       operationId: node_cordon
       x-from: members
-      summary: Lets a node take no new VMs
+      summary: Keeps new VMs off a node
       responses:
         "200":
           description: Done
@@ -183,7 +183,7 @@ paths:
     post:
       operationId: vm_stop
       x-from: members
-      summary: Asks the guest to shut down; ends it when the grace is over
+      summary: Asks the guest to shut down; kills it after the grace period
       requestBody:
         content:
           application/json:
@@ -231,7 +231,7 @@ paths:
       x-from: members
       summary: Its serial output
       parameters:
-        - { name: follow, in: query, schema: { type: boolean }, description: go on as it writes }
+        - { name: follow, in: query, schema: { type: boolean }, description: keep sending new output }
         - { name: tail, in: query, schema: { type: integer }, description: only the last lines }
       responses:
         "200":
@@ -293,7 +293,7 @@ paths:
     get:
       operationId: vm_channel
       x-from: members
-      summary: Its channel port, for one at a time
+      summary: Its channel port, for one client at a time
       responses:
         "101": { description: "Two raw byte streams; ask with Connection: Upgrade, Upgrade: ppn-console" }
         default: { $ref: '#/components/responses/Failure' }
@@ -444,7 +444,7 @@ paths:
     post:
       operationId: join_admit
       x-from: local
-      summary: Admits one (needs the admin key)
+      summary: Admits a machine (needs the admin key)
       requestBody:
         content:
           application/json:
@@ -462,7 +462,7 @@ paths:
     post:
       operationId: join_deny
       x-from: local
-      summary: Refuses one (needs the admin key)
+      summary: Refuses a machine (needs the admin key)
       responses:
         "200":
           description: Denied
@@ -518,7 +518,7 @@ paths:
     post:
       operationId: leave
       x-from: local
-      summary: Tells the others that this node goes
+      summary: Tells the others that this node leaves
       responses:
         "200":
           description: Left
@@ -765,7 +765,7 @@ components:
         interface: { type: string }
         listen_port: { type: integer }
         admin: { type: boolean }
-        no_recovery: { type: boolean, description: "one key decides, and the network has no recovery key should it be lost" }
+        no_recovery: { type: boolean, description: "one key decides, and the network has no recovery key to replace it" }
         admin_key_file: { type: string, description: path on this node of its admin key }
         endpoints:
           type: array
@@ -784,7 +784,7 @@ components:
         gossip: { type: object, description: 'what membership costs this node since it started: packets_sent, packets_received, membership_bytes_sent, heartbeat_bytes_sent (encoded payloads), rejected, deferred, health' }
         relay: { type: object, description: 'while a relay runs here: port, members, mailboxes, binds; forwarded_packets, forwarded_bytes; dropped_unbound, dropped_one_sided, dropped_over_rate, dropped_forged, dropped_not_taken (packets), since the relay started; while it serves nodes without UDP: tcp_port, tcp_connections now, tcp_refused, tcp_bytes, tcp_dropped_packets' }
         udp_blocked: { type: boolean, description: 'relays answer over TCP and not by UDP: this network lets no UDP out' }
-        alarms: { type: array, items: { $ref: '#/components/schemas/Alarm' }, description: what the admission log proves to be wrong, also after a restart; absent while there is nothing }
+        alarms: { type: array, items: { $ref: '#/components/schemas/Alarm' }, description: "faults that the admission log proves or this node sees; absent if there are none" }
         problem: { type: string }
     Alarm:
       type: object
@@ -809,19 +809,19 @@ components:
         relay_port: { type: integer, description: UDP port of its relay while that runs }
         relay_tcp_port: { type: integer, description: TCP port beside it for nodes in networks without UDP }
         relayed_bytes: { type: integer, description: what it sent through the relay of the node that answers }
-        relayed_over_rate_packets: { type: integer, description: of its packets there, dropped because it sent too much }
+        relayed_over_rate_packets: { type: integer, description: its packets that the relay dropped because it sent too much }
         arch: { type: string }
         version: { type: string }
         cpus: { type: integer }
         memory_total_bytes: { type: integer }
-        memory_free_bytes: { type: integer, description: what placement counts on }
+        memory_free_bytes: { type: integer, description: free memory as placement counts it }
         memory_available_bytes: { type: integer }
         memory_reserved_bytes: { type: integer }
         disk_total_bytes: { type: integer }
         disk_free_bytes: { type: integer }
         kvm: { type: string, enum: [none, device, runs, fast, boots] }
         isolation_max: { $ref: '#/components/schemas/Isolation' }
-        cloud: { type: string, description: 'whose machine it looks to be by its firmware, as hetzner; absent for your own' }
+        cloud: { type: string, description: 'the provider that its firmware names, for example hetzner; absent for your own' }
         link: { type: string, enum: [unknown, cable, wifi] }
         cordoned: { type: boolean }
         vcpus_reserved: { type: integer }
@@ -831,7 +831,7 @@ components:
         battery_percent: { type: integer }
         lid_closed: { type: boolean }
         throttled: { type: boolean }
-        disk_failed: { type: boolean, description: what the node must keep cannot be written }
+        disk_failed: { type: boolean, description: the node cannot write to its disk }
         labels: { $ref: '#/components/schemas/Labels' }
         lease_until_unix_ms: { type: integer, description: "when it stops being a member unless a seal renews it; absent: never" }
         labels_by_admin: { type: array, items: { type: string }, description: keys of the labels that its admission gave; the machine cannot change them }
@@ -876,11 +876,11 @@ components:
         address: { type: string, description: from where it asks }
         asked_unix_ms: { type: integer }
         invited: { type: boolean }
-        lease_ended: { type: boolean, description: it was a member, and is one again when its lease is renewed }
+        lease_ended: { type: boolean, description: "it was a member, and is one again when its lease is renewed" }
         words: { type: string, description: six words that the joining machine shows too }
         wg_key: { type: string, description: its WireGuard key as hexadecimal digits }
         wg_proof_key: { type: string, description: 'the same key in the form that signs (Ed25519)' }
-        wg_proof_signature: { type: string, description: by it, that the machine has the private half }
+        wg_proof_signature: { type: string, description: proves that the machine has the private key }
     Entry:
       type: object
       properties:
@@ -890,7 +890,7 @@ components:
         author_name: { type: string }
         sequence: { type: integer }
         time_unix_ms: { type: integer }
-        subject: { type: string, description: who it is about; of an invite its id }
+        subject: { type: string, description: the subject of the entry; for an invite its id }
         subject_id: { type: string }
         effective: { type: boolean, description: "false: overruled by later or stronger entries" }
         text: { type: string }
