@@ -302,7 +302,7 @@ static void look_around(void *context)
     }
     if (alive > 0)
         node_join_client_stop(client);
-    else if (others > 0 && !node_join_client_up(client) && node->pool.phase == NODE_MEMBER)
+    else if (others > 0 && !node_join_client_busy(client) && node->pool.phase == NODE_MEMBER)
         (void)!node_join_client_start(client, true, &unused);
     os_timer_after(&node->look_timer, ppn_seconds(REJOIN_AFTER_S));
 }

@@ -36,6 +36,7 @@ struct node_join_client {
     struct node_log *log;
     struct node_join_client_hooks hooks;
     bool up;
+    bool done;  /* a seed has sent its log, and no attempt follows */
     bool looks; /* the seed's name is being resolved */
     struct node_host seeds[PPN_SEEDS_MAX];
     uint32_t seed_count, seed;
@@ -244,6 +245,7 @@ static void on_settled(void *context, const struct ppn_failure *failure)
             node_log_set_latest(client->log);
         show(client, "joined", "member");
         os_timer_stop(&client->timer);
+        client->done = true;
         client->hooks.joined(client->hooks.context);
         return;
     }
@@ -592,7 +594,7 @@ void node_join_client_free(struct node_join_client *client)
     free(client);
 }
 
-bool node_join_client_up(const struct node_join_client *client)
+bool node_join_client_busy(const struct node_join_client *client)
 {
-    return client->up;
+    return client->up && !client->done;
 }
