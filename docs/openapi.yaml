@@ -803,7 +803,8 @@ components:
         address: { type: string, description: in the mesh }
         state: { type: string, enum: [alive, suspect, dead, left] }
         state_detail: { type: string }
-        incarnation: { type: integer }
+        epoch: { type: integer, description: rises with each start of the node }
+        incarnation: { type: integer, description: rises within an epoch when the node refutes a suspicion }
         self: { type: boolean }
         rights: { $ref: '#/components/schemas/Rights' }
         relay_port: { type: integer, description: UDP port of its relay while that runs }

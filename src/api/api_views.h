@@ -25,7 +25,7 @@ struct api_node_view {
     const uint8_t *mesh_address; /* 16 bytes, or NULL */
     enum api_node_state state;
     const char *state_detail; /* "daemon gone, machine reachable", in words; or NULL */
-    uint64_t incarnation;
+    uint32_t epoch, incarnation;
     bool self;
     uint32_t rights;                   /* PPN_RIGHT_* */
     const struct ppn_profile *profile; /* NULL: nothing heard of it yet */

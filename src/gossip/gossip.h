@@ -114,7 +114,7 @@ enum gossip_event_kind {
     GOSSIP_EVENT_SELF_BODY,       /* this node's `plane` is now `bytes` */
     GOSSIP_EVENT_MEMBERS,         /* the log's members changed: `nodes`, `count`, `added` */
     GOSSIP_EVENT_RESTORE,         /* `bytes` of an earlier PERSIST_ITEM */
-    GOSSIP_EVENT_START,           /* `epoch` last persisted, 0 if none */
+    GOSSIP_EVENT_START,           /* `epoch`: the last persisted one or higher; 0: none */
     GOSSIP_EVENT_EPOCH_PERSISTED, /* `epoch` of PERSIST_EPOCH is on disk */
     GOSSIP_EVENT_REFUSED,         /* the kernel of `node` answered: nobody listens (ICMP) */
     GOSSIP_EVENT_SUSPENDED,       /* the clocks show that this machine slept, or the time jumped */

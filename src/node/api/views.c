@@ -118,7 +118,8 @@ bool node_view_node(const struct node_flows *flows, const struct ppn_node_id *id
         view->load = &buffer->load;
     }
     if (node_gossip_member(flows->pool, id, &member) == PPN_OK) {
-        view->incarnation = (uint64_t)member.epoch << 32 | member.incarnation;
+        view->epoch = member.epoch;
+        view->incarnation = member.incarnation;
         if (!view->self) {
             view->state = node_state(member.state);
             view->state_detail = state_detail(&member);

@@ -14,6 +14,7 @@
 #include "wire/gossip.h"
 
 enum { VIEW_KEY_SIZE = PPN_ID_SIZE + 1, RECEIVE_BUFFER_BYTES = 512 * 1024 };
+enum { EPOCH_ZERO_UNIX_S = 1577836800 }; /* 1 January 2020 */
 
 static const char epoch_key[] = "gossip-epoch";
 
@@ -279,6 +280,16 @@ static uint32_t stored_epoch(const struct node_pool *pool)
     return error == PPN_OK && size == sizeof(value) ? ppn_read_u32(value) : 0;
 }
 
+/* A disk from a backup holds an old epoch. If this start used an epoch again, members would take it
+ * for a second machine with this key. So the epoch also exceeds the seconds of the clock. A clock
+ * that is decades ahead is ignored, so that epochs never run out. */
+static uint32_t epoch_to_exceed(const struct node_pool *pool)
+{
+    uint32_t stored = stored_epoch(pool);
+    int64_t clock_s = os_clock_wall().unix_ms / 1000 - EPOCH_ZERO_UNIX_S;
+    return clock_s > stored && clock_s < INT32_MAX ? (uint32_t)clock_s : stored;
+}
+
 struct node_gossip *node_gossip_new(const struct node_gossip_config *config)
 {
     struct node_gossip *gossip = calloc(1, sizeof(*gossip));
@@ -326,7 +337,8 @@ enum ppn_error node_gossip_rebind(struct node_gossip *gossip, struct ppn_failure
 
 void node_gossip_start(struct node_gossip *gossip)
 {
-    struct gossip_event event = {.kind = GOSSIP_EVENT_START, .epoch = stored_epoch(gossip->pool)};
+    struct gossip_event event = {.kind = GOSSIP_EVENT_START,
+                                 .epoch = epoch_to_exceed(gossip->pool)};
     step(gossip, &event);
 }
 

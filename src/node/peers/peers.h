@@ -76,7 +76,7 @@ bool node_peers_up(const struct node_peers *peers);
 enum ppn_error node_peers_send(struct node_peers *peers, const struct ppn_node_id *to,
                                const struct wire_peer_frame *frame) PPN_CHECK;
 
-/* Tells the present epoch of a member (gossip counts its starts). A connection from before its
+/* Tells the present epoch of a member (it rises with each start). A connection from before its
  * restart is dead, but TCP may notice that only minutes later. A working connection may also be
  * older than this news. So each connection gets a ping, and carries nothing new until the peer
  * answers. */

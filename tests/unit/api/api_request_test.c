@@ -527,7 +527,8 @@ Test(golden, nodes)
         answer_text(request, &status),
         "{\"schema\":1,\"nodes\":[{\"id\":\"0100000000000000000000000000000000000000000000000000"
         "000000000000\",\"name\":\"n1\",\"fingerprint\":\"0100-0000-0000-0000\",\"address\":"
-        "\"fd01:203:405::1\",\"state\":\"alive\",\"incarnation\":7,\"self\":true,\"rights\":\"host,"
+        "\"fd01:203:405::1\",\"state\":\"alive\",\"epoch\":0,\"incarnation\":7,\"self\":true,"
+        "\"rights\":\"host,"
         "operate,relay\","
         "\"arch\":\"x86_64\",\"version\":\"0.1.0\",\"cpus\":4,\"memory_total_bytes\":8589934592,"
         "\"disk_total_bytes\":107374182400,\"kvm\":\"boots\",\"isolation_max\":\"kvm+sandbox\","
@@ -540,7 +541,7 @@ Test(golden, nodes)
         "{\"id\":\"0200000000000000000000000000000000000000000000000000000000000000\",\"name\":"
         "\"n2\",\"fingerprint\":\"0200-0000-0000-0000\",\"state\":\"suspect\",\"state_detail\":"
         "\"daemon gone, machine "
-        "reachable\",\"incarnation\":3,\"self\":false,\"rights\":\"host,rented\","
+        "reachable\",\"epoch\":0,\"incarnation\":3,\"self\":false,\"rights\":\"host,rented\","
         "\"cpus\":0,\"memory_total_bytes\":0,\"disk_total_bytes\":0,\"kvm\":\"none\","
         "\"isolation_max\":\"tcg\",\"link\":\"unknown\",\"cordoned\":false,"
         "\"memory_free_bytes\":0,\"labels\":{},\"seen_ms_ago\":2500,\"round_trip_us\":900,"
