@@ -10,10 +10,10 @@
 
 #include "base/facts.h"
 #include "base/id.h"
-#include "base/machine.h"
 #include "base/name.h"
 #include "base/rights.h"
 #include "base/slice.h"
+#include "base/vm.h"
 
 enum {
     API_TTL_SECONDS_MAX = 30 * 24 * 3600, /* of an invite */

@@ -12,8 +12,8 @@
 #include "base/error.h"
 #include "base/facts.h"
 #include "base/id.h"
-#include "base/machine.h"
 #include "base/name.h"
+#include "base/vm.h"
 
 enum { API_SCHEMA = 1 };
 

@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "base/machine.h"
+#include "base/vm.h"
 
 /* Adds the person's public keys, of ~/.ssh and of the agent, to the array of texts: at most
  * PPN_SSH_KEYS_MAX in all. Under sudo those of who called it. No key is no error: ppn ssh needs

@@ -28,9 +28,9 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/limits.h"
-#include "base/machine.h"
 #include "base/slice.h"
 #include "base/time.h"
+#include "base/vm.h"
 #include "fleet/fleet_msg.h"
 
 struct fleet;

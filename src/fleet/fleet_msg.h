@@ -11,8 +11,8 @@
 
 #include "base/error.h"
 #include "base/id.h"
-#include "base/machine.h"
 #include "base/slice.h"
+#include "base/vm.h"
 
 /* The encoded struct ppn_vm_spec, opaque here. Fits one peer frame with room. */
 enum { FLEET_SPEC_MAX = 96 * 1024 };

@@ -18,8 +18,8 @@
 
 #include "base/facts.h"
 #include "base/id.h"
-#include "base/machine.h"
 #include "base/rights.h"
+#include "base/vm.h"
 
 /* Constants of the rules. */
 enum {

@@ -27,8 +27,8 @@
  * Not being ready in time means "still booting" and never "failed". */
 
 #include "base/error.h"
-#include "base/machine.h"
 #include "base/time.h"
+#include "base/vm.h"
 #include "vm/vm_msg.h"
 
 enum { VM_LOOK_AGAIN_S = 10 }; /* after NO_ROOM */

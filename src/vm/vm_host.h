@@ -16,9 +16,9 @@
  * in any other way. */
 
 #include "base/error.h"
-#include "base/machine.h"
 #include "base/slice.h"
 #include "base/time.h"
+#include "base/vm.h"
 #include "image/image_format.h"
 #include "vm/vm_msg.h"
 #include "vm/vm_pool.h"

@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
-#include "base/machine.h"
+#include "base/vm.h"
 
 enum {
     VM_LOGIN_SECRET = 32,

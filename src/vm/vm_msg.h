@@ -9,8 +9,8 @@
 #include <stdint.h>
 
 #include "base/id.h"
-#include "base/machine.h"
 #include "base/publication.h"
+#include "base/vm.h"
 
 /* What may be thrown away with the overlay. A guest that is killed while cloud-init sets it up has
  * lost part of that for good (steps are marked as done before they are on the disk), so such an

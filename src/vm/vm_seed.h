@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
-#include "base/machine.h"
+#include "base/vm.h"
 #include "vm/vm_address.h"
 
 struct vm_seed {

@@ -6,8 +6,8 @@
 #include "base/assert.h"
 #include "wire/codec.h"
 #include "wire/log.h"
-#include "wire/machine.h"
 #include "wire/publication.h"
+#include "wire/vm.h"
 
 enum { IMAGE_LIST_MAJOR = 1, HTTP_STATUS_MIN = 100, HTTP_STATUS_MAX = 599 };
 

@@ -192,7 +192,7 @@ struct wire_peer_frame {
         struct ppn_slice fleet; /* wire/fleet.h */
         struct wire_join_note join;
         uint64_t known_digest; /* VM_LIST_WANT, VM_CHANGED; VM_LIST is empty when it still holds */
-        struct ppn_slice vm_list; /* wire/machine.h; empty: unchanged */
+        struct ppn_slice vm_list; /* wire/vm.h; empty: unchanged */
         struct ppn_slice images;  /* wire_image_list_* */
         struct wire_image_want image_want;
         struct wire_image_data image_data;

@@ -26,10 +26,10 @@ endif()
 # The daemon of a later version: VM lists, VM records and admission entries have raised numbers (the store's:
 # tests/unit/store).
 set(newer_sources ${PROJECT_SOURCE_DIR}/src/node/main.c)
-foreach(file wire/machine.c vm/vm_file.c)
+foreach(file wire/vm.c vm/vm_file.c)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${file})
     file(READ ${PROJECT_SOURCE_DIR}/src/${file} text)
-    string(REGEX REPLACE "MACHINE_MAJOR = [0-9]+" "MACHINE_MAJOR = 99" text "${text}")
+    string(REGEX REPLACE "VM_MAJOR = [0-9]+" "VM_MAJOR = 99" text "${text}")
     string(REGEX REPLACE "VM_FILE_VERSION" "99" text "${text}")
     file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/newer/${file} CONTENT "${text}")
     list(APPEND newer_sources ${CMAKE_CURRENT_BINARY_DIR}/newer/${file})

@@ -1,5 +1,5 @@
 # libFuzzer programs, built by the preset fuzz and run by tools/fuzz. One file a target.
-foreach(target facts machine gossip fleet peer join stored scan channel path)
+foreach(target facts vm gossip fleet peer join stored scan channel path)
     ppn_fuzz(wire_${target} SOURCES wire_${target}.c LINK ppn_wire)
 endforeach()
 

@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "base/id.h"
-#include "base/machine.h"
+#include "base/vm.h"
 
 struct node_assignment_about {
     const struct ppn_hash *network;

@@ -8,7 +8,7 @@
 #include "node/vms/directory_internal.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/publication.h"
-#include "wire/machine.h"
+#include "wire/vm.h"
 
 enum {
     LIST_PATIENCE_S = 10,

@@ -14,7 +14,7 @@
 #include "node/vms/assignment.h"
 #include "node/vms/images.h"
 #include "node/vms/vm_owner.h"
-#include "wire/machine.h"
+#include "wire/vm.h"
 
 enum { TOLD_MAX = 64 };
 

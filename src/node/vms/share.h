@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/machine.h"
+#include "base/vm.h"
 #include "fleet/fleet.h"
 
 struct node_pool;

@@ -12,7 +12,7 @@
 #include "os/os_clock.h"
 #include "os/os_random.h"
 #include "wire/fleet.h"
-#include "wire/machine.h"
+#include "wire/vm.h"
 
 struct node_spawn {
     struct node_pool *pool;

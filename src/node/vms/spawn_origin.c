@@ -13,7 +13,7 @@
 #include "node/vms/spawn.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
-#include "wire/machine.h"
+#include "wire/vm.h"
 
 enum { READY_POLL_MS = 250, SHOWN_WAIT_MS = 3000 };
 

@@ -13,7 +13,7 @@
 #include "node/vms/spawn.h"
 #include "os/os_clock.h"
 #include "placement/placement.h"
-#include "wire/machine.h"
+#include "wire/vm.h"
 
 struct node_spawn_target {
     struct node_pool *pool;

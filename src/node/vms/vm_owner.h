@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "base/id.h"
-#include "base/machine.h"
+#include "base/vm.h"
 #include "node/vms/vm_word.h"
 
 struct node_member;

@@ -11,8 +11,8 @@
 #include "node/pool/pool.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/publication.h"
-#include "wire/machine.h"
 #include "wire/publication.h"
+#include "wire/vm.h"
 
 static const struct ppn_node_id bee = {{2}};
 static struct node_pool ant; /* this node */

@@ -9,9 +9,9 @@
 #include "wire/fleet.h"
 #include "wire/gossip.h"
 #include "wire/log.h"
-#include "wire/machine.h"
 #include "wire/peer.h"
 #include "wire/scan.h"
+#include "wire/vm.h"
 
 static struct samples samples;
 
@@ -221,7 +221,7 @@ Test(wire_facts, golden_load)
     cr_assert(back.vm_digest == load.vm_digest && back.power == PPN_POWER_MAINS);
 }
 
-Test(wire_machine, a_spec_comes_back_whole)
+Test(wire_vm, a_spec_comes_back_whole)
 {
     static struct ppn_vm_spec spec, back;
     static uint8_t bytes[WIRE_SPEC_MAX];
@@ -240,7 +240,7 @@ Test(wire_machine, a_spec_comes_back_whole)
 }
 
 /* A newer version may append fields and name states that this one does not know. */
-Test(wire_machine, an_unknown_state_voids_no_list)
+Test(wire_vm, an_unknown_state_voids_no_list)
 {
     static struct ppn_publications none, published;
     uint8_t bytes[3 * WIRE_VM_INFO_MAX];
@@ -260,7 +260,7 @@ Test(wire_machine, an_unknown_state_voids_no_list)
 }
 
 /* Else no entry of the log could take the VM from whoever has it by that number. */
-Test(wire_machine, the_log_has_room_for_the_number_of_each_assignment)
+Test(wire_vm, the_log_has_room_for_the_number_of_each_assignment)
 {
     static struct ppn_publications none, published;
     static const uint8_t high[] = {0xce, 0, 1, 0, 0};
@@ -281,7 +281,7 @@ Test(wire_machine, the_log_has_room_for_the_number_of_each_assignment)
     cr_assert_neq(wire_vm_list_decode(changed, &digest, &back, 1, &count, &published), PPN_OK);
 }
 
-Test(wire_machine, digest_follows_every_visible_change)
+Test(wire_vm, digest_follows_every_visible_change)
 {
     static struct ppn_publications published;
     struct ppn_vm_info vms[2] = {sample_vm(false), sample_vm(true)};
@@ -295,7 +295,7 @@ Test(wire_machine, digest_follows_every_visible_change)
     cr_assert(wire_vm_list_digest(vms, 2, &published) != before);
 }
 
-Test(wire_machine, unprintable_reasons_are_made_printable)
+Test(wire_vm, unprintable_reasons_are_made_printable)
 {
     static struct ppn_publications none, published;
     uint8_t bytes[2 * WIRE_VM_INFO_MAX];

@@ -11,8 +11,8 @@
 #include "wire/gossip.h"
 #include "wire/join.h"
 #include "wire/log.h"
-#include "wire/machine.h"
 #include "wire/peer.h"
+#include "wire/vm.h"
 
 static uint8_t scratch[PPN_FRAME_MAX + 4096];
 static uint8_t user_data[PPN_USER_DATA_MAX];
@@ -321,7 +321,7 @@ static void add_facts(struct samples *samples, bool maximal)
     add(samples, "stored", "reached", maximal, decode_reached, error, ppn_written(&writer));
 }
 
-static void add_machines(struct samples *samples, bool maximal)
+static void add_vms(struct samples *samples, bool maximal)
 {
     static struct ppn_vm_spec spec;
     static struct ppn_vm_info vms[PPN_VMS_MAX];
@@ -329,7 +329,7 @@ static void add_machines(struct samples *samples, bool maximal)
     struct ppn_writer writer = start();
     sample_spec(&spec, maximal);
     enum ppn_error error = wire_spec_encode(&spec, &writer);
-    add(samples, "machine", "spec", maximal, decode_spec, error, ppn_written(&writer));
+    add(samples, "vm", "spec", maximal, decode_spec, error, ppn_written(&writer));
     uint32_t count = maximal ? PPN_VMS_MAX : 2;
     for (uint32_t i = 0; i < count; i++)
         vms[i] = sample_vm(maximal);
@@ -338,7 +338,7 @@ static void add_machines(struct samples *samples, bool maximal)
         published.list[i] = sample_publication(maximal);
     writer = start();
     error = wire_vm_list_encode(7, vms, count, &published, &writer);
-    add(samples, "machine", "vms", maximal, decode_vm_list, error, ppn_written(&writer));
+    add(samples, "vm", "vms", maximal, decode_vm_list, error, ppn_written(&writer));
 }
 
 static void add_gossip(struct samples *samples, bool maximal)
@@ -565,7 +565,7 @@ void samples_make(struct samples *samples)
     samples->count = 0;
     for (int maximal = 0; maximal < 2; maximal++) {
         add_facts(samples, maximal);
-        add_machines(samples, maximal);
+        add_vms(samples, maximal);
         add_gossip(samples, maximal);
         add_fleet(samples, maximal);
         add_frames(samples, maximal);

@@ -9,8 +9,8 @@
 
 #include "base/error.h"
 #include "base/facts.h"
-#include "base/machine.h"
 #include "base/slice.h"
+#include "base/vm.h"
 #include "wire/stored.h"
 
 enum { SAMPLES_MAX = 104 };

@@ -4,9 +4,9 @@
 /* Requests and VMs <-> bytes: inside fleet messages, in peer frames and in stored rows. Versioned
  * arrays as in wire/facts.h. */
 
-#include "base/machine.h"
 #include "base/publication.h"
 #include "base/slice.h"
+#include "base/vm.h"
 
 enum {
     WIRE_DEMAND_MAX = 3072,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "wire/machine.h"
+#include "wire/vm.h"
 
 #include <string.h>
 
@@ -9,7 +9,7 @@
 #include "wire/publication.h"
 
 enum {
-    MACHINE_MAJOR = 1,
+    VM_MAJOR = 1,
     ASSIGNMENT_SIZE = WIRE_SIZE_BIN32 + WIRE_SIZE_U32 + WIRE_SIZE_SIGNATURE,
     DEMAND_SIZE_MAX = 2 + WIRE_SIZE_NAME + WIRE_SIZE_BIN32 + 3 * WIRE_SIZE_UINT + WIRE_SIZE_U32 +
                       4 * WIRE_SIZE_BOOL + 1 + WIRE_SIZE_LABELS + WIRE_SIZE_NAME,
@@ -39,7 +39,7 @@ static const struct wire_scan_limits list_limits = {.bytes_max = WIRE_VM_LIST_MA
 
 static void demand_fields(struct wire_codec *c, struct ppn_demand *demand)
 {
-    wire_message(c, MACHINE_MAJOR, 14);
+    wire_message(c, VM_MAJOR, 14);
     wire_image_name(c, demand->image, false);
     wire_bytes(c, demand->image_hash.bytes, PPN_HASH_SIZE);
     wire_u64(c, &demand->image_bytes);
@@ -79,7 +79,7 @@ static void assignment_fields(struct wire_codec *c, struct ppn_vm_assignment *as
 
 static void spec_fields(struct wire_codec *c, struct ppn_vm_spec *spec)
 {
-    wire_message(c, MACHINE_MAJOR, 14);
+    wire_message(c, VM_MAJOR, 14);
     wire_bytes(c, spec->id.bytes, PPN_REQUEST_ID_SIZE);
     wire_name(c, spec->name, false);
     wire_name(c, spec->group, true);
@@ -143,7 +143,7 @@ static void vm_fields(struct wire_codec *c, struct ppn_vm_info *vm)
 static void list_fields(struct wire_codec *c, uint64_t *digest, struct ppn_vm_info *vms,
                         uint32_t *count, uint32_t capacity, struct ppn_publications *publications)
 {
-    wire_message(c, MACHINE_MAJOR, 4);
+    wire_message(c, VM_MAJOR, 4);
     wire_u64(c, digest);
     wire_list(c, count, capacity);
     for (uint32_t i = 0; i < *count; i++)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "base/machine.h"
+#include "base/vm.h"
 
 #include <string.h>
 

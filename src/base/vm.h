@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a person asks for (a request's machine) and what exists (a VM as everybody sees it). Plain
- * data shared by placement, fleet, vm, wire and api, and the words for it. */
+/* The request for a VM, and a VM as all machines see it. Placement, fleet, vm, wire and api share
+ * this plain data and the names of its values. */
 
 #include <stdbool.h>
 #include <stdint.h>
