@@ -16,7 +16,7 @@ ppn_library(node_mesh
         mesh/paths_members.c mesh/paths_step.c mesh/relay.c mesh/next_endpoint.c
     LINK ppn_node_peers ppn_wg_shell ppn_wg ppn_relay_control ppn_bridge ppn_bridge_control ppn_vm_shell)
 ppn_library(node_vms
-    SOURCES vms/answering.c vms/assignment.c vms/directory.c vms/directory_find.c vms/domains.c vms/domains_text.c vms/groups.c vms/images.c vms/images_survey.c
+    SOURCES vms/answering.c vms/assignment.c vms/autostart.c vms/directory.c vms/directory_find.c vms/domains.c vms/domains_text.c vms/groups.c vms/images.c vms/images_survey.c
         vms/lan.c vms/lan_address.c vms/moved.c vms/names.c vms/names_text.c vms/own_vms.c vms/placement_view.c vms/publication.c
         vms/publish.c vms/share.c vms/spawn.c vms/spawn_origin.c vms/spawn_target.c vms/vm_owner.c vms/vm_word.c
     LINK ppn_node_peers ppn_placement ppn_fleet ppn_vm ppn_vm_shell ppn_image ppn_api)
@@ -25,8 +25,8 @@ ppn_library(node_api
         api/serve_login.c api/serve_lost.c api/serve_vms.c api/serve_member.c api/serve_path.c api/serve_publish.c api/versions.c api/views.c
     LINK ppn_node_membership ppn_node_mesh ppn_node_vms ppn_api)
 ppn_library(node
-    SOURCES advertised.c founded.c node.c notify.c open_membership.c open_vms.c ports.c rejoin.c rejoin_command.c self.c
-        offer.c
+    SOURCES advertised.c founded.c host_facts.c node.c notify.c offer.c open_host_facts.c open_membership.c open_vms.c ports.c
+        rejoin.c rejoin_command.c
     LINK ppn_node_api ppn_host)
 
 add_executable(ppn-node main.c)

@@ -12,6 +12,7 @@
 #include "node/api/remote.h"
 #include "node/api/serve.h"
 #include "node/founded.h"
+#include "node/host_facts.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_client.h"
 #include "node/membership/join_server.h"
@@ -24,7 +25,6 @@
 #include "node/pool/loans.h"
 #include "node/pool/settings.h"
 #include "node/rejoin.h"
-#include "node/self.h"
 #include "node/vms/groups.h"
 #include "node/vms/names.h"
 #include "node/vms/own_vms.h"
@@ -158,7 +158,7 @@ static enum ppn_error open_flows(struct node *node, struct ppn_failure *failure)
     if (error == PPN_OK)
         error = node_open_vms(node, failure);
     if (error == PPN_OK)
-        error = node_self_open(&node->flows, &node->self, failure);
+        error = node_open_host_facts(node, failure);
     if (error != PPN_OK)
         return error;
     node->flows.events = node_events_open(&node->flows);
@@ -229,8 +229,8 @@ static enum ppn_error found_or_join(struct node *node, struct ppn_failure *failu
 static void on_self_news(void *context)
 {
     struct node *node = context;
-    if (node->self != NULL)
-        node_self_touch(node->self);
+    if (node->host_facts != NULL)
+        node_host_facts_touch(node->host_facts);
 }
 
 static void on_alarm_news(void *context)
@@ -471,7 +471,7 @@ static void on_mesh_ready(void *context, const struct ppn_failure *failure)
     hint_restored(node);
     node_names_mesh(node->flows.names);
     node_relay_start(node->flows.relay);
-    node_self_publish(node->self);
+    node_host_facts_publish(node->host_facts);
     node_gossip_start(node->flows.gossip);
     (void)snprintf(text, sizeof(text), "STATUS=member of %s as %s", node->pool.network_name,
                    node->pool.name);
@@ -563,8 +563,8 @@ void node_stop(struct node *node)
     if (node->flows.peers != NULL)
         node_peers_shut(node->flows.peers);
     node_close_vms(node);
-    node_self_close(node->self);
-    node->self = NULL; /* flows that close later tell it news */
+    node_host_facts_close(node->host_facts);
+    node->host_facts = NULL; /* flows that close later tell it news */
     node_gossip_shut(node->flows.gossip);
     node_mesh_free(node->flows.mesh);
     node_filter_free(node->flows.filter);

@@ -11,15 +11,17 @@
 #include "node/api/flows.h"
 #include "wire/peer.h"
 
+struct node_autostart;
 struct node_change;
+struct node_host_facts;
 struct node_link;
-struct node_self;
 struct node_serve;
 
 struct node {
     struct node_pool pool;
     struct node_flows flows;
-    struct node_self *self;
+    struct node_host_facts *host_facts;
+    struct node_autostart *autostart;
     struct node_serve *serve;
     bool lease_ended; /* while it ran; it is a member again when that is renewed */
     struct os_timer look_timer, exit_timer, port_timer, revoked_timer;
@@ -66,3 +68,8 @@ void node_free_membership(struct node *node);
 enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure) PPN_CHECK;
 /* Leaves the VMs running. */
 void node_close_vms(struct node *node);
+
+/* ---- open_host_facts.c: opens host_facts.c and implements its hooks ---- */
+
+/* Call it after node_open_vms. */
+enum ppn_error node_open_host_facts(struct node *node, struct ppn_failure *failure) PPN_CHECK;

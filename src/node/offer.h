@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What this machine offers: the endpoints, labels and load that it tells the others. Pure; self.c
+/* What this machine offers: the endpoints, labels and load that it tells the others. Pure; host_facts.c
  * measures and sends. */
 
 #include "base/facts.h"

@@ -5,6 +5,7 @@
 #include "node/mesh/mesh.h"
 #include "node/mesh/relay.h"
 #include "node/node.h"
+#include "node/vms/autostart.h"
 #include "node/vms/directory.h"
 #include "node/vms/domains.h"
 #include "node/vms/groups.h"
@@ -64,6 +65,21 @@ static enum ppn_error open_own_vms(struct node *node, struct ppn_failure *failur
         .hooks = {node, has_room, on_own_vm, on_own_list},
     };
     return node_own_vms_open(&config, &node->flows.own_vms, failure);
+}
+
+static bool is_log_latest(void *context)
+{
+    const struct node *node = context;
+    return node_log_latest(node->flows.log);
+}
+
+static enum ppn_error open_autostart(struct node *node, struct ppn_failure *failure)
+{
+    struct node_autostart_config config = {.pool = &node->pool,
+                                           .own_vms = node->flows.own_vms,
+                                           .context = node,
+                                           .is_log_latest = is_log_latest};
+    return node_autostart_open(&config, &node->autostart, failure);
 }
 
 static void on_others_vm(void *context, const struct node_vm *vm, bool removed)
@@ -221,6 +237,8 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
     if (error == PPN_OK)
         error = open_own_vms(node, failure);
     if (error == PPN_OK)
+        error = open_autostart(node, failure);
+    if (error == PPN_OK)
         error = open_directory(node, failure);
     if (error == PPN_OK)
         error = open_groups(node, failure);
@@ -238,6 +256,7 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
 /* The VMs first: what is being written for one ends only now, and the others hear of it. */
 void node_close_vms(struct node *node)
 {
+    node_autostart_close(node->autostart);
     node_moved_close(node->flows.moved);
     node->flows.moved = NULL;
     node_names_close(node->flows.names);

@@ -40,7 +40,7 @@ file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/newer/admission/entry.h CONTENT
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/admission/entry.h)
 file(GLOB newer_admission CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/admission/*.c)
 add_executable(ppn-node-newer ${newer_sources} ${newer_admission} ${PROJECT_SOURCE_DIR}/src/node/api/alarms.c
-    ${PROJECT_SOURCE_DIR}/src/node/self.c)
+    ${PROJECT_SOURCE_DIR}/src/node/host_facts.c)
 target_include_directories(ppn-node-newer BEFORE PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/newer)
 target_link_libraries(ppn-node-newer PRIVATE ppn_node)
 set_target_properties(ppn-node-newer PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

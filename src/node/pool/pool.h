@@ -68,7 +68,7 @@ struct node_pool {
     struct admission_loan *loans; /* loans.h */
     uint32_t loan_count;
     const struct gossip *gossip; /* who is alive; NULL while there is no mesh */
-    struct ppn_profile profile;  /* of this machine, as measured: by self.c */
+    struct ppn_profile profile;  /* of this machine, as measured: by host_facts.c */
     struct ppn_load load;        /* likewise */
     bool disk_low;               /* likewise: its disk is full, or nearly */
 };

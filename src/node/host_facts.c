@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: ISC
+#include "node/host_facts.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admission/entry.h"
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/retry.h"
+#include "host/facts.h"
+#include "host/kvm.h"
+#include "node/advertised.h"
+#include "node/offer.h"
+#include "node/pool/labels.h"
+#include "node/pool/pool.h"
+#include "os/os_file.h"
+#include "os/os_net.h"
+#include "vm/vm_start.h"
+#include "wire/facts.h"
+
+enum {
+    COLLECT_PERIOD_S = 10,
+    KVM_PROBES_MAX = 6 /* while one takes too long: the last a quarter of an hour after the first */
+};
+
+struct node_host_facts {
+    struct node_pool *pool;
+    struct node_host_facts_hooks hooks;
+    struct node_advertised *advertised;
+    struct ppn_load said; /* as the others know it */
+    struct host_kvm_probe *probe;
+    uint32_t probes; /* of KVM, so far */
+    struct os_timer probe_again;
+    struct os_timer timer;
+    struct os_closure collect;
+    bool publishing;
+    uint8_t said_profile[WIRE_PROFILE_MAX], said_load[WIRE_LOAD_MAX];
+    size_t said_profile_size, said_load_size;
+};
+
+static void collect_candidates(struct node_host_facts *facts)
+{
+    struct node_pool *pool = facts->pool;
+    struct ppn_endpoint advertised[PPN_ENDPOINTS_MAX], observed;
+    struct os_net_addresses own;
+    struct node_offer_endpoints known = {
+        .advertised = advertised,
+        .advertised_count = node_advertised_list(facts->advertised, advertised),
+        .own = &own,
+        .mesh = pool->options.interface,
+        .port = pool->options.listen.port,
+    };
+    if (os_net_addresses(&own, NULL) != PPN_OK)
+        own.count = 0;
+    if (pool->options.advertise_count == 0 &&
+        facts->hooks.observed_endpoint(facts->hooks.context, &observed))
+        known.observed = &observed;
+    node_offer_endpoints(&known, &pool->profile);
+}
+
+/* An IPv4 address of the machine itself, not of a router before it. IPv6 tells nothing: at home it
+ * is public too. */
+static bool has_public_address(const struct ppn_profile *profile)
+{
+    for (uint32_t i = 0; i < profile->candidate_count; i++) {
+        if (profile->candidates[i].kind == PPN_ENDPOINT_LAN &&
+            host_public_ipv4(profile->candidates[i].endpoint.address))
+            return true;
+    }
+    return false;
+}
+
+/* What `ppn set` said wins over the configuration file. */
+static void collect_labels(struct node_pool *pool)
+{
+    pool->profile.label_count = 0;
+    node_offer_labels(pool->settings.labels, pool->settings.label_count, &pool->profile);
+    node_offer_labels(pool->options.labels, pool->options.label_count, &pool->profile);
+}
+
+static void collect_load(struct node_host_facts *facts)
+{
+    struct ppn_load *load = &facts->pool->load;
+    host_fill_load("", facts->pool->options.state_dir, load);
+    load->memory_reserved_bytes = facts->pool->options.memory_reserve_bytes;
+    load->vcpus_reserved = 0;
+    facts->hooks.add_vms(facts->hooks.context, load);
+    load->disk_failed = store_disk_error(facts->pool->store) != PPN_OK;
+}
+
+static bool lacks_room(const char *directory)
+{
+    struct os_space space;
+    return os_file_space(directory, &space, NULL) == PPN_OK &&
+           space.free_bytes < vm_room_bytes(space.total_bytes);
+}
+
+/* The load cannot tell this: it counts as used what the VMs may still write. The VMs may have a disk
+ * of their own. */
+static void collect_disk_low(struct node_pool *pool)
+{
+    char vms[OS_PATH_MAX];
+    const char *state = pool->options.state_dir;
+    bool low = lacks_room(state) ||
+               (os_path_join(vms, sizeof(vms), state, "vms") == PPN_OK && lacks_room(vms));
+    if (low == pool->disk_low)
+        return;
+    pool->disk_low = low;
+    node_tell_alarms(pool);
+}
+
+static void publish(struct node_host_facts *facts)
+{
+    uint8_t bytes[WIRE_PROFILE_MAX];
+    if (!facts->publishing || facts->pool->gossip == NULL)
+        return;
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    enum ppn_error error = wire_profile_encode(&facts->pool->profile, &writer);
+    PPN_ASSERT(error == PPN_OK);
+    if (writer.size != facts->said_profile_size ||
+        memcmp(bytes, facts->said_profile, writer.size) != 0) {
+        memcpy(facts->said_profile, bytes, writer.size);
+        facts->said_profile_size = writer.size;
+        facts->hooks.publish(facts->hooks.context, GOSSIP_PLANE_PROFILE, ppn_written(&writer));
+    }
+    facts->said =
+        node_steady_load(&facts->said, &facts->pool->load, facts->pool->profile.memory_total_bytes);
+    writer = ppn_writer(bytes, WIRE_LOAD_MAX);
+    error = wire_load_encode(&facts->said, &writer);
+    PPN_ASSERT(error == PPN_OK);
+    if (writer.size != facts->said_load_size || memcmp(bytes, facts->said_load, writer.size) != 0) {
+        memcpy(facts->said_load, bytes, writer.size);
+        facts->said_load_size = writer.size;
+        facts->hooks.publish(facts->hooks.context, GOSSIP_PLANE_LOAD, ppn_written(&writer));
+    }
+}
+
+static void collect(void *context)
+{
+    struct node_host_facts *facts = context;
+    collect_candidates(facts);
+    collect_labels(facts->pool);
+    facts->pool->profile.cordoned = facts->pool->settings.cordoned;
+    facts->pool->profile.link = host_link("");
+    host_cloud("", has_public_address(&facts->pool->profile), facts->pool->profile.cloud);
+    facts->hooks.add_services(facts->hooks.context, &facts->pool->profile);
+    collect_load(facts);
+    publish(facts);
+}
+
+static void on_timer(void *context)
+{
+    struct node_host_facts *facts = context;
+    collect(facts);
+    os_timer_after(&facts->timer, ppn_seconds(COLLECT_PERIOD_S));
+    collect_disk_low(facts->pool);
+}
+
+void node_host_facts_touch(struct node_host_facts *facts)
+{
+    os_defer(facts->pool->loop, &facts->collect);
+}
+
+static void on_kvm(void *context, const struct host_kvm_report *report)
+{
+    struct node_host_facts *facts = context;
+    facts->probes++;
+    if (report->unsure && facts->probes < KVM_PROBES_MAX)
+        os_timer_after(&facts->probe_again, ppn_retry_after(facts->probes));
+    if (facts->probes > 1 && report->level <= facts->pool->profile.kvm)
+        return; /* what was proven once stays so */
+    facts->pool->profile.kvm = report->level;
+    facts->pool->profile.isolation_max =
+        report->level >= PPN_KVM_FAST ? PPN_ISOLATION_KVM_SANDBOX : PPN_ISOLATION_TCG;
+    ppn_log(PPN_LOG_INFO, "kvm", "level=%s cpu=\"%s\" cached=%d claimed=%d reason=\"%s\"",
+            host_kvm_level_name(report->level), report->cpu, report->cached, report->claimed,
+            report->reason);
+    facts->hooks.kvm_probed(facts->hooks.context, report->cpu);
+    node_tell_self(facts->pool);
+}
+
+static void start_probe(void *context)
+{
+    struct node_host_facts *facts = context;
+    char cache[NODE_PATH_MAX + 16];
+    struct ppn_failure failure = {0};
+    (void)snprintf(cache, sizeof(cache), "%s/kvm-probe", facts->pool->options.state_dir);
+    if (facts->probe != NULL)
+        host_kvm_free(facts->probe);
+    facts->probe = NULL;
+    struct host_kvm_config config = {.cache_path = cache, .context = facts, .on_done = on_kvm};
+    if (host_kvm_start(facts->pool->loop, &config, &facts->probe, &failure) != PPN_OK)
+        ppn_log(PPN_LOG_WARN, "kvm-probe", "cause=\"%s\"", failure.text);
+}
+
+enum ppn_error node_host_facts_open(const struct node_host_facts_config *config,
+                                    struct node_host_facts **out, struct ppn_failure *failure)
+{
+    struct node_host_facts *facts = calloc(1, sizeof(*facts));
+    if (facts == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    facts->pool = config->pool;
+    facts->hooks = config->hooks;
+    facts->advertised = node_advertised_open(config->pool);
+    if (facts->advertised == NULL) {
+        free(facts);
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    host_fill_profile("", config->pool->options.state_dir, &facts->pool->profile);
+    facts->pool->profile.log_version = ADMISSION_VERSION;
+    os_timer_init(&facts->timer, config->pool->loop, on_timer, facts);
+    os_timer_init(&facts->probe_again, config->pool->loop, start_probe, facts);
+    os_closure_init(&facts->collect, collect, facts);
+    os_timer_after(&facts->timer, ppn_seconds(COLLECT_PERIOD_S));
+    collect_candidates(facts); /* an invite made at once already carries them */
+    start_probe(facts);
+    *out = facts;
+    return PPN_OK;
+}
+
+void node_host_facts_publish(struct node_host_facts *facts)
+{
+    facts->publishing = true;
+    facts->said_profile_size = facts->said_load_size = 0; /* a new gossip core knows nothing yet */
+    collect(facts);
+}
+
+void node_host_facts_close(struct node_host_facts *facts)
+{
+    if (facts == NULL)
+        return;
+    if (facts->probe != NULL)
+        host_kvm_free(facts->probe);
+    node_advertised_close(facts->advertised);
+    os_timer_stop(&facts->timer);
+    os_timer_stop(&facts->probe_again);
+    os_defer_cancel(facts->pool->loop, &facts->collect);
+    free(facts);
+}

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides when the waiting VMs of this machine may start after the daemon has started. They wait for
+ * the KVM probe, and a few seconds at most for the log of another member. That log may say that
+ * another machine took over a VM, or that a person freed its name. */
+
+#include <stdbool.h>
+
+#include "base/error.h"
+
+struct node_autostart;
+struct node_own_vms;
+struct node_pool;
+
+struct node_autostart_config {
+    const struct node_pool *pool;
+    struct node_own_vms *own_vms;
+    void *context;
+    bool (*is_log_latest)(void *context); /* as node_log_latest */
+};
+
+enum ppn_error node_autostart_open(const struct node_autostart_config *config,
+                                   struct node_autostart **out,
+                                   struct ppn_failure *failure) PPN_CHECK;
+/* `cpu` is the CPU model for QEMU; it is copied. A later probe may call this again. */
+void node_autostart_kvm_probed(struct node_autostart *autostart, const char *cpu);
+/* NULL is allowed. */
+void node_autostart_close(struct node_autostart *autostart);
