@@ -11,11 +11,11 @@
 
 enum {
     LOOK_AGAIN_S = 60,
-    NAME_ADDRESSES_MAX = 2 /* IPv4 and IPv6; the others' room is for addresses in the LAN */
+    NAME_ADDRESSES_MAX = 2 /* IPv4 and IPv6; LAN addresses need the rest of the profile */
 };
 
 struct row {
-    bool name; /* else a number */
+    bool name; /* false: a numeric address */
     bool failed;
     uint32_t count;
     struct ppn_endpoint endpoints[NAME_ADDRESSES_MAX];
@@ -25,13 +25,14 @@ struct node_advertised {
     const struct node_pool *pool;
     struct os_timer timer;
     bool looks, closed;
-    uint32_t at; /* the row that is looked up: one after the other, or they would fill the worker */
+    uint32_t at; /* the row being resolved; parallel lookups would occupy all worker threads */
     struct row rows[PPN_ENDPOINTS_MAX];
 };
 
 static void look_up(struct node_advertised *advertised);
 
-/* Debian's /etc/hosts gives the machine's own name such an address; others cannot use it. */
+/* Debian's /etc/hosts maps the machine's own name to a loopback address. Other machines cannot use
+ * that address. */
 static bool is_loopback(const uint8_t address[static 16])
 {
     static const uint8_t loopback6[16] = {[15] = 1};
@@ -83,7 +84,7 @@ static uint16_t port_of(const struct node_pool *pool, uint32_t index)
     return port != 0 ? port : pool->options.listen.port;
 }
 
-/* The name at `at`, or the next one after it. */
+/* Resolves the first name at or after the row `at`. */
 static void look_up(struct node_advertised *advertised)
 {
     const struct node_options *options = &advertised->pool->options;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The public addresses that a person gave this node with `advertise`. A name is looked up each
- * minute, since it may be of a router whose address changes. While that fails, the last addresses
- * stay. */
+/* The public addresses from the setting `advertise`. A name is resolved every minute, because it
+ * may belong to a router whose address changes. If that fails, the last addresses stay. */
 
 #include "base/facts.h"
 
@@ -12,9 +11,9 @@ struct node_pool;
 
 /* NULL: out of memory. node_tell_self is called when the addresses of a name changed. */
 struct node_advertised *node_advertised_open(const struct node_pool *pool);
-/* NULL is allowed. Before the pool's worker is closed. */
+/* NULL is allowed. Call it before the pool's worker is closed. */
 void node_advertised_close(struct node_advertised *advertised);
 
-/* Those known by now, with their ports. Returns their number. */
+/* Writes the endpoints that are known now. Returns their number. */
 uint32_t node_advertised_list(const struct node_advertised *advertised,
                               struct ppn_endpoint endpoints[static PPN_ENDPOINTS_MAX]);

@@ -115,7 +115,7 @@ static bool is_first_start(const char *line)
     return false;
 }
 
-/* The old lines but those that say how to begin, each with its end. */
+/* Copies all lines except `found`, `seed` and `token`. Each copy ends with a newline. */
 static void copy_rest(FILE *out, const char *text)
 {
     while (*text != '\0') {
@@ -165,7 +165,7 @@ enum ppn_error node_founded_rewrite(const struct node_options *options, struct p
     mark_path(options, path);
     if (error == PPN_OK && options->found[0] != '\0')
         error = os_file_remove(path, failure);
-    /* A link stays one. Only its owner may read the file: it may hold an invite. */
+    /* A symbolic link is kept. Only the owner may read the file, because it may hold an invite. */
     char *target = realpath(options->config, NULL);
     if (error == PPN_OK)
         error = os_file_replace(target != NULL ? target : options->config, ppn_slice(text, size),

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What ppn-node writes into /etc/ppn. `found = NETWORK` stays in a configuration file for ever and
- * must found only once: when the state directory is empty later, its disk is not mounted, or
- * somebody removed it, and a second network of that name would look like the first. So the file
- * CONFIG.founded remembers it, outside the state directory. A network founded from the command line
- * needs none. */
+/* The files that ppn-node writes in /etc/ppn. `found = NETWORK` stays in the configuration file,
+ * but it must found only once. The state directory may be empty later, because its disk is not
+ * mounted or somebody removed it. A second network of that name would then look like the first. So
+ * the file CONFIG.founded records the founding outside the state directory. A network that is
+ * founded from the command line needs no such file. */
 
 #include "base/error.h"
 #include "node/pool/options.h"
 
-/* CONFLICT when `found` stands in a file whose network was founded before. */
+/* CONFLICT when the configuration file has `found` and has founded a network before. */
 enum ppn_error node_founded_check(const struct node_options *options,
                                   struct ppn_failure *failure) PPN_CHECK;
 
@@ -18,23 +18,24 @@ enum ppn_error node_founded_check(const struct node_options *options,
 enum ppn_error node_founded_range(const struct node_options *options,
                                   struct ppn_failure *failure) PPN_CHECK;
 
-/* A person founds at a terminal, and named no recovery key: one is drawn, shown there as words for
- * paper and nowhere else, and its public half put into the options. Not where the admin key is
- * elsewhere: what is shown on a rented machine, its provider can read. NO_MEMORY. */
+/* Creates a recovery key if a person founds at a terminal and named none. Only that terminal shows
+ * the key, as words to write down. The public key goes into the options. Does nothing if the admin
+ * key is elsewhere, because the provider of a rented machine can read its terminal. Error:
+ * NO_MEMORY. */
 enum ppn_error node_founded_paper(struct node_options *options,
                                   struct ppn_failure *failure) PPN_CHECK;
 
-/* CONFLICT: the configuration got its admin key after the founding, so another key decides. A key
- * that was an admin once is in the log for good: a restart goes on after it was taken out. */
+/* CONFLICT: `admin-key` was set after the founding, and the log does not know that key. The log
+ * also keeps former admins, so the daemon still starts after the key was removed as an admin. */
 struct admission;
 enum ppn_error node_founded_key(const struct node_options *options, const struct admission *log,
                                 struct ppn_failure *failure) PPN_CHECK;
 
-/* The network that `found` asks for is there. A failure is logged: the node goes on without. */
+/* Records that the network in `found` exists. A failure is only logged. */
 void node_founded_remember(const struct node_options *options);
 
-/* Puts found, seeds and token of the options in the place of those in the configuration file, and
- * forgets what was founded if they found anew. The other lines stay. Nothing to do without a file.
- */
+/* Replaces `found`, `seed` and `token` in the configuration file with those of the options. The
+ * other lines stay. Removes CONFIG.founded if the options found a new network. Does nothing without
+ * a configuration file. */
 enum ppn_error node_founded_rewrite(const struct node_options *options,
                                     struct ppn_failure *failure) PPN_CHECK;

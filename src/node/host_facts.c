@@ -22,16 +22,16 @@
 
 enum {
     COLLECT_PERIOD_S = 10,
-    KVM_PROBES_MAX = 6 /* while one takes too long: the last a quarter of an hour after the first */
+    KVM_PROBES_MAX = 6 /* a probe that times out is repeated, for about 15 minutes */
 };
 
 struct node_host_facts {
     struct node_pool *pool;
     struct node_host_facts_hooks hooks;
     struct node_advertised *advertised;
-    struct ppn_load said; /* as the others know it */
+    struct ppn_load said; /* the load that was last published */
     struct host_kvm_probe *probe;
-    uint32_t probes; /* of KVM, so far */
+    uint32_t probes; /* the number of finished KVM probes */
     struct os_timer probe_again;
     struct os_timer timer;
     struct os_closure collect;
@@ -60,8 +60,8 @@ static void collect_candidates(struct node_host_facts *facts)
     node_offer_endpoints(&known, &pool->profile);
 }
 
-/* An IPv4 address of the machine itself, not of a router before it. IPv6 tells nothing: at home it
- * is public too. */
+/* Whether the machine itself, not its router, has a public IPv4 address. IPv6 is ignored, because
+ * machines at home have public IPv6 addresses too. */
 static bool has_public_address(const struct ppn_profile *profile)
 {
     for (uint32_t i = 0; i < profile->candidate_count; i++) {
@@ -72,7 +72,7 @@ static bool has_public_address(const struct ppn_profile *profile)
     return false;
 }
 
-/* What `ppn set` said wins over the configuration file. */
+/* Labels from `ppn set` override those of the configuration file. */
 static void collect_labels(struct node_pool *pool)
 {
     pool->profile.label_count = 0;
@@ -97,8 +97,8 @@ static bool lacks_room(const char *directory)
            space.free_bytes < vm_room_bytes(space.total_bytes);
 }
 
-/* The load cannot tell this: it counts as used what the VMs may still write. The VMs may have a disk
- * of their own. */
+/* The load cannot show this, because it counts the possible growth of VM disks as used. The VMs may
+ * be on a separate disk. */
 static void collect_disk_low(struct node_pool *pool)
 {
     char vms[OS_PATH_MAX];
@@ -170,7 +170,7 @@ static void on_kvm(void *context, const struct host_kvm_report *report)
     if (report->unsure && facts->probes < KVM_PROBES_MAX)
         os_timer_after(&facts->probe_again, ppn_retry_after(facts->probes));
     if (facts->probes > 1 && report->level <= facts->pool->profile.kvm)
-        return; /* what was proven once stays so */
+        return; /* a later probe never lowers the level */
     facts->pool->profile.kvm = report->level;
     facts->pool->profile.isolation_max =
         report->level >= PPN_KVM_FAST ? PPN_ISOLATION_KVM_SANDBOX : PPN_ISOLATION_TCG;
@@ -214,7 +214,7 @@ enum ppn_error node_host_facts_open(const struct node_host_facts_config *config,
     os_timer_init(&facts->probe_again, config->pool->loop, start_probe, facts);
     os_closure_init(&facts->collect, collect, facts);
     os_timer_after(&facts->timer, ppn_seconds(COLLECT_PERIOD_S));
-    collect_candidates(facts); /* an invite made at once already carries them */
+    collect_candidates(facts); /* an invite needs the endpoints, even right after the start */
     start_probe(facts);
     *out = facts;
     return PPN_OK;

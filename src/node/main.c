@@ -16,7 +16,7 @@ enum { BIG_BLOCK = 128 * 1024 };
 
 enum { EXIT_USAGE = 2, FILES_WANTED = 4096 };
 
-/* SIGHUP only says that the daemon should go on; the log goes to standard error. */
+/* SIGHUP is ignored: the log goes to standard error, so there is no file to reopen. */
 static void on_signal(void *context, int number)
 {
     struct node *node = context;
@@ -63,9 +63,9 @@ int main(int argc, char **argv)
     if (node.pool.options.guard_ports || node.pool.options.free_ports)
         return node_ports_command(&node.pool.options);
     ppn_log_level_set(node.pool.options.log_level);
-    /* LMDB asks for megabytes of which it touches little. glibc raises its threshold for such
-     * blocks once one was freed; from then on they come from the heap and are cleared, that is,
-     * used. */
+    /* LMDB allocates megabytes and touches little of them. glibc raises its mmap threshold after
+     * one such block is freed. Later blocks would come from the heap, where clearing them uses real
+     * memory. */
     (void)mallopt(M_MMAP_THRESHOLD, BIG_BLOCK);
     if (sodium_init() < 0) {
         (void)fputs("ppn-node: libsodium cannot start\n", stderr);

@@ -37,11 +37,11 @@
 enum {
     WORKER_THREADS = 2,
     REJOIN_FIRST_S = 4,
-    LAST_WORDS_S = 3,    /* news reaches a small pool in this time */
-    FRESH_LOG_MS = 2000, /* a start waits so long for the log of others */
-    PORT_AGAIN_S = 5,    /* a port that another program has is tried again */
-    REJOIN_AFTER_S = 20, /* a member that sees nobody asks a seed what it missed */
-    EXIT_DISK = 3        /* the exit code for a disk that fails; the service stays off then */
+    LAST_WORDS_S = 3,    /* news reaches all members of a small pool in this time */
+    FRESH_LOG_MS = 2000, /* at start, the longest wait for another member's log */
+    PORT_AGAIN_S = 5,    /* the time between tries to bind a port that is in use */
+    REJOIN_AFTER_S = 20, /* a member without live peers asks a seed for the log this often */
+    EXIT_DISK = 3        /* the exit code for a failed disk; the service is not restarted */
 };
 
 static void on_mesh_ready(void *context, const struct ppn_failure *failure);
@@ -53,7 +53,7 @@ static void on_exit_timer(void *context)
     os_loop_stop(node->pool.loop);
 }
 
-/* Nothing is promised any more, and the others hear why this node goes. */
+/* The store accepts no more writes. The exit is delayed, so the other members learn the cause. */
 static void on_store_fatal(void *context, const char *text)
 {
     struct node *node = context;
@@ -97,7 +97,7 @@ static enum ppn_error open_state(struct node *node, struct ppn_failure *failure)
     struct store_config store = {
         .directory = node->pool.options.state_dir, .on_fatal = on_store_fatal, .context = node};
     enum ppn_error error = PPN_OK;
-    /* Before anything is made there: a disk that is not mounted leaves an empty directory. */
+    /* Check before any file is created: a disk that is not mounted leaves an empty directory. */
     if (!state_exists(node))
         error = node_founded_check(&node->pool.options, failure);
     if (error == PPN_OK)
@@ -118,8 +118,8 @@ static enum ppn_error open_state(struct node *node, struct ppn_failure *failure)
     (void)ppn_text_copy(node->pool.network_name, sizeof(node->pool.network_name),
                         node->pool.settings.network_name);
     node_settings_choose_name(&node->pool);
-    /* A disk that takes nothing is found here, not by the first promise. A full one may have room
-     * later. */
+    /* This write finds a broken disk before the first request does. A full disk is no error,
+     * because it may have room later. */
     error = node_settings_write(node->pool.store, &node->pool.settings, failure);
     return is_disk_error(error) ? error : PPN_OK;
 }
@@ -173,8 +173,8 @@ static bool lease_over(const struct node *node)
     return admission_membership(node->pool.log, &node->pool.identity.id) == ADMISSION_EXPIRED;
 }
 
-/* Others were reached in this network before, so where is known; the request waits for a person's
- * word. */
+/* This machine was a member, so it knows the endpoints of others. Its request waits until an admin
+ * decides. */
 static enum ppn_error ask_for_renewal(struct node *node, struct ppn_failure *failure)
 {
     (void)ppn_text_copy(node->pool.problem, sizeof(node->pool.problem),
@@ -185,7 +185,8 @@ static enum ppn_error ask_for_renewal(struct node *node, struct ppn_failure *fai
     return node_join_client_start(node->flows.join_client, true, failure);
 }
 
-/* Founding twice is refused, unless it is the same name again: then it was done already. */
+/* A member cannot found another network. The name of its own network is accepted and founds
+ * nothing. */
 static enum ppn_error found_or_join(struct node *node, struct ppn_failure *failure)
 {
     const char *network = node->pool.options.found;
@@ -257,7 +258,7 @@ enum ppn_error node_start(struct node *node, struct ppn_failure *failure)
     return error;
 }
 
-/* Remembered over restarts and told to the mesh. */
+/* Stores the endpoints for the next start and gives the first one to the mesh. */
 static void learn_path(void *context, const struct ppn_node_id *id,
                        const struct ppn_endpoint *endpoints, uint32_t count)
 {
@@ -318,7 +319,8 @@ static void remember_network(struct node *node)
 
 static void open_rest(void *context);
 
-/* The VMs go on and are served here meanwhile. Of several ports one is told at a time. */
+/* Meanwhile the VMs keep running and the local API works. If several ports are in use, only the
+ * first is reported. */
 static void wait_for_port(struct node *node, const struct ppn_failure *failure)
 {
     if (os_timer_armed(&node->port_timer))
@@ -340,7 +342,7 @@ static void open_join_port(struct node *node)
         node_fatal(&node->pool, "start", failure.text);
 }
 
-/* All that a port kept closed. */
+/* Opens each part that could not start because its port was in use. */
 static void open_rest(void *context)
 {
     struct node *node = context;
@@ -357,7 +359,7 @@ static void open_rest(void *context)
     node->pool.problem[0] = '\0';
 }
 
-/* Brings the mesh up, once its rules are there and the log is as new as it gets. */
+/* Starts the mesh if this machine is a member and the packet filter is ready. */
 static void open_mesh(void *context)
 {
     struct node *node = context;
@@ -388,8 +390,8 @@ static void open_mesh(void *context)
     os_timer_after(&node->look_timer, ppn_seconds(REJOIN_FIRST_S));
 }
 
-/* Brings up mesh, gossip and all that follows; at a start once somebody was asked for a newer log,
- * or FRESH_LOG_MS later. */
+/* Starts the mesh, gossip and the flows that need them. After a restart the mesh first waits for
+ * another member's log, at most FRESH_LOG_MS. */
 static void become_member(struct node *node)
 {
     struct ppn_failure failure = {0};
@@ -417,8 +419,8 @@ static void become_member(struct node *node)
         return;
     }
     open_join_port(node);
-    /* Somebody may have been revoked while this node was off. Before it talks to any peer it asks a
-     * seed for the log, outside the mesh; a joiner has just done that. */
+    /* A member may have been revoked while this machine was off. So it asks a seed for the log,
+     * outside the mesh, before it talks to any peer. A machine that just joined has the log. */
     if (joined || admission_member_count(node->pool.log) < 2 ||
         node_join_client_start(node->flows.join_client, true, &failure) != PPN_OK) {
         open_mesh(node);
@@ -428,7 +430,7 @@ static void become_member(struct node *node)
     os_timer_after(&node->look_timer, ppn_ms(FRESH_LOG_MS));
 }
 
-/* What members said of their endpoints before this start. */
+/* Gives the mesh the endpoints from the stored profiles of the members. */
 static void hint_restored(struct node *node)
 {
     struct node_member member;
@@ -443,7 +445,7 @@ static void hint_restored(struct node *node)
     }
 }
 
-/* The interface is there: its address can be used. */
+/* Unless `failure` is set, the interface exists and sockets can bind its address. */
 static void on_mesh_ready(void *context, const struct ppn_failure *failure)
 {
     struct node *node = context;
@@ -478,7 +480,7 @@ static void on_mesh_ready(void *context, const struct ppn_failure *failure)
     os_notify(text);
 }
 
-/* wireguard-go was started anew: what is bound to its old interface hears nothing. */
+/* wireguard-go restarted. Sockets that are bound to its old interface receive nothing. */
 static void on_mesh_reset(void *context)
 {
     struct node *node = context;
@@ -506,8 +508,8 @@ static void take_no_part(void *context)
     node_relay_shut(node->flows.relay);
 }
 
-/* Revoked, then it leaves the mesh once the others had time to hear of it; or its lease ended, then
- * it asks at the port for joiners until that is renewed. */
+/* A revoked machine leaves the mesh after LAST_WORDS_S. A machine whose lease ended leaves at once
+ * and asks for a renewal at the join port of other members. */
 static void become_revoked(struct node *node)
 {
     struct ppn_failure failure = {0};
@@ -528,8 +530,8 @@ static void become_revoked(struct node *node)
         node->pool.problem, sizeof(node->pool.problem),
         "this machine was revoked; to join again with a new identity and keep its VMs: "
         "sudo ppn-node --rejoin");
-    /* Go on for a moment: perhaps an admin handed the revocation to this very machine. Then the
-     * others learn of it only from here, and the admin still waits for the answer. */
+    /* Stay in the mesh for a moment, because an admin may have submitted the revocation here. Then
+     * only this machine can tell the others, and the admin still waits for the answer. */
     os_timer_stop(&node->port_timer);
     os_timer_init(&node->revoked_timer, node->pool.loop, take_no_part, node);
     os_timer_after(&node->revoked_timer, ppn_seconds(LAST_WORDS_S));
@@ -539,7 +541,7 @@ static void on_self(void *context, bool member)
 {
     struct node *node = context;
     if (node->pool.phase == NODE_REVOKED)
-        return; /* a new start looks whether that was taken back */
+        return; /* the next start checks whether the revocation still counts */
     if (member)
         become_member(node);
     else
@@ -564,7 +566,7 @@ void node_stop(struct node *node)
         node_peers_shut(node->flows.peers);
     node_close_vms(node);
     node_host_facts_close(node->host_facts);
-    node->host_facts = NULL; /* flows that close later tell it news */
+    node->host_facts = NULL; /* flows that close later still call node_tell_self */
     node_gossip_shut(node->flows.gossip);
     node_mesh_free(node->flows.mesh);
     node_filter_free(node->flows.filter);

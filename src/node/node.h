@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* ppn-node put together. Each folder beside this file is a part that knows only what stands below it
- * (docs/ARCHITECTURE.md, "The daemon"). Here the flows are made, tied together and ended: node.c with
- * open_membership.c, open_vms.c and notify.c knows all of them, and nobody else does. */
+/* The top of ppn-node. Each folder beside this file is a part that knows only lower layers
+ * (docs/ARCHITECTURE.md, "The daemon"). node.c, open_*.c and notify.c create, connect and close the
+ * flows. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,18 +23,18 @@ struct node {
     struct node_host_facts *host_facts;
     struct node_autostart *autostart;
     struct node_serve *serve;
-    bool lease_ended; /* while it ran; it is a member again when that is renewed */
+    bool lease_ended; /* the lease ended during this run and is not renewed yet */
     struct os_timer look_timer, exit_timer, port_timer, revoked_timer;
 };
 
 /* ---- node.c ---- */
 
-/* Starts everything that can start; the rest follows by events. At a failure exit_code may say what
- * to end with. */
+/* Starts the parts that can start now; events start the others. After a failure, pool.exit_code is
+ * the exit code unless it is 0. */
 enum ppn_error node_start(struct node *node, struct ppn_failure *failure) PPN_CHECK;
 void node_stop(struct node *node);
 
-/* ---- notify.c: passes news to the flows that need it, so that no flow must know them ---- */
+/* ---- notify.c: passes news between flows, so they need not know each other ---- */
 
 /* Hooks (node_gossip_hooks, node_log_hooks); context: struct node. */
 void node_notify_gossip(void *context, const struct node_change *change);
@@ -42,14 +42,15 @@ void node_notify_resumed(void *context);
 void node_notify_members(void *context, const struct ppn_node_id *added, uint32_t added_count,
                          const struct ppn_node_id *removed, uint32_t removed_count);
 
-/* Frames that open something or belong to the connection, to the flow that owns their kind.
- * UNSUPPORTED: nobody knows the kind; another error: what the frame carries is malformed. */
+/* Passes a frame that opens a stream, or belongs to no stream, to the flow for its kind.
+ * UNSUPPORTED: no flow handles the kind. Any other error: the payload is malformed. */
 enum ppn_error node_dispatch(void *context, struct node_link *link,
                              const struct wire_peer_frame *frame) PPN_CHECK;
 
-/* ---- open_membership.c: the flows in node/membership, and who hears and answers them ---- */
+/* ---- open_membership.c: opens the flows in node/membership and implements their hooks ---- */
 
-/* What node.c makes of it; context: struct node. As in node_log_hooks and node_join_client_hooks. */
+/* node.c implements these hooks of node_log_hooks and node_join_client_hooks. The context is the
+ * struct node. */
 struct node_membership_hooks {
     void (*self)(void *context, bool member);
     void (*reached)(void *context, const struct ppn_node_id *id,
@@ -59,12 +60,12 @@ struct node_membership_hooks {
 
 enum ppn_error node_open_membership(struct node *node, const struct node_membership_hooks *hooks,
                                     struct ppn_failure *failure) PPN_CHECK;
-/* After worker and store are closed. */
+/* Call it after the worker and the store are closed. */
 void node_free_membership(struct node *node);
 
-/* ---- open_vms.c: the flows in node/vms, and who hears and answers them ---- */
+/* ---- open_vms.c: opens the flows in node/vms and implements their hooks ---- */
 
-/* Brings the VMs of this node back, too. */
+/* Also loads the existing VMs of this machine. */
 enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure) PPN_CHECK;
 /* Leaves the VMs running. */
 void node_close_vms(struct node *node);

@@ -32,7 +32,7 @@ static const char *state_name(enum gossip_state state)
     return names[state];
 }
 
-/* Where a member was reached is worth remembering: a cold start may find it there again. */
+/* Stores the endpoint of a member. After a restart the member may still be there. */
 static void remember_path(struct node *node, const struct ppn_node_id *id)
 {
     struct wg_peer_status status;
@@ -108,7 +108,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
 {
     struct node *node = context;
     node_loans_read(&node->pool);
-    /* Removals first: their sessions end before anybody new comes in. */
+    /* Removals come first, so their sessions end before new members are added. */
     node_mesh_members(node->flows.mesh);
     node_filter_members(node->flows.filter);
     node_own_vms_members(node->flows.own_vms);

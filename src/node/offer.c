@@ -67,8 +67,8 @@ void node_offer_reserve(uint64_t memory_bytes, uint32_t vcpus, uint64_t disk_byt
         disk_bytes < load->disk_free_bytes ? disk_bytes : load->disk_free_bytes;
 }
 
-/* The figure said stands until the measured one is a step away from it. With rounding alone, a
- * figure near an edge would change all the time. */
+/* The published value stays until the measured value differs by one step. With rounding alone, a
+ * value near a boundary would change all the time. */
 static uint64_t steadied(uint64_t said, uint64_t measured, uint64_t step)
 {
     PPN_ASSERT(step > 0);
@@ -76,8 +76,8 @@ static uint64_t steadied(uint64_t said, uint64_t measured, uint64_t step)
     return apart < step ? said : measured / step * step;
 }
 
-/* Placement asks only whether the CPUs are busy. A busy machine counts as idle again at half of that
- * load, so a load near the limit is not told again and again. */
+/* Placement asks only whether the CPUs are busy. A busy machine counts as idle again at half of
+ * that load, so a load near the limit is not published again and again. */
 static uint32_t steadied_cpu(uint32_t said, uint32_t measured)
 {
     bool changes = said < PLACEMENT_BUSY_PER_MILLE ? measured >= PLACEMENT_BUSY_PER_MILLE
@@ -85,7 +85,8 @@ static uint32_t steadied_cpu(uint32_t said, uint32_t measured)
     return changes ? measured : said;
 }
 
-/* Free memory that nearly ran out is said at once: others would send work here. */
+/* When little memory is free, the smallest step applies. Otherwise other members would still send
+ * VMs here. */
 struct ppn_load node_steady_load(const struct ppn_load *said, const struct ppn_load *measured,
                                  uint64_t memory_total_bytes)
 {

@@ -12,7 +12,7 @@
 #include "node/mesh/mesh.h"
 #include "node/node.h"
 
-/* ---- what the flows of membership tell ---- */
+/* ---- hooks that report events ---- */
 
 static void on_committed(void *context, uint32_t first, uint32_t end, bool made_here)
 {
@@ -28,7 +28,7 @@ static void on_join(void *context, const struct node_join *join, bool ended)
     node_events_join(node->flows.events, join, ended);
 }
 
-/* ---- what they ask ---- */
+/* ---- hooks that use other flows ---- */
 
 static const char *admin_socket(void *context)
 {
@@ -69,7 +69,7 @@ static bool last_handshake(void *context, const struct ppn_node_id *id, struct p
     return true;
 }
 
-/* ---- life ---- */
+/* ---- open and free ---- */
 
 static enum ppn_error open_log(struct node *node, const struct node_membership_hooks *hooks,
                                struct ppn_failure *failure)

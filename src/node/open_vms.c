@@ -96,7 +96,7 @@ static void on_published(void *context)
     node_publish_changed(node->flows.publish);
 }
 
-/* haproxy has the port of the relay's bridge, or gives it back. */
+/* haproxy takes the port of the relay's bridge, or releases it. */
 static void on_bridge(void *context, const char *socket)
 {
     const struct node *node = context;
@@ -148,7 +148,7 @@ static bool say_moved(void *context, const struct admission_vm *vm)
     const struct node *node = context;
     struct ppn_failure failure = {0};
     char text[PPN_UUID_TEXT];
-    if (!node_log_latest(node->flows.log)) /* ppn ps says so: node_vm_explain_addresses */
+    if (!node_log_latest(node->flows.log)) /* ppn ps shows this: node_vm_explain_addresses */
         return false;
     if (node_log_make_vm(node->flows.log, vm, &made, &failure) != PPN_OK) {
         on_said(NULL, &failure);
@@ -253,7 +253,8 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
     return error;
 }
 
-/* The VMs first: what is being written for one ends only now, and the others hear of it. */
+/* own_vms closes before the spawn flows, groups, directory and images. It finishes pending writes
+ * while it closes, and its hooks still call those flows. */
 void node_close_vms(struct node *node)
 {
     node_autostart_close(node->autostart);
@@ -262,7 +263,7 @@ void node_close_vms(struct node *node)
     node_names_close(node->flows.names);
     node->flows.names = NULL;
     node_publish_close(node->flows.publish);
-    node->flows.publish = NULL; /* own VMs tell it that they change */
+    node->flows.publish = NULL; /* own_vms still reports changes while it closes */
     node_domains_close(node->flows.domains);
     node->flows.domains = NULL;
     node_own_vms_close(node->flows.own_vms);

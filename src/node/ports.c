@@ -6,7 +6,7 @@
 #include "base/limits.h"
 #include "node/mesh/bridge.h"
 
-enum { FREE_FOR_ALL = 1024 }; /* ports from here on */
+enum { FREE_FOR_ALL = 1024 }; /* every user may bind this port and higher ones */
 
 static void add(struct os_port_range *ranges, uint32_t *count, uint16_t first, uint16_t last)
 {
@@ -21,7 +21,7 @@ uint32_t node_ports_guarded(const struct node_options *options,
     add(ranges, &count, PPN_PORT_PEER, PPN_PORT_PEER);
     add(ranges, &count, PPN_PORT_PROBE_REQUEST, PPN_PORT_PROBE_REQUEST);
     add(ranges, &count, options->listen.port, options->listen.port);
-    /* Also where no relay is: a node whose network lets no UDP out has its bridge to one there. */
+    /* A machine without a relay needs these too: if UDP is blocked, its bridge listens there. */
     add(ranges, &count, options->relay_port, options->relay_port_last);
     add(ranges, &count, options->relay_tcp_port, options->relay_tcp_port);
     return count;

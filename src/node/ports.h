@@ -7,9 +7,10 @@
 #include "node/pool/options.h"
 #include "os/os_port_guard.h"
 
-/* Those that the daemon and its children take and that every user could take, too. */
+/* Writes the ranges of unprivileged ports that the daemon and its children bind. Returns their
+ * number. */
 uint32_t node_ports_guarded(const struct node_options *options,
                             struct os_port_range ranges[static OS_PORT_RANGES_MAX]);
-/* --guard-ports and --free-ports: the service ppn-ports runs the first before any user of the
- * machine can do anything, and before each start of the daemon. The exit code. */
+/* Runs --guard-ports or --free-ports and returns the exit code. The service ppn-ports runs
+ * --guard-ports before any user can start a program, and before each start of the daemon. */
 int node_ports_command(const struct node_options *options);

@@ -37,7 +37,7 @@ enum ppn_error node_rejoin_begin(const char *state_dir, struct ppn_failure *fail
     return error == PPN_OK ? os_directory_sync(state_dir, failure) : error;
 }
 
-/* What is in the mark already was moved by a run before this one. */
+/* If the file is in the directory `mark` already, an earlier run moved it. */
 static enum ppn_error set_aside(const char *state_dir, const char *mark, const char *name,
                                 struct ppn_failure *failure)
 {
@@ -64,7 +64,7 @@ static enum ppn_error set_all_aside(const char *state_dir, const char *mark,
         error = os_file_lock(path, &lock, failure);
     for (size_t i = 0; error == PPN_OK && i < sizeof(names) / sizeof(names[0]); i++)
         error = set_aside(state_dir, mark, names[i], failure);
-    /* A new store must not be on the disk before the old one is out of its place there. */
+    /* The move of the old store must be durable before a new store is created. */
     if (error == PPN_OK)
         error = os_directory_sync(mark, failure);
     if (error == PPN_OK)
@@ -74,8 +74,9 @@ static enum ppn_error set_all_aside(const char *state_dir, const char *mark,
     return error;
 }
 
-/* What the old store says of the machine itself. A store that is damaged, or a newer program's, is
- * why many come here: then the owner sets labels anew. */
+/* Reads the machine's name, labels and cordon from the old store. A damaged store, or one of a
+ * newer version, is a common reason to rejoin and no error. The owner then sets the labels
+ * again. */
 static enum ppn_error read_old(struct os_loop *loop, const char *mark,
                                struct wire_settings *settings, struct ppn_failure *failure)
 {

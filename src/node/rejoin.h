@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A new identity beside the old VMs: ppn-node --rejoin, after a revocation, for a damaged store,
- * for another network. The steps, in this order; a kill, a power cut or a full disk may end it
- * after any of them, and whoever runs it again goes on there:
+/* ppn-node --rejoin gives the machine a new identity and keeps its VMs. It is used after a
+ * revocation, for a damaged store, or to change the network. A kill, a power cut or a full disk may
+ * stop it after any step. The next run continues there. The steps are:
  *
  *   1  the configuration file says how the machine joins from now on (founded.h)
  *   2  STATE/rejoin is made: from here on no start uses the old identity
  *   3  keys, view, durable and format move into it
  *   4  the machine's name, its labels and whether it is cordoned go from the old store to a new one
- *   5  STATE/rejoin gets its last name, STATE/old-identity-N
+ *   5  STATE/rejoin gets its final name, STATE/old-identity-N
  *
  * Nothing is deleted, and no step touches STATE/vms or STATE/images. Steps 3 to 5 wait for the next
- * start when a daemon runs. The keys come first, so that a revoked one never meets a new store. */
+ * start when a daemon runs. The keys move first, so a new store never uses a revoked key. */
 
 #include "base/error.h"
 #include "node/pool/options.h"
@@ -22,10 +22,10 @@ struct os_loop;
 /* Step 2. Doing it twice is no error. */
 enum ppn_error node_rejoin_begin(const char *state_dir, struct ppn_failure *failure) PPN_CHECK;
 
-/* Steps 3 to 5 if step 2 was done, else nothing. BUSY while a daemon has the directory. */
+/* Does steps 3 to 5 if step 2 was done. BUSY while a daemon uses the directory. */
 enum ppn_error node_rejoin_finish(struct os_loop *loop, const char *state_dir,
                                   struct ppn_failure *failure) PPN_CHECK;
 
-/* The command: does it and tells the owner what stays, what is set aside and what to do next.
- * Returns the exit code. */
+/* Runs all steps. Prints the kept data, the moved data and the owner's next commands. Returns the
+ * exit code. */
 int node_rejoin_command(const struct node_options *options);

@@ -24,7 +24,7 @@ struct vms {
     uint32_t count, trashed;
 };
 
-/* By name; by id where the record cannot be read. */
+/* Prints the VM's name, or its id if the record cannot be read. */
 static bool show_vm(void *context, const char *id)
 {
     static struct vm_record record;
@@ -110,7 +110,7 @@ static void show_next(const struct node_options *options, const char *old, bool 
 static enum ppn_error prepare(struct node_options *options, struct ppn_failure *failure)
 {
     char token[NODE_TOKEN_MAX + 1];
-    /* It was founded once; what that file says is not meant anew. */
+    /* `found` in the file belongs to the first founding and must not found again. */
     if (options->found_in_file)
         options->found[0] = '\0';
     if (options->config[0] != '\0' && options->found[0] == '\0' && options->seed_count == 0 &&
@@ -118,7 +118,7 @@ static enum ppn_error prepare(struct node_options *options, struct ppn_failure *
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "say how this machine joins then: ppn-node --rejoin --seed HOST (any "
                         "member), --token @FILE, or --found NAME for a new network");
-    /* The service may not see the file that a person names. */
+    /* The token is copied, because the service may be unable to read the named file. */
     enum ppn_error error = node_options_token(options, token, failure);
     if (error == PPN_OK)
         (void)ppn_text_copy(options->token, sizeof(options->token), token);

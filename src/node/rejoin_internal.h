@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Shared by rejoin.c, which does it, and rejoin_command.c, which talks to the owner. */
+/* Shared by rejoin.c, which moves the files, and rejoin_command.c, which prints the messages. */
 
 #include "base/error.h"
 #include "os/os_file.h"
 
-/* Where the present identity will lie, or lies when there is none to set aside. */
+/* Finds the first unused path STATE/old-identity-N. The present identity will move there. */
 enum ppn_error node_rejoin_old(const char *state_dir, char path[static OS_PATH_MAX],
                                struct ppn_failure *failure) PPN_CHECK;
