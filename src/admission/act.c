@@ -263,22 +263,6 @@ enum ppn_error admission_make_vm(const struct admission *log, const struct admis
     return make(log, member, now, &entry, made, why);
 }
 
-enum ppn_error admission_make_admin_add(const struct admission *log,
-                                        const struct admission_signer *admin, struct ppn_wall now,
-                                        const struct admission_admin_add *add,
-                                        struct admission_made *made, struct ppn_failure *why)
-{
-    struct admission_entry entry = {.kind = ADMISSION_ADMIN_ADD, .as.admin_add = *add};
-    enum ppn_error error = may(log, admin, ADMISSION_ADMIN_ADD, why);
-    if (error != PPN_OK)
-        return error;
-    const struct admission_admin *old = admission_admin_by_key(log, &add->key);
-    if (old != NULL && !old->live)
-        return ppn_fail(why, PPN_ERROR_CONFLICT,
-                        "the key was an admin before and lost it for good: make a new key");
-    return make(log, admin, now, &entry, made, why);
-}
-
 enum ppn_error admission_make_admin_remove(const struct admission *log,
                                            const struct admission_signer *admin,
                                            struct ppn_wall now,
@@ -298,17 +282,4 @@ enum ppn_error admission_make_admin_remove(const struct admission *log,
         return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
                         "a root key is removed by itself or by a recovery only");
     return make(log, admin, now, &entry, made, why);
-}
-
-enum ppn_error admission_make_seal(const struct admission *log,
-                                   const struct admission_signer *sealer, struct ppn_wall now,
-                                   int64_t renew_unix_ms, struct admission_made *made,
-                                   struct ppn_failure *why)
-{
-    struct admission_entry entry = {.kind = ADMISSION_SEAL};
-    enum ppn_error error = may(log, sealer, ADMISSION_SEAL, why);
-    if (error != PPN_OK)
-        return error;
-    entry.as.seal_of.renew_unix_ms = renew_unix_ms;
-    return make(log, sealer, now, &entry, made, why);
 }

@@ -14,27 +14,16 @@ static struct ppn_hash node_hash(const struct admission_crypto *crypto, struct p
     return crypto->hash(crypto->ctx, domain, ppn_slice(both, sizeof both));
 }
 
-static void mesh_address(const struct admission_crypto *crypto, const struct ppn_hash *network,
-                         const struct ppn_node_id *node, uint8_t address[static 16])
-{
-    struct ppn_hash hash = node_hash(crypto, ppn_slice("ppn-address-1", 13), network, node);
-    memset(address, 0, 16);
-    address[0] = 0xfd;
-    memcpy(address + 1, network->bytes, 5);
-    memcpy(address + 6, hash.bytes, 6);
-    address[15] = 1;
-}
-
-void admission_mesh_address(const struct ppn_hash *network, const struct ppn_node_id *node,
-                            uint8_t address[static 16])
-{
-    mesh_address(admission_crypto_sodium(), network, node, address);
-}
-
 void admission_address(const struct admission *log, const struct ppn_node_id *node,
                        uint8_t address[static 16])
 {
-    mesh_address(log->crypto, &log->network, node, address);
+    struct ppn_hash hash =
+        node_hash(log->crypto, ppn_slice("ppn-address-1", 13), &log->network, node);
+    memset(address, 0, 16);
+    address[0] = 0xfd;
+    memcpy(address + 1, log->network.bytes, 5);
+    memcpy(address + 6, hash.bytes, 6);
+    address[15] = 1;
 }
 
 void admission_guest_network(const uint8_t mesh[static 16], uint8_t network[static 16])

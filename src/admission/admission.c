@@ -31,10 +31,14 @@ void admission_free(struct admission *log)
         admission_authority_free(&log->memo[i].authority);
     }
     admission_authority_free(&log->now);
-    struct admission_table *tables[] = {
-        &log->by_id,     &log->by_seq,         &log->by_key,
-        &log->by_name,   &log->by_member_wg,   &log->by_member_address,
-        &log->wg_claims, &log->address_claims, &log->device_claims};
+    struct admission_table *tables[] = {&log->by_id,
+                                        &log->by_seq,
+                                        &log->by_key,
+                                        &log->by_name,
+                                        &log->by_member_address,
+                                        &log->wg_claims,
+                                        &log->address_claims,
+                                        &log->device_claims};
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
         admission_table_free(tables[i]);
     void *arrays[] = {log->items,   log->identities,      log->waiting,      log->heads,

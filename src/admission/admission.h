@@ -64,7 +64,7 @@ void admission_free(struct admission *log);
 struct admission_member {
     struct ppn_node_id id;
     uint8_t wg_key[ADMISSION_WG_KEY_SIZE];
-    uint8_t address[16]; /* admission_mesh_address: the node's ::1 in its /96 */
+    uint8_t address[16]; /* in the mesh: the node's ::1 in its /96 */
     /* The first address of its block for guests (admission/blocks.h): ::ffff:a.b.c.0. Zero: no
      * block was left. */
     uint8_t guests4[16];
@@ -131,10 +131,6 @@ enum admission_verdict admission_ingest(struct admission *log, struct ppn_wall n
  * It costs little if none has. */
 void admission_tick(struct admission *log, struct ppn_wall now, struct admission_update *update);
 
-/* When the next lease ends; INT64_MAX: none will. Call admission_tick then, and also when somebody
- * may have set the clock. */
-struct ppn_wall admission_deadline(const struct admission *log);
-
 /* Makes the fold again from the accepted entries, for tests and for --verify. The result must be
  * the same as before. */
 void admission_refold(struct admission *log);
@@ -149,8 +145,6 @@ const char *admission_network_name(const struct admission *log);
 /* The mesh address of a node: the byte fd, 5 bytes of the network id (so each network has its own
  * /48), 6 bytes of BLAKE2b-256("ppn-address-1" || network || node), and then ::1. The /96 around it
  * belongs to the node. */
-void admission_mesh_address(const struct ppn_hash *network, const struct ppn_node_id *node,
-                            uint8_t address[static 16]);
 enum { ADMISSION_MESH_PREFIX_BITS = 96 };
 
 /* The /48 of the guests' IPv6 addresses, by any mesh address of the network. */
@@ -173,9 +167,6 @@ const struct admission_member *admission_member_by_id(const struct admission *lo
                                                       const struct ppn_node_id *id);
 const struct admission_member *admission_member_by_name(const struct admission *log,
                                                         const char *name);
-const struct admission_member *
-admission_member_by_wg_key(const struct admission *log,
-                           const uint8_t wg_key[static ADMISSION_WG_KEY_SIZE]);
 const struct admission_member *admission_member_by_address(const struct admission *log,
                                                            const uint8_t address[static 16]);
 
@@ -264,7 +255,6 @@ struct admission_device_state {
     bool live;    /* it counts */
     bool revoked; /* it was taken away; else a device that does not count is void */
 };
-uint32_t admission_device_count(const struct admission *log);
 bool admission_device_at(const struct admission *log, uint32_t index,
                          struct admission_device_state *state);
 

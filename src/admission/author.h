@@ -94,18 +94,7 @@ enum ppn_error admission_make_rekey(const struct admission *log,
 enum ppn_error admission_make_vm(const struct admission *log, const struct admission_signer *member,
                                  struct ppn_wall now, const struct admission_vm *vm,
                                  struct admission_made *made, struct ppn_failure *why) PPN_CHECK;
-enum ppn_error admission_make_admin_add(const struct admission *log,
-                                        const struct admission_signer *admin, struct ppn_wall now,
-                                        const struct admission_admin_add *add,
-                                        struct admission_made *made,
-                                        struct ppn_failure *why) PPN_CHECK;
 enum ppn_error
 admission_make_admin_remove(const struct admission *log, const struct admission_signer *admin,
                             struct ppn_wall now, const struct admission_admin_remove *remove,
                             struct admission_made *made, struct ppn_failure *why) PPN_CHECK;
-
-/* Makes a seal over all entries of the log; renew_unix_ms as in struct admission_seal. */
-enum ppn_error admission_make_seal(const struct admission *log,
-                                   const struct admission_signer *sealer, struct ppn_wall now,
-                                   int64_t renew_unix_ms, struct admission_made *made,
-                                   struct ppn_failure *why) PPN_CHECK;

@@ -45,11 +45,6 @@ void admission_devices_all(struct admission *log)
     free(items);
 }
 
-uint32_t admission_device_count(const struct admission *log)
-{
-    return log->device_count;
-}
-
 bool admission_device_at(const struct admission *log, uint32_t index,
                          struct admission_device_state *state)
 {

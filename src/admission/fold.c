@@ -405,8 +405,3 @@ void admission_tick(struct admission *log, struct ppn_wall now, struct admission
     if (now.unix_ms >= log->next_lease_unix_ms || now.unix_ms < log->last_lease_unix_ms)
         admission_fold_all(log, update);
 }
-
-struct ppn_wall admission_deadline(const struct admission *log)
-{
-    return (struct ppn_wall){log->next_lease_unix_ms};
-}

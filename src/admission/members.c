@@ -140,10 +140,9 @@ void admission_member_name(const struct admission *log, uint32_t identity,
 static void index_member(struct admission *log, uint32_t slot, bool add)
 {
     const struct admission_member *member = &log->members[slot];
-    uint64_t hashes[] = {name_hash(log, member->name), wg_hash(log, member->wg_key),
-                         address_hash(log, member->address)};
-    struct admission_table *tables[] = {&log->by_name, &log->by_member_wg, &log->by_member_address};
-    for (size_t i = 0; i < 3; i++) {
+    uint64_t hashes[] = {name_hash(log, member->name), address_hash(log, member->address)};
+    struct admission_table *tables[] = {&log->by_name, &log->by_member_address};
+    for (size_t i = 0; i < 2; i++) {
         if (add)
             admission_table_add(tables[i], hashes[i], slot);
         else
@@ -242,7 +241,6 @@ void admission_members_clear(struct admission *log)
     log->next_lease_unix_ms = INT64_MAX;
     log->last_lease_unix_ms = INT64_MIN;
     admission_table_clear(&log->by_name);
-    admission_table_clear(&log->by_member_wg);
     admission_table_clear(&log->by_member_address);
 }
 
@@ -271,19 +269,6 @@ const struct admission_member *admission_member_by_name(const struct admission *
     for (uint32_t cursor = 0;
          admission_table_next(&log->by_name, name_hash(log, name), &cursor, &slot);) {
         if (strcmp(log->members[slot].name, name) == 0)
-            return &log->members[slot];
-    }
-    return NULL;
-}
-
-const struct admission_member *
-admission_member_by_wg_key(const struct admission *log,
-                           const uint8_t wg_key[static ADMISSION_WG_KEY_SIZE])
-{
-    uint32_t slot;
-    for (uint32_t cursor = 0;
-         admission_table_next(&log->by_member_wg, wg_hash(log, wg_key), &cursor, &slot);) {
-        if (memcmp(log->members[slot].wg_key, wg_key, ADMISSION_WG_KEY_SIZE) == 0)
             return &log->members[slot];
     }
     return NULL;

@@ -242,7 +242,7 @@ struct admission {
     uint32_t member_count, member_capacity, identity_side_capacity, order_capacity;
     uint32_t renamed; /* how many members have another name than they asked for */
     /* They give a number in members. */
-    struct admission_table by_name, by_member_wg, by_member_address;
+    struct admission_table by_name, by_member_address;
     /* They give the entry that made the claim. */
     struct admission_table wg_claims, address_claims, device_claims;
     struct admission_admin *admin_view; /* for admission_admin_at */
@@ -428,7 +428,7 @@ bool admission_was_rented(const struct admission *log, uint32_t identity);
 
 /* ---- address.c ---- */
 
-/* The same as admission_mesh_address, with the hash function of this log. */
+/* The mesh address of a node; see ADMISSION_MESH_PREFIX_BITS. */
 void admission_address(const struct admission *log, const struct ppn_node_id *node,
                        uint8_t address[static 16]);
 struct admission_block_order admission_blocks_of(const struct admission *log,

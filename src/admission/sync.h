@@ -45,6 +45,3 @@ struct admission_sync_batch {
 enum ppn_error admission_sync_answer(const struct admission *log,
                                      const struct admission_sync_have *have,
                                      struct admission_sync_batch *batch) PPN_CHECK;
-
-/* Whether the peer has something that this log lacks. Then send it our HAVE. */
-bool admission_sync_wanted(const struct admission *log, const struct admission_sync_have *have);

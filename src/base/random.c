@@ -46,8 +46,3 @@ uint64_t ppn_random_below(struct ppn_random *random, uint64_t bound)
     } while (value < reject_under);
     return value % bound;
 }
-
-bool ppn_random_chance(struct ppn_random *random, uint32_t per_million)
-{
-    return ppn_random_below(random, 1000000) < per_million;
-}

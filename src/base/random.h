@@ -17,6 +17,3 @@ uint64_t ppn_random_u64(struct ppn_random *random);
 
 /* Uniform in 0 .. bound-1; bound > 0. */
 uint64_t ppn_random_below(struct ppn_random *random, uint64_t bound);
-
-/* True with probability per_million / 1,000,000. */
-bool ppn_random_chance(struct ppn_random *random, uint32_t per_million);

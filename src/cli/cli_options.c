@@ -176,13 +176,10 @@ bool cli_read_file(const char *path, size_t max, char **bytes, size_t *size)
 
 void cli_new_request_id(struct ppn_request_id *id)
 {
-    if (getrandom(id->bytes, sizeof(id->bytes), 0) != (ssize_t)sizeof(id->bytes)) {
+    uint8_t bytes[10];
+    if (getrandom(bytes, sizeof(bytes), 0) != (ssize_t)sizeof(bytes)) {
         (void)fputs("ppn: the system gives no random numbers\n", stderr);
         exit(CLI_FAILED);
     }
-    uint64_t ms = (uint64_t)cli_now_ms();
-    for (int i = 0; i < 6; i++)
-        id->bytes[i] = (uint8_t)(ms >> (40 - 8 * i));
-    id->bytes[6] = (uint8_t)(0x70 | (id->bytes[6] & 0x0f));
-    id->bytes[8] = (uint8_t)(0x80 | (id->bytes[8] & 0x3f));
+    *id = ppn_request_id_make(cli_now_ms(), bytes);
 }

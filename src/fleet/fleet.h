@@ -311,11 +311,4 @@ bool fleet_request_next(const struct fleet *fleet, uint32_t *cursor,
                         struct fleet_request_view *view);
 bool fleet_hold_next(const struct fleet *fleet, uint32_t *cursor, struct fleet_hold_view *view);
 
-/* The sum of all reservations for requests that are not in service yet (PREPARING to RELEASING).
- * VMs in service are counted by the part that manages VMs, because it knows which of them are
- * stopped. */
-struct fleet_reserve fleet_reserved(const struct fleet *fleet);
-
-const char *fleet_request_state_name(enum fleet_request_state state);
-const char *fleet_hold_state_name(enum fleet_hold_state state);
 const char *fleet_news_name(enum fleet_news news);

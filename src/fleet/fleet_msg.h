@@ -81,5 +81,3 @@ struct fleet_msg {
 };
 
 const char *fleet_msg_kind_name(enum fleet_msg_kind kind);
-const char *fleet_step_name(enum fleet_step step);
-const char *fleet_phase_name(enum fleet_phase phase);

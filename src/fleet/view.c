@@ -19,35 +19,6 @@ const char *fleet_msg_kind_name(enum fleet_msg_kind kind)
     return NAME_OF(names, kind);
 }
 
-const char *fleet_step_name(enum fleet_step step)
-{
-    static const char *const names[] = {"reserve", "image", "disk", "seed", "launch"};
-    return NAME_OF(names, step);
-}
-
-const char *fleet_phase_name(enum fleet_phase phase)
-{
-    static const char *const names[] = {"unknown", "claiming",  "following",
-                                        "working", "committed", "in-service",
-                                        "failed",  "lost",      "held"};
-    return NAME_OF(names, phase);
-}
-
-const char *fleet_request_state_name(enum fleet_request_state state)
-{
-    static const char *const names[] = {NULL,         "claiming",  "following",
-                                        "placing",    "preparing", "committed",
-                                        "in-service", "failed",    "lost"};
-    return NAME_OF(names, state);
-}
-
-const char *fleet_hold_state_name(enum fleet_hold_state state)
-{
-    static const char *const names[] = {NULL,        "fitting",    "preparing", "prepared",
-                                        "launching", "in-service", "releasing", "tomb"};
-    return NAME_OF(names, state);
-}
-
 const char *fleet_news_name(enum fleet_news news)
 {
     static const char *const names[] = {
@@ -103,16 +74,4 @@ bool fleet_hold_next(const struct fleet *fleet, uint32_t *cursor, struct fleet_h
                                      .reserve = hold->reserve,
                                      .spec = fleet_blob_slice(hold->spec)};
     return true;
-}
-
-struct fleet_reserve fleet_reserved(const struct fleet *fleet)
-{
-    struct fleet_reserve sum = {0};
-    for (uint32_t i = 0; i < fleet->hold_count; i++) {
-        const struct fleet_reserve *reserve = &fleet->holds[i]->reserve;
-        sum.memory_bytes += reserve->memory_bytes;
-        sum.disk_bytes += reserve->disk_bytes;
-        sum.vcpus += reserve->vcpus;
-    }
-    return sum;
 }

@@ -209,8 +209,6 @@ enum ppn_error gossip_member(const struct gossip *gossip, const struct ppn_node_
 /* All members in any order. Start with *cursor = 0; false at the end. */
 bool gossip_next(const struct gossip *gossip, uint32_t *cursor, struct gossip_member *member);
 
-uint32_t gossip_member_count(const struct gossip *gossip); /* itself included */
-
 /* Two nodes with equal views have equal digests. Loads do not count. */
 uint64_t gossip_view_digest(const struct gossip *gossip);
 

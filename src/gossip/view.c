@@ -266,11 +266,6 @@ bool gossip_next(const struct gossip *gossip, uint32_t *cursor, struct gossip_me
     return false;
 }
 
-uint32_t gossip_member_count(const struct gossip *gossip)
-{
-    return gossip->members;
-}
-
 uint64_t gossip_view_digest(const struct gossip *gossip)
 {
     return gossip->view_digest;

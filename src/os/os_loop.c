@@ -15,11 +15,6 @@
 static const int signals[] = {SIGTERM, SIGINT, SIGHUP};
 enum { SIGNAL_COUNT = sizeof signals / sizeof signals[0] };
 
-struct hook {
-    os_fn *fn;
-    void *context;
-};
-
 struct os_loop {
     struct ev_loop *ev;
     ev_check wake_up;
@@ -29,9 +24,7 @@ struct os_loop {
     os_signal_fn *signal_fn;
     void *signal_context;
     struct ppn_instant now;
-    int64_t asleep_ns; /* BOOTTIME - MONOTONIC when last looked at */
-    struct hook hooks[OS_HOOKS_MAX];
-    uint32_t hook_count;
+    int64_t asleep_ns;          /* BOOTTIME - MONOTONIC when last looked at */
     bool turning;               /* in os_loop_turn */
     bool stopped;               /* libev forgets a break that comes before ev_run */
     struct os_closure closures; /* ring head */
@@ -100,8 +93,6 @@ static void on_sleep(struct ev_loop *ev, ev_prepare *watcher, int events)
     (void)events;
     struct os_loop *loop = watcher->data;
     bool ran = run_closures(loop);
-    for (uint32_t i = 0; i < loop->hook_count; i++)
-        loop->hooks[i].fn(loop->hooks[i].context);
     /* A single turn in which closures ran does not sleep on top of them. */
     if (loop->closures.next == &loop->closures && !(ran && loop->turning))
         ev_idle_stop(ev, &loop->busy);
@@ -216,12 +207,6 @@ void os_loop_on_signal(struct os_loop *loop, os_signal_fn *fn, void *context)
         ev_signal_start(loop->ev, watcher);
         ev_unref(loop->ev);
     }
-}
-
-void os_loop_before_sleep(struct os_loop *loop, os_fn *fn, void *context)
-{
-    PPN_ASSERT(fn != NULL && loop->hook_count < OS_HOOKS_MAX);
-    loop->hooks[loop->hook_count++] = (struct hook){fn, context};
 }
 
 static void timer_start(struct os_timer *timer)

@@ -44,12 +44,6 @@ struct ppn_duration os_suspend_gap(struct os_loop *loop);
 typedef void os_signal_fn(void *context, int number);
 void os_loop_on_signal(struct os_loop *loop, os_signal_fn *fn, void *context);
 
-/* Hooks called in the order of registration each time before the loop sleeps, so that a shell can
- * flush what the round produced and rearm one timer to its earliest deadline. At most
- * OS_HOOKS_MAX; they stay for the life of the loop. */
-enum { OS_HOOKS_MAX = 8 };
-void os_loop_before_sleep(struct os_loop *loop, os_fn *fn, void *context);
-
 /* A one-shot timer. It never fires before its instant (by os_now). */
 struct os_timer {
     struct os_loop *loop;

@@ -11,13 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/name.h"
 #include "os/os_address.h"
-#include "os/os_child.h"
 #include "os/os_file.h"
 
-enum { ADDRESSES_TEXT_MAX = 256 * 1024, IP_TIMEOUT_S = 10 };
+enum { ADDRESSES_TEXT_MAX = 256 * 1024 };
 
 bool os_net_interface_name_valid(const char *interface)
 {
@@ -155,100 +153,4 @@ enum ppn_link os_net_link(const char *interface)
         os_file_read_text(path, type, sizeof type) == PPN_OK && strcmp(type, "1") == 0)
         return PPN_LINK_CABLE;
     return PPN_LINK_UNKNOWN;
-}
-
-/* One change in progress: first the address, then the link. */
-struct apply {
-    struct os_loop *loop;
-    char interface[OS_INTERFACE_NAME_MAX + 1];
-    bool bring_up;
-    os_net_done_fn *done;
-    void *context;
-};
-
-static void apply_end(struct apply *apply, const struct ppn_failure *failure)
-{
-    apply->done(apply->context, failure);
-    free(apply);
-}
-
-static void on_ip_exit(void *context, const struct os_child_result *result);
-
-static enum ppn_error run_ip(struct apply *apply, const char *const *argv,
-                             struct ppn_failure *failure)
-{
-    struct os_child_config config = {.argv = argv, .timeout = ppn_seconds(IP_TIMEOUT_S)};
-    return os_child_spawn(apply->loop, &config, on_ip_exit, apply, NULL, failure);
-}
-
-static void on_ip_exit(void *context, const struct os_child_result *result)
-{
-    struct apply *apply = context;
-    struct ppn_failure failure;
-    if (!os_child_ok(result)) {
-        const char *why = result->err.size > 0 ? (const char *)result->err.data : result->text;
-        ppn_fail(&failure, result->error != PPN_OK ? result->error : PPN_ERROR_IO,
-                 "cannot change the interface %s: %.*s", apply->interface, (int)strcspn(why, "\n"),
-                 why);
-        apply_end(apply, &failure);
-        return;
-    }
-    if (!apply->bring_up) {
-        apply_end(apply, NULL);
-        return;
-    }
-    apply->bring_up = false;
-    const char *argv[] = {"ip", "link", "set", "dev", apply->interface, "up", NULL};
-    if (run_ip(apply, argv, &failure) != PPN_OK)
-        apply_end(apply, &failure);
-}
-
-static bool has_address(const struct os_net_change *change)
-{
-    struct os_net_addresses addresses;
-    if (os_net_addresses(&addresses, NULL) != PPN_OK)
-        return false;
-    for (uint32_t i = 0; i < addresses.count; i++)
-        if (strcmp(addresses.list[i].interface, change->interface) == 0 &&
-            memcmp(addresses.list[i].address, change->address, 16) == 0)
-            return true;
-    return false;
-}
-
-enum ppn_error os_net_apply(struct os_loop *loop, const struct os_net_change *change,
-                            os_net_done_fn *done, void *context, struct ppn_failure *failure)
-{
-    char text[OS_ENDPOINT_TEXT], prefix[OS_ENDPOINT_TEXT + 5];
-    PPN_ASSERT(done != NULL);
-    if (!os_net_interface_name_valid(change->interface))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "\"%.32s\" is not the name of an interface",
-                        change->interface);
-    struct apply *apply = calloc(1, sizeof *apply);
-    if (!apply)
-        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "no memory to run ip");
-    *apply = (struct apply){.loop = loop, .done = done, .context = context};
-    memcpy(apply->interface, change->interface, strlen(change->interface) + 1);
-    apply->bring_up = change->address && !change->remove;
-    const char *set_link[] = {
-        "ip", "link", "set", "dev", apply->interface, change->remove ? "down" : "up", NULL};
-    const char *const *argv = set_link;
-    /* `replace` succeeds where the address is already there; without duplicate address detection
-     * it can be bound to at once, and nobody else in the mesh can have it. */
-    const char *add[] = {"ip", "address", "replace", prefix, "dev", apply->interface, NULL, NULL};
-    static const char *const nothing[] = {"true", NULL}; /* it is as wanted already */
-    const char *remove[] = {"ip", "address", "delete", prefix, "dev", apply->interface, NULL};
-    if (change->address) {
-        os_address_text(change->address, text);
-        int size = snprintf(prefix, sizeof prefix, "%s/%u", text, change->prefix_bits);
-        PPN_ASSERT(size > 0 && (size_t)size < sizeof prefix);
-        if (strchr(text, ':'))
-            add[6] = "nodad";
-        argv = change->remove ? remove : add;
-        if (change->remove && !has_address(change))
-            argv = nothing;
-    }
-    enum ppn_error error = run_ip(apply, argv, failure);
-    if (error != PPN_OK)
-        free(apply);
-    return error;
 }

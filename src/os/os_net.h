@@ -2,7 +2,7 @@
 #pragma once
 
 /* The machine's own network: addresses, default route, changes, and the few changes that a mesh
- * needs (through the `ip` tool, in a child). */
+ * needs. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -109,16 +109,3 @@ enum ppn_error os_net_watch_open(struct os_loop *loop, os_fn *on_change, void *c
                                  struct os_net_watch **watch,
                                  struct ppn_failure *failure) PPN_CHECK;
 void os_net_watch_close(struct os_net_watch *watch);
-
-/* Asynchronous changes; done once, from the loop, failure NULL at success. Doing what is already so
- * succeeds. prefix_bits as above. The call itself fails only when no child can be made. */
-typedef void os_net_done_fn(void *context, const struct ppn_failure *failure);
-struct os_net_change {
-    const char *interface;
-    const uint8_t *address; /* 16 bytes; NULL for up/down only */
-    uint8_t prefix_bits;
-    bool remove; /* remove the address, instead of adding it and setting the link up */
-};
-enum ppn_error os_net_apply(struct os_loop *loop, const struct os_net_change *change,
-                            os_net_done_fn *done, void *context,
-                            struct ppn_failure *failure) PPN_CHECK;

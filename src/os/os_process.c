@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "os/os_process.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <grp.h>
 #include <stdio.h>
@@ -77,16 +76,4 @@ void os_process_program(const char *name, char path[static OS_PROGRAM_MAX])
 bool os_process_is_root(void)
 {
     return geteuid() == 0;
-}
-
-uint32_t os_process_open_files(void)
-{
-    DIR *directory = opendir("/proc/self/fd");
-    uint32_t count = 0;
-    if (!directory)
-        return 0;
-    for (const struct dirent *entry = readdir(directory); entry; entry = readdir(directory))
-        count += entry->d_name[0] != '.';
-    closedir(directory);
-    return count - 1; /* less the directory itself */
 }

@@ -25,5 +25,3 @@ uint64_t os_process_file_limit(uint64_t wanted);
 enum { OS_PROGRAM_MAX = 512 };
 void os_process_program(const char *name, char path[static OS_PROGRAM_MAX]);
 bool os_process_is_root(void);
-/* Number of open descriptors, for tests and status. 0 when unknown. */
-uint32_t os_process_open_files(void);

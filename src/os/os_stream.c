@@ -379,7 +379,7 @@ static void on_later(void *context)
     leave(stream);
 }
 
-enum ppn_error os_stream_make(struct os_loop *loop, int fd, bool unix_socket, bool connecting,
+enum ppn_error os_stream_make(struct os_loop *loop, int fd, bool connecting,
                               const struct os_stream_config *config, struct os_stream **out,
                               struct ppn_failure *failure)
 {
@@ -392,7 +392,6 @@ enum ppn_error os_stream_make(struct os_loop *loop, int fd, bool unix_socket, bo
     }
     stream->loop = loop;
     stream->fd = fd;
-    stream->unix_socket = unix_socket;
     stream->handler = config->handler;
     stream->context = config->context;
     stream->write_max = config->write_max ? config->write_max : OS_STREAM_WRITE_MAX;

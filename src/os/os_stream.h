@@ -93,8 +93,6 @@ bool os_stream_congested(const struct os_stream *stream);
 void os_stream_read_pause(struct os_stream *stream);
 void os_stream_read_resume(struct os_stream *stream);
 
-/* UNIX sockets only (SO_PEERCRED); false otherwise. */
-bool os_stream_peer_uid(const struct os_stream *stream, uid_t *uid, gid_t *gid);
 void os_stream_idle_timeout(struct os_stream *stream, struct ppn_duration timeout);
 void os_stream_handler(struct os_stream *stream, const struct os_stream_handler *handler,
                        void *context);

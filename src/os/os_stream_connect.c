@@ -69,7 +69,7 @@ enum ppn_error os_stream_connect(struct os_loop *loop, const struct os_stream_ta
         return ppn_fail(failure, os_errno(number), "cannot connect to %s: %s", text,
                         strerror(number));
     }
-    return os_stream_make(loop, fd, false, true, config, stream, failure);
+    return os_stream_make(loop, fd, true, config, stream, failure);
 }
 
 enum ppn_error os_stream_connect_unix(struct os_loop *loop, const char *path,
@@ -90,7 +90,7 @@ enum ppn_error os_stream_connect_unix(struct os_loop *loop, const char *path,
         return ppn_fail(failure, os_errno(number), "cannot connect to %s: %s", path,
                         strerror(number));
     }
-    return os_stream_make(loop, fd, true, true, config, stream, failure);
+    return os_stream_make(loop, fd, true, config, stream, failure);
 }
 
 enum ppn_error os_stream_adopt(struct os_loop *loop, int fd, const struct os_stream_config *config,
@@ -107,19 +107,7 @@ enum ppn_error os_stream_adopt(struct os_loop *loop, int fd, const struct os_str
     }
     if (family != AF_UNIX)
         tune_tcp(fd, config);
-    return os_stream_make(loop, fd, family == AF_UNIX, false, config, stream, failure);
-}
-
-bool os_stream_peer_uid(const struct os_stream *stream, uid_t *uid, gid_t *gid)
-{
-    struct ucred credentials;
-    socklen_t size = sizeof credentials;
-    if (!stream->unix_socket || stream->fd < 0 ||
-        getsockopt(stream->fd, SOL_SOCKET, SO_PEERCRED, &credentials, &size) != 0)
-        return false;
-    *uid = credentials.uid;
-    *gid = credentials.gid;
-    return true;
+    return os_stream_make(loop, fd, false, config, stream, failure);
 }
 
 enum ppn_error os_stream_pair(int fds[static 2], struct ppn_failure *failure)

@@ -14,7 +14,6 @@ struct os_bytes {
 struct os_stream {
     struct os_loop *loop;
     int fd;
-    bool unix_socket;
     const struct os_stream_handler *handler; /* NULL once nobody listens any more */
     void *context;
     struct os_io io;
@@ -39,7 +38,7 @@ struct os_stream {
 };
 
 /* A stream around a socket, which it takes over at failure too. */
-enum ppn_error os_stream_make(struct os_loop *loop, int fd, bool unix_socket, bool connecting,
+enum ppn_error os_stream_make(struct os_loop *loop, int fd, bool connecting,
                               const struct os_stream_config *config, struct os_stream **stream,
                               struct ppn_failure *failure) PPN_CHECK;
 /* os_stream_write of two parts as one. */

@@ -72,35 +72,35 @@ struct placement_request {
  * only another request helps: this one is not meant for the node, or the node is too small. Then
  * what a person can change least comes first. So the reason shown is the one that matters. */
 #define PLACEMENT_REASONS(X)                                                                       \
-    X(FITS, "fits")                                                                                \
-    X(NOT_NAMED, "not_named")                                                                      \
-    X(LABEL, "label")                                                                              \
-    X(CPUS, "cpus")                                                                                \
-    X(MEMORY_TOTAL, "memory_total")                                                                \
-    X(DISK_TOTAL, "disk_total")                                                                    \
-    X(LEFT, "left")                                                                                \
-    X(DEAD, "dead")                                                                                \
-    X(UNREACHABLE, "unreachable")                                                                  \
-    X(SUSPECT, "suspect")                                                                          \
-    X(UNKNOWN, "unknown")                                                                          \
-    X(NO_HOST, "no_host")                                                                          \
-    X(RENTED, "rented")                                                                            \
-    X(OWN, "own")                                                                                  \
-    X(DISK_FAILED, "disk_failed")                                                                  \
-    X(ARCH, "arch")                                                                                \
-    X(KVM, "kvm")                                                                                  \
-    X(ISOLATION, "isolation")                                                                      \
-    X(CABLE, "cable")                                                                              \
-    X(CORDONED, "cordoned")                                                                        \
-    X(BATTERY, "battery")                                                                          \
-    X(LID, "lid")                                                                                  \
-    X(VCPUS, "vcpus")                                                                              \
-    X(MEMORY, "memory")                                                                            \
-    X(MEMORY_AVAILABLE, "memory_available")                                                        \
-    X(DISK, "disk")
+    X(FITS)                                                                                        \
+    X(NOT_NAMED)                                                                                   \
+    X(LABEL)                                                                                       \
+    X(CPUS)                                                                                        \
+    X(MEMORY_TOTAL)                                                                                \
+    X(DISK_TOTAL)                                                                                  \
+    X(LEFT)                                                                                        \
+    X(DEAD)                                                                                        \
+    X(UNREACHABLE)                                                                                 \
+    X(SUSPECT)                                                                                     \
+    X(UNKNOWN)                                                                                     \
+    X(NO_HOST)                                                                                     \
+    X(RENTED)                                                                                      \
+    X(OWN)                                                                                         \
+    X(DISK_FAILED)                                                                                 \
+    X(ARCH)                                                                                        \
+    X(KVM)                                                                                         \
+    X(ISOLATION)                                                                                   \
+    X(CABLE)                                                                                       \
+    X(CORDONED)                                                                                    \
+    X(BATTERY)                                                                                     \
+    X(LID)                                                                                         \
+    X(VCPUS)                                                                                       \
+    X(MEMORY)                                                                                      \
+    X(MEMORY_AVAILABLE)                                                                            \
+    X(DISK)
 
 enum placement_reason {
-#define X(name, word) PLACEMENT_##name,
+#define X(name) PLACEMENT_##name,
     PLACEMENT_REASONS(X)
 #undef X
         PLACEMENT_REASON_COUNT
@@ -138,9 +138,6 @@ struct placement_row {
     struct placement_verdict verdict;
     uint64_t draw; /* the rendezvous draw, ranked descending within the class */
 };
-
-/* The stable lower-case word for programs, never NULL. */
-const char *placement_reason_name(enum placement_reason reason);
 
 /* Memory to reserve for a machine: guest maximum plus overhead. Saturates, never wraps. The one
  * formula for placement, reservations and shown figures. */

@@ -19,16 +19,6 @@ static const char *size_text(uint64_t bytes, char text[static SIZE_TEXT])
     return text;
 }
 
-const char *placement_reason_name(enum placement_reason reason)
-{
-    static const char *const names[] = {
-#define X(name, word) [PLACEMENT_##name] = word,
-        PLACEMENT_REASONS(X)
-#undef X
-    };
-    return (unsigned)reason < PLACEMENT_REASON_COUNT ? names[reason] : "unknown";
-}
-
 static const char *kvm_text(enum ppn_kvm_level level)
 {
     switch (level) {

@@ -49,9 +49,6 @@ enum wg_backend { WG_BACKEND_NONE, WG_BACKEND_KERNEL, WG_BACKEND_USERSPACE, WG_B
 /* "none", "kernel", "userspace", "plain". */
 const char *wg_backend_name(enum wg_backend backend);
 
-/* "auto|kernel|userspace|plain"; INVALID for any other word. */
-enum ppn_error wg_mode_parse(const char *text, enum wg_mode *mode) PPN_CHECK;
-
 /* Addresses of the members' guests. */
 struct wg_guests {
     uint8_t own4[16];   /* of this node among them, as ::ffff:a.b.c.d; zero: no IPv4 is set up */

@@ -18,23 +18,11 @@ enum {
 };
 
 static const char *const backend_names[] = {"none", "kernel", "userspace", "plain"};
-static const char *const mode_names[] = {"auto", "kernel", "userspace", "plain"};
 
 const char *wg_backend_name(enum wg_backend backend)
 {
     PPN_ASSERT((size_t)backend < sizeof(backend_names) / sizeof(backend_names[0]));
     return backend_names[backend];
-}
-
-enum ppn_error wg_mode_parse(const char *text, enum wg_mode *mode)
-{
-    for (size_t i = 0; i < sizeof(mode_names) / sizeof(mode_names[0]); i++) {
-        if (strcmp(text, mode_names[i]) == 0) {
-            *mode = (enum wg_mode)i;
-            return PPN_OK;
-        }
-    }
-    return PPN_ERROR_INVALID;
 }
 
 bool wg_tool_mentions(const struct os_child_result *result, const char *words)

@@ -69,18 +69,6 @@ static uint32_t payload_fields(enum wire_peer_kind kind)
     return 0;
 }
 
-const char *wire_peer_kind_name(enum wire_peer_kind kind)
-{
-    switch (kind) {
-#define X(name, value, rule, fields)                                                               \
-    case WIRE_PEER_##name:                                                                         \
-        return #name;
-        WIRE_PEER_KINDS(X)
-#undef X
-    }
-    return "unknown";
-}
-
 static void hello_fields(struct wire_codec *c, struct wire_hello *hello)
 {
     wire_u32(c, &hello->major_min);

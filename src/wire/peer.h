@@ -222,7 +222,6 @@ enum ppn_error wire_peer_check(const struct wire_peer_frame *frame, bool peer_di
                                bool stream_open) PPN_CHECK;
 
 enum wire_peer_rule wire_peer_rule(enum wire_peer_kind kind);
-const char *wire_peer_kind_name(enum wire_peer_kind kind);
 
 /* IMAGE_LIST's payload: [1, [[name, hash, size, virtual size]...]]. */
 enum { WIRE_IMAGE_LIST_MAX = 48 * 1024 };

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "../support/entries.h"
 #include "admission/admission.h"
 #include "admission/author.h"
 #include "admission/token.h"

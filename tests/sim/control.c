@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "control.h"
+#include "../support/chance.h"
+#include "../support/fleet_view.h"
 #include "control_internal.h"
 #include "control_log.h"
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "../support/chance.h"
 #include "base/assert.h"
 #include "control_internal.h"
 

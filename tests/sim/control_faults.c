@@ -3,6 +3,7 @@
 
 #include <stdarg.h>
 
+#include "../support/chance.h"
 #include "control_log.h"
 
 enum {

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "../support/chance.h"
+#include "../support/log_sync.h"
 #include "admission/sync.h"
 #include "base/assert.h"
 #include "control_internal.h"

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
+#include "../support/chance.h"
+#include "../support/entries.h"
 #include "admission/author.h"
 #include "base/assert.h"
 #include "base/hash.h"

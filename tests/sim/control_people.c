@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
+#include "../support/fleet_view.h"
 #include "control.h"
 #include "control_internal.h"
 #include "control_log.h"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "../support/chance.h"
 #include "base/assert.h"
 #include "control_play.h"
 #include "paths_play.h"

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "../support/chance.h"
 #include "base/assert.h"
 #include "world_heap.h"
 #include "world_internal.h"

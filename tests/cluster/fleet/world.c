@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "../../support/fleet_view.h"
 #include "world_internal.h"
 
 static void free_due(struct due *due)

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "../../support/chance.h"
+#include "../../support/fleet_view.h"
 #include "base/hash.h"
 #include "world_internal.h"
 

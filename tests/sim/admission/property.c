@@ -64,7 +64,6 @@ static const char *check_members(const struct admission *log, const struct model
         if (!ppn_hash_equal(&have->entry, &want->entry))
             return "members: admission";
         if (admission_member_by_name(log, want->name) != have ||
-            admission_member_by_wg_key(log, want->wg_key) != have ||
             admission_member_by_address(log, have->address) != have)
             return "members: look-up";
     }

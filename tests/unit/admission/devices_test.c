@@ -24,7 +24,7 @@ static struct admission_device_state state(const struct fixture *f, const struct
     uint32_t index = 0;
     while (admission_device_at(f->log, index, &one) && !ppn_hash_equal(&one.id, id))
         index++;
-    cr_assert_lt(index, admission_device_count(f->log));
+    cr_assert(admission_device_at(f->log, index, &one));
     return one;
 }
 

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: ISC
+#include "../../support/entries.h"
+#include "../../support/log_sync.h"
+#include "admission/state.h"
 #include "fixture.h"
 
 #include <stdio.h>
@@ -16,12 +19,10 @@ Test(joining, an_admitted_node_is_a_member_with_its_own_address)
     const struct admission_member *member = admission_member_by_name(f.log, "laptop");
     uint8_t address[16];
     struct ppn_node_id id = node_id(10);
-    struct ppn_hash network = admission_network(f.log);
-    admission_mesh_address(&network, &id, address);
+    admission_address(f.log, &id, address);
     cr_assert_eq(memcmp(member->address, address, 16), 0);
     address[15] = 77; /* a VM of the node */
     cr_assert_eq(admission_member_by_address(f.log, address), member);
-    cr_assert_eq(admission_member_by_wg_key(f.log, member->wg_key), member);
     fixture_free(&f);
 }
 
@@ -267,7 +268,7 @@ Test(joining, a_lease_ends_by_the_clock_and_a_seal_renews_it)
     strcpy(entry.as.admit.name, "laptop");
     struct admission_made made = make_by(&f, &by, 1, entry);
     cr_assert_eq(ingest(&f, &made), ADMISSION_ACCEPTED);
-    cr_assert_eq(admission_deadline(f.log).unix_ms, f.now.unix_ms + 1000);
+    cr_assert_eq(f.log->next_lease_unix_ms, f.now.unix_ms + 1000);
     admission_update_reset(&f.update);
     admission_tick(f.log, (struct ppn_wall){f.now.unix_ms + 1000}, &f.update);
     cr_assert_eq(f.update.items[0].kind, ADMISSION_MEMBER_REMOVED);
@@ -289,7 +290,7 @@ Test(joining, a_lease_ends_by_the_clock_and_a_seal_renews_it)
                  PPN_OK);
     cr_assert_eq(ingest(&f, &made), ADMISSION_ACCEPTED);
     cr_assert(is_member(&f, 10));
-    cr_assert_eq(admission_deadline(f.log).unix_ms, f.now.unix_ms + 5000);
+    cr_assert_eq(f.log->next_lease_unix_ms, f.now.unix_ms + 5000);
     fixture_free(&f);
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
+#include "../../support/fleet_view.h"
 #include "desk.h"
 
 TestSuite(fleet_rows, .init = desk_new, .fini = desk_free);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+#include "../../support/fleet_view.h"
 #include "desk.h"
 
 TestSuite(fleet_target, .init = desk_started, .fini = desk_free);

@@ -470,7 +470,7 @@ Test(gossip_verdict, a_removed_member_leaves_nothing_behind)
     cr_assert(lone_step(&lone, &removed) == PPN_OK);
     struct gossip_member member;
     cr_assert(gossip_member(lone.core, &lone.ids[1], &member) == PPN_ERROR_NOT_FOUND);
-    cr_assert(gossip_member_count(lone.core) == 3);
+    cr_assert(lone.core->members == 3);
     cr_assert(lone_count(&lone, GOSSIP_DO_FORGET) == 1);
     struct gossip_packet ping = {.kind = GOSSIP_PING, .probe = 3};
     lone_clear(&lone);

@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "../../support/open_files.h"
 #include "os/os_child.h"
 #include "os/os_clock.h"
 #include "os_test.h"
@@ -275,7 +276,7 @@ Test(child, a_process_of_an_earlier_run_is_adopted)
 Test(child, runs_synchronously)
 {
     struct os_child_result result;
-    uint32_t files = os_process_open_files();
+    uint32_t files = count_open_files();
     cr_assert_eq(os_child_run_sync(&(struct os_child_config){.argv = ARGV("echo", "a b", "$HOME")},
                                    &result, NULL),
                  PPN_OK);
@@ -288,7 +289,7 @@ Test(child, runs_synchronously)
                  PPN_OK);
     cr_assert_eq(result.error, PPN_ERROR_TIMEOUT);
     os_child_result_free(&result);
-    cr_assert_eq(os_process_open_files(), files);
+    cr_assert_eq(count_open_files(), files);
 }
 
 /* Many at once: nothing is lost, mixed up or leaked. */

@@ -164,29 +164,21 @@ Test(loop, an_epoll_descriptor_nests)
     rig_close(&rig);
 }
 
-static void on_hook(void *context)
-{
-    (*(uint32_t *)context)++;
-}
-
 static void on_signal(void *context, int number)
 {
     *(int *)context = number;
 }
 
-Test(loop, signals_arrive_and_hooks_run_before_each_sleep)
+Test(loop, signals_arrive)
 {
     struct rig rig;
-    uint32_t hooks = 0;
     volatile int number = 0;
     rig_open(&rig);
-    os_loop_before_sleep(rig.loop, on_hook, &hooks);
     os_loop_on_signal(rig.loop, on_signal, (void *)&number);
     raise(SIGHUP);
     while (number == 0)
         os_loop_turn(rig.loop);
     cr_assert_eq(number, SIGHUP);
-    cr_assert_geq(hooks, 1);
     rig_close(&rig);
 }
 

@@ -11,32 +11,6 @@
 
 /* In a network namespace of its own, where only the loopback interface is. */
 
-struct outcome {
-    bool done, failed;
-    char text[PPN_FAILURE_TEXT_MAX];
-};
-
-static void on_done(void *context, const struct ppn_failure *failure)
-{
-    struct outcome *outcome = context;
-    outcome->done = true;
-    outcome->failed = failure != NULL;
-    if (failure)
-        snprintf(outcome->text, sizeof outcome->text, "%s", failure->text);
-}
-
-static struct outcome apply(struct rig *rig, const char *interface, const uint8_t *address,
-                            uint8_t bits, bool remove)
-{
-    struct outcome outcome = {0};
-    struct ppn_failure failure;
-    struct os_net_change change = {interface, address, bits, remove};
-    cr_assert_eq(os_net_apply(rig->loop, &change, on_done, &outcome, &failure), PPN_OK, "%s",
-                 failure.text);
-    rig_until(rig, &outcome.done);
-    return outcome;
-}
-
 static bool listed(const uint8_t *address)
 {
     struct os_net_addresses addresses;
@@ -68,6 +42,23 @@ static void on_receive(void *context, const struct ppn_endpoint *from, struct pp
     (void)datagram;
 }
 
+static void ip(struct rig *rig, const char *words)
+{
+    struct ppn_failure failure;
+    char copy[160], *save = NULL;
+    const char *argv[24] = {"ip"};
+    size_t count = 1;
+    snprintf(copy, sizeof copy, "%s", words);
+    for (char *word = strtok_r(copy, " ", &save); word; word = strtok_r(NULL, " ", &save))
+        argv[count++] = word;
+    struct os_child_config config = {.argv = argv, .timeout = ppn_seconds(10)};
+    struct child_end end = {0};
+    cr_assert_eq(os_child_spawn(rig->loop, &config, on_child, &end, NULL, &failure), PPN_OK, "%s",
+                 failure.text);
+    rig_until(rig, &end.done);
+    cr_assert(end.fine, "ip %s", words);
+}
+
 Test(net, addresses_come_and_go_and_are_noticed)
 {
     struct rig rig;
@@ -85,44 +76,15 @@ Test(net, addresses_come_and_go_and_are_noticed)
     cr_assert_eq(os_udp_open(rig.loop, &config, &udp, &failure), PPN_ERROR_NOT_FOUND);
     config.freebind = true;
     cr_assert_eq(os_udp_open(rig.loop, &config, &udp, &failure), PPN_OK);
-    for (int i = 0; i < 2; i++) {
-        struct outcome outcome = apply(&rig, "lo", mesh.address, 96, false);
-        cr_assert(!outcome.failed, "%s", outcome.text);
-        cr_assert(listed(mesh.address));
-    }
+    ip(&rig, "address add fd12::1/96 dev lo nodad");
+    ip(&rig, "link set lo up");
+    cr_assert(listed(mesh.address));
     rig_until(&rig, &changed);
-    for (int i = 0; i < 2; i++) {
-        struct outcome outcome = apply(&rig, "lo", mesh.address, 96, true);
-        cr_assert(!outcome.failed, "%s", outcome.text);
-        cr_assert(!listed(mesh.address));
-    }
-    struct outcome outcome = apply(&rig, "nothere", mesh.address, 96, false);
-    cr_assert(outcome.failed);
-    cr_assert(strstr(outcome.text, "cannot change the interface nothere: ") != NULL, "%s",
-              outcome.text);
-    cr_assert_eq(
-        os_net_apply(rig.loop, &(struct os_net_change){.interface = "-x"}, on_done, NULL, &failure),
-        PPN_ERROR_INVALID);
+    ip(&rig, "address delete fd12::1/96 dev lo");
+    cr_assert(!listed(mesh.address));
     os_udp_close(udp);
     os_net_watch_close(watch);
     rig_close(&rig);
-}
-
-static void ip(struct rig *rig, const char *words)
-{
-    struct ppn_failure failure;
-    char copy[160], *save = NULL;
-    const char *argv[24] = {"ip"};
-    size_t count = 1;
-    snprintf(copy, sizeof copy, "%s", words);
-    for (char *word = strtok_r(copy, " ", &save); word; word = strtok_r(NULL, " ", &save))
-        argv[count++] = word;
-    struct os_child_config config = {.argv = argv, .timeout = ppn_seconds(10)};
-    struct child_end end = {0};
-    cr_assert_eq(os_child_spawn(rig->loop, &config, on_child, &end, NULL, &failure), PPN_OK, "%s",
-                 failure.text);
-    rig_until(rig, &end.done);
-    cr_assert(end.fine, "ip %s", words);
 }
 
 static bool route_is(const struct os_net_route *route, const char *interface, const char *gateway,

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "../../support/open_files.h"
 #include "os/os_file.h"
 #include "os/os_loop.h"
 #include "os/os_process.h"
@@ -42,7 +43,7 @@ static inline void rig_poll(struct rig *rig)
 static inline void rig_open(struct rig *rig)
 {
     struct ppn_failure failure;
-    rig->files = os_process_open_files();
+    rig->files = count_open_files();
     cr_assert_eq(os_loop_open(&rig->loop, &failure), PPN_OK);
     os_timer_init(&rig->guard, rig->loop, rig_hang, NULL);
     os_timer_after(&rig->guard, ppn_seconds(20));
@@ -52,7 +53,7 @@ static inline void rig_close(struct rig *rig)
 {
     os_timer_stop(&rig->guard);
     os_loop_close(rig->loop);
-    cr_assert_eq(os_process_open_files(), rig->files, "descriptors leaked");
+    cr_assert_eq(count_open_files(), rig->files, "descriptors leaked");
 }
 
 /* Runs the loop until *flag, which a callback sets. */

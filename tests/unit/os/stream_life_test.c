@@ -2,6 +2,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "../../support/chance.h"
 #include "base/random.h"
 #include "os/os_frames.h"
 #include "os_test.h"

@@ -402,12 +402,8 @@ static void on_accept_unix(void *context, int fd, const struct ppn_endpoint *fro
 {
     struct end *end = context;
     struct os_stream_config config = {.handler = &server_handler, .context = end};
-    uid_t uid;
-    gid_t gid;
     (void)from;
     cr_assert_eq(os_stream_adopt(rig.loop, fd, &config, &end->stream, NULL), PPN_OK);
-    cr_assert(os_stream_peer_uid(end->stream, &uid, &gid));
-    cr_assert_eq(uid, getuid());
 }
 
 Test(stream, unix_sockets_finish_one_way_and_still_answer)

@@ -106,6 +106,16 @@ static void spoil(enum placement_reason reason, struct ppn_demand *demand,
     }
 }
 
+static const char *reason_name(enum placement_reason reason)
+{
+    static const char *const names[] = {
+#define X(name) [PLACEMENT_##name] = #name,
+        PLACEMENT_REASONS(X)
+#undef X
+    };
+    return (unsigned)reason < PLACEMENT_REASON_COUNT ? names[reason] : "unknown";
+}
+
 Test(placement_fit, each_reason_is_given_and_told)
 {
     for (int reason = 0; reason < PLACEMENT_REASON_COUNT; reason++) {
@@ -117,8 +127,7 @@ Test(placement_fit, each_reason_is_given_and_told)
         spoil((enum placement_reason)reason, &demand, &request);
         cr_assert_eq(placement_fit(&pool.nodes[0], &request, &verdict),
                      (enum placement_reason)reason, "%s, not %s",
-                     placement_reason_name((enum placement_reason)reason),
-                     placement_reason_name(verdict.reason));
+                     reason_name((enum placement_reason)reason), reason_name(verdict.reason));
         placement_verdict_text(&pool.nodes[0], &request, &verdict, text, sizeof(text));
         cr_assert(strlen(text) >= 4 && strlen(text) < sizeof(text) - 1);
     }

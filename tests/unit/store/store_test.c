@@ -12,6 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "../../support/chance.h"
+#include "../../support/open_files.h"
 #include "base/random.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
@@ -24,7 +26,7 @@ static char fatal_text[PPN_FAILURE_TEXT_MAX];
 
 static void start(void)
 {
-    files = os_process_open_files();
+    files = count_open_files();
     snprintf(directory, sizeof directory, "/tmp/ppn-store-test-XXXXXX");
     cr_assert(mkdtemp(directory) != NULL);
     cr_assert_eq(os_loop_open(&loop, NULL), PPN_OK);
@@ -34,7 +36,7 @@ static void stop(void)
 {
     os_loop_close(loop);
     cr_assert_eq(os_directory_remove("/tmp", directory + 5, NULL), PPN_OK);
-    cr_assert_eq(os_process_open_files(), files, "descriptors leaked");
+    cr_assert_eq(count_open_files(), files, "descriptors leaked");
 }
 
 TestSuite(store, .init = start, .fini = stop);

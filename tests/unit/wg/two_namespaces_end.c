@@ -90,13 +90,25 @@ static bool parse_address(const char *text, uint8_t address[static 16])
     return true;
 }
 
+static enum ppn_error parse_mode(const char *text, enum wg_mode *mode)
+{
+    static const char *const mode_names[] = {"auto", "kernel", "userspace", "plain"};
+    for (size_t i = 0; i < sizeof(mode_names) / sizeof(mode_names[0]); i++) {
+        if (strcmp(text, mode_names[i]) == 0) {
+            *mode = (enum wg_mode)i;
+            return PPN_OK;
+        }
+    }
+    return PPN_ERROR_INVALID;
+}
+
 static void command_up(struct end *end, char *arguments)
 {
     char mode[16], address[64];
     unsigned port;
     struct ppn_failure failure = {0};
     if (sscanf(arguments, "%15s %u %63s", mode, &port, address) != 3 ||
-        wg_mode_parse(mode, &end->config.mode) != PPN_OK ||
+        parse_mode(mode, &end->config.mode) != PPN_OK ||
         !parse_address(address, end->config.address)) {
         reply("bad up");
         return;

@@ -414,11 +414,23 @@ static void add_fleet(struct samples *samples, bool maximal)
     add(samples, "fleet", "row", maximal, decode_row, error, ppn_written(&writer));
 }
 
+static const char *peer_kind_name(enum wire_peer_kind kind)
+{
+    switch (kind) {
+#define X(name, value, rule, fields)                                                               \
+    case WIRE_PEER_##name:                                                                         \
+        return #name;
+        WIRE_PEER_KINDS(X)
+#undef X
+    }
+    return "unknown";
+}
+
 static void add_frame(struct samples *samples, const struct wire_peer_frame *frame, bool maximal)
 {
     struct ppn_writer writer = start();
     enum ppn_error error = wire_peer_encode(frame, &writer);
-    add(samples, "peer", wire_peer_kind_name(frame->kind), maximal, decode_peer, error,
+    add(samples, "peer", peer_kind_name(frame->kind), maximal, decode_peer, error,
         ppn_slice(writer.data + WIRE_FRAME_PREFIX, writer.size - WIRE_FRAME_PREFIX));
 }
 
