@@ -15,95 +15,72 @@ static void setup(void)
     (void)pool_add(&pool, 16 * GIB, 8);
 }
 
-/* What must change on a good node, or in the request, for each reason to be given. */
-static void spoil(enum placement_reason reason, struct ppn_demand *demand,
-                  struct placement_request *request)
+/* Together, these two change a good machine and a good request so that `reason` applies. */
+static void spoil_machine(enum placement_reason reason)
 {
     struct ppn_profile *profile = &pool.profiles[0];
     struct ppn_load *load = &pool.loads[0];
-    switch (reason) {
-    case PLACEMENT_FITS:
-    case PLACEMENT_REASON_COUNT:
-        break;
-    case PLACEMENT_NOT_NAMED:
-        (void)ppn_text_copy(demand->node, sizeof(demand->node), "other");
-        break;
-    case PLACEMENT_LEFT:
+    if (reason == PLACEMENT_LEFT)
         pool.nodes[0].state = PLACEMENT_STATE_LEFT;
-        break;
-    case PLACEMENT_DEAD:
+    if (reason == PLACEMENT_DEAD)
         pool.nodes[0].state = PLACEMENT_STATE_DEAD;
-        break;
-    case PLACEMENT_UNREACHABLE:
+    if (reason == PLACEMENT_UNREACHABLE)
         pool.nodes[0].state = PLACEMENT_STATE_UNREACHABLE;
-        break;
-    case PLACEMENT_SUSPECT:
+    if (reason == PLACEMENT_SUSPECT)
         pool.nodes[0].state = PLACEMENT_STATE_SUSPECT;
-        break;
-    case PLACEMENT_UNKNOWN:
+    if (reason == PLACEMENT_UNKNOWN)
         pool.nodes[0].load = NULL;
-        break;
-    case PLACEMENT_NO_HOST:
+    if (reason == PLACEMENT_NO_HOST)
         pool.nodes[0].rights = PPN_RIGHT_OPERATE;
-        break;
-    case PLACEMENT_RENTED:
+    if (reason == PLACEMENT_RENTED)
         pool.nodes[0].rights = PPN_RIGHTS_RENTED;
-        demand->private_only = true;
-        break;
-    case PLACEMENT_OWN:
-        request->asker_rights = PPN_RIGHTS_RENTED;
-        break;
-    case PLACEMENT_DISK_FAILED:
+    if (reason == PLACEMENT_DISK_FAILED)
         load->disk_failed = true;
-        break;
-    case PLACEMENT_ARCH:
-        request->arch = "aarch64";
-        break;
-    case PLACEMENT_KVM:
+    if (reason == PLACEMENT_KVM)
         profile->kvm = PPN_KVM_RUNS;
-        break;
-    case PLACEMENT_ISOLATION:
-        demand->isolation_min = PPN_ISOLATION_SEV_SNP;
-        break;
-    case PLACEMENT_LABEL:
-        demand->labels[demand->label_count++] = (struct ppn_label){"gpu", "yes"};
-        break;
-    case PLACEMENT_CABLE:
-        demand->lan = true;
+    if (reason == PLACEMENT_CABLE)
         profile->link = PPN_LINK_WIFI;
-        break;
-    case PLACEMENT_CORDONED:
+    if (reason == PLACEMENT_CORDONED)
         profile->cordoned = true;
-        break;
-    case PLACEMENT_BATTERY:
+    if (reason == PLACEMENT_BATTERY)
         load->power = PPN_POWER_BATTERY;
-        break;
-    case PLACEMENT_LID:
+    if (reason == PLACEMENT_LID) {
         load->power = PPN_POWER_UNKNOWN;
         load->lid_closed = true;
-        break;
-    case PLACEMENT_CPUS:
-        demand->vcpus = 9;
-        break;
-    case PLACEMENT_VCPUS:
-        load->vcpus_reserved = 8 * PLACEMENT_VCPUS_PER_CPU;
-        break;
-    case PLACEMENT_MEMORY_TOTAL:
-        demand->memory_bytes = 900 * GIB;
-        break;
-    case PLACEMENT_DISK_TOTAL:
-        demand->disk_bytes = 900 * GIB;
-        break;
-    case PLACEMENT_MEMORY:
-        load->memory_reserved_bytes = 15 * GIB;
-        break;
-    case PLACEMENT_MEMORY_AVAILABLE:
-        load->memory_available_bytes = GIB;
-        break;
-    case PLACEMENT_DISK:
-        load->disk_free_bytes = GIB / 2;
-        break;
     }
+    if (reason == PLACEMENT_VCPUS)
+        load->vcpus_reserved = 8 * PLACEMENT_VCPUS_PER_CPU;
+    if (reason == PLACEMENT_MEMORY)
+        load->memory_reserved_bytes = 15 * GIB;
+    if (reason == PLACEMENT_MEMORY_AVAILABLE)
+        load->memory_available_bytes = GIB;
+    if (reason == PLACEMENT_DISK)
+        load->disk_free_bytes = GIB / 2;
+}
+
+static void spoil_request(enum placement_reason reason, struct ppn_demand *demand,
+                          struct placement_request *request)
+{
+    if (reason == PLACEMENT_NOT_NAMED)
+        (void)ppn_text_copy(demand->node, sizeof(demand->node), "other");
+    if (reason == PLACEMENT_RENTED)
+        demand->private_only = true;
+    if (reason == PLACEMENT_OWN)
+        request->asker_rights = PPN_RIGHTS_RENTED;
+    if (reason == PLACEMENT_ARCH)
+        request->arch = "aarch64";
+    if (reason == PLACEMENT_ISOLATION)
+        demand->isolation_min = PPN_ISOLATION_SEV_SNP;
+    if (reason == PLACEMENT_LABEL)
+        demand->labels[demand->label_count++] = (struct ppn_label){"gpu", "yes"};
+    if (reason == PLACEMENT_CABLE)
+        demand->lan = true;
+    if (reason == PLACEMENT_CPUS)
+        demand->vcpus = 9;
+    if (reason == PLACEMENT_MEMORY_TOTAL)
+        demand->memory_bytes = 900 * GIB;
+    if (reason == PLACEMENT_DISK_TOTAL)
+        demand->disk_bytes = 900 * GIB;
 }
 
 static const char *reason_name(enum placement_reason reason)
@@ -124,7 +101,8 @@ Test(placement_fit, each_reason_is_given_and_told)
         struct placement_verdict verdict;
         char text[PPN_FAILURE_TEXT_MAX];
         setup();
-        spoil((enum placement_reason)reason, &demand, &request);
+        spoil_machine((enum placement_reason)reason);
+        spoil_request((enum placement_reason)reason, &demand, &request);
         cr_assert_eq(placement_fit(&pool.nodes[0], &request, &verdict),
                      (enum placement_reason)reason, "%s, not %s",
                      reason_name((enum placement_reason)reason), reason_name(verdict.reason));
