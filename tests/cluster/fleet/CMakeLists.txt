@@ -1,5 +1,5 @@
 # Both have a main of their own: the lives run in a plain loop, the stories compare whole traces.
-add_library(fleet_world STATIC world.c world_step.c)
+add_library(fleet_world STATIC world.c world_cause.c world_step.c)
 target_link_libraries(fleet_world PUBLIC ppn_fleet)
 
 add_executable(fleet_random random_test.c)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* For the two files of the world: world_step.c does what the cores ask for; world.c has the time,
- * the clients and the faults. */
+/* For the files of the world: world_step.c does what the cores ask for; world.c has the time,
+ * the clients and the faults; world_cause.c explains each step. */
 
 #include "world.h"
 
@@ -59,6 +59,7 @@ struct wish {
     bool used;
     struct ppn_request_id id;
     uint32_t launches; /* that succeeded, ever */
+    char cause[256];   /* of the current step; only with a trace */
     bool removed;
     uint32_t removed_at;
     bool banished; /* it ran on a node that was revoked, which is no part of the pool any more */
@@ -74,6 +75,7 @@ struct world {
     int64_t death_check_ms;
     uint64_t order, hash;
     FILE *trace;
+    const char *cause; /* of the current action; NULL: none */
     const int *ranking;
     bool cut[WORLD_NODES_MAX][WORLD_NODES_MAX];
     struct node nodes[WORLD_NODES_MAX];
@@ -98,5 +100,7 @@ enum ppn_error world_try_step(struct world *world, uint32_t node, const struct f
 struct machine *world_find_machine(struct node *node, const struct fleet_key *key);
 void world_drop_machine(struct node *node, struct machine *machine);
 void world_launch(struct world *world, uint32_t node, const struct fleet_key *key);
+void world_note_causes(struct world *world, uint32_t node, const struct fleet_event *event);
+const char *world_cause(const struct world *world, const struct fleet_action *action);
 void world_on_sync(struct world *world, const struct due *due);
 void world_on_work(struct world *world, const struct due *due);

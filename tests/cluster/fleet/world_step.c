@@ -26,8 +26,10 @@ void __attribute__((format(printf, 2, 3))) world_say(struct world *world, const 
         return;
     fprintf(world->trace, "%7.3f ", (double)world->now_ms / 1000);
     va_start(list, format);
-    vfprintf(world->trace, format, list);
+    int width = vfprintf(world->trace, format, list);
     va_end(list);
+    if (world->cause != NULL)
+        fprintf(world->trace, "%*s <- %s", width < 36 ? 36 - width : 0, "", world->cause);
     fputc('\n', world->trace);
 }
 
@@ -134,6 +136,15 @@ static void do_send(struct world *world, uint32_t node, const struct fleet_actio
         send_copy(world, node, to, action->message);
 }
 
+static const char *row_state(const struct due *due)
+{
+    if (due->forget)
+        return "forgotten";
+    return due->key.kind == FLEET_ROW_REQUEST
+               ? fleet_request_state_name((enum fleet_request_state)due->row->state)
+               : fleet_hold_state_name((enum fleet_hold_state)due->row->state);
+}
+
 /* Rows reach the disk in order, each some time after the one before. */
 static void do_row(struct world *world, uint32_t node, const struct fleet_action *action)
 {
@@ -147,6 +158,8 @@ static void do_row(struct world *world, uint32_t node, const struct fleet_action
     due->key = action->key;
     due->forget = action->kind == FLEET_DO_FORGET;
     due->row = due->forget ? NULL : copy_row(action->row);
+    world_say(world, "n%u writes   r%d %s", node + 1, world_wish_number(world, &due->key.request),
+              row_state(due));
 }
 
 static void do_news(struct world *world, uint32_t node, const struct fleet_action *action)
@@ -303,6 +316,8 @@ enum ppn_error world_try_step(struct world *world, uint32_t node, const struct f
     struct fleet_update update;
     struct fleet_action actions[FLEET_ACTIONS_MAX];
     struct ppn_instant now = {world->now_ms * 1000000};
+    if (world->trace != NULL)
+        world_note_causes(world, node, event);
     enum ppn_error error = fleet_step(world->nodes[node].fleet, now, event, &update);
     /* Questions are answered from inside, by a nested step that reuses the core's memory: so the
      * order is kept by answering them after the rest. */
@@ -310,11 +325,13 @@ enum ppn_error world_try_step(struct world *world, uint32_t node, const struct f
     for (uint32_t i = 0; i < update.count; i++) {
         const struct fleet_action *action = &update.actions[i];
         mix(world, node, action);
+        world->cause = world->trace != NULL ? world_cause(world, action) : NULL;
         if (action->kind == FLEET_DO_NEED_CANDIDATES || action->kind == FLEET_DO_NEED_MEMBERS)
             actions[questions++] = *action;
         else
             carry_out(world, node, action);
     }
+    world->cause = NULL;
     for (uint32_t i = 0; i < questions; i++)
         carry_out(world, node, &actions[i]);
     return error;
@@ -360,11 +377,7 @@ void world_on_sync(struct world *world, const struct due *due)
     if (!fails)
         write_row(world, due->node, due);
     world_say(world, "n%u %s r%d %s", due->node + 1, fails ? "disk full" : "synced  ",
-              world_wish_number(world, &due->key.request),
-              due->forget ? "forgotten"
-              : due->key.kind == FLEET_ROW_REQUEST
-                  ? fleet_request_state_name((enum fleet_request_state)due->row->state)
-                  : fleet_hold_state_name((enum fleet_hold_state)due->row->state));
+              world_wish_number(world, &due->key.request), row_state(due));
     world_step(world, due->node, &event);
 }
 
