@@ -11,8 +11,8 @@
 
 #include "base/error.h"
 #include "base/id.h"
-#include "base/machine.h"
 #include "base/slice.h"
+#include "base/vm.h"
 
 /* The limit of an encoded struct ppn_vm_spec, which this core does not read. It fits into one peer
  * frame. */
@@ -82,5 +82,3 @@ struct fleet_msg {
 };
 
 const char *fleet_msg_kind_name(enum fleet_msg_kind kind);
-const char *fleet_step_name(enum fleet_step step);
-const char *fleet_phase_name(enum fleet_phase phase);

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Reads the machine's addresses and default routes, and watches them for changes. It also makes the
- * few changes that PPN needs, through netlink or the `ip` tool. */
+ * few changes that PPN needs, through netlink. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -111,17 +111,3 @@ enum ppn_error os_net_watch_open(struct os_loop *loop, os_fn *on_change, void *c
                                  struct os_net_watch **watch,
                                  struct ppn_failure *failure) PPN_CHECK;
 void os_net_watch_close(struct os_net_watch *watch);
-
-/* Makes a change asynchronously. The loop calls `done` once; `failure` is NULL on success. It
- * succeeds also if there is nothing to change. prefix_bits counts in the address's family. The call
- * itself fails only for an invalid interface name, or when the child cannot be started. */
-typedef void os_net_done_fn(void *context, const struct ppn_failure *failure);
-struct os_net_change {
-    const char *interface;
-    const uint8_t *address; /* 16 bytes; NULL for up/down only */
-    uint8_t prefix_bits;
-    bool remove; /* remove the address, instead of adding it and setting the link up */
-};
-enum ppn_error os_net_apply(struct os_loop *loop, const struct os_net_change *change,
-                            os_net_done_fn *done, void *context,
-                            struct ppn_failure *failure) PPN_CHECK;

@@ -19,8 +19,8 @@
 
 #include "base/facts.h"
 #include "base/id.h"
-#include "base/machine.h"
 #include "base/rights.h"
+#include "base/vm.h"
 
 /* Constants of the rules. */
 enum {
@@ -76,35 +76,35 @@ struct placement_request {
  * reasons begin with those that are hardest to change. So the user sees the most important
  * reason. */
 #define PLACEMENT_REASONS(X)                                                                       \
-    X(FITS, "fits")                                                                                \
-    X(NOT_NAMED, "not_named")                                                                      \
-    X(LABEL, "label")                                                                              \
-    X(CPUS, "cpus")                                                                                \
-    X(MEMORY_TOTAL, "memory_total")                                                                \
-    X(DISK_TOTAL, "disk_total")                                                                    \
-    X(LEFT, "left")                                                                                \
-    X(DEAD, "dead")                                                                                \
-    X(UNREACHABLE, "unreachable")                                                                  \
-    X(SUSPECT, "suspect")                                                                          \
-    X(UNKNOWN, "unknown")                                                                          \
-    X(NO_HOST, "no_host")                                                                          \
-    X(RENTED, "rented")                                                                            \
-    X(OWN, "own")                                                                                  \
-    X(DISK_FAILED, "disk_failed")                                                                  \
-    X(ARCH, "arch")                                                                                \
-    X(KVM, "kvm")                                                                                  \
-    X(ISOLATION, "isolation")                                                                      \
-    X(CABLE, "cable")                                                                              \
-    X(CORDONED, "cordoned")                                                                        \
-    X(BATTERY, "battery")                                                                          \
-    X(LID, "lid")                                                                                  \
-    X(VCPUS, "vcpus")                                                                              \
-    X(MEMORY, "memory")                                                                            \
-    X(MEMORY_AVAILABLE, "memory_available")                                                        \
-    X(DISK, "disk")
+    X(FITS)                                                                                        \
+    X(NOT_NAMED)                                                                                   \
+    X(LABEL)                                                                                       \
+    X(CPUS)                                                                                        \
+    X(MEMORY_TOTAL)                                                                                \
+    X(DISK_TOTAL)                                                                                  \
+    X(LEFT)                                                                                        \
+    X(DEAD)                                                                                        \
+    X(UNREACHABLE)                                                                                 \
+    X(SUSPECT)                                                                                     \
+    X(UNKNOWN)                                                                                     \
+    X(NO_HOST)                                                                                     \
+    X(RENTED)                                                                                      \
+    X(OWN)                                                                                         \
+    X(DISK_FAILED)                                                                                 \
+    X(ARCH)                                                                                        \
+    X(KVM)                                                                                         \
+    X(ISOLATION)                                                                                   \
+    X(CABLE)                                                                                       \
+    X(CORDONED)                                                                                    \
+    X(BATTERY)                                                                                     \
+    X(LID)                                                                                         \
+    X(VCPUS)                                                                                       \
+    X(MEMORY)                                                                                      \
+    X(MEMORY_AVAILABLE)                                                                            \
+    X(DISK)
 
 enum placement_reason {
-#define X(name, word) PLACEMENT_##name,
+#define X(name) PLACEMENT_##name,
     PLACEMENT_REASONS(X)
 #undef X
         PLACEMENT_REASON_COUNT
@@ -142,9 +142,6 @@ struct placement_row {
     struct placement_verdict verdict;
     uint64_t draw; /* the rendezvous draw, ranked descending within the class */
 };
-
-/* The stable lower-case word for programs, never NULL. */
-const char *placement_reason_name(enum placement_reason reason);
 
 /* The memory to reserve for a VM: its maximum plus QEMU's overhead. The sum saturates and never
  * wraps. Placement, reservations and displayed numbers all use this formula. */

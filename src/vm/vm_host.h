@@ -15,9 +15,9 @@
  * full disk paused, and empties the trash. No file of a VM that ran is deleted in any other way. */
 
 #include "base/error.h"
-#include "base/machine.h"
 #include "base/slice.h"
 #include "base/time.h"
+#include "base/vm.h"
 #include "image/image_format.h"
 #include "vm/vm_msg.h"
 #include "vm/vm_pool.h"

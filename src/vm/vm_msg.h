@@ -9,8 +9,8 @@
 #include <stdint.h>
 
 #include "base/id.h"
-#include "base/machine.h"
 #include "base/publication.h"
+#include "base/vm.h"
 
 /* Whether the overlay may be replaced. If a guest is killed during cloud-init, part of its setup is
  * lost, because cloud-init marks steps as done before their data is on the disk. So the next start

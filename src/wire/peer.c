@@ -6,8 +6,8 @@
 #include "base/assert.h"
 #include "wire/codec.h"
 #include "wire/log.h"
-#include "wire/machine.h"
 #include "wire/publication.h"
+#include "wire/vm.h"
 
 enum { IMAGE_LIST_MAJOR = 1, HTTP_STATUS_MIN = 100, HTTP_STATUS_MAX = 599 };
 
@@ -67,18 +67,6 @@ static uint32_t payload_fields(enum wire_peer_kind kind)
 #undef X
     }
     return 0;
-}
-
-const char *wire_peer_kind_name(enum wire_peer_kind kind)
-{
-    switch (kind) {
-#define X(name, value, rule, fields)                                                               \
-    case WIRE_PEER_##name:                                                                         \
-        return #name;
-        WIRE_PEER_KINDS(X)
-#undef X
-    }
-    return "unknown";
 }
 
 static void hello_fields(struct wire_codec *c, struct wire_hello *hello)

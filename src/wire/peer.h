@@ -193,7 +193,7 @@ struct wire_peer_frame {
         struct ppn_slice fleet; /* wire/fleet.h */
         struct wire_join_note join;
         uint64_t known_digest;    /* VM_LIST_WANT, VM_CHANGED: digest of a VM list */
-        struct ppn_slice vm_list; /* wire/machine.h; empty: known_digest is still current */
+        struct ppn_slice vm_list; /* wire/vm.h; empty: known_digest is still current */
         struct ppn_slice images;  /* wire_image_list_* */
         struct wire_image_want image_want;
         struct wire_image_data image_data;
@@ -223,7 +223,6 @@ enum ppn_error wire_peer_check(const struct wire_peer_frame *frame, bool peer_di
                                bool stream_open) PPN_CHECK;
 
 enum wire_peer_rule wire_peer_rule(enum wire_peer_kind kind);
-const char *wire_peer_kind_name(enum wire_peer_kind kind);
 
 /* IMAGE_LIST's payload: [1, [[name, hash, size, virtual size]...]]. */
 enum { WIRE_IMAGE_LIST_MAX = 48 * 1024 };

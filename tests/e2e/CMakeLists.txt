@@ -27,10 +27,10 @@ endforeach()
 # The daemon of a later version: VM lists, VM records and admission entries have raised numbers (the store's:
 # tests/unit/store).
 set(newer_sources ${PROJECT_SOURCE_DIR}/src/node/main.c)
-foreach(file wire/machine.c vm/vm_file.c)
+foreach(file wire/vm.c vm/vm_file.c)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${file})
     file(READ ${PROJECT_SOURCE_DIR}/src/${file} text)
-    string(REGEX REPLACE "MACHINE_MAJOR = [0-9]+" "MACHINE_MAJOR = 99" text "${text}")
+    string(REGEX REPLACE "VM_MAJOR = [0-9]+" "VM_MAJOR = 99" text "${text}")
     string(REGEX REPLACE "VM_FILE_VERSION" "99" text "${text}")
     file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/newer/${file} CONTENT "${text}")
     list(APPEND newer_sources ${CMAKE_CURRENT_BINARY_DIR}/newer/${file})
@@ -41,7 +41,7 @@ file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/newer/admission/entry.h CONTENT
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/admission/entry.h)
 file(GLOB newer_admission CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/admission/*.c)
 add_executable(ppn-node-newer ${newer_sources} ${newer_admission} ${PROJECT_SOURCE_DIR}/src/node/api/alarms.c
-    ${PROJECT_SOURCE_DIR}/src/node/self.c)
+    ${PROJECT_SOURCE_DIR}/src/node/host_facts.c)
 target_include_directories(ppn-node-newer BEFORE PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/newer)
 target_link_libraries(ppn-node-newer PRIVATE ppn_node)
 set_target_properties(ppn-node-newer PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
