@@ -13,7 +13,7 @@ ppn_library(node_membership
     LINK ppn_node_peers)
 ppn_library(node_mesh
     SOURCES mesh/bridge.c mesh/probe_requests.c mesh/fallback.c mesh/filter.c mesh/guests.c mesh/mesh.c mesh/networks.c mesh/paths.c
-        mesh/paths_members.c mesh/paths_step.c mesh/relay.c mesh/next_endpoint.c
+        mesh/paths_members.c mesh/paths_step.c mesh/relay.c
     LINK ppn_node_peers ppn_wg_shell ppn_wg ppn_relay_control ppn_bridge ppn_bridge_control ppn_vm_shell)
 ppn_library(node_vms
     SOURCES vms/answering.c vms/assignment.c vms/directory.c vms/directory_find.c vms/domains.c vms/domains_text.c vms/groups.c vms/images.c vms/images_survey.c

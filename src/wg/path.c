@@ -288,17 +288,85 @@ static void missed_bind(struct path_candidate *candidate, struct ppn_instant now
     }
 }
 
-static bool has_small_mtu(const struct path_candidate *candidate)
+/* ---- the choice of the endpoint ---- */
+
+/* The evidence that an endpoint leads to the peer, best first. */
+enum evidence {
+    PROVEN,
+    PROVEN_SMALL_MTU, /* it loses packets of PATH_MTU_MIN bytes */
+    ON_LINK,          /* the peer names it, and it is in a network of this node */
+    KNOWN,            /* the peer was reached there before */
+    NAMED,            /* the peer names it */
+    OTHER_LAN /* a private address of another network; here it may belong to another machine */
+};
+
+/* The ranking of all endpoints: by evidence, then by class. Lower is better. */
+static int rank(enum evidence evidence, enum path_class class)
 {
-    return path_candidate_mtu(candidate) == 1;
+    return (int)evidence * (PATH_RELAY_TCP + 1) + (int)class;
+}
+
+static int rank_proven(const struct path_candidate *candidate)
+{
+    return rank(path_candidate_mtu(candidate) == 1 ? PROVEN_SMALL_MTU : PROVEN, candidate->class);
+}
+
+static int rank_named(const struct path_endpoint *named)
+{
+    if (named->on_link)
+        return rank(ON_LINK, PATH_LAN);
+    return rank(named->class == PATH_LAN ? OTHER_LAN : NAMED, named->class);
+}
+
+static size_t index_of(const struct ppn_endpoint *list, size_t count,
+                       const struct ppn_endpoint *endpoint)
+{
+    size_t at = 0;
+    while (at < count && !ppn_endpoint_equal(&list[at], endpoint))
+        at++;
+    return at;
+}
+
+static void add_once(struct ppn_endpoint *list, size_t *count, const struct ppn_endpoint *endpoint)
+{
+    if (endpoint->port != 0 && index_of(list, *count, endpoint) == *count)
+        list[(*count)++] = *endpoint;
+}
+
+bool path_next_endpoint(const struct path *path, const struct path_peer *peer,
+                        struct ppn_endpoint *next)
+{
+    enum path_state state = path != NULL ? path_state(path) : PATH_UNANSWERED;
+    struct ppn_endpoint order[PPN_ENDPOINTS_MAX + 1];
+    size_t count = 0;
+    PPN_ASSERT(peer->named_count <= PPN_ENDPOINTS_MAX);
+    if (state == PATH_PROVEN ||
+        (peer->current.port != 0 && (!peer->spent || state == PATH_PROBING)))
+        return false;
+    /* The peer may have started a session after the device was last read. An endpoint that is
+     * probably wrong must not replace the endpoint of that session. */
+    int worst = rank(peer->fresh ? OTHER_LAN : NAMED, PATH_PUNCHED);
+    for (int wanted = rank(ON_LINK, PATH_LAN); wanted <= worst; wanted++) {
+        if (wanted == rank(KNOWN, PATH_LAN))
+            add_once(order, &count, &peer->known);
+        for (size_t i = 0; i < peer->named_count; i++) {
+            if (rank_named(&peer->named[i]) == wanted)
+                add_once(order, &count, &peer->named[i].endpoint);
+        }
+    }
+    if (count == 0)
+        return false;
+    size_t after = index_of(order, count, &peer->current) + 1;
+    *next = order[after < count ? after : 0];
+    return !ppn_endpoint_equal(next, &peer->current);
 }
 
 static bool better(const struct path_candidate *a, const struct path_candidate *b)
 {
-    if (b == NULL || has_small_mtu(a) != has_small_mtu(b))
-        return b == NULL || has_small_mtu(b);
-    if (a->class != b->class)
-        return a->class < b->class;
+    if (b == NULL)
+        return true;
+    if (rank_proven(a) != rank_proven(b))
+        return rank_proven(a) < rank_proven(b);
     return a->rtt.ns < b->rtt.ns;
 }
 
@@ -323,10 +391,8 @@ static bool worth(const struct path *path, const struct path_candidate *best,
         return true;
     if (!used->proven)
         return true;
-    if (has_small_mtu(best) != has_small_mtu(used))
-        return has_small_mtu(used);
-    if (best->class != used->class)
-        return best->class < used->class;
+    if (rank_proven(best) != rank_proven(used))
+        return better(best, used);
     return best->rtt.ns + best->rtt.ns / 2 + ppn_ms(5).ns < used->rtt.ns &&
            ppn_due(ppn_after(path->since, ppn_ms(PATH_STAY_MS)), now);
 }

@@ -5,8 +5,8 @@
  *
  * A candidate is an endpoint that may lead to the peer: one of the peer's own, or its mailbox at a
  * relay. The core sends pings to the candidates (wire/path.h). When the peer answers, the path is
- * proven. The core gives WireGuard only endpoints of proven paths. If there is none, WireGuard keeps
- * the endpoint that it has.
+ * proven. The core gives WireGuard the best proven path. If there is none, WireGuard itself tries
+ * the peer's endpoints in turn (path_next_endpoint). Both use the same ranking.
  *
  * The path in use is replaced when
  *  - it stops answering pings. This takes 5 s at most if packets are sent, otherwise 15 s.
@@ -98,6 +98,7 @@ static inline bool path_mailbox_class(enum path_class class)
 struct path_endpoint {
     enum path_class class;
     struct ppn_endpoint endpoint; /* RELAY, RELAY_TCP: the relay's own port, not the mailbox */
+    bool on_link;                 /* it is in a network of this node */
 };
 
 /* The class of an endpoint that a peer names. on_link: it is in a network of this node. An address
@@ -244,6 +245,22 @@ enum path_state {
     PATH_UNANSWERED /* no direct candidate answered the last PATH_UNANSWERED_MISSES pings */
 };
 enum path_state path_state(const struct path *path);
+
+/* The facts about a peer's endpoints that need no pings. */
+struct path_peer {
+    size_t named_count;
+    struct path_endpoint named[PPN_ENDPOINTS_MAX]; /* from its profile */
+    struct ppn_endpoint known;                     /* it was reached there before; port 0: none */
+    struct ppn_endpoint current;                   /* WireGuard has this one; port 0: none */
+    bool spent; /* packets went to `current` for long enough, and none came back */
+    bool fresh; /* the device was read just now */
+};
+
+/* The endpoint that WireGuard tries next while no path is proven: the one after `current` in the
+ * ranking, or else the best. False: WireGuard keeps its endpoint. `path` is NULL for a peer that
+ * gets no pings, so such a peer needs no memory. */
+bool path_next_endpoint(const struct path *path, const struct path_peer *peer,
+                        struct ppn_endpoint *next);
 
 /* The largest packet that the mesh interface may send to the peer, PATH_MTU_MIN..PATH_MTU_MAX. */
 uint16_t path_mtu(const struct path *path);

@@ -23,7 +23,7 @@ const char *path_class_name(enum path_class class)
 
 struct path_endpoint path_endpoint_of(const struct ppn_candidate *named, bool on_link)
 {
-    struct path_endpoint endpoint = {PATH_LAN, named->endpoint};
+    struct path_endpoint endpoint = {PATH_LAN, named->endpoint, on_link};
     if (named->kind == PPN_ENDPOINT_OBSERVED)
         endpoint.class = PATH_PUNCHED;
     else if (named->kind == PPN_ENDPOINT_PUBLIC ||

@@ -51,8 +51,9 @@ static void fill(struct script *script, struct path_event *event, struct path_en
     event->candidates.count = take(script) % (PATH_CANDIDATES_MAX + 2);
     event->candidates.list = list;
     for (size_t i = 0; event->kind == PATH_CANDIDATES && i < event->candidates.count; i++)
-        list[i] = (struct path_endpoint){(enum path_class)(take(script) % (PATH_RELAY_TCP + 1)),
-                                         place(take(script))};
+        list[i] =
+            (struct path_endpoint){.class = (enum path_class)(take(script) % (PATH_RELAY_TCP + 1)),
+                                   .endpoint = place(take(script))};
     event->wireguard.has_endpoint = (event->port & 2) != 0;
     event->wireguard.endpoint = event->from;
     event->wireguard.tx_bytes = (uint64_t)take(script) << (take(script) % 40);

@@ -204,16 +204,18 @@ static void offer(struct paths_world *w, uint32_t a, uint32_t b)
     struct ppn_endpoint own = w->net.hosts[b].address;
     own.port = NET_HOME_PORT;
     list[event.candidates.count++] =
-        (struct path_endpoint){peer->is_public ? PATH_PUBLIC : PATH_LAN, own};
+        (struct path_endpoint){.class = peer->is_public ? PATH_PUBLIC : PATH_LAN, .endpoint = own};
     if (!peer->is_public && punchable(peer))
-        list[event.candidates.count++] = (struct path_endpoint){PATH_PUNCHED, peer->seen_by_node};
+        list[event.candidates.count++] =
+            (struct path_endpoint){.class = PATH_PUNCHED, .endpoint = peer->seen_by_node};
     uint32_t relays = 0;
     for (uint32_t i = 0; i < w->count && relays < PATH_RELAYS_MAX; i++) {
         if (!w->nodes[i].relays || i == a || i == b)
             continue;
         struct ppn_endpoint relay = w->net.hosts[i].address;
         relay.port = RELAY_PORT;
-        list[event.candidates.count++] = (struct path_endpoint){PATH_RELAY, relay};
+        list[event.candidates.count++] =
+            (struct path_endpoint){.class = PATH_RELAY, .endpoint = relay};
         relays++;
     }
     step(w, a, b, &event);

@@ -11,7 +11,6 @@
 #include "base/log.h"
 #include "node/mesh/guests.h"
 #include "node/mesh/networks.h"
-#include "node/mesh/next_endpoint.h"
 #include "node/mesh/paths.h"
 #include "node/mesh/paths_members.h"
 #include "node/pool/loans.h"
@@ -79,7 +78,7 @@ static void on_path(void *context, const struct wg_event *event)
 }
 
 /* Without raw sockets no path can be probed. WireGuard then gets the endpoints in turn
- * (next_endpoint.h), and relays cannot be used. */
+ * (path_next_endpoint), and relays cannot be used. */
 static void open_paths(struct node_mesh *mesh)
 {
     const struct node_paths_config config = {
@@ -90,26 +89,33 @@ static void open_paths(struct node_mesh *mesh)
         ppn_log(PPN_LOG_WARN, "paths", "text=\"%s\"", failure.text);
 }
 
-/* Gives WireGuard the next endpoint of a member that has no proven path. */
+/* Asks the path core for an endpoint to try, and gives it to WireGuard. */
+static void try_endpoint(struct node_mesh *mesh, const struct ppn_node_id *id,
+                         struct path_peer *peer)
+{
+    struct wg_event event = {.kind = WG_EVENT_PATH, .path.node = *id};
+    if (!node_networks_dialable(&mesh->networks, &peer->known, mesh->pool->mesh_address))
+        peer->known.port = 0;
+    event.path.keepalive_s = mesh->core.config.behind_nat ? WG_KEEPALIVE_S : 0;
+    if (node_paths_next_endpoint(mesh->paths, id, peer, &event.path.endpoint))
+        step(mesh, &event);
+}
+
 static void try_next_endpoint(struct node_mesh *mesh, const struct ppn_node_id *id,
                               const struct wg_peer_status *seen)
 {
     const struct node_pool *pool = mesh->pool;
-    struct wg_event event = {.kind = WG_EVENT_PATH, .path.node = *id};
+    struct path_peer peer = {
+        .known = seen->good, .current = seen->endpoint, .spent = seen->spent, .fresh = seen->fresh};
     struct gossip_member said;
     struct ppn_profile profile;
+    /* The core keeps such an endpoint, so there is no need to decode the profile. */
     if (seen->has_endpoint && !seen->spent)
         return;
-    bool known =
-        node_gossip_member(pool, id, &said) == PPN_OK && node_member_profile(&said, &profile);
-    const struct node_endpoint_choice choice = {.state = node_paths_state(mesh->paths, id),
-                                                .seen = seen,
-                                                .profile = known ? &profile : NULL,
-                                                .networks = &mesh->networks,
-                                                .mesh = pool->mesh_address};
-    event.path.keepalive_s = mesh->core.config.behind_nat ? WG_KEEPALIVE_S : 0;
-    if (node_next_endpoint(&choice, &event.path.endpoint))
-        step(mesh, &event);
+    if (node_gossip_member(pool, id, &said) == PPN_OK && node_member_profile(&said, &profile))
+        peer.named_count =
+            node_networks_named(&mesh->networks, &profile, pool->mesh_address, peer.named);
+    try_endpoint(mesh, id, &peer);
 }
 
 /* The device was read. */
@@ -273,17 +279,14 @@ void node_mesh_candidates(struct node_mesh *mesh, const struct ppn_node_id *id,
 void node_mesh_hint(struct node_mesh *mesh, const struct ppn_node_id *id,
                     const struct ppn_endpoint *endpoint)
 {
-    struct wg_event event = {.kind = WG_EVENT_PATH, .path = {.node = *id, .endpoint = *endpoint}};
     struct wg_peer_status seen;
     if (!ready(mesh)) {
         if (mesh->hint_count < NODE_MESH_HINTS_MAX)
             mesh->hints[mesh->hint_count++] = (struct hint){*id, *endpoint};
         return;
     }
-    event.path.keepalive_s = mesh->core.config.behind_nat ? WG_KEEPALIVE_S : 0;
-    if (node_mesh_status(mesh, id, &seen) == PPN_OK && !seen.has_endpoint &&
-        node_networks_dialable(&mesh->networks, endpoint, mesh->pool->mesh_address))
-        step(mesh, &event);
+    if (node_mesh_status(mesh, id, &seen) == PPN_OK)
+        try_endpoint(mesh, id, &(struct path_peer){.known = *endpoint, .current = seen.endpoint});
     node_paths_hint(mesh->paths, id, endpoint);
 }
 

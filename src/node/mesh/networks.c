@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/endpoint.h"
-#include "wg/path.h"
 
 bool node_networks_read(struct node_networks *networks, const char *mesh_interface)
 {
@@ -64,6 +63,20 @@ bool node_networks_dialable(const struct node_networks *networks,
     bool guest = guests->bits != 0 && ppn_address_is_ipv4(a) &&
                  (address ^ guests->address) >> (32 - guests->bits) == 0;
     return !guest && path_dialable(endpoint, mesh);
+}
+
+size_t node_networks_named(const struct node_networks *networks, const struct ppn_profile *profile,
+                           const uint8_t mesh[static 16],
+                           struct path_endpoint list[static PPN_ENDPOINTS_MAX])
+{
+    size_t count = 0;
+    for (uint32_t i = 0; i < profile->candidate_count; i++) {
+        const struct ppn_candidate *named = &profile->candidates[i];
+        bool on_link = node_networks_hold(networks, named->endpoint.address);
+        if (node_networks_dialable(networks, &named->endpoint, mesh))
+            list[count++] = path_endpoint_of(named, on_link);
+    }
+    return count;
 }
 
 bool node_networks_have_ipv4(const struct node_networks *networks)

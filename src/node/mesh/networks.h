@@ -10,6 +10,7 @@
 
 #include "admission/entry.h"
 #include "os/os_net.h"
+#include "wg/path.h"
 
 enum { NODE_NETWORKS_MAX = 32 };
 
@@ -35,4 +36,8 @@ bool node_networks_hold(const struct node_networks *networks, const uint8_t addr
 /* path_dialable, and the endpoint is not at a guest: WireGuard would send to itself. */
 bool node_networks_dialable(const struct node_networks *networks,
                             const struct ppn_endpoint *endpoint, const uint8_t mesh[static 16]);
+/* Writes the dialable endpoints of a profile for the path core. Returns their number. */
+size_t node_networks_named(const struct node_networks *networks, const struct ppn_profile *profile,
+                           const uint8_t mesh[static 16],
+                           struct path_endpoint list[static PPN_ENDPOINTS_MAX]);
 bool node_networks_have_ipv4(const struct node_networks *networks);

@@ -221,10 +221,11 @@ bool node_paths_blocked(const struct node_paths *paths)
     return paths != NULL && node_fallback_bridges(paths->fallback, bridges) > 0;
 }
 
-enum path_state node_paths_state(const struct node_paths *paths, const struct ppn_node_id *id)
+bool node_paths_next_endpoint(const struct node_paths *paths, const struct ppn_node_id *id,
+                              const struct path_peer *peer, struct ppn_endpoint *next)
 {
     const struct member_path *member = node_paths_find(paths, id);
-    return member != NULL ? path_state(&member->core) : PATH_UNANSWERED;
+    return path_next_endpoint(member != NULL ? &member->core : NULL, peer, next);
 }
 
 const struct path *node_paths_core(const struct node_paths *paths, const struct ppn_node_id *id)

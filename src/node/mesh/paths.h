@@ -41,8 +41,9 @@ bool node_paths_tcp_endpoint(const struct node_paths *paths, const struct ppn_en
                              struct ppn_endpoint *tcp);
 /* The network blocks UDP, and at least one relay is connected over TCP. */
 bool node_paths_blocked(const struct node_paths *paths);
-/* UNANSWERED also if the member gets no pings. */
-enum path_state node_paths_state(const struct node_paths *paths, const struct ppn_node_id *id);
+/* path_next_endpoint for any member, also for one that gets no pings. */
+bool node_paths_next_endpoint(const struct node_paths *paths, const struct ppn_node_id *id,
+                              const struct path_peer *peer, struct ppn_endpoint *next);
 /* The path core of a member. NULL: there is none, or its endpoints are not known yet. */
 const struct path *node_paths_core(const struct node_paths *paths, const struct ppn_node_id *id);
 /* The member whose relay has this endpoint. */

@@ -14,7 +14,7 @@
 #include "wg/wg.h"
 #include "wire/path.h"
 
-/* Members beyond this number get no pings. next_endpoint.h chooses their endpoint. */
+/* Members beyond this number get no pings. path_next_endpoint chooses their endpoint. */
 enum { NODE_PATHS_MAX = 256 };
 
 struct node_pool;

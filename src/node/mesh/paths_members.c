@@ -44,8 +44,9 @@ static void add_bridges(const struct node_paths *paths, const struct member_path
     uint32_t bridge_count = node_fallback_bridges(paths->fallback, bridges);
     for (uint32_t i = 0; i < bridge_count; i++) {
         bool direct = ppn_node_id_equal(&bridges[i].relay, &member->id);
-        list[(*count)++] = direct ? (struct path_endpoint){PATH_TCP, bridges[i].wireguard}
-                                  : (struct path_endpoint){PATH_RELAY_TCP, bridges[i].port};
+        list[(*count)++] =
+            direct ? (struct path_endpoint){.class = PATH_TCP, .endpoint = bridges[i].wireguard}
+                   : (struct path_endpoint){.class = PATH_RELAY_TCP, .endpoint = bridges[i].port};
     }
 }
 
@@ -54,21 +55,16 @@ static void offer(struct node_paths *paths, struct member_path *member)
     struct path_endpoint list[PATH_CANDIDATES_MAX];
     struct path_event event = {.kind = PATH_CANDIDATES, .candidates.list = list};
     uint32_t relays = 0;
-    for (uint32_t i = 0; i < member->profile.candidate_count; i++) {
-        const struct ppn_candidate *candidate = &member->profile.candidates[i];
-        if (!node_networks_dialable(paths->networks, &candidate->endpoint,
-                                    paths->pool->mesh_address))
-            continue;
-        bool on_link = node_networks_hold(paths->networks, candidate->endpoint.address);
-        list[event.candidates.count++] = path_endpoint_of(candidate, on_link);
-    }
+    event.candidates.count =
+        node_networks_named(paths->networks, &member->profile, paths->pool->mesh_address, list);
     for (uint32_t i = 0; member->has_profile && i < paths->count && relays < PATH_RELAYS_MAX; i++) {
         const struct member_path *relay = paths->members[i];
         struct ppn_endpoint endpoint;
         if (relay == member || relay->profile.relay_port == 0 ||
             !relay_endpoint(paths, relay, &endpoint))
             continue;
-        list[event.candidates.count++] = (struct path_endpoint){PATH_RELAY, endpoint};
+        list[event.candidates.count++] =
+            (struct path_endpoint){.class = PATH_RELAY, .endpoint = endpoint};
         relays++;
     }
     add_bridges(paths, member, list, &event.candidates.count);

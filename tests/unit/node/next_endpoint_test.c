@@ -2,7 +2,8 @@
 #include <criterion/criterion.h>
 
 #include "node/mesh/networks.h"
-#include "node/mesh/next_endpoint.h"
+#include "wg/path.h"
+#include "wg/wg.h"
 
 static const uint8_t mesh[16] = {0xfd, 1, [15] = 1};
 
@@ -39,9 +40,19 @@ static int place_of(const struct ppn_endpoint *endpoint)
 static int next(enum path_state state, const struct wg_peer_status *seen,
                 const struct ppn_profile *profile)
 {
-    const struct node_endpoint_choice choice = {state, seen, profile, &networks, mesh};
+    struct path path = {.candidate_count = 1};
+    path.candidates[0].proven = state == PATH_PROVEN;
+    path.candidates[0].misses = state == PATH_UNANSWERED ? PATH_UNANSWERED_MISSES : 0;
+    cr_assert_eq(path_state(&path), state);
+    struct path_peer peer = {
+        .known = seen->good, .current = seen->endpoint, .spent = seen->spent, .fresh = seen->fresh};
+    if (profile != NULL)
+        peer.named_count = node_networks_named(&networks, profile, mesh, peer.named);
     struct ppn_endpoint endpoint;
-    return node_next_endpoint(&choice, &endpoint) ? place_of(&endpoint) : NOWHERE;
+    int place = path_next_endpoint(&path, &peer, &endpoint) ? place_of(&endpoint) : NOWHERE;
+    int unpinged = path_next_endpoint(NULL, &peer, &endpoint) ? place_of(&endpoint) : NOWHERE;
+    cr_assert(state != PATH_UNANSWERED || unpinged == place, "no pings count as no answers");
+    return place;
 }
 
 static const struct ppn_profile all = {

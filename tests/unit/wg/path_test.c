@@ -233,7 +233,7 @@ Test(path, the_path_in_use_stays_when_the_peer_no_longer_names_it)
         const struct path_event heard = {.kind = PATH_HEARD, .from = world_at(1, port)};
         world_step(&world, &heard);
     }
-    const struct path_endpoint relay = {PATH_RELAY, world_at(9, 51821)};
+    const struct path_endpoint relay = {.class = PATH_RELAY, .endpoint = world_at(9, 51821)};
     const struct path_event list = {
         .kind = PATH_CANDIDATES, .candidates.count = 1, .candidates.list = &relay};
     for (int i = 0; i < 2; i++) {
@@ -420,7 +420,7 @@ Test(path, too_many_candidates_are_refused)
     struct path_updates updates;
     struct path_endpoint list[PPN_ENDPOINTS_MAX + 1];
     for (size_t i = 0; i < PPN_ENDPOINTS_MAX + 1; i++)
-        list[i] = (struct path_endpoint){PATH_PUBLIC, world_at((uint8_t)i, 1)};
+        list[i] = (struct path_endpoint){.class = PATH_PUBLIC, .endpoint = world_at((uint8_t)i, 1)};
     path_init(&path, (struct ppn_instant){0}, 11);
     struct path_event event = {.kind = PATH_CANDIDATES};
     event.candidates.count = PPN_ENDPOINTS_MAX + 1;

@@ -127,7 +127,8 @@ void world_announce_all(struct world *world)
 {
     struct path_endpoint list[TARGETS_MAX];
     for (size_t i = 0; i < world->target_count; i++)
-        list[i] = (struct path_endpoint){world->targets[i].class, world->targets[i].at};
+        list[i] = (struct path_endpoint){.class = world->targets[i].class,
+                                         .endpoint = world->targets[i].at};
     struct path_event event = {.kind = PATH_CANDIDATES};
     event.candidates.count = world->target_count;
     event.candidates.list = list;
