@@ -51,7 +51,7 @@ paths:
     get:
       operationId: node_path
       x-from: local
-      summary: Which way packets to a node take
+      summary: Which path packets to a node take
       responses:
         "200":
           description: The path and its reason
@@ -933,11 +933,11 @@ components:
         since_ms_ago: { type: integer, description: time since this path is used; absent if no path is proven }
         mtu: { type: integer, description: of packets inside the mesh to that node }
         relay: { type: string, description: name of the relay }
-        ways:
+        candidates:
           type: array
           description: all paths that were tried; the one in use comes first, then the best
-          items: { $ref: '#/components/schemas/Way' }
-    Way:
+          items: { $ref: '#/components/schemas/PathCandidate' }
+    PathCandidate:
       type: object
       properties:
         path: { type: string }

@@ -494,7 +494,7 @@ json_t *api_json_path(const struct api_path_view *path)
         if (json_array_append_new(candidates, json_candidate(&path->candidates[i])) != 0)
             m.failed = true;
     }
-    add(&m, "ways", candidates);
+    add(&m, "candidates", candidates);
     return made(&m);
 }
 

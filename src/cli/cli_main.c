@@ -91,7 +91,7 @@ const struct cli_command cli_commands[] = {
      "  --sha256 HEX     the file must have it, with add\n",
      cmd_image},
     {"nodes", "", "Lists all nodes of the network", "", cmd_nodes},
-    {"why", "NODE", "Says which way packets to a node take, and why", "", cmd_why},
+    {"why", "NODE", "Says which path packets to a node take, and why", "", cmd_why},
     {"cordon", "NODE", "Lets a node take no new VMs", "", cmd_cordon},
     {"uncordon", "NODE", "Lets a node take new VMs again", "", cmd_uncordon},
     {"set", "KEY=VALUE...", "Sets labels of this node; KEY= removes one", "", cmd_set},

@@ -137,7 +137,7 @@ int cmd_console(struct cli *cli, int argc, char **argv)
         (void)raise(ended_by);
     }
     (void)fprintf(stderr,
-                  "\nThe console of %s was closed: the VM stopped, or the way to its node "
+                  "\nThe console of %s was closed: the VM stopped, or the path to its node "
                   "was lost; look at \"ppn ps\".\n",
                   name);
     return CLI_OK;

@@ -216,7 +216,7 @@ int cmd_why(struct cli *cli, int argc, char **argv)
     }
     line(cli, "why", cli_text(answer, "reason"));
     line(cli, "to do", cli_text(answer, "advice"));
-    print_candidates(cli, json_object_get(answer, "ways"));
+    print_candidates(cli, json_object_get(answer, "candidates"));
 out:
     json_decref(answer);
     return cli_finish(code);

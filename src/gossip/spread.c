@@ -254,7 +254,7 @@ bool gossip_packet_introduce(struct gossip *g, uint16_t to, struct gossip_packet
 }
 
 /* The member answered a ping. If that ping did not have the items, they follow: the first ping is often
- * lost when the way to the member is new. */
+ * lost when the path to the member is new. */
 void gossip_introduced(struct gossip *g, uint16_t to, bool in_ping)
 {
     if (!in_ping && (g->slots[to].flags & SLOT_INTRODUCED) == 0) {

@@ -93,7 +93,7 @@ static bool set(const char *kind, const char *interface, const char *name, int v
 /* The link-local gateway of all guests. */
 static const uint8_t gateway6[16] = {0xfe, 0x80, [15] = 1};
 
-/* One family of a tap: its own end, and the way to its guest. */
+/* One family of a tap: its own end, and the route to its guest. */
 static enum ppn_error lead(const char *name, const uint8_t gateway[static 16],
                            const uint8_t address[static 16], const uint8_t mac[static 6],
                            bool *wrong)

@@ -93,7 +93,7 @@ static bool in(uint32_t part, uint32_t node)
 }
 
 /* A random half of the members, of whom each knows each as a member: news of a joiner whose seed is
- * not among them has no way to them. */
+ * not among them has no path to them. */
 static uint32_t part_draw(struct play *p)
 {
     uint32_t part = 0;

@@ -49,7 +49,7 @@ struct scenario_result {
     double healthy_share; /* of all node-time, that in which a death would have been a false one */
     double part_heal_ms;  /* a random part is whole again while the rest is not */
     /* in the scenario "paths" */
-    double best_ms;          /* after the heal until every pair has the best way there is */
+    double best_ms;          /* after the heal until every pair has the best path there is */
     double relay_outage_ms;  /* longest silence when one of two relays dies in peace */
     double idle_questions_s; /* of one node to another that nothing is sent to */
 };

@@ -147,8 +147,8 @@ def main():
     for machine in NODES.values():
         run(LAB, "plug", machine)
     addresses = [card(node, machine) for node, machine in NODES.items()][1]
-    ways = {"plain WireGuard": (*NODES, plain()), "VM to VM": (*NODES.values(), addresses)}
-    for sender, _, targets in ways.values():
+    paths = {"plain WireGuard": (*NODES, plain()), "VM to VM": (*NODES.values(), addresses)}
+    for sender, _, targets in paths.values():
         for address in targets:
             until(20, f"{address} does not answer", lambda: subprocess.run(
                 ["ip", "netns", "exec", SPACE + sender, "ping", "-c", "1", "-W", "1", address],
@@ -157,15 +157,15 @@ def main():
     answer = {"schema": 1, "bench": "network", "runs": options.runs}
     print(f"{'':24} {'Mbit/s':>8} {'CPU ns/byte':>12}   (medians of {options.runs} runs)")
     for family in range(2):
-        results = {way: [] for way in ways}
+        results = {path: [] for path in paths}
         for number in range(options.runs):
-            for way in list(ways)[::1 if number % 2 else -1]:
-                sender, receiver, targets = ways[way]
-                results[way].append(measure(sender, receiver, targets[family], options.seconds))
+            for path in list(paths)[::1 if number % 2 else -1]:
+                sender, receiver, targets = paths[path]
+                results[path].append(measure(sender, receiver, targets[family], options.seconds))
         version = "IPv6" if family else "IPv4"
-        for way, measured in results.items():
+        for path, measured in results.items():
             speed, price = (statistics.median(column) for column in zip(*measured))
-            print(f"{way + ', ' + version:24} {speed * 8 / 1e6:>8.0f} {price * 1e9:>12.1f}")
+            print(f"{path + ', ' + version:24} {speed * 8 / 1e6:>8.0f} {price * 1e9:>12.1f}")
         rounds = list(zip(*results.values()))
         ratios = {"speed": statistics.median(vm[0] / bare[0] for bare, vm in rounds),
                   "bytes_per_cpu": statistics.median(bare[1] / vm[1] for bare, vm in rounds)}

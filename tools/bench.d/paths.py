@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: ISC
-"""Ways between machines of every kind, from a cold start: which class each pair has in the end, which is
-the best that its routers allow, when the first packet went through and when the best way was in use.
+"""Paths between machines of every kind, from a cold start: which class each pair has in the end, which is
+the best that its routers allow, when the first packet went through and when the best path was in use.
 
 Started by tools/bench with PPN_LAB_NAME set. All daemons are stopped and started at one moment; a probe
-in each namespace sends ICMPv6 echos over the mesh, the daemons' logs say which way they use."""
+in each namespace sends ICMPv6 echos over the mesh, the daemons' logs say which path they use."""
 
 import argparse
 import json
@@ -83,13 +83,13 @@ def log_of(node):
 
 
 class Log:
-    """Follows a daemon's log and notes when which way to whom was taken."""
+    """Follows a daemon's log and notes when which path to whom was taken."""
 
     def __init__(self, node):
         self.file = open(log_of(node), errors="replace")
         self.file.seek(0, os.SEEK_END)
         self.rest = ""
-        self.ways = {}
+        self.paths = {}
 
     def read(self):
         lines = (self.rest + self.file.read()).split("\n")
@@ -97,7 +97,7 @@ class Log:
         for line in lines:
             if " event=path " in line:
                 words = dict(word.split("=", 1) for word in line.split() if "=" in word)
-                self.ways.setdefault(words["node"], []).append((time.time(), words["way"]))
+                self.paths.setdefault(words["node"], []).append((time.time(), words["class"]))
 
 
 def measure():
@@ -126,19 +126,19 @@ def measure():
         process.wait()
     rows = []
     for a, b in PAIRS:
-        way, wanted = [], []
+        path, wanted = [], []
         for x, y in ((a, b), (b, a)):
-            way.append(json.loads(on(x, "ppn", "why", y, "--json").stdout or "{}").get("path"))
+            path.append(json.loads(on(x, "ppn", "why", y, "--json").stdout or "{}").get("path"))
             wanted.append(best(x, y))
         since = []
         for x, y in ((a, b), (b, a)):
-            told = logs[x].ways.get(y, [])
+            told = logs[x].paths.get(y, [])
             since.append(told[-1][0] - start if told and told[-1][1] == best(x, y) else None)
         packet = first[a].get(address[b])
         rows.append({
-            "a": a, "b": b, "class": way[1] if way == wanted else f"{way[0]}/{way[1]}", "best": best(b, a),
+            "a": a, "b": b, "class": path[1] if path == wanted else f"{path[0]}/{path[1]}", "best": best(b, a),
             "first_packet_s": None if packet is None else packet - start,
-            "best_way_s": None if None in since else max(since)})
+            "best_path_s": None if None in since else max(since)})
     return rows
 
 
@@ -164,18 +164,18 @@ def main():
         print(f"bench: cold start {number + 1} of {options.runs}", file=sys.stderr)
         runs.append(measure())
     good, table = True, []
-    print(f"{'PAIR':<58}{'WAY':<10}{'BEST':<10}{'FIRST PACKET':>13}{'BEST WAY':>10}")
+    print(f"{'PAIR':<58}{'PATH':<10}{'BEST':<10}{'FIRST PACKET':>13}{'BEST PATH':>10}")
     for rows in zip(*runs):
         a, b = rows[0]["a"], rows[0]["b"]
         classes = sorted({row["class"] for row in rows})
-        packet, way = middle(rows, "first_packet_s"), middle(rows, "best_way_s")
+        packet, path = middle(rows, "first_packet_s"), middle(rows, "best_path_s")
         fine = classes == [best(b, a)] and packet is not None
         good = good and fine
         table.append({"a": KINDS[a], "b": KINDS[b], "class": ",".join(map(str, classes)), "best": best(b, a),
-                      "first_packet_s": packet, "best_way_s": way})
+                      "first_packet_s": packet, "best_path_s": path})
         print(f"{KINDS[a] + ' - ' + KINDS[b]:<58}{','.join(map(str, classes)):<10}{best(b, a):<10}"
-              f"{text(packet):>13}{text(way):>10}{'' if fine else '   not the best'}")
-    print(f"from a cold start of all {len(KINDS)}; medians of {options.runs}; the way as the second of each pair calls it")
+              f"{text(packet):>13}{text(path):>10}{'' if fine else '   not the best'}")
+    print(f"from a cold start of all {len(KINDS)}; medians of {options.runs}; the path as the second of each pair calls it")
     if options.json:
         print(json.dumps({"schema": 1, "bench": "paths", "runs": options.runs, "pairs": table}))
     return 0 if good else 1

@@ -109,7 +109,7 @@ static void log_path(const struct node_paths *paths, struct member_path *member,
     member->logged = candidate != NULL ? candidate->endpoint : none;
     if (candidate != NULL)
         os_endpoint_text(&candidate->endpoint, text);
-    ppn_log(PPN_LOG_INFO, "path", "node=%s way=%s endpoint=%s",
+    ppn_log(PPN_LOG_INFO, "path", "node=%s class=%s endpoint=%s",
             node_member_name(paths->pool, &member->id, scratch),
             candidate != NULL ? path_class_name(candidate->class) : "none", text);
 }

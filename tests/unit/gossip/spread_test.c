@@ -213,7 +213,7 @@ static void answer_checks(struct lone_core *lone)
     }
 }
 
-Test(gossip_spread, a_member_that_only_others_reach_gets_the_items_when_the_way_opens)
+Test(gossip_spread, a_member_that_only_others_reach_gets_the_items_when_the_path_opens)
 {
     static struct lone_core lone;
     uint32_t with_items = 0;
