@@ -21,14 +21,14 @@ enum {
 struct node_bridge {
     const struct node_pool *pool;
     bool serves;
-    const struct node_bridge_behind *behind; /* serves */
+    const struct node_bridge_behind *behind; /* only if it serves */
     struct node_bridge_target target;
     node_bridge_fn *changed;
     void *context;
     struct os_supervisor process;
     bool up;
     struct bridge_report report;
-    char said[PPN_FAILURE_TEXT_MAX]; /* why it does not run, so that it is logged once */
+    char said[PPN_FAILURE_TEXT_MAX]; /* why it last ended; a repeated cause is not logged */
 };
 
 static void set_up(struct node_bridge *bridge, bool up)

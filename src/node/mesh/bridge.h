@@ -13,7 +13,7 @@
 #include "vm/vm_host.h"
 #include "wg/bridge/control.h"
 
-enum { NODE_BRIDGE_UID = VM_UID_BASE - 2 }; /* only bridges have it, the relay has another */
+enum { NODE_BRIDGE_UID = VM_UID_BASE - 2 }; /* only bridges run as this user */
 
 struct node_pool;
 struct node_bridge;
@@ -21,13 +21,13 @@ struct node_bridge;
 /* The bridge is up, or is no longer up. */
 typedef void node_bridge_fn(void *context);
 
-/* A proxy of this machine has the bridge's port. */
+/* A proxy on this machine listens on the bridge's port. */
 struct node_bridge_behind {
-    char socket[NODE_PATH_MAX + 32]; /* where it passes connections on; "": there is none */
-    uint32_t proxy;                  /* its user */
+    char socket[NODE_PATH_MAX + 32]; /* the proxy forwards connections here; "": no proxy */
+    uint32_t proxy;                  /* the proxy's user id */
 };
-/* The bridge beside this node's relay; `behind` lives longer. NULL: out of memory, or switched off
- * (--relay-tcp off). */
+/* Starts the bridge for this node's relay. `behind` must live longer than the bridge.
+ * NULL: out of memory, or the bridge is switched off (--relay-tcp off). */
 struct node_bridge *node_bridge_serve(const struct node_pool *pool,
                                       const struct node_bridge_behind *behind);
 

@@ -9,7 +9,7 @@
 
 struct process {
     struct node_fallback *fallback;
-    uint32_t serial; /* as the core numbers it; 0: none */
+    uint32_t serial; /* the core's number for this bridge; 0: none */
     struct node_bridge *bridge;
 };
 

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Uses relays over TCP if the network blocks UDP. wg/bridge/fallback.h decides when, and which
- * relays; this runs a ppn-bridge for each of them. paths.c reports what relays answer by UDP, and
+ * relays; this file runs a ppn-bridge for each. paths.c reports the relays' UDP answers, and
  * gets the endpoints on this machine's loopback that lead through the bridges. */
 
 #include <stdbool.h>

@@ -22,7 +22,7 @@ struct node_filter {
     const struct node_pool *pool;
     struct node_filter_hooks hooks;
     struct os_nft_table *table; /* NULL: not started, or plain */
-    bool told;                  /* the result of the first loading was told */
+    bool told;                  /* the first attempt to load the rules has ended */
     bool awaited;               /* the mesh waits for the rules */
 };
 
@@ -54,14 +54,14 @@ static void guests4_rule(const struct node_filter_rules *rules, char *text, size
     PPN_ASSERT(size > 0 && (size_t)size < capacity);
 }
 
-/* What this machine itself sends on into the mesh are published ports: which, the rules of VMs say
- * (vm/vm_published.h).
+/* "ct status dnat" in the chain "through": this machine forwards published ports into the mesh.
+ * The rules for VMs name these ports (vm/vm_published.h).
  *
  * "ct direction reply": answers pass, but each packet of a connection that a member opened is
  * checked by its port. So the connection ends when the right or the setting that allowed it
  * ends.
  *
- * What passes most often comes first, and a cheap comparison before a set of interfaces. */
+ * Rules for frequent packets come first. A cheap comparison comes before a lookup in a set. */
 static const char chains[] =
     "  chain in {\n"
     "    type filter hook input priority filter - 5; policy accept;\n"
@@ -96,8 +96,8 @@ size_t node_filter_text(const struct node_filter_rules *rules, char *text, size_
     const char *mesh = rules->interface;
     PPN_ASSERT(capacity >= NODE_FILTER_TEXT_MAX && rules->operator_count <= PPN_MEMBERS_MAX &&
                rules->open_count <= NODE_OPEN_MAX);
-    /* Declared, deleted, declared again: this replaces the table in one transaction, also if there
-     * was none. */
+    /* The text declares the table, deletes it and declares it again. This replaces the table in one
+     * transaction, and also works if there was none. */
     size_t size = (size_t)snprintf(text, capacity,
                                    "table inet " NODE_FILTER_TABLE " {\n}\n"
                                    "delete table inet " NODE_FILTER_TABLE "\n"

@@ -7,12 +7,13 @@
  * from or into the mesh (vm/vm_nic.h says which), and machines in other networks cannot send to the
  * mesh address.
  *
- * VMs reach nothing on this machine: of packets from their addresses only answers pass. So do those of
- * IPv4, which members have for VMs alone.
+ * Through the mesh, VMs reach no service of this machine. From their addresses only answers and
+ * redirected DNS queries pass. The same holds for all IPv4 packets, because members themselves use
+ * only IPv6 in the mesh.
  *
  * The rules are loaded before the mesh interface is up, and stay when ppn-node ends. If other
  * software removes them, they are loaded again at once (os/os_nft_table.h). Until then the mesh
- * stays up, because an admin may have no other access to this machine; an alarm tells it (alarms.c).
+ * stays up, because an admin may have no other access to this machine; alarms.c reports it.
  *
  * The rules for VMs are in a table of their own. If the kernel cannot load one of the tables, the
  * other still works. A VM without its rules has no network. */
@@ -34,7 +35,7 @@ enum { NODE_FILTER_TEXT_MAX = PPN_MEMBERS_MAX * 42 + 4096 };
 struct node_filter_rules {
     const char *interface;  /* of the mesh */
     const uint8_t *address; /* this node's, 16 bytes */
-    /* The same among the guests: ::ffff:a.b.c.1. NULL or zero: none. */
+    /* This node's address in the VMs' range: ::ffff:a.b.c.1. NULL or zero: none. */
     const uint8_t *guests4;
     const uint16_t *open;     /* ports, of TCP and UDP */
     uint32_t open_count;      /* at most NODE_OPEN_MAX */
@@ -42,9 +43,8 @@ struct node_filter_rules {
     uint8_t (*operators)[16]; /* addresses that reach TCP port 22 */
 };
 
-/* The whole table as `nft -f -` takes it; its length. capacity: at least NODE_FILTER_TEXT_MAX.
- * Pure.
- */
+/* Writes the whole table as input for `nft -f -` and returns its length. Pure.
+ * capacity: at least NODE_FILTER_TEXT_MAX. */
 size_t node_filter_text(const struct node_filter_rules *rules, char *text, size_t capacity);
 
 struct node_filter_hooks {

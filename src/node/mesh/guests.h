@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The addresses of guests that the mesh interface of this node gets: as the log says, unless this
- * machine is in a network that has the same IPv4 addresses. None if the mesh is plain. */
+/* Reads the VMs' address ranges from the log, for the mesh interface. The interface gets no IPv4
+ * address if a network of this machine overlaps the range. A plain mesh gets no ranges. */
 
 #include "base/error.h"
 #include "wg/device.h"
 
 struct node_pool;
 
-/* Why the guests of this node have no IPv4 addresses: `text` and what to do, or "". */
+/* Why the VMs of this node have no IPv4 addresses, and how to fix it. "": no problem. */
 struct node_guests_problem {
     char text[PPN_FAILURE_TEXT_MAX];
     const char *fix;

@@ -30,14 +30,14 @@ struct node_mesh {
     struct wg core;
     struct wg_device *device; /* NULL: not started */
     enum wg_backend backend;  /* NONE: not ready */
-    uint64_t version;         /* counts the changes of the fold that the core was told */
+    uint64_t version;         /* counts the member lists that the core got */
     struct os_timer timer;
     struct os_net_watch *watch;
     struct node_paths *paths; /* NULL: plain, or no raw sockets */
     struct node_networks networks;
     struct node_guests_problem guests;
     struct wg_update update;
-    uint32_t hint_count; /* that came before the interface */
+    uint32_t hint_count; /* hints that came before the interface was up */
     struct hint hints[NODE_MESH_HINTS_MAX];
 };
 
@@ -170,7 +170,7 @@ static void on_event(void *context, const struct wg_event *event)
         look_at_peers(mesh);
 }
 
-/* This node's block and the networks of this machine may change. */
+/* Reads the VMs' addresses again, because this node's block or its networks may have changed. */
 static void look_at_guests(struct node_mesh *mesh)
 {
     struct node_guests_problem before = mesh->guests;
@@ -192,7 +192,7 @@ static void on_network_change(void *context)
 
 /* ---- events from other parts of the node ---- */
 
-/* Those whose tunnel ends here. */
+/* Adds the phones and laptops whose tunnel ends at this node. */
 static uint32_t add_devices(const struct node_mesh *mesh, struct wg_member *members)
 {
     struct node_device device;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The mesh: keeps the WireGuard device in line with the members in the log, and gives each member
+/* The mesh: makes the members in the log the peers of the WireGuard device, and gives each member
  * the best endpoint. Endpoints come from the members' profiles, from the seed, and from earlier
  * connections. */
 
@@ -70,8 +70,8 @@ void node_mesh_hint(struct node_mesh *mesh, const struct ppn_node_id *id,
 /* The machine slept: its addresses may have changed, and no path is proven any more. */
 void node_mesh_resumed(struct node_mesh *mesh);
 
-/* Why the VMs of this machine have no IPv4 addresses in the mesh, and what to do. NULL: they have,
- * or there is no mesh. */
+/* Why the VMs of this machine have no IPv4 addresses in the mesh, and how to fix it.
+ * NULL: they have addresses, or there is no mesh. */
 const char *node_mesh_guests_problem(const struct node_mesh *mesh, const char **fix);
 
 /* NONE: there is no interface. */

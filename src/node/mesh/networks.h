@@ -15,25 +15,24 @@
 enum { NODE_NETWORKS_MAX = 32 };
 
 struct node_network {
-    uint8_t
-        address[16]; /* of this machine; IPv4 as IPv4-mapped, its length counted from bit 96 on */
-    uint8_t length;  /* 0..128; 0: none */
+    uint8_t address[16]; /* of this machine; an IPv4 address is IPv4-mapped */
+    uint8_t length;      /* of the prefix: up to 128, or up to 32 for IPv4; 0: none */
 };
 
 struct node_networks {
     size_t count;
     struct node_network list[NODE_NETWORKS_MAX];
     struct os_net_routes routes;
-    struct admission_range guests; /* of the pool, in the mesh; bits 0: not known */
+    struct admission_range guests; /* the IPv4 range of the pool's VMs; bits 0: not known */
 };
 
-/* Reads them again, without those of the mesh interface. True: a network or a default route
+/* Reads the networks again, except those of the mesh interface. True: a network or a default route
  * changed. */
 bool node_networks_read(struct node_networks *networks, const char *mesh_interface);
 
 bool node_networks_hold(const struct node_networks *networks, const uint8_t address[static 16]);
 
-/* path_dialable, and the endpoint is not at a guest: WireGuard would send to itself. */
+/* Like path_dialable, but also false for a VM's IPv4 address: WireGuard would send to itself. */
 bool node_networks_dialable(const struct node_networks *networks,
                             const struct ppn_endpoint *endpoint, const uint8_t mesh[static 16]);
 /* Writes the dialable endpoints of a profile for the path core. Returns their number. */

@@ -16,7 +16,10 @@
 #include "os/os_raw_udp.h"
 #include "wire/path.h"
 
-enum { PROBE_REQUESTS_MS = 1000, FALLBACK_NONCES = 16 /* of relays, lately */ };
+enum {
+    PROBE_REQUESTS_MS = 1000,
+    FALLBACK_NONCES = 16 /* answers to this many recent pings of the fallback are accepted */
+};
 
 static struct member_path *by_tag(const struct node_paths *paths, uint64_t tag)
 {
@@ -39,8 +42,8 @@ static void on_timer(void *context)
     node_paths_arm(paths);
 }
 
-/* One probe request a second from each member: each makes this node send packets to endpoints that
- * the member chose. */
+/* Accepts one probe request a second from each member, because a request makes this node send
+ * packets to endpoints that the member chose. */
 static void on_probe_request(void *context, const struct ppn_node_id *by, bool moved)
 {
     struct node_paths *paths = context;
@@ -245,7 +248,7 @@ bool node_paths_whose_relay(const struct node_paths *paths, const struct ppn_end
 
 /* ---- open and close ---- */
 
-/* Only to see whether the relay answers by UDP. */
+/* Pings a relay, only to see whether it answers by UDP. */
 static void ask_relay(void *context, const struct fallback_request *request)
 {
     struct node_paths *paths = context;

@@ -30,10 +30,10 @@ struct member_path {
     struct path_replay_window window; /* of its requests */
     bool has_profile, is_public;
     struct ppn_profile profile;
-    struct ppn_instant probe_requested_at; /* its last probe request */
+    struct ppn_instant probe_requested_at; /* time of its last probe request */
     bool proven;                           /* the path in use was proven after the last step */
-    uint16_t keepalive_s, mtu;             /* as last told to the mesh */
-    struct ppn_endpoint logged;            /* port 0: none */
+    uint16_t keepalive_s, mtu;             /* the last values that mesh.c got */
+    struct ppn_endpoint logged;            /* the endpoint in the last log line; port 0: none */
     struct path core;
     struct ppn_instant deadline; /* of the core, after its last step */
 };
@@ -45,7 +45,7 @@ struct node_paths {
     void (*on_event)(void *context, const struct wg_event *event);
     struct os_raw_udp *raw;
     struct node_fallback *fallback;             /* NULL: this node has a public address */
-    uint64_t fallback_nonce;                    /* of its last request; they count up */
+    uint64_t fallback_nonce;                    /* of the fallback's last ping; counts up */
     struct node_probe_requests *probe_requests; /* NULL: its port is not free */
     struct os_timer timer;
     uint64_t tag, counter;

@@ -99,8 +99,8 @@ static struct member_path *add(struct node_paths *paths, const struct ppn_node_i
     return member;
 }
 
-/* Takes the members that may relay, or the others, until NODE_PATHS_MAX. False: not all had
- * room. */
+/* Adds the members that may relay, or the others, to `kept`. False: there are more than
+ * NODE_PATHS_MAX. */
 static bool take(struct node_paths *paths, bool relays, struct member_path **kept, uint32_t *count)
 {
     struct node_member row;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What paths.c is told: who the members are, and at which endpoints each may be reached. */
+/* Gives the members and their endpoints to the path cores. */
 
 #include "base/facts.h"
 #include "base/id.h"
@@ -9,7 +9,7 @@
 
 struct node_paths;
 
-/* All functions accept NULL for `paths`. */
+/* All functions except node_paths_fallback accept NULL for `paths`. */
 
 /* The members or their rights changed. */
 void node_paths_members(struct node_paths *paths);

@@ -54,7 +54,7 @@ const struct member_path *node_paths_relay_at(const struct node_paths *paths,
     return NULL;
 }
 
-/* ---- packets and news that go out ---- */
+/* ---- outgoing packets and events ---- */
 
 enum ppn_error node_paths_send(struct node_paths *paths, const struct member_path *to,
                                const struct wire_path_key *key, struct wire_path_packet *packet,

@@ -21,7 +21,7 @@ enum {
     KEYS_PER_TURN = 16, /* each needs an X25519; together under 2 ms */
     RESTART_FIRST_MS = 200,
     RESTART_MAX_MS = 10000,
-    RELAY_UID = VM_UID_BASE - 1 /* only the relay has it; VMs have higher ones */
+    RELAY_UID = VM_UID_BASE - 1 /* only the relay runs as this user; VMs have higher ids */
 };
 
 struct entry {
@@ -40,9 +40,9 @@ struct node_relay {
     struct os_closure compute;
     struct os_supervisor process;
     bool stale_list; /* the process does not have the present list yet */
-    bool running;    /* it said that its ports are open */
+    bool running;    /* the process reported that its ports are open */
     struct relay_stats stats;
-    struct node_bridge *bridge; /* while it runs */
+    struct node_bridge *bridge; /* only while the relay runs */
     struct node_bridge_behind behind;
 };
 

@@ -23,7 +23,8 @@ void node_relay_free(struct node_relay *relay);
 /* The members changed. The relay forgets revoked members before it does anything else. */
 void node_relay_members(struct node_relay *relay);
 
-/* Its ppn-bridge takes connections of user `proxy` at this socket (copied); NULL: at its own port. */
+/* The relay's ppn-bridge accepts connections of user `proxy` at `socket`. The text is copied.
+ * NULL: the bridge listens on its own port. */
 void node_relay_behind(struct node_relay *relay, const char *socket, uint32_t proxy);
 
 /* The port to announce. 0: no relay runs here. */
@@ -36,6 +37,6 @@ const struct bridge_report *node_relay_tcp(const struct node_relay *relay);
 
 /* False: no relay runs here. */
 bool node_relay_stats(const struct node_relay *relay, struct relay_stats *stats);
-/* What a member sent through this relay. False: no relay runs here, or there is no such member. */
+/* A member's traffic through this relay. False: no relay runs here, or there is no such member. */
 bool node_relay_use(const struct node_relay *relay, const struct ppn_node_id *id,
                     struct relay_count *forwarded, struct relay_count *over_rate);
