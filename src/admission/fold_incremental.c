@@ -55,6 +55,7 @@ static bool fold_revoke(struct admission *log, uint32_t index, struct admission_
     if (!once || node->member == 0 || node->authored != 0 || log->renamed != 0)
         return false;
     node->revoked = true;
+    log->blocks_full = false;
     log->items[node->force - 1].why = ADMISSION_VOID_REVOKED;
     log->items[node->force - 1].by = index + 1;
     node->force = 0;

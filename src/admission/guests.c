@@ -25,10 +25,13 @@ static bool knew_revoked(const struct admission *log, uint32_t identity, uint32_
 /* The first block that nobody ever owned. If there is none, the first one of a node of which the
  * admission knew that it is revoked; so no member can have the one admission without the other
  * revocation. 0: none. */
-static uint32_t find_block(const struct admission *log, uint32_t index)
+static uint32_t find_block(struct admission *log, uint32_t index)
 {
     const struct admission_facts *facts = &log->facts[log->items[index].facts - 1];
     uint32_t count = admission_range_blocks(&log->range), left = 0;
+    bool revoked = false;
+    if (log->blocks_full)
+        return 0;
     for (uint32_t tries = 0; tries < count; tries++) {
         uint32_t block = admission_block_try(&facts->blocks, &log->range, tries);
         if (admission_block_reserved(&log->range, block))
@@ -36,9 +39,11 @@ static uint32_t find_block(const struct admission *log, uint32_t index)
         uint32_t owner = log->block_owner[block];
         if (owner == 0)
             return block;
+        revoked = revoked || log->identities[owner - 1].revoked;
         if (left == 0 && knew_revoked(log, owner - 1, index))
             left = block;
     }
+    log->blocks_full = !revoked;
     return left;
 }
 
@@ -48,6 +53,7 @@ static void give_block(struct admission *log, uint32_t block, uint32_t identity)
     if (owner != 0 && log->identities[owner - 1].block == block)
         log->identities[owner - 1].block = 0;
     log->block_owner[block] = identity + 1;
+    log->blocks_full = false; /* the new owner may be revoked */
     log->identities[identity].block = block;
 }
 
@@ -101,6 +107,7 @@ void admission_guests_all(struct admission *log)
     uint32_t count = 0;
     memset(log->block_owner, 0, admission_range_blocks(&log->range) * sizeof *log->block_owner);
     log->last_guests = 0;
+    log->blocks_full = false;
     for (uint32_t i = 0; i < log->identity_count; i++) {
         log->identities[i].block = log->identities[i].guests6 = 0;
         log->identities[i].had_guests = false;

@@ -200,6 +200,7 @@ struct admission {
     struct admission_range range; /* of the guests */
     uint32_t *block_owner; /* the last identity that owned each block, + 1; 0: none ever did */
     uint32_t last_guests;  /* the last entry, by admission_order, that gave addresses, + 1 */
+    bool blocks_full;      /* a search found no free block and no revoked owner */
 
     struct admission_item *items;
     uint32_t count, capacity;

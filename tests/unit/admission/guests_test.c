@@ -127,6 +127,19 @@ Test(guests, only_who_knows_the_revocation_gets_the_block)
     fixture_free(&f);
 }
 
+/* The incremental fold takes all of these entries. */
+Test(guests, a_revocation_makes_room_in_a_full_range)
+{
+    struct fixture f = fixture_with_guests(SMALLEST);
+    struct admission_keypair gone = pair(10);
+    admit(&f, &f.founder, 10, "one");
+    admit(&f, &f.founder, 11, "two");
+    revoke(&f, &f.founder, &gone.key);
+    admit(&f, &f.founder, 12, "three");
+    cr_expect_eq(block(&f, 12), IPV4(10, 9, 9, 0));
+    fixture_free(&f);
+}
+
 Test(guests, of_two_concurrent_admissions_the_lower_id_keeps_the_block)
 {
     struct fixture a = fixture_with_guests(SMALLEST);
