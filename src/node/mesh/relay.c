@@ -103,6 +103,17 @@ static void tell(struct node_relay *relay)
     free(bytes);
 }
 
+void node_relay_key(const struct node_pool *pool, const struct ppn_node_id *id,
+                    struct wire_path_key *key)
+{
+    struct wire_path_key pair;
+    if (wire_path_key(&pool->network, pool->identity.secret_key, &pool->identity.id, id, &pair) !=
+        PPN_OK)
+        randombytes_buf(&pair, sizeof(pair));
+    wire_path_relay_key(&pair, key);
+    sodium_memzero(&pair, sizeof(pair));
+}
+
 static void compute(void *context)
 {
     struct node_relay *relay = context;
@@ -111,19 +122,13 @@ static void compute(void *context)
     bool more = false;
     for (uint32_t i = 0; i < relay->count && !more; i++) {
         struct entry *entry = &relay->entries[i];
-        struct wire_path_key pair;
         if (entry->has_key)
             continue;
         more = made == KEYS_PER_TURN;
         if (more)
             break;
         made++;
-        if (wire_path_key(&pool->network, pool->identity.secret_key, &pool->identity.id, &entry->id,
-                          &pair) != PPN_OK)
-            randombytes_buf(&pair,
-                            sizeof(pair)); /* the id is no key, so nobody may know this one */
-        wire_path_relay_key(&pair, &entry->key);
-        sodium_memzero(&pair, sizeof(pair));
+        node_relay_key(pool, &entry->id, &entry->key);
         entry->has_key = true;
     }
     if (more)

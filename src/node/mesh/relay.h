@@ -11,6 +11,12 @@
 
 struct node_pool;
 struct node_relay;
+struct wire_path_key;
+
+/* The key of a member's packets to this node's relay. If the id is not a valid public key, the
+ * result is random, so that nobody can use the relay as that member. */
+void node_relay_key(const struct node_pool *pool, const struct ppn_node_id *id,
+                    struct wire_path_key *key);
 
 /* NULL: out of memory. Nothing is relayed before node_relay_start, nor after node_relay_shut. */
 struct node_relay *node_relay_new(struct node_pool *pool);
