@@ -20,11 +20,24 @@ struct flood {
     uint32_t told; /* distinct subjects so far */
 };
 
+/* The two expensive steps. Tests count them, because CPU time differs from run to run. */
+static uint32_t signature_checks, full_folds;
+
+void __real_admission_fold_all(struct admission *log, struct admission_update *update);
+void __wrap_admission_fold_all(struct admission *log, struct admission_update *update);
+
+void __wrap_admission_fold_all(struct admission *log, struct admission_update *update)
+{
+    full_folds++;
+    __real_admission_fold_all(log, update);
+}
+
 static bool fake_verify(void *ctx, const struct admission_key *key, struct ppn_slice message,
                         const struct admission_signature *signature)
 {
     (void)ctx;
     (void)message;
+    signature_checks++;
     return memcmp(signature->bytes, key->bytes, sizeof key->bytes) == 0;
 }
 
@@ -221,6 +234,28 @@ Test(caps, a_node_makes_so_many_entries)
                    "its author has made 2048 entries, the most allowed: let another key sign");
     make_rekey(&f, 11, 999999, &made); /* the others go on */
     accept(&f, &made);
+    flood_free(&f);
+}
+
+/* The last entries repeat a WireGuard key, so the incremental fold cannot take them. */
+Test(caps, the_entries_of_a_node_cost_limited_work)
+{
+    enum { HONEST = ADMISSION_MEMBER_SEQ_MAX - 64 };
+    struct flood f = flood_new();
+    struct admission_made made;
+    admit(&f, 10);
+    for (uint32_t i = 0; i < ADMISSION_MEMBER_SEQ_MAX; i++) {
+        make_rekey(&f, 10, i < HONEST ? i : 0, &made);
+        signature_checks = full_folds = 0;
+        accept(&f, &made);
+        (void)ingest_from(&f, 10, &made); /* a second copy costs neither step */
+        cr_assert_eq(signature_checks, 2, "entry %u: its signature and its key proof", i);
+        cr_assert_eq(full_folds, i < HONEST ? 0 : 1, "entry %u", i);
+    }
+    make_rekey(&f, 10, 0, &made);
+    full_folds = 0;
+    cr_assert_eq(ingest_from(&f, 10, &made), ADMISSION_REFUSED);
+    cr_assert_eq(full_folds, 0);
     flood_free(&f);
 }
 
