@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "node/pool/pool.h"
 #include "os/os_address.h"
+#include "os/os_clock.h"
 #include "os/os_random.h"
 #include "os/os_udp.h"
 #include "wire/facts.h"
