@@ -5,4 +5,4 @@ target_link_libraries(relay_peer PRIVATE ppn_relay_control ppn_wire PkgConfig::S
 set_target_properties(relay_peer PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 ppn_check(relay_loopback TIMEOUT 120
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/loopback $<TARGET_FILE:relay_peer> $<TARGET_FILE:ppn-relay>)
-set_tests_properties(relay_loopback PROPERTIES RUN_SERIAL TRUE)
+set_tests_properties(relay_loopback PROPERTIES COST 100) # it takes long, so it starts first

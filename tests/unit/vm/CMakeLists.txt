@@ -7,3 +7,4 @@ ppn_check(vm_boot
             ${PROJECT_SOURCE_DIR}/build/images
     TIMEOUT 1200)
 ppn_test(unit_vm_trash SOURCES trash_test.c ../store/store_faults.c LINK ppn_vm_shell ppn_vm)
+set_tests_properties(vm_boot PROPERTIES COST 100) # it takes long, so it starts first

@@ -8,6 +8,6 @@ set_target_properties(wg_two_namespaces_end PROPERTIES
 add_dependencies(wg_two_namespaces_end ppn-hold)
 ppn_check(wg_two_namespaces TIMEOUT 120
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/two-namespaces $<TARGET_FILE:wg_two_namespaces_end>)
-set_tests_properties(wg_two_namespaces PROPERTIES SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
+set_tests_properties(wg_two_namespaces PROPERTIES SKIP_RETURN_CODE 77)
 
 ppn_check(wg_hold TIMEOUT 60 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/hold $<TARGET_FILE:ppn-hold>)
