@@ -65,7 +65,7 @@ paths:
     post:
       operationId: node_revoke
       x-from: local
-      summary: Takes a member out for good (needs the admin key)
+      summary: Removes a member permanently (needs the admin key)
       requestBody:
         content:
           application/json:

@@ -108,9 +108,10 @@ static enum ppn_error check_signers(const struct admission *log,
     attempt->quorum = quorum;
     if (power_of(log, a, &entry->author) == 0)
         return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
-                        "its author is no admin, or no longer one, where it was made");
+                        "its author was not an admin at that point of the log");
     if (!all_have(log, a, entry, power))
-        return ppn_fail(why, PPN_ERROR_UNAUTHORIZED, "a key that signed it has not the power to %s",
+        return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
+                        "a key that signed it does not have the power to %s",
                         admission_kind_name(entry->kind));
     if (signers < quorum)
         return ppn_fail(why, PPN_ERROR_UNAUTHORIZED, "%u keys must sign a %s entry, %u did", quorum,
@@ -169,7 +170,7 @@ static enum ppn_error check_admin_add(const struct admission *log,
     uint32_t identity, granted = 0;
     if (admission_identity_find(log, key, &identity) && admission_removed(log, a, identity))
         return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
-                        "the key was removed before and never comes back; make a new key");
+                        "the key was removed before and cannot be added again; make a new key");
     for (uint32_t i = 0; i < log->control_count; i++)
         granted += is_ancestor(attempt, log->control[i].index) &&
                    log->items[log->control[i].index].kind == ADMISSION_ADMIN_ADD;
@@ -192,7 +193,7 @@ static enum ppn_error check_admin_remove(const struct admission *log,
         return PPN_OK;
     if (!admission_key_equal(&attempt->entry.author, &remove->key) || remove->has_trust_until)
         return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
-                        "a root key is removed by itself or by a recovery only");
+                        "only the root key itself or a recovery can remove a root key");
     uint32_t others = 0;
     for (uint32_t i = 0; i < a->admins; i++)
         others += (a->powers[i] & ADMISSION_POWER_ROOT) != 0;
@@ -214,7 +215,8 @@ static enum ppn_error check_member(const struct admission *log, const struct adm
     if (attempt->entry.cosigner_count != 0)
         return ppn_fail(why, PPN_ERROR_INVALID, "a node signs alone");
     if (!admitted || has_ancestor_about(log, attempt, a, author, ADMISSION_REVOKE))
-        return ppn_fail(why, PPN_ERROR_UNAUTHORIZED, "its author is no member where it was made");
+        return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
+                        "its author was not a member at that point of the log");
     return PPN_OK;
 }
 
@@ -243,7 +245,7 @@ static enum ppn_error check_redeem(const struct admission *log, const struct adm
     uint32_t index;
     if (!admission_item_find(log, &redeem->invite, &index) || !is_ancestor(attempt, index) ||
         log->items[index].kind != ADMISSION_INVITE)
-        return ppn_fail(why, PPN_ERROR_NOT_FOUND, "it redeems no invite that it knew");
+        return ppn_fail(why, PPN_ERROR_NOT_FOUND, "its invite is not among its ancestors");
     struct admission_entry invite;
     admission_decode(log, index, &invite);
     uint8_t buffer[ADMISSION_INVITE_TRANSCRIPT_MAX];
@@ -289,7 +291,7 @@ static enum ppn_error check_recover(const struct admission *log,
     const struct admission_entry *entry = &attempt->entry;
     uint32_t base;
     if (!admission_item_find(log, &entry->as.recover.base, &base) || base != a->generation)
-        return ppn_fail(why, PPN_ERROR_CONFLICT, "it replaces roots that did not rule");
+        return ppn_fail(why, PPN_ERROR_CONFLICT, "it replaces root keys that were not in force");
     struct admission_entry generation;
     const struct ppn_hash *hashes;
     uint32_t needed, count = recovery_keys(log, a, &generation, &hashes, &needed);
@@ -298,7 +300,7 @@ static enum ppn_error check_recover(const struct admission *log,
         all = all && recovery_key(log, &entry->cosigners[i], hashes, count);
     attempt->quorum = needed;
     if (!all || needed == 0)
-        return ppn_fail(why, PPN_ERROR_UNAUTHORIZED, "a key that signed it is no recovery key");
+        return ppn_fail(why, PPN_ERROR_UNAUTHORIZED, "a key that signed it is not a recovery key");
     if (1 + entry->cosigner_count < needed)
         return ppn_fail(why, PPN_ERROR_UNAUTHORIZED, "%u recovery keys must sign, %u did", needed,
                         1 + entry->cosigner_count);
@@ -329,8 +331,8 @@ static enum ppn_error check_seal(const struct admission *log,
     struct ppn_hash members = admission_seal_members(log, &attempt->ancestors);
     if (!ppn_hash_equal(&members, &attempt->entry.as.seal_of.members))
         return ppn_fail(why, PPN_ERROR_INVALID,
-                        "the seal names other members than the log had at its place: its maker's "
-                        "program follows other rules, or lies");
+                        "the seal lists the wrong members: the program that made it has other "
+                        "rules, or was manipulated");
     return PPN_OK;
 }
 
@@ -347,12 +349,12 @@ static enum ppn_error check_kind(const struct admission *log, const struct admis
         struct admission_key node = admission_node_key(&entry->as.admit.node);
         if (has_ancestor_about(log, attempt, a, &node, ADMISSION_REVOKE))
             return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
-                            "the node was revoked and never comes back under this key");
+                            "the node was revoked and cannot join again with this key");
         return PPN_OK;
     }
     case ADMISSION_POLICY:
         if (entry->as.policy.version < a->policy.version)
-            return ppn_fail(why, PPN_ERROR_CONFLICT, "the version never goes back");
+            return ppn_fail(why, PPN_ERROR_CONFLICT, "the version cannot be lowered");
         return PPN_OK;
     case ADMISSION_SEAL:
         return check_seal(log, attempt, why);

@@ -22,10 +22,10 @@ static enum ppn_error may(const struct admission *log, const struct admission_si
     uint32_t powers = powers_of(log, &admin->key);
     if (powers == 0)
         return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
-                        "this key is no admin of %s; ppn admins lists those that are",
+                        "this key is not an admin of %s; ppn admins lists those that are",
                         admission_network_name(log));
     if ((powers & admission_power_needed(kind)) == 0)
-        return ppn_fail(why, PPN_ERROR_UNAUTHORIZED, "this key has not the power to %s",
+        return ppn_fail(why, PPN_ERROR_UNAUTHORIZED, "this key does not have the power to %s",
                         admission_kind_name(kind));
     struct admission_policy policy = admission_policy_now(log);
     uint32_t quorum = admission_quorum(&policy, kind);
@@ -79,11 +79,10 @@ enum ppn_error admission_make_admit(const struct admission *log,
     if (error != PPN_OK)
         return error;
     if (admission_membership(log, &admit->node) == ADMISSION_REVOKED)
-        return ppn_fail(
-            why, PPN_ERROR_CONFLICT,
-            "%s was revoked and never comes back under this key; there it gets a new one "
-            "with: ppn-node --rejoin",
-            admit->name);
+        return ppn_fail(why, PPN_ERROR_CONFLICT,
+                        "%s was revoked and cannot join again with this key; for a new key, run "
+                        "there: ppn-node --rejoin",
+                        admit->name);
     error = claims_free(log, &admit->node, admit->wg_key, why);
     if (error != PPN_OK)
         return error;
@@ -135,7 +134,7 @@ enum ppn_error admission_make_rights(const struct admission *log,
     if (error != PPN_OK)
         return error;
     if (member == NULL)
-        return ppn_fail(why, PPN_ERROR_NOT_FOUND, "it is no member: ppn admit gives rights");
+        return ppn_fail(why, PPN_ERROR_NOT_FOUND, "it is not a member: ppn admit gives rights");
     if (member->rights == rights->rights)
         return ppn_fail(why, PPN_ERROR_EXISTS, "it has exactly these rights already");
     return make(log, admin, now, &entry, made, why);
@@ -175,7 +174,7 @@ static enum ppn_error check_invite(const struct admission *log, struct ppn_wall 
     if (!state->open)
         return ppn_fail(
             why, PPN_ERROR_REFUSED,
-            "the invite was withdrawn, or who made it is no admin: ask for a new token");
+            "the invite was withdrawn, or its author is no longer an admin: ask for a new token");
     return PPN_OK;
 }
 
@@ -208,7 +207,7 @@ enum ppn_error admission_make_redeem(const struct admission *log,
         return ppn_fail(why, PPN_ERROR_EXISTS, "the machine is a member already");
     case ADMISSION_REVOKED:
         return ppn_fail(why, PPN_ERROR_REFUSED,
-                        "the machine was revoked and never comes back under this key");
+                        "the machine was revoked and cannot join again with this key");
     case ADMISSION_DENIED:
         return ppn_fail(why, PPN_ERROR_REFUSED, "an admin has denied this machine");
     case ADMISSION_STRANGER:
@@ -275,7 +274,7 @@ enum ppn_error admission_make_admin_add(const struct admission *log,
     const struct admission_admin *old = admission_admin_by_key(log, &add->key);
     if (old != NULL && !old->live)
         return ppn_fail(why, PPN_ERROR_CONFLICT,
-                        "the key was an admin before and lost it for good: make a new key");
+                        "the key was an admin before and was removed permanently: make a new key");
     return make(log, admin, now, &entry, made, why);
 }
 
@@ -296,7 +295,7 @@ enum ppn_error admission_make_admin_remove(const struct admission *log,
         return ppn_fail(why, PPN_ERROR_NOT_FOUND, "the key never was an admin");
     if (!itself && (powers_of(log, &remove->key) & ADMISSION_POWER_ROOT) != 0)
         return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
-                        "a root key is removed by itself or by a recovery only");
+                        "only the root key itself or a recovery can remove a root key");
     return make(log, admin, now, &entry, made, why);
 }
 

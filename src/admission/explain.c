@@ -195,7 +195,7 @@ static const char *void_reason(enum admission_void why)
     case ADMISSION_VOID_NOT:
         return "in force";
     case ADMISSION_VOID_REMOVED:
-        return "void: its author was removed by somebody who had not seen it";
+        return "void: its author was removed by somebody who had not seen this entry";
     case ADMISSION_VOID_FORKED:
         return "void: its author signed two different entries with one number";
     case ADMISSION_VOID_UNTRUSTED:
@@ -205,9 +205,9 @@ static const char *void_reason(enum admission_void why)
     case ADMISSION_VOID_ROOT:
         return "void: it removes a root key, and too few root keys signed it";
     case ADMISSION_VOID_BACKDATED:
-        return "void: its author was removed, and a later seal does not hold it";
+        return "void: its author was removed, and a later seal does not include it";
     case ADMISSION_VOID_CHAIN:
-        return "void: who gave its author the power has lost it";
+        return "void: the key that gave its author the power has lost its own";
     case ADMISSION_VOID_DENIED:
         return "void: an admin denied the node at the same time or before";
     case ADMISSION_VOID_REVOKED:
@@ -221,7 +221,7 @@ static const char *void_reason(enum admission_void why)
     case ADMISSION_VOID_USED_UP:
         return "void: the invite was used up by others";
     case ADMISSION_VOID_WITNESS:
-        return "void: the node that signed it was no member";
+        return "void: the node that signed it was not a member";
     case ADMISSION_VOID_RIGHTS:
         return "void: the node that signed it may not handle all VMs, or is rented";
     case ADMISSION_VOID_CONFLICT:

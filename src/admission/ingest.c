@@ -103,13 +103,14 @@ static enum ppn_error check_room(const struct admission *log,
         admission_by_seq(log, author, attempt->entry.seq, &other) &&
         log->identities[author].forks >= forks_max(log, &attempt->entry.author, sender))
         return ppn_fail(why, PPN_ERROR_FULL,
-                        "its author has contradicted itself %u times: no more is kept",
+                        "its author has contradicted itself %u times: further entries are refused",
                         log->identities[author].forks);
     if (by_unadmitted(log, &attempt->entry) &&
         log->unadmitted >= forks_max(log, &attempt->entry.author, sender))
-        return ppn_fail(why, PPN_ERROR_FULL,
-                        "machines without a valid admission made %u entries: no more is kept",
-                        log->unadmitted);
+        return ppn_fail(
+            why, PPN_ERROR_FULL,
+            "machines without a valid admission made %u entries: further entries are refused",
+            log->unadmitted);
     return PPN_OK;
 }
 

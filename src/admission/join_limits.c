@@ -361,10 +361,11 @@ enum ppn_error join_denial(enum join_denial why, const char **text)
                                   "with a new identity: sudo ppn-node --rejoin"},
         [JOIN_DENIED_INVITE] = {PPN_ERROR_REFUSED, "the invite does not admit this machine: it was "
                                                    "used up or closed elsewhere"},
-        [JOIN_DENIED_FULL] = {PPN_ERROR_BUSY,
-                              "too many machines wait here for an admin's word; it tries again"},
+        [JOIN_DENIED_FULL] =
+            {PPN_ERROR_BUSY,
+             "too many machines wait here for approval; this machine will try again"},
         [JOIN_DENIED_NO_ADMIN] = {PPN_ERROR_UNAUTHORIZED,
-                                  "this key is no admin of the network; ppn admins on a member "
+                                  "this key is not an admin of the network; ppn admins on a member "
                                   "lists those that are"},
         [JOIN_DENIED_ADMINS] = {PPN_ERROR_BUSY, "too many admins ask here at once; try again"},
     };

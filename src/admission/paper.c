@@ -75,8 +75,8 @@ static enum ppn_error read_words(const char *typed, uint8_t bytes[static ADMISSI
     while (next_word(&typed, word)) {
         if (count < ADMISSION_PAPER_WORDS && !find_word(word, &bytes[count])) {
             enum ppn_error error = ppn_fail(failure, PPN_ERROR_INVALID,
-                                            "word %u of the recovery key, \"%s\", is none that PPN "
-                                            "uses: look at the paper again",
+                                            "word %u of the recovery key, \"%s\", is not in PPN's "
+                                            "word list: look at the paper again",
                                             count + 1, word);
             sodium_memzero(word, sizeof word);
             return error;
@@ -89,8 +89,8 @@ static enum ppn_error read_words(const char *typed, uint8_t bytes[static ADMISSI
                         ADMISSION_PAPER_WORDS, count);
     if (bytes[BYTES] != check_byte(bytes))
         return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "the words do not fit together: one is another, or their order is not that "
-                        "of the paper");
+                        "the words do not fit together: a word is wrong, or the order is. Compare "
+                        "them with the paper");
     return PPN_OK;
 }
 

@@ -21,7 +21,7 @@ enum {
     "\nThe recovery key of the new network. Write it on paper now, it is shown only here:\n\n"     \
     "%s\n\n"                                                                                       \
     "When the admin key is lost or stolen, \"ppn recover\" takes these words.\n"                   \
-    "Whoever has them has the network.\n\n"
+    "Anyone who has these words controls the network.\n\n"
 
 /* The words as the user sees them: two lines of six, each after four spaces. Both arguments are
  * secret: wipe them. */

@@ -97,15 +97,16 @@ enum ppn_error admission_token_parse(const char *text, struct admission_token *t
     while (length > 0 && strchr(blanks, text[length - 1]) != NULL)
         length--;
     if (!has_prefix(text, length))
-        return ppn_fail(why, PPN_ERROR_INVALID,
-                        "this is no token: it starts with %s. Paste all that ppn invite printed",
-                        prefix);
+        return ppn_fail(
+            why, PPN_ERROR_INVALID,
+            "this is not a token: a token starts with %s. Paste everything that ppn invite printed",
+            prefix);
     struct ppn_writer writer = ppn_writer(bytes, sizeof bytes);
     bool decoded = from_text(text + PREFIX, length - PREFIX, &writer);
     size_t least = 1 + PPN_HASH_SIZE + ADMISSION_SEED_SIZE + 1 + ENDPOINT + CHECKSUM;
     if (!decoded || writer.size < least)
         return ppn_fail(why, PPN_ERROR_INVALID,
-                        "the token is cut short or mistyped: paste it again, whole");
+                        "the token is incomplete or mistyped: paste all of it again");
     checksum(ppn_slice(bytes, writer.size - CHECKSUM), sum);
     if (memcmp(sum, bytes + writer.size - CHECKSUM, CHECKSUM) != 0)
         return ppn_fail(why, PPN_ERROR_INVALID, "the token is mistyped: its checksum is wrong");

@@ -53,7 +53,7 @@ enum ppn_error api_body_object(struct ppn_slice body, json_t **object, struct pp
         return error;
     *object = json_loadb((const char *)body.data, body.size, JSON_REJECT_DUPLICATES, &why);
     if (*object == NULL)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "the body is no valid JSON: line %d: %s",
+        return ppn_fail(failure, PPN_ERROR_INVALID, "the body is not valid JSON: line %d: %s",
                         why.line, why.text);
     if (!json_is_object(*object)) {
         json_decref(*object);

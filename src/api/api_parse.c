@@ -60,7 +60,7 @@ static enum ppn_error parse_vm_ref(const char *text, struct api_vm_ref *vm,
 {
     vm->is_id = ppn_request_id_parse(text, &vm->id) == PPN_OK;
     if ((!vm->is_id && !ppn_name_valid(text)) || !ppn_text_copy(vm->text, sizeof(vm->text), text))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "this is no name and no id of a VM");
+        return ppn_fail(failure, PPN_ERROR_INVALID, "this is not the name or id of a VM");
     return PPN_OK;
 }
 
@@ -88,7 +88,7 @@ static enum ppn_error parse_who_text(const char *text, struct api_who *who,
         who->kind = API_WHO_NAME;
     else
         return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "this is no node name, no fingerprint (xxxx-xxxx-xxxx-xxxx) and no id");
+                        "this is not a node name, a fingerprint (xxxx-xxxx-xxxx-xxxx) or an id");
     bool fits = ppn_text_copy(who->text, sizeof(who->text), text);
     PPN_ASSERT(fits);
     return PPN_OK;
@@ -118,7 +118,7 @@ enum ppn_error api_parse_trash(const struct api_call *call, void *arguments,
     const char *node = api_query_get(call->query, "node");
     if (node != NULL &&
         (!ppn_name_valid(node) || !ppn_text_copy(ref->node, sizeof(ref->node), node)))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "\"%s\" is no name of a node", node);
+        return ppn_fail(failure, PPN_ERROR_INVALID, "\"%s\" is not a name of a node", node);
     struct api_fields fields = api_fields_open(call->body, failure);
     api_field_text(&fields, "name", ref->name, sizeof(ref->name));
     if (fields.error == PPN_OK && ref->name[0] != '\0' && !ppn_name_valid(ref->name))
@@ -227,7 +227,7 @@ static void read_rights(struct api_fields *fields, uint32_t *rights)
         return;
     api_field_text(fields, "rights", text, sizeof(text));
     if (ppn_rights_parse(text, rights) != PPN_OK)
-        api_fields_fail(fields, "field \"rights\" must be words of host, operate, relay and rented "
+        api_fields_fail(fields, "field \"rights\" must be any of host, operate, relay and rented "
                                 "with commas between them, or none");
 }
 

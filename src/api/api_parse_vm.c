@@ -81,7 +81,7 @@ static void read_user_data(struct api_fields *fields, struct ppn_vm_spec *spec)
         memcpy(spec->user_data, json_string_value(json), size);
     else if (sodium_base642bin(spec->user_data, size + 1, json_string_value(json), size, NULL,
                                &made, NULL, sodium_base64_VARIANT_ORIGINAL) != 0)
-        api_fields_fail(fields, "field \"user_data_base64\" is no base64");
+        api_fields_fail(fields, "field \"user_data_base64\" is not valid base64");
     if (made > PPN_USER_DATA_MAX)
         api_fields_fail(fields, "field \"user_data\" is over %d bytes", PPN_USER_DATA_MAX);
     else

@@ -303,7 +303,7 @@ void api_stream_end(struct api_request *request)
     if (request->answering)
         api_request_answer_end(request);
     else
-        api_reply_error(request, PPN_ERROR_CLOSED, "the answer ended before it began; try again");
+        api_reply_error(request, PPN_ERROR_CLOSED, "ppn-node gave no answer; try again");
 }
 
 /* One line, all or none; text is freed here. */

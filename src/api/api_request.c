@@ -146,8 +146,9 @@ static enum ppn_error check_question(struct api_request *request, struct ppn_fai
         return failure->code;
     request->queue_max = request->route->queue_max;
     if (!question->asker.local && request->route->scope == API_SCOPE_LOCAL)
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                        "this is only taken from the node's own socket; run the command there");
+        return ppn_fail(
+            failure, PPN_ERROR_UNAUTHORIZED,
+            "this request is accepted only on the node's own socket; run the command there");
     if (request->route->shape == API_SHAPE_CONSOLE && !question->upgrade)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the console needs an upgraded connection: send the headers "

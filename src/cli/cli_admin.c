@@ -185,8 +185,8 @@ static int open_key(struct cli *cli, struct cli_admin *admin, const char *path)
         return cli_authority_use(cli, admin, path + 3);
     if (strncmp(path, "at:", 3) == 0) {
         if (admin->count == 0 || !cli_parse_key(path + 3, &admin->away[admin->away_count]))
-            return cli_usage(cli, "--key at:KEY: the 64 digits of a key that signs elsewhere, "
-                                  "after the one that is here");
+            return cli_usage(cli, "--key at:KEY: KEY is the 64 digits of a key on another machine; "
+                                  "give --key FILE first");
         admin->away_count++;
         return CLI_OK;
     }
@@ -205,7 +205,7 @@ static int open_key(struct cli *cli, struct cli_admin *admin, const char *path)
         admission_keypair_wipe(pair);
         (void)fprintf(stderr, "ppn %s: the key in %s (%s) is %s of this network; see ppn admins\n",
                       cli->command->name, path, print,
-                      known == NULL ? "no admin" : "no admin any more");
+                      known == NULL ? "not an admin" : "no longer an admin");
         return CLI_REFUSED;
     }
     admin->signers[admin->count++] = admission_keypair_signer(pair);
@@ -244,14 +244,14 @@ static int settle_last(struct cli *cli, struct cli_admin *admin)
          * revocation. */
         if (check_far(cli, &admin->log) != CLI_OK)
             return CLI_REFUSED;
-        (void)fprintf(stderr, "ppn %s: handing in first what this key signed before\n",
+        (void)fprintf(stderr, "ppn %s: first sending the entry that this key signed before\n",
                       cli->command->name);
         return cli_admin_submit(cli, ppn_slice(bytes, size));
     case LAST_SIGNED_BEHIND:
         (void)fprintf(stderr,
-                      "ppn %s: this node has not heard yet of what the key in %s signed last; "
-                      "signed from here, the key would contradict itself. Ask another node, or "
-                      "wait until they agree\n",
+                      "ppn %s: this node has not yet received the last entry that the key in %s "
+                      "signed. If the key signed here now, it would contradict itself. Ask another "
+                      "node, or try again later\n",
                       cli->command->name, admin->author_path);
         return CLI_REFUSED;
     }
@@ -276,12 +276,11 @@ int cli_admin_open(struct cli *cli, const struct cli_keys *keys, struct cli_admi
     if (code != CLI_OK)
         return code;
     if (keys->count == 0 && path[0] == '\0') {
-        (void)fprintf(
-            stderr,
-            "ppn %s: this machine holds no admin key. Run this on the machine that has it, "
-            "mostly the first one; or where the key's file is: ppn --node HOST --key FILE "
-            "COMMAND. Never copy that file to a rented machine.\n",
-            cli->command->name);
+        (void)fprintf(stderr,
+                      "ppn %s: this machine holds no admin key. Run this on the machine that has "
+                      "it, usually the first one; or where the key's file is: ppn --node HOST "
+                      "--key FILE COMMAND. Never copy that file to a rented machine.\n",
+                      cli->command->name);
         return CLI_REFUSED;
     }
     if (keys->count == 0)

@@ -95,7 +95,8 @@ static int ask(struct cli *cli, struct cli_authority *authority, const char *req
             heard = strncmp(authority->line, authority->tag, strlen(authority->tag)) == 0;
     }
     if (!heard)
-        return tell(cli, authority, "does not answer; is it the authority image, and up?");
+        return tell(cli, authority,
+                    "does not answer; does the VM run, and with the authority image?");
     (void)strtok_r(rest, " ", &rest);
     words[0] = strtok_r(rest, " ", &rest);
     if (words[0] != NULL && strcmp(words[0], "refused") == 0) {
@@ -201,8 +202,8 @@ static int catch_up(struct cli *cli, struct cli_admin *admin)
     uint64_t seq = log_seq(admin->log, &authority->key);
     if (seq > authority->seq)
         return tell(cli, authority,
-                    "knows less than it has signed: it is an old copy, or runs twice. End it, and "
-                    "take its key out with another admin key");
+                    "does not remember all entries that it signed: it is an old copy, or runs "
+                    "twice. Stop it, and remove its key with another admin key");
     if (seq == authority->seq)
         return CLI_OK;
     enum ppn_error error = admin_log_add(admin->log, wall_now(), last, &why);
@@ -246,7 +247,7 @@ int cli_authority_begin(struct cli *cli, struct cli_admin *admin)
     const struct admission_admin *known =
         admission_admin_by_key(admin->log, &admin->authority->key);
     if (known == NULL || !known->live)
-        return tell(cli, admin->authority, "is no admin of this network; see ppn admins");
+        return tell(cli, admin->authority, "is not an admin of this network; see ppn admins");
     int code = catch_up(cli, admin);
     if (code != CLI_OK || admin->authority->sealed)
         return code;
@@ -263,7 +264,7 @@ int cli_authority_use(struct cli *cli, struct cli_admin *admin, const char *name
     if (admin->count > 0 || admin->authority != NULL)
         return cli_usage(cli, "--key: an authority in a VM signs alone");
     if (colon == NULL || (size_t)(colon - name) >= sizeof(vm))
-        return cli_usage(cli, "--key: vm:NAME:FILE is what an authority in a VM needs");
+        return cli_usage(cli, "--key: for an authority in a VM, write vm:NAME:FILE");
     memcpy(vm, name, (size_t)(colon - name));
     vm[colon - name] = '\0';
     enum ppn_error error =

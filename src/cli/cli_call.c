@@ -65,7 +65,7 @@ json_t *cli_call(struct cli *cli, enum api_method method, const char *target, js
     json = json_loads(answer, 0, &why);
     if (json == NULL) {
         (void)fprintf(stderr,
-                      "ppn %s: ppn-node's answer is no JSON: do ppn and ppn-node have the "
+                      "ppn %s: ppn-node's answer is not valid JSON: do ppn and ppn-node have the "
                       "same version?\n",
                       cli->command->name);
         *code = CLI_FAILED;

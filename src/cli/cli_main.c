@@ -9,36 +9,36 @@
 #include "cli/cli_tunnel.h"
 
 #define MACHINE_OPTIONS                                                                            \
-    "  --name NAME      of the VM (default: made of the image's)\n"                                \
+    "  --name NAME      name of the VM (default: based on the image name)\n"                       \
     "  --memory SIZE    default 1G\n"                                                              \
     "  --cpus N         default 1\n"                                                               \
-    "  --disk SIZE      default: the image's own\n"                                                \
-    "  --ssh-key FILE   who may log in besides ppn ssh (default: your own keys); repeatable\n"     \
+    "  --disk SIZE      default: the size of the image\n"                                          \
+    "  --ssh-key FILE   public key that may also log in (default: your own keys); repeatable\n"    \
     "  --user NAME      default \"ppn\"\n"                                                         \
     "  --password       asks for a password, for the console\n"                                    \
     "  --user-data FILE cloud-init user data\n"                                                    \
-    "  --node NAME      only there\n"                                                              \
-    "  --label K=V      only on nodes that carry it; repeatable\n"                                 \
+    "  --node NAME      only on this node\n"                                                       \
+    "  --label K=V      only on nodes with this label; repeatable\n"                               \
     "  --private        never on a rented machine: its provider could read the VM\n"               \
     "  --allow-emulation   also without KVM: slow, and not isolated from its host\n"               \
-    "  --group NAME     of all VMs, it reaches only those of this group, and they reach it\n"      \
+    "  --group NAME     the VM can talk to the VMs of this group, and to no other VM\n"            \
     "  --alone          reaches no other VM, and none reaches it\n"                                \
-    "  --lan            also an address of its own in your LAN, for everybody there\n"             \
+    "  --lan            also give it an address in your LAN; everybody there can reach it\n"       \
     "  --no-network     no network card: log in on the console, with --password\n"                 \
     "  --restart WHEN   always (default) or never: after a crash or a power cut\n"                 \
     "  --isolation MIN  kvm, kvm+sandbox, sev-snp, tdx\n"                                          \
-    "  --request-id ID  repeat an earlier request: never a second VM\n"
+    "  --request-id ID  repeat an earlier request without making a second VM\n"
 
 #define FORCE_OPTION                                                                               \
-    "  --force          all other machines are lost for good: sign by the log that is here\n"
+    "  --force          sign with this machine's log; only if all others are lost permanently\n"
 #define KEY_OPTION                                                                                 \
-    "  --key FILE       sign with this admin key, here; repeat it where several must sign;\n"      \
-    "                   at:KEY names one that is elsewhere (ppn sign)\n" FORCE_OPTION
+    "  --key FILE       sign with this admin key; repeat it if several keys must sign;\n"          \
+    "                   at:KEY names a key on another machine (ppn sign)\n" FORCE_OPTION
 
 const struct cli_command cli_commands[] = {
     {"run", "IMAGE [OPTION]...", "Runs a new VM on the node that suits it best",
      MACHINE_OPTIONS "  --publish PORT[:VMPORT]   as ppn publish; repeatable\n"
-                     "  --wait-ready     until its first boot has finished\n"
+                     "  --wait-ready     wait until its first boot has finished\n"
                      "  --dry-run        only show where it would go\n",
      cmd_run},
     {"ps", "", "Lists all VMs of the network", "", cmd_ps},
@@ -47,97 +47,97 @@ const struct cli_command cli_commands[] = {
      cmd_ssh},
     {"cp", "[-r] FROM... TO", "Copies files to or from a VM, written VM:PATH",
      "  -r               whole folders\n", cmd_cp},
-    {"logs", "VM [-f] [-n LINES] [--raw]", "Shows what a VM said on its serial console",
-     "  -f, --follow     go on as it speaks\n"
-     "  -n, --tail LINES only the last ones\n"
-     "  --raw            escape sequences too\n",
+    {"logs", "VM [-f] [-n LINES] [--raw]", "Shows the output of a VM's serial console",
+     "  -f, --follow     keep showing new output\n"
+     "  -n, --tail LINES only the last lines\n"
+     "  --raw            keep escape sequences\n",
      cmd_logs},
     {"console", "VM", "Opens a VM's serial console; Ctrl-] leaves it", "", cmd_console},
     {"stop", "VM... [--grace TIME]", "Asks VMs to shut down",
-     "  --grace TIME     after it they are ended (default 60s)\n", cmd_stop},
+     "  --grace TIME     switch them off by force after this time (default 60s)\n", cmd_stop},
     {"start", "VM...", "Starts stopped VMs again", "", cmd_start},
-    {"kill", "VM...", "Ends VMs at once, as pulling the plug does", "", cmd_kill},
+    {"kill", "VM...", "Switches VMs off at once, like a power cut", "", cmd_kill},
     {"rm", "VM... [--lost] [--yes]",
-     "Puts VMs and their disks into the trash; one that runs is ended first",
+     "Puts VMs and their disks into the trash; a running VM is switched off first",
      "  --yes            do not ask\n"
-     "  --lost           its machine is gone: free the name, and keep the VM off if that comes "
-     "back\n" FORCE_OPTION,
+     "  --lost           its machine is gone: free the name, and keep the VM off if it "
+     "returns\n" FORCE_OPTION,
      cmd_rm},
     {"trash", "[restore VM... | empty [VM...]]",
-     "Shows removed VMs, brings them back, or deletes their disks for good",
+     "Shows removed VMs, brings them back, or deletes their disks permanently",
      "  --name NAME      restore: under this name\n"
-     "  --node NODE      only there\n"
+     "  --node NODE      only on this node\n"
      "  --yes            empty: do not ask\n",
      cmd_trash},
     {"publish", "[VM (PORT[:VMPORT][/udp]... | --domain DOMAIN) [--on NODE]]",
      "Lets people reach a port of a VM, or shows what is published",
-     "  --on NODE        this node answers, at all its addresses; else the VM gets an address of\n"
-     "                   the network that its machine is in, for people there\n"
+     "  --on NODE        open the port at all addresses of NODE (default: the VM gets an address\n"
+     "                   in its machine's local network)\n"
      "  --domain DOMAIN  the web server in the VM answers for this name on the internet\n",
      cmd_publish},
-    {"unpublish", "VM PORT[/udp] | VM DOMAIN", "Closes a published port, or ends a domain", "",
+    {"unpublish", "VM PORT[/udp] | VM DOMAIN", "Stops publishing a port or a domain", "",
      cmd_unpublish},
     {"vms-off", "", "Shuts down all VMs of this machine and waits; they start again with ppn-node",
      "", cmd_vms_off},
     {"explain", "IMAGE [OPTION]...", "Shows where a VM would go, and why not elsewhere",
      MACHINE_OPTIONS, cmd_explain},
-    {"image", "ls | add FILE --name NAME | pull NAME | fetch NAME | rm NAME", "Handles images",
+    {"image", "ls | add FILE --name NAME | pull NAME | fetch NAME | rm NAME", "Manages images",
      "  ls               all images, and which nodes have them\n"
-     "  add FILE         takes a qcow2 or raw file\n"
+     "  add FILE         adds a qcow2 or raw file\n"
      "  pull NAME        downloads debian-12 or ubuntu-24.04 and checks it\n"
      "  fetch NAME       copies it from another node to this one\n"
      "  rm NAME          removes it from this node\n"
-     "  --name NAME      of the image, with add\n"
-     "  --sha256 HEX     the file must have it, with add\n",
+     "  --name NAME      with add: the name of the image\n"
+     "  --sha256 HEX     with add: the checksum that the file must have\n",
      cmd_image},
     {"nodes", "", "Lists all nodes of the network", "", cmd_nodes},
     {"why", "NODE", "Says which way packets to a node take, and why", "", cmd_why},
-    {"cordon", "NODE", "Lets a node take no new VMs", "", cmd_cordon},
+    {"cordon", "NODE", "Stops placing new VMs on a node", "", cmd_cordon},
     {"uncordon", "NODE", "Lets a node take new VMs again", "", cmd_uncordon},
     {"set", "KEY=VALUE...", "Sets labels of this node; KEY= removes one", "", cmd_set},
     {"rekey", "", "Gives this node a new WireGuard key", "", cmd_rekey},
-    {"leave", "--yes", "Takes this node out until ppn-node starts again",
+    {"leave", "--yes", "Disconnects this node from the pool until ppn-node starts again",
      "  --yes            really\n", cmd_leave},
     {"joins", "", "Lists machines that ask to join", "", cmd_joins},
     {"admit",
      "NAME|FINGERPRINT [--rented] [--relay] [--replaces NODE [--yes]] [--lease TIME] "
      "[--label K=V]... [--key FILE]...",
      "Admits a machine",
-     "  --rented         somebody else provides it: it runs VMs and has no say over others\n"
+     "  --rented         you rent it: it runs VMs, but cannot control other machines\n"
      "  --relay          it may also relay for others\n"
-     "  --replaces NODE  it had that identity before, and gets its VMs\n"
-     "  --yes            do not ask whether a NODE that is alive is meant\n"
-     "  --lease TIME     it is a member so long, unless ppn seal --renew extends it\n"
-     "  --label K=V      a label by admission; repeatable\n" KEY_OPTION,
+     "  --replaces NODE  the machine was NODE before, and gets NODE's VMs\n"
+     "  --yes            do not ask, even if NODE is alive\n"
+     "  --lease TIME     its membership ends after TIME, unless ppn seal --renew extends it\n"
+     "  --label K=V      a label that the machine cannot change; repeatable\n" KEY_OPTION,
      cmd_admit},
     {"deny", "NAME|FINGERPRINT [--key FILE]...", "Refuses a machine that asks to join", KEY_OPTION,
      cmd_deny},
     {"revoke",
      "NAME|FINGERPRINT|ID [--vms keep|stop|kill] [--reason TEXT] [--yes] [--key FILE]... "
      "| --invite ID",
-     "Takes a member out for good, or closes an invite",
-     "  --invite ID      instead of a member: nobody comes in by this invite any more; ppn\n"
+     "Removes a member permanently, or closes an invite",
+     "  --invite ID      close this invite, so that nobody can join with it; ppn\n"
      "                   invites shows its id\n"
-     "  --vms WHAT       what becomes of its VMs: keep them running there, or stop or kill\n"
-     "                   them first; asked for when it matters\n"
-     "  --yes            do not ask whether a member that is alive is meant\n"
+     "  --vms WHAT       what to do with its VMs: keep them running there, or stop or kill\n"
+     "                   them first; ppn asks if necessary\n"
+     "  --yes            do not ask, even if the member is alive\n"
      "  --reason TEXT    for the log\n" KEY_OPTION,
      cmd_revoke},
     {"rights", "NODE [LIST [--own] [--yes]] [--key FILE]...", "Shows or sets what a node may do",
-     "  LIST             exactly these: words of host, operate, relay and rented with commas\n"
+     "  LIST             all its rights: any of host, operate, relay and rented with commas\n"
      "                   between them, or none; a rented machine stays rented\n"
-     "  --own            it is rented no more, but your own\n"
-     "  --yes            do not ask before the provider of a rented machine gets more\n" KEY_OPTION,
+     "  --own            mark a rented machine as your own\n"
+     "  --yes            do not ask before a rented machine gets more rights\n" KEY_OPTION,
      cmd_rights},
     {"devices", "", "Lists phones and laptops that reach VMs without PPN", "", cmd_devices},
     {"device",
      "add NAME [--via NODE] [--file FILE] [--endpoint HOST[:PORT]] | rm NAME [--key FILE]...",
-     "Lets a phone or laptop reach VMs by the WireGuard app, or cuts it off",
+     "Lets a phone or laptop reach VMs with the WireGuard app, or removes it",
      "  add NAME         shows a code for the app to scan\n"
-     "  rm NAME          it never connects again\n"
-     "  --via NODE       its tunnel ends there (default: this machine, or another one of yours,\n"
+     "  rm NAME          removes the device permanently\n"
+     "  --via NODE       it connects to NODE (default: this machine, or another one of yours,\n"
      "                   that is reached from the internet)\n"
-     "  --file FILE      write the settings for wg-quick there instead\n"
+     "  --file FILE      write the settings for wg-quick to FILE instead\n"
      "  --endpoint HOST[:PORT]\n"
      "                   where the device finds that machine, for example a name of the "
      "router\n" KEY_OPTION,
@@ -146,11 +146,11 @@ const struct cli_command cli_commands[] = {
     {"admin",
      "add NAME KEY [--may LIST] | remove NAME [--trust-until ENTRY] "
      "[--key FILE]...",
-     "Adds or removes such a key",
-     "  --may LIST       with add: of admit,revoke,admin,seal,root (default: the first three)\n"
+     "Adds or removes an admin key",
+     "  --may LIST       with add: any of admit,revoke,admin,seal,root (default: the first three)\n"
      "  --trust-until ENTRY\n"
      "                   with remove: the last entry of that key that is still trusted, as its\n"
-     "                   id or number; what it signed later is void. 0 voids all of it\n"
+     "                   id or number; its later entries become invalid (0: all its entries)\n"
      "  --reason TEXT    for the log\n" KEY_OPTION,
      cmd_admin},
     {"policy",
@@ -161,57 +161,58 @@ const struct cli_command cli_commands[] = {
      "  --revoke N       to revoke\n"
      "  --admin N        to add and remove admins\n"
      "  --root N         to change the policy and root keys\n"
-     "  --version N      of entries that are written: once all members can read it\n" KEY_OPTION,
+     "  --version N      format of new log entries; all members must be able to read "
+     "it\n" KEY_OPTION,
      cmd_policy},
-    {"seal", "[--renew TIME] [--key FILE]...", "Closes what the log says so far",
+    {"seal", "[--renew TIME] [--key FILE]...",
+     "Seals the log, so that a removed key cannot add older entries",
      "  --renew TIME     leases of members last at least that long from now\n" KEY_OPTION,
      cmd_seal},
     {"sign", "FILE --key FILE", "Adds a signature to an entry that several keys sign",
-     "  --key FILE       of those that it names\n", cmd_sign},
+     "  --key FILE       one of the keys that the entry names\n", cmd_sign},
     {"authority", "show VM | move --to-vm VM --operator FILE",
-     "Moves the right to decide into a VM, or shows one that has it",
-     "  --to-vm VM       which runs the authority image (tools/image-authority)\n"
-     "  --operator FILE  the key that it will obey; from then on: --key vm:VM:FILE\n" FORCE_OPTION,
+     "Moves the admin role into a VM, or shows a VM that has it",
+     "  --to-vm VM       a VM that runs the authority image (tools/image-authority)\n"
+     "  --operator FILE  the key that controls it; from then on: --key vm:VM:FILE\n" FORCE_OPTION,
      cmd_authority},
     {"recover",
      "--root KEY... [--recovery FILE]... [--next KEY]... "
      "[--trust-until KEY:NUMBER]...",
-     "Names new root keys when the old are lost or stolen",
+     "Sets new root keys when the old ones are lost or stolen",
      "  --recovery FILE  a recovery key that the network was founded with (default: paper,\n"
-     "                   whose words are typed in)\n"
+     "                   you type its words)\n"
      "  --root KEY       the public half of a new root key\n"
-     "  --next KEY       of the recovery keys from now on (default: the same)\n"
+     "  --next KEY       the public half of a new recovery key (default: keep the old ones)\n"
      "  --trust-until KEY:NUMBER\n"
-     "                   what that root key signed after its entry NUMBER is void\n",
+     "                   the entries of that root key after NUMBER become invalid\n",
      cmd_recover},
     {"key", "new FILE [--no-passphrase] | found [FILE] | show FILE",
      "Makes an admin key, or shows its public half",
-     "  new FILE         prints its public half\n"
+     "  new FILE         makes a key and prints its public half\n"
      "  found [FILE]     for a new network: shows a recovery key, to be written on paper, and\n"
      "                   makes the admin key in FILE; prints the settings for tools/install\n"
-     "  --no-passphrase  whoever has the file has the key\n",
+     "  --no-passphrase  anyone who has the file can use the key\n",
      cmd_key},
     {"invite",
      "[--uses N] [--ttl TIME] [--rented] [--relay] [--lease TIME] [--label K=V]... "
      "[--key FILE]...",
-     "Prints a token with which machines join without being asked for",
+     "Prints a token that lets machines join without waiting for approval",
      "  --uses N         how many machines (default 1)\n"
-     "  --ttl TIME       how long it is good (default 1h)\n"
-     "  --rented         somebody else provides them: they run VMs and have no say over others\n"
+     "  --ttl TIME       how long it is valid (default 1h)\n"
+     "  --rented         you rent them: they run VMs, but cannot control other machines\n"
      "  --relay          they may also relay for others\n"
-     "  --lease TIME     each is a member so long, unless ppn seal --renew extends it\n"
+     "  --lease TIME     each membership ends after TIME, unless ppn seal --renew extends it\n"
      "  --label K=V      repeatable\n" KEY_OPTION,
      cmd_invite},
-    {"invites", "", "Lists invites: used how often, by whom made, open or why not", "",
-     cmd_invites},
+    {"invites", "", "Lists invites with their uses, author and state", "", cmd_invites},
     {"log", "[audit NODE | --verify | --export FILE]", "Shows the signed log of admissions",
      "  audit NODE       who admitted it, when, and on whose authority\n"
-     "  --verify         check every signature anew\n"
+     "  --verify         check every signature again\n"
      "  --export FILE    write the signed entries; - is standard output\n",
      cmd_log},
-    {"events", "", "Tells changes as they happen, the present state first", "", cmd_events},
+    {"events", "", "Shows the present state, then each change as it happens", "", cmd_events},
     {"status", "", "Shows this node", "", cmd_status},
-    {"doctor", "", "Looks for problems, each with its fix", "", cmd_doctor},
+    {"doctor", "", "Looks for problems and says how to fix them", "", cmd_doctor},
     {NULL, NULL, NULL, NULL, NULL}};
 
 const struct cli_command *cli_find(const char *name)
@@ -230,7 +231,8 @@ static void print_commands(FILE *out)
                   "       ppn --node HOST[:PORT] --key FILE COMMAND   for an admin elsewhere\n\n");
     for (const struct cli_command *command = cli_commands; command->name != NULL; command++)
         (void)fprintf(out, "  %-9s %s\n", command->name, command->summary);
-    (void)fprintf(out, "\n\"ppn COMMAND --help\" tells more, \"man ppn\" all of it.\n");
+    (void)fprintf(
+        out, "\n\"ppn COMMAND --help\" explains one command; \"man ppn\" is the full manual.\n");
 }
 
 /* For bash completion: prints the commands, or the long options of one command. */

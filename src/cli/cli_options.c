@@ -16,9 +16,10 @@ static void print_help(const struct cli_command *command, FILE *out)
                   command->summary);
     if (command->options[0] != '\0')
         (void)fprintf(out, "\n%s", command->options);
-    (void)fprintf(out, "\n  --json           for programs\n"
-                       "  --socket PATH    of ppn-node (or PPN_SOCKET; " CLI_DEFAULT_SOCKET ")\n"
-                       "  -h, --help       this text; more in \"man ppn\"\n");
+    (void)fprintf(out,
+                  "\n  --json           print JSON, for programs\n"
+                  "  --socket PATH    socket of ppn-node (or PPN_SOCKET; " CLI_DEFAULT_SOCKET ")\n"
+                  "  -h, --help       this text; more in \"man ppn\"\n");
 }
 
 int cli_getopt(struct cli *cli, int argc, char **argv, const char *letters,
@@ -164,7 +165,7 @@ bool cli_read_file(const char *path, size_t max, char **bytes, size_t *size)
     (void)fclose(file);
     if (failed || got > max) {
         (void)fprintf(stderr, "ppn: cannot read %s: %s\n", path,
-                      failed ? "it is no readable file" : "it is too big");
+                      failed ? "it is not a readable file" : "it is too big");
         free(data);
         return false;
     }

@@ -43,12 +43,12 @@ enum ppn_error cli_tunnel_check(const struct cli_tunnel *tunnel, const struct ad
     struct ppn_hash network = admission_network(log);
     if (!ppn_hash_equal(&network, &tunnel->seen->network))
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "%s shows the log of another network than it named", tunnel->host);
+                        "%s named one network but sent the log of another network", tunnel->host);
     if (admission_member_by_id(log, &tunnel->seen->server) == NULL)
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                        "who answers at %s is no member of %s by the log that it shows: ask "
-                        "another node",
-                        tunnel->host, admission_network_name(log));
+        return ppn_fail(
+            failure, PPN_ERROR_UNAUTHORIZED,
+            "the node at %s is not a member of %s, according to its own log: ask another node",
+            tunnel->host, admission_network_name(log));
     return PPN_OK;
 }
 

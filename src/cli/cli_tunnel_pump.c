@@ -118,11 +118,11 @@ static const char *channel_text(enum ppn_error error)
     case PPN_ERROR_BUSY:
         return "it is too busy to answer; try again later";
     case PPN_ERROR_VERSION:
-        return "it speaks another version of the protocol";
+        return "it uses another version of the protocol";
     case PPN_ERROR_CONFLICT:
-        return "another network answers than the one this key signed for last";
+        return "the node is in another network than the one that this key last signed for";
     case PPN_ERROR_SIGNATURE:
-        return "who answers does not hold the key that it names";
+        return "the node cannot prove that it holds its key";
     default:
         return "no PPN node answers there";
     }
@@ -133,7 +133,7 @@ static void take_message(struct far *far, struct ppn_slice bytes)
     struct wire_join_message message;
     char reason[WIRE_JOIN_REASON_MAX + 1];
     if (wire_join_decode(bytes, &message) != PPN_OK) {
-        fail(far, PPN_ERROR_VERSION, "it says something that this version does not know");
+        fail(far, PPN_ERROR_VERSION, "this version of ppn does not understand its answer");
     } else if (message.kind == WIRE_JOIN_STATUS && message.status.state == WIRE_JOIN_ADMITTED) {
         far->admitted = true;
     } else if (message.kind == WIRE_JOIN_STATUS) {

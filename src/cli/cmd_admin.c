@@ -84,7 +84,7 @@ static int show_paper(struct admission_key *key)
                    ADMISSION_PAPER_NOTE "Press Enter when it is on paper: ", words);
     if (error == PPN_OK && !cli_ask(prompt, false, typed))
         error = ppn_fail(&why, PPN_ERROR_UNSUPPORTED,
-                         "a recovery key is shown on a terminal, and here is none");
+                         "a recovery key is shown only on a terminal; run this command in one");
     *key = pair.key;
     admission_keypair_wipe(&pair);
     explicit_bzero(bits, sizeof(bits));
@@ -139,8 +139,8 @@ static int key_new(const char *path, bool plain)
     fingerprint(&key, print);
     print_key("", &key, "\n");
     (void)fprintf(stderr,
-                  "The key %s is in %s; keep a copy elsewhere. To let it decide, on a machine with "
-                  "an admin key: ppn admin add NAME and the line above\n",
+                  "The key %s is in %s; keep a copy elsewhere. To make it an admin, run on a "
+                  "machine with an admin key: ppn admin add NAME and the line above\n",
                   print, path);
     return CLI_OK;
 }
@@ -362,7 +362,7 @@ static int remove_admin(struct cli *cli, const struct admin_options *asked, char
     if (code == CLI_OK && who == NULL) {
         code = CLI_NOT_FOUND;
     } else if (code == CLI_OK && !resolve_trust_until(asked, admin.log, &who->key, remove)) {
-        (void)fprintf(stderr, "ppn admin: %s is no entry of %s; see ppn log\n",
+        (void)fprintf(stderr, "ppn admin: %s is not an entry of %s; see ppn log\n",
                       asked->trust_until_entry, arguments[0]);
         code = CLI_NOT_FOUND;
     } else if (code == CLI_OK) {
@@ -371,11 +371,11 @@ static int remove_admin(struct cli *cli, const struct admin_options *asked, char
         code = cli_admin_sign(cli, &admin, &entry);
         uint32_t after = admission_member_count(admin.log);
         if (code == CLI_OK && !cli->json)
-            (void)printf("%s is no admin any more%s\n", arguments[0],
+            (void)printf("%s is no longer an admin%s\n", arguments[0],
                          remove->has_trust_until ? "; what it signed later is void" : "");
         if (code == CLI_OK && !cli->json && after < before)
-            (void)printf("%u member%s out with it\n", before - after,
-                         before - after == 1 ? " goes" : "s go");
+            (void)printf("%u member%s removed with it\n", before - after,
+                         before - after == 1 ? " is" : "s are");
         if (code == CLI_OK || code == CLI_TIMEOUT) {
             int closed = cli_close_invites_of(cli, &admin, &remove->key, code == CLI_OK);
             code = code == CLI_OK ? closed : code;

@@ -187,7 +187,7 @@ static int confirm(struct cli *cli, const char *who, const char *question)
                       cli_flag(node, "self") && cli->tunnel == NULL ? ", this machine," : "", state,
                       seen, strcmp(seen, "now") == 0 ? "" : " ago", question);
         if (cli->json || isatty(STDIN_FILENO) != 1)
-            (void)fprintf(stderr, "\nSay --yes to do it all the same.\n");
+            (void)fprintf(stderr, "\nAdd --yes to do it anyway.\n");
         else if (fgets(typed, sizeof(typed), stdin) != NULL && (typed[0] == 'y' || typed[0] == 'Y'))
             break;
         code = CLI_REFUSED;
@@ -254,9 +254,8 @@ int cmd_deny(struct cli *cli, int argc, char **argv)
                    ? cli_finish(cli_sign_deny(cli, &keys, argv[optind]))
                    : decide(cli, argv[optind], "joins", "/deny", NULL, "is denied");
     if (code == CLI_OK && !cli->json)
-        (void)fprintf(stderr,
-                      "That is for good. If it was a mistake: \"sudo ppn-node --rejoin\" there "
-                      "gives it a new identity, with which it asks again.\n");
+        (void)fprintf(stderr, "That is permanent. If it was a mistake: \"sudo ppn-node --rejoin\" "
+                              "there gives it a new identity, with which it asks again.\n");
     return code;
 }
 
@@ -278,7 +277,7 @@ static int revoke_by_node(struct cli *cli, const char *who, const char *vms, con
     json_t *body = json_object();
     if (reason[0] != '\0')
         (void)json_object_set_new(body, "reason", json_string(reason));
-    return decide(cli, who, "nodes", "/revoke", body, "is revoked; its identity never comes back");
+    return decide(cli, who, "nodes", "/revoke", body, "is revoked; its identity cannot join again");
 }
 
 int cmd_revoke(struct cli *cli, int argc, char **argv)
@@ -313,7 +312,7 @@ int cmd_revoke(struct cli *cli, int argc, char **argv)
     if (vms == NULL)
         cli_warn_unseen(cli, argv[optind]);
     int code =
-        yes || cli->json ? CLI_OK : confirm(cli, argv[optind], "Take it out for good? [y/N] ");
+        yes || cli->json ? CLI_OK : confirm(cli, argv[optind], "Remove it permanently? [y/N] ");
     if (code == CLI_OK)
         code = cli_signs_here(cli, &keys) ? cli_sign_revoke(cli, &keys, argv[optind], vms, reason)
                                           : revoke_by_node(cli, argv[optind], vms, reason);
@@ -374,7 +373,7 @@ int cmd_invite(struct cli *cli, int argc, char **argv)
         (void)printf("%s\n", cli_text(answer, "token"));
         (void)fflush(stdout);
         (void)fprintf(stderr,
-                      "Invite %s, good for %lld use%s and %s. Whoever has it gets in: hand it over "
+                      "Invite %s, valid for %lld use%s and %s. Anyone who has it can join: send it "
                       "privately. On the other machine save it in a file that only root can read, "
                       "then: ppn-node --token @FILE\n",
                       cli_text(answer, "id"), (long long)cli_number(answer, "uses", 1),

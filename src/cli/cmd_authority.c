@@ -81,7 +81,7 @@ static int move(struct cli *cli, const char *vm, const char *path)
     if (code == CLI_OK)
         code = cli_authority_open(cli, vm, &authority);
     if (code == CLI_OK && !has_spare(&founder, cli_authority_key(authority))) {
-        (void)fprintf(stderr, "ppn authority: should the VM be lost, nobody could admit any more; "
+        (void)fprintf(stderr, "ppn authority: if the VM were lost, nobody could admit machines; "
                               "first make a key that is kept elsewhere (ppn key new FILE) and add "
                               "it: ppn admin add spare KEY --may admit,revoke,admin,seal,root\n");
         code = CLI_REFUSED;

@@ -129,7 +129,7 @@ int cmd_console(struct cli *cli, int argc, char **argv)
     restore();
     (void)close(fd);
     if (outcome == DETACHED) {
-        (void)fprintf(stderr, "\nDetached; %s runs on.\n", name);
+        (void)fprintf(stderr, "\nDetached; %s keeps running.\n", name);
         return CLI_OK;
     }
     if (ended_by) {

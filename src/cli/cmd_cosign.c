@@ -135,9 +135,8 @@ static int sign(struct cli *cli, struct cli_admin *admin, struct partly_signed *
         return CLI_REFUSED;
     }
     if (admin_overtaken(admin->log, &partly->entry)) {
-        (void)fprintf(stderr,
-                      "ppn sign: its author has signed something else since; it is of no use any "
-                      "more: prepare it again\n");
+        (void)fprintf(stderr, "ppn sign: its author has signed something else since, so this entry "
+                              "is no longer valid: prepare it again\n");
         return CLI_REFUSED;
     }
     admission_describe_entry(admin->log, &partly->entry, what);
@@ -171,7 +170,7 @@ int cmd_sign(struct cli *cli, int argc, char **argv)
     if (code == CLI_OK)
         code = cli_admin_open(cli, &keys, &admin);
     if (code == CLI_OK && (admin.authority != NULL || admin.count == 0))
-        code = cli_usage(cli, "--key: a key that is here");
+        code = cli_usage(cli, "--key: give a key file on this machine");
     if (code == CLI_OK)
         code = sign(cli, &admin, &partly, argv[optind]);
     cli_admin_close(&admin);

@@ -184,10 +184,9 @@ static int hand_over(struct cli *cli, const struct asked *asked, const struct pl
 {
     size_t size = strlen(config);
     if (asked->file != NULL && write(file, config, size) != (ssize_t)size) {
-        (void)fprintf(stderr,
-                      "ppn device: cannot write %s: %s. Take the device away again: ppn "
-                      "device rm %s\n",
-                      asked->file, strerror(errno), asked->name);
+        (void)fprintf(
+            stderr, "ppn device: cannot write %s: %s. Remove the device again: ppn device rm %s\n",
+            asked->file, strerror(errno), asked->name);
         return CLI_FAILED;
     }
     if (cli->json) {
@@ -245,7 +244,7 @@ static int prepare(struct cli *cli, const struct asked *asked, const struct admi
         return CLI_REFUSED;
     }
     if (member == NULL)
-        return cli_usage(cli, "%s is no member any more", place->name);
+        return cli_usage(cli, "%s is no longer a member", place->name);
     device->node = member->id;
     device->number = admission_device_free_number(log, &member->id);
     if (device->number == 0) {
@@ -330,7 +329,7 @@ static int take_away(struct cli *cli, const struct asked *asked)
         code = cli_admin_sign(cli, &admin, &entry);
     }
     if (code == CLI_OK && !cli->json)
-        (void)printf("%s is cut off for good\n", found.device.name);
+        (void)printf("%s is removed permanently", found.device.name);
     cli_admin_close(&admin);
     return code;
 }
@@ -386,10 +385,11 @@ static void show(const struct admission *log, struct shown *shown)
     if (!shown->state.live && admission_record_find(log, &shown->state.id, &index))
         admission_explain(log, index, shown->text);
     else
-        (void)snprintf(shown->text, sizeof(shown->text), "%s",
-                       member != NULL
-                           ? "in force"
-                           : "its machine is no member any more: take it away, and add it again");
+        (void)snprintf(
+            shown->text, sizeof(shown->text), "%s",
+            member != NULL
+                ? "in force"
+                : "its machine is no longer a member: remove the device, and add it again");
 }
 
 static void print_devices(struct cli *cli, const struct admission *log)

@@ -126,7 +126,8 @@ static void check_machine(struct doctor *doctor)
         find(doctor, HINT, "clock-unsynced",
              on_path("timedatectl") && has_time_service() ? "sudo timedatectl set-ntp true"
                                                           : "sudo apt install systemd-timesyncd",
-             "the clock is not kept by NTP: ages and the expiry of invites may be wrong");
+             "the clock is not set automatically (NTP): ages and the expiry of invites may be "
+             "wrong");
 }
 
 static void check_lease(struct doctor *doctor, const json_t *node)
@@ -137,7 +138,7 @@ static void check_lease(struct doctor *doctor, const json_t *node)
         return;
     cli_age_text(until - now, left);
     find(doctor, HINT, "lease-ends", "ppn seal --renew TIME, where an admin's key is",
-         "node %s is a member for %s more; then all drop it", cli_text(node, "name"),
+         "node %s is a member for %s more; then its lease ends", cli_text(node, "name"),
          strcmp(left, "now") == 0 ? "a moment" : left);
 }
 
@@ -168,7 +169,7 @@ static void check_alive(struct doctor *doctor, const json_t *node)
         fix, sizeof(fix),
         "%ssee that it is on and that both machines have a network; then run there: sudo "
         "systemctl restart ppn-node. \"ppn why %s\" says what was tried",
-        suspect ? "wait half a minute. If it stays so: " : "", name);
+        suspect ? "wait half a minute. If nothing changes: " : "", name);
     find(doctor, PROBLEM, "node-not-alive", fix, "node %s is %s%s%s", name, state,
          detail[0] != '\0' ? ": " : "", detail);
 }
@@ -240,7 +241,7 @@ static void check_nodes(struct doctor *doctor, const json_t *nodes, const char *
         if (strcmp(kvm, "runs") == 0)
             find(doctor, PROBLEM, "kvm-slow",
                  "this is nested virtualisation without hardware help; use another machine type",
-                 "KVM works here, but far too slowly to be real");
+                 "KVM works here, but far too slowly for hardware virtualisation");
         else if (strcmp(kvm, "boots") == 0 || strcmp(kvm, "fast") == 0)
             find(doctor, GOOD, "kvm", "", "KVM is proven (%s)", kvm);
         else if (access("/dev/kvm", F_OK) == 0) /* else check_machine tells it */
@@ -266,8 +267,8 @@ static void check_daemon(struct doctor *doctor, const json_t *status, const json
     else
         find(doctor, HINT, "not-a-member",
              strncmp(phase, "joining", 7) == 0
-                 ? "see that the address is right, the machine there is on, and its TCP port "
-                   "is open; this one asks again by itself"
+                 ? "check that the address is right, the machine there is on, and its TCP port is "
+                   "open; this one asks again by itself"
                  : "",
              "not yet a member: %s", phase);
     if (strcmp(cli_text(status, "mesh"), "plain") == 0)
@@ -287,8 +288,9 @@ static void check_daemon(struct doctor *doctor, const json_t *status, const json
              "the network has one admin key and no recovery key: if it is lost, nobody can be "
              "admitted or revoked any more");
     if (cli_flag(status, "udp_blocked"))
-        find(doctor, HINT, "udp-blocked", "let UDP out to the relays' ports, 51820 and above",
-             "this network lets no UDP out: relays are reached over TCP, which is slower");
+        find(doctor, HINT, "udp-blocked",
+             "allow outgoing UDP to the relays' ports, 51820 and above",
+             "this network blocks outgoing UDP: relays are reached over TCP, which is slower");
     if (cli_number(status, "joins_waiting", 0) > 0)
         find(doctor, HINT, "joins-waiting", "ppn joins", "%lld waiting to be admitted",
              (long long)cli_number(status, "joins_waiting", 0));
@@ -302,16 +304,16 @@ static void check_vms(struct doctor *doctor, const json_t *vms)
         const char *state, *fix;
         enum severity severity;
     } states[] = {
-        {"damaged", "see \"A damaged VM\" in docs/machines.md; its disk is whole", PROBLEM},
+        {"damaged", "see \"A damaged VM\" in docs/machines.md; its disk is not damaged", PROBLEM},
         {"paused",
-         "free space on that machine; then the VM goes on. \"ppn trash empty --node NODE\" deletes "
-         "its removed VMs for good. Delete nothing in its state directory by hand. After another "
-         "fault of the disk: ppn start VM",
+         "free space on that machine; then the VM continues. \"ppn trash empty --node NODE\" "
+         "deletes its removed VMs permanently. Delete nothing in its state directory by hand. "
+         "After another fault of the disk: ppn start VM",
          PROBLEM},
         {"failed", "ppn logs VM says why; then ppn start VM", PROBLEM},
-        {"waiting", "it starts by itself as soon as that can be", HINT},
+        {"waiting", "it starts by itself as soon as possible", HINT},
         {"lost",
-         "it runs again when its machine is back; if that is gone for good: ppn rm --lost VM",
+         "it runs again when its machine is back; if that is gone permanently: ppn rm --lost VM",
          HINT},
         {"unknown", "upgrade this machine", HINT},
         {"running", "", HINT}};

@@ -109,7 +109,7 @@ static int add(struct cli *cli, const char *path, const char *name, const char *
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
         (void)fprintf(stderr, "ppn image: cannot read %s: %s\n", path,
-                      fd < 0 ? strerror(errno) : "it is no regular file");
+                      fd < 0 ? strerror(errno) : "it is not a regular file");
         if (fd >= 0)
             (void)close(fd);
         return CLI_FAILED;
@@ -205,7 +205,7 @@ int cmd_image(struct cli *cli, int argc, char **argv)
     bool known = strcmp(verb, "add") == 0 || strcmp(verb, "rm") == 0 ||
                  strcmp(verb, "fetch") == 0 || strcmp(verb, "pull") == 0;
     if (!known)
-        return cli_usage(cli, "\"%s\" is none of add, ls, rm, fetch, pull", verb);
+        return cli_usage(cli, "\"%s\" is not one of add, ls, rm, fetch, pull", verb);
     if (argument == NULL)
         return cli_usage(cli, "%s needs an argument", verb);
     if (strcmp(verb, "pull") == 0)

@@ -209,7 +209,7 @@ static int find(const struct admission *log, const char *who, struct shown *foun
         return CLI_OK;
     (void)fprintf(stderr,
                   count == 0 ? "ppn revoke: there is no invite %s; see ppn invites\n"
-                             : "ppn revoke: several invites begin like %s; see ppn invites\n",
+                             : "ppn revoke: several invites begin with %s; see ppn invites\n",
                   who);
     return CLI_NOT_FOUND;
 }
@@ -223,10 +223,10 @@ static void tell(const struct cli *cli, const struct admission *log, const struc
                      "\"open\":false}}\n",
                      found->id, found->state.uses, found->state.used);
     } else {
-        (void)printf("Invite %s is closed: nobody comes in by it any more\n", found->id);
+        (void)printf("Invite %s is closed: nobody can join with it any more\n", found->id);
         json_array_foreach(names, index, name)
         {
-            (void)printf("%s came in by it and stays; ppn revoke %s takes it out\n",
+            (void)printf("%s joined with it and stays a member; ppn revoke %s removes it\n",
                          json_string_value(name), json_string_value(name));
         }
     }
@@ -267,7 +267,7 @@ int cli_close_invites_of(struct cli *cli, struct cli_admin *admin, const struct 
     for (uint32_t i = 0; show(admin->log, i, &shown); i++) {
         struct admission_entry entry = {
             .kind = ADMISSION_REVOKE,
-            .as.revoke = {.subject = shown.state.key, .reason = "who made it is no admin"}};
+            .as.revoke = {.subject = shown.state.key, .reason = "its author is not an admin"}};
         if (!shown.state.open || !admission_key_equal(&shown.record.author, key))
             continue;
         if (now && code == CLI_OK)

@@ -299,8 +299,8 @@ int cmd_leave(struct cli *cli, int argc, char **argv)
     if (!cli_arguments(cli, argc, 0, 0))
         return cli->exit;
     if (!yes) {
-        (void)fprintf(stderr, "ppn leave: this node would tell the others that it goes, and take "
-                              "no part until ppn-node starts again. Say --yes to do it.\n");
+        (void)fprintf(stderr, "ppn leave: this node would leave the pool until ppn-node starts "
+                              "again. Add --yes to do it.\n");
         return CLI_USAGE;
     }
     int code = cli_simple(cli, API_POST, "/v1/leave", NULL, &answer);

@@ -48,7 +48,7 @@ static int policy_option(struct cli *cli, struct policy_options *asked, int lett
     uint32_t max = letter == OPTION_VERSION ? UINT16_MAX : ADMISSION_SIGNATURES_MAX;
     int at = letter - OPTION_ADMIT;
     if (!cli_parse_count(optarg, 1, max, &asked->wanted[at]))
-        return cli_usage(cli, "\"%s\" is no number from 1 to %u", optarg, max);
+        return cli_usage(cli, "\"%s\" is not a number from 1 to %u", optarg, max);
     asked->given[at] = asked->change = true;
     return CLI_OK;
 }
@@ -104,7 +104,7 @@ int cmd_seal(struct cli *cli, int argc, char **argv)
         if (letter == OPTION_KEY && !cli_keys_add(cli, &keys, optarg))
             return CLI_USAGE;
         if (letter == OPTION_RENEW && (!cli_parse_seconds(optarg, &renew_s) || renew_s == 0))
-            return cli_usage(cli, "\"%s\" is no time such as 12h or 30d", optarg);
+            return cli_usage(cli, "\"%s\" is not a time such as 12h or 30d", optarg);
     }
     if (!cli_arguments(cli, argc, 0, 0))
         return cli->exit;
@@ -114,7 +114,7 @@ int cmd_seal(struct cli *cli, int argc, char **argv)
         code = cli_admin_sign(cli, &admin, &entry);
     }
     if (code == CLI_OK && !cli->json)
-        (void)printf("Sealed: entry %llu of the seals closes all that came before it\n",
+        (void)printf("Sealed: seal %llu covers all earlier entries\n",
                      (unsigned long long)entry.as.seal_of.number);
     cli_admin_close(&admin);
     return cli_finish(code);

@@ -47,8 +47,8 @@ static int trust_until_option(struct cli *cli, struct admission_recover *recover
         trust->seq = strtoull(colon + 1, &end, 10);
     }
     if (colon == NULL || end == colon + 1 || *end != '\0' || !cli_parse_key(text, &trust->key))
-        return cli_usage(cli, "--trust-until: the 64 digits of a root key, a colon, and the number "
-                              "of its last entry that is trusted");
+        return cli_usage(cli, "--trust-until: give the 64 digits of a root key, a colon, and the "
+                              "number of its last entry that is trusted");
     recover->trust_until_count++;
     return CLI_OK;
 }
@@ -82,12 +82,12 @@ static enum ppn_error ask_paper(struct admission_keypair *pair, struct ppn_failu
         size_t used = strlen(typed);
         if (!cli_ask(prompt, false, line))
             error = ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
-                             "the words of the recovery key are typed at a terminal, and here is "
-                             "none");
+                             "you must type the words of the recovery key at a terminal; run this "
+                             "command in one");
         else if (snprintf(typed + used, sizeof(typed) - used, " %s", line) >=
                  (int)(sizeof(typed) - used))
             error = ppn_fail(why, PPN_ERROR_INVALID, "that is longer than twelve words");
-        prompt = "Those that are missing: ";
+        prompt = "The remaining words: ";
     }
     if (error == PPN_OK)
         error = admission_paper_key(typed, pair, why);
@@ -107,9 +107,9 @@ static int refuse_rented(struct cli *cli)
     if (code != CLI_OK || !rented)
         return code;
     (void)fprintf(stderr,
-                  "ppn %s: this machine is rented: who provides it could read the recovery key "
-                  "here and take the network. Do it on a machine of your own: on a member, or "
-                  "with ppn --node HOST --key FILE; where no admin key is left, with ssh -NL "
+                  "ppn %s: this machine is rented: its provider could read the recovery key here "
+                  "and take control of the network. Do it on a machine of your own: on a member, "
+                  "or with ppn --node HOST --key FILE; if no admin key is left, with ssh -NL "
                   "/tmp/ppn.sock:%s root@HOST and ppn --socket /tmp/ppn.sock\n",
                   cli->command->name, cli->socket);
     return CLI_REFUSED;
@@ -186,8 +186,8 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
         code = cli_admin_sign(cli, &admin, &entry);
     }
     if (code == CLI_OK && !cli->json)
-        (void)printf("The root key%s of this network %s new; the old fall with what they signed "
-                     "and nobody had seen. See ppn admins\n",
+        (void)printf("The root key%s of this network %s new; the old keys are removed, and their "
+                     "entries that this node had not seen are invalid. See ppn admins\n",
                      asked.recover.root_count == 1 ? "" : "s",
                      asked.recover.root_count == 1 ? "is" : "are");
     cli_admin_close(&admin);

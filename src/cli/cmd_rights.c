@@ -20,10 +20,10 @@ static const struct {
     const char *with, *without;
 } sentences[] = {
     {PPN_RIGHT_HOST, "It runs VMs that others ask for.", "It runs no VMs."},
-    {PPN_RIGHT_OPERATE, "Its people handle all VMs of the pool.",
-     "Its people handle the VMs that they asked for and those that run on it, and no others."},
+    {PPN_RIGHT_OPERATE, "Its users can manage all VMs of the pool.",
+     "Its users can manage only the VMs that they asked for and those that run on it."},
     {PPN_RIGHT_RELAY, "It may relay for others.", "It relays nothing for others."},
-    {PPN_RIGHT_RENTED, "It is rented: who provides it can read all that is on it.",
+    {PPN_RIGHT_RENTED, "It is rented: its provider can read all that is on it.",
      "It is your own machine."},
 };
 
@@ -79,10 +79,10 @@ static int confirm(struct cli *cli, struct wish *wish, const char *name, uint32_
                           "them."
                         : "");
     if (wish->yes || cli->json || isatty(STDIN_FILENO) != 1) {
-        (void)fprintf(stderr, wish->yes ? "\n" : " Say --yes to do it all the same.\n");
+        (void)fprintf(stderr, wish->yes ? "\n" : " Add --yes to do it anyway.\n");
         return wish->yes ? CLI_OK : CLI_REFUSED;
     }
-    (void)fprintf(stderr, " Do it all the same? [y/N] ");
+    (void)fprintf(stderr, " Do it anyway? [y/N] ");
     return fgets(answer, sizeof(answer), stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y')
                ? CLI_OK
                : CLI_REFUSED;
@@ -185,8 +185,9 @@ int cmd_rights(struct cli *cli, int argc, char **argv)
     bool set = argc - optind == 2;
     wish.who = argv[optind];
     if (set && ppn_rights_parse(argv[optind + 1], &wish.rights) != PPN_OK)
-        return cli_usage(cli, "rights are words of host, operate, relay and rented with commas "
-                              "between them, or none");
+        return cli_usage(
+            cli,
+            "rights are any of host, operate, relay and rented with commas between them, or none");
     if (wish.own && (!set || (wish.rights & PPN_RIGHT_RENTED) != 0))
         return cli_usage(cli, "--own goes with a list of rights without \"rented\"");
     return cli_finish(set && cli_signs_here(cli, &keys) ? sign_here(cli, &keys, &wish)

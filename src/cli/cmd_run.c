@@ -72,7 +72,7 @@ struct ask {
 static void set(struct ask *ask, const char *key, json_t *value)
 {
     if (json_object_set_new(ask->body, key, value) != 0) {
-        (void)fputs("ppn: out of memory, or an argument that is no UTF-8\n", stderr);
+        (void)fputs("ppn: out of memory, or an argument that is not valid UTF-8\n", stderr);
         exit(CLI_FAILED);
     }
 }
@@ -81,7 +81,7 @@ static int add_size(struct cli *cli, struct ask *ask, const char *key, const cha
 {
     uint64_t bytes;
     if (!cli_parse_size(optarg, &bytes) || bytes > INT64_MAX)
-        return cli_usage(cli, "--%s: \"%s\" is no size; write 512M or 2G", option, optarg);
+        return cli_usage(cli, "--%s: \"%s\" is not a size; write 512M or 2G", option, optarg);
     if (bytes > 0 && bytes < 1U << 20)
         return cli_usage(cli, "--%s: %s bytes is too little; did you mean %sM?", option, optarg,
                          optarg);
@@ -145,7 +145,7 @@ static int take_id(struct cli *cli, struct ask *ask)
 {
     struct ppn_request_id id;
     if (ppn_request_id_parse(optarg, &id) != PPN_OK)
-        return cli_usage(cli, "--request-id: \"%s\" is no UUID", optarg);
+        return cli_usage(cli, "--request-id: \"%s\" is not a UUID", optarg);
     ppn_request_id_text(&id, ask->id);
     ask->id_given = true;
     return CLI_OK;
@@ -355,8 +355,7 @@ static int publish(struct cli *cli, const struct ask *ask, const json_t *vm)
     {
         int one = cli_publish(cli, cli_text(vm, "name"), json_incref(port));
         if (one != CLI_OK)
-            (void)fprintf(stderr,
-                          "The VM runs all the same. To try again: ppn publish %s %lld:%lld\n",
+            (void)fprintf(stderr, "The VM runs anyway. To try again: ppn publish %s %lld:%lld\n",
                           cli_text(vm, "name"), (long long)cli_number(port, "port", 0),
                           (long long)cli_number(port, "vm_port", 0));
         code = code == CLI_OK ? one : code;
@@ -402,7 +401,7 @@ static int run(struct cli *cli, struct ask *ask)
     int code = cli_failed(cli, &failure);
     if (failure.failure.code == PPN_ERROR_CLOSED || failure.failure.code == PPN_ERROR_TIMEOUT)
         (void)fprintf(stderr,
-                      "It may still come. To ask again without making a second VM, repeat the "
+                      "The VM may still start. To ask again without making a second VM, repeat the "
                       "command with --request-id %s\n",
                       ask->id);
     return code;

@@ -265,7 +265,7 @@ static int may_revoke(struct cli *cli, const struct cli_admin *admin)
     if (all && signers >= needed)
         return CLI_OK;
     if (!all)
-        (void)fprintf(stderr, "ppn %s: a key has not the power to revoke; see ppn admins\n",
+        (void)fprintf(stderr, "ppn %s: a key does not have the power to revoke; see ppn admins\n",
                       cli->command->name);
     else
         (void)fprintf(stderr,
@@ -294,7 +294,7 @@ int cli_sign_revoke(struct cli *cli, const struct cli_keys *keys, const char *wh
     if (code == CLI_OK) {
         entry.as.revoke.subject = admission_node_key(&id);
         code = told(cli, cli_admin_sign(cli, &admin, &entry), who, &id,
-                    "is revoked; its identity never comes back");
+                    "is revoked; its identity cannot join again");
     }
     cli_admin_close(&admin);
     return code;
@@ -327,7 +327,7 @@ static int end_all(struct cli *cli, const json_t *vms, const char *node, const c
         json_decref(answer);
     }
     if (code != CLI_OK)
-        (void)fprintf(stderr, "%s was not revoked; --vms keep does it all the same\n", node);
+        (void)fprintf(stderr, "%s was not revoked; --vms keep does it anyway\n", node);
     return code;
 }
 
@@ -337,17 +337,17 @@ static const char *ask_how(const json_t *vms, const char *node)
     char answer[16] = "";
     size_t index;
     json_t *vm;
-    (void)fprintf(stderr, "These run on %s, where nobody here will reach them any more:", node);
+    (void)fprintf(stderr, "These VMs run on %s, where nobody here will reach them any more:", node);
     json_array_foreach(vms, index, vm)
     {
         if (runs_there(vm, node))
             (void)fprintf(stderr, " %s", cli_text(vm, "name"));
     }
     if (isatty(STDIN_FILENO) != 1) {
-        (void)fprintf(stderr, "\nSay what becomes of them: --vms keep, stop or kill\n");
+        (void)fprintf(stderr, "\nChoose what to do with them: --vms keep, stop or kill\n");
         return NULL;
     }
-    (void)fprintf(stderr, "\n[k]eep them running there, [s]top or [e]nd them first, or leave it? ");
+    (void)fprintf(stderr, "\n[k]eep them running there, [s]top or [e]nd them first, or cancel? ");
     if (fgets(answer, sizeof(answer), stdin) == NULL)
         return NULL;
     return answer[0] == 'k' ? "keep" : answer[0] == 's' ? "stop" : answer[0] == 'e' ? "kill" : NULL;
@@ -385,7 +385,8 @@ static void name_asked_for(const json_t *vms, const char *node)
         if (strcmp(cli_text(vm, "asked_by"), node) != 0 || strcmp(cli_text(vm, "node"), node) == 0)
             continue;
         if (!any)
-            (void)fprintf(stderr, "These were asked for on %s, and go on elsewhere:", node);
+            (void)fprintf(stderr,
+                          "These VMs were asked for on %s, and keep running elsewhere:", node);
         (void)fprintf(stderr, " %s", cli_text(vm, "name"));
         any = true;
     }
@@ -400,8 +401,8 @@ void cli_warn_unseen(struct cli *cli, const char *who)
     cli->json = false;
     if (!member_name(cli, who, node))
         (void)fprintf(stderr,
-                      "VMs on %s may not be seen from here; those that are not run on there, where "
-                      "nobody reaches them any more.\n",
+                      "This machine may not see all VMs on %s. Any others keep running there, and "
+                      "nobody can reach them any more.\n",
                       who);
     cli->json = json;
 }
@@ -417,9 +418,9 @@ int cli_settle_vms(struct cli *cli, const char *who, const char *how)
     if (!all && how != NULL && !keep) {
         cli->json = json;
         (void)fprintf(stderr,
-                      "ppn revoke: %s was not revoked: VMs there may not be seen from here. To %s "
-                      "them first, run this on a member with the right \"operate\"; to leave them "
-                      "running there: --vms keep\n",
+                      "ppn revoke: %s was not revoked: this machine may not see all VMs there. To "
+                      "%s them first, run this on a member with the right \"operate\"; to leave "
+                      "them running there: --vms keep\n",
                       who, how);
         return CLI_REFUSED;
     }

@@ -90,7 +90,7 @@ static int connect_to(struct cli *cli, const char *vm)
         if (!boots || time(NULL) - begun >= BOOT_S)
             return cli_failed(cli, &failure);
         if (!told)
-            (void)fprintf(stderr, "%s. It is tried again; Ctrl-C ends that.\n",
+            (void)fprintf(stderr, "%s. Trying again; press Ctrl-C to stop.\n",
                           failure.failure.text);
         told = true;
         (void)nanosleep(&pause, NULL);

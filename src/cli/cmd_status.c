@@ -49,10 +49,10 @@ static void print_status(const struct cli *cli, const json_t *status)
                      (long long)cli_number(relay, "tcp_port", 0));
         else
             cli_fact(cli, "", CLI_YELLOW,
-                     "nobody without UDP reaches it: no TCP port (see the log)");
+                     "no TCP port, so nodes without UDP cannot use it (see the log)");
     }
     if (cli_flag(status, "udp_blocked"))
-        cli_fact(cli, "UDP", CLI_YELLOW, "this network lets none out: relays are reached over TCP");
+        cli_fact(cli, "UDP", CLI_YELLOW, "blocked by this network: relays are reached over TCP");
     if (cli_flag(status, "no_recovery"))
         cli_fact(cli, "recovery", CLI_YELLOW,
                  "none: if you lose the only admin key, you cannot add or remove machines; see "

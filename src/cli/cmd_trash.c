@@ -67,7 +67,7 @@ static bool confirmed(const json_t *vms, const char *name, bool lost)
                 name, state, cli_text(vm, "node"));
         else
             (void)fprintf(stderr, "%s is %s on %s. %s it into the trash? [y/N] ", name, state,
-                          cli_text(vm, "node"), off ? "Put" : "End it and put");
+                          cli_text(vm, "node"), off ? "Put" : "Switch it off and put");
         return said_yes();
     }
     return true;
@@ -109,8 +109,8 @@ int cmd_rm(struct cli *cli, int argc, char **argv)
                          "trash\" shows it\n",
                          argv[i]);
         else if (one == CLI_OK && !cli->json)
-            (void)printf("%s removed; \"ppn trash restore %s\" brings it back, for 7 days. It goes "
-                         "sooner when the disk of its machine is full\n",
+            (void)printf("%s removed; \"ppn trash restore %s\" brings it back, for 7 days. It is "
+                         "deleted sooner when the disk of its machine is full\n",
                          argv[i], argv[i]);
         code = code == CLI_OK ? one : code;
     }
@@ -200,8 +200,8 @@ static int delete_one(struct cli *cli, const json_t *vm, bool yes)
     char rest[TARGET_MAX];
     const struct said there = {.node = cli_text(vm, "node")};
     if (!yes) {
-        (void)fprintf(stderr, "Delete the disk of %s on %s for good? [y/N] ", cli_text(vm, "name"),
-                      cli_text(vm, "node"));
+        (void)fprintf(stderr, "Delete the disk of %s on %s permanently? [y/N] ",
+                      cli_text(vm, "name"), cli_text(vm, "node"));
         if (!said_yes())
             return CLI_OK;
     }
@@ -236,7 +236,7 @@ static int empty(struct cli *cli, int argc, char **argv, const struct said *said
     size_t index;
     json_t *vm;
     if (!said->yes && isatty(STDIN_FILENO) != 1)
-        return cli_usage(cli, "this deletes disks for good: say --yes");
+        return cli_usage(cli, "this deletes disks permanently: add --yes");
     json_t *answer = cli_call(cli, API_GET, "/v1/trash", NULL, NULL, &code);
     const json_t *vms = json_object_get(answer, "vms");
     for (int i = optind + 1; i < argc && answer != NULL; i++) {

@@ -249,7 +249,7 @@ int cmd_stop(struct cli *cli, int argc, char **argv)
     uint32_t seconds;
     while (cli_getopt(cli, argc, argv, "h", options) == OPTION_GRACE) {
         if (!cli_parse_seconds(optarg, &seconds))
-            return cli_usage(cli, "--grace: \"%s\" is no time; write 90s or 5m", optarg);
+            return cli_usage(cli, "--grace: \"%s\" is not a time; write 90s or 5m", optarg);
         json_decref(body);
         body = json_pack("{s:I}", "grace_seconds", (json_int_t)seconds);
     }

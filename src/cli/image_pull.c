@@ -124,8 +124,8 @@ static int fetch(struct cli *cli, const char *directory, const char *file,
     if (result == CURLE_OK)
         return CLI_OK;
     (void)fprintf(stderr,
-                  "ppn %s: cannot download %s: %s. Is this machine on the internet? Else download "
-                  "it elsewhere and use \"ppn image add FILE --name NAME\"\n",
+                  "ppn %s: cannot download %s: %s. Is this machine on the internet? If not, "
+                  "download it elsewhere and use \"ppn image add FILE --name NAME\"\n",
                   cli->command->name, url, why[0] != '\0' ? why : curl_easy_strerror(result));
     return result == CURLE_OPERATION_TIMEDOUT ? CLI_TIMEOUT : CLI_FAILED;
 }

@@ -86,7 +86,7 @@ static void while_committed(struct fleet *fleet, struct request *request,
     case FLEET_MSG_CANCELLED:
         if (commit_too_old(fleet, request))
             fleet_request_settle(fleet, request, FLEET_REQUEST_LOST, PPN_ERROR_STALE,
-                                 "its node does not remember it any more");
+                                 "its node no longer has a record of it");
         else
             refused(fleet, request, FLEET_NEWS_REFUSED, message);
         break;

@@ -118,7 +118,7 @@ void fleet_claim_act(struct fleet *fleet, struct request *request)
     }
     if (late) {
         refuse(fleet, request, pending ? pending->name : "this node",
-               pending == NULL     ? "still works for another node on"
+               pending == NULL     ? "is busy for another node with"
                : pending->unproven ? "cannot prove that it has"
                                    : "does not answer and may have");
         return;

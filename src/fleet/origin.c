@@ -389,7 +389,7 @@ enum ppn_error fleet_on_give_up(struct fleet *fleet, const struct fleet_event *e
     if (request->state == FLEET_REQUEST_PREPARING)
         abandon(fleet, request);
     fleet_request_settle(fleet, request, FLEET_REQUEST_FAILED, PPN_ERROR_CANCELLED,
-                         "taken back before any node was committed");
+                         "cancelled before a node was chosen");
     return PPN_OK;
 }
 
@@ -466,17 +466,17 @@ void fleet_request_on_node_state(struct fleet *fleet, struct request *request)
     request->node_state = FLEET_NODE_REACHABLE;
     if (request->state == FLEET_REQUEST_FOLLOWING) {
         fleet_request_settle(fleet, request, FLEET_REQUEST_LOST, PPN_ERROR_UNREACHABLE,
-                             removed ? "the node that had this request is no member any more"
+                             removed ? "the node that had this request is no longer a member"
                                      : "the node that has this request is dead");
     } else if (request->state == FLEET_REQUEST_PREPARING) {
         give_up_attempt(fleet, request);
     } else if (request->state == FLEET_REQUEST_COMMITTED && removed) {
         fleet_request_settle(fleet, request, FLEET_REQUEST_LOST, PPN_ERROR_UNREACHABLE,
-                             "its node is no member of the network any more");
+                             "its node is no longer a member of the network");
     } else if (request->state == FLEET_REQUEST_COMMITTED && !request->lost) {
         request->lost = true;
         fleet_news(fleet, request, FLEET_NEWS_LOST, &request->node, PPN_ERROR_UNREACHABLE,
-                   "its node is dead or cut off; it is settled when that node returns");
+                   "its node is dead or cut off; the result is known when that node returns");
     }
 }
 

@@ -99,7 +99,7 @@ static void set_tombstone(struct fleet *fleet, struct hold *hold, enum fleet_tom
 static void cancel(struct fleet *fleet, struct hold *hold)
 {
     set_tombstone(fleet, hold, FLEET_TOMB_CANCELLED, PPN_ERROR_CANCELLED,
-                  "cancelled by its origin");
+                  "cancelled by the node that asked");
 }
 
 static void send_about(struct fleet *fleet, const struct hold *hold, enum fleet_msg_kind kind)
@@ -198,7 +198,7 @@ static void wait_for_origin(struct fleet *fleet, struct hold *hold)
     struct ppn_instant query = ppn_after(hold->heard, fleet->config.hold_query);
     if (ppn_due(release, fleet->now)) {
         set_tombstone(fleet, hold, FLEET_TOMB_CANCELLED, PPN_ERROR_TIMEOUT,
-                      "released: its origin did not decide in time");
+                      "released: the node that asked did not decide in time");
         return;
     }
     if (ppn_due(query, fleet->now)) {
@@ -301,7 +301,7 @@ static void begin(struct fleet *fleet, struct hold *hold, const struct ppn_node_
     const struct hold *other = fleet_find_holder(fleet, &message->request);
     if (other != NULL) {
         refuse(fleet, origin, &message->request, message->attempt, PPN_ERROR_CONFLICT,
-               "this node holds that machine for another origin");
+               "this node has reserved that VM for another node");
         return;
     }
     struct blob *spec = NULL;
@@ -556,7 +556,7 @@ void fleet_hold_on_node(struct fleet *fleet, const struct fleet_event *event)
             continue;
         if (event->node_state == FLEET_NODE_REMOVED)
             set_tombstone(fleet, hold, FLEET_TOMB_CANCELLED, PPN_ERROR_UNAUTHORIZED,
-                          "its origin is no member of the network any more");
+                          "the node that asked is no longer a member of the network");
         else if (event->node_state == FLEET_NODE_REACHABLE && hold->state != FLEET_HOLD_FITTING)
             hold->due = fleet->now;
     }

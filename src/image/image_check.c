@@ -103,8 +103,7 @@ static void place(struct image_check *check)
     check->working = true;
     if (os_worker_submit(check->worker, place_work, place_done, check)) {
         check->working = false;
-        (void)ppn_fail(&check->failure, PPN_ERROR_BUSY,
-                       "too much is going on at once on this node; try again");
+        (void)ppn_fail(&check->failure, PPN_ERROR_BUSY, "this node is too busy; try again");
         end(check);
     }
 }
@@ -216,7 +215,7 @@ static void check_work(void *context)
     if (hash_file(check, &size))
         return;
     if (check->has_wanted && !ppn_hash_equal(&check->hash, &check->wanted)) {
-        (void)ppn_fail(&check->failure, PPN_ERROR_CORRUPT, "its SHA-256 is not what was asked for");
+        (void)ppn_fail(&check->failure, PPN_ERROR_CORRUPT, "its SHA-256 is not the expected one");
         return;
     }
     uint8_t *header = malloc(IMAGE_HEADER_MAX);
@@ -256,8 +255,7 @@ void image_check_start(struct image_check *check)
     check->working = true;
     if (os_worker_submit(check->worker, check_work, check_done, check)) {
         check->working = false;
-        (void)ppn_fail(&check->failure, PPN_ERROR_BUSY,
-                       "too much is going on at once on this node; try again");
+        (void)ppn_fail(&check->failure, PPN_ERROR_BUSY, "this node is too busy; try again");
         end(check);
     }
 }

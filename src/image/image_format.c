@@ -112,7 +112,7 @@ static enum ppn_error inspect_qcow2(struct ppn_slice header, struct image_facts 
                                     struct ppn_failure *failure)
 {
     if (header.size < QCOW2_V3_HEADER)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "the qcow2 header is cut short");
+        return ppn_fail(failure, PPN_ERROR_INVALID, "the qcow2 header is incomplete");
     uint32_t version = u32_at(header, 4), cluster_bits = u32_at(header, 20);
     uint64_t size = u64_at(header, 24);
     if (version != 2 && version != 3)
@@ -120,7 +120,7 @@ static enum ppn_error inspect_qcow2(struct ppn_slice header, struct image_facts 
                         "qcow2 version %u is not known here; versions 2 and 3 are", version);
     if (u64_at(header, 8) != 0 || u32_at(header, 16) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "the image rests on a backing file, which is refused; make it whole: "
+                        "the image depends on a backing file, which is refused; convert it: "
                         "qemu-img convert -O qcow2");
     if (u32_at(header, 32) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID, "the image is encrypted, which is refused");
@@ -153,8 +153,8 @@ enum ppn_error image_inspect(struct ppn_slice header, uint64_t file_bytes,
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the image is over 1 TiB");
     const char *name = foreign(header);
     if (name != NULL)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "this is no disk image PPN takes: it is %s",
-                        name);
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "PPN cannot use this file as a disk image: it is %s", name);
     if (header.size >= 4 && memcmp(header.data, "QFI\xfb", 4) == 0) {
         error = inspect_qcow2(header, facts, failure);
     } else if (file_bytes % IMAGE_SECTOR != 0) {

@@ -254,8 +254,8 @@ enum ppn_error image_store_remove(struct image_store *store, const struct ppn_ha
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such image on this node");
     if (in_use)
         return ppn_fail(failure, PPN_ERROR_BUSY,
-                        "a VM's disk rests on this image: remove the VM first, from the trash too "
-                        "(ppn trash empty VM)");
+                        "a VM's disk depends on this image; the image must stay while the VM "
+                        "exists, even in the trash");
     image_store_path(store, image, path);
     enum ppn_error error = os_file_remove(path, failure);
     if (error)

@@ -29,11 +29,11 @@ enum ppn_error node_founded_check(const struct node_options *options, struct ppn
         return PPN_OK;
     if (os_file_read_text(path, network, sizeof(network)) != PPN_OK)
         (void)ppn_text_copy(network, sizeof(network), options->found);
-    return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                    "%s was founded here before, and %.60s is empty: is its disk mounted? If it is "
-                    "lost: ppn-node --rejoin, with --seed HOST to join others or --found NAME to "
-                    "begin anew",
-                    network, options->state_dir);
+    return ppn_fail(
+        failure, PPN_ERROR_CONFLICT,
+        "%s was founded here before, and %.60s is empty: is its disk mounted? If it is lost: "
+        "ppn-node --rejoin, with --seed HOST to join others or --found NAME to begin again",
+        network, options->state_dir);
 }
 
 enum ppn_error node_founded_range(const struct node_options *options, struct ppn_failure *failure)
@@ -97,9 +97,9 @@ enum ppn_error node_founded_key(const struct node_options *options, const struct
     if (!options->admin_elsewhere || admission_admin_by_key(log, &key) != NULL)
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                    "%s was founded already, with a key that is on this machine. To found it anew: "
-                    "sudo ppn-node --rejoin --found %s, then run this again; to keep it: take out "
-                    "the setting admin-key",
+                    "%s was founded already, with a key that is on this machine. To found it "
+                    "again: sudo ppn-node --rejoin --found %s, then run this again; to keep it: "
+                    "take out the setting admin-key",
                     options->found, options->found);
 }
 

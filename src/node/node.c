@@ -129,11 +129,10 @@ static enum ppn_error tell_dead_disk(struct node *node, struct ppn_failure *fail
     char cause[PPN_FAILURE_TEXT_MAX];
     memcpy(cause, failure->text, sizeof(cause));
     node->pool.exit_code = EXIT_DISK;
-    return ppn_fail(
-        failure, failure->code,
-        "the disk cannot be written. VMs that run go on: copy all of %.80s now, " NODE_DISK_COPY_TO
-        ". See sudo dmesg. Cause: %s",
-        node->pool.options.state_dir, cause);
+    return ppn_fail(failure, failure->code,
+                    "the disk cannot be written. Running VMs continue: copy all of %.80s "
+                    "now, " NODE_DISK_COPY_TO ". See sudo dmesg. Cause: %s",
+                    node->pool.options.state_dir, cause);
 }
 
 static void on_self(void *context, bool member);
@@ -179,8 +178,8 @@ static enum ppn_error ask_for_renewal(struct node *node, struct ppn_failure *fai
 {
     (void)ppn_text_copy(node->pool.problem, sizeof(node->pool.problem),
                         "the lease of this machine ended; an admin renews it (ppn seal --renew "
-                        "TIME) or admits it anew (ppn admit). If the clock here is wrong (date "
-                        "shows it), set it, and the lease goes on");
+                        "TIME) or admits it again (ppn admit). If the clock here is wrong (date "
+                        "shows it), set it, and the lease continues");
     node->pool.phase = NODE_JOINING;
     return node_join_client_start(node->flows.join_client, true, failure);
 }
@@ -514,15 +513,16 @@ static void become_revoked(struct node *node)
     if (lease_over(node)) {
         take_no_part(node);
         ppn_log(PPN_LOG_ERROR, "lease-ended",
-                "text=\"the lease of this machine ended; its VMs go on, and it asks to be let in "
-                "again\"");
+                "text=\"the lease of this machine ended; its VMs keep running, and it asks to be "
+                "let in again\"");
         node->lease_ended = true;
         if (ask_for_renewal(node, &failure) != PPN_OK)
             ppn_log(PPN_LOG_ERROR, "lease-ended", "cause=\"%s\"", failure.text);
         return;
     }
-    ppn_log(PPN_LOG_ERROR, "revoked",
-            "text=\"an admin revoked this machine; its VMs go on until they are stopped here\"");
+    ppn_log(
+        PPN_LOG_ERROR, "revoked",
+        "text=\"an admin revoked this machine; its VMs keep running until they are stopped here\"");
     node->pool.phase = NODE_REVOKED;
     (void)ppn_text_copy(
         node->pool.problem, sizeof(node->pool.problem),

@@ -85,7 +85,7 @@ static void show_old(const char *state_dir, const char *old,
     if (os_path_join(path, sizeof(path), state_dir, "keys/admin.key") == PPN_OK &&
         os_file_exists(path))
         (void)printf("  admin key    of the network that this machine founded: %s/keys/admin.key\n"
-                     "               (ppn --node HOST --key FILE decides with it)\n",
+                     "               (ppn --node HOST --key FILE signs with it)\n",
                      old);
 }
 
@@ -93,8 +93,7 @@ static void show_next(const struct node_options *options, const char *old, bool 
 {
     bool service = os_file_exists("/run/systemd/system") && options->config[0] != '\0';
     if (runs)
-        (void)printf(
-            "\nppn-node goes on as it was until it starts again; the VMs run on meanwhile.");
+        (void)printf("\nppn-node keeps its old identity until it restarts; the VMs keep running.");
     if (service)
         (void)printf("\nNext: sudo systemctl restart ppn-node\n");
     else
@@ -152,7 +151,7 @@ int node_rejoin_command(const struct node_options *given)
         os_loop_close(loop);
     if (error != PPN_OK && error != PPN_ERROR_BUSY) {
         (void)fprintf(stderr,
-                      "\nNot finished. Put this right and run it again; it goes on there:\n");
+                      "\nNot finished. Fix this problem and run the command again to continue:\n");
         return fail(&failure);
     }
     show_next(&options, print, error == PPN_ERROR_BUSY);

@@ -91,7 +91,8 @@ static enum ppn_error clear_stale(const char *path, const struct sockaddr_un *ad
     if (lstat(path, &info) != 0)
         return PPN_OK;
     if (!S_ISSOCK(info.st_mode))
-        return ppn_fail(failure, PPN_ERROR_EXISTS, "%s exists and is no socket: remove it", path);
+        return ppn_fail(failure, PPN_ERROR_EXISTS, "%s exists and is not a socket: remove it",
+                        path);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return ppn_fail(failure, os_errno(errno), "cannot make a socket: %s", strerror(errno));

@@ -38,7 +38,7 @@ static const char *kvm_text(enum ppn_kvm_level level)
     case PPN_KVM_DEVICE:
         return "/dev/kvm opens, but runs no guest";
     case PPN_KVM_RUNS:
-        return "KVM runs guests far too slowly to be real";
+        return "KVM runs guests far too slowly to be usable";
     case PPN_KVM_FAST:
     case PPN_KVM_BOOTS:
         break;
@@ -101,17 +101,17 @@ static void text_of_node(const struct placement_node *node, const struct placeme
         snprintf(text, capacity, "it does not answer just now (suspect)");
         return;
     case PLACEMENT_UNKNOWN:
-        snprintf(text, capacity, "it has not told what it has yet; try again in a moment");
+        snprintf(text, capacity, "it has not reported its resources yet; try again in a moment");
         return;
     case PLACEMENT_NO_HOST:
-        snprintf(text, capacity, "it may run no VMs; see `ppn rights %s`", node->name);
+        snprintf(text, capacity, "it is not allowed to run VMs; see `ppn rights %s`", node->name);
         return;
     case PLACEMENT_RENTED:
         snprintf(text, capacity, "it is rented: %s",
                  request->demand->lan ? "it is not on your LAN" : "its provider could read the VM");
         return;
     case PLACEMENT_OWN:
-        snprintf(text, capacity, "it runs nothing that a rented machine asks for");
+        snprintf(text, capacity, "it does not run VMs for a rented machine");
         return;
     case PLACEMENT_DISK_FAILED:
         snprintf(text, capacity, "its disk cannot be written");
@@ -130,7 +130,7 @@ static void text_of_node(const struct placement_node *node, const struct placeme
         return;
     default:
         PPN_ASSERT(verdict->reason == PLACEMENT_ISOLATION);
-        snprintf(text, capacity, "it isolates by %s at most, %s is required",
+        snprintf(text, capacity, "its best isolation is %s, %s is required",
                  isolation_text(verdict->emulated ? PPN_ISOLATION_TCG : profile->isolation_max),
                  isolation_text(request->demand->isolation_min));
     }
@@ -143,22 +143,25 @@ static void text_of_room(const struct placement_node *node, const struct placeme
     char need[SIZE_TEXT], have[SIZE_TEXT];
     switch ((int)verdict->reason) { /* other functions handle the other reasons */
     case PLACEMENT_CORDONED:
-        snprintf(text, capacity, "it is cordoned; `ppn uncordon %s` ends that", node->name);
+        snprintf(text, capacity, "it is cordoned (takes no new VMs); `ppn uncordon %s` ends that",
+                 node->name);
         return;
     case PLACEMENT_BATTERY:
-        snprintf(text, capacity, "it runs on battery; plug it in, or insist with --node %s",
+        snprintf(text, capacity, "it runs on battery; plug it in, or choose it with --node %s",
                  node->name);
         return;
     case PLACEMENT_LID:
-        snprintf(text, capacity,
-                 "its lid is closed and it is not on mains; or insist with --node %s", node->name);
+        snprintf(
+            text, capacity,
+            "its lid is closed and it is not plugged in; plug it in, or choose it with --node %s",
+            node->name);
         return;
     case PLACEMENT_VCPUS:
-        snprintf(text, capacity, "%u more vcpus may be promised (%d a CPU), %u are wanted",
+        snprintf(text, capacity, "it has room for %u more vcpus (%d per CPU), %u are wanted",
                  verdict->vcpus_free, PLACEMENT_VCPUS_PER_CPU, request->demand->vcpus);
         return;
     case PLACEMENT_MEMORY:
-        snprintf(text, capacity, "it needs %s of memory with QEMU's own, %s is left to promise",
+        snprintf(text, capacity, "it needs %s of memory including QEMU, %s is not yet reserved",
                  size_text(verdict->memory_need_bytes, need),
                  size_text(verdict->memory_free_bytes, have));
         return;

@@ -45,8 +45,8 @@ static void tell_fatal(struct store *store)
     store->fatal_told = true;
     char text[PPN_FAILURE_TEXT_MAX];
     snprintf(text, sizeof text,
-             "the disk failed to write %.150s: nothing more is promised; look at the kernel log, "
-             "then start again",
+             "the disk failed to write %.150s: no more changes are saved; see sudo dmesg, then "
+             "restart ppn-node",
              store->directory);
     if (store->on_fatal)
         store->on_fatal(store->context, text);
@@ -103,7 +103,7 @@ static enum ppn_error open_view(struct store *store, const char *directory, uint
     enum ppn_error error = store_env_open(&store->view, directory, false, max_bytes, failure);
     if (error != PPN_ERROR_CORRUPT && error != PPN_ERROR_VERSION)
         return error;
-    ppn_log(PPN_LOG_WARN, "view-damaged", "directory=%s made anew", directory);
+    ppn_log(PPN_LOG_WARN, "view-damaged", "directory=%s made again", directory);
     error = os_directory_remove(store->directory, "view", failure);
     if (error != PPN_OK)
         return error;

@@ -80,11 +80,11 @@ static enum ppn_error check_metas(int fd, const char *path, uint64_t max_bytes, 
         return PPN_OK;
     if (!read_meta(fd, 0, &first) || !read_meta(fd, first.page_size, &second) ||
         second.page_size != first.page_size)
-        return damaged(path, "it does not begin as a database does", failure);
+        return damaged(path, "it has no valid database header", failure);
     const struct meta *newest = second.transaction > first.transaction ? &second : &first;
     uint64_t wanted = (newest->last_page + 1) * newest->page_size;
     if (wanted > size && wanted > max_bytes)
-        return damaged(path, "it says that it is larger than it may be", failure);
+        return damaged(path, "its header gives a size over the limit", failure);
     if (wanted > size && ftruncate(fd, (off_t)wanted) != 0)
         return ppn_fail(failure, os_errno(errno), "cannot extend %s: %s", path, strerror(errno));
     return PPN_OK;

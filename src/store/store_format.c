@@ -25,10 +25,11 @@ enum ppn_error store_format_check(const char *directory, struct ppn_failure *fai
                         "ppn-node)",
                         path, STORE_FORMAT);
     if (number > STORE_FORMAT)
-        return ppn_fail(failure, PPN_ERROR_VERSION,
-                        "%s was written by a newer ppn-node (%s; this is " PPN_VERSION
-                        "): upgrade ppn-node on this machine. Nothing was changed; its VMs go on",
-                        directory, version);
+        return ppn_fail(
+            failure, PPN_ERROR_VERSION,
+            "%s was written by a newer ppn-node (%s; this is " PPN_VERSION
+            "): upgrade ppn-node on this machine. Nothing was changed; its VMs keep running",
+            directory, version);
     if (number == STORE_FORMAT)
         return PPN_OK;
     int size = snprintf(text, sizeof text, "%d %s\n", STORE_FORMAT, PPN_VERSION);

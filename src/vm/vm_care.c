@@ -108,9 +108,9 @@ static void look_at_trash(struct vm_host *host, bool room, bool paused)
         host->short_since = now;
     int64_t patience_s = paused ? SHORT_PAUSED_S : SHORT_S;
     if (ppn_due(ppn_after(host->short_since, ppn_seconds(patience_s)), now))
-        purge_early(host, "deleted from the trash before its time: the disk is full");
+        purge_early(host, "deleted from the trash early: the disk is full");
     else if (host->instance_count + host->damaged_count > PPN_VMS_MAX - TRASH_SLOTS_FREE)
-        purge_early(host, "deleted from the trash before its time: this node has too many VMs");
+        purge_early(host, "deleted from the trash early: this node has too many VMs");
 }
 
 static void look_at_disk(struct vm_host *host)

@@ -180,9 +180,9 @@ static bool take_old(const char *directory, struct vm_record *record)
     record->want_running = record->removing = false;
     record->disk = VM_DISK_KEPT;
     record->state = record->state == PPN_VM_TRASHED ? PPN_VM_TRASHED : PPN_VM_STOPPED;
-    (void)snprintf(record->reason, sizeof(record->reason),
-                   "its record was damaged and taken from the one before; look at it, then start "
-                   "it");
+    (void)snprintf(
+        record->reason, sizeof(record->reason),
+        "its record was damaged and the previous one was restored; check the VM, then start it");
     return true;
 }
 
@@ -275,7 +275,7 @@ static void separate(struct vm_host *host)
         if (holders[i].moved)
             (void)snprintf(
                 record->reason, sizeof(record->reason),
-                "another VM has its address here: set up its network anew inside the guest");
+                "another VM has its address here: set up its network again inside the guest");
     }
     for (uint32_t i = 0; host->nic && i < count; i++)
         if (slots[i].slot < PPN_VMS_MAX)
@@ -586,7 +586,7 @@ enum ppn_error vm_host_channel_attach(struct vm_host *host, const struct ppn_req
     if (error)
         return error;
     if (vm_console_used(instance->channel))
-        return ppn_fail(failure, PPN_ERROR_BUSY, "somebody else talks to %s at the moment",
+        return ppn_fail(failure, PPN_ERROR_BUSY, "somebody else is connected to %s at the moment",
                         instance->vm.record.name);
     return vm_console_attach(instance->channel, handler, context, viewer, failure);
 }

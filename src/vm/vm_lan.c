@@ -90,9 +90,9 @@ static void mend_one(struct vm_lan *lan, uint32_t slot, const struct found *foun
     if (found->taps[slot] == 0)
         return;
     if (!cable[0]) {
-        (void)snprintf(lan->problem, sizeof(lan->problem),
-                       "VMs are not on the LAN: the default route of this machine is not by cable; "
-                       "plug its cable in");
+        (void)snprintf(
+            lan->problem, sizeof(lan->problem),
+            "VMs are not on the LAN: this machine is not connected by cable; plug its cable in");
         return;
     }
     enum ppn_error error = join(tap, own, cable, mac);

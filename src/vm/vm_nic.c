@@ -185,8 +185,8 @@ static void on_added(void *context, const struct os_child_result *result)
     nic->look = NULL;
     if (os_child_ok(result))
         ppn_log(PPN_LOG_INFO, "vm-network",
-                "text=\"the rules of Docker let nothing through for VMs: two in its chain "
-                "DOCKER-USER do\"");
+                "text=\"Docker blocks the traffic of VMs: two rules in its chain DOCKER-USER allow "
+                "it\"");
     look_soon(nic);
 }
 
@@ -230,7 +230,7 @@ static void look(void *context)
         .argv = argv, .output_max = RULESET_MAX, .timeout = ppn_seconds(NFT_TIMEOUT_S)};
     struct ppn_failure failure = {0};
     if (!nic->look && os_child_spawn(nic->loop, &config, on_look, nic, &nic->look, &failure))
-        ppn_log(PPN_LOG_WARN, "vm-network", "the firewall cannot be looked at: %s", failure.text);
+        ppn_log(PPN_LOG_WARN, "vm-network", "the firewall cannot be read: %s", failure.text);
 }
 
 static void look_soon(void *context)

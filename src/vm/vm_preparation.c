@@ -220,8 +220,8 @@ static enum ppn_error choose_address(const struct vm_host *host, bool grouped,
         }
     if (!host->member)
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "this machine is no member of a network, so its VMs get no addresses; see "
-                        "ppn status");
+                        "this machine is not a member of a network, so its VMs get no addresses; "
+                        "see ppn status");
     if (!vm_address_choose(&host->block, host->ipv4_range, grouped, taken, count, address))
         return ppn_fail(failure, PPN_ERROR_FULL,
                         "this node has no address left for a VM; VMs in the trash keep theirs: see "
@@ -323,7 +323,7 @@ static enum ppn_error begin(struct vm_preparation *preparation, const struct vm_
     if (error) {
         os_child_kill(preparation->disk);
         preparation->disk = NULL;
-        return ppn_fail(failure, error, "too much is going on at once on this node; try again");
+        return ppn_fail(failure, error, "this node is too busy; try again");
     }
     preparation->seed_pending = true;
     host->jobs++;

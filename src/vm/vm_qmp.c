@@ -74,7 +74,7 @@ static void on_status(struct vm_qmp *qmp)
         return;
     }
     char why[VM_QMP_WORD_MAX + 64];
-    (void)snprintf(why, sizeof(why), "QEMU holds the guest: %s", message->word);
+    (void)snprintf(why, sizeof(why), "QEMU paused the guest: %s", message->word);
     qmp->handler->on_paused(qmp->context, why, false);
 }
 
@@ -82,10 +82,9 @@ static void on_disks(struct vm_qmp *qmp)
 {
     const struct vm_qmp_message *message = &qmp->message;
     if (message->disk_full)
-        qmp->handler->on_paused(qmp->context,
-                                "the disk of its machine is full; it goes on by itself when there "
-                                "is room",
-                                true);
+        qmp->handler->on_paused(
+            qmp->context,
+            "the disk of its machine is full; it continues by itself when there is room", true);
     else
         qmp->handler->on_paused(qmp->context,
                                 "its disk cannot be written; look at the disk of its machine "

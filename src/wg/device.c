@@ -208,8 +208,8 @@ static void daemon_ended(void *context, const char *cause, struct ppn_duration w
     if (!device->ready_said && ++device->early_ends == EARLY_ENDS_MAX) {
         os_supervisor_stop(&device->daemon);
         fail(device, PPN_ERROR_UNSUPPORTED,
-             "the kernel has no WireGuard, and wireguard-go does not stay up",
-             "install the package wireguard-go and see that /dev/net/tun is there");
+             "the kernel has no WireGuard, and wireguard-go keeps stopping",
+             "install the package wireguard-go and check that /dev/net/tun is there");
         return;
     }
     os_child_kill(device->tool);

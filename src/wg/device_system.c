@@ -90,9 +90,10 @@ enum ppn_error wg_check_config(const struct wg_device_config *config, struct ppn
 {
     const char *lab = getenv("PPN_LAB");
     if (!wg_interface_name_valid(config->interface))
-        return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "'%s' is no interface name; use up to %d letters, digits, '-', '_', '.'",
-                        config->interface, WG_INTERFACE_MAX);
+        return ppn_fail(
+            failure, PPN_ERROR_INVALID,
+            "'%s' is not an interface name; use up to %d letters, digits, '-', '_', '.'",
+            config->interface, WG_INTERFACE_MAX);
     if (config->mode == WG_MODE_PLAIN && (lab == NULL || strcmp(lab, "1") != 0))
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
                         "--mesh plain encrypts nothing and is for labs; set PPN_LAB=1 to use it");

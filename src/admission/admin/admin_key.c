@@ -21,7 +21,7 @@ static enum ppn_error load(const char *path, char text[static ADMISSION_KEYFILE_
                         "cannot read the admin key %s: %s", path, strerror(errno));
     if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
         (void)close(fd);
-        return ppn_fail(failure, PPN_ERROR_INVALID, "%s is no file", path);
+        return ppn_fail(failure, PPN_ERROR_INVALID, "%s is not a file", path);
     }
     if ((status.st_mode & 077) != 0) {
         (void)close(fd);
@@ -34,7 +34,7 @@ static enum ppn_error load(const char *path, char text[static ADMISSION_KEYFILE_
     if (got < 0)
         return ppn_fail(failure, PPN_ERROR_IO, "cannot read %s: %s", path, strerror(cause));
     if (got > ADMISSION_KEYFILE_TEXT_MAX)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "%s is no admin key: it is too long", path);
+        return ppn_fail(failure, PPN_ERROR_INVALID, "%s is not an admin key: it is too long", path);
     *size = (size_t)got;
     text[got] = '\0';
     return PPN_OK;
@@ -47,7 +47,7 @@ static enum ppn_error peek(const char *path, const char *text, bool *locked,
     if (error == PPN_ERROR_VERSION)
         return ppn_fail(failure, error, "%s was written by a newer ppn; use that one", path);
     if (error != PPN_OK)
-        return ppn_fail(failure, error, "%s is no admin key; make one: ppn key new FILE", path);
+        return ppn_fail(failure, error, "%s is not an admin key; make one: ppn key new FILE", path);
     return PPN_OK;
 }
 

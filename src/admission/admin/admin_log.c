@@ -11,7 +11,7 @@ static enum ppn_error add_all(struct admission *log, struct ppn_slice left, stru
         uint32_t size = left.size >= 4 ? ppn_read_u32(left.data) : 0;
         count++;
         if (size == 0 || size > ADMISSION_ENVELOPE_MAX || size > left.size - 4)
-            return ppn_fail(failure, PPN_ERROR_CORRUPT, "the log is cut short at entry %u", count);
+            return ppn_fail(failure, PPN_ERROR_CORRUPT, "the log is incomplete at entry %u", count);
         enum ppn_error error = admin_log_add(log, now, ppn_slice(left.data + 4, size), failure);
         if (error != PPN_OK)
             return error;
@@ -19,7 +19,7 @@ static enum ppn_error add_all(struct admission *log, struct ppn_slice left, stru
     }
     if (count == 0)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
-                        "this node has no log yet: it is no member of a network");
+                        "this node has no log yet: it is not a member of a network");
     return PPN_OK;
 }
 

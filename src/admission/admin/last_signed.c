@@ -90,11 +90,10 @@ enum ppn_error last_signed_write(const char *key_path, struct ppn_slice envelope
     done = done && rename(fresh, path) == 0 && sync_directory(path);
     if (done)
         return PPN_OK;
-    return ppn_fail(
-        failure, PPN_ERROR_IO,
-        "cannot write %s: %s; what a key signs is noted beside its file: copy the key to "
-        "where that can be",
-        fresh, strerror(fd >= 0 ? errno : cause));
+    return ppn_fail(failure, PPN_ERROR_IO,
+                    "cannot write %s: %s; ppn records each signature next to the key file: move "
+                    "the key and its files to a writable folder",
+                    fresh, strerror(fd >= 0 ? errno : cause));
 }
 
 enum ppn_error last_signed_read(const char *key_path, uint8_t bytes[static ADMISSION_ENVELOPE_MAX],

@@ -69,7 +69,7 @@ enum ppn_error partly_signed_sign(struct partly_signed *partly, struct admission
     bool author = admission_key_equal(&partly->entry.author, &pair->key);
     if (author && partly_signed_next(partly, &next) && !admission_key_equal(&next, &pair->key))
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "its author signs last: others are still to sign");
+                        "its author signs last: others must sign first");
     PPN_ASSERT(partly->count < ADMISSION_SIGNATURES_MAX);
     if (!signer.sign(signer.ctx, transcript(partly, buffer), &partly->signatures[partly->count]))
         return ppn_fail(failure, PPN_ERROR_REFUSED, "the holder of the key did not sign");
@@ -183,7 +183,7 @@ enum ppn_error partly_signed_read(struct ppn_slice text, struct partly_signed *p
     struct ppn_slice line = take_line(&text);
     if (line.size != sizeof(first_line) - 1 || memcmp(line.data, first_line, line.size) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "it is no entry to be signed: such a file begins with %s", first_line);
+                        "it is not an entry to sign: such a file begins with %s", first_line);
     line = after(take_line(&text), "body ");
     if (!from_hex(line, body, sizeof(body), &size) ||
         partly_signed_begin(partly, ppn_slice(body, size)) != PPN_OK)

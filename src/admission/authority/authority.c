@@ -137,7 +137,8 @@ static bool own(struct authority *authority, char *const words[WORDS_MAX],
     bool same = authority->owned && ppn_hash_equal(&network, &authority->network) &&
                 admission_key_equal(&key, &authority->operator_key);
     if (authority->owned && !same)
-        return refuse(answer, words[0], "this authority has an operator, and keeps it");
+        return refuse(answer, words[0],
+                      "this authority has an operator already, which cannot be changed");
     authority->owned = true;
     authority->network = network;
     authority->operator_key = key;
@@ -206,7 +207,7 @@ static bool sign(struct authority *authority, char *const words[WORDS_MAX],
     bool again = authority->seq > 0 && ppn_hash_equal(&id, &authority->last);
     if (!again) {
         if (admission_body_decode(ppn_slice(body, size), &entry) != PPN_OK)
-            return refuse(answer, words[0], "this is no entry that this version knows");
+            return refuse(answer, words[0], "this is not an entry that this version knows");
         const char *why = objection(authority, &entry);
         if (why != NULL)
             return refuse(answer, words[0], why);

@@ -48,22 +48,20 @@ static void add_contradicted(const struct node_flows *flows,
         (void)snprintf(who, sizeof(who), "node %s (%s)",
                        node_member_by_id(flows->pool, &id, &member) ? member.name : "?", print);
     if (admin != NULL && (admin->powers & ADMISSION_POWER_ROOT) != 0)
-        (void)snprintf(
-            fix, sizeof(fix),
-            "it is out already; make a new one (ppn key new FILE), then with the words on "
-            "the paper: ppn recover --root 64-DIGITS");
+        (void)snprintf(fix, sizeof(fix),
+                       "the key is disabled already; make a new one (ppn key new FILE), then with "
+                       "the words on the paper: ppn recover --root 64-DIGITS");
     else if (admin != NULL)
-        (void)snprintf(
-            fix, sizeof(fix),
-            "it is out already; look at what it signed (ppn log), then with another admin "
-            "key: ppn admin remove %s --trust-until ENTRY --key FILE",
-            print);
+        (void)snprintf(fix, sizeof(fix),
+                       "the key is disabled already; look at what it signed (ppn log), then with "
+                       "another admin key: ppn admin remove %s --trust-until ENTRY --key FILE",
+                       print);
     else
         (void)snprintf(fix, sizeof(fix),
                        "ppn revoke %s; on that machine: ppn-node --rejoin (its VMs stay)", print);
     add(alarms, "contradiction", fix,
         "%s signed two different entries with the number %llu: the key was copied or stolen, or "
-        "somebody lies",
+        "its holder misuses it",
         who, (unsigned long long)key->seq);
 }
 
@@ -78,7 +76,7 @@ static void add_cloned(const struct node_flows *flows, const struct ppn_node_id 
     (void)snprintf(fix, sizeof(fix),
                    "ppn revoke %s; on the right machine: ppn-node --rejoin (its VMs stay)", print);
     add(alarms, "clone", fix,
-        "two machines speak with the key of node %s (%s): a disk or a state directory was copied",
+        "two machines use the key of node %s (%s): a disk or a state directory was copied",
         member.name, print);
 }
 
@@ -141,7 +139,7 @@ static void add_clocks(const struct node_flows *flows, struct node_alarms *alarm
         node_clocks_ahead_text(off[i].ahead_ms, ahead);
         (void)snprintf(fix, sizeof(fix),
                        "%s%s: sudo apt install systemd-timesyncd, or set the clock with date -s",
-                       off[i].certain ? "on " : "date shows which; on that one",
+                       off[i].certain ? "on " : "run date on both; on the wrong one",
                        off[i].certain ? name : "");
         if (off[i].certain)
             add(alarms, "clock-off", fix,
@@ -180,12 +178,11 @@ static void add_disk_low(const struct node_pool *pool, struct node_alarms *alarm
     if (!pool->disk_low)
         return;
     (void)snprintf(fix, sizeof(fix),
-                   "free space on it. \"ppn trash empty --node %s\" deletes its removed VMs for "
-                   "good. Delete nothing in that folder by hand",
+                   "free space on it. \"ppn trash empty --node %s\" deletes its removed VMs "
+                   "permanently. Delete nothing in that folder by hand",
                    pool->name);
     add(alarms, "disk-low", fix,
-        "the disk of %.200s on this machine is full, or nearly: a VM that cannot write stands "
-        "still",
+        "the disk of %.200s on this machine is full, or nearly: a VM that cannot write is paused",
         pool->options.state_dir);
 }
 
@@ -198,8 +195,8 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
         add(alarms, "frozen",
             "update ppn-node on this machine. If no ppn-node knows this version, a root key was "
             "stolen: ppn recover",
-            "the network's log moved to version %u and this program knows %u: it hears of no "
-            "admission and no revocation any more",
+            "the network's log moved to version %u and this program knows %u: it no longer learns "
+            "which machines are admitted or revoked",
             found.frozen_version, (unsigned)ADMISSION_VERSION);
     if (found.seal_conflict != 0)
         add(alarms, "seal-conflict",
@@ -217,8 +214,8 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
     const char *unfiltered = node_filter_problem(flows->filter);
     if (unfiltered != NULL)
         add(alarms, "mesh-unfiltered",
-            "see that \"sudo nft list ruleset\" works here (package nftables), then sudo systemctl "
-            "restart ppn-node",
+            "check that \"sudo nft list ruleset\" works here (package nftables), then sudo "
+            "systemctl restart ppn-node",
             "the firewall rules of the mesh are missing or old (%s): other members may reach every "
             "service of this machine",
             unfiltered);
@@ -232,8 +229,8 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
     const char *domains = node_domains_problem(flows->domains);
     if (domains != NULL)
         add(alarms, "no-domains",
-            "see that haproxy is installed, and that no other program has TCP port 443 or 80: sudo "
-            "apt install haproxy",
+            "check that haproxy is installed, and that no other program has TCP port 443 or 80: "
+            "sudo apt install haproxy",
             "this machine does not pass on connections for published domains: %s", domains);
     add_disk_low(flows->pool, alarms);
     add_disks(flows, alarms);

@@ -144,7 +144,8 @@ static void forward_gone(void *context, struct api_request *request)
     struct forwarded_request *forwarded = context;
     (void)request;
     forwarded->request = NULL;
-    node_exchange_close(&forwarded->exchange, true, PPN_ERROR_CANCELLED, "the asker went away");
+    node_exchange_close(&forwarded->exchange, true, PPN_ERROR_CANCELLED,
+                        "the node that asked disconnected");
     free_forwarded(forwarded);
 }
 
@@ -358,7 +359,7 @@ static void pump_answer(void *context)
         if (pull == API_PULL_WAIT)
             return;
         if (pull == API_PULL_END && api_request_failed(forwarded->request)) {
-            abandon_answer(forwarded, PPN_ERROR_CLOSED, "the answer was cut short");
+            abandon_answer(forwarded, PPN_ERROR_CLOSED, "the answer was incomplete");
             return;
         }
         if (pull == API_PULL_END) {

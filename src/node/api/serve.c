@@ -213,7 +213,7 @@ static void on_rekeyed(void *context, const struct ppn_failure *failure)
     if (failure != NULL)
         api_reply_failure(context, failure);
     else
-        api_reply_done(context, "this node has a new WireGuard key; its sessions begin anew");
+        api_reply_done(context, "this node has a new WireGuard key; its sessions begin again");
 }
 
 static void serve_rekey(void *context, struct api_request *request)
@@ -233,11 +233,11 @@ static void serve_leave(void *context, struct api_request *request)
     static struct os_timer end; /* of this process */
     const struct node_flows *flows = context;
     if (flows->pool->gossip == NULL) {
-        api_reply_error(request, PPN_ERROR_CONFLICT, "this node takes no part in a network");
+        api_reply_error(request, PPN_ERROR_CONFLICT, "this node is not in a network");
         return;
     }
     node_gossip_leave(flows->gossip);
-    api_reply_done(request, "this node said goodbye and stops; start ppn-node to come back");
+    api_reply_done(request, "this node left the pool and stops; start ppn-node to come back");
     os_timer_init(&end, flows->pool->loop, stop_soon, flows->pool);
     os_timer_after(&end, ppn_ms(LEAVE_MS));
 }
@@ -298,8 +298,8 @@ static void fill_admin_backend(struct api_backend *backend, struct node_flows *f
 {
     *backend = (struct api_backend){
         .context = flows,
-        .closed = "an admin from outside can read and hand in what was signed, no more; do this on "
-                  "a member",
+        .closed =
+            "an admin from outside can only read, and send signed entries; do this on a member",
         .status = serve_status,
         .nodes = serve_nodes,
         .vms = serve_vms,

@@ -58,9 +58,9 @@ static void on_done(void *context, const struct ppn_failure *failure)
 static void refuse_old(struct api_request *request)
 {
     api_reply_error(request, PPN_ERROR_REFUSED,
-                    "no other machine could be asked whether the log here is the latest; signed "
-                    "from an old one, the admin key would be out for good. Switch another machine "
-                    "on; if the others are lost for good, add --force");
+                    "no other machine could be asked whether the log here is the latest; signing "
+                    "with an old log would disable the admin key permanently. Switch another "
+                    "machine on; if the others are lost permanently, add --force");
 }
 
 /* Only a local person on the machine with the admin key may decide. False: the request got an
@@ -68,11 +68,10 @@ static void refuse_old(struct api_request *request)
 static bool may_decide(const struct node_flows *flows, struct api_request *request)
 {
     if (!flows->pool->identity.has_admin) {
-        api_reply_error(
-            request, PPN_ERROR_UNAUTHORIZED,
-            "this machine holds no admin key. Run this on the machine that has it, mostly "
-            "the first one; or where the key's file is: ppn --node HOST --key FILE "
-            "COMMAND. Never copy that file to a rented machine");
+        api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
+                        "this machine holds no admin key. Run this on the machine that has it, "
+                        "usually the first one; or where the key's file is: ppn --node HOST --key "
+                        "FILE COMMAND. Never copy that file to a rented machine");
         return false;
     }
     if (!api_request_asker(request).local) {
@@ -552,6 +551,6 @@ void node_serve_log_submit(void *context, struct api_request *request,
             return;
     }
     api_reply_error(request, PPN_ERROR_INVALID,
-                    "entry %u is cut short or malformed; send what ppn log --export wrote",
+                    "entry %u is incomplete or malformed; send what ppn log --export wrote",
                     count + 1);
 }

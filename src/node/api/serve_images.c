@@ -179,7 +179,7 @@ static void take_end(void *context, struct api_request *request)
     if (adding->size_bytes != 0 && adding->taken != adding->size_bytes) {
         image_import_cancel(adding->import);
         free(adding);
-        api_reply_error(request, PPN_ERROR_CLOSED, "the upload was cut short; try again");
+        api_reply_error(request, PPN_ERROR_CLOSED, "the upload was incomplete; try again");
         return;
     }
     adding->finishing = true;
@@ -308,7 +308,8 @@ static void fetched(void *context, const struct ppn_failure *failure)
         };
         api_stream_image(fetching->request, &view);
     } else if (fetching->request != NULL) {
-        api_reply_error(fetching->request, PPN_ERROR_NOT_FOUND, "the image vanished again");
+        api_reply_error(fetching->request, PPN_ERROR_NOT_FOUND,
+                        "the image was removed in the meantime");
     }
     free(fetching);
 }

@@ -52,13 +52,13 @@ static bool is_lost(const struct node_flows *flows, struct api_request *request,
     bool here = ppn_node_id_equal(&vm->node, &pool->identity.id);
     (void)!node_gossip_member(pool, &vm->node, &member);
     if (here || member.state == GOSSIP_ALIVE || member.state == GOSSIP_SUSPECT) {
-        api_reply_error(request, PPN_ERROR_CONFLICT, "%s is on %s, which is there: ppn rm %s",
+        api_reply_error(request, PPN_ERROR_CONFLICT, "%s is on %s, which is online: ppn rm %s",
                         vm->info.name, on, vm->info.name);
         return false;
     }
     if (member.state == GOSSIP_UNKNOWN && !node_settled(pool)) {
         api_reply_error(request, PPN_ERROR_BUSY,
-                        "%s started a moment ago and does not know yet whether %s is there; try "
+                        "%s started a moment ago and does not know yet whether %s is online; try "
                         "again in a minute",
                         pool->name, on);
         return false;

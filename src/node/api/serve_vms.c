@@ -42,8 +42,8 @@ static bool is_here(const struct node_flows *flows, struct api_request *request,
         member.state == GOSSIP_LEFT) {
         const char *on = node_member_name(flows->pool, &vm->node, scratch);
         api_reply_error(request, PPN_ERROR_UNREACHABLE,
-                        "VM %s is on %s, which cannot be reached; try again when it is back. If "
-                        "it is gone for good, remove the VM: ppn rm --lost %s",
+                        "VM %s is on %s, which cannot be reached; try again when it is back. If it "
+                        "is gone permanently, remove the VM: ppn rm --lost %s",
                         name, on, name);
         return false;
     }
@@ -260,7 +260,7 @@ void node_serve_trash_restore(void *context, struct api_request *request,
         !node_member_operates(flows->pool, &asker.member)) {
         api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
                         disowned
-                            ? "the VM %s is nobody's any more: only a machine with the right "
+                            ? "the VM %s has no owner any more: only a machine with the right "
                               "`operate` restores it"
                             : "only a machine with the right `operate` gives a VM another name; "
                               "restore it as %s",

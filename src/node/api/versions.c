@@ -47,8 +47,8 @@ enum ppn_error node_versions_check(const struct node_pool *pool, struct ppn_slic
     char more[32] = "";
     if (named < behind)
         (void)snprintf(more, sizeof(more), " and %u more", behind - named);
-    return ppn_fail(failure, PPN_ERROR_REFUSED,
-                    "%s%s cannot read version %u, or never said so: upgrade them, or ppn revoke "
-                    "them",
-                    names, more, wanted);
+    return ppn_fail(
+        failure, PPN_ERROR_REFUSED,
+        "%s%s cannot read version %u, or never reported it: upgrade them, or ppn revoke them",
+        names, more, wanted);
 }

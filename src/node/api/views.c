@@ -40,7 +40,7 @@ static const char *state_detail(const struct gossip_member *member)
 {
     switch (member->state) {
     case GOSSIP_UNKNOWN:
-        return "admitted, not heard of yet";
+        return "admitted, no contact yet";
     case GOSSIP_UNREACHABLE:
         return "cannot be reached from here";
     case GOSSIP_SUSPECT:
@@ -48,7 +48,7 @@ static const char *state_detail(const struct gossip_member *member)
         return member->cause == GOSSIP_CAUSE_REFUSED ? "the machine answers, ppn-node does not run"
                                                      : "the machine does not answer";
     case GOSSIP_ALIVE:
-        return member->path_degraded ? "reached badly from here" : NULL;
+        return member->path_degraded ? "poor connection from here" : NULL;
     case GOSSIP_LEFT:
         return NULL;
     }

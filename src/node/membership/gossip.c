@@ -124,7 +124,7 @@ static void report(struct node_gossip *gossip, const struct gossip_action *actio
     const char *name = node_member_name(gossip->pool, &action->node, scratch);
     if (action->kind == GOSSIP_DO_CLONE) {
         ppn_log(PPN_LOG_ERROR, "key-cloned",
-                "node=%s text=\"two machines speak with this node's key: revoke it\"", name);
+                "node=%s text=\"two machines use this node's key: revoke it\"", name);
         keep_clone(gossip, &action->node);
     } else {
         ppn_log(PPN_LOG_WARN, "gossip-forged", "from=%s", name);

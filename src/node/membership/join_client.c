@@ -270,7 +270,7 @@ static void take_status(struct node_join_client *client, const struct wire_join_
         /* The seed counts this machine as a member, and the log here does not. */
         bool over = admission_membership(pool->log, &pool->identity.id) == ADMISSION_EXPIRED;
         show(client, "join-admitted",
-             over ? "admitted for a time that is over by the clock here: set the clock of this "
+             over ? "admitted, but the lease is over by the clock here: set the clock of this "
                     "machine (date shows it; sudo apt install systemd-timesyncd keeps it right)"
                   : "admitted: fetching the network's log");
         return;
@@ -301,7 +301,7 @@ static void take_message(struct node_join_client *client, struct ppn_slice bytes
     struct ppn_failure failure = {0};
     bool more;
     if (wire_join_decode(bytes, &message) != PPN_OK) {
-        fail(client, "it answers in a language this version does not know");
+        fail(client, "it answers with a protocol that this version does not know");
         return;
     }
     switch (message.kind) {

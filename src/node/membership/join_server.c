@@ -568,7 +568,7 @@ enum ppn_error node_join_server_listen(struct node_join_server *server, struct p
     PPN_ASSERT(server->listener == NULL);
     if (options->listen.host[0] != '\0' &&
         os_endpoint_parse(options->listen.host, options->listen.port, &config.bind) != PPN_OK)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "listen: '%s' is no numeric address",
+        return ppn_fail(failure, PPN_ERROR_INVALID, "listen: '%s' is not a numeric address",
                         options->listen.host);
     return os_listener_open(server->pool->loop, &config, &server->listener, failure);
 }

@@ -193,9 +193,10 @@ enum ppn_error node_log_make_vm(const struct node_log *log, const struct admissi
 {
     struct admission_keypair pair;
     if (!node_log_latest(log))
-        return ppn_fail(failure, PPN_ERROR_REFUSED,
-                        "no other machine could be asked whether the log here is the latest. "
-                        "Switch another machine on; if the others are gone for good, add --force");
+        return ppn_fail(
+            failure, PPN_ERROR_REFUSED,
+            "no other machine could be asked whether the log here is the latest. Switch another "
+            "machine on; if the others are gone permanently, add --force");
     struct admission_signer signer = node_identity_signer(&log->pool->identity, &pair);
     enum ppn_error error =
         admission_make_vm(log->core, &signer, node_time_now(log->time), vm, made, failure);
@@ -261,11 +262,10 @@ static bool load_entry(void *context, struct ppn_slice key, struct ppn_slice val
     load->log->next_key = ppn_read_u64(key.data) + 1;
     if (admission_ingest(load->log->core, node_time_now(load->log->time), NULL, value,
                          &load->log->update, &why) == ADMISSION_REFUSED) {
-        load->error =
-            ppn_fail(load->failure, PPN_ERROR_CORRUPT,
-                     "a stored entry of the admission log does not verify (%.100s); take a new "
-                     "identity beside its VMs: ppn-node --rejoin",
-                     why.text);
+        load->error = ppn_fail(load->failure, PPN_ERROR_CORRUPT,
+                               "a stored entry of the admission log does not verify (%.100s); take "
+                               "a new identity and keep the VMs: ppn-node --rejoin",
+                               why.text);
         return false;
     }
     return true;
@@ -331,9 +331,8 @@ enum ppn_error node_log_check_latest(const struct node_log *log, struct ppn_fail
     return node_log_latest(log)
                ? PPN_OK
                : ppn_fail(failure, PPN_ERROR_BUSY,
-                          "the log of %s may be old: see that another machine of the "
-                          "network is on (one with the right operate, if there is any), "
-                          "and try again",
+                          "the log of %s may be old: check that another machine of the network is "
+                          "on (one with the right operate, if there is any), and try again",
                           log->pool->name);
 }
 

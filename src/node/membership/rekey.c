@@ -246,7 +246,7 @@ static enum ppn_error may_begin(const struct node_rekey *rekey, struct ppn_failu
 {
     const struct node_pool *pool = rekey->pool;
     if (pool->phase != NODE_MEMBER)
-        return ppn_fail(why, PPN_ERROR_CONFLICT, "this node is no member of a network now");
+        return ppn_fail(why, PPN_ERROR_CONFLICT, "this node is not a member of a network now");
     if (rekey->working || named(pool))
         return ppn_fail(why, PPN_ERROR_BUSY,
                         "a change of the key is under way; try again in a minute");

@@ -230,7 +230,7 @@ static size_t on_read(void *context, struct ppn_slice bytes)
         uint32_t count;
         size_t size = relay_control_frame(bytes.data + used, &kind, &count);
         if (size == 0 || size > OS_STREAM_READ_MAX) {
-            os_supervisor_restart(&relay->process, "ppn-relay says what no ppn-relay says");
+            os_supervisor_restart(&relay->process, "ppn-relay sent an invalid message");
             return bytes.size;
         }
         if (bytes.size - used < size)

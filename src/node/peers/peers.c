@@ -456,7 +456,7 @@ static bool drop_silent(struct node_peers *peers)
             return true;
         }
         if (ppn_due(link->answer_by, now)) {
-            close_link(link, PPN_ERROR_CLOSED, "the node was started anew");
+            close_link(link, PPN_ERROR_CLOSED, "the node was started again");
             return true;
         }
     }
@@ -562,7 +562,7 @@ void node_peers_drop(struct node_peers *peers, const struct ppn_node_id *peer)
     struct node_link *link = peers->links;
     while (link != NULL) {
         if (ppn_node_id_equal(&link->peer, peer)) {
-            close_link(link, PPN_ERROR_CLOSED, "no member any more");
+            close_link(link, PPN_ERROR_CLOSED, "no longer a member");
             link = peers->links;
         } else {
             link = link->next;

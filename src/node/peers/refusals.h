@@ -20,7 +20,7 @@ enum {
 
 /* Messages for people. Their arguments are the port and the mesh interface. */
 #define NODE_REFUSED_TEXT                                                                          \
-    "its firewall lets no connection in inside the mesh (TCP %d): no VM can be placed there"
+    "its firewall blocks incoming connections inside the mesh (TCP %d): no VM can be placed there"
 #define NODE_REFUSED_FIX "sudo ufw allow in on %s (or the same in the firewall that it has)"
 
 struct node_refusals {

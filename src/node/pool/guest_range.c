@@ -33,8 +33,8 @@ enum ppn_error node_guest_range_parse(const char *text, struct admission_range *
             return PPN_OK;
     }
     return ppn_fail(failure, PPN_ERROR_INVALID,
-                    "guest-range: '%s' is no range for guests; write for example 10.64.0.0/10: a "
-                    "part of 10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16 or "
+                    "guest-range: '%s' is not a range for guests; write for example 10.64.0.0/10: "
+                    "a part of 10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16 or "
                     "198.18.0.0/15, with a prefix of %d to %d bits",
                     text, ADMISSION_RANGE_BITS_MIN, ADMISSION_RANGE_BITS_MAX);
 }

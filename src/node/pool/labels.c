@@ -56,8 +56,8 @@ enum ppn_error node_labels_set(const struct node_pool *pool, struct wire_setting
     for (uint32_t i = 0; i < given.count; i++) {
         if (strcmp(given.items[i].key, key) == 0)
             return ppn_fail(failure, PPN_ERROR_REFUSED,
-                            "an admin gave this node %s=%s when it was admitted; that stands "
-                            "whatever the machine says",
+                            "an admin gave this node %s=%s when it was admitted; the machine "
+                            "cannot change that label",
                             key, given.items[i].value);
     }
     while (at < settings->label_count && strcmp(settings->labels[at].key, key) != 0)

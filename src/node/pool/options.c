@@ -20,21 +20,18 @@ static const char default_config[] = "/etc/ppn/ppn-node.conf";
 _Static_assert(NODE_INTERFACE_MAX + 1 == IF_NAMESIZE, "an interface name is the kernel's");
 
 static const char usage_text[] =
-    "usage: ppn-node [--found NETWORK | --seed HOST[:PORT]...] [options]\n"
-    "\n"
+    "usage: ppn-node [--found NETWORK | --seed HOST[:PORT]...] [options]\n\n"
     "The first start needs one of:\n"
     "  --found NETWORK         found a new network on this machine\n"
-    "  --admin-key KEY         with it, on a rented machine: the key that decides, kept elsewhere\n"
-    "  --recovery-key KEY      with it: a key that may name new admin keys one day (repeatable)\n"
-    "  --guest-range RANGE     with it: IPv4 addresses for the VMs of all members (default:\n"
+    "  --admin-key KEY         with --found, on a rented machine: an admin key kept elsewhere\n"
+    "  --recovery-key KEY      with --found: a key that can replace lost admin keys (repeatable)\n"
+    "  --guest-range RANGE     with --found: IPv4 addresses for the VMs of all members (default:\n"
     "                          198.18.0.0/15)\n"
     "  --seed HOST[:PORT]      join through a machine that is a member (repeatable)\n"
     "  --token @FILE           join with an invite (it names the seeds), read from a file\n"
-    "A later start with the same state directory needs none: the node knows its network.\n"
-    "\n"
+    "A later start with the same state directory needs none: the node knows its network.\n\n"
     "  --rejoin                take a new identity and keep the VMs and images; with one of the\n"
-    "                          above, to say where it joins then\n"
-    "\n"
+    "                          above, to say where it joins then\n\n"
     "  --name NAME             this node's name (default: the host name)\n"
     "  --state-dir DIR         keys, log and VMs (default: /var/lib/ppn)\n"
     "  --socket PATH           where ppn talks to this node (default: /run/ppn/ppn.sock)\n"
@@ -45,7 +42,7 @@ static const char usage_text[] =
     "  --open PORT             let other members reach this port of this machine, TCP and UDP "
     "(repeatable)\n"
     "  --label KEY=VALUE       a label of this node (repeatable; see also ppn set)\n"
-    "  --relay-ports FIRST-LAST  UDP ports of a relay, the first for asking (default: "
+    "  --relay-ports FIRST-LAST  UDP ports of a relay, the first for control (default: "
     "51821-52077)\n"
     "  --relay-tcp PORT|off    TCP port of a relay for nodes in networks without UDP (default: "
     "443)\n"
@@ -55,10 +52,9 @@ static const char usage_text[] =
     "  --log-level LEVEL       debug, info, warn or error\n"
     "  --config FILE           flat KEY = VALUE lines, the same keys without the dashes\n"
     "                          (default: /etc/ppn/ppn-node.conf if it exists)\n"
-    "  --check-config          read the options and the file, say whether they are right, end\n"
-    "  --guard-ports           let only root take this node's ports until the machine starts "
-    "anew,\n"
-    "                          end; --free-ports undoes it\n"
+    "  --check-config          check the options and the file, then exit\n"
+    "  --guard-ports           let only root take this node's ports until the machine restarts,\n"
+    "                          then exit; --free-ports undoes it\n"
     "  --help, --version\n";
 
 const char *node_options_usage(void)
@@ -112,10 +108,11 @@ static enum ppn_error parse_host(const char *key, const char *text, struct node_
         }
     }
     if (!host_valid(name) || !ppn_text_copy(host->host, sizeof(host->host), name))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "%s: '%s' is no host name or address", key,
+        return ppn_fail(failure, PPN_ERROR_INVALID, "%s: '%s' is not a host name or address", key,
                         text);
     if (port != NULL && parse_port(port, &host->port) != PPN_OK)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "%s: '%s' is no port (1 to 65535)", key, port);
+        return ppn_fail(failure, PPN_ERROR_INVALID, "%s: '%s' is not a port (1 to 65535)", key,
+                        port);
     return PPN_OK;
 }
 
@@ -162,7 +159,7 @@ static enum ppn_error parse_size(const char *key, const char *value, uint64_t *b
     int shift = unit != NULL ? 10 * ((int)(unit - units) + 1) : 0;
     bool tail = *end == '\0' || (unit != NULL && end[1] == '\0');
     if (errno != 0 || value[0] < '0' || value[0] > '9' || !tail || number > UINT64_MAX >> shift)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "%s: '%s' is no size; write 512M or 2G", key,
+        return ppn_fail(failure, PPN_ERROR_INVALID, "%s: '%s' is not a size; write 512M or 2G", key,
                         value);
     *bytes = (uint64_t)number << shift;
     return PPN_OK;
@@ -175,7 +172,7 @@ static enum ppn_error add_open(const char *value, struct node_options *options,
         return ppn_fail(failure, PPN_ERROR_FULL, "open: at most %d ports", NODE_OPEN_MAX);
     if (parse_port(value, &options->open[options->open_count]) != PPN_OK)
         return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "open: '%s' is no port from 1 to 65535; give one a line", value);
+                        "open: '%s' is not a port from 1 to 65535; give one per line", value);
     options->open_count++;
     return PPN_OK;
 }
@@ -284,7 +281,7 @@ static enum ppn_error set_name(const char *key, const char *value, char name[PPN
 {
     if (!ppn_name_valid(value))
         return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "%s: '%s' is no valid name: 1 to 63 of a-z, 0-9 and '-'", key, value);
+                        "%s: '%s' is not a valid name: 1 to 63 of a-z, 0-9 and '-'", key, value);
     (void)ppn_text_copy(name, PPN_NAME_MAX + 1, value);
     return PPN_OK;
 }
@@ -544,7 +541,7 @@ enum ppn_error node_options_parse(int argc, char **argv, struct node_options *op
         options->version |= option == OPTION_VERSION;
     }
     if (optind < argc)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "'%s' is no option (see ppn-node --help)",
+        return ppn_fail(failure, PPN_ERROR_INVALID, "'%s' is not an option (see ppn-node --help)",
                         argv[optind]);
     if (options->help || options->version)
         return PPN_OK;
@@ -556,6 +553,6 @@ enum ppn_error node_options_parse(int argc, char **argv, struct node_options *op
     if (error == PPN_OK && options->found[0] != '\0' &&
         (options->seed_count > 0 || options->token[0] != '\0'))
         return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "--found makes a new network, --seed and --token join one: choose");
+                        "--found makes a new network, --seed and --token join one: choose one");
     return error;
 }

@@ -442,8 +442,8 @@ static void resolve_end(void *context)
     struct ppn_failure failure = {0};
     if (!resolving->hit)
         (void)ppn_fail(&failure, PPN_ERROR_NOT_FOUND,
-                       "no image %s on any node that can be reached%s; see ppn image ls. A "
-                       "published one: ppn image pull %s; a file: ppn image add FILE --name %s",
+                       "no image %s on any node that can be reached%s; see ppn image ls. To "
+                       "download one: ppn image pull %s; a file: ppn image add FILE --name %s",
                        resolving->name, resolving->unheeded ? " and has the right operate" : "",
                        resolving->name, resolving->name);
     else if (resolving->ambiguous)

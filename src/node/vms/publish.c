@@ -535,7 +535,7 @@ void node_publish_ask(struct node_publish *publish, const struct ppn_node_id *to
     if (ppn_node_id_equal(to, &pool->identity.id)) {
         struct judging *judging = begin(publish, publication);
         if (judging == NULL) {
-            no_answer(ask, PPN_ERROR_BUSY, "too much is going on at once on this node; try again");
+            no_answer(ask, PPN_ERROR_BUSY, "this node is too busy; try again");
             return;
         }
         judging->ask = ask;
@@ -550,7 +550,8 @@ void node_publish_ask(struct node_publish *publish, const struct ppn_node_id *to
 
 void node_publish_forget(struct node_publish *publish, struct node_publish_ask *ask)
 {
-    node_exchange_close(&ask->exchange, true, PPN_ERROR_CANCELLED, "the asker went away");
+    node_exchange_close(&ask->exchange, true, PPN_ERROR_CANCELLED,
+                        "the node that asked disconnected");
     for (struct judging *judging = publish->judgings; judging != NULL; judging = judging->next) {
         if (judging->ask == ask)
             judging->ask = NULL;

@@ -29,10 +29,10 @@ bool node_share_allows(const struct node_share *share, const struct fleet_reserv
                        const char *name, char why[static PPN_REASON_MAX + 1])
 {
     if (!within(share->held, wanted, &share->room, NODE_SHARE_DIVISOR)) {
-        (void)snprintf(why, PPN_REASON_MAX + 1,
-                       "%s may fill half of a machine, trash included: remove a VM for good, or "
-                       "ppn rights",
-                       name);
+        (void)snprintf(
+            why, PPN_REASON_MAX + 1,
+            "%s may fill only half of a machine, trash included: use another, or see ppn rights",
+            name);
         return false;
     }
     struct fleet_reserve shared = {
@@ -41,15 +41,15 @@ bool node_share_allows(const struct node_share *share, const struct fleet_reserv
         .disk_bytes = share->room.disk_bytes - share->room.disk_bytes / NODE_SHARE_KEPT_DIVISOR,
         .vcpus = share->room.vcpus - share->room.vcpus / NODE_SHARE_KEPT_DIVISOR};
     if (!within(share->all, wanted, &shared, 1)) {
-        (void)snprintf(why, PPN_REASON_MAX + 1,
-                       "members without the right operate fill three quarters of it with VMs: "
-                       "remove one there");
+        (void)snprintf(
+            why, PPN_REASON_MAX + 1,
+            "members without the right operate fill three quarters of it, the limit: use another");
         return false;
     }
     if (share->vms >= NODE_SHARE_VMS_MAX) {
         (void)snprintf(why, PPN_REASON_MAX + 1,
-                       "%s has %d VMs there, also in the trash: remove one for good, or give it "
-                       "operate: ppn rights",
+                       "%s has %d VMs there, trash included, the limit: use another machine, or "
+                       "see ppn rights",
                        name, NODE_SHARE_VMS_MAX);
         return false;
     }

@@ -225,7 +225,7 @@ static void look_for_ready(void *context)
         else if (run->wait_ready && over)
             fail_run(run, PPN_ERROR_CONFLICT,
                      vm.info.reason[0] != '\0' ? vm.info.reason
-                                               : "the VM ended before its first boot did");
+                                               : "the VM stopped before its first boot finished");
         else
             waiting = true;
     }
@@ -253,7 +253,7 @@ static void progress(struct run *run, const struct fleet_action *action, const c
     const char *where = name != NULL ? name : "?";
     switch (action->news) {
     case FLEET_NEWS_ACCEPTED:
-        (void)snprintf(text, sizeof(text), "accepted; it goes on even if you close this window");
+        (void)snprintf(text, sizeof(text), "accepted; it continues even if you close this window");
         break;
     case FLEET_NEWS_FOLLOWING:
         (void)snprintf(text, sizeof(text), "%s has the same request; waiting for its result",
@@ -316,8 +316,8 @@ static void news(struct node_spawn_origin *origin, const struct fleet_action *ac
         if (action->news == FLEET_NEWS_LOST) {
             char text[PPN_FAILURE_TEXT_MAX];
             (void)snprintf(text, sizeof(text),
-                           "committed to %s, which cannot be reached: the VM is lost with it, or "
-                           "runs there; it shows in ppn ps when %s is back",
+                           "committed to %s, which cannot be reached: the VM may or may not run "
+                           "there; it shows in ppn ps when %s is back",
                            name != NULL ? name : "?", name != NULL ? name : "it");
             fail_run(run, PPN_ERROR_UNREACHABLE, text);
             continue;
@@ -468,10 +468,11 @@ static void refuse_name(struct run *run, const struct node_vm *vm)
     bool there =
         ppn_node_id_equal(&vm->node, &pool->identity.id) || node_member_alive(pool, &vm->node);
     (void)snprintf(text, sizeof(text),
-                   there ? "a VM named %s exists on %s; choose another --name, or remove it: ppn "
-                           "rm %s"
-                         : "a VM named %s exists on %s, which is away; choose another --name. If "
-                           "that machine is gone for good, this frees the name: ppn rm --lost %s",
+                   there
+                       ? "a VM named %s exists on %s; choose another --name, or remove it: ppn "
+                         "rm %s"
+                       : "a VM named %s exists on %s, which is offline; choose another --name. If "
+                         "that machine is gone permanently, this frees the name: ppn rm --lost %s",
                    run->spec.name, where, run->spec.name);
     fail_run(run, PPN_ERROR_EXISTS, text);
 }
@@ -498,7 +499,7 @@ void node_spawn_origin_run(struct node_spawn_origin *origin, struct api_request 
     struct node_vm vm;
     if (origin->pool->phase != NODE_MEMBER) {
         api_reply_error(request, PPN_ERROR_CONFLICT,
-                        "this node is no member of a network yet; see ppn status");
+                        "this node is not a member of a network yet; see ppn status");
         return;
     }
     struct run *run = new_run(origin, request, asked);
@@ -573,7 +574,7 @@ void node_spawn_origin_close(struct node_spawn_origin *origin)
         struct run *run = origin->runs;
         if (run->request != NULL)
             fail_run(run, PPN_ERROR_CLOSED,
-                     "this node stops; the request is settled when it is back");
+                     "this node stops; the request continues when it is back");
         else
             free_run(run);
     }

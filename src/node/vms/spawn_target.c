@@ -221,7 +221,7 @@ static enum ppn_error check_fit(struct node_spawn_target *target, const struct f
     if (vm_host_is_off(target->host))
         return refuse(PPN_ERROR_REFUSED, VM_HOST_OFF_TEXT, why);
     if (!node_member_by_id(target->pool, &action->origin, &asker))
-        return refuse(PPN_ERROR_UNAUTHORIZED, "who asks is no member", why);
+        return refuse(PPN_ERROR_UNAUTHORIZED, "the node that asks is not a member", why);
     struct placement_request request = {
         .demand = &spec.demand, .arch = "", .asker_rights = asker.rights};
     describe_self(target, &self, &profile, &load);
@@ -393,7 +393,7 @@ static void launch(struct node_spawn_target *target, const struct fleet_action *
     struct ppn_vm_info info;
     if (!vm_host_find(host, &action->request, &info)) {
         answer(target, FLEET_EVENT_LAUNCHED, action, PPN_ERROR_NOT_FOUND,
-               "the prepared machine is gone");
+               "the prepared VM is gone");
         return;
     }
     if (info.state == PPN_VM_TRASHED || info.state == PPN_VM_DAMAGED) {

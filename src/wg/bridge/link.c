@@ -85,7 +85,7 @@ static void on_flush(void *context)
 {
     struct link *link = context;
     if (!write_record(link))
-        fail(link, "the connection takes no more");
+        fail(link, "the connection's send buffer is full");
 }
 
 bool link_send(struct link *link, uint16_t port, struct ppn_slice datagram)
@@ -131,7 +131,7 @@ static bool take(struct link *link, struct ppn_slice wire, const char **why)
         link->open = true;
         link->handler->on_open(link->context);
     }
-    *why = "no bridge speaks there";
+    *why = "the other end is not a PPN bridge";
     while (!link->closed && (got = tls_read(link->tls, plain, sizeof(plain))) > 0) {
         if (!take_plain(link, ppn_slice(plain, (size_t)got)))
             return false;

@@ -285,7 +285,7 @@ Test(admin, a_note_of_no_use_stands_in_nobodys_way)
     uint8_t garbage[100] = {1, 2, 3};
     cr_assert(last_signed_settle(log, now, ppn_slice(garbage, 100)) == LAST_SIGNED_SETTLED);
     cr_assert(last_signed_write("/nowhere/at/all", ppn_slice(garbage, 100), &why) == PPN_ERROR_IO);
-    cr_assert(strstr(why.text, "copy the key") != NULL, "%s", why.text);
+    cr_assert(strstr(why.text, "move the key") != NULL, "%s", why.text);
     admission_free(log);
     admission_free(other);
 }

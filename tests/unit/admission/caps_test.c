@@ -277,7 +277,7 @@ Test(caps, so_many_contradictions_of_one_author_are_kept)
     }
     make_denial(&maker, 2, &made);
     expect_refused(&f, 1, &made, PPN_ERROR_FULL,
-                   "its author has contradicted itself 256 times: no more is kept");
+                   "its author has contradicted itself 256 times: further entries are refused");
     make_denial(&f, 1, &made); /* the others go on */
     accept(&f, &made);
     flood_free(&f);

@@ -102,7 +102,7 @@ Test(policy, a_seal_that_names_other_members_is_refused)
     cr_assert_eq(admission_envelope_encode(&envelope, &writer), PPN_OK);
     bad.size = (uint32_t)writer.size;
     cr_assert_eq(ingest(&f, &bad), ADMISSION_REFUSED);
-    cr_assert(strstr(f.why.text, "other members") != NULL, "%s", f.why.text);
+    cr_assert(strstr(f.why.text, "wrong members") != NULL, "%s", f.why.text);
     cr_assert_eq(ingest(&f, &good), ADMISSION_ACCEPTED);
     fixture_free(&other);
     fixture_free(&f);

@@ -194,11 +194,11 @@ Test(route, refuses_odd_paths)
     expect_refusal(API_POST, "/v1/vms/%zz/kill", NULL, true, 400, "malformed");
     expect_refusal(API_POST, "/v1/vms/a%0/kill", NULL, true, 400, "malformed");
     expect_refusal(API_POST, "/v1/vms/a%00/kill", NULL, true, 400, "malformed");
-    expect_refusal(API_POST, "/v1/vms/..%2f..%2fetc/kill", NULL, true, 400, "no name");
+    expect_refusal(API_POST, "/v1/vms/..%2f..%2fetc/kill", NULL, true, 400, "not the name");
     expect_refusal(API_GET, "/v1/nodes?x=1", NULL, true, 400, "not known");
     /* Whoever wants the log checked does it with what the log's export gives. */
     expect_refusal(API_GET, "/v1/log?verify=1", NULL, true, 400, "not known");
-    expect_refusal(API_POST, "/v1/vms/Web/kill", NULL, true, 400, "no name");
+    expect_refusal(API_POST, "/v1/vms/Web/kill", NULL, true, 400, "not the name");
     expect_refusal(API_GET, "/v1/nodes", "{}", true, 400, "takes no body");
 }
 
@@ -234,9 +234,9 @@ Test(body, hostile_runs)
 {
     static const char *const bodies[][2] = {
         {"", "\\\"id\\\" is missing"},
-        {"{", "no valid JSON"},
+        {"{", "not valid JSON"},
         {"[]", "JSON object"},
-        {"{" ID ",\"image\":\"a\",\"image\":\"b\"}", "no valid JSON"},
+        {"{" ID ",\"image\":\"a\",\"image\":\"b\"}", "not valid JSON"},
         {"{\"image\":\"a\"}", "\\\"id\\\" is missing"},
         {"{\"id\":\"zz\",\"image\":\"a\"}", "UUID"},
         {"{\"id\":\"00000000-0000-0000-0000-000000000000\",\"image\":\"a\"}", "UUID"},
@@ -246,7 +246,7 @@ Test(body, hostile_runs)
         {"{" ID ",\"image\":\"a\",\"name\":\"A b\"}", "\\\"name\\\""},
         {"{" ID ",\"image\":\"a\",\"memory_bytes\":-1}", "memory_bytes"},
         {"{" ID ",\"image\":\"a\",\"memory_bytes\":1e9}", "memory_bytes"},
-        {"{" ID ",\"image\":\"a\",\"memory_bytes\":99999999999999999999}", "no valid JSON"},
+        {"{" ID ",\"image\":\"a\",\"memory_bytes\":99999999999999999999}", "not valid JSON"},
         {"{" ID ",\"image\":\"a\",\"vcpus\":0}", "vcpus"},
         {"{" ID ",\"image\":\"a\",\"disk_bytes\":5}", "disk_bytes"},
         {"{" ID ",\"image\":\"a\",\"user\":\"Root\"}", "\\\"user\\\""},
@@ -265,7 +265,7 @@ Test(body, hostile_runs)
         {"{" ID ",\"image\":\"a\",\"user_data\":\"x\",\"user_data_base64\":\"eA==\"}", "not both"},
         {"{" ID ",\"image\":\"a\",\"user_data_base64\":\"*\"}", "base64"},
         {"{" ID ",\"image\":\"a\",\"colour\":\"red\"}", "\\\"colour\\\" is not known"},
-        {"{" ID ",\"image\":\"a\",\"name\":\"a\\u0000b\"}", "no valid JSON"},
+        {"{" ID ",\"image\":\"a\",\"name\":\"a\\u0000b\"}", "not valid JSON"},
         {"{\"a\":[[[[[[[[[[]]]]]]]]]]}", "nested"},
     };
     for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {

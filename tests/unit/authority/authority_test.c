@@ -147,7 +147,7 @@ Test(authority, it_has_one_operator_for_ever_and_one_network)
     sodium_bin2hex(key, sizeof(key), thief.key.bytes, 32);
     (void)snprintf(line, sizeof(line), "s own %s %s", net, key);
     cr_expect_not(authority_answer(&authority, line, answer));
-    cr_expect(refused("keeps it"));
+    cr_expect(refused("has an operator already"));
     struct admission_entry seal = next_entry(&authority, 1);
     seal.network.bytes[0] ^= 1;
     cr_expect_not(ask(&authority, &seal, &operator_pair));

@@ -394,7 +394,8 @@ Test(command, rights_are_told_in_words_and_a_provider_gets_no_power_unasked)
     cr_expect_eq(PPN("rights", "n2"), CLI_OK, "%s", err_text);
     cr_expect_eq(strncmp(out_text, "n2: host,rented\n", 16), 0, "%s", out_text);
     cr_expect_not_null(strstr(out_text, "It runs VMs"));
-    cr_expect_not_null(strstr(out_text, "asked for and those that run on it, and no others"));
+    cr_expect_not_null(
+        strstr(out_text, "only the VMs that they asked for and those that run on it"));
     cr_expect_eq(PPN("rights", "n2", "root"), CLI_USAGE);
     cr_expect_eq(PPN("rights", "none", "host"), CLI_NOT_FOUND);
     cr_expect_eq(PPN("rights", "n2", "host,operate,rented"), CLI_REFUSED);
