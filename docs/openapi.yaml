@@ -65,7 +65,7 @@ paths:
     post:
       operationId: node_revoke
       x-from: local
-      summary: Takes a member out for good (needs the admin key)
+      summary: Removes a member permanently (needs the admin key)
       requestBody:
         content:
           application/json:
@@ -368,7 +368,7 @@ paths:
     delete:
       operationId: trash_purge
       x-from: members
-      summary: Deletes its disk for good
+      summary: Deletes its disk permanently
       parameters:
         - { name: node, in: query, schema: { type: string }, description: of this node }
       responses:
