@@ -28,7 +28,7 @@
 enum {
     ANSWER_TIMEOUT_S = 20,
     CONNECT_TIMEOUT_S = 8,
-    PATIENT_ATTEMPTS = 8 /* this count of attempts sets a long retry delay */
+    PATIENT_ATTEMPTS = 6 /* so many attempts more than seeds set the longest retry delay */
 };
 
 struct node_join_client {
@@ -49,6 +49,7 @@ struct node_join_client {
     struct ppn_instant heard;
     uint32_t attempts;
     bool ready, shown, settled;
+    bool got_log; /* the server sent its whole log in this attempt */
     struct ppn_random random;
     struct wire_channel channel;
     uint8_t cookie[WIRE_CHANNEL_COOKIE_SIZE];
@@ -83,7 +84,7 @@ static void retry(struct node_join_client *client)
     if (client->stream != NULL)
         os_stream_close(client->stream);
     client->stream = NULL;
-    client->ready = false;
+    client->ready = client->got_log = false;
     wire_channel_wipe(&client->channel);
     os_timer_stop(&client->keepalive);
     client->seed = (client->seed + 1) % client->seed_count;
@@ -239,7 +240,8 @@ static void on_settled(void *context, const struct ppn_failure *failure)
     if (failure == NULL &&
         admission_membership(pool->log, &pool->identity.id) == ADMISSION_MEMBER) {
         struct node_member server;
-        if (node_member_by_id(pool, &client->server, &server) &&
+        if (client->got_log && node_member_by_id(pool, &client->server, &server) &&
+            node_log_may_vouch(pool, &client->server) &&
             !ppn_node_id_equal(&client->server, &pool->identity.id))
             node_log_set_latest(client->log);
         show(client, "joined", "member");
@@ -289,7 +291,7 @@ static void take_status(struct node_join_client *client, const struct wire_join_
     }
     pool->phase = NODE_DENIED;
     if (status->error != PPN_ERROR_BUSY) /* the answer will not change soon */
-        client->attempts = PATIENT_ATTEMPTS;
+        client->attempts = client->seed_count + PATIENT_ATTEMPTS;
     (void)snprintf(text, sizeof(text), "refused: %.*s", (int)status->reason.size,
                    (const char *)status->reason.data);
     show(client, "join-refused", text);
@@ -314,6 +316,7 @@ static void take_message(struct node_join_client *client, struct ppn_slice bytes
             fail(client, failure.text);
             return;
         }
+        client->got_log = !more;
         break;
     case WIRE_JOIN_PEER_HINTS:
         take_hints(client, message.hints);

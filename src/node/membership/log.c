@@ -91,11 +91,15 @@ static void on_committed(void *context, enum ppn_error error)
     free_commit(commit);
 }
 
-static void keep_id(struct ppn_node_id **list, uint32_t *count, const struct ppn_node_id *id)
+/* Without memory the daemon stops, because a removed member would keep its access. */
+static void keep_id(struct node_log *log, struct ppn_node_id **list, uint32_t *count,
+                    const struct ppn_node_id *id)
 {
     struct ppn_node_id *grown = realloc(*list, (*count + 1) * sizeof(*grown));
-    if (grown == NULL)
+    if (grown == NULL) {
+        node_fatal(log->pool, "log", "out of memory");
         return;
+    }
     grown[(*count)++] = *id;
     *list = grown;
 }
@@ -121,11 +125,11 @@ static void note(struct node_log *log, const struct admission_update_item *item,
             ppn_log(PPN_LOG_WARN, "lease-over",
                     "node=%s text=\"its lease ended by the clock here: ppn seal --renew TIME\"",
                     item->member.name);
-        keep_id(&commit->removed, &commit->removed_count, &item->member.id);
+        keep_id(log, &commit->removed, &commit->removed_count, &item->member.id);
         return;
     case ADMISSION_MEMBER_ADDED:
     case ADMISSION_MEMBER_CHANGED:
-        keep_id(&commit->added, &commit->added_count, &item->member.id);
+        keep_id(log, &commit->added, &commit->added_count, &item->member.id);
         return;
     case ADMISSION_HEADS_CHANGED:
         return;
@@ -335,6 +339,20 @@ enum ppn_error node_log_check_latest(const struct node_log *log, struct ppn_fail
                           "network is on (one with the right operate, if there is any), "
                           "and try again",
                           log->pool->name);
+}
+
+bool node_log_may_vouch(const struct node_pool *pool, const struct ppn_node_id *peer)
+{
+    struct node_member member;
+    uint32_t cursor = 0;
+    if (node_member_operates(pool, peer))
+        return true;
+    while (node_member_next(pool, &cursor, &member)) {
+        if ((member.rights & PPN_RIGHT_OPERATE) != 0 &&
+            !ppn_node_id_equal(&member.id, &pool->identity.id))
+            return false;
+    }
+    return true;
 }
 
 void node_log_set_latest(struct node_log *log)

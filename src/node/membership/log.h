@@ -51,6 +51,10 @@ bool node_log_latest(const struct node_log *log);
 /* The same check before the node key signs. BUSY, with a text for a joiner or a user. */
 enum ppn_error node_log_check_latest(const struct node_log *log,
                                      struct ppn_failure *failure) PPN_CHECK;
+/* Whether this peer may confirm that the local log is the latest. It needs the right `operate`,
+ * unless no other member has it. After a false confirmation, the keys of this node could use a
+ * sequence number twice. */
+bool node_log_may_vouch(const struct node_pool *pool, const struct ppn_node_id *peer);
 /* Marks the log as the latest: it was compared, or the user says that no other member is left. */
 void node_log_set_latest(struct node_log *log);
 

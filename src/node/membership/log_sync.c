@@ -84,23 +84,6 @@ void node_log_sync_push(struct node_log_sync *sync, uint32_t first, uint32_t end
     }
 }
 
-/* Whether this peer may confirm that the local log is the latest. It needs the right `operate`,
- * unless no other member has it. After a false confirmation, the keys of this node could use a
- * sequence number twice. */
-static bool may_vouch(const struct node_log_sync *sync, const struct ppn_node_id *peer)
-{
-    struct node_member member;
-    uint32_t cursor = 0;
-    if (node_member_operates(sync->pool, peer))
-        return true;
-    while (node_member_next(sync->pool, &cursor, &member)) {
-        if ((member.rights & PPN_RIGHT_OPERATE) != 0 &&
-            !ppn_node_id_equal(&member.id, &sync->pool->identity.id))
-            return false;
-    }
-    return true;
-}
-
 static const struct ppn_hash from_start;
 
 static void send_want(struct node_log_sync *sync, const struct ppn_node_id *to,
@@ -110,7 +93,7 @@ static void send_want(struct node_log_sync *sync, const struct ppn_node_id *to,
     struct wire_peer_frame frame = {.kind = WIRE_PEER_LOG_WANT, .want.after = after};
     admission_sync_have(sync->pool->log, &have);
     frame.want.has.bytes = ppn_slice(have.ids, (size_t)have.id_count * PPN_HASH_SIZE);
-    if (!node_log_latest(sync->log) && may_vouch(sync, to)) {
+    if (!node_log_latest(sync->log) && node_log_may_vouch(sync->pool, to)) {
         sync->asked = *to;
         sync->awaits = true;
     }
@@ -134,7 +117,7 @@ void node_log_sync_meet(struct node_log_sync *sync, const struct ppn_node_id *pe
         return;
     send_heads(sync, peer);
     /* A peer with the same heads does not answer LOG_HEADS, but it answers LOG_WANT. */
-    if (!node_log_latest(sync->log) && may_vouch(sync, peer))
+    if (!node_log_latest(sync->log) && node_log_may_vouch(sync->pool, peer))
         send_want(sync, peer, from_start);
     node_time_ask(sync->time, peer);
 }
@@ -259,7 +242,7 @@ static void take_entries(struct node_log_sync *sync, const struct ppn_node_id *p
     if (lacks && !is_empty(frame->batch))
         send_want(sync, peer,
                   frame->kind == WIRE_PEER_LOG_ENTRIES ? last_id(frame->batch) : from_start);
-    else if (!lacks && answers && may_vouch(sync, peer))
+    else if (!lacks && answers && node_log_may_vouch(sync->pool, peer))
         node_log_set_latest(sync->log);
 }
 
@@ -288,7 +271,7 @@ static void meet_somebody(struct node_log_sync *sync)
             continue;
         if (ppn_random_below(&sync->random, ++alive) == 0)
             chosen = member;
-        if (!node_log_latest(sync->log) && may_vouch(sync, &member.id) &&
+        if (!node_log_latest(sync->log) && node_log_may_vouch(sync->pool, &member.id) &&
             ppn_random_below(&sync->random, ++vouchers) == 0)
             voucher = member;
     }

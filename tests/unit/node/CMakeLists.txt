@@ -48,3 +48,8 @@ ppn_test(unit_log_sync SOURCES log_sync_test.c ../admission/fixture.c LINK ppn_n
 foreach(replaced node_peers_send node_link_peer node_log_batch node_log_latest node_log_set_latest node_time_ask)
     target_link_options(unit_log_sync PRIVATE LINKER:--wrap=${replaced})
 endforeach()
+ppn_test(unit_join_client SOURCES join_client_test.c ../admission/fixture.c LINK ppn_node)
+foreach(replaced realloc os_timer_after os_resolve os_stream_connect os_stream_write os_stream_close wire_channel_send
+        wire_channel_receive store_scan store_commit node_time_now node_settings_save)
+    target_link_options(unit_join_client PRIVATE LINKER:--wrap=${replaced})
+endforeach()
