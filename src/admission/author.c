@@ -62,7 +62,8 @@ static void cover(const struct admission *log, uint32_t index, struct parents *p
 /* Chooses the parents from the heads, as many as fit. First comes a head that leads to the author's
  * last entry, which must be an ancestor. Next come heads that lead to the admissions of members.
  * Otherwise a member could hide its redemptions behind many other heads, and its revocation would
- * make them void. */
+ * make them void. Then come heads that lead to entries of admins, newest first: the new entry may
+ * need one of them, such as an invite or the grant of its author's power. */
 static void fill_parents(const struct admission *log, uint32_t own, struct admission_entry *entry)
 {
     struct parents parents = {0};
@@ -71,6 +72,10 @@ static void fill_parents(const struct admission *log, uint32_t own, struct admis
     for (uint32_t i = 0; log->head_count > ADMISSION_PARENTS_MAX && i < log->identity_count; i++) {
         if (log->identities[i].force != 0)
             cover(log, log->identities[i].force - 1, &parents);
+    }
+    for (uint32_t i = log->count; log->head_count > ADMISSION_PARENTS_MAX && i-- > 0;) {
+        if (!admission_by_node(log->items[i].kind))
+            cover(log, i, &parents);
     }
     for (uint32_t i = 0; i < log->head_count; i++)
         cover(log, head_at(log, i), &parents);

@@ -30,22 +30,19 @@ static void add_special(struct admission *log, uint32_t index)
     log->special_end = index + 1 > log->special_end ? index + 1 : log->special_end;
 }
 
-static void note_contradictions(struct admission *log, uint32_t index)
+static void note_contradiction(struct admission *log, uint32_t index)
 {
-    const struct admission_item *item = &log->items[index];
+    struct admission_item *item = &log->items[index];
     uint64_t key[2] = {item->author, item->seq};
     uint64_t hash = admission_hash_bytes(log, key, sizeof key);
     uint32_t other;
     for (uint32_t cursor = 0; admission_table_next(&log->by_seq, hash, &cursor, &other);) {
         if (log->items[other].author != item->author || log->items[other].seq != item->seq)
             continue;
-        void *grown = log->contradictions;
-        admission_grow(&grown, &log->contradiction_capacity, log->contradiction_count + 1,
-                       sizeof *log->contradictions);
-        log->contradictions = grown;
-        log->contradictions[log->contradiction_count++] =
-            (struct admission_contradiction){item->author, other, index};
+        if (other >= item->same_seq)
+            item->same_seq = other + 1;
     }
+    push(&log->contradictions, &log->contradiction_count, &log->contradiction_capacity, index);
 }
 
 static void watch(struct admission *log, uint32_t identity)
@@ -233,7 +230,7 @@ static void link_item(struct admission *log, uint32_t index)
     uint32_t other;
     bool forks = admission_by_seq(log, item->author, item->seq, &other);
     if (forks) {
-        note_contradictions(log, index);
+        note_contradiction(log, index);
         author->forks++;
         if (author->fork_seq == 0 || item->seq < author->fork_seq)
             author->fork_seq = item->seq;

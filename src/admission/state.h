@@ -63,6 +63,7 @@ struct admission_item {
     /* the identity that it is about (for REKEY and REDEEM: the node); UINT32_MAX: none */
     uint32_t subject;
     uint32_t height;
+    uint32_t same_seq; /* the previous entry with the same author and seq, + 1; 0: none */
     uint64_t seq;
     uint64_t seal; /* the highest seal number among its ancestors */
     /* number of the first valid seal that has it as an ancestor; UINT64_MAX: none */
@@ -181,12 +182,6 @@ struct admission_memo {
     struct admission_authority authority;
 };
 
-/* Two different entries of one author with one number. */
-struct admission_contradiction {
-    uint32_t author;
-    uint32_t one, two;
-};
-
 struct admission_waiting {
     struct ppn_hash id, missing;
     uint8_t *bytes;
@@ -223,7 +218,7 @@ struct admission {
     /* control entries, and all entries by watched keys: an authority depends on no others */
     uint32_t *special;
     uint32_t special_count, special_capacity;
-    struct admission_contradiction *contradictions;
+    uint32_t *contradictions; /* the entries that have a same_seq */
     uint32_t contradiction_count, contradiction_capacity;
     uint32_t covered;     /* each entry below this number is covered by a seal */
     uint32_t special_end; /* the highest special entry, + 1 */

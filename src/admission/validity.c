@@ -124,12 +124,15 @@ uint64_t admission_fork_in(const struct admission *log, const struct admission_a
     if (ancestors == NULL)
         return log->identities[identity].fork_seq;
     for (uint32_t i = 0; i < log->contradiction_count; i++) {
-        const struct admission_contradiction *c = &log->contradictions[i];
-        uint64_t seq = log->items[c->one].seq;
-        if (c->author == identity && seq < lowest &&
-            admission_ancestors_include(ancestors, c->one) &&
-            admission_ancestors_include(ancestors, c->two))
-            lowest = seq;
+        const struct admission_item *item = &log->items[log->contradictions[i]];
+        if (item->author != identity || item->seq >= lowest ||
+            !admission_ancestors_include(ancestors, log->contradictions[i]))
+            continue;
+        uint32_t other = item->same_seq;
+        while (other != 0 && !admission_ancestors_include(ancestors, other - 1))
+            other = log->items[other - 1].same_seq;
+        if (other != 0)
+            lowest = item->seq;
     }
     return lowest;
 }

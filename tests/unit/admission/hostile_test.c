@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+#include "admission/state.h"
 #include "base/rights.h"
 #include "fixture.h"
 
@@ -158,6 +159,39 @@ Test(hostile, keys_from_a_used_invite_do_not_fill_the_log)
         takes(&f, CLOUD, junk(&f, extra));
     cr_assert_eq(from(&f, CLOUD, junk(&f, extra)), ADMISSION_REFUSED);
     cr_assert_eq(f.why.code, PPN_ERROR_FULL);
+    fixture_free(&f);
+    fixture_free(&old);
+}
+
+Test(hostile, each_fork_takes_one_record_and_any_two_contradict)
+{
+    struct fixture f = pool(), old = copy(&f);
+    uint32_t first = f.log->count;
+    flood(&f, &old, CLOUD, ADMISSION_FORKS_FROM_AUTHOR);
+    cr_assert_eq(f.log->contradiction_count, ADMISSION_FORKS_FROM_AUTHOR);
+    for (uint32_t one = first; one < f.log->count; one++) {
+        for (uint32_t two = one; two < f.log->count; two++) {
+            struct admission_ancestors both;
+            admission_ancestors_of(f.log, (uint32_t[]){one, two}, 2, &both);
+            cr_assert_eq(admission_fork_in(f.log, &both, f.log->items[one].author),
+                         one == two ? UINT64_MAX : f.log->items[one].seq);
+            admission_ancestors_free(&both);
+        }
+    }
+    fixture_free(&f);
+    fixture_free(&old);
+}
+
+Test(hostile, many_heads_do_not_hide_the_power_of_a_new_admin)
+{
+    struct fixture f = pool(), old = copy(&f);
+    struct admission_keypair admin = pair(2);
+    struct admission_key cloud = pair(CLOUD).key;
+    add_admin(&f, &f.founder, 2, ADMISSION_POWER_REVOKE);
+    for (uint32_t i = 0; i < 200; i++)
+        takes(&f, DESK, junk(&old, CLOUD));
+    revoke(&f, &admin, &cloud);
+    cr_assert_not(is_member(&f, CLOUD));
     fixture_free(&f);
     fixture_free(&old);
 }
