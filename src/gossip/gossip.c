@@ -311,6 +311,7 @@ enum ppn_error gossip_step(struct gossip *g, struct ppn_instant now,
     g->giving = 0;
     g->given = 0;
     g->out_of_memory = false;
+    gossip_origin_advance(g, now);
     gossip_tokens_refill(g, now);
     lateness(g, now);
     enum ppn_error error = dispatch(g, now, event);

@@ -314,6 +314,7 @@ static inline bool gossip_in_ring(const struct gossip *g, uint16_t index)
     return gossip_is_member(g, index) && g->slots[index].state <= GOSSIP_SUSPECT;
 }
 
+void gossip_origin_advance(struct gossip *g, struct ppn_instant now);
 uint32_t gossip_coarse(const struct gossip *g, struct ppn_instant now);
 struct ppn_instant gossip_fine(const struct gossip *g, uint32_t coarse);
 bool gossip_lost_in_partition(const struct gossip *g, struct ppn_instant at);

@@ -8,7 +8,25 @@
 
 /* One tick is about 17 ms. That is fine enough for people and for anti-entropy, and 32 bits last
  * for two years. */
-enum { COARSE_SHIFT = 24 };
+enum { COARSE_SHIFT = 24, ORIGIN_STEP_TICKS = 1 << 28 };
+
+static uint32_t after_step(uint32_t coarse)
+{
+    return coarse > ORIGIN_STEP_TICKS ? coarse - ORIGIN_STEP_TICKS : coarse != 0;
+}
+
+/* Moves the origin forward before the ticks overflow. Times before the new origin become the
+ * origin; they are more than two years old. */
+void gossip_origin_advance(struct gossip *g, struct ppn_instant now)
+{
+    while (now.ns - g->origin.ns >= (int64_t)UINT32_MAX << COARSE_SHIFT) {
+        g->origin.ns += (int64_t)ORIGIN_STEP_TICKS << COARSE_SHIFT;
+        for (uint32_t i = 0; i < g->slot_capacity; i++) {
+            g->slots[i].heard = after_step(g->slots[i].heard);
+            g->slots[i].since = after_step(g->slots[i].since);
+        }
+    }
+}
 
 uint32_t gossip_coarse(const struct gossip *g, struct ppn_instant now)
 {

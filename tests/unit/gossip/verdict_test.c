@@ -479,3 +479,21 @@ Test(gossip_verdict, a_removed_member_leaves_nothing_behind)
     lone_wait(&lone, ppn_seconds(5));
     lone_close(&lone);
 }
+
+Test(gossip_verdict, times_stay_right_for_years)
+{
+    struct lone_core lone;
+    struct gossip_packet ping = {.kind = GOSSIP_PING, .probe = 3};
+    lone_meet(&lone, 4);
+    for (uint32_t month = 0; month < 72; month++) {
+        uint32_t sender = 1 + month % 2, other = 3 - sender;
+        struct ppn_instant heard = lone_member(&lone, other).heard;
+        lone.now = ppn_after(lone.now, ppn_seconds(30 * 24 * 3600));
+        lone_clear(&lone);
+        lone_packet(&lone, sender, &ping);
+        cr_assert_lt(ppn_between(lone_member(&lone, sender).heard, lone.now).ns, ppn_ms(20).ns);
+        cr_assert_eq(lone_member(&lone, other).heard.ns, heard.ns);
+        cr_assert(ppn_before(lone_member(&lone, 3).since, lone.now));
+    }
+    lone_close(&lone);
+}
