@@ -120,7 +120,9 @@ enum ppn_error image_import_write(struct image_import *import, struct ppn_slice 
 {
     if (bytes.size > IMAGE_FILE_MAX - import->written)
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the image is larger than 1 TiB");
-    enum ppn_error error = write_all(import->fd, import->path, import->written, bytes, failure);
+    enum ppn_error error = check_space(import->store, bytes.size, failure);
+    if (!error)
+        error = write_all(import->fd, import->path, import->written, bytes, failure);
     if (!error)
         import->written += bytes.size;
     return error;

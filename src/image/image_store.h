@@ -82,7 +82,8 @@ typedef void image_done_fn(void *context, const struct image *image,
 enum ppn_error image_import_begin(struct image_store *store, const char *name, uint64_t file_bytes,
                                   struct image_import **import,
                                   struct ppn_failure *failure) PPN_CHECK;
-/* Writes now (page cache). After an error only image_import_cancel is allowed. */
+/* Writes now (page cache). NO_SPACE when the bytes would use the reserve. After an error only
+ * image_import_cancel is allowed. */
 enum ppn_error image_import_write(struct image_import *import, struct ppn_slice bytes,
                                   struct ppn_failure *failure) PPN_CHECK;
 /* The loop calls `done` once; the handle is invalid after that. If the store has the image already,

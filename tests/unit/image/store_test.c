@@ -364,3 +364,27 @@ Test(store, images_on_their_way_count_as_used_disk)
     cr_assert_not_null(second, "%s", failure.text);
     image_part_close(second, false);
 }
+
+static bool only_reserve_left;
+
+enum ppn_error __real_os_file_space(const char *, struct os_space *, struct ppn_failure *);
+enum ppn_error __wrap_os_file_space(const char *, struct os_space *, struct ppn_failure *);
+
+enum ppn_error __wrap_os_file_space(const char *path, struct os_space *space,
+                                    struct ppn_failure *why)
+{
+    enum ppn_error error = __real_os_file_space(path, space, why);
+    if (only_reserve_left)
+        space->free_bytes = ppn_disk_reserve(space->total_bytes);
+    return error;
+}
+
+Test(store, an_import_of_unknown_size_stops_at_the_reserve)
+{
+    struct image_import *handle;
+    cr_assert_eq(image_import_begin(store, "piped", 0, &handle, &failure), PPN_OK);
+    cr_expect_eq(image_import_write(handle, ppn_slice("x", 1), &failure), PPN_OK);
+    only_reserve_left = true;
+    cr_expect_eq(image_import_write(handle, ppn_slice("x", 1), &failure), PPN_ERROR_NO_SPACE);
+    image_import_cancel(handle);
+}
