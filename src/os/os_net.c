@@ -137,15 +137,16 @@ static bool take_member(void *context, const char *name)
 enum ppn_link os_net_link(const char *interface)
 {
     char path[128], member[OS_INTERFACE_NAME_MAX + 1] = "", type[16];
+    char slaves[4096]; /* the names of all ports of a bond */
     if (!os_net_interface_name_valid(interface))
         return PPN_LINK_UNKNOWN;
     if (has(interface, "brif", path, sizeof path) &&
         os_directory_each(path, take_member, member, NULL) == PPN_OK && member[0])
         interface = member;
     else if (has(interface, "bonding/slaves", path, sizeof path) &&
-             os_file_read_text(path, member, sizeof member) == PPN_OK && member[0]) {
-        member[strcspn(member, " ")] = 0;
-        interface = member;
+             os_file_read_text(path, slaves, sizeof slaves) == PPN_OK && slaves[0]) {
+        slaves[strcspn(slaves, " ")] = 0;
+        interface = slaves;
     }
     if (has(interface, "wireless", path, sizeof path) ||
         has(interface, "phy80211", path, sizeof path))
