@@ -15,8 +15,8 @@ enum {
     TAIL_SIZE = 3 * WIRE_SIZE_U16 + 1 + PPN_CLOUD_MAX, /* the fields after the image tags */
     /* A label's own array header and its two string headers at their longest. */
     LABEL_OVERHEAD = 5,
-    /* Everything but labels and image tags, at its largest. */
-    PROFILE_FIXED_MAX = 1 + 1 + (1 + PPN_ARCH_MAX) + (1 + PPN_VERSION_MAX) + WIRE_SIZE_U32 +
+    /* Everything but labels and image tags, at its largest. The array header takes 3 bytes. */
+    PROFILE_FIXED_MAX = 3 + 1 + (1 + PPN_ARCH_MAX) + (1 + PPN_VERSION_MAX) + WIRE_SIZE_U32 +
                         2 * WIRE_SIZE_UINT + 3 + WIRE_SIZE_BOOL + 1 +
                         PPN_ENDPOINTS_MAX * CANDIDATE_SIZE + 3 + 3 + TAIL_SIZE,
     LOAD_SIZE_MAX = 1 + 1 + 3 * WIRE_SIZE_UINT + 3 * WIRE_SIZE_U32 + 1 + WIRE_SIZE_U8 +
