@@ -358,9 +358,6 @@ static enum ppn_error check_expected(const struct wire_channel *channel,
     bool pinned = config->role == WIRE_CHANNEL_SERVER || !ppn_hash_is_zero(&config->network);
     if (pinned && !ppn_hash_equal(network, &config->network))
         return PPN_ERROR_CONFLICT;
-    if (config->role == WIRE_CHANNEL_CLIENT && !ppn_node_id_is_zero(&config->expected_server) &&
-        !ppn_node_id_equal(&channel->peer, &config->expected_server))
-        return PPN_ERROR_CONFLICT;
     return PPN_OK;
 }
 

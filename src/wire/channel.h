@@ -28,7 +28,7 @@
  * Security properties:
  * - A passive observer learns no node id and no network id, because the proofs are encrypted. An
  *   attacker who answers instead of the seed learns the joiner's id. But if the joiner expects
- *   another server id or network (a token names the network), it closes before its own proof.
+ *   another network (a token names the network), it closes before its own proof.
  * - Both ephemeral keys are wiped. So a node key that is stolen later decrypts no recorded session.
  * - Replay fails: the server uses a new e_s each time, so a recorded proof has the wrong h.
  * - Reflection fails: the two roles sign with different labels and encrypt with different keys.
@@ -49,7 +49,7 @@
  *   a record over the buffer                     TOO_BIG      close
  *   major version not shared                     VERSION      close; update the older machine
  *   a proof or record does not verify            SIGNATURE    close; a man in the middle
- *   the server is not the expected one           CONFLICT     close; wrong address or network
+ *   the network is not the expected one          CONFLICT     close; wrong address or network
  *   server too busy                              BUSY         try again later
  *   used after an error or the end               CLOSED       close */
 
@@ -76,7 +76,6 @@ struct wire_channel_config {
     struct ppn_hash network; /* server: its own; client: the pinned one, or zero */
 
     /* client */
-    struct ppn_node_id expected_server;       /* the id that the server must prove; zero: any */
     uint8_t cookie[WIRE_CHANNEL_COOKIE_SIZE]; /* of an earlier COOKIE from this server, or zero */
 
     /* server */

@@ -211,12 +211,7 @@ Test(wire_channel, a_client_with_a_token_leaves_before_it_names_itself)
     begin();
     cr_assert(shake(4096) == PPN_ERROR_CONFLICT && !server.ready && client.writer.size == 0);
     start();
-    memset(client.config.expected_server.bytes, 8, PPN_ID_SIZE);
-    begin();
-    cr_assert(shake(4096) == PPN_ERROR_CONFLICT && !server.ready && client.writer.size == 0);
-    start();
     client.config.network = server.config.network;
-    client.config.expected_server = server.config.self;
     begin();
     cr_assert(shake(4096) == PPN_OK && server.ready);
 }
