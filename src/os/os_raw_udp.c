@@ -26,6 +26,7 @@ struct side {
 
 struct os_raw_udp {
     uint16_t port;
+    uint8_t first_byte;
     os_udp_receive_fn *on_receive;
     void *context;
     bool in_callback;
@@ -70,7 +71,10 @@ static void receive(struct side *side, size_t size, const struct sockaddr_storag
         return;
     memcpy(&header, raw->buffer + start, sizeof header);
     size_t length = ntohs(header.uh_ulen);
-    if (length < HEADER_SIZE || length > size - start)
+    if (length <= HEADER_SIZE || length > size - start)
+        return;
+    /* The socket gets all UDP packets of the machine until its filter is attached. */
+    if (ntohs(header.uh_dport) != raw->port || raw->buffer[start + HEADER_SIZE] != raw->first_byte)
         return;
     from.port = ntohs(header.uh_sport);
     raw->on_receive(raw->context, &from,
@@ -131,6 +135,7 @@ enum ppn_error os_raw_udp_open(struct os_loop *loop, const struct os_raw_udp_con
     if (raw == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "no memory for a raw socket");
     raw->port = config->port;
+    raw->first_byte = config->first_byte;
     raw->on_receive = config->on_receive;
     raw->context = config->context;
     raw->sides[0].fd = raw->sides[1].fd = -1;

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "os/os_address.h"
 #include "os/os_raw_udp.h"
@@ -89,4 +92,36 @@ Test(raw_udp, ipv4_beside_the_owner_of_the_port)
 Test(raw_udp, ipv6_beside_the_owner_of_the_port)
 {
     beside_the_owner("[::1]:0");
+}
+
+static struct os_udp *early_sender; /* not NULL: sends to itself before a filter is attached */
+
+/* Replaces the function of libc in this program. */
+int setsockopt(int fd, int level, int name, const void *value, socklen_t size)
+{
+    if (early_sender != NULL && level == SOL_SOCKET && name == SO_ATTACH_FILTER) {
+        struct ppn_endpoint to = os_udp_local(early_sender);
+        cr_assert(os_udp_send(early_sender, &to, ppn_slice("other", 5)));
+    }
+    return (int)syscall(SYS_setsockopt, fd, level, name, value, size);
+}
+
+Test(raw_udp, a_packet_that_came_before_the_filter_is_dropped)
+{
+    struct rig rig;
+    struct heard by_owner = {0}, by_raw = {0};
+    struct os_raw_udp *raw;
+    struct ppn_failure failure;
+    if (geteuid() != 0)
+        cr_skip_test("raw sockets need CAP_NET_RAW");
+    rig_open(&rig);
+    early_sender = owner(&rig, "127.0.0.1:0", &by_owner);
+    struct os_raw_udp_config config = {os_udp_local(early_sender).port, FIRST, on_receive, &by_raw};
+    cr_assert_eq(os_raw_udp_open(rig.loop, &config, &raw, &failure), PPN_OK, "%s", failure.text);
+    rig_until(&rig, &by_owner.done);
+    rig_poll(&rig);
+    cr_assert_eq(by_raw.count, 0);
+    os_raw_udp_close(raw);
+    os_udp_close(early_sender);
+    rig_close(&rig);
 }
