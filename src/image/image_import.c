@@ -64,8 +64,8 @@ static enum ppn_error check_space(const struct image_store *store, uint64_t need
         return ppn_fail(failure, PPN_ERROR_NO_SPACE,
                         "%" PRIu64 " MiB do not fit: %s has %" PRIu64 " MiB free, of which %" PRIu64
                         " MiB stay in reserve and %" PRIu64 " MiB are for images on their way here",
-                        needed >> 20, store->directory, space.free_bytes >> 20, reserve >> 20,
-                        promised >> 20);
+                        (needed >> 20) + (needed % (1u << 20) != 0), store->directory,
+                        space.free_bytes >> 20, reserve >> 20, promised >> 20);
     return PPN_OK;
 }
 

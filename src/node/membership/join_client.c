@@ -474,13 +474,13 @@ static void add_seed(struct node_join_client *client, const char *host, uint16_t
     seed->port = port != 0 ? port : PPN_PORT_PUBLIC;
 }
 
-static void add_remembered(struct node_join_client *client)
+static void add_endpoints(struct node_join_client *client, const struct ppn_endpoint *endpoints,
+                          uint32_t count)
 {
-    const struct wire_settings *settings = &client->pool->settings;
-    for (uint32_t i = 0; i < settings->seed_count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         char host[OS_ENDPOINT_TEXT];
-        os_address_text(settings->seeds[i].address, host);
-        add_seed(client, host, settings->seeds[i].port);
+        os_address_text(endpoints[i].address, host);
+        add_seed(client, host, endpoints[i].port);
     }
 }
 
@@ -490,12 +490,10 @@ static bool add_path(void *context, struct ppn_slice key, struct ppn_slice value
 {
     struct node_join_client *client = context;
     struct wire_reached reached;
-    char host[OS_ENDPOINT_TEXT];
     (void)key;
     if (error != PPN_OK || wire_reached_decode(value, &reached) != PPN_OK || reached.count == 0)
         return true;
-    os_address_text(reached.endpoints[0].address, host);
-    add_seed(client, host, reached.endpoints[0].port);
+    add_endpoints(client, reached.endpoints, 1);
     return client->seed_count < PPN_SEEDS_MAX;
 }
 
@@ -512,11 +510,7 @@ static enum ppn_error take_token(struct node_join_client *client, struct ppn_fai
     admission_keypair_from_seed(token.seed, &client->invite);
     sodium_memzero(token.seed, sizeof(token.seed));
     client->has_token = true;
-    for (uint32_t i = 0; i < token.endpoint_count; i++) {
-        char host[OS_ENDPOINT_TEXT];
-        os_address_text(token.endpoints[i].address, host);
-        add_seed(client, host, token.endpoints[i].port);
-    }
+    add_endpoints(client, token.endpoints, token.endpoint_count);
     return node_log_pin(client->log, &token.network, failure);
 }
 
@@ -533,7 +527,7 @@ static enum ppn_error choose_seeds(struct node_join_client *client, bool was_mem
     if (pool->options.token[0] != '\0' && !admission_founded(pool->log))
         error = take_token(client, failure);
     if (client->seed_count == 0)
-        add_remembered(client);
+        add_endpoints(client, pool->settings.seeds, pool->settings.seed_count);
     if (error == PPN_OK && client->seed_count == 0 && was_member)
         error = store_scan(pool->store, STORE_VIEW_PATHS, ppn_slice(NULL, 0), add_path, client);
     if (error == PPN_OK && client->seed_count == 0)
