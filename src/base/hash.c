@@ -6,7 +6,7 @@ static uint64_t rotate(uint64_t x, int bits)
     return x << bits | x >> (64 - bits);
 }
 
-static void rounds(uint64_t v[static 4], int count)
+static inline void rounds(uint64_t v[static 4], int count)
 {
     for (int i = 0; i < count; i++) {
         v[0] += v[1];
@@ -22,7 +22,15 @@ static void rounds(uint64_t v[static 4], int count)
     }
 }
 
-static uint64_t load(const uint8_t *bytes, size_t size)
+/* Compilers make one instruction of this. */
+static uint64_t load_word(const uint8_t b[static 8])
+{
+    return (uint64_t)b[0] | (uint64_t)b[1] << 8 | (uint64_t)b[2] << 16 | (uint64_t)b[3] << 24 |
+           (uint64_t)b[4] << 32 | (uint64_t)b[5] << 40 | (uint64_t)b[6] << 48 |
+           (uint64_t)b[7] << 56;
+}
+
+static uint64_t load_rest(const uint8_t *bytes, size_t size)
 {
     uint64_t word = 0;
     for (size_t i = 0; i < size; i++)
@@ -36,14 +44,14 @@ uint64_t ppn_hash64(struct ppn_hash_key key, struct ppn_slice bytes)
                      key.low ^ 0x6c7967656e657261, key.high ^ 0x7465646279746573};
     size_t whole = bytes.size & ~(size_t)7;
     for (size_t i = 0; i < whole; i += 8) {
-        uint64_t word = load(bytes.data + i, 8);
+        uint64_t word = load_word(bytes.data + i);
         v[3] ^= word;
         rounds(v, 2);
         v[0] ^= word;
     }
     uint64_t last = (uint64_t)bytes.size << 56;
     if (bytes.size > whole)
-        last |= load(bytes.data + whole, bytes.size - whole);
+        last |= load_rest(bytes.data + whole, bytes.size - whole);
     v[3] ^= last;
     rounds(v, 2);
     v[0] ^= last;

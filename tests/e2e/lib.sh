@@ -5,6 +5,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 [ "$(id -u)" = 0 ] || { echo "skipped: needs root for network namespaces"; exit 77; }
 LAB=${LAB_PREFIX:-t}-$$
 export PPN_LAB_NAME=$LAB
+PATH=/usr/sbin:/usr/bin:$PATH # the programs of tools/packages, before wrappers that a user has installed
 
 say() { printf -- '-- %s (%ds)\n' "$*" "$SECONDS"; }
 fail() {
@@ -21,7 +22,13 @@ lab() { "$root/tools/lab" "$@"; }
 on() { # NODE COMMAND...
     local node=$1
     shift
-    "$root/tools/lab" exec "$node" -- "$@"
+    # Tests run these thousands of times. They need none of the node's mounts, and those cost more than ppn itself.
+    if [[ $1\ ${2-} =~ ^ppn\ (status|nodes|ps|show|logs?|joins|why|admins)$ ]]; then
+        PPN_SOCKET=/run/ppn-lab/$PPN_LAB_NAME/nodes/$node/ppn.sock \
+            nsenter --net="/run/netns/ppn-$PPN_LAB_NAME-$node" "/run/ppn-lab/$PPN_LAB_NAME/bin/ppn" "${@:2}"
+    else
+        "$root/tools/lab" exec "$node" -- "$@"
+    fi
 }
 leave() {
     local status=$?
@@ -138,9 +145,9 @@ node_is() { # FROM NODE STATE
 }
 # QEMU processes in a node's namespace: the truth beneath what daemons say.
 qemus() { # NODE
-    local pid count=0
+    local pid name count=0
     for pid in $(ip netns pids "ppn-$LAB-$1" 2>/dev/null); do
-        [ "$(cat "/proc/$pid/comm" 2>/dev/null)" = qemu-system-x86 ] && count=$((count + 1))
+        read -r name 2>/dev/null <"/proc/$pid/comm" && [ "$name" = qemu-system-x86 ] && count=$((count + 1))
     done
     echo "$count"
 }

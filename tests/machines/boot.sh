@@ -4,6 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 command -v systemd-nspawn >/dev/null || skip "needs systemd-nspawn; run: sudo apt-get install systemd-container"
 command -v jq >/dev/null || skip "needs jq; run: sudo tools/install-packages test"
+! command -v gojq >/dev/null || jq() { gojq "$@"; } # it starts ten times faster
 lab=boot-$$
 work=$kept/$lab
 cgroups=/sys/fs/cgroup
@@ -48,18 +49,27 @@ within() { # SECONDS COMMAND...
 # The root file system that all machines share. They reach no package server, so it has what tools/install
 # asks for: it finds nothing missing.
 make_base() { # sets $base
-    local packages
-    packages=$(awk '$1 == "build" || $1 == "run" {print $2}' "$root/tools/packages")
-    # shellcheck disable=SC2086 # a list of names
-    machine_archive boot bookworm systemd-sysv dbus sudo git ca-certificates iputils-ping network-manager \
-        systemd-resolved docker.io ufw firewalld $packages
-    base=${archive%.tar.zst}
-    if [ ! -d "$base" ]; then
-        say "unpacking it"
-        find "$kept" -maxdepth 1 -name 'boot-bookworm-*' -type d -exec rm -rf --one-file-system {} +
-        machine_unpack "$base.new"
-        mv "$base.new" "$base"
-    fi
+    local wanted packages log=$kept/boot.log
+    wanted="systemd-sysv dbus iputils-ping network-manager systemd-resolved docker.io ufw firewalld
+        $(awk '$1 == "build" || $1 == "run" {print $2}' "$root/tools/packages")"
+    machine_archive bookworm
+    base=$kept/boot-bookworm-$(sha256sum <<<"$archive $wanted" | cut -c 1-12)
+    [ ! -d "$base" ] || return 0
+    say "installing its packages"
+    rm -rf --one-file-system "$kept"/boot-bookworm-*
+    machine_unpack "$base.new"
+    packages=$base.new/var/cache/apt/archives # not the shared folder: a fresh machine may hold its lock
+    # shellcheck disable=SC2016,SC2086 # for the inner shell; a list of names
+    machine_enter "$base.new" env DEBIAN_FRONTEND=noninteractive sh -ec '
+        printf "#!/bin/sh\nexit 101\n" >/usr/sbin/policy-rc.d # no service starts in the network of this machine
+        chmod 755 /usr/sbin/policy-rc.d
+        rm -f /etc/apt/apt.conf.d/70debconf # it opens each package once more
+        apt-get -q update
+        apt-get -qy --no-install-recommends install "$@"
+        apt-get clean
+        rm -f /usr/sbin/policy-rc.d /var/lib/dbus/machine-id' - $wanted >"$log" 2>&1 ||
+        { tail -n 5 "$log"; skip "the packages cannot be installed here; the lines above say why"; }
+    mv "$base.new" "$base"
 }
 
 # A clone of this checkout, with changes that are not committed yet (new files: those that git knows). All

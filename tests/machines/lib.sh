@@ -37,30 +37,29 @@ apt_settings() {
     apt-config dump | grep -E '^Acquire::(http|https|Retries|ForceIPv[46]|Check-Valid-Until|Check-Date)\b.* ".+";$'
 }
 
-# machine_archive NAME SUITE PACKAGE...: sets $archive, a tar file with the root of a Debian machine: what
-# every installation has and these packages. Made when it is missing or would be made of something else.
+# machine_archive SUITE: sets $archive, a tar file with the root of a Debian machine: what
+# every installation has, git and sudo. Made when it is missing or would be made of something else.
 # Sets $packages too: where the machines of that suite keep what apt downloaded.
 machine_archive() {
-    local name=$1 suite=$2 sources setting settings options=() key lock
-    shift 2
+    local suite=$1 more=git,ca-certificates,sudo sources setting settings options=() key lock
     sources=$(debian_sources "$suite")
     mapfile -t settings < <(apt_settings)
     for setting in ${settings[@]+"${settings[@]}"}; do options+=(--aptopt="${setting%;}"); done
-    key=$(printf '%s\n' "$@" "$sources" ${options[@]+"${options[@]}"} | sha256sum | cut -c 1-12)
-    archive=$kept/$name-$suite-$key.tar.zst
+    key=$(printf '%s\n' "$more" "$sources" ${options[@]+"${options[@]}"} | sha256sum | cut -c 1-12)
+    archive=$kept/fresh-$suite-$key.tar.zst
     packages=$kept/packages-$suite
     mkdir -p "$packages"
-    exec {lock}>"$kept/.lock-$name-$suite"
+    exec {lock}>"$kept/.lock-fresh-$suite"
     flock "$lock"
     if [ ! -e "$archive" ]; then
         say "making a Debian $suite"
-        rm -f "$kept/$name-$suite-"*.tar.zst*
-        options+=(--mode=root --format=tar --dpkgopt=force-unsafe-io --include="$(IFS=,; echo "$*")" "$suite" -)
+        rm -f "$kept/fresh-$suite-"*.tar.zst*
+        options+=(--mode=root --format=tar --dpkgopt=force-unsafe-io --include="$more" "$suite" -)
         [ -z "$sources" ] || options+=(-)
         # The mounts that it makes end with it, whatever happens.
-        unshare --mount mmdebstrap "${options[@]}" <<<"$sources" {lock}>&- 2>"$kept/$name-$suite.log" |
-            zstd -q >"$archive.part" ||
-            { tail -n 5 "$kept/$name-$suite.log"; skip "no Debian $suite can be made here; the lines above say why"; }
+        unshare --mount mmdebstrap "${options[@]}" <<<"$sources" {lock}>&- 2>"$kept/fresh-$suite.log" |
+            zstd -q -1 >"$archive.part" ||
+            { tail -n 5 "$kept/fresh-$suite.log"; skip "no Debian $suite can be made here; the lines above say why"; }
         mv "$archive.part" "$archive"
     fi
     exec {lock}>&-
@@ -72,6 +71,7 @@ machine_unpack() {
     tar --zstd --numeric-owner --xattrs --xattrs-include='*' -xpf "$archive" -C "$1" || fail "cannot unpack $archive"
     rm -f "$1/etc/resolv.conf"
     cp -L /etc/resolv.conf "$1/etc/resolv.conf"
+    echo 'Acquire::Languages "none";' >"$1/etc/apt/apt.conf.d/99test" # nobody reads descriptions of packages here
     echo force-unsafe-io >"$1/etc/dpkg/dpkg.cfg.d/test" # no sync for each file: the machine is thrown away
 }
 

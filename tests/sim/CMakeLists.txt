@@ -46,6 +46,7 @@ else()
     ppn_sim_test(pinned --pinned ${CMAKE_CURRENT_SOURCE_DIR}/pinned-seeds)
     ppn_sim_test(rapid_oneway --nodes 200 --seed 1 --scenario rapid-oneway)
     ppn_sim_test(rapid_loss --nodes 200 --seed 1 --scenario rapid-loss)
+    set_tests_properties(sim_pinned sim_control_fresh PROPERTIES COST 100) # the longest start first
 endif()
 
 add_subdirectory(admission)

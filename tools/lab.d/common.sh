@@ -24,7 +24,12 @@ list_labs() { ls "$labs" 2>/dev/null || true; }
 
 # PID's state letter and when it was started, in clock ticks since boot; nothing when there is no
 # such process. One read for both: between two reads a zombie may go, and then look alive.
-state_and_start() { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d' ' -f1,20; }
+state_and_start() {
+    local line fields
+    read -r line 2>/dev/null <"/proc/$1/stat" || return 0
+    read -ra fields <<<"${line##*) }"
+    echo "${fields[0]} ${fields[19]}"
+}
 
 # remember PID FILE: so that alive and the signals below never hit another process with that pid.
 remember() {

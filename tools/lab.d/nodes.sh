@@ -7,11 +7,11 @@
 inside() {
     local node=$1
     shift
+    export PPN_LAB=1 PPN_LAB_NAME=$name PPN_LAB_NODE=$node PPN_LAB_DIR=$lab \
+        PPN_SOCKET=$lab/nodes/$node/ppn.sock PATH=$lab/bin:$PATH
     exec nsenter --net="/run/netns/$(namespace "$node")" unshare --mount sh -c \
         'mount --bind "$1/wireguard" /run/wireguard && mount --bind "$1/resolv.conf" /etc/resolv.conf &&
-         { [ ! -d "$1/net" ] || mount --bind "$1/net" /sys/class/net; } && shift && exec "$@"' lab "$lab/nodes/$node" \
-        env PPN_LAB=1 PPN_LAB_NAME="$name" PPN_LAB_NODE="$node" PPN_LAB_DIR="$lab" \
-        PPN_SOCKET="$lab/nodes/$node/ppn.sock" PATH="$lab/bin:$PATH" "$@"
+         { [ ! -d "$1/net" ] || mount --bind "$1/net" /sys/class/net; } && shift && exec "$@"' lab "$lab/nodes/$node" "$@"
 }
 
 node_exec() {

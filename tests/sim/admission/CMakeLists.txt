@@ -21,6 +21,7 @@ if(PPN_SANITIZE OR PPN_COVERAGE)
 else()
     ppn_check(sim_admission COMMAND ppn-admission-property --dags 7000)
     ppn_check(sim_admission_mutants COMMAND ppn-admission-property --dags 1 --mutants)
+    set_tests_properties(sim_admission sim_admission_mutants PROPERTIES COST 100) # the longest start first
 endif()
 
 add_executable(ppn-admission-bench bench.c)

@@ -95,7 +95,8 @@ Test(supervisor, owner_and_child_talk_and_stopping_is_silent)
 {
     struct rig rig;
     struct owner owner = {.wanted = 1};
-    begin(&rig, &owner, ARGV("sh", "-c", "cat <&5 >&5"), CONTROL_FD);
+    /* The socket does not block, so cat fails whenever nothing is there to read. */
+    begin(&rig, &owner, ARGV("sh", "-c", "until cat <&5 >&5; do sleep 0.01; done"), CONTROL_FD);
     cr_assert_eq(os_stream_write(owner.supervisor.stream, ppn_slice("hello", 5)), PPN_OK);
     rig_until(&rig, &owner.enough);
     cr_assert(owner.heard_size == 5 && memcmp(owner.heard, "hello", 5) == 0);
