@@ -30,7 +30,7 @@
     "  --request-id ID  repeat an earlier request without making a second VM\n"
 
 #define FORCE_OPTION                                                                               \
-    "  --force          sign with this machine's log; only if all others are lost permanently\n"
+    "  --force          sign with the local log; only if your own other machines are lost\n"
 #define KEY_OPTION                                                                                 \
     "  --key FILE       sign with this admin key; repeat it if several keys must sign;\n"          \
     "                   at:KEY names a key on another machine (ppn sign)\n" FORCE_OPTION
@@ -60,8 +60,8 @@ const struct cli_command cli_commands[] = {
     {"rm", "VM... [--lost] [--yes]",
      "Puts VMs and their disks into the trash; a running VM is switched off first",
      "  --yes            do not ask\n"
-     "  --lost           its machine is gone: free the name, and keep the VM off if it "
-     "returns\n" FORCE_OPTION,
+     "  --lost           its machine is gone: free the name, and keep the VM off if "
+     "the machine returns\n" FORCE_OPTION,
      cmd_rm},
     {"trash", "[restore VM... | empty [VM...]]",
      "Shows removed VMs, brings them back, or deletes their disks permanently",

@@ -329,7 +329,7 @@ static int take_away(struct cli *cli, const struct asked *asked)
         code = cli_admin_sign(cli, &admin, &entry);
     }
     if (code == CLI_OK && !cli->json)
-        (void)printf("%s is removed permanently", found.device.name);
+        (void)printf("%s is removed permanently\n", found.device.name);
     cli_admin_close(&admin);
     return code;
 }

@@ -389,7 +389,7 @@ enum ppn_error fleet_on_give_up(struct fleet *fleet, const struct fleet_event *e
     if (request->state == FLEET_REQUEST_PREPARING)
         abandon(fleet, request);
     fleet_request_settle(fleet, request, FLEET_REQUEST_FAILED, PPN_ERROR_CANCELLED,
-                         "cancelled before a node was chosen");
+                         "cancelled before the VM was started");
     return PPN_OK;
 }
 

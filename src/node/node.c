@@ -293,7 +293,6 @@ static void look_around(void *context)
     struct node *node = context;
     struct node_join_client *client = node->flows.join_client;
     struct node_member member;
-    struct ppn_failure unused = {0};
     uint32_t cursor = 0, others = 0, alive = 0;
     while (node_member_next(&node->pool, &cursor, &member)) {
         bool self = ppn_node_id_equal(&member.id, &node->pool.identity.id);
@@ -302,8 +301,8 @@ static void look_around(void *context)
     }
     if (alive > 0)
         node_join_client_stop(client);
-    else if (others > 0 && !node_join_client_busy(client) && node->pool.phase == NODE_MEMBER)
-        (void)!node_join_client_start(client, true, &unused);
+    else if (others > 0 && node->pool.phase == NODE_MEMBER)
+        node_join_client_ask(client);
     os_timer_after(&node->look_timer, ppn_seconds(REJOIN_AFTER_S));
 }
 

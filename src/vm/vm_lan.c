@@ -92,7 +92,7 @@ static void mend_one(struct vm_lan *lan, uint32_t slot, const struct found *foun
     if (!cable[0]) {
         (void)snprintf(
             lan->problem, sizeof(lan->problem),
-            "VMs are not on the LAN: this machine is not connected by cable; plug its cable in");
+            "VMs are not on the LAN: this machine uses no cable; plug it in, and switch Wi-Fi off");
         return;
     }
     enum ppn_error error = join(tap, own, cable, mac);

@@ -58,7 +58,8 @@ struct vm_nic {
     char forward_problem[PPN_FAILURE_TEXT_MAX]; /* another firewall blocks VMs */
 };
 
-/* Packets for VMs come in by the default route's interface and by the mesh, so these must forward. */
+/* Packets for VMs come in by the default route's interface and by the mesh, so these must
+ * forward. */
 static void forward_uplinks(struct vm_nic *nic)
 {
     char lan[OS_INTERFACE_NAME_MAX + 1]; /* with a VPN, some traffic may still use the LAN */

@@ -113,7 +113,7 @@ enum ppn_error vm_nic_publish(struct vm_nic *nic, const struct vm_published *pub
 enum ppn_error vm_nic_attach(struct vm_nic *nic, uint32_t slot, int *tap_fd,
                              struct ppn_failure *failure) PPN_CHECK;
 
-/* The same for the second card, which is on the LAN (vm_lan.h). With an error there may be a tap, which
- * is joined to the LAN as soon as that is possible; else it is -1. */
+/* The same for the second card, which is on the LAN (vm_lan.h). With an error there may be a tap,
+ * which is joined to the LAN as soon as that is possible; else it is -1. */
 enum ppn_error vm_nic_attach_lan(struct vm_nic *nic, uint32_t slot, int *tap_fd,
                                  struct ppn_failure *failure) PPN_CHECK;

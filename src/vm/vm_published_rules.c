@@ -138,8 +138,8 @@ static void add_chains(struct ppn_writer *text, const struct vm_rules *rules)
         name);
     add(text, "    ip daddr . ip saddr @near dnat ip to ip daddr . meta l4proto . th dport map "
               "@held4\n    ip daddr @held accept\n");
-    /* Only root listens below 1024, for example SSH. Such a program keeps its port, whoever publishes
-     * it. */
+    /* Only root listens below 1024, for example SSH. Such a program keeps its port, whoever
+     * publishes it. */
     add(text, "    meta l4proto { tcp, udp } th dport < 1024 socket wildcard { 0, 1 } accept\n%s",
         at_own_addresses);
     /* For clients on this machine. The kernel does not route packets from 127.0.0.1 to other

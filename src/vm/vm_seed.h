@@ -6,9 +6,10 @@
  * (JSON is YAML), so that no name or key can change the document's shape.
  *
  * The person's user-data stays untouched. PPN's own parts are where it cannot overrule them by
- * accident: host name and keys in meta-data; user, host key and readiness in vendor-data. Readiness is a
- * script, not runcmd: a runcmd in user-data would replace it. It waits until cloud-init has written
- * its result, flushes the disk, and says "ready INSTANCE ok|errors" on the port VM_READY_PORT. */
+ * accident: host name and keys in meta-data; user, host key and readiness in vendor-data. Readiness
+ * is a script, not runcmd: a runcmd in user-data would replace it. It waits until cloud-init has
+ * written its result, flushes the disk, and says "ready INSTANCE ok|errors" on the port
+ * VM_READY_PORT. */
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -59,8 +59,8 @@ static void refuse_old(struct api_request *request)
 {
     api_reply_error(request, PPN_ERROR_REFUSED,
                     "no other machine could be asked whether the log here is the latest; signing "
-                    "with an old log would disable the admin key permanently. Switch another "
-                    "machine on; if the others are lost permanently, add --force");
+                    "with an old log would disable the admin key permanently. Switch on another "
+                    "machine of your own (not a rented one); if those are all lost, add --force");
 }
 
 /* Only a local person on the machine with the admin key may decide. False: the request got an

@@ -93,7 +93,7 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
     if (!node_publication_answering(pool, publication, host, answering)) {
         view->problem =
             view->lan_only
-                ? "no machine of yours in that network is allowed to answer: publish it again"
+                ? "that network has no machine of yours that may answer: publish it again"
                 : "the machine that answered, or the one that published it, may not do "
                   "that any more: unpublish it, then publish it again";
         return;

@@ -36,7 +36,8 @@ struct node_join_client {
     struct node_log *log;
     struct node_join_client_hooks hooks;
     bool up;
-    bool done;  /* a seed has sent its log, and no attempt follows */
+    bool quiet; /* a member asks again, and does not log its progress each time */
+    bool done;  /* a seed has answered, and no attempt follows */
     bool looks; /* the seed's name is being resolved */
     struct node_host seeds[PPN_SEEDS_MAX];
     uint32_t seed_count, seed;
@@ -71,7 +72,7 @@ const char *node_join_client_refusal(const struct node_join_client *client)
 static void show(struct node_join_client *client, const char *event, const char *text)
 {
     char status[sizeof(client->phase) + 8];
-    if (strcmp(client->phase, text) == 0)
+    if ((client->quiet && client->pool->phase == NODE_MEMBER) || strcmp(client->phase, text) == 0)
         return;
     (void)ppn_text_copy(client->phase, sizeof(client->phase), text);
     ppn_log(PPN_LOG_INFO, event, "text=\"%s\"", text);
@@ -179,22 +180,6 @@ static void show_identities(struct node_join_client *client, const struct ppn_no
     ppn_log(PPN_LOG_INFO, "join-network", "words=\"%s\" seed=%s", network, their);
 }
 
-/* Stores the seed, newest first. A later start needs it if no member answers at its old address. */
-static void remember_seed(struct node_pool *pool, const struct ppn_endpoint *seed)
-{
-    struct wire_settings *settings = &pool->settings;
-    for (uint32_t i = 0; i < settings->seed_count; i++) {
-        if (os_endpoint_equal(&settings->seeds[i], seed))
-            return;
-    }
-    if (settings->seed_count < PPN_SEEDS_MAX)
-        settings->seed_count++;
-    memmove(&settings->seeds[1], &settings->seeds[0],
-            (settings->seed_count - 1) * sizeof(settings->seeds[0]));
-    settings->seeds[0] = *seed;
-    node_settings_save(pool, NULL, NULL);
-}
-
 static void on_ready(struct node_join_client *client, const struct wire_channel_event *event)
 {
     struct node_pool *pool = client->pool;
@@ -209,7 +194,7 @@ static void on_ready(struct node_join_client *client, const struct wire_channel_
     }
     client->ready = true;
     client->server = event->peer;
-    remember_seed(pool, &client->to);
+    node_settings_add_seed(pool, &client->to);
     client->hooks.reached(client->hooks.context, &event->peer, &client->to, 1);
     show_identities(client, &event->peer);
     if (!send_request(client))
@@ -257,7 +242,7 @@ static void on_settled(void *context, const struct ppn_failure *failure)
 static void note_refusal(struct node_join_client *client, const struct wire_join_status *status)
 {
     struct node_member member;
-    if (!node_member_by_id(client->pool, &client->server, &member))
+    if (client->refusal[0] != '\0' || !node_member_by_id(client->pool, &client->server, &member))
         return;
     (void)snprintf(client->refusal, sizeof(client->refusal), "%s says: %.*s", member.name,
                    (int)status->reason.size, (const char *)status->reason.data);
@@ -271,6 +256,7 @@ static void take_status(struct node_join_client *client, const struct wire_join_
     if (status->network_name[0] != '\0')
         (void)ppn_text_copy(pool->network_name, sizeof(pool->network_name), status->network_name);
     if (status->state == WIRE_JOIN_ADMITTED) {
+        client->refusal[0] = '\0';
         /* The seed counts this machine as a member, and the log here does not. */
         bool over = admission_membership(pool->log, &pool->identity.id) == ADMISSION_EXPIRED;
         show(client, "join-admitted",
@@ -591,7 +577,13 @@ void node_join_client_free(struct node_join_client *client)
     free(client);
 }
 
-bool node_join_client_busy(const struct node_join_client *client)
+void node_join_client_ask(struct node_join_client *client)
 {
-    return client->up && !client->done;
+    if (!client->up) {
+        (void)!node_join_client_start(client, true, &(struct ppn_failure){0});
+    } else if (client->done) {
+        client->done = false;
+        client->quiet = true;
+        retry(client);
+    }
 }

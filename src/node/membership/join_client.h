@@ -43,8 +43,9 @@ enum ppn_error node_join_client_start(struct node_join_client *client, bool was_
 void node_join_client_stop(struct node_join_client *client);
 /* Call it after the worker is closed. NULL is allowed. */
 void node_join_client_free(struct node_join_client *client);
-/* Whether it was started and still tries the seeds. */
-bool node_join_client_busy(const struct node_join_client *client);
+/* For a member that sees no other member: asks the next seed, after a delay that grows with each
+ * attempt. It does nothing while the client still waits for an answer, or if there is no seed. */
+void node_join_client_ask(struct node_join_client *client);
 
 /* The progress of the join, as text for `ppn status`. */
 const char *node_join_client_phase(const struct node_join_client *client);

@@ -199,8 +199,8 @@ enum ppn_error node_log_make_vm(const struct node_log *log, const struct admissi
     if (!node_log_latest(log))
         return ppn_fail(
             failure, PPN_ERROR_REFUSED,
-            "no other machine could be asked whether the log here is the latest. Switch another "
-            "machine on; if the others are gone permanently, add --force");
+            "no other machine could be asked whether the log here is the latest. Switch on another "
+            "machine of your own (not a rented one); if those are all lost, add --force");
     struct admission_signer signer = node_identity_signer(&log->pool->identity, &pair);
     enum ppn_error error =
         admission_make_vm(log->core, &signer, node_time_now(log->time), vm, made, failure);

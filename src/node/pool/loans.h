@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Addresses that went with a VM to another member. They follow from the log; the list in the pool is
- * read once after each change. */
+/* Addresses that went with a VM to another member. They follow from the log; the list in the pool
+ * is read once after each change. */
 
 #include "admission/admission.h"
 

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "node/pool/pool.h"
+#include "os/os_address.h"
 #include "os/os_file.h"
 
 static const char settings_key[] = "settings";
@@ -132,4 +133,19 @@ void node_settings_choose_name(struct node_pool *pool)
             (void)ppn_text_copy(pool->name, sizeof(pool->name), "node");
     }
     (void)ppn_text_copy(pool->settings.name, sizeof(pool->settings.name), pool->name);
+}
+
+void node_settings_add_seed(struct node_pool *pool, const struct ppn_endpoint *seed)
+{
+    struct wire_settings *settings = &pool->settings;
+    for (uint32_t i = 0; i < settings->seed_count; i++) {
+        if (os_endpoint_equal(&settings->seeds[i], seed))
+            return;
+    }
+    if (settings->seed_count < PPN_SEEDS_MAX)
+        settings->seed_count++;
+    memmove(&settings->seeds[1], &settings->seeds[0],
+            (settings->seed_count - 1) * sizeof(settings->seeds[0]));
+    settings->seeds[0] = *seed;
+    node_settings_save(pool, NULL, NULL);
 }

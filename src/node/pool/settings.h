@@ -20,6 +20,9 @@ void node_settings_choose_name(struct node_pool *pool);
  * and cordon return to their values on the disk. All other fields keep their new values. */
 void node_settings_save(struct node_pool *pool, store_done_fn *done, void *context);
 
+/* Stores the seed, newest first. A later start needs it if no member answers at its old address. */
+void node_settings_add_seed(struct node_pool *pool, const struct ppn_endpoint *seed);
+
 /* Blocking access to the settings of any store, for start-up. */
 enum ppn_error node_settings_read(struct store *store, struct wire_settings *settings,
                                   struct ppn_failure *failure) PPN_CHECK;

@@ -30,7 +30,8 @@ struct node_lan_addresses {
 void node_lan_begin(struct node_lan_addresses *held);
 bool node_lan_want(struct node_lan_addresses *held, const struct node_lan *lan);
 void node_lan_end(struct node_lan_addresses *held);
-/* Whether another device, such as a printer, has this address, so that nobody answers for it here. */
+/* Whether another device, such as a printer, has this address, so that nobody answers for it
+ * here. */
 bool node_lan_is_taken(const struct node_lan_addresses *held, const uint8_t address[static 16]);
 
 /* A search for a free address; the caller embeds it. `done` is called once unless the search is

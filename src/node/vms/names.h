@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Names of VMs and machines (names_text.h) for the VMs here and for this machine: one dnsmasq, which
- * reads them from a file and asks the servers in /etc/resolv.conf for all other names. It runs as a
- * user without rights. On a rented machine it knows no name of the pool.
+/* Names of VMs and machines (names_text.h) for the VMs here and for this machine: one dnsmasq,
+ * which reads them from a file and asks the servers in /etc/resolv.conf for all other names. It
+ * runs as a user without rights. On a rented machine it knows no name of the pool.
  *
  * While VMs run it outlives ppn-node, as they do; the next ppn-node replaces it. */
 

@@ -40,8 +40,8 @@ void node_publish_changed(struct node_publish *publish);
 bool node_publish_is_taken(const struct node_publish *publish,
                            const struct ppn_publication *publication);
 
-/* A question to a member, or to this node; embedded by whoever asks. `done` comes once, perhaps before
- * node_publish_ask returns: with the answer, or with the reason against it. */
+/* A question to a member, or to this node; embedded by whoever asks. `done` comes once, perhaps
+ * before node_publish_ask returns: with the answer, or with the reason against it. */
 struct node_publish_ask {
     void *context;
     void (*done)(void *context, const struct ppn_publication *answer,

@@ -106,8 +106,8 @@ void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm
     else if (known && node_member_was(pool, &pool->identity.id, &said.to))
         why = "other machines do not reach it: another VM has its addresses";
     else if (!pool->log_latest)
-        why = "it gets its addresses when another machine is on. If all others are gone "
-              "permanently: ppn revoke NAME --force";
+        why = "it gets its addresses when another machine of your own is on. If those are all "
+              "lost: ppn revoke NAME --force";
     const struct ppn_node_id *before = ppn_node_id_is_zero(&said.to) ? &said.home : &said.to;
     if (why != NULL)
         (void)ppn_text_copy(text, PPN_REASON_MAX + 1, why);

@@ -27,6 +27,7 @@ static struct ppn_duration last_delay;
 static size_t failing_size;
 static os_resolve_fn *resolved;
 static uint32_t joins;
+static uint16_t asked_port;
 
 void *__real_realloc(void *old, size_t size);
 void __real_os_timer_after(struct os_timer *timer, struct ppn_duration delay);
@@ -46,6 +47,7 @@ enum ppn_error __wrap_os_resolve(struct os_worker *worker, const char *host, uin
                                  os_resolve_fn *done, void *context)
 {
     resolved = done;
+    asked_port = port;
     return PPN_OK;
 }
 
@@ -198,6 +200,18 @@ Test(join_client, a_rented_seed_does_not_confirm_a_restored_log)
     cr_assert(joins == 1 && !node_log_latest(own_log));
     seed_answers(DESK, whole_log());
     cr_assert(node_log_latest(own_log));
+}
+
+Test(join_client, a_member_that_sees_nobody_asks_the_next_seed_and_keeps_the_refusal)
+{
+    pool.options.seeds[1].port = 1234;
+    restore();
+    seed_answers(DESK, refusal);
+    node_join_client_ask(client);
+    for (resolved = NULL; resolved == NULL;)
+        os_loop_turn(pool.loop);
+    cr_assert_eq(asked_port, 1234);
+    cr_assert_str_not_empty(node_join_client_refusal(client));
 }
 
 Test(join_client, a_refusal_does_not_confirm_a_restored_log)
