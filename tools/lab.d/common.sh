@@ -7,7 +7,7 @@ die() {
 }
 
 need_lab() {
-    [ -e "$lab/nodes" ] || die "no lab named '$name'; tools/lab list shows those that exist"
+    [ -e "$lab/nodes" ] || die "no lab named '$name'; sudo tools/lab list shows all labs, and --name LAB chooses one"
 }
 
 need_node() {

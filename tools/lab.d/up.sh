@@ -45,7 +45,7 @@ lab_up() {
     fi
     [ $daemons = 0 ] || start_network "$count" "$admit"
     trap - EXIT INT TERM
-    say "up: $count nodes; try: tools/lab exec n1 --name $name -- ppn nodes"
+    say "up: $count nodes; try: sudo tools/lab exec --name $name n1 -- ppn nodes"
 }
 
 need_tools() {
