@@ -167,7 +167,7 @@ static void check_alive(struct doctor *doctor, const json_t *node)
         return;
     (void)snprintf(
         fix, sizeof(fix),
-        "%ssee that it is on and that both machines have a network; then run there: sudo "
+        "%scheck that it is on and that both machines have a network; then run there: sudo "
         "systemctl restart ppn-node. \"ppn why %s\" says what was tried",
         suspect ? "wait half a minute. If nothing changes: " : "", name);
     find(doctor, PROBLEM, "node-not-alive", fix, "node %s is %s%s%s", name, state,
@@ -248,7 +248,8 @@ static void check_nodes(struct doctor *doctor, const json_t *nodes, const char *
             find(doctor, HINT, "kvm-not-proven",
                  "switch on virtualisation in the firmware (VT-x, AMD-V, SVM). If it is on, this "
                  "says why: sudo journalctl -u ppn-node | grep event=kvm",
-                 "KVM is not proven on this node: it runs VMs only with --allow-emulation");
+                 "KVM has not passed its test on this node, so VMs run here only with "
+                 "--allow-emulation");
     }
 }
 
@@ -283,8 +284,8 @@ static void check_daemon(struct doctor *doctor, const json_t *status, const json
         find(doctor, PROBLEM, "node-problem", "", "%s", cli_text(status, "problem"));
     if (cli_flag(status, "no_recovery"))
         find(doctor, HINT, "no-recovery",
-             "ppn key new FILE prints a KEY; where the admin key is: ppn admin add spare KEY --may "
-             "admit,revoke,admin,seal,root; keep FILE elsewhere",
+             "make a spare KEY with \"ppn key new FILE\", and keep FILE elsewhere. On the machine "
+             "with the admin key, run: ppn admin add spare KEY --may admit,revoke,admin,seal,root",
              "the network has one admin key and no recovery key: if it is lost, nobody can be "
              "admitted or revoked any more");
     if (cli_flag(status, "udp_blocked"))

@@ -66,6 +66,14 @@ static void gather_notes(const json_t *node, char text[static NOTE_MAX])
         note(text, cli_text(node, "state_detail"));
 }
 
+/* The levels "device" and "runs" sound good, but such a node can only emulate VMs. */
+static const char *kvm_fault(const char *level)
+{
+    if (strcmp(level, "none") == 0 || strcmp(level, "device") == 0)
+        return "no";
+    return strcmp(level, "runs") == 0 ? "too slow" : level;
+}
+
 static void add_node(struct cli_table *table, const json_t *node)
 {
     char free_text[CLI_TEXT_MAX], total[CLI_TEXT_MAX], seen[CLI_TEXT_MAX] = "", notes[NOTE_MAX];
@@ -78,7 +86,7 @@ static void add_node(struct cli_table *table, const json_t *node)
     gather_notes(node, notes);
     cli_cell(table, CLI_BOLD, "%s", cli_text(node, "name"));
     cli_cell(table, cli_state_colour(state), "%s", state);
-    cli_cell(table, kvm_good ? CLI_GREEN : CLI_YELLOW, "%s", kvm_good ? "yes" : kvm);
+    cli_cell(table, kvm_good ? CLI_GREEN : CLI_YELLOW, "%s", kvm_good ? "yes" : kvm_fault(kvm));
     cli_cell(table, CLI_PLAIN, "%lld", (long long)cli_number(node, "cpus", 0));
     cli_cell(table, CLI_PLAIN, "%s/%s", free_text, total);
     cli_cell(table, CLI_PLAIN, "%lld", (long long)cli_number(node, "vm_count", 0));

@@ -387,7 +387,7 @@ static int run(struct cli *cli, struct ask *ask)
         error = running.failure.code != PPN_OK
                     ? running.failure.code
                     : ppn_fail(&running.failure, PPN_ERROR_CLOSED,
-                               "the connection to ppn-node ended before the VM was in service");
+                               "the connection to ppn-node ended before the VM started");
     if (error == PPN_OK) {
         if (!cli->json)
             tell_vm(cli, running.vm, json_object_get(ask->body, "network") == NULL);

@@ -283,7 +283,7 @@ static void progress(struct run *run, const struct fleet_action *action, const c
         (void)snprintf(text, sizeof(text), "no node can take it now: %s", action->reason);
         break;
     case FLEET_NEWS_IN_SERVICE:
-        (void)snprintf(text, sizeof(text), "in service on %s", where);
+        (void)snprintf(text, sizeof(text), "the VM has started on %s", where);
         break;
     case FLEET_NEWS_FAILED:
     case FLEET_NEWS_LOST:

@@ -360,7 +360,7 @@ Test(command, tables_for_people)
 {
     cr_assert_eq(PPN("nodes"), CLI_OK);
     cr_assert_eq(strncmp(out_text, "NAME  STATE    KVM ", 19), 0, "%s", out_text);
-    cr_assert_not_null(strstr(out_text, "n2    suspect  none"));
+    cr_assert_not_null(strstr(out_text, "n2    suspect  no "));
     cr_assert_null(strchr(out_text, '\033'), "colour without a terminal");
     cr_assert_eq(PPN("ps"), CLI_OK);
     cr_assert_not_null(strstr(out_text, "web   running  n1    debian-12"));
