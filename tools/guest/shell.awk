@@ -3,6 +3,6 @@
 # c_write_files_0_path='...'.
 function out(path, v) {
     gsub(/[^A-Za-z0-9_]/, "_", path)
-    gsub(/\047/, "\047\\\047\047", v)
+    gsub(/\047/, "\047\"\047\"\047", v) # no backslash: the awk of BusyBox 1.37 drops it
     print prefix "_" path "=\047" v "\047"
 }
