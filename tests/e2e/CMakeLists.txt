@@ -12,8 +12,7 @@ file(GLOB scripts RELATIVE ${PROJECT_SOURCE_DIR}/tests CONFIGURE_DEPENDS ${PROJE
 list(FILTER scripts EXCLUDE REGEX "\\.|^chaos/killed-joiner$") # docs/HACKING.md: by hand
 foreach(test ${scripts})
     string(REPLACE "/" "_" name ${test})
-    # At its own limit CTest sends SIGKILL, and the lab would stay. So `timeout` sends SIGTERM earlier.
-    add_test(NAME ${name} COMMAND timeout --foreground --verbose 900 ${PROJECT_SOURCE_DIR}/tests/${test})
+    add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/limit.sh 900 ${PROJECT_SOURCE_DIR}/tests/${test})
     set_tests_properties(${name} PROPERTIES
         TIMEOUT 1020 SKIP_RETURN_CODE 77 LABELS system
         ENVIRONMENT "PPN_BIN=${CMAKE_BINARY_DIR}/bin;PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images;PPN_SLEEP_S=15")

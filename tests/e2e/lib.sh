@@ -78,7 +78,7 @@ image_built() { # IMAGE NEWER BUILDER [ARGUMENT...]
     mkdir -p "$PPN_IMAGES"
     exec {lock}>"$image.lock"
     flock "$lock"
-    if [ ! -e "$image" ] || [ "$newer" -nt "$image" ]; then
+    if "$root/tools/guest/outdated" "$image" "$newer"; then
         say "building $(basename "$image")"
         "$root/tools/$builder" "$image" "$@" {lock}>&- || fail "$builder"
     fi

@@ -89,7 +89,7 @@ tiny_image() { # sets $image
     mkdir -p "$PPN_IMAGES"
     exec {lock}>"$image.lock"
     flock "$lock"
-    [ -e "$image" ] && [ ! "$root/tools/image-tiny" -nt "$image" ] ||
+    ! "$root/tools/guest/outdated" "$image" "$root/tools/image-tiny" ||
         "$root/tools/image-tiny" "$image" {lock}>&- || fail "image-tiny"
     exec {lock}>&-
 }
