@@ -47,8 +47,9 @@ int cmd_ps(struct cli *cli, int argc, char **argv)
         cli_cell(&table, CLI_PLAIN, "%s", memory);
         cli_cell(&table, CLI_PLAIN, "%lld", (long long)cli_number(vm, "vcpus", 0));
         cli_cell(&table, CLI_PLAIN, "%s", age);
-        cli_cell(&table, strcmp(cli_text(vm, "isolation"), "tcg") == 0 ? CLI_YELLOW : CLI_PLAIN,
-                 "%s", cli_text(vm, "isolation"));
+        bool emulated = strcmp(cli_text(vm, "isolation"), "tcg") == 0;
+        cli_cell(&table, emulated ? CLI_YELLOW : CLI_PLAIN, "%s",
+                 emulated ? "emulated" : cli_text(vm, "isolation"));
         cli_cell(&table, CLI_DIM, "%s", cli_text(vm, "reason"));
     }
     if (!cli->json && json_array_size(vms) > 0)

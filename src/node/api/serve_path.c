@@ -305,6 +305,16 @@ static void advise_firewall(struct answer *answer)
     answer->view.advice = answer->advice;
 }
 
+/* After an outage gossip may pass again before the next ping proves the path. */
+static bool heard_just_now(const struct answer *answer)
+{
+    enum { JUST_NOW_S = 3 };
+    struct gossip_member seen;
+    return node_gossip_member(answer->flows->pool, &answer->member->id, &seen) == PPN_OK &&
+           seen.state == GOSSIP_ALIVE && seen.heard.ns != INT64_MIN &&
+           !ppn_due(ppn_after(seen.heard, ppn_seconds(JUST_NOW_S)), answer->now);
+}
+
 static void describe_member(struct answer *answer)
 {
     const struct node_flows *flows = answer->flows;
@@ -338,6 +348,10 @@ static void describe_member(struct answer *answer)
         fill_candidates(answer);
         if (candidate == NULL) {
             view->path = "none";
+            if (heard_just_now(answer)) {
+                view->reason = "the node answered a moment ago, and its paths are being tested";
+                return;
+            }
             view->reason = "the node does not answer at any known endpoint";
         }
     }

@@ -65,7 +65,7 @@ static const char *path_name(const struct node_flows *flows, const struct ppn_no
     const struct path_candidate *candidate = node_mesh_proven_path(flows->mesh, id);
     if (candidate != NULL)
         return path_class_name(candidate->class);
-    return status.has_handshake ? "direct" : NULL;
+    return status.has_handshake && node_member_alive(flows->pool, id) ? "direct" : NULL;
 }
 
 static uint64_t memory_free(const struct ppn_profile *profile, const struct ppn_load *load)
