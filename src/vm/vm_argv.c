@@ -72,6 +72,8 @@ static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
     add(argv, "-smbios");
     addf(argv, "type=1,serial=ds=nocloud;i=%s;h=%s", argv->uuid, qemu->name);
     option(argv, "-display", "none");
+    /* Debian 13's boot loader hangs without a display. A slot of its own moves no other device. */
+    option(argv, "-device", "VGA,vgamem_mb=4,addr=0x10");
     option(argv, "-boot", "strict=on");
 }
 
