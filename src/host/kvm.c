@@ -21,7 +21,7 @@ enum {
     PROBE_NAME_MAX = 1024,
     KILL_GRACE_MS = 200,
     HANG_MS = 2000, /* a child that survives SIGKILL this long is stuck in the kernel */
-    VERSION_MS = 5000,
+    BOOT_DISK_BYTES = 1024 * 1024, /* SeaBIOS cannot read a disk of less than one cylinder */
     OUTPUT_MAX = 64 * 1024
 };
 
@@ -36,6 +36,7 @@ struct host_kvm_probe {
     struct host_kvm_report report;
     char key[HOST_KVM_KEY_MAX];
     enum step step;
+    int64_t child_ms;
     size_t rung;
     bool hung; /* a child is stuck; do not probe again, or the next one will be stuck too */
     struct os_child *child;
@@ -109,12 +110,12 @@ static void reason(struct host_kvm_probe *probe, const char *text)
 static void child_ended(void *context, const struct os_child_result *result);
 
 /* A child with a deadline; the watchdog is for one that even SIGKILL does not end. */
-static void run(struct host_kvm_probe *probe, const char *const *argv, int64_t deadline_ms)
+static void run(struct host_kvm_probe *probe, const char *const *argv)
 {
     struct os_child_config config = {.argv = argv,
                                      .output = OS_CHILD_CAPTURE,
                                      .output_max = OUTPUT_MAX,
-                                     .timeout = ppn_ms(deadline_ms),
+                                     .timeout = ppn_ms(probe->child_ms),
                                      .grace = ppn_ms(KILL_GRACE_MS)};
     struct ppn_failure failure;
     enum ppn_error error =
@@ -125,7 +126,7 @@ static void run(struct host_kvm_probe *probe, const char *const *argv, int64_t d
         child_ended(probe, &result);
         return;
     }
-    os_timer_after(&probe->watchdog, ppn_ms(deadline_ms + KILL_GRACE_MS + HANG_MS));
+    os_timer_after(&probe->watchdog, ppn_ms(probe->child_ms + KILL_GRACE_MS + HANG_MS));
 }
 
 static void hangs(void *context)
@@ -144,14 +145,14 @@ static void ask_version(struct host_kvm_probe *probe)
 {
     const char *argv[] = {probe->qemu_path, "--version", NULL};
     probe->step = STEP_VERSION;
-    run(probe, argv, VERSION_MS);
+    run(probe, argv);
 }
 
 static void measure(struct host_kvm_probe *probe)
 {
-    const char *argv[] = {probe->probe_path, probe->device, NULL};
+    const char *argv[] = {probe->probe_path, probe->device, getenv("PPN_KVM_MIN_RATE"), NULL};
     probe->step = STEP_MEASURE;
-    run(probe, argv, HOST_KVM_CHILD_MS);
+    run(probe, argv);
 }
 
 static void boot(struct host_kvm_probe *probe)
@@ -184,7 +185,7 @@ static void boot(struct host_kvm_probe *probe)
                           "-no-reboot",
                           NULL};
     probe->step = STEP_BOOT;
-    run(probe, argv, HOST_KVM_BOOT_MS);
+    run(probe, argv);
 }
 
 static void first_boot(struct host_kvm_probe *probe)
@@ -194,7 +195,8 @@ static void first_boot(struct host_kvm_probe *probe)
     boot_sector(sector);
     if (strchr(probe->boot_path, ',') != NULL ||
         os_file_replace(probe->boot_path, ppn_slice(sector, sizeof(sector)), 0600, &failure) !=
-            PPN_OK) {
+            PPN_OK ||
+        truncate(probe->boot_path, BOOT_DISK_BYTES) != 0) {
         reason(probe, "the boot sector for the probe could not be written");
         say_done(probe);
         return;
@@ -344,6 +346,7 @@ enum ppn_error host_kvm_start(struct os_loop *loop, const struct host_kvm_config
     made->loop = loop;
     made->context = config->context;
     made->on_done = config->on_done;
+    made->child_ms = config->child_ms != 0 ? config->child_ms : HOST_KVM_CHILD_MS;
     copy_paths(made, config);
     made->step = claim(&made->report) ? STEP_CLAIM : STEP_VERSION;
     os_timer_init(&made->watchdog, loop, hangs, made);

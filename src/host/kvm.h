@@ -7,8 +7,8 @@
  *
  *  device  /dev/kvm opens
  *  runs    a guest executed instructions
- *  fast    a paged long-mode guest loop of HOST_KVM_LOOP iterations halted within
- *          HOST_KVM_LOOP_MS (hardware needs tens of ms; an emulated one 30 s)
+ *  fast    a paged long-mode guest loop ran HOST_KVM_MIN_RATE steps per second of CPU time; the
+ *          environment variable PPN_KVM_MIN_RATE lowers this limit
  *  boots   QEMU itself, with the accelerator and CPU string that VMs will get, ran a boot sector
  *          that printed on the serial port; the CPU strings are tried from the best one down
  *
@@ -27,11 +27,11 @@ struct os_loop;
 struct host_kvm_probe;
 
 enum {
-    HOST_KVM_LOOP = 20000000, /* iterations */
-    HOST_KVM_LOOP_MS = 200,   /* for `fast` */
-    HOST_KVM_CHILD_MS = 2000, /* the probe child, then SIGKILL */
-    HOST_KVM_BOOT_MS = 10000, /* QEMU to the first serial byte, then SIGKILL */
-    HOST_CPU_MAX = 127,       /* the CPU string's length */
+    HOST_KVM_LOOP = 20000000, /* the loop ends after so many steps, */
+    HOST_KVM_LOOP_MS = 200,   /* or after so much CPU time */
+    HOST_KVM_MIN_RATE = 100000000,
+    HOST_KVM_CHILD_MS = 90000, /* for each child; only a hang should reach it, not a busy machine */
+    HOST_CPU_MAX = 127,        /* the CPU string's length */
     HOST_KVM_REASON_MAX = 160
 };
 
@@ -51,6 +51,7 @@ struct host_kvm_config {
     const char *device;     /* NULL: /dev/kvm */
     const char *cache_path; /* NULL: no cache */
     const char *work_dir;   /* for the boot sector; NULL: the directory of cache_path, or /tmp */
+    int64_t child_ms;       /* 0: HOST_KVM_CHILD_MS */
     void *context;
     /* Called once on the loop, never from inside host_kvm_start; the report lives for the call. */
     void (*on_done)(void *context, const struct host_kvm_report *report);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* ppn-probe-kvm [DEVICE] tests KVM. It prints one line after each step ("device", "runs", "rate N",
+/* ppn-probe-kvm [DEVICE [MIN_RATE]] tests KVM. It prints one line after each step ("device", "runs", "rate N",
  * "fast"), so the caller knows the last good step even if it must kill the probe. The cause of a
  * failure goes to standard error. It is a separate process, because an ioctl of a broken nested KVM
  * may never return. */
@@ -39,7 +39,7 @@ struct machine {
     uint8_t *memory;
 };
 
-/* If SIGALRM arrives before KVM_RUN, immediate_exit stops the guest. If it arrives during KVM_RUN,
+/* If SIGPROF arrives before KVM_RUN, immediate_exit stops the guest. If it arrives during KVM_RUN,
  * the call returns EINTR. */
 static struct kvm_run *volatile running;
 
@@ -53,18 +53,10 @@ static void alarm_rang(int number)
 static void load_guest(uint8_t *memory)
 {
     static const uint8_t code[] = {
-        0xe6,
-        ALIVE_PORT, /* out ALIVE_PORT, al */
-        0xb9,
-        HOST_KVM_LOOP & 0xff,
-        HOST_KVM_LOOP >> 8 & 0xff, /* mov ecx, HOST_KVM_LOOP */
-        HOST_KVM_LOOP >> 16 & 0xff,
-        HOST_KVM_LOOP >> 24 & 0xff,
-        0xff,
-        0xc9, /* dec ecx */
-        0x75,
-        0xfc, /* jnz to the dec */
-        0xf4  /* hlt */
+        0xe6, ALIVE_PORT, /* out ALIVE_PORT, al */
+        0xff, 0xc9,       /* dec ecx */
+        0x75, 0xfc,       /* jnz to the dec */
+        0xf4              /* hlt */
     };
     uint64_t entry = PDPT | PAGE_PRESENT | PAGE_WRITE;
     memcpy(memory + PML4, &entry, sizeof(entry));
@@ -79,7 +71,7 @@ static void load_guest(uint8_t *memory)
 static int enter_long_mode(int vcpu)
 {
     struct kvm_sregs system;
-    struct kvm_regs registers = {.rip = CODE, .rflags = 2};
+    struct kvm_regs registers = {.rip = CODE, .rflags = 2, .rcx = HOST_KVM_LOOP};
     if (ioctl(vcpu, KVM_GET_SREGS, &system) != 0)
         return -1;
     struct kvm_segment segment = {
@@ -97,6 +89,21 @@ static int enter_long_mode(int vcpu)
     if (ioctl(vcpu, KVM_SET_SREGS, &system) != 0)
         return -1;
     return ioctl(vcpu, KVM_SET_REGS, &registers);
+}
+
+/* Linux refuses long mode on a vCPU whose CPUID does not offer it. */
+static int set_cpuid(int kvm, int vcpu)
+{
+    enum { ENTRIES_MAX = 1024 };
+    struct kvm_cpuid2 *cpuid = calloc(1, sizeof(*cpuid) + ENTRIES_MAX * sizeof(cpuid->entries[0]));
+    if (cpuid == NULL)
+        return -1;
+    cpuid->nent = ENTRIES_MAX;
+    int result = ioctl(kvm, KVM_GET_SUPPORTED_CPUID, cpuid);
+    if (result == 0)
+        result = ioctl(vcpu, KVM_SET_CPUID2, cpuid);
+    free(cpuid);
+    return result;
 }
 
 static int make_machine(int kvm, struct machine *machine)
@@ -120,42 +127,63 @@ static int make_machine(int kvm, struct machine *machine)
     machine->run = mmap(NULL, (size_t)size, PROT_READ | PROT_WRITE, MAP_SHARED, machine->vcpu, 0);
     if (machine->run == MAP_FAILED)
         return give_up("mmap of the vCPU");
+    if (set_cpuid(kvm, machine->vcpu) != 0)
+        return give_up("setting the vCPU's CPUID");
     return enter_long_mode(machine->vcpu) == 0 ? 0 : give_up("setting the vCPU's registers");
 }
 
-static uint64_t now_ns(void)
+/* CPU time, unlike wall time, does not pass while a busy machine runs other processes. */
+static uint64_t cpu_time_ns(void)
 {
     struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-/* Runs the loop until it halts or the time is up; prints the rate, and "fast" when it halted. */
-static int measure(struct machine *machine)
+static uint64_t required_rate(const char *text)
+{
+    if (text == NULL)
+        return HOST_KVM_MIN_RATE;
+    char *end;
+    uint64_t rate = strtoull(text, &end, 10);
+    if (*end == '\0' && rate >= 1 && rate <= HOST_KVM_MIN_RATE)
+        return rate;
+    fprintf(stderr, "PPN_KVM_MIN_RATE is ignored: set it to a number from 1 to %d\n",
+            HOST_KVM_MIN_RATE);
+    return HOST_KVM_MIN_RATE;
+}
+
+/* Runs the loop until it halts or the time is up; prints the rate, and "fast" if it suffices. */
+static int measure(struct machine *machine, const char *min_rate)
 {
     struct kvm_regs registers;
     struct itimerval limit = {.it_value = {.tv_usec = (suseconds_t)HOST_KVM_LOOP_MS * 1000}};
-    uint64_t start = now_ns();
-    setitimer(ITIMER_REAL, &limit, NULL);
+    uint64_t start = cpu_time_ns();
+    setitimer(ITIMER_PROF, &limit, NULL);
     int result = ioctl(machine->vcpu, KVM_RUN, 0);
-    uint64_t spent = now_ns() - start;
-    bool halted = result == 0 && machine->run->exit_reason == KVM_EXIT_HLT;
+    uint64_t spent = cpu_time_ns() - start;
+    if (result == 0 && machine->run->exit_reason != KVM_EXIT_HLT) {
+        fprintf(stderr, "the guest loop ended with exit %u\n", machine->run->exit_reason);
+        return 1;
+    }
     if (result != 0 && errno != EINTR)
         return give_up("KVM_RUN");
     if (ioctl(machine->vcpu, KVM_GET_REGS, &registers) != 0)
         return give_up("KVM_GET_REGS");
     uint64_t done = HOST_KVM_LOOP - (registers.rcx & 0xffffffff);
-    printf("rate %llu\n", (unsigned long long)(done * 1000000000u / (spent > 0 ? spent : 1)));
-    if (!halted) {
-        fprintf(stderr, "a guest loop ran only %llu of %d steps in %d ms\n",
-                (unsigned long long)done, HOST_KVM_LOOP, HOST_KVM_LOOP_MS);
+    unsigned long long rate = done * 1000000000u / (spent > 0 ? spent : 1);
+    unsigned long long required = required_rate(min_rate);
+    printf("rate %llu\n", rate);
+    if (rate < required) {
+        fprintf(stderr, "a guest loop ran %llu steps a second, and %llu are needed\n", rate,
+                required);
         return 1;
     }
     puts("fast");
     return 0;
 }
 
-static int probe(int kvm)
+static int probe(int kvm, const char *min_rate)
 {
     struct machine machine = {.vcpu = -1};
     struct sigaction action = {.sa_handler = alarm_rang};
@@ -164,7 +192,7 @@ static int probe(int kvm)
     if (make_machine(kvm, &machine) != 0)
         return 1;
     running = machine.run;
-    sigaction(SIGALRM, &action, NULL);
+    sigaction(SIGPROF, &action, NULL);
     if (ioctl(machine.vcpu, KVM_RUN, 0) != 0)
         return give_up("KVM_RUN");
     if (machine.run->exit_reason != KVM_EXIT_IO || machine.run->io.port != ALIVE_PORT) {
@@ -173,12 +201,13 @@ static int probe(int kvm)
         return 1;
     }
     puts("runs");
-    return measure(&machine);
+    return measure(&machine, min_rate);
 }
 #else
-static int probe(int kvm)
+static int probe(int kvm, const char *min_rate)
 {
     (void)kvm;
+    (void)min_rate;
     fputs("the speed of KVM is not measured on this architecture\n", stderr);
     return 1;
 }
@@ -192,5 +221,5 @@ int main(int argc, char **argv)
     if (kvm < 0)
         return give_up(device);
     puts("device");
-    return probe(kvm);
+    return probe(kvm, argc > 2 ? argv[2] : NULL);
 }

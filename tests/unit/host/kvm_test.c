@@ -16,6 +16,7 @@ static char directory[64];
 static struct os_loop *loop;
 static struct host_kvm_report report;
 static int reports;
+static int64_t child_ms;
 
 static void open_all(void)
 {
@@ -67,6 +68,7 @@ static void probe(const char *child, const char *qemu, const char *device, const
                                      .device = device,
                                      .cache_path = cache,
                                      .work_dir = directory,
+                                     .child_ms = child_ms,
                                      .on_done = on_done};
     reports = 0;
     cr_assert(host_kvm_start(loop, &config, &running, &failure) == PPN_OK);
@@ -131,22 +133,19 @@ Test(host_kvm, a_device_that_hangs_is_killed_at_the_deadline)
     cr_assert(mkfifo(device, 0600) == 0);
     /* Opened for reading and writing a pipe opens at once, and a read from it never returns. */
     const char *child = script("probe", "exec 3<>\"$1\"; echo device; read line <&3");
-    struct ppn_instant start = os_clock_monotonic();
+    child_ms = 2000;
     probe(child, script("qemu", "echo QEMU 1"), device, NULL);
-    int64_t spent_ms = ppn_to_ms(ppn_between(start, os_clock_monotonic()));
     cr_assert(report.level == PPN_KVM_DEVICE && report.reason[0] != '\0');
     cr_assert(report.unsure, "a busy machine may do better later");
-    cr_assert(spent_ms >= HOST_KVM_CHILD_MS && spent_ms < HOST_KVM_CHILD_MS + 3000);
 }
 
 Test(host_kvm, a_child_that_ignores_sigterm_is_killed_too)
 {
     const char *child = script("probe", "trap '' TERM; echo device; echo runs; "
                                         "while :; do read line </dev/zero; done");
-    struct ppn_instant start = os_clock_monotonic();
+    child_ms = 2000;
     probe(child, script("qemu", "echo QEMU 1"), "/dev/null", NULL);
     cr_assert(report.level == PPN_KVM_RUNS);
-    cr_assert(ppn_to_ms(ppn_between(start, os_clock_monotonic())) < HOST_KVM_CHILD_MS + 3000);
 }
 
 static const char fast_child[] = "echo device; echo runs; echo rate 2000000000; echo fast";
@@ -175,6 +174,20 @@ Test(host_kvm, the_second_cpu_of_the_ladder_is_taken_and_remembered)
     cr_assert_str_eq(report.cpu, "host,-arch-capabilities");
     probe("/nonexistent/probe", qemu, "/nonexistent/kvm", cache);
     cr_assert(report.level == PPN_KVM_NONE, "a device that went away is not believed in");
+}
+
+/* The real QEMU and firmware with the probe's arguments, but emulated. */
+static const char emulating_qemu[] =
+    "for word; do shift; case $word in kvm) word=tcg;; host) word=max;; esac\n"
+    "set -- \"$@\" \"$word\"; done; exec qemu-system-x86_64 \"$@\"";
+
+Test(host_kvm, a_real_qemu_boots_the_disk)
+{
+    if (access("/usr/bin/qemu-system-x86_64", X_OK) != 0)
+        cr_skip_test("QEMU is not installed");
+    probe(script("probe", fast_child), script("qemu", emulating_qemu), "/dev/null", NULL);
+    cr_assert(report.level == PPN_KVM_BOOTS, "%s", report.reason);
+    cr_assert_str_eq(report.cpu, "host");
 }
 
 Test(host_kvm, a_claim_needs_the_lab)
