@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/features.h"
 #include "base/id.h"
 #include "base/limits.h"
 #include "base/name.h"
@@ -85,6 +86,7 @@ struct ppn_profile {
     uint16_t relay_tcp_port;       /* TCP port of its relay, for networks that block UDP; 0: none */
     uint16_t log_version;          /* the highest version of log entries that it can read */
     char cloud[PPN_CLOUD_MAX + 1]; /* short name of the detected cloud provider; "": none */
+    uint32_t features;             /* PPN_FEATURE_*; a newer node sets further bits */
 };
 
 struct ppn_load {

@@ -26,6 +26,13 @@ uint64_t placement_memory_need_bytes(const struct ppn_demand *demand, bool emula
     return emulated ? add(need, PLACEMENT_OVERHEAD_TCG_BYTES) : need;
 }
 
+void placement_features(const struct ppn_vm_spec *spec, struct placement_request *request)
+{
+    request->features_required = strcmp(spec->user, "root") == 0 ? PPN_FEATURE_ROOT_LOGIN : 0u;
+    /* Older nodes take a request without a size too: their disk is as large as the image. */
+    request->features_preferred = spec->demand.disk_bytes == 0 ? PPN_FEATURE_DEFAULT_DISK : 0u;
+}
+
 bool placement_emulated(const struct ppn_profile *profile, const struct ppn_demand *demand)
 {
     return demand->allow_emulation && profile->kvm < PPN_KVM_FAST;
@@ -151,6 +158,8 @@ static enum placement_reason judge_profile(const struct placement_node *node,
         return PLACEMENT_ISOLATION;
     if (demand->lan && profile->link != PPN_LINK_CABLE)
         return PLACEMENT_CABLE;
+    if ((request->features_required & ~profile->features) != 0)
+        return PLACEMENT_FEATURE;
     return profile->cordoned ? PLACEMENT_CORDONED : PLACEMENT_FITS;
 }
 
@@ -185,14 +194,17 @@ static enum placement_reason judge_room(const struct placement_node *node,
 
 /* Power does not affect the class. A node on battery takes only requests that name it, and many
  * laptops run as servers on mains power with the lid closed. */
-static uint32_t class_of(const struct placement_node *node, const struct placement_verdict *verdict)
+static uint32_t class_of(const struct placement_node *node, const struct placement_request *request,
+                         const struct placement_verdict *verdict)
 {
     const struct ppn_load *load = node->load;
     uint64_t left = verdict->memory_free_bytes - verdict->memory_need_bytes;
     bool roomy = left >= verdict->memory_total_bytes / PLACEMENT_ROOMY_SHARE;
     bool rested = !load->throttled && load->load_per_mille < PLACEMENT_BUSY_PER_MILLE;
+    bool upgraded = (request->features_preferred & ~node->profile->features) == 0;
     return ((node->rights & PPN_RIGHT_RENTED) == 0 ? PLACEMENT_OWNED : 0u) |
-           (!verdict->emulated ? PLACEMENT_REAL : 0u) | (roomy ? PLACEMENT_ROOMY : 0u) |
+           (upgraded ? PLACEMENT_UPGRADED : 0u) | (!verdict->emulated ? PLACEMENT_REAL : 0u) |
+           (roomy ? PLACEMENT_ROOMY : 0u) |
            (node->profile->link != PPN_LINK_WIFI ? PLACEMENT_CABLED : 0u) |
            (!node->path_degraded ? PLACEMENT_DIRECT : 0u) | (rested ? PLACEMENT_RESTED : 0u);
 }
@@ -218,7 +230,7 @@ enum placement_reason placement_fit(const struct placement_node *node,
     if (verdict->reason == PLACEMENT_FITS)
         verdict->reason = judge_room(node, demand, verdict);
     if (verdict->reason == PLACEMENT_FITS)
-        verdict->class = class_of(node, verdict);
+        verdict->class = class_of(node, request, verdict);
     return verdict->reason;
 }
 

@@ -67,8 +67,10 @@ struct placement_node {
 struct placement_request {
     uint64_t seed; /* for the draw among nodes of one class; differs for each request */
     const struct ppn_demand *demand;
-    const char *arch;      /* of the image, as `uname -m` says it; "" : any */
-    uint32_t asker_rights; /* of the member that asks */
+    const char *arch;            /* of the image, as `uname -m` says it; "" : any */
+    uint32_t asker_rights;       /* of the member that asks */
+    uint32_t features_required;  /* PPN_FEATURE_*: a node without one of them does not fit */
+    uint32_t features_preferred; /* a node without one of them ranks lower */
 };
 
 /* Why a node cannot take a VM, in the order in which the rules are checked. Up to DISK_TOTAL, only
@@ -95,6 +97,7 @@ struct placement_request {
     X(KVM)                                                                                         \
     X(ISOLATION)                                                                                   \
     X(CABLE)                                                                                       \
+    X(FEATURE)                                                                                     \
     X(CORDONED)                                                                                    \
     X(BATTERY)                                                                                     \
     X(LID)                                                                                         \
@@ -112,12 +115,13 @@ enum placement_reason {
 
 /* Properties that rank a node higher, the most important first. */
 enum placement_merit {
-    PLACEMENT_OWNED = 32, /* not rented */
-    PLACEMENT_REAL = 16,  /* KVM, no emulation */
-    PLACEMENT_ROOMY = 8,  /* not nearly full after it takes this VM */
-    PLACEMENT_CABLED = 4, /* not on Wi-Fi */
-    PLACEMENT_DIRECT = 2, /* its path is good and uses no relay */
-    PLACEMENT_RESTED = 1  /* neither busy nor slowed down by heat */
+    PLACEMENT_OWNED = 64,    /* not rented */
+    PLACEMENT_REAL = 32,     /* KVM, no emulation */
+    PLACEMENT_UPGRADED = 16, /* has the features that the request prefers */
+    PLACEMENT_ROOMY = 8,     /* not nearly full after it takes this VM */
+    PLACEMENT_CABLED = 4,    /* not on Wi-Fi */
+    PLACEMENT_DIRECT = 2,    /* its path is good and uses no relay */
+    PLACEMENT_RESTED = 1     /* neither busy nor slowed down by heat */
 };
 
 /* The result for one node, and the numbers behind it. Numbers that are not known are zero. */
@@ -146,6 +150,9 @@ struct placement_row {
 /* The memory to reserve for a VM: its maximum plus QEMU's overhead. The sum saturates and never
  * wraps. Placement, reservations and displayed numbers all use this formula. */
 uint64_t placement_memory_need_bytes(const struct ppn_demand *demand, bool emulated);
+
+/* Sets the features of `request` that a node must or should have to carry out all of `spec`. */
+void placement_features(const struct ppn_vm_spec *spec, struct placement_request *request);
 
 /* Whether this VM would run under TCG on a node with this profile. */
 bool placement_emulated(const struct ppn_profile *profile, const struct ppn_demand *demand);

@@ -118,6 +118,10 @@ static void text_of_node(const struct placement_node *node, const struct placeme
         snprintf(text, capacity, "it is not on the LAN by cable%s",
                  profile->link == PPN_LINK_WIFI ? ", but by Wi-Fi" : "");
         return;
+    case PLACEMENT_FEATURE:
+        snprintf(text, capacity, "its version %s cannot %s; upgrade PPN on %s", profile->version,
+                 ppn_feature_text(request->features_required & ~profile->features), node->name);
+        return;
     default:
         PPN_ASSERT(verdict->reason == PLACEMENT_ISOLATION);
         snprintf(text, capacity, "its best isolation is %s, %s is required",
@@ -177,6 +181,7 @@ static void text_of_class(uint32_t class, char *text, size_t capacity)
         const char *lacks;
     } merits[] = {{PLACEMENT_OWNED, "; it is rented: its provider could read the VM"},
                   {PLACEMENT_REAL, "; under emulation: no isolation"},
+                  {PLACEMENT_UPGRADED, "; not upgraded yet"},
                   {PLACEMENT_ROOMY, "; nearly full"},
                   {PLACEMENT_CABLED, "; on Wi-Fi"},
                   {PLACEMENT_DIRECT, "; through a relay or a bad path"},

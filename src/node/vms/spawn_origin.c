@@ -82,12 +82,13 @@ struct ranking {
 };
 
 /* For run and explain alike: until the next VM is placed, both get the same answer. */
-static struct ranking rank(const struct node_spawn_origin *origin, const struct ppn_demand *demand)
+static struct ranking rank(const struct node_spawn_origin *origin, const struct ppn_vm_spec *spec)
 {
     struct ranking ranking = {.request = {.seed = origin->seed,
-                                          .demand = demand,
+                                          .demand = &spec->demand,
                                           .arch = "",
                                           .asker_rights = node_rights(origin->pool)}};
+    placement_features(spec, &ranking.request);
     ranking.nodes = node_placement_view(origin->pool, origin->peers, &ranking.count);
     if (ranking.nodes == NULL)
         return ranking;
@@ -121,7 +122,7 @@ static void choose_candidates(struct node_spawn_origin *origin, const struct fle
     event.reason = reason;
     event.nodes = chosen;
     if (wire_spec_decode(action->spec, &spec) == PPN_OK) {
-        struct ranking ranking = rank(origin, &spec.demand);
+        struct ranking ranking = rank(origin, &spec);
         if (ranking.rows != NULL && ranking.fitting == 0)
             placement_none_text(ranking.rows, ranking.count, &ranking.request, reason,
                                 sizeof(reason));
@@ -363,7 +364,7 @@ static void reply_table(struct run *run)
 {
     const struct node_spawn_origin *origin = run->origin;
     struct api_request *request = run->request;
-    struct ranking ranking = rank(origin, &run->spec.demand);
+    struct ranking ranking = rank(origin, &run->spec);
     if (ranking.rows == NULL) {
         free_ranking(&ranking);
         fail_run(run, PPN_ERROR_NO_MEMORY, "out of memory");

@@ -40,6 +40,8 @@ static void spoil_machine(enum placement_reason reason)
         profile->kvm = PPN_KVM_RUNS;
     if (reason == PLACEMENT_CABLE)
         profile->link = PPN_LINK_WIFI;
+    if (reason == PLACEMENT_FEATURE)
+        profile->features = 0;
     if (reason == PLACEMENT_CORDONED)
         profile->cordoned = true;
     if (reason == PLACEMENT_BATTERY)
@@ -75,6 +77,8 @@ static void spoil_request(enum placement_reason reason, struct ppn_demand *deman
         demand->labels[demand->label_count++] = (struct ppn_label){"gpu", "yes"};
     if (reason == PLACEMENT_CABLE)
         demand->lan = true;
+    if (reason == PLACEMENT_FEATURE)
+        request->features_required = PPN_FEATURE_ROOT_LOGIN;
     if (reason == PLACEMENT_CPUS)
         demand->vcpus = 9;
     if (reason == PLACEMENT_MEMORY_TOTAL)
@@ -109,6 +113,28 @@ Test(placement_fit, each_reason_is_given_and_told)
         placement_verdict_text(&pool.nodes[0], &request, &verdict, text, sizeof(text));
         cr_assert(strlen(text) >= 4 && strlen(text) < sizeof(text) - 1);
     }
+}
+
+Test(placement_fit, an_older_node_gets_only_requests_that_it_understands)
+{
+    static struct ppn_vm_spec spec = {.user = "ppn"};
+    struct placement_request request = {.demand = &spec.demand, .arch = ""};
+    char text[PPN_FAILURE_TEXT_MAX];
+    setup();
+    spec.demand = demand_of(GIB, 1);
+    pool.profiles[0].features = 0;
+    placement_features(&spec, &request);
+    cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 1);
+
+    (void)ppn_text_copy(spec.user, sizeof(spec.user), "root");
+    placement_features(&spec, &request);
+    cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 0);
+    placement_none_text(rows, 1, &request, text, sizeof(text));
+    cr_assert(strstr(text, "cannot let root log in to a VM; upgrade PPN on n1") != NULL, "%s",
+              text);
+
+    pool.profiles[0].features = UINT32_MAX; /* a newer node */
+    cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 1);
 }
 
 Test(placement_fit, what_a_rented_machine_asks_for)
@@ -292,6 +318,9 @@ static void spoil_merit(enum placement_merit merit, uint32_t node)
     case PLACEMENT_REAL:
         pool.profiles[node].kvm = PPN_KVM_NONE;
         break;
+    case PLACEMENT_UPGRADED:
+        pool.profiles[node].features = 0;
+        break;
     case PLACEMENT_ROOMY:
         pool.loads[node].memory_reserved_bytes = pool.profiles[node].memory_total_bytes * 8 / 10;
         break;
@@ -327,6 +356,7 @@ Test(placement_rank, each_merit_outweighs_all_below_it_and_every_draw)
             spoil_merit((enum placement_merit)less, 1);
         for (int i = 0; i < 200; i++) {
             struct placement_request request = request_of(&demand, &random);
+            request.features_preferred = PPN_FEATURE_DEFAULT_DISK;
             cr_assert_eq(placement_rank(pool.nodes, 2, &request, rows), 2);
             cr_assert(rows[0].node == &pool.nodes[1], "merit %u", merit);
             cr_assert_eq(rows[1].verdict.class, 2 * PLACEMENT_OWNED - 1 - merit);

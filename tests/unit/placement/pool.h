@@ -26,6 +26,8 @@ static inline struct placement_node *pool_add(struct pool *pool, uint64_t memory
     uint32_t i = pool->count++;
     snprintf(pool->names[i], sizeof(pool->names[i]), "n%u", i + 1);
     pool->profiles[i] = (struct ppn_profile){.arch = "x86_64",
+                                             .version = "0.2.0",
+                                             .features = PPN_FEATURES_ALL,
                                              .cpus = cpus,
                                              .memory_total_bytes = memory_bytes,
                                              .disk_total_bytes = 500 * GIB,

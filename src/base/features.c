@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: ISC
+#include "base/features.h"
+
+#include "base/assert.h"
+
+/* In the order of the bits. */
+static const struct words {
+    const char *name, *text;
+} words[] = {
+    {"root-login", "let root log in to a VM"},
+    {"default-disk", "give a VM the default disk size"},
+    {"graceful-remove", "shut a guest down before it is removed"},
+};
+
+_Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");
+
+static const struct words *words_of(uint32_t features)
+{
+    PPN_ASSERT((features & PPN_FEATURES_ALL) != 0);
+    return &words[__builtin_ctz(features)];
+}
+
+const char *ppn_feature_name(uint32_t features)
+{
+    return words_of(features)->name;
+}
+
+const char *ppn_feature_text(uint32_t features)
+{
+    return words_of(features)->text;
+}

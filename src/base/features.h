@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What a node's software can do beyond release 0.2.0. A pool is upgraded one node at a time, and an
+ * older node skips the fields that it does not know. So each node announces its features in its
+ * profile, and a request goes only to a node that has those that it needs.
+ *
+ * The bits are sent: a new feature takes the next one, and none is ever used again. */
+
+#include <stdint.h>
+
+enum ppn_feature {
+    PPN_FEATURE_ROOT_LOGIN = 1 << 0,     /* the user of a VM may be root */
+    PPN_FEATURE_DEFAULT_DISK = 1 << 1,   /* it chooses the disk size if the request has none */
+    PPN_FEATURE_GRACEFUL_REMOVE = 1 << 2 /* it shuts a guest down before it removes the VM */
+};
+
+enum { PPN_FEATURE_COUNT = 3, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };
+
+/* Both describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The name is
+ * the word in JSON ("root-login"). The text completes "it cannot ...". */
+const char *ppn_feature_name(uint32_t features);
+const char *ppn_feature_text(uint32_t features);
