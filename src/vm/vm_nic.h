@@ -52,7 +52,7 @@ struct vm_nic;
 
 enum {
     /* Enough for the longest addresses. */
-    VM_NIC_TEXT_MAX = PPN_MEMBERS_MAX * 52 + VM_PAIRS_MAX * 120 + 96 * 1024 + VM_PUBLISHED_TEXT,
+    VM_NIC_TEXT_MAX = PPN_MEMBERS_MAX * 52 + VM_PAIRS_MAX * 120 + 120 * 1024 + VM_PUBLISHED_TEXT,
     /* The TCP and UDP port of PPN's DNS server. Rules redirect port 53 to it, because another DNS
      * server may use 53 on all addresses. Only root can bind ports below 1024. */
     VM_NIC_DNS_PORT = 253

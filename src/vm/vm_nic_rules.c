@@ -62,9 +62,37 @@ static void add_guests(struct text *text, const struct vm_address *guests, bool 
                        "\"" VM_TAP_PREFIX "%u\" . %02x:%02x:%02x:%02x:%02x:%02x . %s", slot, m[0],
                        m[1], m[2], m[3], m[4], m[5], ip);
         add_element(text, &any, element);
+        /* A guest asks fe80::1 for names from its card's link-local address (EUI-64). The kernel
+         * forwards nothing from there. */
+        if (!ipv4)
+            add(text, ",\n%.*sfe80::%02x%02x:%02xff:fe%02x:%02x%02x",
+                (int)(strlen(element) - strlen(ip)), element, m[0] ^ 2U, m[1], m[2], m[3], m[4],
+                m[5]);
     }
     end_set(text, any);
 }
+
+/* The host's end of each card. Many taps have the same address, and the kernel's routes (nft's
+ * `fib`) name only the oldest of them as its interface. */
+static void add_gateways(struct text *text, const struct vm_address *guests)
+{
+    bool any = false;
+    add(text, "  set gateways4 {\n    type ifname . ipv4_addr\n");
+    for (uint32_t slot = 0; slot < PPN_VMS_MAX; slot++) {
+        char element[OS_ENDPOINT_TEXT + 24], ip[OS_ENDPOINT_TEXT];
+        uint8_t gateway[16];
+        if (!vm_address_set(&guests[slot]) || !ppn_address_is_ipv4(guests[slot].ipv4))
+            continue;
+        vm_address_gateway(&guests[slot], gateway);
+        os_address_text(gateway, ip);
+        (void)snprintf(element, sizeof(element), "\"" VM_TAP_PREFIX "%u\" . %s", slot, ip);
+        add_element(text, &any, element);
+    }
+    end_set(text, any);
+}
+
+#define TO_GATEWAY4 "iifname . ip daddr @gateways4"
+#define TO_GATEWAY6 "iifname " TAPS " ip6 daddr fe80::1"
 
 /* The mask clears the guest bit, so one element matches a machine and its guests. */
 #define MACHINE6 "& fffe:ffff:ffff:ffff:ffff:ffff::"
@@ -140,6 +168,7 @@ static void add_sets(struct text *text, const struct vm_rules *rules)
     const struct vm_pool *machines = machines_matter(rules) ? rules->pool : NULL;
     add_guests(text, rules->guests, true);
     add_guests(text, rules->guests, false);
+    add_gateways(text, rules->guests);
     add_machines(text, machines, true);
     add_machines(text, machines, false);
     add_pairs(text, rules, true);
@@ -187,10 +216,10 @@ static void add_guards(struct text *text, const struct vm_pool *pool)
               "    drop\n  }\n");
     add(text,
         "  chain host {\n    type filter hook input priority filter - 5; policy accept;\n"
-        "    iifname " TAPS " fib daddr . iif type local meta l4proto { tcp, udp } th dport %d "
-        "accept\n"
+        "    " TO_GATEWAY4 " meta l4proto { tcp, udp } th dport %d accept\n"
+        "    " TO_GATEWAY6 " meta l4proto { tcp, udp } th dport %d accept\n"
         "    iifname " TAPS " jump guest\n",
-        VM_NIC_DNS_PORT);
+        VM_NIC_DNS_PORT, VM_NIC_DNS_PORT);
     if (pool && pool->mesh[0]) {
         char guests4[OS_ENDPOINT_TEXT], guests6[OS_ENDPOINT_TEXT];
         os_address_text(pool->range4, guests4);
@@ -227,9 +256,12 @@ static void add_dns(struct text *text, const struct vm_pool *pool)
     static const char *const protocols[] = {"udp", "tcp"};
     char own[OS_ENDPOINT_TEXT];
     add(text, "  chain dns {\n    type nat hook prerouting priority dstnat; policy accept;\n");
+    /* Not `redirect`: it takes the tap's first address, which may be another program's. */
     for (uint32_t i = 0; i < 2; i++)
-        add(text, "    iifname " TAPS " fib daddr . iif type local %s dport 53 redirect to :%d\n",
-            protocols[i], VM_NIC_DNS_PORT);
+        add(text,
+            "    " TO_GATEWAY4 " %s dport 53 dnat ip to ip daddr : %d\n"
+            "    " TO_GATEWAY6 " %s dport 53 dnat ip6 to [fe80::1]:%d\n",
+            protocols[i], VM_NIC_DNS_PORT, protocols[i], VM_NIC_DNS_PORT);
     if (pool && pool->carries_devices && ppn_address_is_ipv4(pool->own.ipv4)) {
         uint8_t gateway[16];
         char block[OS_ENDPOINT_TEXT];

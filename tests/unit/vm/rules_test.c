@@ -43,7 +43,8 @@ Test(rules, of_the_owners_machine)
                                     .ipv6 = {0xfd, 0x5b, 0, 1, 0, 2, 0, 7, [15] = 2}};
     cr_assert_gt(vm_nic_rules(&rules, text, sizeof(text)), 0);
     cr_expect(has("\"ppnvm3\" . 52:54:00:12:07:02 . 198.18.7.2\n"));
-    cr_expect(has("\"ppnvm3\" . 52:54:00:12:07:02 . fd5b:1:2:7::2\n"));
+    cr_expect(has("\"ppnvm3\" . 52:54:00:12:07:02 . fd5b:1:2:7::2,\n"));
+    cr_expect(has("\"ppnvm3\" . 52:54:00:12:07:02 . fe80::5054:00ff:fe12:0702\n"));
     /* One element for the machine, fd5a:1:2:7::1, and its guests. */
     cr_expect(has("fd5a:1:2:7::,\nfd5a:1:2:8::\n"));
     cr_expect(
@@ -56,8 +57,8 @@ Test(rules, of_the_owners_machine)
                   "    meta nfproto ipv6 iifname != { \"ppnvm*\", \"ppn0\" } drop\n"
                   "    meta nfproto ipv4 iifname { \"wlan0\", \"eth0.7\" } drop\n"
                   "    iifname != \"ppnvm*\" accept\n"));
-    cr_expect(
-        has("    iifname \"ppnvm*\" fib daddr . iif type local udp dport 53 redirect to :253\n"));
+    cr_expect(has("\"ppnvm3\" . 198.18.0.1\n"));
+    cr_expect(has(" @gateways4 udp dport 53 dnat ip to ip daddr : 253\n"));
     cr_expect(has("    ip6 daddr fd5a:1:2:7::1 udp dport 53 dnat ip6 to [fd5a:1:2:7::1]:253\n"));
     cr_expect(has(" 168.63.129.16, "), "where Azure gives a machine its secrets");
     cr_expect_not(has("ct status dnat"), "guests reach what the host forwards");
