@@ -10,6 +10,7 @@
 
 #include "base/error.h"
 #include "base/facts.h"
+#include "base/finding.h"
 #include "base/id.h"
 #include "base/name.h"
 #include "base/rights.h"
@@ -42,6 +43,8 @@ struct node_news {
     void (*alarms)(void *context);
 };
 
+enum { NODE_FINDING_KVM, NODE_FINDING_POWER, NODE_FINDINGS };
+
 struct node_pool {
     struct node_options options;
     struct os_loop *loop;
@@ -67,16 +70,22 @@ struct node_pool {
     bool log_latest;              /* node_log_latest */
     struct admission_loan *loans; /* loans.h */
     uint32_t loan_count;
-    const struct gossip *gossip; /* who is alive; NULL while there is no mesh */
-    struct ppn_profile profile;  /* of this machine, as measured: by host_facts.c */
-    struct ppn_load load;        /* likewise */
-    bool disk_low;               /* likewise: its disk is full, or nearly */
+    const struct gossip *gossip;                /* who is alive; NULL while there is no mesh */
+    struct ppn_profile profile;                 /* of this machine, as measured: by host_facts.c */
+    struct ppn_load load;                       /* likewise */
+    bool disk_low;                              /* likewise: its disk is full, or nearly */
+    bool battery_low;                           /* power.c: no VM may start */
+    struct ppn_finding findings[NODE_FINDINGS]; /* kvm.c and power.c */
 };
 
 /* ---- news ---- */
 
 void node_tell_self(const struct node_pool *pool);
 void node_tell_alarms(const struct node_pool *pool);
+
+/* Shown while battery_low is set. */
+#define NODE_BATTERY_LOW_TEXT                                                                      \
+    "the machine's battery is low; VMs start when it is on mains power again"
 
 /* A copy from a dying disk may be damaged, so it must not overwrite a good one. */
 #define NODE_DISK_COPY_TO "to a new empty folder on another disk. Keep your older copy"
