@@ -26,7 +26,7 @@ static const char usage_text[] =
     "  --admin-key KEY         with --found, on a rented machine: an admin key kept elsewhere\n"
     "  --recovery-key KEY      with --found: a key that can replace lost admin keys (repeatable)\n"
     "  --guest-range RANGE     with --found: IPv4 addresses for the VMs of all members (default:\n"
-    "                          198.18.0.0/15)\n"
+    "                          a random /15 in 10.0.0.0/8)\n"
     "  --seed HOST[:PORT]      join through a machine that is a member (repeatable)\n"
     "  --token @FILE           join with an invite (it names the seeds), read from a file\n"
     "A later start with the same state directory needs none: the node knows its network.\n\n"
