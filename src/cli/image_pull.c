@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
@@ -19,16 +18,16 @@
 struct source {
     const char *name;
     const char *directory;
-    const char *x86_64, *aarch64; /* file names */
-    const char *sums;             /* SHA256SUMS or SHA512SUMS */
+    const char *file; /* for x86-64, whatever machine downloads it: all guests are */
+    const char *sums; /* SHA256SUMS or SHA512SUMS */
     bool sha512;
 };
 
 static const struct source sources[] = {
     {"debian-12", "https://cloud.debian.org/images/cloud/bookworm/latest/",
-     "debian-12-generic-amd64.qcow2", "debian-12-generic-arm64.qcow2", "SHA512SUMS", true},
+     "debian-12-generic-amd64.qcow2", "SHA512SUMS", true},
     {"ubuntu-24.04", "https://cloud-images.ubuntu.com/noble/current/",
-     "noble-server-cloudimg-amd64.img", "noble-server-cloudimg-arm64.img", "SHA256SUMS", false},
+     "noble-server-cloudimg-amd64.img", "SHA256SUMS", false},
 };
 
 enum {
@@ -123,6 +122,13 @@ static int fetch(struct cli *cli, const char *directory, const char *file,
     cli_progress_clear(&download->progress);
     if (result == CURLE_OK)
         return CLI_OK;
+    if (result == CURLE_SSL_CACERT_BADFILE) {
+        (void)fprintf(
+            stderr,
+            "ppn %s: cannot check the certificate of %s; run: sudo apt install ca-certificates\n",
+            cli->command->name, url);
+        return CLI_FAILED;
+    }
     (void)fprintf(stderr,
                   "ppn %s: cannot download %s: %s. Is this machine on the internet? If not, "
                   "download it elsewhere and use \"ppn image add FILE --name NAME\"\n",
@@ -194,7 +200,6 @@ static int pull(struct cli *cli, const struct source *source, const char *file, 
 int cli_image_pull(struct cli *cli, const char *name)
 {
     const struct source *source = NULL;
-    struct utsname machine;
     for (size_t i = 0; i < sizeof(sources) / sizeof(sources[0]); i++) {
         if (strcmp(name, sources[i].name) == 0)
             source = &sources[i];
@@ -205,7 +210,6 @@ int cli_image_pull(struct cli *cli, const char *name)
         (void)fprintf(stderr, ". Others: download them and use \"ppn image add\"\n");
         return CLI_NOT_FOUND;
     }
-    bool arm = uname(&machine) == 0 && strcmp(machine.machine, "aarch64") == 0;
     const char *directory = getenv("TMPDIR");
     int fd = open(directory != NULL ? directory : "/var/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     char *sums = malloc(SUMS_MAX + 1);
@@ -214,7 +218,7 @@ int cli_image_pull(struct cli *cli, const char *name)
         (void)fprintf(stderr, "ppn image: no temporary file in %s: %s; set TMPDIR\n",
                       directory != NULL ? directory : "/var/tmp", strerror(errno));
     else if (sums != NULL)
-        code = pull(cli, source, arm ? source->aarch64 : source->x86_64, fd, sums);
+        code = pull(cli, source, source->file, fd, sums);
     if (fd >= 0)
         (void)close(fd);
     free(sums);
