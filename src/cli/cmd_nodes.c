@@ -69,8 +69,10 @@ static void gather_notes(const json_t *node, char text[static NOTE_MAX])
 /* The levels "device" and "runs" sound good, but such a node can only emulate VMs. */
 static const char *kvm_fault(const char *level)
 {
-    if (strcmp(level, "none") == 0 || strcmp(level, "device") == 0)
+    if (strcmp(level, "none") == 0)
         return "no";
+    if (strcmp(level, "device") == 0)
+        return "unproven";
     return strcmp(level, "runs") == 0 ? "too slow" : level;
 }
 

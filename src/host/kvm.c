@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "host/kvm.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,10 +23,11 @@ enum {
     KILL_GRACE_MS = 200,
     HANG_MS = 2000, /* a child that survives SIGKILL this long is stuck in the kernel */
     BOOT_DISK_BYTES = 1024 * 1024, /* SeaBIOS cannot read a disk of less than one cylinder */
+    BOOT_LOOP_S = 10, /* how long the loop of the boot sector takes at the lowest speed allowed */
     OUTPUT_MAX = 64 * 1024
 };
 
-enum step { STEP_CLAIM, STEP_VERSION, STEP_MEASURE, STEP_BOOT, STEP_DONE };
+enum step { STEP_KNOWN, STEP_VERSION, STEP_MEASURE, STEP_BOOT, STEP_DONE };
 
 struct host_kvm_probe {
     struct os_loop *loop;
@@ -38,15 +40,16 @@ struct host_kvm_probe {
     enum step step;
     int64_t child_ms;
     size_t rung;
-    bool hung; /* a child is stuck; do not probe again, or the next one will be stuck too */
+    uint32_t min_rate;
     struct os_child *child;
     struct os_timer watchdog;
     struct os_closure next;
 };
 
 /* CPU models to try, the best first. The second one is for machines whose KVM refuses the MSR of
- * arch-capabilities, which makes QEMU abort (MSR 0x10a, seen on nested EPYC). */
-static const char *const ladder[] = {"host", "host,-arch-capabilities", "qemu64"};
+ * arch-capabilities, which makes QEMU abort (MSR 0x10a, seen on nested EPYC). The last one is x86-64-v2 with AES; QEMU leaves out what the machine lacks. */
+static const char *const ladder[] = {"host", "host,-arch-capabilities",
+                                     "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes"};
 enum { LADDER = sizeof(ladder) / sizeof(ladder[0]) };
 
 static const char *const level_names[] = {"none", "device", "runs", "fast", "boots"};
@@ -57,22 +60,26 @@ const char *host_kvm_level_name(enum ppn_kvm_level level)
     return level_names[level];
 }
 
-/* Builds a boot sector that prints its message on COM1 and then writes to QEMU's exit port. */
-static void boot_sector(uint8_t sector[static 512])
+/* Builds a boot sector that counts down `steps` (at least 1), prints its message on COM1 and writes to QEMU's exit port. */
+static void boot_sector(uint8_t sector[static 512], uint32_t steps)
 {
     static const uint8_t code[] = {
+        0x66, 0xb9, 0,    0,    0,    0,    /* ecx = steps */
+        0x66, 0x49, 0x75, 0xfc,             /* dec ecx, until zero */
         0xfa,                               /* cli */
         0x31, 0xc0, 0x8e, 0xd8,             /* ds = 0 */
-        0xbe, 0x1a, 0x7c,                   /* si = the message, at 0x7c00 + 0x1a */
+        0xbe, 0x24, 0x7c,                   /* si = the message, at 0x7c00 + 0x24 */
         0xba, 0xf8, 0x03,                   /* dx = COM1 */
         0xac, 0x84, 0xc0, 0x74, 0x03, 0xee, /* lodsb; until zero: out dx, al */
         0xeb, 0xf8,                         /* again */
         0xba, 0xf4, 0x00, 0xee,             /* isa-debug-exit */
         0xf4, 0xeb, 0xfd                    /* hlt, for ever */
     };
-    _Static_assert(sizeof(code) == 0x1a, "the message follows the code");
+    _Static_assert(sizeof(code) == 0x24, "the message follows the code");
     memset(sector, 0, 512);
     memcpy(sector, code, sizeof(code));
+    for (int i = 0; i < 4; i++)
+        sector[2 + i] = (uint8_t)(steps >> (8 * i));
     memcpy(sector + sizeof(code), HOST_KVM_GREETING, sizeof(HOST_KVM_GREETING));
     sector[510] = 0x55;
     sector[511] = 0xaa;
@@ -83,15 +90,14 @@ static void say_done(struct host_kvm_probe *probe)
     struct host_kvm_report *report = &probe->report;
     struct ppn_failure failure;
     os_timer_stop(&probe->watchdog);
-    probe->step = STEP_DONE;
-    /* The guest may have been slow only because the machine was busy, for example while booting. */
-    report->unsure = report->level != PPN_KVM_BOOTS &&
-                     (report->unsure || report->level == PPN_KVM_RUNS) && !report->claimed &&
-                     !probe->hung;
-    if (probe->boot_path[0] != '\0' && os_file_remove(probe->boot_path, &failure) != PPN_OK)
+    /* VMs may run at this level. QEMU's default CPU would be too old for many guests. */
+    if (report->level == PPN_KVM_FAST)
+        (void)ppn_text_copy(report->cpu, sizeof(report->cpu), ladder[0]);
+    if (probe->step == STEP_BOOT && os_file_remove(probe->boot_path, &failure) != PPN_OK)
         ppn_log(PPN_LOG_WARN, "kvm-probe-file", "cause=\"%s\"", failure.text);
-    if (report->level == PPN_KVM_BOOTS && !report->cached && !report->claimed &&
-        probe->cache_path[0] != '\0') {
+    probe->step = STEP_DONE;
+    if (report->level == PPN_KVM_BOOTS && !report->basic_cpu && !report->cached &&
+        !report->claimed && probe->cache_path[0] != '\0') {
         char text[HOST_KVM_CACHE_MAX];
         host_kvm_cache_write(report, probe->key, text);
         if (os_file_replace(probe->cache_path, ppn_slice(text, strlen(text)), 0600, &failure) !=
@@ -132,12 +138,7 @@ static void run(struct host_kvm_probe *probe, const char *const *argv)
 static void hangs(void *context)
 {
     struct host_kvm_probe *probe = context;
-    os_child_abandon(probe->child);
-    probe->child = NULL;
-    if (probe->report.level < PPN_KVM_DEVICE)
-        probe->report.level = PPN_KVM_DEVICE;
-    reason(probe, "a process that used KVM hangs in the kernel and cannot be killed");
-    probe->hung = true;
+    reason(probe, "a process of the test does not end: the machine is very busy, or KVM hangs");
     say_done(probe);
 }
 
@@ -150,7 +151,9 @@ static void ask_version(struct host_kvm_probe *probe)
 
 static void measure(struct host_kvm_probe *probe)
 {
-    const char *argv[] = {probe->probe_path, probe->device, getenv("PPN_KVM_MIN_RATE"), NULL};
+    char rate[16];
+    snprintf(rate, sizeof(rate), "%u", probe->min_rate);
+    const char *argv[] = {probe->probe_path, probe->device, rate, NULL};
     probe->step = STEP_MEASURE;
     run(probe, argv);
 }
@@ -192,7 +195,8 @@ static void first_boot(struct host_kvm_probe *probe)
 {
     uint8_t sector[512];
     struct ppn_failure failure;
-    boot_sector(sector);
+    boot_sector(sector, probe->report.level == PPN_KVM_FAST ? 1 : probe->min_rate * BOOT_LOOP_S);
+    probe->step = STEP_BOOT;
     if (strchr(probe->boot_path, ',') != NULL ||
         os_file_replace(probe->boot_path, ppn_slice(sector, sizeof(sector)), 0600, &failure) !=
             PPN_OK ||
@@ -208,10 +212,13 @@ static void first_boot(struct host_kvm_probe *probe)
 static void version_known(struct host_kvm_probe *probe, const struct os_child_result *result)
 {
     char text[HOST_TEXT_MAX];
+    struct host_kvm_report cached;
     host_kvm_key("", os_child_ok(result) ? (const char *)result->out.data : "", probe->key);
-    if (probe->cache_path[0] != '\0' && os_child_ok(result) && os_file_exists(probe->device) &&
+    if (probe->cache_path[0] != '\0' && os_child_ok(result) &&
         os_file_read_text(probe->cache_path, text, sizeof(text)) == PPN_OK &&
-        host_kvm_cache_read(text, probe->key, &probe->report)) {
+        host_kvm_cache_read(text, probe->key, &cached) &&
+        cached.loop_iterations_per_second >= probe->min_rate) {
+        probe->report = cached;
         say_done(probe);
         return;
     }
@@ -230,7 +237,12 @@ static void measured(struct host_kvm_probe *probe, const struct os_child_result 
         reason(probe, (const char *)result->err.data);
     else
         reason(probe, result->text);
-    say_done(probe);
+    if (probe->report.level == PPN_KVM_RUNS) {
+        say_done(probe);
+        return;
+    }
+    ppn_log(PPN_LOG_WARN, "kvm-not-measured", "cause=\"%s\"", probe->report.reason);
+    first_boot(probe);
 }
 
 static void booted(struct host_kvm_probe *probe, const struct os_child_result *result)
@@ -238,18 +250,20 @@ static void booted(struct host_kvm_probe *probe, const struct os_child_result *r
     if (result->out.data != NULL &&
         strstr((const char *)result->out.data, HOST_KVM_GREETING) != NULL) {
         probe->report.level = PPN_KVM_BOOTS;
-        probe->report.reason[0] = '\0';
+        probe->report.basic_cpu = probe->rung == LADDER - 1;
+        if (!probe->report.basic_cpu)
+            probe->report.reason[0] = '\0';
         (void)ppn_text_copy(probe->report.cpu, sizeof(probe->report.cpu), ladder[probe->rung]);
         say_done(probe);
         return;
     }
-    if (result->err.size > 0)
-        reason(probe, (const char *)result->err.data);
-    else if (result->error == PPN_ERROR_TIMEOUT)
+    bool late = result->error == PPN_ERROR_TIMEOUT;
+    if (late)
         reason(probe, "QEMU with KVM printed nothing on the serial port in time");
     else
-        reason(probe, result->text);
-    if (++probe->rung < LADDER)
+        reason(probe, result->err.size > 0 ? (const char *)result->err.data : result->text);
+    /* Another CPU model does not make the long loop faster. */
+    if (++probe->rung < LADDER && (!late || probe->report.level == PPN_KVM_FAST))
         boot(probe);
     else
         say_done(probe);
@@ -259,7 +273,6 @@ static void child_ended(void *context, const struct os_child_result *result)
 {
     struct host_kvm_probe *probe = context;
     probe->child = NULL;
-    probe->report.unsure |= result->error == PPN_ERROR_TIMEOUT;
     os_timer_stop(&probe->watchdog);
     switch (probe->step) {
     case STEP_VERSION:
@@ -271,8 +284,9 @@ static void child_ended(void *context, const struct os_child_result *result)
     case STEP_BOOT:
         booted(probe, result);
         return;
-    case STEP_CLAIM:
-    case STEP_DONE:
+    case STEP_DONE: /* a stuck child has ended after all */
+        return;
+    case STEP_KNOWN:
         break;
     }
     PPN_UNREACHABLE();
@@ -281,12 +295,35 @@ static void child_ended(void *context, const struct os_child_result *result)
 static void first_step(void *context)
 {
     struct host_kvm_probe *probe = context;
-    if (probe->step == STEP_CLAIM)
+    if (probe->step == STEP_KNOWN)
         say_done(probe);
-    else if (os_file_exists(probe->device))
-        ask_version(probe);
     else
-        measure(probe); /* the child reports why the device is unusable; no cache is needed */
+        ask_version(probe);
+}
+
+static bool find_device(const char *device, struct host_kvm_report *report)
+{
+    if (access(device, R_OK | W_OK) == 0) {
+        report->level = PPN_KVM_DEVICE;
+        return true;
+    }
+    report->forbidden = errno != ENOENT;
+    snprintf(report->reason, sizeof(report->reason), "%.80s: %s", device, strerror(errno));
+    return false;
+}
+
+static uint32_t min_rate(void)
+{
+    const char *text = getenv("PPN_KVM_MIN_RATE");
+    if (text == NULL)
+        return HOST_KVM_MIN_RATE;
+    char *end;
+    uint64_t rate = strtoull(text, &end, 10);
+    if (*end == '\0' && rate >= 1 && rate <= HOST_KVM_MIN_RATE)
+        return (uint32_t)rate;
+    ppn_log(PPN_LOG_WARN, "kvm-rate-ignored",
+            "fix=\"set PPN_KVM_MIN_RATE to a number from 1 to %d\"", HOST_KVM_MIN_RATE);
+    return HOST_KVM_MIN_RATE;
 }
 
 /* Lets a test lab set a KVM level that this machine does not have. It needs PPN_LAB=1. */
@@ -348,11 +385,25 @@ enum ppn_error host_kvm_start(struct os_loop *loop, const struct host_kvm_config
     made->on_done = config->on_done;
     made->child_ms = config->child_ms != 0 ? config->child_ms : HOST_KVM_CHILD_MS;
     copy_paths(made, config);
-    made->step = claim(&made->report) ? STEP_CLAIM : STEP_VERSION;
+    made->step = STEP_KNOWN;
+    if (!claim(&made->report) && find_device(made->device, &made->report)) {
+        made->step = STEP_VERSION;
+        made->min_rate = min_rate();
+    }
     os_timer_init(&made->watchdog, loop, hangs, made);
     os_closure_init(&made->next, first_step, made);
     os_defer(loop, &made->next);
     return PPN_OK;
+}
+
+bool host_kvm_has_device(const struct host_kvm_probe *probe)
+{
+    return probe->report.level != PPN_KVM_NONE;
+}
+
+bool host_kvm_stuck(const struct host_kvm_probe *probe)
+{
+    return probe->child != NULL;
 }
 
 void host_kvm_free(struct host_kvm_probe *probe)

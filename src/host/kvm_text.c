@@ -25,10 +25,10 @@ void host_kvm_output_parse(const char *text, struct host_kvm_report *report)
     report->level = PPN_KVM_DEVICE;
     if (!line_is(&text, "runs"))
         return;
-    report->level = PPN_KVM_RUNS;
     if (strncmp(text, "rate ", 5) != 0 ||
         !host_number(text + 5, &report->loop_iterations_per_second))
         return;
+    report->level = PPN_KVM_RUNS;
     text += strcspn(text, "\n");
     if (*text == '\n' && strcmp(text + 1, "fast\n") == 0)
         report->level = PPN_KVM_FAST;

@@ -39,8 +39,8 @@ void host_power(const char *root, struct host_power *power)
         if (word_is(root, supplies, name, "scope", "Device"))
             continue;
         if (!word_is(root, supplies, name, "type", "Battery")) {
-            if (number_of(root, supplies, name, "online", &value) && value == 1)
-                mains = true;
+            if (number_of(root, supplies, name, "online", &value) && value != 0)
+                mains = true; /* 2 is a USB-C supply with a programmable voltage */
             continue;
         }
         battery = true;

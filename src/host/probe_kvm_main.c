@@ -140,21 +140,8 @@ static uint64_t cpu_time_ns(void)
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-static uint64_t required_rate(const char *text)
-{
-    if (text == NULL)
-        return HOST_KVM_MIN_RATE;
-    char *end;
-    uint64_t rate = strtoull(text, &end, 10);
-    if (*end == '\0' && rate >= 1 && rate <= HOST_KVM_MIN_RATE)
-        return rate;
-    fprintf(stderr, "PPN_KVM_MIN_RATE is ignored: set it to a number from 1 to %d\n",
-            HOST_KVM_MIN_RATE);
-    return HOST_KVM_MIN_RATE;
-}
-
 /* Runs the loop until it halts or the time is up; prints the rate, and "fast" if it suffices. */
-static int measure(struct machine *machine, const char *min_rate)
+static int measure(struct machine *machine, unsigned long long required)
 {
     struct kvm_regs registers;
     struct itimerval limit = {.it_value = {.tv_usec = (suseconds_t)HOST_KVM_LOOP_MS * 1000}};
@@ -172,7 +159,6 @@ static int measure(struct machine *machine, const char *min_rate)
         return give_up("KVM_GET_REGS");
     uint64_t done = HOST_KVM_LOOP - (registers.rcx & 0xffffffff);
     unsigned long long rate = done * 1000000000u / (spent > 0 ? spent : 1);
-    unsigned long long required = required_rate(min_rate);
     printf("rate %llu\n", rate);
     if (rate < required) {
         fprintf(stderr, "a guest loop ran %llu steps a second, and %llu are needed\n", rate,
@@ -183,7 +169,7 @@ static int measure(struct machine *machine, const char *min_rate)
     return 0;
 }
 
-static int probe(int kvm, const char *min_rate)
+static int probe(int kvm, unsigned long long required)
 {
     struct machine machine = {.vcpu = -1};
     struct sigaction action = {.sa_handler = alarm_rang};
@@ -201,13 +187,13 @@ static int probe(int kvm, const char *min_rate)
         return 1;
     }
     puts("runs");
-    return measure(&machine, min_rate);
+    return measure(&machine, required);
 }
 #else
-static int probe(int kvm, const char *min_rate)
+static int probe(int kvm, unsigned long long required)
 {
     (void)kvm;
-    (void)min_rate;
+    (void)required;
     fputs("the speed of KVM is not measured on this architecture\n", stderr);
     return 1;
 }
@@ -221,5 +207,5 @@ int main(int argc, char **argv)
     if (kvm < 0)
         return give_up(device);
     puts("device");
-    return probe(kvm, argc > 2 ? argv[2] : NULL);
+    return probe(kvm, argc > 2 ? strtoull(argv[2], NULL, 10) : HOST_KVM_MIN_RATE);
 }

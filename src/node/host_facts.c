@@ -7,11 +7,9 @@
 
 #include "admission/entry.h"
 #include "base/assert.h"
-#include "base/log.h"
-#include "base/retry.h"
 #include "host/facts.h"
-#include "host/kvm.h"
 #include "node/advertised.h"
+#include "node/kvm.h"
 #include "node/offer.h"
 #include "node/pool/labels.h"
 #include "node/pool/pool.h"
@@ -20,19 +18,14 @@
 #include "vm/vm_start.h"
 #include "wire/facts.h"
 
-enum {
-    COLLECT_PERIOD_S = 10,
-    KVM_PROBES_MAX = 6 /* a probe that times out is repeated, for about 15 minutes */
-};
+enum { COLLECT_PERIOD_S = 10 };
 
 struct node_host_facts {
     struct node_pool *pool;
     struct node_host_facts_hooks hooks;
     struct node_advertised *advertised;
     struct ppn_load said; /* the load that was last published */
-    struct host_kvm_probe *probe;
-    uint32_t probes; /* the number of finished KVM probes */
-    struct os_timer probe_again;
+    struct node_kvm kvm;
     struct os_timer timer;
     struct os_closure collect;
     bool publishing;
@@ -58,18 +51,7 @@ static void collect_candidates(struct node_host_facts *facts)
         facts->hooks.observed_endpoint(facts->hooks.context, &observed))
         known.observed = &observed;
     node_offer_endpoints(&known, &pool->profile);
-}
-
-/* Whether the machine itself, not its router, has a public IPv4 address. IPv6 is ignored, because
- * machines at home have public IPv6 addresses too. */
-static bool has_public_address(const struct ppn_profile *profile)
-{
-    for (uint32_t i = 0; i < profile->candidate_count; i++) {
-        if (profile->candidates[i].kind == PPN_ENDPOINT_LAN &&
-            host_public_ipv4(profile->candidates[i].endpoint.address))
-            return true;
-    }
-    return false;
+    host_cloud("", node_offer_has_public_address(&known), pool->profile.cloud);
 }
 
 /* Labels from `ppn set` override those of the configuration file. */
@@ -144,7 +126,6 @@ static void collect(void *context)
     collect_labels(facts->pool);
     facts->pool->profile.cordoned = facts->pool->settings.cordoned;
     facts->pool->profile.link = host_link("");
-    host_cloud("", has_public_address(&facts->pool->profile), facts->pool->profile.cloud);
     facts->hooks.add_services(facts->hooks.context, &facts->pool->profile);
     collect_load(facts);
     publish(facts);
@@ -163,38 +144,6 @@ void node_host_facts_touch(struct node_host_facts *facts)
     os_defer(facts->pool->loop, &facts->collect);
 }
 
-static void on_kvm(void *context, const struct host_kvm_report *report)
-{
-    struct node_host_facts *facts = context;
-    facts->probes++;
-    if (report->unsure && facts->probes < KVM_PROBES_MAX)
-        os_timer_after(&facts->probe_again, ppn_retry_after(facts->probes));
-    if (facts->probes > 1 && report->level <= facts->pool->profile.kvm)
-        return; /* a later probe never lowers the level */
-    facts->pool->profile.kvm = report->level;
-    facts->pool->profile.isolation_max =
-        report->level >= PPN_KVM_FAST ? PPN_ISOLATION_KVM_SANDBOX : PPN_ISOLATION_TCG;
-    ppn_log(PPN_LOG_INFO, "kvm", "level=%s cpu=\"%s\" cached=%d claimed=%d reason=\"%s\"",
-            host_kvm_level_name(report->level), report->cpu, report->cached, report->claimed,
-            report->reason);
-    facts->hooks.kvm_probed(facts->hooks.context, report->cpu);
-    node_tell_self(facts->pool);
-}
-
-static void start_probe(void *context)
-{
-    struct node_host_facts *facts = context;
-    char cache[NODE_PATH_MAX + 16];
-    struct ppn_failure failure = {0};
-    (void)snprintf(cache, sizeof(cache), "%s/kvm-probe", facts->pool->options.state_dir);
-    if (facts->probe != NULL)
-        host_kvm_free(facts->probe);
-    facts->probe = NULL;
-    struct host_kvm_config config = {.cache_path = cache, .context = facts, .on_done = on_kvm};
-    if (host_kvm_start(facts->pool->loop, &config, &facts->probe, &failure) != PPN_OK)
-        ppn_log(PPN_LOG_WARN, "kvm-probe", "cause=\"%s\"", failure.text);
-}
-
 enum ppn_error node_host_facts_open(const struct node_host_facts_config *config,
                                     struct node_host_facts **out, struct ppn_failure *failure)
 {
@@ -210,12 +159,14 @@ enum ppn_error node_host_facts_open(const struct node_host_facts_config *config,
     }
     host_fill_profile("", config->pool->options.state_dir, &facts->pool->profile);
     facts->pool->profile.log_version = ADMISSION_VERSION;
+    facts->pool->profile.features = PPN_FEATURES_ALL;
     os_timer_init(&facts->timer, config->pool->loop, on_timer, facts);
-    os_timer_init(&facts->probe_again, config->pool->loop, start_probe, facts);
     os_closure_init(&facts->collect, collect, facts);
     os_timer_after(&facts->timer, ppn_seconds(COLLECT_PERIOD_S));
     collect_candidates(facts); /* an invite needs the endpoints, even right after the start */
-    start_probe(facts);
+    facts->kvm = (struct node_kvm){
+        .pool = facts->pool, .context = facts->hooks.context, .probed = facts->hooks.kvm_probed};
+    node_kvm_start(&facts->kvm);
     *out = facts;
     return PPN_OK;
 }
@@ -231,11 +182,9 @@ void node_host_facts_close(struct node_host_facts *facts)
 {
     if (facts == NULL)
         return;
-    if (facts->probe != NULL)
-        host_kvm_free(facts->probe);
+    node_kvm_stop(&facts->kvm);
     node_advertised_close(facts->advertised);
     os_timer_stop(&facts->timer);
-    os_timer_stop(&facts->probe_again);
     os_defer_cancel(facts->pool->loop, &facts->collect);
     free(facts);
 }

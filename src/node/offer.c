@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "host/facts.h"
 #include "os/os_address.h"
 #include "placement/placement.h"
 #include "vm/vm_tap.h"
@@ -27,6 +28,23 @@ static void add_candidate(struct ppn_profile *profile, const uint8_t address[sta
     profile->candidate_count++;
 }
 
+static bool is_endpoint(const struct os_net_address *own, const char *mesh)
+{
+    bool of_ppn = strcmp(own->interface, mesh) == 0 ||
+                  strncmp(own->interface, VM_TAP_PREFIX, sizeof(VM_TAP_PREFIX) - 1) == 0;
+    return own->up && !own->loopback && !own->link_local && !own->temporary && !of_ppn;
+}
+
+bool node_offer_has_public_address(const struct node_offer_endpoints *known)
+{
+    for (uint32_t i = 0; i < known->own->count; i++) {
+        const struct os_net_address *own = &known->own->list[i];
+        if (is_endpoint(own, known->mesh) && host_public_ipv4(own->address))
+            return true;
+    }
+    return false;
+}
+
 void node_offer_endpoints(const struct node_offer_endpoints *known, struct ppn_profile *profile)
 {
     profile->candidate_count = 0;
@@ -35,9 +53,7 @@ void node_offer_endpoints(const struct node_offer_endpoints *known, struct ppn_p
                       PPN_ENDPOINT_PUBLIC);
     for (uint32_t i = 0; i < known->own->count; i++) {
         const struct os_net_address *own = &known->own->list[i];
-        bool of_ppn = strcmp(own->interface, known->mesh) == 0 ||
-                      strncmp(own->interface, VM_TAP_PREFIX, sizeof(VM_TAP_PREFIX) - 1) == 0;
-        if (own->up && !own->loopback && !own->link_local && !own->temporary && !of_ppn)
+        if (is_endpoint(own, known->mesh))
             add_candidate(profile, own->address, known->port, PPN_ENDPOINT_LAN);
     }
     if (known->observed != NULL)

@@ -19,6 +19,10 @@ struct node_offer_endpoints {
 /* Sets the profile's candidates in the order above, each once, as many as fit. */
 void node_offer_endpoints(const struct node_offer_endpoints *known, struct ppn_profile *profile);
 
+/* Whether the machine itself, not its router, has a public IPv4 address. IPv6 is ignored, because
+ * machines at home have public IPv6 addresses too. */
+bool node_offer_has_public_address(const struct node_offer_endpoints *known);
+
 /* Adds labels to the profile, as many as fit. A key that it has already keeps its value. */
 void node_offer_labels(const struct ppn_label *labels, uint32_t count, struct ppn_profile *profile);
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "host/facts.h"
+#include "host/kvm.h"
 #include "os/os_file.h"
 
 /* A tree of its own in place of / for each test. */
@@ -129,6 +130,38 @@ Test(host, a_laptop_on_battery_is_told_from_one_on_mains)
     plant("/sys/class/power_supply/AC/online", "1\n");
     host_power(root, &power);
     cr_assert(power.power == PPN_POWER_MAINS && power.battery_percent == 57);
+}
+
+Test(host, a_programmable_usb_supply_is_mains)
+{
+    struct host_power power;
+    plant("/sys/class/power_supply/BAT0/type", "Battery\n");
+    plant("/sys/class/power_supply/BAT0/status", "Discharging\n");
+    plant("/sys/class/power_supply/usb/type", "USB\n");
+    plant("/sys/class/power_supply/usb/online", "2\n");
+    host_power(root, &power);
+    cr_assert(power.power == PPN_POWER_MAINS);
+}
+
+Test(host, the_firmware_is_blamed_only_with_evidence)
+{
+    static const struct {
+        const char *cpuinfo, *fix;
+    } rows[] = {{"\nflags\t: fpu vmx aes\n", "modprobe kvm_intel"},
+                {"\nflags\t: hypervisor svm\n", "modprobe kvm_amd"},
+                {"\nflags\t: fpu hypervisor\n", "nested"},
+                {"\nFeatures\t: fp asimd\n", "x86-64"},
+                {"\nflags\t: fpu svm_lock\nother: vmx\n", "firmware"}};
+    struct host_kvm_report report = {.level = PPN_KVM_NONE};
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        plant("/proc/cpuinfo", rows[i].cpuinfo);
+        cr_assert(strstr(host_kvm_finding(root, &report).fix, rows[i].fix) != NULL, "row %zu", i);
+    }
+    for (report.forbidden = true; report.level <= PPN_KVM_BOOTS; report.level++) {
+        struct ppn_finding finding = host_kvm_finding(root, &report);
+        cr_assert(strstr(finding.fix, "firmware") == NULL);
+        cr_assert((strstr(finding.text, "proven") != NULL) == (report.level == PPN_KVM_BOOTS));
+    }
 }
 
 Test(host, power_is_unknown_without_supplies_or_sense)

@@ -87,9 +87,9 @@ Test(host_kvm, each_line_raises_the_level)
                  {"garbage\ndevice\n", PPN_KVM_NONE},
                  {"device\n", PPN_KVM_DEVICE},
                  {"device\nfast\n", PPN_KVM_DEVICE},
-                 {"device\nruns\n", PPN_KVM_RUNS},
+                 {"device\nruns\n", PPN_KVM_DEVICE},
                  {"device\nruns\nrate 700000\n", PPN_KVM_RUNS},
-                 {"device\nruns\nrate x\nfast\n", PPN_KVM_RUNS},
+                 {"device\nruns\nrate x\nfast\n", PPN_KVM_DEVICE},
                  {"device\nruns\nrate 1\nfaster\n", PPN_KVM_RUNS},
                  {"device\nruns\nrate 2000000000\nfast\n", PPN_KVM_FAST}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -122,7 +122,7 @@ Test(host_kvm, the_cache_is_believed_for_the_same_key_only)
 Test(host_kvm, no_device_is_none_and_says_why)
 {
     probe(PROBE_KVM, script("qemu", "echo QEMU 1"), "/nonexistent/kvm", NULL);
-    cr_assert(report.level == PPN_KVM_NONE && report.cpu[0] == '\0' && !report.unsure);
+    cr_assert(report.level == PPN_KVM_NONE && report.cpu[0] == '\0' && !report.forbidden);
     cr_assert(strstr(report.reason, "No such file") != NULL, "%s", report.reason);
 }
 
@@ -134,14 +134,13 @@ Test(host_kvm, a_device_that_hangs_is_killed_at_the_deadline)
     /* Opened for reading and writing a pipe opens at once, and a read from it never returns. */
     const char *child = script("probe", "exec 3<>\"$1\"; echo device; read line <&3");
     child_ms = 2000;
-    probe(child, script("qemu", "echo QEMU 1"), device, NULL);
+    probe(child, script("qemu", "exit 1"), device, NULL);
     cr_assert(report.level == PPN_KVM_DEVICE && report.reason[0] != '\0');
-    cr_assert(report.unsure, "a busy machine may do better later");
 }
 
 Test(host_kvm, a_child_that_ignores_sigterm_is_killed_too)
 {
-    const char *child = script("probe", "trap '' TERM; echo device; echo runs; "
+    const char *child = script("probe", "trap '' TERM; echo device; echo runs; echo rate 1; "
                                         "while :; do read line </dev/zero; done");
     child_ms = 2000;
     probe(child, script("qemu", "echo QEMU 1"), "/dev/null", NULL);
@@ -155,7 +154,7 @@ Test(host_kvm, fast_without_a_boot_stays_fast)
     probe(script("probe", fast_child),
           script("qemu", "[ \"$1\" = --version ] && echo QEMU 1 || { echo no luck >&2; exit 1; }"),
           "/dev/null", NULL);
-    cr_assert(report.level == PPN_KVM_FAST && report.cpu[0] == '\0' && !report.unsure);
+    cr_assert(report.level == PPN_KVM_FAST && strcmp(report.cpu, "host") == 0);
     cr_assert_str_eq(report.reason, "no luck");
 }
 
@@ -190,6 +189,50 @@ Test(host_kvm, a_real_qemu_boots_the_disk)
     cr_assert_str_eq(report.cpu, "host");
 }
 
+Test(host_kvm, a_real_qemu_decides_when_the_probe_is_broken)
+{
+    if (access("/usr/bin/qemu-system-x86_64", X_OK) != 0)
+        cr_skip_test("QEMU is not installed");
+    const char *qemu = script("qemu", emulating_qemu);
+    const char *broken[] = {"/nonexistent/probe", script("probe", "echo device; exit 1")};
+    setenv("PPN_KVM_MIN_RATE", "100000", 1);
+    for (size_t i = 0; i < 2; i++) {
+        probe(broken[i], qemu, "/dev/null", NULL);
+        cr_assert(report.level == PPN_KVM_BOOTS, "%s", report.reason);
+        cr_assert_str_eq(report.cpu, "host");
+    }
+}
+
+Test(host_kvm, a_lowered_speed_limit_does_not_last_through_the_cache)
+{
+    char cache[128];
+    snprintf(cache, sizeof(cache), "%s/cache", directory);
+    const char *qemu = script("qemu", "echo ppn-boots");
+    const char *child =
+        script("probe", "echo device; echo runs; echo rate 9; [ $2 -gt 9 ] || echo fast");
+    const char *limits[] = {"9", "10", "0", "9x", ""};
+    for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
+        setenv("PPN_KVM_MIN_RATE", limits[i], 1);
+        probe(child, qemu, "/dev/null", cache);
+        cr_assert(report.level == (i == 0 ? PPN_KVM_BOOTS : PPN_KVM_RUNS), "%s", limits[i]);
+    }
+}
+
+Test(host_kvm, a_basic_cpu_is_reported_and_not_remembered)
+{
+    char cache[128];
+    struct ppn_duration wait;
+    snprintf(cache, sizeof(cache), "%s/cache", directory);
+    const char *qemu =
+        script("qemu", "case \"$*\" in *qemu64*) echo ppn-boots;; *) echo no luck >&2;; esac");
+    probe(script("probe", fast_child), qemu, "/dev/null", cache);
+    cr_assert(report.level == PPN_KVM_BOOTS && strstr(report.cpu, "+sse4.2") != NULL);
+    cr_assert(!os_file_exists(cache) && host_kvm_retry(&report, 1, &wait));
+    struct ppn_finding finding = host_kvm_finding("", &report);
+    cr_assert_str_eq(finding.code, "kvm-basic-cpu");
+    cr_assert(strstr(finding.text, "no luck") != NULL);
+}
+
 Test(host_kvm, a_claim_needs_the_lab)
 {
     setenv("PPN_LAB_KVM", "boots", 1);
@@ -207,5 +250,5 @@ Test(host_kvm, this_machine_is_measured_without_hanging)
     probe(PROBE_KVM, NULL, NULL, NULL);
     cr_assert(ppn_to_ms(ppn_between(start, os_clock_monotonic())) < 60000);
     cr_assert(report.level <= PPN_KVM_BOOTS);
-    cr_assert((report.level == PPN_KVM_BOOTS) == (report.reason[0] == '\0'));
+    cr_assert((report.level == PPN_KVM_BOOTS && !report.basic_cpu) == (report.reason[0] == '\0'));
 }

@@ -39,6 +39,21 @@ Test(steady_load, what_has_no_step_is_told_as_measured)
     cr_assert(load.vm_count == 2 && load.lid_closed);
 }
 
+Test(offer, a_public_address_counts_on_an_interface_whether_advertised_or_not)
+{
+    struct ppn_endpoint advertised = {{[10] = 255, 255, 11, 0, 0, 7}, 51820};
+    static struct os_net_addresses own = {
+        .count = 1,
+        .list = {{.interface = "eth0", .up = true, .address = {[10] = 255, 255, 11, 0, 0, 7}}}};
+    struct node_offer_endpoints known = {
+        .own = &own, .mesh = "ppn0", .port = 51820, .advertised = &advertised};
+    cr_assert(node_offer_has_public_address(&known));
+    known.advertised_count = 1;
+    cr_assert(node_offer_has_public_address(&known));
+    own.list[0].address[12] = 10;
+    cr_assert(!node_offer_has_public_address(&known), "the address of its router");
+}
+
 Test(offer, which_addresses_are_endpoints)
 {
     static const struct {

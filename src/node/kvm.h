@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Runs the KVM probe (host/kvm.h) until it passes. It writes the results into the pool: the KVM
+ * level and the isolation of the profile, and the finding for `ppn doctor`. */
+
+#include "host/kvm.h"
+#include "os/os_loop.h"
+
+struct node_pool;
+
+/* Embedded in its owner, who sets the first three fields and zeroes the rest. */
+struct node_kvm {
+    struct node_pool *pool;
+    void *context;
+    /* The first probe ended, or a later one had another result. `cpu` is borrowed. */
+    void (*probed)(void *context, const char *cpu);
+
+    struct host_kvm_probe *probe;
+    struct host_kvm_report report; /* the one in effect */
+    uint32_t probes;               /* finished since the result last changed; 0: none yet */
+    struct os_timer timer;
+};
+
+void node_kvm_start(struct node_kvm *kvm);
+void node_kvm_stop(struct node_kvm *kvm);
