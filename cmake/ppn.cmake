@@ -67,7 +67,7 @@ set(PPN_TEST_FAILS "LeakSanitizer|runtime error:|AddressSanitizer")
 function(ppn_test name)
     cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;LINK" ${ARGN})
     if(NOT ARG_TIMEOUT)
-        set(ARG_TIMEOUT 120)
+        set(ARG_TIMEOUT 400) # it finds a hang, and must not be reached on a busy machine
     endif()
     add_executable(${name} ${ARG_SOURCES})
     target_link_libraries(${name} PRIVATE ppn_flags ${ARG_LINK} criterion)

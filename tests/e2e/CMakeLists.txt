@@ -1,28 +1,59 @@
 # Real daemons, real WireGuard, real QEMU in network namespaces. Root only. Each but vm-limits has a lab of its own;
 # those that flood, or use up what the whole machine has, run one after the other.
 # The first run on a machine also builds the images, which takes minutes where disk and network are slow.
-if(PPN_SANITIZE OR PPN_COVERAGE)
+if(PPN_COVERAGE)
     return()
 endif()
+
+# system_test(NAME SCRIPT LIMIT_S [VARIABLE=VALUE...])
+function(system_test name script limit_s)
+    add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/limit.sh ${limit_s} ${PROJECT_SOURCE_DIR}/tests/${script})
+    math(EXPR limit_s "${limit_s} + 120")
+    set(environment PPN_BIN=${CMAKE_BINARY_DIR}/bin PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images ${ARGN})
+    set_tests_properties(${name} PROPERTIES
+        TIMEOUT ${limit_s} SKIP_RETURN_CODE 77 LABELS system ENVIRONMENT "${environment}"
+        FAIL_REGULAR_EXPRESSION "${PPN_TEST_FAILS}|(^|\n)(FAILED|LATE): ")
+endfunction()
+
 set(floods chaos/members chaos/relay-flood chaos/join-flood chaos/firewall)
 # These take longest, so they start first.
-set(long e2e/debian e2e/reach e2e/ssh e2e/life chaos/spawn chaos/disk-full chaos/clocks)
+set(slowest e2e/debian e2e/reach e2e/ssh e2e/life chaos/spawn chaos/disk-full chaos/clocks)
+# tools/test runs these with the programs of the preset asan, and not a second time without.
+set(sanitized e2e/life e2e/moved e2e/publish e2e/rekey e2e/rights chaos/broken-into chaos/relay-blind)
 file(GLOB scripts RELATIVE ${PROJECT_SOURCE_DIR}/tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/e2e/*
-     ${PROJECT_SOURCE_DIR}/tests/chaos/*)
-list(FILTER scripts EXCLUDE REGEX "\\.|^chaos/killed-joiner$") # docs/HACKING.md: by hand
+     ${PROJECT_SOURCE_DIR}/tests/chaos/* ${PROJECT_SOURCE_DIR}/tests/long/*)
+list(FILTER scripts EXCLUDE REGEX "\\.|__pycache__")
+if(PPN_SANITIZE)
+    set(scripts ${sanitized})
+endif()
 foreach(test ${scripts})
     string(REPLACE "/" "_" name ${test})
-    add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/limit.sh 900 ${PROJECT_SOURCE_DIR}/tests/${test})
-    set_tests_properties(${name} PROPERTIES
-        TIMEOUT 1020 SKIP_RETURN_CODE 77 LABELS system
-        ENVIRONMENT "PPN_BIN=${CMAKE_BINARY_DIR}/bin;PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images;PPN_SLEEP_S=15")
-    if(test IN_LIST long)
+    if(test MATCHES "^long/")
+        system_test(${name} ${test} 7200)
+        set_property(TEST ${name} APPEND PROPERTY LABELS long)
+    else()
+        system_test(${name} ${test} 900 PPN_SLEEP_S=15)
+    endif()
+    if(test IN_LIST sanitized)
+        set_property(TEST ${name} APPEND PROPERTY LABELS sanitized)
+    endif()
+    if(test IN_LIST slowest)
         set_tests_properties(${name} PROPERTIES COST 1000)
     endif()
     if(test IN_LIST floods)
         set_tests_properties(${name} PROPERTIES RESOURCE_LOCK flood)
     endif()
 endforeach()
+if(PPN_SANITIZE)
+    return()
+endif()
+
+# The full length of tests that also have a short form.
+system_test(long_outages chaos/outages 3600 PPN_MEASURE=1)
+system_test(long_asleep chaos/asleep 3600 PPN_SLEEP_S=600)
+ppn_check(long_admission COMMAND ppn-admission-property --dags 100000 --mutants TIMEOUT 7200)
+ppn_check(long_fuzz COMMAND ${PROJECT_SOURCE_DIR}/tools/fuzz TIMEOUT 7200)
+set_property(TEST long_outages long_asleep long_admission long_fuzz APPEND PROPERTY LABELS long)
 
 # The daemon of a later version: VM lists, VM records and admission entries have raised numbers (the store's:
 # tests/unit/store).

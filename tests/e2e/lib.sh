@@ -6,10 +6,17 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 LAB=${LAB_PREFIX:-t}-$$
 export PPN_LAB_NAME=$LAB
 PATH=/usr/sbin:/usr/bin:$PATH # the programs of tools/packages, before wrappers that a user has installed
+. "$root/tests/support/verdict.sh"
+# Reports go to files, where the lab finds them: tests discard much of what programs print.
+export ASAN_OPTIONS=abort_on_error=1:log_path=/run/ppn-lab/$LAB/sanitizer UBSAN_OPTIONS=abort_on_error=1:print_stacktrace=1
+# The test fails at its end, even if this runs in a subshell or with its output discarded.
+failures=/run/ppn-test-$LAB.failures
+record_failure() { echo "FAILED: $*" >>"$failures"; }
 
 say() { printf -- '-- %s (%ds)\n' "$*" "$SECONDS"; }
 fail() {
     echo "FAILED: $*"
+    [ -n "${only_late-}" ] || record_failure "${1%%$'\n'*}"
     for node in $(seq -f 'n%g' "${nodes:-0}"); do
         echo "---- log of $node"
         "$root/tools/lab" logs "$node" 2>/dev/null | grep -v '^DEBUG\|^ERROR: (ppn' | tail -n 25
@@ -18,9 +25,14 @@ fail() {
 }
 # Tests read JSON thousands of times. The jq of Debian 12 needs 30 ms to start, gojq needs 3.
 ! command -v gojq >/dev/null || jq() { gojq "$@"; }
-lab() { "$root/tools/lab" "$@"; }
+lab() {
+    [ "$*" = down ] || { "$root/tools/lab" "$@"; return $?; } # in a trap, a bare return gives an older status
+    [ -e "/run/ppn-lab/$PPN_LAB_NAME" ] || return 0
+    local said
+    said=$("$root/tools/lab" down --check 2>&1) || { record_failure "a crash or a hang in the lab:"$'\n'"$said"; return 1; }
+}
 on() { # NODE COMMAND...
-    local node=$1
+    local node=$1 status
     shift
     # Tests run these thousands of times. They need none of the node's mounts, and those cost more than ppn itself.
     if [[ $1\ ${2-} =~ ^ppn\ (status|nodes|ps|show|logs?|joins|why|admins)$ ]]; then
@@ -29,11 +41,18 @@ on() { # NODE COMMAND...
     else
         "$root/tools/lab" exec "$node" -- "$@"
     fi
+    status=$?
+    [[ ! $1:$status =~ ppn[a-z-]*:(132|134|135|136|139)$ ]] || record_failure "signal $((status - 128)) on $node: $*"
+    return $status
 }
 leave() {
     local status=$?
     trap - EXIT
-    "$root/tools/lab" down >/dev/null 2>&1 || status=1
+    if [ $status = $late_status ] && [ -e "/run/ppn-lab/$PPN_LAB_NAME" ]; then
+        lab check || record_failure "a daemon has crashed, ended or hangs"
+    fi
+    lab down
+    if [ -e "$failures" ]; then cat "$failures"; rm "$failures"; status=1; fi
     if ip netns list 2>/dev/null | grep -q "^ppn-$LAB-"; then echo "FAILED: namespaces left"; status=1; fi
     exit "$status"
 }
@@ -43,7 +62,9 @@ trap 'exit 1' INT TERM
 up() { # NODES [OPTION...]
     nodes=$1
     shift
-    lab up --nodes "$nodes" --bin "$PPN_BIN" --timeout 90 "$@" || fail "the lab did not come up"
+    PPN_LAB_LATE=$late_status lab up --nodes "$nodes" --bin "$PPN_BIN" --timeout 90 "$@" && return
+    [ $? != $late_status ] || late "the lab did not come up in time"
+    fail "the lab did not come up"
 }
 # Polls until the command succeeds, at most SECONDS. A long wait polls less often: other tests need the CPU.
 within() { # SECONDS COMMAND...
@@ -68,7 +89,7 @@ captures() { # NODE SECONDS OUTPUT TCPDUMP-ARGUMENT...
     local node=$1 seconds=$2 output=$3
     shift 3
     "$root/tools/lab" exec "$node" -- timeout "$seconds" tcpdump -n "$@" >"$output" 2>"$output.said" & capture=$!
-    within 10 grep -q 'listening on' "$output.said" || fail "tcpdump does not start: $(cat "$output.said")"
+    within 10 grep -q 'listening on' "$output.said" || late "tcpdump does not start: $(cat "$output.said")"
     rm -f "$output.said"
 }
 # Builds an image that is missing, or older than the file NEWER; tests beside this one wait for it.

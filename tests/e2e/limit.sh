@@ -6,3 +6,8 @@ timeout --verbose "$@" </dev/null &
 set +m
 trap 'kill $!; wait $!; exit 1' INT TERM
 wait $!
+status=$?
+[ $status != 124 ] || echo "FAILED: the test hangs: it did not end within $1 s"
+# A test that was late may still fail while it cleans up.
+[[ $status =~ ^(0|75|77|124)$ ]] || echo "FAILED: exit status $status"
+exit $status

@@ -22,6 +22,10 @@ namespace() { echo "ppn-$name-$1"; }
 
 list_labs() { ls "$labs" 2>/dev/null || true; }
 
+# The last lab removes the directories that all labs share. Meanwhile no new one may count on them.
+lock_labs() { exec 8</run && flock -w 60 8; }
+unlock_labs() { exec 8<&-; }
+
 # PID's state letter and when it was started, in clock ticks since boot; nothing when there is no
 # such process. One read for both: between two reads a zombie may go, and then look alive.
 state_and_start() {

@@ -22,8 +22,8 @@ daemons_run() {
     return 1
 }
 
-lab_down() {
-    local tenths pids node
+lab_down() { # [--check]
+    local tenths pids node status=0
     trap '' INT TERM
     if [ ! -e "$lab" ] && ! ip netns list 2>/dev/null | grep -q "^ppn-$name-switch\b"; then
         die "no lab named '$name'"
@@ -33,11 +33,13 @@ lab_down() {
         [ ! -e "$lab/nodes/$node/paused" ] || node_resume "$node"
     done
     # The daemons end in their own order; their VMs go on, as after any daemon's end, and are killed.
+    signal_all CONT
     signal_all TERM
-    for ((tenths = 30; tenths > 0; tenths--)); do
+    for ((tenths = $# > 0 ? hang_s * 10 : 30; tenths > 0; tenths--)); do
         daemons_run || break
         sleep 0.1
     done
+    [ $# = 0 ] || ! daemons_run || { say "a daemon hangs: it ignores SIGTERM for $hang_s s"; status=1; }
     for ((tenths = 30; tenths > 0; tenths--)); do
         mapfile -t pids < <(lab_processes)
         [ ${#pids[@]} -gt 0 ] || break
@@ -45,16 +47,20 @@ lab_down() {
         sleep 0.1
     done
     [ ${#pids[@]} = 0 ] || say "still running: ${pids[*]}"
+    for node in $(nodes); do wait_gone "$lab/nodes/$node/watcher" 30; done
+    [ $# = 0 ] || lab_crashes >&2 || status=1
     remove_cgroups
     network_remove
     rm -rf --one-file-system "$lab"
+    lock_labs
     if [ -e "$labs/.made-wireguard" ] && [ -z "$(list_labs)" ]; then
         rmdir /run/wireguard 2>/dev/null
         rm -f "$labs/.made-wireguard"
     fi
     rmdir "$labs" 2>/dev/null
+    unlock_labs
     trap - INT TERM
-    return 0
+    return $status
 }
 
 # The daemons alone get SIGTERM: they end their own children in their own order.

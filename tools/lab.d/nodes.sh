@@ -47,28 +47,48 @@ node_launch() {
         [ ! -s "$directory/address6" ] || cmp -s "$directory/address" "$directory/address6" ||
             advertise+=(--advertise "$(cat "$directory/address6")")
     fi
+    rm -f "$directory/pid"
     (
-        trap - INT EXIT
-        inside "$node" setsid env ${environment[@]+"${environment[@]}"} "$lab/bin/ppn-node" \
+        trap - INT TERM EXIT
+        (trap - INT; inside "$node" setsid env ${environment[@]+"${environment[@]}"} "$lab/bin/ppn-node" \
             --name "$node" --state-dir "$directory/state" --socket "$directory/ppn.sock" \
             --interface "$interface" --mesh "$mesh" --open 9000 \
-            ${advertise[@]+"${advertise[@]}"} "$@"
+            ${advertise[@]+"${advertise[@]}"} "$@") &
+        daemon=$!
+        remember $daemon "$directory/pid"
+        report_end $daemon >>"$directory/ends"
     ) </dev/null >>"$directory/log" 2>&1 &
-    remember $! "$directory/pid"
-    disown $! 2>/dev/null || : # it may have left the table of jobs already
+    local watcher=$!
+    remember $watcher "$directory/watcher"
+    disown $watcher 2>/dev/null || : # it may have left the table of jobs already
+    until [ -s "$directory/pid" ] || ! alive "$directory/watcher" >/dev/null; do sleep 0.01; done
+}
+
+# Only its parent learns how a process ended.
+report_end() { # PID
+    local status=0
+    trap '' HUP INT
+    cd /
+    wait "$1" 2>/dev/null || status=$?
+    if [ $status -gt 128 ]; then
+        echo "ppn-node was ended by signal $((status - 128))"
+    else
+        echo "ppn-node exited with status $status"
+    fi
 }
 
 node_ended() { # NODE: why it is not running, for people
     say "$1's daemon has ended; the last lines of $lab/nodes/$1/log:"
     tail -n 8 "$lab/nodes/$1/log" >&2
+    tail -n 1 "$lab/nodes/$1/ends" >&2
 }
 
-# node_ready NODE: until the daemon answers on its socket, at most 15 s (and the lab's time is up).
+# node_ready NODE: until the daemon answers on its socket, at most $hang_s s.
 node_ready() {
-    local tenths=150
+    local end=$((SECONDS + hang_s))
     until ppn_of "$1" status >/dev/null 2>&1; do
         alive "$lab/nodes/$1/pid" >/dev/null || { node_ended "$1"; return 1; }
-        [ $((tenths--)) -gt 0 ] || { say "$1 does not answer on its socket"; return 1; }
+        [ $SECONDS -lt $end ] || { say "$1 does not answer on its socket"; return 1; }
         sleep 0.1
     done
 }
@@ -92,7 +112,7 @@ node_stop() {
     local pid
     pid=$(alive "$lab/nodes/$1/pid") || die "$1's daemon does not run"
     kill -TERM "$pid"
-    wait_gone "$lab/nodes/$1/pid" 150 || die "$1's daemon (pid $pid) ignores SIGTERM for 15 s"
+    wait_gone "$lab/nodes/$1/pid" $((hang_s * 10)) || die "$1's daemon (pid $pid) ignores SIGTERM for $hang_s s"
 }
 
 # Every process that is the node's: in its network namespace, below its daemon, or carrying its mark

@@ -59,8 +59,10 @@ need_tools() {
 
 lab_make() { # COUNT MESH
     local i
+    lock_labs
     [ -d /run/wireguard ] || { mkdir -p /run/wireguard "$labs" && touch "$labs/.made-wireguard"; }
     mkdir -p "$lab/nodes" "$lab/bin" && chmod 0755 "$labs" "$lab" || die "cannot write to $labs"
+    unlock_labs
     : >"$lab/faults"
     echo "$2" >"$lab/mesh"
     network_make lan || die "cannot make network namespaces here (is this a container without CAP_SYS_ADMIN?)"
@@ -180,7 +182,9 @@ seed_for() {
 
 start_network() { # COUNT ADMIT
     local i
-    node_launch n1 --found "$name"
+    # VMs have addresses of the same range in every lab. With an empty PPN_LAB_GUEST_RANGE, n1 chooses as on a real machine.
+    local range=${PPN_LAB_GUEST_RANGE-198.18.0.0/15}
+    node_launch n1 --found "$name" ${range:+--guest-range "$range"}
     node_ready n1 || exit 1
     for ((i = 2; i <= $1; i++)); do
         node_launch "n$i" --seed "$(seed_for "n$i")"
@@ -205,7 +209,8 @@ admit_all() { # COUNT
             say "not every node sees $count nodes alive in time:"
             show_views
             kill "$reader" 2>/dev/null
-            exit 1
+            lab_check || exit 1
+            exit "${PPN_LAB_LATE:-1}"
         fi
         # A closed stream would return at once: then the pause is ours.
         read -r -t 1 -u "${EVENTS[0]}" _ 2>/dev/null || sleep 0.2
@@ -248,6 +253,8 @@ show_views() {
     local node
     for node in $(nodes); do
         say "$node sees $(alive_seen_by "$node") alive; its log ends:"
-        tail -n 3 "$lab/nodes/$node/log" >&2
+        tail -n 25 "$lab/nodes/$node/log" >&2
+        ppn_of "$node" nodes >&2
+        (inside "$node" timeout 5 wg show) >&2
     done
 }
