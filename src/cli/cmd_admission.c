@@ -13,6 +13,7 @@ enum {
     TARGET_MAX = 512,
     OPTION_RENTED = CLI_LONG,
     OPTION_RELAY,
+    OPTION_ROLE,
     OPTION_REPLACES,
     OPTION_LABEL,
     OPTION_USES,
@@ -106,6 +107,12 @@ int cmd_joins(struct cli *cli, int argc, char **argv)
     return cli_finish(CLI_OK);
 }
 
+/* --role relay is the spelling of 0.1.0. */
+static bool asks_relay(int letter)
+{
+    return letter == OPTION_RELAY || (letter == OPTION_ROLE && strcmp(optarg, "relay") == 0);
+}
+
 /* A body with optional "rights", "lease_seconds" and "labels". */
 static int add_option(struct cli *cli, json_t *body, int letter)
 {
@@ -117,10 +124,12 @@ static int add_option(struct cli *cli, json_t *body, int letter)
         (void)json_object_set_new(body, "lease_seconds", json_integer(seconds));
         return CLI_OK;
     }
-    if (letter == OPTION_RENTED || letter == OPTION_RELAY) {
+    if (letter == OPTION_RENTED || asks_relay(letter)) {
         cli_add_right(body, letter == OPTION_RENTED ? PPN_RIGHT_RENTED : PPN_RIGHT_RELAY);
         return CLI_OK;
     }
+    if (letter == OPTION_ROLE)
+        return strcmp(optarg, "node") == 0 ? CLI_OK : cli_usage(cli, "--role: node or relay");
     if (!cli_split_pair(optarg, &key, &value))
         return cli_usage(cli, "--label: write KEY=VALUE");
     json_t *labels = json_object_get(body, "labels");
@@ -201,6 +210,7 @@ int cmd_admit(struct cli *cli, int argc, char **argv)
 {
     static const struct option options[] = {{"rented", no_argument, NULL, OPTION_RENTED},
                                             {"relay", no_argument, NULL, OPTION_RELAY},
+                                            {"role", required_argument, NULL, OPTION_ROLE},
                                             {"label", required_argument, NULL, OPTION_LABEL},
                                             {"lease", required_argument, NULL, OPTION_LEASE},
                                             {"replaces", required_argument, NULL, OPTION_REPLACES},
@@ -219,7 +229,7 @@ int cmd_admit(struct cli *cli, int argc, char **argv)
             (void)json_object_set_new(body, "replaces", json_string(replaces = optarg));
         else if (letter == OPTION_YES)
             yes = true;
-        else if (letter == OPTION_RELAY) /* separate, so a readmitted node keeps its other rights */
+        else if (asks_relay(letter)) /* separate, so a readmitted node keeps its other rights */
             (void)json_object_set_new(body, "relay", json_true());
         else
             code = add_option(cli, body, letter);
@@ -343,6 +353,7 @@ int cmd_invite(struct cli *cli, int argc, char **argv)
                                             {"ttl", required_argument, NULL, OPTION_TTL},
                                             {"rented", no_argument, NULL, OPTION_RENTED},
                                             {"relay", no_argument, NULL, OPTION_RELAY},
+                                            {"role", required_argument, NULL, OPTION_ROLE},
                                             {"label", required_argument, NULL, OPTION_LABEL},
                                             {"lease", required_argument, NULL, OPTION_LEASE},
                                             {"key", required_argument, NULL, OPTION_KEY},
