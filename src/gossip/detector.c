@@ -246,6 +246,9 @@ void gossip_detector_pinged(struct gossip *g, struct ppn_instant now, uint16_t i
 void gossip_detector_refused(struct gossip *g, struct ppn_instant now, uint16_t index)
 {
     struct gossip_probe *probe = gossip_probe_to(g, index);
+    for (uint32_t i = 0; i < g->lost_count; i++)
+        if (g->lost[i].index == index)
+            g->lost[i].silent = 0;
     if (g->slots[index].state == GOSSIP_DEAD && g->slots[index].cause == GOSSIP_CAUSE_REFUSED)
         return;
     if (probe == NULL) {
@@ -395,6 +398,8 @@ static void lost_tick(struct gossip *g, struct ppn_instant now)
             wait = wait < least ? least : wait > most ? most : wait;
             wait += (int64_t)ppn_random_below(&g->random, (uint64_t)(wait / 4)) - wait / 8;
             lost->next = ppn_after(now, ppn_ns(wait));
+            if (lost->silent < GOSSIP_OFF_PROBES)
+                lost->silent++;
             gossip_probe_start(g, now, lost->index, GOSSIP_PROBE_LOST, NULL);
         }
         g->lost_next = ppn_earlier(g->lost_next, lost->next);

@@ -192,6 +192,7 @@ struct gossip_member {
     struct ppn_node_id id;
     enum gossip_state state;
     enum gossip_cause cause;
+    bool watched; /* with REFUSED: this node pings it, and would notice that it is switched off */
     bool self;
     bool path_degraded;          /* this node's own link to it is bad */
     uint32_t epoch, incarnation; /* 0, 0: unknown */

@@ -62,6 +62,7 @@ enum {
     GOSSIP_PROBE_ALL_EVERY_MS = 2000,
     GOSSIP_RETRY_LOST_MIN_MS = 1000,
     GOSSIP_RETRY_LOST_MAX_MS = 10000,
+    GOSSIP_OFF_PROBES = 8,   /* so many without a refusal: the machine is off */
     GOSSIP_ANSWER_TICKS = 4, /* between ACKs to one member when the cap is used up */
 
     /* From reports to a verdict. */
@@ -167,6 +168,7 @@ struct gossip_target {
 /* A lost member that this node pings again and again. */
 struct gossip_lost {
     uint16_t index;
+    uint8_t silent; /* probes since its machine last refused one; at most GOSSIP_OFF_PROBES */
     struct ppn_instant next;
 };
 

@@ -241,6 +241,19 @@ static struct ppn_slice body_of(const struct gossip *g, uint32_t handle)
                      record->size - (size_t)GOSSIP_ITEM_HEADER_SIZE - GOSSIP_SIGNATURE_SIZE);
 }
 
+/* A machine refuses pings while it shuts down, and then falls silent. The verdict stays, and no
+ * report changes: each node goes by its own pings. */
+static void refusal_read(const struct gossip *g, uint16_t index, struct gossip_member *member)
+{
+    for (uint32_t i = 0; i < g->lost_count; i++) {
+        if (g->lost[i].index != index)
+            continue;
+        member->watched = true;
+        if (g->lost[i].silent == GOSSIP_OFF_PROBES)
+            member->cause = GOSSIP_CAUSE_NO_ANSWER;
+    }
+}
+
 static void member_read(const struct gossip *g, uint16_t index, struct gossip_member *member)
 {
     const struct gossip_slot *slot = &g->slots[index];
@@ -259,6 +272,8 @@ static void member_read(const struct gossip *g, uint16_t index, struct gossip_me
         .rtt_us = (uint32_t)slot->rtt * 32,
         .heard = gossip_fine(g, slot->heard),
         .since = gossip_fine(g, slot->since)};
+    if (member->cause == GOSSIP_CAUSE_REFUSED)
+        refusal_read(g, index, member);
 }
 
 enum ppn_error gossip_member(const struct gossip *gossip, const struct ppn_node_id *id,

@@ -421,6 +421,26 @@ Test(gossip_verdict, a_host_that_refuses_means_a_dead_agent)
     lone_close(&lone);
 }
 
+Test(gossip_verdict, a_host_that_stops_refusing_is_off)
+{
+    struct lone_core lone;
+    lone_meet(&lone, 2);
+    struct gossip_event refused = {.kind = GOSSIP_EVENT_REFUSED, .node = lone.ids[1]};
+    for (uint32_t round = 0; round < 2; round++) {
+        for (uint32_t i = 0; i < 600; i++) {
+            lone_clear(&lone);
+            cr_assert(lone_step(&lone, &refused) == PPN_OK);
+            lone_wait(&lone, ppn_ms(70));
+        }
+        cr_assert(lone_member(&lone, 1).cause == GOSSIP_CAUSE_REFUSED);
+        cr_assert(lone_member(&lone, 1).watched);
+        lone_wait(&lone, ppn_seconds(100));
+        cr_assert(lone_member(&lone, 1).state == GOSSIP_DEAD);
+        cr_assert(lone_member(&lone, 1).cause == GOSSIP_CAUSE_NO_ANSWER);
+    }
+    lone_close(&lone);
+}
+
 Test(gossip_verdict, a_late_tick_declares_nobody_lost)
 {
     struct lone_core lone;
