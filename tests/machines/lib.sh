@@ -16,26 +16,10 @@ skip() {
 [ "$(id -u)" = 0 ] || skip "needs root to make machines"
 command -v mmdebstrap >/dev/null || skip "needs mmdebstrap; run: sudo tools/install-packages image"
 
-# debian_sources SUITE: lines for sources.list. The servers are those of this machine, so that its mirror
-# is used; they carry every suite. Elsewhere than on Debian nothing is printed: mmdebstrap knows a server.
-debian_sources() {
-    local suite=$1 own uri release component origin
-    own=$(. /etc/os-release && [ "$ID" = debian ] && echo "${VERSION_CODENAME-}")
-    [ -n "$own" ] || return 0
-    apt-get indextargets --format '$(REPO_URI) $(RELEASE) $(COMPONENT) $(ORIGIN)' 'Created-By: Packages' |
-        while read -r uri release component origin; do
-            # The origin is known once apt has fetched the lists.
-            case $component:$origin in "main:Debian" | "main:\$(ORIGIN)") ;; *) continue ;; esac
-            case $release in
-            "$own" | "$own-updates" | "$own-security") echo "deb $uri $suite${release#"$own"} main" ;;
-            esac
-        done | sort -u
-}
-
-# How this machine's apt reaches its servers (a proxy, a mirror that is a snapshot), for apt.conf.
-apt_settings() {
-    apt-config dump | grep -E '^Acquire::(http|https|Retries|ForceIPv[46]|Check-Valid-Until|Check-Date)\b.* ".+";$'
-}
+# shellcheck source=tools/guest/debian-sources
+. "$root/tools/guest/debian-sources"
+# shellcheck source=tests/support/verdict.sh
+. "$root/tests/support/verdict.sh"
 
 # machine_archive SUITE: sets $archive, a tar file with the root of a Debian machine: what
 # every installation has, git and sudo. Made when it is missing or would be made of something else.

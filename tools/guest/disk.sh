@@ -118,26 +118,8 @@ pack_initramfs() {
     (cd "$1" && find . -print0 | sort -z | cpio --null --quiet -o -H newc -R 0:0 | gzip -9n) >"$2"
 }
 
-# make_disk ROOT MIB LABEL OUT: a compressed qcow2 with one bootable partition filled from ROOT, which
-# must hold /boot/grub/grub.cfg.
-make_disk() {
-    local root=$1 mib=$2 label=$3 out=$4 raw=$work/disk.raw
-    truncate -s "${mib}M" "$raw"
-    echo 'start=2048, type=83, bootable' | sfdisk -q "$raw"
-    mkfs.ext4 -q -F -b 4096 -m 0 -L "$label" -O "^metadata_csum_seed,^orphan_file" -E offset=1048576 -d "$root" "$raw" \
-        $(((mib - 1) * 1024))k
-    grub-mkimage -O i386-pc -p '(hd0,msdos1)/boot/grub' -o "$work/core" \
-        biosdisk part_msdos ext2 linux linux16 normal
-    # boot.img loads the sector that follows it, which is where sfdisk left a gap of 1 MiB.
-    dd if=/usr/lib/grub/i386-pc/boot.img of="$raw" bs=440 count=1 conv=notrunc status=none
-    dd if="$work/core" of="$raw" bs=512 seek=1 conv=notrunc status=none
-    qemu-img convert -c -O qcow2 -o compression_type=zstd "$raw" "$out.part"
-    mv "$out.part" "$out"
-    rm -f "$raw" "$work/core"
-}
-
-# make_quick_disk ROOT MIB LABEL TYPE KERNEL INITRD ARGUMENTS OUT: a qcow2 whose first partition is filled from ROOT, as
-# make_disk does. The kernel is in a second one for SYSLINUX, which reads 64 KiB with each call to the firmware,
+# make_quick_disk ROOT MIB LABEL TYPE KERNEL INITRD ARGUMENTS OUT: a qcow2 whose first partition is filled from ROOT.
+# The kernel is in a second one for SYSLINUX, which reads 64 KiB with each call to the firmware,
 # GRUB half of that and less: in an emulated machine each call costs up to 10 ms.
 make_quick_disk() {
     local root=$1 mib=$2 label=$3 type=$4 kernel=$5 initrd=$6 arguments=$7 out=$8 raw=$work/disk.raw boot_mib=32
