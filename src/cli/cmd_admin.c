@@ -412,6 +412,7 @@ int cmd_admin(struct cli *cli, int argc, char **argv)
         {"key", required_argument, NULL, OPTION_KEY},
         {"may", required_argument, NULL, OPTION_POWERS},
         {"trust-until", required_argument, NULL, OPTION_TRUST_UNTIL},
+        {"cut", required_argument, NULL, OPTION_TRUST_UNTIL}, /* its name in 0.1.0 */
         {"reason", required_argument, NULL, OPTION_REASON},
         CLI_SIGNING_OPTIONS};
     struct admin_options asked = {.powers = ADMISSION_POWERS_ADMIN};

@@ -150,6 +150,7 @@ static json_t *invite_json(const struct admission *log, const struct shown *show
         (json_int_t)shown->state.expires_unix_ms, "by", shown->by, "author", author, "open",
         shown->open, "state", shown->text, "rights", ppn_rights_text(invite->rights, rights),
         "labels", labels, "members", members_by(log, &shown->state.id));
+    (void)json_object_set_new(made, "relay", json_boolean((invite->rights & PPN_RIGHT_RELAY) != 0));
     if (made != NULL && invite->lease_ms != 0)
         (void)json_object_set_new(made, "lease_seconds",
                                   json_integer((json_int_t)(invite->lease_ms / 1000)));

@@ -165,6 +165,7 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
         {"root", required_argument, NULL, OPTION_ROOT},
         {"next", required_argument, NULL, OPTION_NEXT},
         {"trust-until", required_argument, NULL, OPTION_TRUST_UNTIL},
+        {"cut", required_argument, NULL, OPTION_TRUST_UNTIL}, /* its name in 0.1.0 */
         CLI_COMMON_OPTIONS};
     struct recovering asked = {0};
     struct cli_admin admin;
