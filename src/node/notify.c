@@ -24,6 +24,7 @@
 #include "node/vms/own_vms.h"
 #include "node/vms/publish.h"
 #include "node/vms/spawn.h"
+#include "node/vms/spawn_origin.h"
 
 static const char *state_name(enum gossip_state state)
 {
@@ -167,6 +168,9 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_PUBLISH:
         node_publish_frame(node->flows.publish, link, frame);
         return PPN_OK;
+    case WIRE_PEER_NAME_CLAIM:
+        node_spawn_origin_frame(node->flows.spawn_origin, link, frame);
+        return PPN_OK;
     case WIRE_PEER_API_REQUEST:
         node_remote_frame(node->flows.remote, link, frame);
         return PPN_OK;
@@ -181,6 +185,7 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_IMAGE_DATA:
     case WIRE_PEER_IMAGE_NONE:
     case WIRE_PEER_PUBLISHED:
+    case WIRE_PEER_NAME_HOLDER:
     case WIRE_PEER_API_HEAD:
     case WIRE_PEER_API_DATA:
     case WIRE_PEER_API_END:

@@ -26,7 +26,7 @@ static const char *kvm_text(enum ppn_kvm_level level)
     case PPN_KVM_NONE:
         return "there is no /dev/kvm that may be used";
     case PPN_KVM_DEVICE:
-        return "KVM has not passed its test";
+        return "KVM has not passed its test yet";
     case PPN_KVM_RUNS:
         return "KVM runs guests far too slowly to be usable";
     case PPN_KVM_FAST:

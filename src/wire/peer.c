@@ -134,6 +134,11 @@ static void exchange_fields(struct wire_codec *c, struct wire_peer_frame *frame)
     case WIRE_PEER_PUBLISHED:
         wire_publication(c, &frame->publication);
         return;
+    case WIRE_PEER_NAME_CLAIM:
+    case WIRE_PEER_NAME_HOLDER:
+        wire_name(c, frame->name_use.name, false);
+        wire_bytes(c, frame->name_use.request.bytes, PPN_REQUEST_ID_SIZE);
+        return;
     case WIRE_PEER_API_REQUEST:
         api_request_fields(c, &frame->api_request);
         return;

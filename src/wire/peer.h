@@ -57,18 +57,20 @@ enum wire_peer_rule {
     X(VM_LIST_WANT, 16, OPENER, 1)   /* known digest */                                            \
     X(VM_LIST, 17, ANSWERER, 1)      /* ends the stream */                                         \
     X(IMAGE_LIST_WANT, 18, OPENER, 0)                                                              \
-    X(IMAGE_LIST, 19, ANSWERER, 1) /* ends the stream */                                           \
-    X(IMAGE_WANT, 20, OPENER, 3)   /* hash, offset, length */                                      \
-    X(IMAGE_DATA, 21, ANSWERER, 4) /* ends the stream */                                           \
-    X(IMAGE_NONE, 22, ANSWERER, 2) /* ends the stream */                                           \
-    X(PUBLISH, 23, OPENER, 1)      /* asks to check a publication; if signed, to store it */       \
-    X(PUBLISHED, 24, ANSWERER, 1)  /* the same with its address; ends the stream */                \
-    X(API_REQUEST, 32, OPENER, 6)  /* method, path, query, body, flags */                          \
-    X(API_HEAD, 33, ANSWERER, 2)   /* status, content type */                                      \
-    X(API_DATA, 34, EITHER, 1)     /* body bytes; from the opener only if it set `streaming` */    \
-    X(API_END, 35, EITHER, 0)      /* no more body from this side */                               \
-    X(API_WINDOW, 36, EITHER, 1)   /* credit */                                                    \
-    X(CLOSE, 37, EITHER, 2)        /* error and text; on stream 0 the whole connection */
+    X(IMAGE_LIST, 19, ANSWERER, 1)  /* ends the stream */                                          \
+    X(IMAGE_WANT, 20, OPENER, 3)    /* hash, offset, length */                                     \
+    X(IMAGE_DATA, 21, ANSWERER, 4)  /* ends the stream */                                          \
+    X(IMAGE_NONE, 22, ANSWERER, 2)  /* ends the stream */                                          \
+    X(PUBLISH, 23, OPENER, 1)       /* asks to check a publication; if signed, to store it */      \
+    X(PUBLISHED, 24, ANSWERER, 1)   /* the same with its address; ends the stream */               \
+    X(NAME_CLAIM, 25, OPENER, 2)    /* a VM name, and the request that wants it */                 \
+    X(NAME_HOLDER, 26, ANSWERER, 2) /* the name, and the request that has it; ends the stream */   \
+    X(API_REQUEST, 32, OPENER, 6)   /* method, path, query, body, flags */                         \
+    X(API_HEAD, 33, ANSWERER, 2)    /* status, content type */                                     \
+    X(API_DATA, 34, EITHER, 1)      /* body bytes; from the opener only if it set `streaming` */   \
+    X(API_END, 35, EITHER, 0)       /* no more body from this side */                              \
+    X(API_WINDOW, 36, EITHER, 1)    /* credit */                                                   \
+    X(CLOSE, 37, EITHER, 2)         /* error and text; on stream 0 the whole connection */
 
 enum wire_peer_kind {
 #define X(name, number, rule, fields) WIRE_PEER_##name = (number),
@@ -158,6 +160,11 @@ struct wire_image_none {
     enum ppn_error reason; /* NOT_FOUND, BUSY */
 };
 
+struct wire_name_use {
+    char name[PPN_NAME_MAX + 1];
+    struct ppn_request_id request;
+};
+
 struct wire_api_request {
     enum wire_api_method method;
     struct ppn_slice path;   /* starts with '/', printable ASCII without '?', '#' and space */
@@ -199,6 +206,7 @@ struct wire_peer_frame {
         struct wire_image_data image_data;
         struct wire_image_none image_none;
         struct ppn_publication publication; /* PUBLISH, PUBLISHED */
+        struct wire_name_use name_use;      /* NAME_CLAIM, NAME_HOLDER */
         struct wire_api_request api_request;
         struct wire_api_head api_head;
         struct ppn_slice api_data;

@@ -9,6 +9,7 @@
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"
 #include "node/vms/images.h"
+#include "node/vms/name_claims.h"
 #include "node/vms/placement_view.h"
 #include "node/vms/spawn.h"
 #include "os/os_clock.h"
@@ -24,6 +25,7 @@ struct node_spawn_origin {
     struct node_directory *directory;
     struct node_spawn *spawn;
     struct node_spawn_origin_hooks hooks;
+    struct node_name_claims names;
     struct os_timer ready_timer;
     struct run *runs;
     uint64_t seed; /* the random seed for the next placement */
@@ -35,8 +37,8 @@ struct run {
     struct run *next;
     struct api_request *request; /* NULL: the client left */
     struct ppn_vm_spec spec;     /* user_data owned */
-    bool fresh, wait_ready, placement_only;
-    bool resolving; /* the image, or a member's list of VMs, is being looked for */
+    bool named, fresh, wait_ready, placement_only;
+    bool resolving; /* it waits for the image, for a member's list of VMs, or for its name */
     struct node_directory_wait list;
     bool in_service; /* waits only for the VM to be listed, or for its first boot */
     struct ppn_node_id target;
@@ -121,7 +123,12 @@ static void choose_candidates(struct node_spawn_origin *origin, const struct fle
     event.code = PPN_ERROR_NO_CANDIDATE;
     event.reason = reason;
     event.nodes = chosen;
-    if (wire_spec_decode(action->spec, &spec) == PPN_OK) {
+    struct node_vm rival;
+    bool sound = wire_spec_decode(action->spec, &spec) == PPN_OK;
+    if (sound && node_name_check_listed(&origin->names, &spec, &rival, NULL) != PPN_OK) {
+        event.code = PPN_ERROR_EXISTS; /* this node was off or cut off when that VM was asked for */
+        event.reason = "another VM got its name in the meantime; see ppn ps";
+    } else if (sound) {
         struct ranking ranking = rank(origin, &spec);
         if (ranking.rows != NULL && ranking.fitting == 0)
             placement_none_text(ranking.rows, ranking.count, &ranking.request, reason,
@@ -389,6 +396,18 @@ static void reply_table(struct run *run)
     api_list_end(request);
 }
 
+static void on_name(void *context, const struct ppn_failure *failure)
+{
+    struct run *run = context;
+    run->resolving = false;
+    if (run->request == NULL)
+        free_run(run);
+    else if (failure != NULL)
+        fail_run(run, failure->code, failure->text);
+    else
+        submit(run);
+}
+
 static void on_image(void *context, const struct node_image_found *image,
                      const struct ppn_failure *failure)
 {
@@ -408,10 +427,14 @@ static void on_image(void *context, const struct node_image_found *image,
         if (run->spec.demand.disk_bytes < image->virtual_bytes)
             run->spec.demand.disk_bytes = image->virtual_bytes;
     }
-    if (run->placement_only)
+    if (run->placement_only) {
         reply_table(run);
-    else
+    } else if (run->named) {
+        run->resolving = true;
+        node_name_claim(&run->origin->names, &run->spec, on_name, run);
+    } else {
         submit(run);
+    }
 }
 
 static struct run *new_run(struct node_spawn_origin *origin, struct api_request *request,
@@ -426,6 +449,7 @@ static struct run *new_run(struct node_spawn_origin *origin, struct api_request 
     run->origin = origin;
     run->request = request;
     run->spec = asked->spec;
+    run->named = asked->spec.name[0] != '\0';
     run->fresh = asked->fresh;
     run->wait_ready = asked->wait_ready;
     run->next = origin->runs;
@@ -439,7 +463,7 @@ static struct run *new_run(struct node_spawn_origin *origin, struct api_request 
         }
         memcpy(run->spec.user_data, asked->spec.user_data, asked->spec.user_data_size);
     }
-    if (run->spec.name[0] == '\0')
+    if (!run->named)
         (void)snprintf(run->spec.name, sizeof(run->spec.name), "vm-%02x%02x%02x%02x",
                        run->spec.id.bytes[12], run->spec.id.bytes[13], run->spec.id.bytes[14],
                        run->spec.id.bytes[15]);
@@ -453,42 +477,18 @@ static void resolve(struct run *run)
     node_images_resolve(run->origin->images, run->spec.demand.image, on_image, run);
 }
 
-/* Whether a VM other than this request's own has the name. */
-static bool is_name_taken(const struct run *run, struct node_vm *by)
-{
-    return node_vm_by_name(run->origin->directory, run->spec.name, by) != PPN_ERROR_NOT_FOUND &&
-           node_vm_trusted(run->origin->pool, by) &&
-           !ppn_request_id_equal(&by->info.id, &run->spec.id);
-}
-
-static void refuse_name(struct run *run, const struct node_vm *vm)
-{
-    struct node_pool *pool = run->origin->pool;
-    char scratch[PPN_FINGERPRINT_TEXT], text[PPN_FAILURE_TEXT_MAX];
-    const char *where = node_member_name(pool, &vm->node, scratch);
-    bool there =
-        ppn_node_id_equal(&vm->node, &pool->identity.id) || node_member_alive(pool, &vm->node);
-    (void)snprintf(text, sizeof(text),
-                   there
-                       ? "a VM named %s exists on %s; choose another --name, or remove it: ppn "
-                         "rm %s"
-                       : "a VM named %s exists on %s, which is offline; choose another --name. If "
-                         "that machine is gone permanently, this frees the name: ppn rm --lost %s",
-                   run->spec.name, where, run->spec.name);
-    fail_run(run, PPN_ERROR_EXISTS, text);
-}
-
 static void on_list(void *context)
 {
     struct run *run = context;
     struct node_vm vm;
+    struct ppn_failure taken;
     run->resolving = false;
     if (run->request == NULL)
         free_run(run);
     else if (run->origin->pool->stopping)
         return; /* node_spawn_origin_close answers it */
-    else if (is_name_taken(run, &vm))
-        refuse_name(run, &vm);
+    else if (node_name_check_listed(&run->origin->names, &run->spec, &vm, &taken) != PPN_OK)
+        fail_run(run, taken.code, taken.text);
     else
         resolve(run);
 }
@@ -497,6 +497,7 @@ void node_spawn_origin_run(struct node_spawn_origin *origin, struct api_request 
                            const struct api_run *asked)
 {
     struct fleet_request_view known;
+    struct ppn_failure taken;
     struct node_vm vm;
     if (origin->pool->phase != NODE_MEMBER) {
         api_reply_error(request, PPN_ERROR_CONFLICT,
@@ -510,7 +511,7 @@ void node_spawn_origin_run(struct node_spawn_origin *origin, struct api_request 
         submit(run);
         return;
     }
-    if (asked->spec.name[0] == '\0' || !is_name_taken(run, &vm)) {
+    if (!run->named || node_name_check_listed(&origin->names, &run->spec, &vm, &taken) == PPN_OK) {
         resolve(run);
         return;
     }
@@ -522,7 +523,7 @@ void node_spawn_origin_run(struct node_spawn_origin *origin, struct api_request 
         !node_member_alive(origin->pool, &vm.node) ||
         node_directory_ask(origin->directory, &vm.node, &run->list) != PPN_OK) {
         run->resolving = false;
-        refuse_name(run, &vm);
+        fail_run(run, taken.code, taken.text);
     }
 }
 
@@ -546,6 +547,12 @@ void node_spawn_origin_act(struct node_spawn_origin *origin, const struct fleet_
         list_members(origin, action);
 }
 
+void node_spawn_origin_frame(struct node_spawn_origin *origin, struct node_link *link,
+                             const struct wire_peer_frame *frame)
+{
+    node_name_claims_frame(&origin->names, link, frame);
+}
+
 /* ---- open and close ---- */
 
 enum ppn_error node_spawn_origin_open(const struct node_spawn_origin_config *config,
@@ -560,6 +567,8 @@ enum ppn_error node_spawn_origin_open(const struct node_spawn_origin_config *con
     origin->directory = config->directory;
     origin->spawn = config->spawn;
     origin->hooks = config->hooks;
+    origin->names = (struct node_name_claims){config->pool, config->peers, config->directory,
+                                              config->spawn, NULL};
     origin->seed = os_random_u64(); /* nodes that place at the same time spread their VMs */
     os_timer_init(&origin->ready_timer, config->pool->loop, look_for_ready, origin);
     *out = origin;

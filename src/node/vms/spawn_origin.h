@@ -10,11 +10,13 @@
 
 struct node_directory;
 struct node_images;
+struct node_link;
 struct node_peers;
 struct node_pool;
 struct node_spawn;
 struct node_spawn_origin;
 struct node_vm;
+struct wire_peer_frame;
 
 struct node_spawn_origin_hooks {
     void *context;
@@ -40,6 +42,10 @@ void node_spawn_origin_close(struct node_spawn_origin *origin);
 
 /* See struct node_spawn_hooks. */
 void node_spawn_origin_act(struct node_spawn_origin *origin, const struct fleet_action *action);
+
+/* NAME_CLAIM frame of a member. */
+void node_spawn_origin_frame(struct node_spawn_origin *origin, struct node_link *link,
+                             const struct wire_peer_frame *frame);
 
 /* Handles `ppn run`: sends progress lines, then the VM or the failure. */
 void node_spawn_origin_run(struct node_spawn_origin *origin, struct api_request *request,

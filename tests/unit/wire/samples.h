@@ -13,7 +13,7 @@
 #include "base/vm.h"
 #include "wire/stored.h"
 
-enum { SAMPLES_MAX = 104 };
+enum { SAMPLES_MAX = 120 };
 
 typedef enum ppn_error sample_decode_fn(struct ppn_slice bytes);
 

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Keeps two requests from making VMs of one name. A VM is listed only when its disk exists, which
+ * may be minutes after the request. So before a node accepts a request, it claims the name: it looks
+ * at its own requests, reservations and VMs, and asks the other members for theirs. Once accepted,
+ * the stored request holds the name. docs/protocol-fleet.md has the rules and their limits. */
+
+#include "base/error.h"
+#include "base/id.h"
+
+struct node_directory;
+struct node_link;
+struct node_name_claim;
+struct node_peers;
+struct node_pool;
+struct node_spawn;
+struct node_vm;
+struct ppn_vm_spec;
+struct wire_peer_frame;
+
+enum {
+    NODE_NAME_ASKED_MAX = 64, /* members that one claim asks */
+    NODE_NAME_PATIENCE_S = 5  /* then a silent member holds nothing */
+};
+
+/* The owner embeds it, and sets all but `open`. node_peers_shut ends the open claims. */
+struct node_name_claims {
+    const struct node_pool *pool;
+    struct node_peers *peers;
+    const struct node_directory *directory;
+    const struct node_spawn *spawn;
+    struct node_name_claim *open;
+};
+
+/* EXISTS: a listed VM other than the request's own has its name. That VM is put in *vm. */
+enum ppn_error node_name_check_listed(const struct node_name_claims *claims,
+                                      const struct ppn_vm_spec *spec, struct node_vm *vm,
+                                      struct ppn_failure *failure) PPN_CHECK;
+
+/* `done` comes once, maybe from inside the call; `spec` is borrowed until then. If failure is NULL,
+ * the name is free, and `done` must submit the request before it returns. */
+typedef void node_name_claimed_fn(void *context, const struct ppn_failure *failure);
+void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *spec,
+                     node_name_claimed_fn *done, void *context);
+
+/* Answers the NAME_CLAIM of a member. */
+void node_name_claims_frame(struct node_name_claims *claims, struct node_link *link,
+                            const struct wire_peer_frame *frame);
