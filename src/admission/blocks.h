@@ -16,7 +16,7 @@ enum {
     ADMISSION_RANGE_BITS_MAX = ADMISSION_BLOCK_BITS - 1
 };
 
-/* 198.18.0.0/15. RFC 2544 keeps it for measurements, so hardly any network uses it. */
+/* 198.18.0.0/15: the range of a genesis that names none. It is a part of the log's format. */
 struct admission_range admission_range_usual(void);
 
 /* Whether the range holds no public internet addresses. Otherwise a founder could capture packets

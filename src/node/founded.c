@@ -36,20 +36,24 @@ enum ppn_error node_founded_check(const struct node_options *options, struct ppn
         network, options->state_dir);
 }
 
-enum ppn_error node_founded_range(const struct node_options *options, struct ppn_failure *failure)
+enum ppn_error node_founded_range(struct node_options *options, struct ppn_failure *failure)
 {
     static struct os_net_networks networks;
-    struct admission_range range = options->guests;
     struct ppn_failure why = {0};
-    if (range.bits == 0)
-        range = admission_range_usual();
+    char example[NODE_RANGE_TEXT] = "172.30.0.0/15";
     os_net_ipv4_networks(&networks);
-    if (node_guest_range_fits(&range, &networks, options->interface, &why) == PPN_OK)
+    const struct admission_range chosen =
+        node_guest_range_choose(&networks, options->interface, os_random_u64());
+    if (options->guests.bits == 0)
+        options->guests = chosen;
+    if (chosen.address >> 24 == 10)
+        node_guest_range_text(&chosen, example);
+    if (node_guest_range_fits(&options->guests, &networks, options->interface, &why) == PPN_OK)
         return PPN_OK;
     return ppn_fail(failure, why.code,
                     "%s. Choose a range that none of your machines uses, for example: sudo "
                     "tools/install guest-range=%s",
-                    why.text, range.address >> 24 == 10 ? "198.18.0.0/15" : "10.64.0.0/10");
+                    why.text, example);
 }
 
 enum ppn_error node_founded_paper(struct node_options *options, struct ppn_failure *failure)

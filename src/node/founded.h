@@ -14,8 +14,8 @@
 enum ppn_error node_founded_check(const struct node_options *options,
                                   struct ppn_failure *failure) PPN_CHECK;
 
-/* CONFLICT when this machine is in a network that overlaps the range for guests. */
-enum ppn_error node_founded_range(const struct node_options *options,
+/* Chooses the range for guests if the options name none. CONFLICT when this machine is in a network that overlaps it. */
+enum ppn_error node_founded_range(struct node_options *options,
                                   struct ppn_failure *failure) PPN_CHECK;
 
 /* Creates a recovery key if a person founds at a terminal and named none. Only that terminal shows

@@ -65,3 +65,36 @@ enum ppn_error node_guest_range_fits(const struct admission_range *range,
     }
     return PPN_OK;
 }
+
+/* Whether 10.SECOND.0.0/16 is likely to be in use at a machine that joins later. */
+static bool is_popular(uint32_t second)
+{
+    static const struct {
+        uint8_t first, last;
+    } popular[] = {{0, 65},    /* what people choose by hand; VPNs, LXC, k3s */
+                   {88, 89},   /* Podman */
+                   {96, 227},  /* services of Kubernetes; the regions of cloud providers */
+                   {232, 233}, /* Kubespray */
+                   {240, 245}, /* pods of Kubernetes */
+                   {254, 255}};
+    for (size_t i = 0; i < sizeof(popular) / sizeof(popular[0]); i++) {
+        if (second >= popular[i].first && second <= popular[i].last)
+            return true;
+    }
+    return false;
+}
+
+struct admission_range node_guest_range_choose(const struct os_net_networks *networks,
+                                               const char *mesh_interface, uint64_t chance)
+{
+    struct admission_range fitting[128];
+    uint32_t count = 0;
+    for (uint32_t second = 0; second < 256; second += 2) {
+        const struct admission_range range = {10U << 24 | second << 16, 15};
+        struct ppn_failure unused = {0};
+        if (!is_popular(second) &&
+            node_guest_range_fits(&range, networks, mesh_interface, &unused) == PPN_OK)
+            fitting[count++] = range;
+    }
+    return count > 0 ? fitting[chance % count] : admission_range_usual();
+}

@@ -21,3 +21,8 @@ enum ppn_error node_guest_range_fits(const struct admission_range *range,
                                      const struct os_net_networks *networks,
                                      const char *mesh_interface,
                                      struct ppn_failure *failure) PPN_CHECK;
+
+/* The range of a new pool: a /15 in 10.0.0.0/8 that fits these networks, and that common software
+ * does not use. `chance` is a random number. If none fits: admission_range_usual. */
+struct admission_range node_guest_range_choose(const struct os_net_networks *networks,
+                                               const char *mesh_interface, uint64_t chance);

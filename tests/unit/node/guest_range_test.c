@@ -67,3 +67,22 @@ Test(guest_range, a_plain_mesh_has_no_addresses_of_guests)
     cr_expect_eq(memcmp(&guests, &none, sizeof(none)), 0);
     cr_expect_str_empty(problem.text);
 }
+
+Test(guest_range, of_a_new_pool_is_private_and_free)
+{
+    struct os_net_networks networks = {1, {{"eth0", IPV4(10, 71, 3, 0), 24}}};
+    bool seen[256] = {false};
+    uint32_t different = 0;
+    for (uint64_t chance = 0; chance < 256; chance++) {
+        struct admission_range range = node_guest_range_choose(&networks, "ppn0", chance);
+        cr_assert(admission_range_valid(&range) && range.address >> 24 == 10 && range.bits == 15);
+        different += !seen[range.address >> 16 & 255];
+        seen[range.address >> 16 & 255] = true;
+    }
+    cr_expect_geq(different, 16);
+    cr_expect_not(seen[70], "the machine's own network");
+    cr_expect_not(seen[0] || seen[8] || seen[42] || seen[88] || seen[244], "popular ones");
+    cr_expect_not(seen[54] || seen[96] || seen[98], "those of tools/lab");
+    networks.list[0] = (struct os_net_network){"tun0", IPV4(10, 0, 0, 0), 8};
+    cr_expect_eq(node_guest_range_choose(&networks, "ppn0", 7).address, IPV4(198, 18, 0, 0));
+}
