@@ -142,7 +142,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: { $ref: '#/components/schemas/Run' }
+            schema: { allOf: [{ $ref: '#/components/schemas/Run' }, { required: [id] }] }
       responses:
         "200":
           description: Progress lines, then vm or error
@@ -156,10 +156,10 @@ paths:
     delete:
       operationId: vm_remove
       x-from: members
-      summary: Ends the VM if it runs, and puts it and its disk into the trash
+      summary: Shuts the VM down if it runs, and puts it and its disk into the trash
       responses:
         "200":
-          description: Removed
+          description: Removed; or, after 15 s, still `stopping` and removed when it is off. A node without the feature graceful-remove cuts its power at once
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -264,7 +264,7 @@ paths:
             schema: { type: object, required: [public_key], properties: { public_key: { type: string, description: "A line: ssh-ed25519 AAAA..." } } }
       responses:
         "200":
-          description: Good for ten minutes
+          description: Good for a day
           content:
             application/json:
               schema:
@@ -500,7 +500,7 @@ paths:
           description: Changed
           content:
             application/json:
-              schema: { $ref: '#/components/schemas/Done' }
+              schema: { type: object, properties: { schema: { type: integer }, node: { $ref: '#/components/schemas/Member' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/rekey:
     post:
@@ -709,7 +709,7 @@ components:
         name: { type: string }
     Run:
       type: object
-      required: [id, image]
+      required: [image]
       properties:
         id: { type: string, format: uuid, description: "chosen by the client (version 7): the same id never makes a second VM. Not needed for /v1/placement" }
         fresh: { type: boolean, description: the id was made for this very request }
@@ -717,8 +717,8 @@ components:
         name: { type: string }
         group: { type: string, description: "VMs of one group reach each other, and no others. Missing, or `default`: the default group. The VM's own id: no other VM" }
         memory_bytes: { type: integer, default: 1073741824, minimum: 16777216 }
-        vcpus: { type: integer, default: 1, minimum: 1, maximum: 256 }
-        disk_bytes: { type: integer, default: 0, description: "0: the image's own size" }
+        vcpus: { type: integer, default: 1, minimum: 1, maximum: 64 }
+        disk_bytes: { type: integer, default: 0, description: "0: 20 GiB, less where the node has little room, and never less than the image" }
         user: { type: string, default: ppn }
         password_hash: { type: string, description: "For the console, as crypt(5) writes it" }
         ssh_keys: { type: array, maxItems: 8, items: { type: string, maxLength: 1024 } }
@@ -731,7 +731,8 @@ components:
         isolation_min: { $ref: '#/components/schemas/Isolation' }
         network: { type: boolean, default: true, description: 'false: no network card' }
         restart: { type: string, enum: [always, never], default: always, description: after a crash or a power cut }
-        wait_ready: { type: boolean, default: false }
+        lan: { type: boolean, default: false, description: a second card in the node's LAN }
+        wait_ready: { type: boolean, default: false, description: 'answer after the first boot: see `problem` of the VM. A guest that does not boot is an error' }
     Isolation: { type: string, enum: [tcg, kvm, kvm+sandbox, sev-snp, tdx] }
     Progress:
       type: object
@@ -785,6 +786,7 @@ components:
         relay: { type: object, description: 'while a relay runs here: port, members, mailboxes, binds; forwarded_packets, forwarded_bytes; dropped_unbound, dropped_one_sided, dropped_over_rate, dropped_forged, dropped_not_taken (packets), since the relay started; while it serves nodes without UDP: tcp_port, tcp_connections now, tcp_refused, tcp_bytes, tcp_dropped_packets' }
         udp_blocked: { type: boolean, description: 'relays answer over TCP and not by UDP: this network lets no UDP out' }
         alarms: { type: array, items: { $ref: '#/components/schemas/Alarm' }, description: "faults that the admission log proves or this node sees; absent if there are none" }
+        findings: { type: array, items: { type: object }, description: 'what the daemon found about KVM and power on its machine: code, severity (ok, hint, problem), text, fix' }
         problem: { type: string }
     Alarm:
       type: object
@@ -813,6 +815,7 @@ components:
         relayed_over_rate_packets: { type: integer, description: its packets that the relay dropped because it sent too much }
         arch: { type: string }
         version: { type: string }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove" }
         cpus: { type: integer }
         memory_total_bytes: { type: integer }
         memory_free_bytes: { type: integer, description: free memory as placement counts it }
@@ -868,6 +871,10 @@ components:
         ipv4: { type: string, description: "missing: it has none" }
         ipv6: { type: string, description: "missing: it has no network" }
         reason: { type: string }
+        problem: { type: string, description: "while it runs: cloud-init failed or was interrupted, or the guest does not boot, with the likely cause" }
+        machine_type: { type: string, description: "QEMU's, such as pc-q35-7.2; missing until it has run" }
+        cpu_model: { type: string, description: "QEMU's, at the last start, such as host" }
+        lan_mac: { type: string, description: of its card in the LAN }
     Join:
       type: object
       properties:

@@ -145,6 +145,10 @@ static void add_profile(struct maker *m, const struct ppn_profile *profile)
     add_text(m, "link", link_name(profile->link));
     add_text(m, "cloud", profile->cloud);
     add_bool(m, "cordoned", profile->cordoned);
+    json_t *features = json_array();
+    for (uint32_t left = profile->features & PPN_FEATURES_ALL; left != 0; left &= left - 1)
+        m->failed |= json_array_append_new(features, json_string(ppn_feature_name(left))) != 0;
+    add(m, "features", features);
 }
 
 static void add_load(struct maker *m, const struct ppn_load *load)
@@ -258,6 +262,9 @@ json_t *api_json_vm(const struct api_vm_view *vm)
     if (vm->info.state == PPN_VM_TRASHED)
         add_u64(&m, "trash_hours", vm->info.trash_hours);
     add_text(&m, "reason", vm->info.reason);
+    add_text(&m, "problem", ppn_vm_problem_text(vm->info.problem));
+    add_text(&m, "machine_type", vm->info.hardware.machine_type);
+    add_text(&m, "cpu_model", vm->info.hardware.cpu_model);
     return made(&m);
 }
 
@@ -346,6 +353,7 @@ json_t *api_json_status(const struct api_status *status)
     add_bool(&m, "udp_blocked", status->udp_blocked);
     if (status->alarm_count > 0)
         add(&m, "alarms", api_json_alarms(status->alarms, status->alarm_count));
+    add(&m, "findings", api_json_findings(status->findings, status->finding_count));
     add_text(&m, "problem", status->problem);
     return made(&m);
 }

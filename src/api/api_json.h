@@ -25,3 +25,5 @@ json_t *api_json_progress(const struct api_progress *progress);
 json_t *api_json_event(const struct api_event *event);
 json_t *api_json_failure(enum ppn_error code, const char *text);
 json_t *api_json_member(const struct ppn_node_id *id, const char *name);
+/* Leaves out those without a code. */
+json_t *api_json_findings(const struct ppn_finding *findings, uint32_t count);

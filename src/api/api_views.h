@@ -11,6 +11,7 @@
 
 #include "base/error.h"
 #include "base/facts.h"
+#include "base/finding.h"
 #include "base/id.h"
 #include "base/name.h"
 #include "base/vm.h"
@@ -127,6 +128,8 @@ struct api_status {
     bool udp_blocked;                   /* relays answer over TCP alone */
     uint32_t alarm_count;
     const struct api_alarm_view *alarms;
+    uint32_t finding_count;
+    const struct ppn_finding *findings;
     const char *problem; /* a problem and the next step; NULL: none */
 };
 

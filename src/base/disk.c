@@ -18,3 +18,8 @@ uint64_t ppn_disk_spare(uint64_t total_bytes, uint64_t free_bytes)
     uint64_t reserve = ppn_disk_reserve(total_bytes);
     return free_bytes > reserve ? free_bytes - reserve : 0;
 }
+
+uint64_t ppn_disk_default(uint64_t most_bytes)
+{
+    return most_bytes < PPN_DISK_DEFAULT_BYTES ? most_bytes >> 30 << 30 : PPN_DISK_DEFAULT_BYTES;
+}

@@ -24,6 +24,31 @@ enum ppn_vm_state ppn_vm_state_parse(const char *name)
     return (enum ppn_vm_state)state;
 }
 
+const char *ppn_vm_problem_text(enum ppn_vm_problem problem)
+{
+    static const char *const texts[PPN_PROBLEMS] = {
+        [PPN_PROBLEM_NONE] = "",
+        [PPN_PROBLEM_CLOUD_INIT] =
+            "cloud-init failed: see ppn logs, or cloud-init status --long in the guest",
+        [PPN_PROBLEM_INTERRUPTED] = "its first boot was interrupted: check that its user-data took "
+                                    "effect. Its next start clears this note",
+        [PPN_PROBLEM_NO_LOADER] = "it does not boot: its disk has no BIOS boot loader. The image "
+                                  "may be for UEFI only, or for another CPU than x86-64",
+        [PPN_PROBLEM_HUNG] =
+            "it does not boot: it seems to hang in its boot loader or kernel; see ppn logs",
+        [PPN_PROBLEM_MEMORY] =
+            "it does not boot: the guest ran out of memory; this image needs a larger --memory",
+        [PPN_PROBLEM_CPU] = "it does not boot: the image needs a newer CPU than its machine has; "
+                            "choose another machine with --node",
+        [PPN_PROBLEM_FILE_SYSTEM] = "it does not boot: the guest cannot mount a file system, or "
+                                    "lacks virtio drivers; see ppn console",
+        [PPN_PROBLEM_PANIC] = "it does not boot: the guest's kernel panicked; see ppn logs",
+        [PPN_PROBLEM_RESTARTS] = "it does not boot: the guest keeps restarting, perhaps for lack "
+                                 "of memory; see ppn logs",
+    };
+    return problem < PPN_PROBLEMS ? texts[problem] : "";
+}
+
 const char *ppn_restart_name(enum ppn_restart restart)
 {
     return restarts[restart == PPN_RESTART_NEVER];

@@ -15,6 +15,7 @@ enum {
     PPN_USER_MAX = 31,
     PPN_PASSWORD_HASH_MAX = 127,
     PPN_REASON_MAX = 160,
+    PPN_MODEL_MAX = 23,
     PPN_ASSIGNMENT_SIGNATURE = 64
 };
 
@@ -27,7 +28,8 @@ struct ppn_demand {
     struct ppn_hash image_hash; /* SHA-256 of the image file; zero until resolved at the origin */
     uint64_t image_bytes;
     uint64_t memory_bytes;
-    uint64_t disk_bytes; /* virtual size of the overlay; 0: the image's own */
+    uint64_t disk_bytes; /* virtual size of the overlay; 0 until resolved at the origin */
+    bool disk_default;   /* no size was asked for: disk_bytes is only the minimum */
     uint32_t vcpus;
     bool kvm_required;    /* true unless emulation was allowed */
     bool allow_emulation; /* the user accepted TCG, which gives no isolation */
@@ -80,6 +82,27 @@ enum ppn_vm_state {
     PPN_VM_UNKNOWN  /* a state of a newer version; never sent */
 };
 
+/* What is wrong inside a guest whose QEMU runs. The numbers are sent: a new one goes to the end. */
+enum ppn_vm_problem {
+    PPN_PROBLEM_NONE,
+    PPN_PROBLEM_CLOUD_INIT,
+    PPN_PROBLEM_INTERRUPTED,
+    PPN_PROBLEM_NO_LOADER,
+    PPN_PROBLEM_HUNG,
+    PPN_PROBLEM_MEMORY,
+    PPN_PROBLEM_CPU,
+    PPN_PROBLEM_FILE_SYSTEM,
+    PPN_PROBLEM_PANIC,
+    PPN_PROBLEM_RESTARTS,
+    PPN_PROBLEMS
+};
+
+/* What QEMU gave the guest when it last ran; "": not known yet. */
+struct ppn_vm_hardware {
+    char machine_type[PPN_MODEL_MAX + 1]; /* "pc-q35-7.2"; later starts ask for the same */
+    char cpu_model[PPN_MODEL_MAX + 1];    /* "host", "max" */
+};
+
 /* A VM as its own node publishes it. A VM's id is its request's id. */
 struct ppn_vm_info {
     struct ppn_request_id id;
@@ -101,7 +124,12 @@ struct ppn_vm_info {
     uint8_t ipv6[16];                /* zero: it has no network */
     uint8_t lan_mac[6];              /* of its card on the LAN; zero: it has none */
     struct ppn_vm_assignment assignment;
+    enum ppn_vm_problem problem;
+    struct ppn_vm_hardware hardware;
 };
+
+/* The cause and the next step, at most PPN_REASON_MAX long; "" for NONE. */
+const char *ppn_vm_problem_text(enum ppn_vm_problem problem);
 
 /* "running", "always": the words in JSON and in stored records. Never NULL. */
 const char *ppn_vm_state_name(enum ppn_vm_state state);

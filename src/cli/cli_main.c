@@ -12,7 +12,7 @@
     "  --name NAME      name of the VM (default: based on the image name)\n"                       \
     "  --memory SIZE    default 1G\n"                                                              \
     "  --cpus N         default 1\n"                                                               \
-    "  --disk SIZE      default: the size of the image\n"                                          \
+    "  --disk SIZE      default: 20G, or less where a machine has little room\n"                   \
     "  --ssh-key FILE   public key that may also log in (default: your own keys); repeatable\n"    \
     "  --user NAME      default \"ppn\"\n"                                                         \
     "  --password       asks for a password, for the console\n"                                    \
@@ -58,7 +58,7 @@ const struct cli_command cli_commands[] = {
     {"start", "VM...", "Starts stopped VMs again", "", cmd_start},
     {"kill", "VM...", "Switches VMs off at once, like a power cut", "", cmd_kill},
     {"rm", "VM... [--lost] [--yes]",
-     "Puts VMs and their disks into the trash; a running VM is switched off first",
+     "Puts VMs and their disks into the trash; a running VM is shut down first",
      "  --yes            do not ask\n"
      "  --lost           its machine is gone: free the name, and keep the VM off if "
      "the machine returns\n" FORCE_OPTION,
@@ -334,7 +334,11 @@ int cli_main(int argc, char **argv)
     }
     cli.command = cli_find(name);
     if (cli.command == NULL) {
-        (void)fprintf(stderr, "ppn: there is no command \"%s\"; \"ppn --help\" lists them\n", name);
+        char shown[CLI_TEXT_MAX];
+        (void)snprintf(shown, sizeof(shown), "%s", name);
+        cli_clean(shown);
+        (void)fprintf(stderr, "ppn: there is no command \"%s\"; \"ppn --help\" lists them\n",
+                      shown);
         return CLI_USAGE;
     }
     if (sodium_init() < 0) {

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: ISC
+#include <signal.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/disk.h"
 #include "base/id.h"
 #include "base/limits.h"
 #include "base/name.h"
@@ -345,6 +348,53 @@ static void tell_vm(struct cli *cli, const json_t *vm, bool network)
         (void)fprintf(stderr, "Log in: ppn %s %s\n", network ? "ssh" : "console", name);
 }
 
+static void tell_small_disk(const struct ask *ask, const json_t *vm)
+{
+    char size[CLI_TEXT_MAX], usual[CLI_TEXT_MAX];
+    uint64_t bytes = (uint64_t)cli_number(vm, "disk_bytes", 0);
+    if (cli_number(ask->body, "disk_bytes", 0) != 0 || bytes == 0 ||
+        bytes >= PPN_DISK_DEFAULT_BYTES)
+        return;
+    cli_size_text(bytes, size);
+    cli_size_text(PPN_DISK_DEFAULT_BYTES, usual);
+    /* A node of 0.2.0 reports no machine type. */
+    bool old = cli_text(vm, "machine_type")[0] == '\0';
+    (void)fprintf(
+        stderr, "Its disk has %s, not the usual %s: %s %s. --disk chooses the size of a new VM.\n",
+        size, usual, cli_text(vm, "node"), old ? "has an older version of PPN" : "has little room");
+}
+
+/* --wait-ready promises a guest that is set up. */
+static int check_guest(struct cli *cli, const struct ask *ask, const json_t *vm)
+{
+    struct api_client_failure failure = {0};
+    if (!ask->wait_ready || cli_text(vm, "problem")[0] == '\0')
+        return CLI_OK;
+    (void)ppn_fail(&failure.failure, PPN_ERROR_CONFLICT, "%s runs, but %s", cli_text(vm, "name"),
+                   cli_text(vm, "problem"));
+    return cli_failed(cli, &failure);
+}
+
+static char interrupted_text[160];
+
+static void on_interrupt(int number)
+{
+    (void)!write(STDERR_FILENO, interrupted_text, strlen(interrupted_text));
+    (void)raise(number);
+}
+
+/* Ctrl-C ends only the waiting, and people must know that. */
+static void explain_interrupt(const struct ask *ask)
+{
+    struct sigaction before, action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
+    (void)snprintf(interrupted_text, sizeof(interrupted_text),
+                   "\nThe request goes on; see ppn ps. To wait for it again, repeat the command "
+                   "with --request-id %s\n",
+                   ask->id);
+    if (sigaction(SIGINT, NULL, &before) == 0 && before.sa_handler != SIG_IGN)
+        (void)sigaction(SIGINT, &action, NULL);
+}
+
 /* The VM already runs, and keeps running if a port cannot be published. */
 static int publish(struct cli *cli, const struct ask *ask, const json_t *vm)
 {
@@ -378,6 +428,7 @@ static int run(struct cli *cli, struct ask *ask)
         set(ask, "fresh", json_true());
     if (ask->wait_ready)
         set(ask, "wait_ready", json_true());
+    explain_interrupt(ask);
     api_client_timeout(cli_api(cli), 0);
     if (!cli->json)
         (void)fprintf(stderr, "Request %s\n", ask->id);
@@ -391,9 +442,11 @@ static int run(struct cli *cli, struct ask *ask)
     if (error == PPN_OK) {
         if (!cli->json)
             tell_vm(cli, running.vm, json_object_get(ask->body, "network") == NULL);
+        tell_small_disk(ask, running.vm);
         int code = publish(cli, ask, running.vm);
+        int guest = check_guest(cli, ask, running.vm);
         json_decref(running.vm);
-        return code;
+        return code != CLI_OK ? code : guest;
     }
     json_decref(running.vm);
     if (running.failure.code != PPN_OK)

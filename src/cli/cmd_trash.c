@@ -5,6 +5,7 @@
 
 #include "cli/cli.h"
 #include "cli/cli_admin.h"
+#include "cli/cli_power.h"
 #include "cli/cli_print.h"
 
 /* Removing VMs, and the trash from which they come back. */
@@ -67,7 +68,7 @@ static bool confirmed(const json_t *vms, const char *name, bool lost)
                 name, state, cli_text(vm, "node"));
         else
             (void)fprintf(stderr, "%s is %s on %s. %s it into the trash? [y/N] ", name, state,
-                          cli_text(vm, "node"), off ? "Put" : "Switch it off and put");
+                          cli_text(vm, "node"), off ? "Put" : "Shut it down and put");
         return said_yes();
     }
     return true;
@@ -102,6 +103,8 @@ int cmd_rm(struct cli *cli, int argc, char **argv)
             (void)fprintf(stderr, "%s stays.\n", argv[i]);
             continue;
         }
+        if (!said.lost) /* a node of 0.2.0 would pull the plug */
+            cli_power_off(cli, argv[i]);
         int one = said.lost ? call_one(cli, API_POST, "vms", argv[i], "/lost", NULL)
                             : call_one(cli, API_DELETE, "vms", argv[i], "", NULL);
         if (one == CLI_OK && !cli->json && said.lost)

@@ -6,6 +6,7 @@
 #include "base/rights.h"
 #include "cli/cli.h"
 #include "cli/cli_admin.h"
+#include "cli/cli_power.h"
 #include "cli/cli_print.h"
 #include "cli/cli_publish.h"
 
@@ -21,8 +22,8 @@ static const char *shown_state(const json_t *vm)
 
 int cmd_ps(struct cli *cli, int argc, char **argv)
 {
-    static const char *const heads[] = {"NAME",  "STATE", "NODE",      "IMAGE", ">MEMORY",
-                                        ">CPUS", ">AGE",  "ISOLATION", "NOTE"};
+    static const char *const heads[] = {"NAME",  "STATE", "NODE", "IMAGE",     ">MEMORY",
+                                        ">CPUS", ">DISK", ">AGE", "ISOLATION", "NOTE"};
     struct cli_table table;
     json_t *answer, *vm;
     size_t index;
@@ -37,8 +38,9 @@ int cmd_ps(struct cli *cli, int argc, char **argv)
     cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
     json_array_foreach(vms, index, vm)
     {
-        char memory[CLI_TEXT_MAX], age[CLI_TEXT_MAX];
+        char memory[CLI_TEXT_MAX], disk[CLI_TEXT_MAX], age[CLI_TEXT_MAX];
         cli_size_text((uint64_t)cli_number(vm, "memory_bytes", 0), memory);
+        cli_size_text((uint64_t)cli_number(vm, "disk_bytes", 0), disk);
         cli_age_text(cli_now_ms() - cli_number(vm, "created_unix_ms", cli_now_ms()), age);
         cli_cell(&table, CLI_BOLD, "%s", cli_text(vm, "name"));
         cli_cell(&table, cli_state_colour(shown_state(vm)), "%s", shown_state(vm));
@@ -46,6 +48,7 @@ int cmd_ps(struct cli *cli, int argc, char **argv)
         cli_cell(&table, CLI_PLAIN, "%s", cli_text(vm, "image"));
         cli_cell(&table, CLI_PLAIN, "%s", memory);
         cli_cell(&table, CLI_PLAIN, "%lld", (long long)cli_number(vm, "vcpus", 0));
+        cli_cell(&table, CLI_PLAIN, "%s", disk);
         cli_cell(&table, CLI_PLAIN, "%s", age);
         bool emulated = strcmp(cli_text(vm, "isolation"), "tcg") == 0;
         cli_cell(&table, emulated ? CLI_YELLOW : CLI_PLAIN, "%s",
@@ -145,13 +148,13 @@ static void show_reach(const struct cli *cli, const struct all *all, const json_
 
 static void show(const struct cli *cli, const struct all *all, const json_t *vm)
 {
-    char memory[CLI_TEXT_MAX], age[CLI_TEXT_MAX];
-    static const char *const texts[][2] = {{"isolation", "isolation"},
-                                           {"note", "reason"},
-                                           {"IPv4", "ipv4"},
-                                           {"IPv6", "ipv6"},
+    char memory[CLI_TEXT_MAX], disk[CLI_TEXT_MAX], age[CLI_TEXT_MAX];
+    static const char *const texts[][2] = {{"isolation", "isolation"}, {"machine", "machine_type"},
+                                           {"CPU model", "cpu_model"}, {"note", "reason"},
+                                           {"IPv4", "ipv4"},           {"IPv6", "ipv6"},
                                            {"LAN card", "lan_mac"}};
     cli_size_text((uint64_t)cli_number(vm, "memory_bytes", 0), memory);
+    cli_size_text((uint64_t)cli_number(vm, "disk_bytes", 0), disk);
     cli_age_text(cli_now_ms() - cli_number(vm, "created_unix_ms", cli_now_ms()), age);
     cli_fact(cli, "name", CLI_BOLD, "%s", cli_text(vm, "name"));
     cli_fact(cli, "state", cli_state_colour(shown_state(vm)), "%s", shown_state(vm));
@@ -159,6 +162,7 @@ static void show(const struct cli *cli, const struct all *all, const json_t *vm)
     cli_fact(cli, "image", CLI_PLAIN, "%s", cli_text(vm, "image"));
     cli_fact(cli, "memory", CLI_PLAIN, "%s", memory);
     cli_fact(cli, "CPUs", CLI_PLAIN, "%lld", (long long)cli_number(vm, "vcpus", 0));
+    cli_fact(cli, "disk", CLI_PLAIN, "%s", disk);
     cli_fact(cli, "age", CLI_PLAIN, "%s", age);
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         if (cli_text(vm, texts[i][1])[0] != '\0')
@@ -187,8 +191,10 @@ int cmd_show(struct cli *cli, int argc, char **argv)
             (void)json_array_append(found, vm);
     }
     if (ports != NULL && json_array_size(found) == 0) {
-        (void)fprintf(stderr, "ppn show: there is no VM %s; see ppn ps\n", argv[optind]);
-        code = CLI_NOT_FOUND;
+        struct api_client_failure missing = {0};
+        (void)ppn_fail(&missing.failure, PPN_ERROR_NOT_FOUND, "there is no VM %s; see ppn ps",
+                       argv[optind]);
+        code = cli_failed(cli, &missing);
     } else if (ports != NULL && cli->json) {
         cli_print_json(json_pack("{s:i, s:O}", "schema", 1, "vms", found));
     } else if (ports != NULL) {
@@ -217,6 +223,8 @@ static int each(struct cli *cli, int argc, char **argv, const struct verb *verb,
         char target[TARGET_MAX];
         json_t *answer = NULL;
         int one = CLI_USAGE;
+        if (strcmp(verb->rest, "/start") == 0)
+            cli_power_on(cli, argv[i]);
         if (cli_target(target, sizeof(target), "vms", argv[i], verb->rest))
             one = cli_simple(cli, verb->method, target, json_incref(body), &answer);
         else

@@ -13,7 +13,6 @@ struct vm_config vm_config_default(void)
 {
     return (struct vm_config){
         .start_timeout = ppn_seconds(30),
-        .first_boot_timeout = ppn_seconds(600),
         .stop_timeout = ppn_seconds(60),
         .press_interval = ppn_seconds(5),
         .reconnect_interval = ppn_seconds(1),
@@ -30,14 +29,18 @@ void vm_add_update(struct vm_update *update, enum vm_update_kind kind)
     update->kinds[update->count++] = kind;
 }
 
+void vm_copy_printable(char *to, size_t capacity, const char *text)
+{
+    (void)snprintf(to, capacity, "%s", text ? text : "");
+    /* QEMU's messages may contain any byte. Only printable ASCII is stored and sent. */
+    for (; *to; to++)
+        if ((unsigned char)*to < 0x20 || (unsigned char)*to > 0x7e)
+            *to = '?';
+}
+
 void vm_set_reason(struct vm *vm, const char *text)
 {
-    char *reason = vm->record.reason;
-    (void)snprintf(reason, sizeof(vm->record.reason), "%s", text ? text : "");
-    /* QEMU's messages may contain any byte. Only printable ASCII is stored and sent. */
-    for (; *reason; reason++)
-        if ((unsigned char)*reason < 0x20 || (unsigned char)*reason > 0x7e)
-            *reason = '?';
+    vm_copy_printable(vm->record.reason, sizeof(vm->record.reason), text);
 }
 
 void vm_change(struct vm *vm, enum ppn_vm_state state, struct vm_update *update)
@@ -50,7 +53,6 @@ void vm_change(struct vm *vm, enum ppn_vm_state state, struct vm_update *update)
 static void no_deadlines(struct vm *vm)
 {
     vm->start_deadline = PPN_NEVER;
-    vm->first_boot_deadline = PPN_NEVER;
     vm->stop_deadline = PPN_NEVER;
     vm->press_at = PPN_NEVER;
     vm->reconnect_at = PPN_NEVER;
@@ -82,24 +84,27 @@ void vm_process_ended(struct vm *vm)
     vm->killed = false;
     vm->guest_off = false;
     vm->pause = VM_PAUSE_NONE;
-    vm->resets = 0;
+    vm->host_off = false;
+    vm->forced = false;
+    vm->boot = (struct vm_boot){0};
     vm->running = PPN_NEVER;
     no_deadlines(vm);
 }
 
 static void launch(struct vm *vm, struct vm_update *update)
 {
-    bool again = vm->record.disk == VM_DISK_FIRST_BOOT;
-    vm->process = again ? VM_PROCESS_DISK : VM_PROCESS_LAUNCHING;
+    vm->process = VM_PROCESS_LAUNCHING;
     vm->first_process = vm->record.disk != VM_DISK_KEPT;
     vm->start_at = PPN_NEVER;
-    vm->host_off = false;
     /* From here on a crash leaves a disk on which something may have been written. */
-    if (!again)
-        vm->record.disk = VM_DISK_KEPT;
+    vm->record.disk = VM_DISK_KEPT;
+    if (vm->record.ready)
+        vm->record.setup = VM_SETUP_NONE;
+    else if (vm->record.setup == VM_SETUP_BEGUN)
+        vm->record.setup = VM_SETUP_INTERRUPTED;
     vm_set_reason(vm, NULL);
     vm_change(vm, PPN_VM_STARTING, update);
-    vm_add_update(update, again ? VM_UPDATE_MAKE_DISK : VM_UPDATE_LAUNCH);
+    vm_add_update(update, VM_UPDATE_LAUNCH);
 }
 
 void vm_kill_now(struct vm *vm, struct vm_update *update)
@@ -182,12 +187,10 @@ static enum ppn_error on_stop(struct vm *vm, struct ppn_instant now, struct ppn_
 
 static void on_host_off(struct vm *vm, struct ppn_instant now, struct vm_update *update)
 {
-    if (!vm->record.want_running || vm->host_off)
+    if (!vm->record.want_running || vm->host_off || vm->process == VM_PROCESS_NONE)
         return;
     vm->host_off = true;
-    vm->start_at = PPN_NEVER;
-    if (vm->process != VM_PROCESS_NONE)
-        ask_to_end(vm, now, (struct ppn_duration){0}, update);
+    ask_to_end(vm, now, (struct ppn_duration){0}, update);
 }
 
 static enum ppn_error on_kill(struct vm *vm, struct vm_update *update)
@@ -209,21 +212,31 @@ static enum ppn_error on_kill(struct vm *vm, struct vm_update *update)
     return PPN_OK;
 }
 
-static void on_remove(struct vm *vm, const char *reason, struct vm_update *update)
+static void on_remove(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
+                      struct vm_update *update)
 {
-    if (vm->record.removing || vm->record.state == PPN_VM_TRASHED)
+    bool disowned = event->kind == VM_EVENT_DISOWN;
+    bool paused = vm->record.state == PPN_VM_PAUSED; /* it cannot shut down */
+    bool stopping = vm_ending(vm);
+    if (vm->record.state == PPN_VM_TRASHED)
         return;
-    vm->record.removing = true;
-    vm->record.want_running = false;
-    vm->start_at = PPN_NEVER;
-    vm_set_reason(vm, reason);
-    if (vm->process == VM_PROCESS_NONE) {
-        vm_removed(vm, update);
-        return;
+    if (!vm->record.removing) {
+        vm->record.removing = true;
+        vm->record.want_running = false;
+        vm->start_at = PPN_NEVER;
+        if (disowned || vm->record.state != PPN_VM_STOPPED)
+            vm_set_reason(vm, event->text);
+        if (vm->process == VM_PROCESS_NONE)
+            vm_removed(vm, update);
+        else if (disowned || paused || stopping)
+            vm_change(vm, PPN_VM_STOPPING, update);
+        else
+            ask_to_end(vm, now, (struct ppn_duration){0}, update);
     }
-    vm_change(vm, PPN_VM_STOPPING, update);
-    if (vm->process == VM_PROCESS_ALIVE)
+    if (vm->process == VM_PROCESS_ALIVE && (disowned || paused)) {
+        vm->forced = !disowned;
         vm_kill_now(vm, update);
+    }
 }
 
 /* No process, and none is wanted. */
@@ -233,6 +246,8 @@ void vm_stopped(struct vm *vm, enum ppn_vm_state state, const char *reason,
     vm_process_ended(vm);
     vm->record.want_running = false;
     if (vm->record.removing) {
+        if (reason)
+            vm_set_reason(vm, reason);
         vm_removed(vm, update);
         return;
     }
@@ -247,8 +262,10 @@ static void on_time(struct vm *vm, struct ppn_instant now, struct vm_update *upd
         if (vm->process == VM_PROCESS_ALIVE && !vm->answers)
             vm_kill_now(vm, update);
     }
-    if (ppn_due(vm->stop_deadline, now) && vm->process == VM_PROCESS_ALIVE)
+    if (ppn_due(vm->stop_deadline, now) && vm->process == VM_PROCESS_ALIVE) {
+        vm->forced = true;
         vm_kill_now(vm, update);
+    }
     if (ppn_due(vm->press_at, now)) {
         vm->press_at = PPN_NEVER;
         if (vm->answers)
@@ -257,15 +274,6 @@ static void on_time(struct vm *vm, struct ppn_instant now, struct vm_update *upd
     if (ppn_due(vm->reconnect_at, now)) {
         vm->reconnect_at = PPN_NEVER;
         vm_add_update(update, VM_UPDATE_CONNECT);
-    }
-    if (ppn_due(vm->first_boot_deadline, now)) {
-        vm->first_boot_deadline = PPN_NEVER;
-        if (vm->record.disk != VM_DISK_FIRST_BOOT)
-            return; /* an image without cloud-init */
-        vm->record.disk = VM_DISK_KEPT;
-        if (vm->record.state != PPN_VM_PAUSED)
-            vm_set_reason(vm, "still booting: cloud-init in the guest has not finished yet");
-        vm_change(vm, vm->record.state, update);
     }
 }
 
@@ -297,7 +305,7 @@ static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct 
     case VM_EVENT_UNPUBLISH:
         return on_port(vm, event, update);
     default:
-        on_remove(vm, event->text, update);
+        on_remove(vm, now, event, update);
         return PPN_OK;
     }
 }
@@ -305,7 +313,7 @@ static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct 
 static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                     struct vm_update *update)
 {
-    bool waits = vm->record.state == PPN_VM_WAITING && !vm->host_off;
+    bool waits = vm->record.state == PPN_VM_WAITING;
     switch ((int)event->kind) {
     case VM_EVENT_AUTOSTART:
         if (waits)
@@ -355,6 +363,5 @@ enum ppn_error vm_step(struct vm *vm, struct ppn_instant now, const struct vm_ev
 struct ppn_instant vm_deadline(const struct vm *vm)
 {
     struct ppn_instant at = ppn_earlier(vm->start_deadline, vm->stop_deadline);
-    at = ppn_earlier(at, ppn_earlier(vm->press_at, vm->reconnect_at));
-    return ppn_earlier(at, vm->first_boot_deadline);
+    return ppn_earlier(at, ppn_earlier(vm->press_at, vm->reconnect_at));
 }

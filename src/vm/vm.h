@@ -22,20 +22,20 @@
  *   QEMU                        WAITING, started again
  *   ppn-node                    RESTORED_ALIVE: the guest noticed nothing
  *   the host, any time          RESTORED_DEAD: WAITING, on the disk as the power cut left it
- *   the host, in cloud-init     the same, on a new disk; the old one is kept aside until READY
+ *   the host, in cloud-init     the same, with a note; the guest repeats its login setup (vm_seed.h)
  *
- * Not being ready in time means "still booting" and never "failed". */
+ * A guest that does not boot stays RUNNING, with its likely cause (vm_boot.h). */
 
 #include "base/error.h"
 #include "base/time.h"
 #include "base/vm.h"
+#include "vm/vm_boot.h"
 #include "vm/vm_msg.h"
 
 enum { VM_LOOK_AGAIN_S = 10 }; /* after NO_ROOM */
 
 struct vm_config {
     struct ppn_duration start_timeout;      /* launch to QMP's first answer, then it is killed */
-    struct ppn_duration first_boot_timeout; /* if cloud-init takes longer, the disk is kept */
     struct ppn_duration stop_timeout;       /* ACPI power-down to exit, then it is killed */
     struct ppn_duration press_interval;     /* repeats the power button; booting guests miss it */
     struct ppn_duration reconnect_interval; /* to QMP, while the process lives */
@@ -44,7 +44,7 @@ struct vm_config {
     uint32_t trash_hours;                           /* then the files are deleted */
 };
 
-/* 30 s, 10 min, 60 s, 5 s, 1 s, 5 s to 5 min, 10 min, 7 days. */
+/* 30 s, 60 s, 5 s, 1 s, 5 s to 5 min, 10 min, 7 days. */
 struct vm_config vm_config_default(void);
 
 enum vm_event_kind {
@@ -53,7 +53,8 @@ enum vm_event_kind {
     VM_EVENT_START,
     VM_EVENT_STOP, /* power-down, and a kill after the time-out */
     VM_EVENT_KILL,
-    VM_EVENT_REMOVE,    /* into the trash; ends the guest at once, if it runs; text: why, or NULL */
+    VM_EVENT_REMOVE,    /* as STOP, and then into the trash */
+    VM_EVENT_DISOWN,    /* as KILL, and then into the trash; text: why, or NULL */
     VM_EVENT_RESTORE,   /* out of the trash; text: a new name, or NULL */
     VM_EVENT_PURGE,     /* TRASHED: deletes the files; text: why, or NULL */
     VM_EVENT_PUBLISH,   /* publication: one more. FULL */
@@ -67,15 +68,15 @@ enum vm_event_kind {
     /* Observed. */
     VM_EVENT_RESTORED_ALIVE, /* first event of a record read back from the disk: a process ... */
     VM_EVENT_RESTORED_DEAD,  /* ... holds the VM's lock, or none does */
-    VM_EVENT_DISK_MADE,
-    VM_EVENT_DISK_FAILED,   /* text */
-    VM_EVENT_LAUNCHED,      /* text: a missing feature, for people, or NULL */
-    VM_EVENT_LAUNCH_FAILED, /* text */
-    VM_EVENT_RUNNING,       /* QMP negotiated, and QEMU says that the guest's CPUs run */
-    VM_EVENT_PAUSED,        /* QEMU paused the guest: text; disk_full */
-    VM_EVENT_BEGUN,         /* the guest's cloud-init said that it begins */
-    VM_EVENT_READY,         /* cloud-init finished the first boot */
-    VM_EVENT_GUEST_OFF,     /* the guest switched itself off */
+    VM_EVENT_LAUNCHED,       /* text: a missing feature, for people, or NULL */
+    VM_EVENT_LAUNCH_FAILED,  /* text */
+    VM_EVENT_RUNNING,        /* QMP negotiated, and QEMU says that the guest's CPUs run */
+    VM_EVENT_PAUSED,         /* QEMU paused the guest: text; disk_full */
+    VM_EVENT_BEGUN,          /* the guest's cloud-init said that it begins */
+    VM_EVENT_READY,          /* cloud-init finished a boot: errors */
+    VM_EVENT_SAMPLE,         /* sample; due while boot.watched, and after each POWERDOWN */
+    VM_EVENT_HARDWARE,       /* hardware; text: the name of the CPU */
+    VM_EVENT_GUEST_OFF,      /* the guest switched itself off */
     VM_EVENT_GUEST_RESET,
     VM_EVENT_QMP_LOST,
     VM_EVENT_EXITED, /* text: QEMU's last message, may be "" */
@@ -89,6 +90,9 @@ struct vm_event {
     const struct ppn_publication *publication;
     struct ppn_duration stop_timeout; /* STOP: 0 is the configured one */
     bool disk_full;                   /* PAUSED: goes on by itself once there is room */
+    bool errors;
+    struct vm_boot_sample sample;
+    struct ppn_vm_hardware hardware;
 };
 
 /* Work for the shell. A kind that is requested twice while pending is done once. The shell works in
@@ -104,9 +108,8 @@ enum vm_update_kind {
     VM_UPDATE_REMOVE_FILES, /* the VM's directory: FILES_REMOVED */
     VM_UPDATE_PERSIST,      /* write vm->record */
 
-    VM_UPDATE_REMOVED,   /* report that the VM is in the trash */
-    VM_UPDATE_MAKE_DISK, /* a new overlay; the old one is kept: DISK_MADE or _FAILED */
-    VM_UPDATE_LAUNCH,    /* LAUNCHED or LAUNCH_FAILED */
+    VM_UPDATE_REMOVED, /* report that the VM is in the trash */
+    VM_UPDATE_LAUNCH,  /* LAUNCHED or LAUNCH_FAILED */
     VM_UPDATE_KINDS
 };
 
@@ -120,7 +123,6 @@ struct vm_update {
 /* The state of the QEMU process. People do not see it. */
 enum vm_process {
     VM_PROCESS_NONE,
-    VM_PROCESS_DISK,      /* the overlay is being made */
     VM_PROCESS_LAUNCHING, /* LAUNCH was requested; no result yet */
     VM_PROCESS_ALIVE      /* runs until EXITED */
 };
@@ -134,16 +136,17 @@ struct vm {
     bool answers;       /* QMP answers */
     bool ran;           /* QMP reported that this process runs the guest */
     bool killed;        /* KILL was requested for this process */
+    bool forced;        /* the guest was asked to shut down, and killed when it did not */
     bool guest_off;     /* the guest switched itself off, the exit is due */
     bool host_off;      /* it ends because the machine shuts down */
     bool first_process; /* nothing ran on this disk before */
     enum vm_pause pause;
     char note[PPN_REASON_MAX + 1]; /* a feature that this process lacks */
-    uint32_t resets;               /* of this process, before ready */
+    struct vm_boot boot;           /* of this process */
     uint32_t crashes;              /* in a row */
     struct ppn_instant running;    /* since when; PPN_NEVER: not */
     struct ppn_instant start_at;   /* WAITING: not before */
-    struct ppn_instant start_deadline, first_boot_deadline, stop_deadline, press_at, reconnect_at;
+    struct ppn_instant start_deadline, stop_deadline, press_at, reconnect_at;
 };
 
 /* The record is either a new one (PREPARED; persist it yourself before people may rely on it) or

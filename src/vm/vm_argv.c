@@ -9,6 +9,9 @@
 #include "base/assert.h"
 #include "vm/vm.h"
 
+/* Guests name disks and cards by their PCI slot (addr=), so a device never changes its slot. */
+enum { FIRST_CARD_SLOT = 5 };
+
 static void add(struct vm_argv *argv, const char *argument)
 {
     PPN_ASSERT(argv->count < VM_ARGV_MAX);
@@ -46,6 +49,11 @@ static bool cpu_valid(const char *cpu)
     return cpu[0] != '-' && strspn(cpu, allowed) == strlen(cpu);
 }
 
+static const char *or_else(const char *text, const char *otherwise)
+{
+    return text && text[0] ? text : otherwise;
+}
+
 static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     add(argv, "-no-user-config");
@@ -55,25 +63,29 @@ static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
     add(argv, "-name");
     addf(argv, "guest=%s", qemu->name);
     option(argv, "-uuid", argv->uuid);
-    option(argv, "-machine", "q35,usb=off,vmport=off,dump-guest-core=off");
+    add(argv, "-machine");
+    addf(argv, "%s,usb=off,vmport=off,dump-guest-core=off", or_else(qemu->machine_type, "q35"));
     add(argv, "-accel");
     if (qemu->kvm) {
         add(argv, "kvm");
-        if (qemu->cpu && qemu->cpu[0])
-            option(argv, "-cpu", qemu->cpu);
+        option(argv, "-cpu", or_else(qemu->cpu, "host"));
     } else {
         addf(argv, "tcg,thread=multi,tb-size=%" PRIu32, vm_tb_mib(qemu->memory_bytes));
+        /* All that QEMU can emulate; five levels of page tables would only slow it down. */
+        option(argv, "-cpu", "max,la57=off");
     }
     add(argv, "-m");
     addf(argv, "size=%" PRIu64 "k", qemu->memory_bytes / 1024);
     add(argv, "-smp");
     addf(argv, "cpus=%" PRIu32, qemu->vcpus);
-    /* ds-identify then knows NoCloud even before it sees the seed's disk. */
+    /* ds-identify then knows NoCloud even before it sees the seed's disk. Without dsmode, this
+     * would make cloud-init read user-data before the network is up. */
     add(argv, "-smbios");
-    addf(argv, "type=1,serial=ds=nocloud;i=%s;h=%s", argv->uuid, qemu->name);
+    addf(argv, "type=1,serial=ds=nocloud;i=%s;h=%s;dsmode=net", argv->uuid, qemu->name);
     option(argv, "-display", "none");
-    /* Debian 13's boot loader hangs without a display. A slot of its own moves no other device. */
+    /* Debian 13's boot loader hangs without a display. */
     option(argv, "-device", "VGA,vgamem_mb=4,addr=0x10");
+    option(argv, "-device", "virtio-balloon-pci,free-page-reporting=on,addr=0x11");
     option(argv, "-boot", "strict=on");
 }
 
@@ -102,28 +114,32 @@ static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
            "\"backing\":\"base\",\"discard\":\"unmap\"}");
     /* Any failed write pauses the guest. If the guest saw the error, it would treat its file system
      * as broken. */
-    option(argv, "-device", "virtio-blk-pci,drive=disk,bootindex=1,werror=stop");
+    option(argv, "-device", "virtio-blk-pci,drive=disk,bootindex=1,werror=stop,addr=0x1");
     option(argv, "-blockdev",
            "{\"driver\":\"file\",\"node-name\":\"seed-file\",\"filename\":\"seed.img\","
            "\"read-only\":true}");
     option(argv, "-blockdev",
            "{\"driver\":\"raw\",\"node-name\":\"seed\",\"file\":\"seed-file\","
            "\"read-only\":true}");
-    option(argv, "-device", "virtio-blk-pci,drive=seed");
+    option(argv, "-device", "virtio-blk-pci,drive=seed,addr=0x2");
 }
 
-static void add_card(struct vm_argv *argv, unsigned number, int fd, const uint8_t m[static 6])
+static void add_card(struct vm_argv *argv, unsigned number, int fd, bool vhost,
+                     const uint8_t m[static 6])
 {
     add(argv, "-netdev");
-    addf(argv, "tap,id=net%u,fd=%d", number, fd);
+    if (vhost)
+        addf(argv, "tap,id=net%u,fd=%d,vhost=on,vhostfd=%u", number, fd, VM_FD_VHOST + number);
+    else
+        addf(argv, "tap,id=net%u,fd=%d", number, fd);
     add(argv, "-device");
-    addf(argv, "virtio-net-pci,netdev=net%u,mac=%02x:%02x:%02x:%02x:%02x:%02x,romfile=", number,
-         m[0], m[1], m[2], m[3], m[4], m[5]);
+    addf(argv, "virtio-net-pci,netdev=net%u,mac=%02x:%02x:%02x:%02x:%02x:%02x,romfile=,addr=0x%x",
+         number, m[0], m[1], m[2], m[3], m[4], m[5], FIRST_CARD_SLOT + number);
 }
 
 static void add_ports(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
-    option(argv, "-device", "virtio-rng-pci");
+    option(argv, "-device", "virtio-rng-pci,addr=0x3");
     add(argv, "-chardev");
     addf(argv, "socket,id=qmp,fd=%d,server=on,wait=off", VM_FD_QMP);
     option(argv, "-mon", "chardev=qmp,mode=control");
@@ -131,7 +147,7 @@ static void add_ports(struct vm_argv *argv, const struct vm_qemu *qemu)
     addf(argv, "socket,id=console,fd=%d,server=on,wait=off,logfile=console.log,logappend=on",
          VM_FD_CONSOLE);
     option(argv, "-serial", "chardev:console");
-    option(argv, "-device", "virtio-serial-pci");
+    option(argv, "-device", "virtio-serial-pci,addr=0x4");
     add(argv, "-chardev");
     addf(argv, "ringbuf,id=" VM_READY_CHARDEV ",size=%d", VM_READY_BUFFER);
     option(argv, "-device",
@@ -139,10 +155,13 @@ static void add_ports(struct vm_argv *argv, const struct vm_qemu *qemu)
     add(argv, "-chardev");
     addf(argv, "socket,id=channel,fd=%d,server=on,wait=off", VM_FD_CHANNEL);
     option(argv, "-device", "virtserialport,id=channel,chardev=channel,name=" VM_CHANNEL_PORT);
+    add(argv, "-chardev");
+    addf(argv, "socket,id=agent,fd=%d,server=on,wait=off", VM_FD_AGENT);
+    option(argv, "-device", "virtserialport,id=agent,chardev=agent,name=" VM_AGENT_PORT);
     if (qemu->network)
-        add_card(argv, 0, VM_FD_TAP, qemu->mac);
+        add_card(argv, 0, VM_FD_TAP, qemu->vhost[0], qemu->mac);
     if (qemu->lan)
-        add_card(argv, 1, VM_FD_LAN, qemu->lan_mac);
+        add_card(argv, 1, VM_FD_LAN, qemu->vhost[1], qemu->lan_mac);
 }
 
 enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu)

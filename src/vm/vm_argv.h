@@ -23,7 +23,9 @@ enum {
     VM_FD_BASE = 6,
     VM_FD_TAP = 7,
     VM_FD_CHANNEL = 8,
-    VM_FD_LAN = 9
+    VM_FD_LAN = 9,
+    VM_FD_AGENT = 10,
+    VM_FD_VHOST = 11 /* of the first card; that of the second follows */
 };
 
 /* The guest writes its readiness line into this port; QEMU keeps it until QMP reads it. */
@@ -34,6 +36,11 @@ enum { VM_READY_BUFFER = 4096 };
 /* Carries lines of text between a program in the guest and members; see vm_host_channel_attach. */
 #define VM_CHANNEL_PORT "org.ppn.channel.0"
 
+/* qemu-guest-agent starts when it sees this port. Its other end is agent.sock. */
+#define VM_AGENT_PORT "org.qemu.guest_agent.0"
+
+enum { VM_CARDS_MAX = 2 };
+
 struct vm_qemu {
     const char *program; /* "qemu-system-x86_64" */
     struct ppn_request_id id;
@@ -41,15 +48,17 @@ struct vm_qemu {
     uint64_t memory_bytes;
     uint32_t vcpus;
     bool kvm;
-    const char *cpu; /* -cpu under KVM; "": QEMU's default.*/
+    const char *cpu;          /* -cpu under KVM; NULL or "": host */
+    const char *machine_type; /* NULL or "": the newest q35 */
     enum image_format base_format;
     bool network; /* a tap comes as VM_FD_TAP */
     uint8_t mac[6];
     bool lan; /* a second one comes as VM_FD_LAN */
     uint8_t lan_mac[6];
+    bool vhost[VM_CARDS_MAX]; /* /dev/vhost-net comes open for this card */
 };
 
-enum { VM_ARGV_MAX = 80, VM_ARGV_TEXT = 4096 };
+enum { VM_ARGV_MAX = 96, VM_ARGV_TEXT = 4096 };
 
 struct vm_argv {
     const char *list[VM_ARGV_MAX + 1]; /* NULL at the end */

@@ -62,6 +62,30 @@ void vm_care_look(struct vm_host *host)
     os_timer_at(&host->start, ppn_before(next, soonest) ? soonest : next);
 }
 
+void vm_host_allow_starts(struct vm_host *host)
+{
+    host->may_start = true;
+    vm_care_look(host);
+}
+
+void vm_host_park(struct vm_host *host)
+{
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        vm_instance_event(host->instances[i], VM_EVENT_HOST_OFF, NULL);
+}
+
+void vm_host_off(struct vm_host *host)
+{
+    host->off = true;
+    os_timer_stop(&host->start);
+    vm_host_park(host);
+}
+
+bool vm_host_is_off(const struct vm_host *host)
+{
+    return host->off;
+}
+
 /* ---- disks ---- */
 
 static uint64_t used_bytes(const struct vm_instance *instance)
@@ -72,6 +96,15 @@ static uint64_t used_bytes(const struct vm_instance *instance)
         stat(path, &about) != 0)
         return 0;
     return (uint64_t)about.st_blocks * 512;
+}
+
+uint64_t vm_host_disk_free(const struct vm_host *host)
+{
+    struct os_space space;
+    uint64_t promised = vm_host_usage(host).disk_bytes;
+    if (os_file_space(host->root, &space, NULL) || space.free_bytes < promised)
+        return 0;
+    return space.free_bytes - promised;
 }
 
 /* The oldest VM in the trash that may be deleted. */
@@ -136,6 +169,9 @@ static void on_care(void *context)
         if (host->instances[i]->vm.process == VM_PROCESS_ALIVE)
             vm_log_trim(host->instances[i]->directory, VM_CONSOLE_LOG_MAX,
                         &host->instances[i]->log_base);
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (host->instances[i]->vm.boot.watched && host->instances[i]->qmp)
+            vm_qmp_disk_counters(host->instances[i]->qmp);
     look_at_disk(host);
     if (ppn_due(host->next_hour, os_now(host->loop))) {
         host->next_hour = ppn_after(os_now(host->loop), ppn_seconds(HOUR_S));

@@ -12,9 +12,11 @@
 #include "os/os_file.h"
 #include "vm/vm.h"
 
-static const char *const disks[] = {"fresh", "first-boot", "kept"};
+static const char *const disks[] = {"fresh", "kept"};
+static const char *const setups[] = {"none", "begun", "interrupted", "failed"};
 
 _Static_assert(sizeof(disks) / sizeof(disks[0]) == VM_DISK_KEPT + 1, "a word for each");
+_Static_assert(sizeof(setups) / sizeof(setups[0]) == VM_SETUP_FAILED + 1, "a word for each");
 
 enum { ADDRESS_TEXT = OS_ENDPOINT_TEXT + 4 };
 
@@ -83,7 +85,11 @@ char *vm_file_text(const struct vm_record *record)
         record->private_only, "owner", owner, "attempt", (json_int_t)record->assignment.attempt,
         "assignment", signature, "user", record->user, "login_secret", secret, "ipv4", ipv4, "ipv6",
         ipv6, "lan_mac", lan_mac, "published", publications_json(record));
-    char *text = root ? json_dumps(root, JSON_INDENT(2)) : NULL;
+    json_t *observed = json_pack("{s:s, s:s, s:s, s:s}", "setup", setups[record->setup],
+                                 "machine_type", record->hardware.machine_type, "cpu_model",
+                                 record->hardware.cpu_model, "cpu_name", record->cpu_name);
+    bool whole = json_object_set_new(root, "observed", observed) == 0;
+    char *text = whole ? json_dumps(root, JSON_INDENT(2)) : NULL;
     json_decref(root);
     return text;
 }
@@ -197,11 +203,34 @@ static void read_words(struct fields *fields, struct vm_record *record)
     record->state = ppn_vm_state_parse(word);
     word_is(fields, "state", record->state <= PPN_VM_TRASHED);
     text(fields, "disk", word, sizeof(word));
+    if (strcmp(word, "first-boot") == 0) { /* as 0.2.0 wrote it */
+        record->disk = VM_DISK_KEPT;
+        record->setup = VM_SETUP_BEGUN;
+        return;
+    }
     uint32_t disk = 0;
     while (disk <= VM_DISK_KEPT && strcmp(disks[disk], word) != 0)
         disk++;
     record->disk = disk <= VM_DISK_KEPT ? (enum vm_disk)disk : VM_DISK_KEPT;
     word_is(fields, "disk", disk <= VM_DISK_KEPT);
+}
+
+/* Optional: 0.2.0 does not write it, and a running guest tells it again. */
+static void read_observed(struct fields *outer, struct vm_record *record)
+{
+    struct fields fields = {.root = json_object_get(outer->root, "observed")};
+    struct ppn_vm_hardware *hardware = &record->hardware;
+    char word[24];
+    if (!fields.root)
+        return;
+    text(&fields, "machine_type", hardware->machine_type, sizeof(hardware->machine_type));
+    text(&fields, "cpu_model", hardware->cpu_model, sizeof(hardware->cpu_model));
+    text(&fields, "cpu_name", record->cpu_name, sizeof(record->cpu_name));
+    text(&fields, "setup", word, sizeof(word));
+    for (uint32_t setup = 0; setup <= VM_SETUP_FAILED; setup++)
+        if (strcmp(setups[setup], word) == 0)
+            record->setup = (enum vm_setup)setup;
+    word_is(outer, "observed", !fields.wrong);
 }
 
 static void read_fields(struct fields *fields, struct vm_record *record)
@@ -232,6 +261,7 @@ static void read_fields(struct fields *fields, struct vm_record *record)
     text(fields, "user", record->user, sizeof(record->user));
     hex(fields, "login_secret", record->login_secret, sizeof(record->login_secret));
     read_words(fields, record);
+    read_observed(fields, record);
     read_publications(fields, record);
 }
 

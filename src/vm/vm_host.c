@@ -304,8 +304,6 @@ enum ppn_error vm_host_pairs(struct vm_host *host, const struct vm_pair *pairs, 
 void vm_host_set_cpu(struct vm_host *host, const char *cpu)
 {
     set_cpu(host, cpu);
-    host->may_start = true;
-    vm_care_look(host);
 }
 
 void vm_host_assign(struct vm_host *host, const struct ppn_request_id *id,
@@ -369,8 +367,8 @@ enum ppn_error vm_host_kill(struct vm_host *host, const struct ppn_request_id *i
     return ask(host, id, &(struct vm_event){.kind = VM_EVENT_KILL});
 }
 
-enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id *id,
-                              const char *reason)
+static enum ppn_error remove_by(struct vm_host *host, const struct ppn_request_id *id,
+                                const struct vm_event *event)
 {
     struct vm_preparation *preparation = vm_preparation_find(host, id);
     if (preparation && !preparation->recorded) {
@@ -383,19 +381,24 @@ enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id 
     if (instance->vm.record.state == PPN_VM_TRASHED)
         return PPN_ERROR_NOT_FOUND; /* removed already */
     if (instance->find_tries > 0) {
-        instance->remove_asked = true;
-        instance->remove_reason = reason;
+        instance->removal = *event;
         return PPN_OK;
     }
     if (instance->preparation)
         instance->preparation->cancelled =
             true; /* `removed` follows also if it cannot be recorded */
-    return vm_instance_step(instance, &(struct vm_event){.kind = VM_EVENT_REMOVE, .text = reason});
+    return vm_instance_step(instance, event);
+}
+
+enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id *id,
+                              const char *reason)
+{
+    return remove_by(host, id, &(struct vm_event){.kind = VM_EVENT_DISOWN, .text = reason});
 }
 
 enum ppn_error vm_host_remove(struct vm_host *host, const struct ppn_request_id *id)
 {
-    return vm_host_disown(host, id, NULL);
+    return remove_by(host, id, &(struct vm_event){.kind = VM_EVENT_REMOVE});
 }
 
 enum ppn_error vm_host_untrash(struct vm_host *host, const struct ppn_request_id *id,
@@ -407,18 +410,6 @@ enum ppn_error vm_host_untrash(struct vm_host *host, const struct ppn_request_id
 enum ppn_error vm_host_purge(struct vm_host *host, const struct ppn_request_id *id)
 {
     return ask(host, id, &(struct vm_event){.kind = VM_EVENT_PURGE});
-}
-
-void vm_host_off(struct vm_host *host)
-{
-    host->off = true;
-    for (uint32_t i = 0; i < host->instance_count; i++)
-        vm_instance_event(host->instances[i], VM_EVENT_HOST_OFF, NULL);
-}
-
-bool vm_host_is_off(const struct vm_host *host)
-{
-    return host->off;
 }
 
 bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id)

@@ -52,7 +52,7 @@ struct vm_host_config {
     struct os_worker *worker;
     const char *state_dir; /* VMs live in state_dir/vms */
     const char *qemu_path; /* NULL: qemu-system-x86_64 on PATH */
-    const char *cpu;       /* -cpu under KVM, as host/kvm.h proved it; NULL or "": QEMU's default */
+    const char *cpu;       /* -cpu under KVM, as host/kvm.h proved it; NULL or "": host */
     uint32_t uid_base;     /* 0: VM_UID_BASE; the VM in slot N runs as user uid_base + N */
     bool network;          /* false: VMs get no tap */
     const struct vm_host_hooks *hooks;
@@ -93,8 +93,10 @@ void vm_host_publications(const struct vm_host *host, struct ppn_publications *p
 enum ppn_error vm_host_answer(struct vm_host *host, const struct vm_published *published,
                               uint32_t count) PPN_CHECK;
 
-/* Sets the CPU string after the KVM probe. Waiting VMs start only after this call. */
+/* Sets the CPU string after the KVM probe. */
 void vm_host_set_cpu(struct vm_host *host, const char *cpu);
+/* Waiting VMs start only after this call. */
+void vm_host_allow_starts(struct vm_host *host);
 
 /* Replaces the assignment of a VM, when the old one has another node or another name. */
 void vm_host_assign(struct vm_host *host, const struct ppn_request_id *id,
@@ -133,8 +135,8 @@ enum ppn_error vm_host_stop(struct vm_host *host, const struct ppn_request_id *i
                             struct ppn_duration timeout) PPN_CHECK; /* 0: 60 s, then killed */
 enum ppn_error vm_host_kill(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
 enum ppn_error vm_host_remove(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
-/* Removes a VM without a request to this machine. The trash shows the reason; the string must stay
- * valid. */
+/* Removes a copy that must not run here, without waiting for its guest to shut down. The trash
+ * shows the reason, if there is one; the string must stay valid. */
 enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id *id,
                               const char *reason) PPN_CHECK;
 /* Restore a VM from the trash as STOPPED (with a new name, unless NULL), or delete it
@@ -146,6 +148,8 @@ enum ppn_error vm_host_purge(struct vm_host *host, const struct ppn_request_id *
 /* Whether the record, as it is now, is on the disk. True when there is no such VM. */
 bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id);
 
+/* Shuts down all guests that run. They start again when the hook `room` agrees. Repeatable. */
+void vm_host_park(struct vm_host *host);
 /* This machine shuts down: asks all guests to switch themselves off and kills those that do not
  * within 60 s, and starts no other one. want_running does not change, so the next start of ppn-node
  * starts them again. */
@@ -184,6 +188,8 @@ struct vm_host_usage {
     uint32_t vcpus, vm_count;
 };
 struct vm_host_usage vm_host_usage(const struct vm_host *host);
+/* The free bytes of the VMs' disk at this moment, less what their overlays may still take. */
+uint64_t vm_host_disk_free(const struct vm_host *host);
 
 /* The serial log, written by QEMU itself; kept to about VM_CONSOLE_LOG_MAX. Offsets also count the
  * bytes that were cut off. A read at such an offset continues at the oldest remaining byte. Returns

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "vm/vm_instance.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -13,6 +12,7 @@
 #include "base/log.h"
 #include "base/name.h"
 #include "os/os_file.h"
+#include "vm/vm_log.h"
 
 struct vm_instance *vm_instance_find(const struct vm_host *host, const struct ppn_request_id *id)
 {
@@ -60,6 +60,13 @@ static void on_process_end(void *context, const struct os_child_result *result)
     os_timer_after(&instance->retry, ppn_ms(VM_LAST_EVENTS_MS));
 }
 
+/* For an event that fits every state. */
+static void tell(struct vm_instance *instance, const struct vm_event *event)
+{
+    enum ppn_error error = vm_instance_step(instance, event);
+    PPN_ASSERT(error == PPN_OK);
+}
+
 static void on_running(void *context)
 {
     vm_instance_event(context, VM_EVENT_RUNNING, NULL);
@@ -69,8 +76,7 @@ static void on_paused(void *context, const char *why, bool disk_full)
 {
     struct vm_instance *instance = context;
     struct vm_event event = {.kind = VM_EVENT_PAUSED, .text = why, .disk_full = disk_full};
-    enum ppn_error error = vm_instance_step(instance, &event);
-    PPN_ASSERT(error == PPN_OK);
+    tell(instance, &event);
 }
 
 static void on_begun(void *context)
@@ -83,7 +89,32 @@ static void on_ready(void *context, bool errors)
     struct vm_instance *instance = context;
     ppn_log(PPN_LOG_INFO, "vm-ready", "vm=%s result=%s", instance->vm.record.name,
             errors ? "errors" : "ok");
-    vm_instance_event(instance, VM_EVENT_READY, NULL);
+    tell(instance, &(struct vm_event){.kind = VM_EVENT_READY, .errors = errors});
+}
+
+static void on_hardware(void *context, const struct ppn_vm_hardware *hardware, const char *cpu_name)
+{
+    struct vm_event event = {.kind = VM_EVENT_HARDWARE, .hardware = *hardware, .text = cpu_name};
+    tell(context, &event);
+}
+
+static void on_disk_counters(void *context, uint64_t read_bytes, uint64_t written_bytes)
+{
+    static uint8_t console[VM_BOOT_CONSOLE_BYTES];
+    struct vm_instance *instance = context;
+    uint64_t end = vm_log_end(instance->directory, instance->log_base);
+    uint64_t from = instance->log_launched, next = 0;
+    size_t size = 0;
+    if (end > from + sizeof(console))
+        from = end - sizeof(console);
+    if (vm_log_read(instance->directory, instance->log_base, from, console, sizeof(console), &size,
+                    &next))
+        size = 0;
+    struct vm_boot_sample sample = {.read_bytes = read_bytes,
+                                    .written_bytes = written_bytes,
+                                    .console_bytes = end,
+                                    .console = ppn_slice(console, size)};
+    tell(instance, &(struct vm_event){.kind = VM_EVENT_SAMPLE, .sample = sample});
 }
 
 static void on_guest_off(void *context)
@@ -120,6 +151,8 @@ static void connect_qmp(struct vm_instance *instance)
                                                   .on_paused = on_paused,
                                                   .on_begun = on_begun,
                                                   .on_ready = on_ready,
+                                                  .on_hardware = on_hardware,
+                                                  .on_disk_counters = on_disk_counters,
                                                   .on_guest_off = on_guest_off,
                                                   .on_guest_reset = on_guest_reset,
                                                   .on_lost = on_lost};
@@ -146,7 +179,7 @@ static bool image_of(struct vm_instance *instance, struct vm_image *image)
 }
 
 /* The message names the file, because an image with the same name may be another version. */
-static void without_image(struct vm_instance *instance, enum vm_event_kind kind)
+static void without_image(struct vm_instance *instance)
 {
     const uint8_t *hash = instance->vm.record.image_hash.bytes;
     char text[PPN_REASON_MAX + 1];
@@ -154,7 +187,7 @@ static void without_image(struct vm_instance *instance, enum vm_event_kind kind)
                    "its base image is missing here: copy images/%02x%02x%02x%02x* from the machine "
                    "or the backup where the VM was, and restart ppn-node",
                    hash[0], hash[1], hash[2], hash[3]);
-    vm_instance_event(instance, kind, text);
+    vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, text);
 }
 
 /* Opens the network cards; `text` names a missing one. False: not possible yet, try again later. */
@@ -189,7 +222,7 @@ static void launch(struct vm_instance *instance)
     struct ppn_failure failure = {0};
     struct vm_image image;
     if (!image_of(instance, &image)) {
-        without_image(instance, VM_EVENT_LAUNCH_FAILED);
+        without_image(instance);
         return;
     }
     char lacks[PPN_REASON_MAX + 1] = "";
@@ -211,6 +244,7 @@ static void launch(struct vm_instance *instance)
         instance->pending |= 1u << VM_UPDATE_LAUNCH;
         return;
     }
+    instance->log_launched = vm_log_end(instance->directory, instance->log_base);
     enum ppn_error error = vm_launch(&what, &instance->process, &failure);
     if (what.tap_fd >= 0)
         close(what.tap_fd);
@@ -220,55 +254,6 @@ static void launch(struct vm_instance *instance)
         vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, failure.text);
     else
         vm_instance_event(instance, VM_EVENT_LAUNCHED, lacks[0] ? lacks : NULL);
-}
-
-static void on_disk(void *context, const struct os_child_result *result)
-{
-    struct vm_instance *instance = context;
-    struct ppn_failure failure = {0};
-    instance->disk = NULL;
-    if (os_child_ok(result)) {
-        vm_instance_event(instance, VM_EVENT_DISK_MADE, NULL);
-        return;
-    }
-    vm_disk_failure(result, &failure);
-    vm_instance_event(instance, VM_EVENT_DISK_FAILED, failure.text);
-}
-
-bool vm_disk_aside(const char *directory, uint32_t number, char path[OS_PATH_MAX])
-{
-    int size = snprintf(path, OS_PATH_MAX, "%s/disk.aside-%u.qcow2", directory, number + 1);
-    return size > 0 && size < OS_PATH_MAX;
-}
-
-/* Keeps the disk of an interrupted first boot, because it may hold useful data. False: too many are
- * kept already, so the VM continues with this disk. */
-static bool set_aside(const struct vm_instance *instance)
-{
-    char disk[OS_PATH_MAX], aside[OS_PATH_MAX];
-    if (os_path_join(disk, sizeof(disk), instance->directory, "disk.qcow2"))
-        return false;
-    for (uint32_t i = 0; i < VM_DISKS_ASIDE_MAX; i++)
-        if (vm_disk_aside(instance->directory, i, aside) && !os_file_exists(aside))
-            return rename(disk, aside) == 0 || errno == ENOENT;
-    return false;
-}
-
-static void make_disk(struct vm_instance *instance)
-{
-    struct ppn_failure failure = {0};
-    struct vm_image image;
-    if (!image_of(instance, &image)) {
-        without_image(instance, VM_EVENT_DISK_FAILED);
-        return;
-    }
-    if (!set_aside(instance)) {
-        vm_instance_event(instance, VM_EVENT_DISK_MADE, NULL);
-        return;
-    }
-    if (vm_disk_create(instance->host, instance->directory, &image, instance->vm.record.disk_bytes,
-                       on_disk, instance, &instance->disk, &failure))
-        vm_instance_event(instance, VM_EVENT_DISK_FAILED, failure.text);
 }
 
 static void remove_files(struct vm_instance *instance)
@@ -315,9 +300,6 @@ static void carry(struct vm_instance *instance, enum vm_update_kind kind)
         return;
     case VM_UPDATE_PUBLISH:
         publish(instance);
-        return;
-    case VM_UPDATE_MAKE_DISK:
-        make_disk(instance);
         return;
     case VM_UPDATE_LAUNCH:
         launch(instance);
@@ -408,8 +390,7 @@ enum ppn_error vm_instance_step(struct vm_instance *instance, const struct vm_ev
 void vm_instance_event(struct vm_instance *instance, enum vm_event_kind kind, const char *text)
 {
     struct vm_event event = {.kind = kind, .text = text};
-    enum ppn_error error = vm_instance_step(instance, &event);
-    PPN_ASSERT(error == PPN_OK);
+    tell(instance, &event);
 }
 
 void vm_instance_record(struct vm_instance *instance)
@@ -445,8 +426,8 @@ static void on_retry(void *context)
 static void restored(struct vm_instance *instance, enum vm_event_kind how)
 {
     vm_instance_event(instance, how, NULL);
-    if (instance->remove_asked)
-        vm_instance_event(instance, VM_EVENT_REMOVE, instance->remove_reason);
+    if (instance->removal.kind != VM_EVENT_TIME)
+        tell(instance, &instance->removal);
 }
 
 void vm_instance_adopt(struct vm_instance *instance)
@@ -548,7 +529,6 @@ void vm_instance_drop(struct vm_instance *instance)
     os_defer_cancel(host->loop, &instance->drop);
     if (instance->process)
         os_child_abandon(instance->process);
-    os_child_kill(instance->disk);
     free(instance);
 }
 

@@ -38,20 +38,19 @@ struct vm_instance {
     bool wants_tap;   /* the launch waits for the network's rules */
     bool exited;      /* the process ended; its last QMP events are still awaited */
     uint32_t find_tries;
-    bool remove_asked; /* a removal came during the search for its process */
-    const char *remove_reason;
-    struct os_timer timer; /* the core's deadline */
-    struct os_timer retry; /* look for the process again, last events, remove files again */
+    struct vm_event removal; /* one that came during the search for its process; TIME: none */
+    struct os_timer timer;   /* the core's deadline */
+    struct os_timer retry;   /* look for the process again, last events, remove files again */
     struct os_timer write_again;
     struct os_closure drop; /* frees a removed instance, outside of its own functions */
     struct os_child *process;
-    struct os_child *disk;    /* qemu-img, re-making the overlay */
     struct vm_files_job *job; /* the worker writes the record or removes the directory */
     struct vm_qmp *qmp;
     struct vm_console *console;
     struct vm_console *channel;      /* one viewer at a time */
     struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */
     uint64_t log_base;
+    uint64_t log_launched;              /* the offset in the log at which this process began */
     uint64_t disk_used_bytes;           /* of the host's disk, by the overlay */
     struct vm_preparation *preparation; /* it ends when the first record is written */
 };
@@ -162,18 +161,6 @@ void vm_care_look(struct vm_host *host);
 /* STATE/vms/UUID. */
 void vm_host_directory(const struct vm_host *host, const struct ppn_request_id *id, char *path);
 uid_t vm_host_uid(const struct vm_host *host, uint32_t slot);
-
-/* The disks of interrupted first boots are kept until a boot reaches READY. */
-enum { VM_DISKS_ASIDE_MAX = 4 };
-/* The path of the kept disk with this number. False: it is too long. */
-bool vm_disk_aside(const char *directory, uint32_t number, char path[OS_PATH_MAX]);
-/* qemu-img making an empty overlay in the VM's directory. */
-enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
-                              const struct vm_image *image, uint64_t bytes,
-                              os_child_exit_fn *on_exit, void *context, struct os_child **child,
-                              struct ppn_failure *failure) PPN_CHECK;
-/* The sentence for people about a qemu-img that failed. */
-void vm_disk_failure(const struct os_child_result *result, struct ppn_failure *failure);
 
 /* The first record is on the disk, or could not be written. */
 void vm_preparation_recorded(struct vm_preparation *preparation, const struct ppn_failure *failure);

@@ -15,7 +15,6 @@ struct vm_files_job {
     char root[VM_PATH_MAX + 1];
     char name[PPN_UUID_TEXT];
     char *record; /* NULL: removes the directory */
-    bool ready;   /* the disk that was set aside is needed no more */
     struct ppn_failure failure;
     enum ppn_error error;
 };
@@ -39,7 +38,7 @@ enum ppn_error vm_files_remove(const char *root, const char *name, struct ppn_fa
 static void work(void *context)
 {
     struct vm_files_job *job = context;
-    char directory[OS_PATH_MAX], aside[OS_PATH_MAX];
+    char directory[OS_PATH_MAX];
     if (!job->record) {
         job->error = vm_files_remove(job->root, job->name, &job->failure);
         return;
@@ -47,9 +46,6 @@ static void work(void *context)
     job->error = os_path_join(directory, sizeof(directory), job->root, job->name);
     if (!job->error)
         job->error = vm_file_write(directory, job->record, &job->failure);
-    for (uint32_t i = 0; i < VM_DISKS_ASIDE_MAX && !job->error && job->ready; i++)
-        if (vm_disk_aside(directory, i, aside))
-            (void)!os_file_remove(aside, NULL);
 }
 
 static void done(void *context, bool cancelled)
@@ -83,7 +79,6 @@ static enum ppn_error submit(struct vm_instance *instance, char *record)
     job->host = instance->host;
     job->instance = instance;
     job->record = record;
-    job->ready = instance->vm.record.ready;
     memcpy(job->root, instance->host->root, sizeof(job->root));
     memcpy(job->name, instance->uuid, sizeof(job->name));
     struct os_worker *worker = record ? instance->host->writer : instance->host->worker;

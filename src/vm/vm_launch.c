@@ -19,7 +19,7 @@
 
 /* Everything that is open only until QEMU has its own copies. */
 struct handles {
-    int directory, lock, qmp, console, channel, base, log, cgroup;
+    int directory, lock, qmp, console, channel, agent, base, log, cgroup, vhost[VM_CARDS_MAX];
 };
 
 void vm_socket_path(int directory_fd, const char *name, char path[static VM_SOCKET_PATH])
@@ -30,8 +30,8 @@ void vm_socket_path(int directory_fd, const char *name, char path[static VM_SOCK
 
 static void close_all(struct handles *h)
 {
-    int *fds[] = {&h->directory, &h->lock, &h->qmp, &h->console,
-                  &h->channel,   &h->base, &h->log, &h->cgroup};
+    int *fds[] = {&h->directory, &h->lock,   &h->qmp,   &h->console,  &h->channel, &h->base,
+                  &h->log,       &h->cgroup, &h->agent, &h->vhost[0], &h->vhost[1]};
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
         if (*fds[i] >= 0)
             close(*fds[i]);
@@ -126,7 +126,15 @@ static enum ppn_error open_all(const struct vm_launch *launch, struct handles *h
         error = listen_at(h->directory, "console.sock", &h->console, failure);
     if (!error)
         error = listen_at(h->directory, "channel.sock", &h->channel, failure);
+    if (!error)
+        error = listen_at(h->directory, "agent.sock", &h->agent, failure);
     return error;
+}
+
+/* With vhost-net the kernel moves a card's packets. -1: QEMU does it, with more CPU time. */
+static int open_vhost(const struct vm_launch *launch, int tap_fd)
+{
+    return launch->record->kvm && tap_fd >= 0 ? open("/dev/vhost-net", O_RDWR | O_CLOEXEC) : -1;
 }
 
 static void pass(struct os_child_config *config, int fd, int child_fd)
@@ -167,11 +175,15 @@ static enum ppn_error spawn(const struct vm_launch *launch, const struct handles
     pass(&config, h->qmp, VM_FD_QMP);
     pass(&config, h->console, VM_FD_CONSOLE);
     pass(&config, h->channel, VM_FD_CHANNEL);
+    pass(&config, h->agent, VM_FD_AGENT);
     pass(&config, h->base, VM_FD_BASE);
     if (launch->tap_fd >= 0)
         pass(&config, launch->tap_fd, VM_FD_TAP);
     if (launch->lan_fd >= 0)
         pass(&config, launch->lan_fd, VM_FD_LAN);
+    for (int card = 0; card < VM_CARDS_MAX; card++)
+        if (h->vhost[card] >= 0)
+            pass(&config, h->vhost[card], VM_FD_VHOST + card);
     return os_child_spawn(launch->loop, &config, launch->on_exit, launch->context, child, failure);
 }
 
@@ -179,6 +191,9 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
                          struct ppn_failure *failure)
 {
     const struct vm_record *record = launch->record;
+    struct handles h = {-1, -1, -1, -1, -1, -1, -1, -1, -1, {-1, -1}};
+    h.vhost[0] = open_vhost(launch, launch->tap_fd);
+    h.vhost[1] = open_vhost(launch, launch->lan_fd);
     struct vm_qemu qemu = {
         .program = launch->program,
         .id = record->id,
@@ -187,17 +202,20 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
         .vcpus = record->vcpus,
         .kvm = record->kvm,
         .cpu = launch->cpu,
+        .machine_type = record->hardware.machine_type,
         .base_format = launch->image->format,
         .network = launch->tap_fd >= 0,
         .lan = launch->lan_fd >= 0,
+        .vhost = {h.vhost[0] >= 0, h.vhost[1] >= 0},
     };
     vm_address_mac(&record->address, qemu.mac);
     memcpy(qemu.lan_mac, record->address.lan_mac, sizeof(qemu.lan_mac));
     struct vm_argv argv;
-    if (vm_argv_build(&argv, &qemu))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "the VM's name or CPU model is not valid");
-    struct handles h = {-1, -1, -1, -1, -1, -1, -1, -1};
-    enum ppn_error error = open_all(launch, &h, failure);
+    enum ppn_error error = vm_argv_build(&argv, &qemu);
+    if (error)
+        (void)ppn_fail(failure, error, "the VM's name or CPU model is not valid");
+    else
+        error = open_all(launch, &h, failure);
     if (!error) {
         struct vm_limits limits = vm_limits(record);
         h.cgroup = vm_cgroup_make(argv.uuid, &limits);

@@ -12,14 +12,21 @@
 #include "base/publication.h"
 #include "base/vm.h"
 
-/* Whether the overlay may be replaced. If a guest is killed during cloud-init, part of its setup is
- * lost, because cloud-init marks steps as done before their data is on the disk. So the next start
- * makes a new overlay. Any other overlay holds the person's data. */
+/* A disk that was booted may hold the person's data, so it is never made anew. */
 enum vm_disk {
-    VM_DISK_FRESH,      /* never booted */
-    VM_DISK_FIRST_BOOT, /* cloud-init said that it began, and not yet that it ended */
-    VM_DISK_KEPT        /* in use */
+    VM_DISK_FRESH, /* never booted */
+    VM_DISK_KEPT   /* in use */
 };
+
+/* What is known of cloud-init, beside `ready`. */
+enum vm_setup {
+    VM_SETUP_NONE,        /* nothing to tell */
+    VM_SETUP_BEGUN,       /* it began the first boot, and has not finished it */
+    VM_SETUP_INTERRUPTED, /* the VM was switched off in that time */
+    VM_SETUP_FAILED       /* it reported errors at the last boot */
+};
+
+enum { VM_CPU_NAME_MAX = 48 }; /* CPUID's brand string */
 
 /* The permanent addresses of a guest. */
 struct vm_address {
@@ -49,8 +56,11 @@ struct vm_record {
     bool served;       /* ran once; before that, a failure makes the request try another node */
     bool ready;        /* first boot finished once */
     enum vm_disk disk;
-    enum ppn_vm_state state; /* up to PPN_VM_TRASHED */
-    uint32_t trash_hours;    /* hours in the trash, counted while ppn-node ran */
+    enum vm_setup setup;
+    struct ppn_vm_hardware hardware;
+    char cpu_name[VM_CPU_NAME_MAX + 1]; /* says which CPU the model "host" was */
+    enum ppn_vm_state state;            /* up to PPN_VM_TRASHED */
+    uint32_t trash_hours;               /* hours in the trash, counted while ppn-node ran */
     enum ppn_isolation isolation;
     int64_t created_unix_ms;
     char reason[PPN_REASON_MAX + 1];

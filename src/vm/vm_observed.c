@@ -8,8 +8,6 @@
 
 /* Handles the shell's observations of a VM's process, guest and disk. */
 
-enum { RESETS_TOLD = 3 }; /* a guest may well restart once in its first boot */
-
 static void wait(struct vm *vm, struct ppn_instant start_at, const char *reason,
                  struct vm_update *update)
 {
@@ -40,10 +38,10 @@ static void crashed(struct vm *vm, struct ppn_instant now, const char *reason,
     wait(vm, ppn_after(now, pause), text, update);
 }
 
-static void host_went_off(struct vm *vm, struct vm_update *update)
+static void host_went_off(struct vm *vm, struct ppn_instant now, struct vm_update *update)
 {
     vm_process_ended(vm);
-    wait(vm, PPN_NEVER, "its machine shuts down; it starts again with ppn-node", update);
+    wait(vm, now, "its machine shuts down; it starts again with ppn-node", update);
 }
 
 /* A start ended before there was a process. */
@@ -53,26 +51,9 @@ static void no_process(struct vm *vm, struct ppn_instant now, const char *reason
     if (!vm->record.want_running)
         vm_stopped(vm, PPN_VM_STOPPED, NULL, update);
     else if (vm->host_off)
-        host_went_off(vm, update);
+        host_went_off(vm, now, update);
     else
         crashed(vm, now, reason, update);
-}
-
-static void on_disk(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
-                    struct vm_update *update)
-{
-    if (vm->process != VM_PROCESS_DISK)
-        return;
-    if (event->kind == VM_EVENT_DISK_MADE)
-        vm->record.disk = VM_DISK_FRESH;
-    if (event->kind == VM_EVENT_DISK_FAILED || vm_ending(vm)) {
-        no_process(vm, now, event->text, update);
-        return;
-    }
-    vm->record.disk = VM_DISK_KEPT;
-    vm->process = VM_PROCESS_LAUNCHING;
-    vm_add_update(update, VM_UPDATE_PERSIST);
-    vm_add_update(update, VM_UPDATE_LAUNCH);
 }
 
 static void on_launch(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
@@ -92,6 +73,7 @@ static void on_launch(struct vm *vm, struct ppn_instant now, const struct vm_eve
         vm_kill_now(vm, update);
         return;
     }
+    vm->boot = vm_boot_begin(now);
     vm->start_deadline = ppn_after(now, vm->config.start_timeout);
     vm_add_update(update, VM_UPDATE_CONNECT);
 }
@@ -127,8 +109,6 @@ static void on_running(struct vm *vm, struct ppn_instant now, struct vm_update *
     vm->pause = VM_PAUSE_NONE;
     if (vm->running.ns == PPN_NEVER.ns)
         vm->running = now;
-    if (!vm->record.ready && vm->first_boot_deadline.ns == PPN_NEVER.ns)
-        vm->first_boot_deadline = ppn_after(now, vm->config.first_boot_timeout);
     if (vm_ending(vm)) {
         if (connected)
             vm_press(vm, now, update);
@@ -160,35 +140,92 @@ static void on_paused(struct vm *vm, struct ppn_instant now, const struct vm_eve
 
 static void on_begun(struct vm *vm, struct vm_update *update)
 {
-    if (vm->process != VM_PROCESS_ALIVE || vm->record.ready || !vm->first_process ||
-        vm->record.disk != VM_DISK_KEPT)
+    vm->boot.resets = 0;
+    if (vm->record.ready || vm->record.setup != VM_SETUP_NONE)
         return;
-    vm->record.disk = VM_DISK_FIRST_BOOT;
+    vm->record.setup = VM_SETUP_BEGUN;
     vm_add_update(update, VM_UPDATE_PERSIST);
 }
 
-static void on_ready(struct vm *vm, struct vm_update *update)
+static void on_ready(struct vm *vm, bool errors, struct vm_update *update)
 {
-    if (vm->process != VM_PROCESS_ALIVE || vm->record.ready)
-        return;
+    enum vm_setup before = vm->record.setup;
+    if (errors)
+        vm->record.setup = VM_SETUP_FAILED;
+    else if (before != VM_SETUP_INTERRUPTED)
+        vm->record.setup = VM_SETUP_NONE;
+    if (!vm->record.ready && vm->record.state == PPN_VM_RUNNING)
+        vm_set_reason(vm, vm->note); /* 0.2.0 stored its note on a slow boot there */
+    if (!vm->record.ready || vm->record.setup != before)
+        vm_change(vm, vm->record.state, update);
+    else if (vm->boot.problem != PPN_PROBLEM_NONE)
+        vm_add_update(update, VM_UPDATE_PUBLISH);
     vm->record.ready = true;
-    vm->record.disk = VM_DISK_KEPT;
-    vm->first_boot_deadline = PPN_NEVER;
-    if (vm->record.state != PPN_VM_PAUSED)
-        vm_set_reason(vm, vm->note);
-    vm_change(vm, vm->record.state, update);
+    vm->boot = (struct vm_boot){0};
 }
 
-static void on_reset(struct vm *vm, struct vm_update *update)
+static void on_sample(struct vm *vm, struct ppn_instant now, const struct vm_boot_sample *sample,
+                      struct vm_update *update)
 {
-    if (vm->process != VM_PROCESS_ALIVE || vm->record.ready)
+    struct vm_boot before = vm->boot;
+    if (vm_ending(vm) && vm_boot_in_firmware(sample))
+        vm_kill_now(vm, update); /* nothing in there hears the power button */
+    if (!vm->boot.watched || vm->record.state != PPN_VM_RUNNING)
         return;
-    if (vm->resets < UINT32_MAX)
-        vm->resets++;
-    if (vm->resets == RESETS_TOLD) {
-        vm_set_reason(vm, "the guest keeps restarting in its first boot; look at its logs");
-        vm_change(vm, vm->record.state, update);
-    }
+    vm_boot_diagnose(&vm->boot, now, sample);
+    /* Many guests report only their first boot, or none: silence alone is no fault. */
+    vm->boot.watched = !vm->boot.slow || vm->boot.problem != PPN_PROBLEM_NONE;
+    if (vm->boot.problem != before.problem || vm->boot.slow != before.slow)
+        vm_add_update(update, VM_UPDATE_PUBLISH);
+}
+
+static void on_hardware(struct vm *vm, const struct vm_event *event, struct vm_update *update)
+{
+    struct vm_record *record = &vm->record;
+    char name[sizeof(record->cpu_name)];
+    vm_copy_printable(name, sizeof(name), event->text);
+    bool same = !strcmp(record->hardware.machine_type, event->hardware.machine_type) &&
+                !strcmp(record->hardware.cpu_model, event->hardware.cpu_model) &&
+                !strcmp(record->cpu_name, name);
+    if (same || !vm_hardware_valid(&event->hardware))
+        return;
+    record->hardware = event->hardware;
+    vm_copy_printable(record->cpu_name, sizeof(record->cpu_name), name);
+    vm_change(vm, record->state, update);
+}
+
+/* What QMP tells of the guest. It may arrive after the process has ended. */
+static void on_guest(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
+                     struct vm_update *update)
+{
+    if (vm->process != VM_PROCESS_ALIVE)
+        return;
+    if (event->kind == VM_EVENT_BEGUN)
+        on_begun(vm, update);
+    else if (event->kind == VM_EVENT_READY)
+        on_ready(vm, event->errors, update);
+    else if (event->kind == VM_EVENT_SAMPLE)
+        on_sample(vm, now, &event->sample, update);
+    else if (event->kind == VM_EVENT_HARDWARE)
+        on_hardware(vm, event, update);
+    else if (event->kind == VM_EVENT_GUEST_OFF)
+        vm->guest_off = true;
+    else if (vm->boot.resets < VM_BOOT_RESETS_MAX)
+        vm->boot.resets++;
+}
+
+/* The folder came from a machine with a newer QEMU, or an upgrade dropped an old type. */
+static bool lacks_machine_type(const struct vm *vm, const char *last_words)
+{
+    return !vm->ran && vm->record.hardware.machine_type[0] && last_words &&
+           strstr(last_words, "-machine help");
+}
+
+static void start_with_default_type(struct vm *vm, struct ppn_instant now, struct vm_update *update)
+{
+    vm->record.hardware.machine_type[0] = 0;
+    vm_process_ended(vm);
+    wait(vm, now, "this QEMU lacks its machine type; it starts with QEMU's default", update);
 }
 
 static void on_exited(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
@@ -196,16 +233,21 @@ static void on_exited(struct vm *vm, struct ppn_instant now, const struct vm_eve
 {
     if (vm->process != VM_PROCESS_ALIVE)
         return;
-    if (vm->guest_off && !vm->killed)
-        vm->record.disk = VM_DISK_KEPT; /* a clean shutdown: the disk holds the guest's data */
-    else if (vm->first_process && !vm->ran && !vm->killed && vm->record.disk == VM_DISK_KEPT)
+    if (vm->guest_off && !vm_ending(vm) && vm->record.setup == VM_SETUP_BEGUN)
+        vm->record.setup = VM_SETUP_NONE; /* its user-data may end with a power-off */
+    if (vm->first_process && !vm->ran && !vm->killed && !vm->guest_off)
         vm->record.disk = VM_DISK_FRESH; /* QEMU refused to start, so no guest ran */
     if (!vm->record.want_running)
-        vm_stopped(vm, PPN_VM_STOPPED, NULL, update);
+        vm_stopped(vm, PPN_VM_STOPPED,
+                   vm->forced ? "the guest did not shut down, so it was switched off by force"
+                              : NULL,
+                   update);
     else if (vm->host_off)
-        host_went_off(vm, update);
+        host_went_off(vm, now, update);
     else if (vm->guest_off)
         vm_stopped(vm, PPN_VM_STOPPED, "the guest switched itself off", update);
+    else if (lacks_machine_type(vm, event->text))
+        start_with_default_type(vm, now, update);
     else if (vm->killed)
         crashed(vm, now, "QEMU ran but did not answer, so it was ended", update);
     else
@@ -225,10 +267,12 @@ static void on_qmp_lost(struct vm *vm, struct ppn_instant now)
 static void restored_alive(struct vm *vm, struct ppn_instant now, struct vm_update *update)
 {
     vm->process = VM_PROCESS_ALIVE;
-    if (vm->record.removing || vm->record.state == PPN_VM_TRASHED) {
+    if (vm->record.state == PPN_VM_TRASHED) {
         vm_kill_now(vm, update);
         return;
     }
+    if (!vm->record.ready)
+        vm->boot = vm_boot_begin(now);
     if (vm->record.want_running)
         vm->start_deadline = ppn_after(now, vm->config.start_timeout);
     else
@@ -260,10 +304,6 @@ void vm_observed(struct vm *vm, struct ppn_instant now, const struct vm_event *e
     case VM_EVENT_RESTORED_DEAD:
         restored_dead(vm, now, update);
         return;
-    case VM_EVENT_DISK_MADE:
-    case VM_EVENT_DISK_FAILED:
-        on_disk(vm, now, event, update);
-        return;
     case VM_EVENT_LAUNCHED:
     case VM_EVENT_LAUNCH_FAILED:
         on_launch(vm, now, event, update);
@@ -275,16 +315,12 @@ void vm_observed(struct vm *vm, struct ppn_instant now, const struct vm_event *e
         on_paused(vm, now, event, update);
         return;
     case VM_EVENT_BEGUN:
-        on_begun(vm, update);
-        return;
     case VM_EVENT_READY:
-        on_ready(vm, update);
-        return;
+    case VM_EVENT_SAMPLE:
+    case VM_EVENT_HARDWARE:
     case VM_EVENT_GUEST_OFF:
-        vm->guest_off = vm->process == VM_PROCESS_ALIVE;
-        return;
     case VM_EVENT_GUEST_RESET:
-        on_reset(vm, update);
+        on_guest(vm, now, event, update);
         return;
     case VM_EVENT_QMP_LOST:
         on_qmp_lost(vm, now);

@@ -15,10 +15,10 @@
 #include "vm/vm_instance.h"
 #include "vm/vm_seed.h"
 
-enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
-                              const struct vm_image *image, uint64_t bytes,
-                              os_child_exit_fn *on_exit, void *context, struct os_child **child,
-                              struct ppn_failure *failure)
+static enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
+                                     const struct vm_image *image, uint64_t bytes,
+                                     os_child_exit_fn *on_exit, void *context,
+                                     struct os_child **child, struct ppn_failure *failure)
 {
     char size[24];
     (void)snprintf(size, sizeof(size), "%" PRIu64, bytes);
@@ -36,7 +36,7 @@ enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
     return os_child_spawn(host->loop, &config, on_exit, context, child, failure);
 }
 
-void vm_disk_failure(const struct os_child_result *result, struct ppn_failure *failure)
+static void vm_disk_failure(const struct os_child_result *result, struct ppn_failure *failure)
 {
     const char *words = (const char *)result->err.data;
     size_t line = words ? strcspn(words, "\n") : 0;

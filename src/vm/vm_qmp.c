@@ -12,7 +12,18 @@
 #include "os/os_stream.h"
 #include "vm/vm_argv.h"
 
-enum { ID_CAPABILITIES = 1, ID_STATUS, ID_DISKS, ID_POWERDOWN, ID_CONTINUE, ID_READY };
+enum {
+    ID_CAPABILITIES = 1,
+    ID_STATUS,
+    ID_DISKS,
+    ID_POWERDOWN,
+    ID_CONTINUE,
+    ID_READY,
+    ID_COUNTERS,
+    ID_MACHINE_TYPE,
+    ID_CPU_MODEL,
+    ID_CPU_NAME
+};
 enum { LOOKS_MAX = 20, LOOK_MS = 50 }; /* polls for the line after the guest opened the port */
 
 struct vm_qmp {
@@ -22,7 +33,8 @@ struct vm_qmp {
     void *context;
     struct os_timer look;
     uint32_t looks_left;
-    bool running, begun, ready;
+    bool running, hardware_told;
+    struct ppn_vm_hardware hardware;
     bool reading; /* in on_read, which frees a client that was closed meanwhile */
     bool closed;
     char uuid[PPN_UUID_TEXT];
@@ -41,6 +53,33 @@ static void send_command(struct vm_qmp *qmp, const char *command, int id)
     char line[128];
     (void)snprintf(line, sizeof(line), "{\"execute\":\"%s\",\"id\":%d}\n", command, id);
     send_text(qmp, line);
+}
+
+static void ask_property(struct vm_qmp *qmp, const char *path, const char *property, int id)
+{
+    char line[160];
+    (void)snprintf(line, sizeof(line),
+                   "{\"execute\":\"qom-get\",\"arguments\":{\"path\":\"%s\",\"property\":\"%s\"},"
+                   "\"id\":%d}\n",
+                   path, property, id);
+    send_text(qmp, line);
+}
+
+/* QEMU answers in this order. */
+static void ask_hardware(struct vm_qmp *qmp)
+{
+    static const char first_cpu[] = "/machine/unattached/device[0]";
+    ask_property(qmp, "/machine", "type", ID_MACHINE_TYPE);
+    ask_property(qmp, first_cpu, "type", ID_CPU_MODEL);
+    ask_property(qmp, first_cpu, "model-id", ID_CPU_NAME);
+}
+
+/* QEMU names a type as its command line does, with a suffix. */
+static void take_model(char model[static PPN_MODEL_MAX + 1], const char *type, const char *suffix)
+{
+    const char *end = strstr(type, suffix);
+    if (end && end - type <= PPN_MODEL_MAX)
+        (void)snprintf(model, PPN_MODEL_MAX + 1, "%.*s", (int)(end - type), type);
 }
 
 static void look_for_ready(void *context)
@@ -96,14 +135,10 @@ static void on_guest_words(struct vm_qmp *qmp)
 {
     const char *text = qmp->message.text;
     bool errors = false;
-    if (qmp->ready)
-        return;
-    if (!qmp->begun && vm_begun_parse(text, qmp->uuid)) {
-        qmp->begun = true;
+    if (vm_begun_parse(text, qmp->uuid))
         qmp->handler->on_begun(qmp->context);
-    }
     if (vm_ready_parse(text, qmp->uuid, &errors)) {
-        qmp->ready = true;
+        qmp->looks_left = 0;
         os_timer_stop(&qmp->look);
         qmp->handler->on_ready(qmp->context, errors);
     } else if (qmp->looks_left > 0) {
@@ -116,6 +151,7 @@ static void on_return(struct vm_qmp *qmp)
 {
     switch (qmp->message.id) {
     case ID_CAPABILITIES:
+        ask_hardware(qmp);
         send_command(qmp, "query-status", ID_STATUS);
         look_for_ready(qmp);
         return;
@@ -127,6 +163,22 @@ static void on_return(struct vm_qmp *qmp)
         return;
     case ID_READY:
         on_guest_words(qmp);
+        return;
+    case ID_COUNTERS:
+        if (qmp->message.counted)
+            qmp->handler->on_disk_counters(qmp->context, qmp->message.read_bytes,
+                                           qmp->message.written_bytes);
+        return;
+    case ID_MACHINE_TYPE:
+        take_model(qmp->hardware.machine_type, qmp->message.text, "-machine");
+        return;
+    case ID_CPU_MODEL:
+        take_model(qmp->hardware.cpu_model, qmp->message.text, "-x86_64-cpu");
+        return;
+    case ID_CPU_NAME:
+        if (!qmp->hardware_told)
+            qmp->handler->on_hardware(qmp->context, &qmp->hardware, qmp->message.text);
+        qmp->hardware_told = true;
         return;
     default:
         return;
@@ -144,7 +196,7 @@ static void on_event(struct vm_qmp *qmp)
             qmp->handler->on_guest_reset(qmp->context);
     } else if (!strcmp(message->word, "STOP") || !strcmp(message->word, "RESUME")) {
         send_command(qmp, "query-status", ID_STATUS);
-    } else if (!strcmp(message->word, "VSERPORT_CHANGE") && !qmp->ready) {
+    } else if (!strcmp(message->word, "VSERPORT_CHANGE") && !strcmp(message->device, "ready")) {
         qmp->looks_left = LOOKS_MAX;
         look_for_ready(qmp);
     }
@@ -241,9 +293,15 @@ void vm_qmp_close(struct vm_qmp *qmp)
         free(qmp);
 }
 
+void vm_qmp_disk_counters(struct vm_qmp *qmp)
+{
+    send_command(qmp, "query-blockstats", ID_COUNTERS);
+}
+
 void vm_qmp_powerdown(struct vm_qmp *qmp)
 {
     send_command(qmp, "system_powerdown", ID_POWERDOWN);
+    vm_qmp_disk_counters(qmp);
 }
 
 void vm_qmp_continue(struct vm_qmp *qmp)

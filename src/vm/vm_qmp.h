@@ -14,6 +14,7 @@
 
 #include "base/error.h"
 #include "base/slice.h"
+#include "base/vm.h"
 
 enum { VM_QMP_LINE_MAX = 64 * 1024, VM_QMP_WORD_MAX = 63, VM_QMP_TEXT_MAX = 8191 };
 
@@ -30,17 +31,20 @@ struct vm_qmp_message {
     int64_t id;                       /* RETURN, ERROR; -1: none */
     char word[VM_QMP_WORD_MAX + 1];   /* EVENT: its name; ERROR: its class; query-status: status */
     char reason[VM_QMP_WORD_MAX + 1]; /* EVENT: data.reason */
+    char device[VM_QMP_WORD_MAX + 1]; /* EVENT: data.id */
     bool guest;                       /* EVENT: data.guest */
     bool running;                     /* RETURN of query-status */
     bool disk_full;                   /* RETURN of query-block: why a disk was stopped */
-    char text[VM_QMP_TEXT_MAX + 1];   /* RETURN of ringbuf-read; ERROR: its message */
+    bool counted;                     /* RETURN of query-blockstats: it named the guest's disk */
+    uint64_t read_bytes, written_bytes;
+    char text[VM_QMP_TEXT_MAX + 1]; /* RETURN of a string; ERROR: its message */
 };
 
 /* Parses one line without its newline. Garbage is VM_QMP_OTHER. Pure. */
 void vm_qmp_parse(struct ppn_slice line, struct vm_qmp_message *message);
 
-/* Finds "ready UUID ok|errors" for this instance in the guest's output; false when it is not there
- * (yet). Pure. */
+/* Finds the last "ready UUID ok|errors" for this instance in the guest's output; false when it is
+ * not there (yet). Pure. */
 bool vm_ready_parse(const char *text, const char *uuid, bool *errors);
 /* The same for "begun UUID". */
 bool vm_begun_parse(const char *text, const char *uuid);
@@ -56,6 +60,10 @@ struct vm_qmp_handler {
     void (*on_paused)(void *context, const char *why, bool disk_full);
     void (*on_begun)(void *context); /* cloud-init in the guest */
     void (*on_ready)(void *context, bool errors);
+    /* Once for each connection. The texts are not checked. */
+    void (*on_hardware)(void *context, const struct ppn_vm_hardware *hardware,
+                        const char *cpu_name);
+    void (*on_disk_counters)(void *context, uint64_t read_bytes, uint64_t written_bytes);
     void (*on_guest_off)(void *context);
     void (*on_guest_reset)(void *context);
     void (*on_lost)(void *context);
@@ -67,7 +75,9 @@ enum ppn_error vm_qmp_open(struct os_loop *loop, const char *path, const char *u
                            struct ppn_failure *failure) PPN_CHECK;
 /* NULL is allowed. */
 void vm_qmp_close(struct vm_qmp *qmp);
-/* The ACPI power button. */
+/* Asks for on_disk_counters. */
+void vm_qmp_disk_counters(struct vm_qmp *qmp);
+/* The ACPI power button. on_disk_counters follows. */
 void vm_qmp_powerdown(struct vm_qmp *qmp);
 /* Resumes a paused guest. on_running or on_paused reports the result. */
 void vm_qmp_continue(struct vm_qmp *qmp);

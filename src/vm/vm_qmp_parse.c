@@ -20,7 +20,22 @@ static void parse_event(const json_t *root, const json_t *name, struct vm_qmp_me
     message->kind = VM_QMP_EVENT;
     copy(message->word, sizeof(message->word), name);
     copy(message->reason, sizeof(message->reason), json_object_get(data, "reason"));
+    copy(message->device, sizeof(message->device), json_object_get(data, "id"));
     message->guest = json_is_true(json_object_get(data, "guest"));
+}
+
+/* One disk of query-blockstats. */
+static void parse_counters(json_t *disk, struct vm_qmp_message *message)
+{
+    const char *node = NULL;
+    json_int_t read = 0, written = 0;
+    if (json_unpack(disk, "{s:s, s:{s:I, s:I}}", "node-name", &node, "stats", "rd_bytes", &read,
+                    "wr_bytes", &written) != 0 ||
+        strcmp(node, "disk") != 0)
+        return;
+    message->counted = true;
+    message->read_bytes = (uint64_t)read;
+    message->written_bytes = (uint64_t)written;
 }
 
 /* query-block: a list of disks, each with "io-status" where QEMU was told to stop on errors. */
@@ -32,6 +47,7 @@ static void parse_disks(const json_t *disks, struct vm_qmp_message *message)
     {
         const char *status = json_string_value(json_object_get(disk, "io-status"));
         message->disk_full |= status && !strcmp(status, "nospace");
+        parse_counters(disk, message);
     }
 }
 
@@ -81,20 +97,21 @@ bool vm_ready_parse(const char *text, const char *uuid, bool *errors)
     char wanted[PPN_UUID_TEXT + 16];
     int length = snprintf(wanted, sizeof(wanted), "ready %s ", uuid);
     PPN_ASSERT(length > 0 && (size_t)length < sizeof(wanted));
+    bool found = false;
     for (const char *at = text; (at = strstr(at, wanted)) != NULL; at++) {
         if (at != text && at[-1] != '\n')
             continue;
         const char *result = at + length;
         size_t size = strcspn(result, "\r\n");
         if (result[size] == 0)
-            return false; /* the line has not ended yet */
+            break; /* the line has not ended yet */
         if ((size == 2 && !memcmp(result, "ok", 2)) ||
             (size == 6 && !memcmp(result, "errors", 6))) {
             *errors = size == 6;
-            return true;
+            found = true;
         }
     }
-    return false;
+    return found;
 }
 
 bool vm_begun_parse(const char *text, const char *uuid)

@@ -3,9 +3,33 @@
 
 #include "base/limits.h"
 #include "base/name.h"
-#include "vm/vm.h"
+#include "vm/vm_internal.h"
 
 #define MIB ((uint64_t)1 << 20)
+
+static enum ppn_vm_problem problem_of(const struct vm *vm)
+{
+    if (vm->record.state != PPN_VM_RUNNING)
+        return PPN_PROBLEM_NONE;
+    if (vm->boot.problem != PPN_PROBLEM_NONE || !vm->record.ready)
+        return vm->boot.problem;
+    if (vm->record.setup == VM_SETUP_FAILED)
+        return PPN_PROBLEM_CLOUD_INIT;
+    return vm->record.setup == VM_SETUP_INTERRUPTED ? PPN_PROBLEM_INTERRUPTED : PPN_PROBLEM_NONE;
+}
+
+/* A problem is the reason too, because 0.2.0 shows only that. */
+static const char *reason_of(const struct vm *vm)
+{
+    const struct vm_record *record = &vm->record;
+    if (record->reason[0] || record->state != PPN_VM_RUNNING)
+        return record->reason;
+    if (problem_of(vm) != PPN_PROBLEM_NONE || record->ready || !vm->boot.slow)
+        return ppn_vm_problem_text(problem_of(vm));
+    if (record->setup == VM_SETUP_NONE)
+        return "the guest has not reported: its image may lack cloud-init; see ppn logs";
+    return "still booting: cloud-init in the guest has not finished yet";
+}
 
 struct ppn_vm_info vm_info(const struct vm *vm)
 {
@@ -22,6 +46,8 @@ struct ppn_vm_info vm_info(const struct vm *vm)
         .restart = record->restart,
         .private_only = record->private_only,
         .assignment = record->assignment,
+        .problem = problem_of(vm),
+        .hardware = record->hardware,
     };
     if (record->state == PPN_VM_TRASHED && record->trash_hours < vm->config.trash_hours)
         info.trash_hours = vm->config.trash_hours - record->trash_hours;
@@ -31,13 +57,28 @@ struct ppn_vm_info vm_info(const struct vm *vm)
     (void)ppn_text_copy(info.name, sizeof(info.name), record->name);
     (void)ppn_text_copy(info.group, sizeof(info.group), record->group);
     (void)ppn_text_copy(info.image, sizeof(info.image), record->image);
-    (void)ppn_text_copy(info.reason, sizeof(info.reason), record->reason);
+    (void)ppn_text_copy(info.reason, sizeof(info.reason), reason_of(vm));
     return info;
 }
 
 static bool terminated(const char *text, size_t capacity)
 {
     return memchr(text, 0, capacity) != NULL;
+}
+
+static bool model_valid(const char model[static PPN_MODEL_MAX + 1])
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+    return terminated(model, PPN_MODEL_MAX + 1) && strspn(model, allowed) == strlen(model);
+}
+
+bool vm_hardware_valid(const struct ppn_vm_hardware *hardware)
+{
+    static const char family[] = "pc-q35-";
+    const char *type = hardware->machine_type;
+    return model_valid(type) && model_valid(hardware->cpu_model) &&
+           (!type[0] || memcmp(type, family, sizeof(family) - 1) == 0);
 }
 
 enum ppn_error vm_record_check(const struct vm_record *record)
@@ -59,6 +100,8 @@ enum ppn_error vm_record_check(const struct vm_record *record)
         return PPN_ERROR_INVALID;
     if ((unsigned)record->disk > VM_DISK_KEPT || (unsigned)record->state > PPN_VM_TRASHED ||
         (unsigned)record->isolation > PPN_ISOLATION_TDX)
+        return PPN_ERROR_INVALID;
+    if ((unsigned)record->setup > VM_SETUP_FAILED || !vm_hardware_valid(&record->hardware))
         return PPN_ERROR_INVALID;
     if (record->removing && record->want_running)
         return PPN_ERROR_INVALID;

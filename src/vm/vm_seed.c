@@ -16,11 +16,37 @@
 
 enum { MTU = 1420 }; /* of the mesh */
 
-/* A boothook runs before cloud-init changes anything permanently. A guest that is interrupted after
- * it is only half set up. An image without cloud-init never sends this line. */
+#define INSTANCE_FOLDER "/var/lib/cloud/instance"
+
+/* A boothook runs at every boot, before cloud-init's modules. A module runs again if its semaphore
+ * is gone: always the one for our scripts, and those for the login until one boot has finished,
+ * since a power cut can keep a semaphore and lose the work. The person's commands never run twice. */
 static const char begun_script[] = "#!/bin/sh\n"
                                    "port=/dev/virtio-ports/" VM_READY_PORT "\n"
-                                   "[ ! -e $port ] || echo 'begun %s' >$port\n";
+                                   "[ ! -e $port ] || echo 'begun %s' >$port\n"
+                                   "cd " INSTANCE_FOLDER "/sem 2>/dev/null || exit 0\n"
+                                   "rm -f config_scripts_vendor\n"
+                                   "[ -e ../ppn-ready ] || rm -f config_users_groups config_ssh\n";
+
+/* Sets $card to the name of the card with a MAC address. */
+#define FIND_CARD                                                                                  \
+    "#!/bin/sh\n"                                                                                  \
+    "[ -d " INSTANCE_FOLDER " ] || exit 0\n"                                                       \
+    "card=$(grep -l %s /sys/class/net/*/address | head -n 1 | cut -d / -f 5)\n"
+
+/* For ifupdown, cloud-init writes default routes that need net-tools, and that lack the device
+ * which a link-local gateway needs. */
+static const char routes_script[] = FIND_CARD
+    "ip -4 route | grep -q ^default || ip -4 route add default via %s dev \"$card\"\n"
+    "ip -6 route | grep -q ^default || ip -6 route add default via fe80::1 dev \"$card\"\n"
+    "exit 0\n";
+
+/* For NetworkManager, cloud-init drops `use-dns: false`: the router would be asked for .ppn. */
+static const char lan_script[] = FIND_CARD
+    "name=$(nmcli -g GENERAL.CONNECTION device show \"$card\" 2>/dev/null) &&\n"
+    "    nmcli connection modify \"$name\" ipv4.ignore-auto-dns yes ipv6.ignore-auto-dns yes &&\n"
+    "    nmcli device reapply \"$card\"\n"
+    "exit 0\n";
 
 /* Backgrounded, so that it neither delays nor is delayed by the person's own commands; cloud-init's
  * last unit leaves such processes alone (KillMode=process). */
@@ -28,7 +54,9 @@ static const char ready_script[] =
     "#!/bin/sh\n"
     "(\n"
     "    until [ -e /run/cloud-init/result.json ]; do sleep 1; done\n"
+    "    [ \"$(systemctl is-system-running)\" != stopping ] || exit\n"
     "    sync\n"
+    "    true >" INSTANCE_FOLDER "/ppn-ready && sync\n"
     "    result=errors\n"
     "    grep -q '\"errors\": *\\[\\]' /run/cloud-init/result.json && result=ok\n"
     "    echo \"ready %s $result\" >/dev/virtio-ports/" VM_READY_PORT "\n"
@@ -122,7 +150,38 @@ static char *config_text(const struct vm_seed *seed)
         json_object_set_new(user, "passwd", json_string(spec->password_hash));
     }
     json_object_set_new(config, "user", user);
+    if (strcmp(spec->user, "root") == 0) /* else cloud-init replaces the options of root's keys */
+        json_object_set_new(config, "disable_root", json_false());
     return dump(config, "#cloud-config\n");
+}
+
+static void mac_text(const uint8_t m[static 6], char text[static 18])
+{
+    (void)snprintf(text, 18, "%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1], m[2], m[3], m[4], m[5]);
+}
+
+static void gateway_text(const struct vm_address *address, char text[static OS_ENDPOINT_TEXT])
+{
+    uint8_t gateway[16];
+    vm_address_gateway(address, gateway);
+    os_address_text(gateway, text);
+}
+
+/* The part of vendor-data that adds what cloud-init leaves out of the network's settings. */
+static json_t *network_repair(const struct vm_address *address)
+{
+    char mac[18], gateway[OS_ENDPOINT_TEXT];
+    uint8_t first[6];
+    if (vm_address_on_lan(address)) {
+        mac_text(address->lan_mac, mac);
+        return json_pack("{s:s, s:o}", "type", "text/x-shellscript", "content",
+                         json_sprintf(lan_script, mac));
+    }
+    vm_address_mac(address, first);
+    mac_text(first, mac);
+    gateway_text(address, gateway);
+    return json_pack("{s:s, s:o}", "type", "text/cloud-boothook", "content",
+                     json_sprintf(routes_script, mac, gateway));
 }
 
 /* The user, the host key, and the two scripts that tell how far the first boot is. */
@@ -138,12 +197,9 @@ static char *vendor_data(const struct vm_seed *seed, const char *uuid)
                                 "content", config, "type", "text/cloud-boothook", "content", begun,
                                 "type", "text/x-shellscript", "content", ready);
     free(config);
+    if (vm_address_set(&seed->address))
+        json_array_append_new(archive, network_repair(&seed->address));
     return dump(archive, "#cloud-config-archive\n");
-}
-
-static void mac_text(const uint8_t m[static 6], char text[static 18])
-{
-    (void)snprintf(text, 18, "%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1], m[2], m[3], m[4], m[5]);
 }
 
 /* A route to the /48 of all guests, or to that of all machines. */
@@ -164,8 +220,6 @@ static json_t *pool_route(const struct vm_address *address, uint8_t bit)
 static json_t *lan_card(const struct vm_address *address, json_t *first)
 {
     char mac[18];
-    json_object_del(first, "gateway4");
-    json_object_del(first, "gateway6");
     json_object_set_new(
         first, "routes",
         json_pack("[o, o]", pool_route(address, 0), pool_route(address, VM_GUEST_BIT)));
@@ -174,26 +228,26 @@ static json_t *lan_card(const struct vm_address *address, json_t *first)
                      "dhcp4-overrides", "use-dns", 0);
 }
 
-/* Version 2, no top-level "network" key in NoCloud. gateway4 rather than a route "to: default":
+/* Version 2, no top-level "network" key in NoCloud. A route to 0.0.0.0/0, not "to: default":
  * networkd's renderer of older cloud-init turns the latter into no default route. All other guests
  * are on the link, since not every renderer knows a gateway outside of the address's network. */
 static json_t *network_config(const struct vm_address *address)
 {
     char mac[18], ipv4[OS_ENDPOINT_TEXT], ipv6[OS_ENDPOINT_TEXT], gateway[OS_ENDPOINT_TEXT];
-    uint8_t m[6], gateway4[16];
+    uint8_t m[6];
     vm_address_mac(address, m);
     mac_text(m, mac);
     os_address_text(address->ipv6, ipv6);
-    json_t *nic = json_pack("{s:{s:s}, s:b, s:b, s:i, s:[o], s:s}", "match", "macaddress", mac,
-                            "dhcp4", 0, "dhcp6", 0, "mtu", MTU, "addresses",
-                            json_sprintf("%s/128", ipv6), "gateway6", "fe80::1");
+    json_t *nic = json_pack("{s:{s:s}, s:b, s:b, s:i, s:[o], s:[{s:s, s:s}]}", "match",
+                            "macaddress", mac, "dhcp4", 0, "dhcp6", 0, "mtu", MTU, "addresses",
+                            json_sprintf("%s/128", ipv6), "routes", "to", "::/0", "via", "fe80::1");
     if (ppn_address_is_ipv4(address->ipv4)) {
-        vm_address_gateway(address, gateway4);
         os_address_text(address->ipv4, ipv4);
-        os_address_text(gateway4, gateway);
+        gateway_text(address, gateway);
         json_array_insert_new(json_object_get(nic, "addresses"), 0,
                               json_sprintf("%s/%u", ipv4, address->ipv4_range));
-        json_object_set_new(nic, "gateway4", json_string(gateway));
+        json_array_insert_new(json_object_get(nic, "routes"), 0,
+                              json_pack("{s:s, s:s}", "to", "0.0.0.0/0", "via", gateway));
         json_object_set_new(nic, "nameservers",
                             json_pack("{s:[s], s:[s]}", "addresses", gateway, "search", "ppn"));
     }

@@ -9,7 +9,7 @@
  * accident: host name and keys in meta-data; user, host key and readiness in vendor-data. Readiness
  * is a script, not runcmd: a runcmd in user-data would replace it. It waits until cloud-init has
  * written its result, flushes the disk, and says "ready INSTANCE ok|errors" on the port
- * VM_READY_PORT. */
+ * VM_READY_PORT, at every boot: user-data may reboot the guest before the first one ends. */
 
 #include <stdbool.h>
 #include <stddef.h>

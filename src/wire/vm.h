@@ -11,7 +11,7 @@
 enum {
     WIRE_DEMAND_MAX = 3072,
     WIRE_SPEC_MAX = 80 * 1024, /* 64 KiB of user data, 8 keys, the demand */
-    WIRE_VM_INFO_MAX = 629,
+    WIRE_VM_INFO_MAX = 680,
     WIRE_VM_LIST_MAX = 240 * 1024
 };
 

@@ -16,6 +16,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     vm_qmp_parse(ppn_slice(data, size), &message);
     if (vm_file_parse(ppn_slice(data, size), &record, NULL) == PPN_OK)
         PPN_ASSERT(vm_record_check(&record) == PPN_OK);
+    struct vm_boot boot = vm_boot_begin((struct ppn_instant){0});
+    vm_boot_diagnose(&boot, boot.began, &(struct vm_boot_sample){.console = ppn_slice(data, size)});
     char *text = malloc(size + 1);
     if (!text)
         return 0;

@@ -20,7 +20,9 @@
 enum {
     SSH_PORT = 22,
     CONNECT_S = 3,
-    CERTIFICATE_S = 600 /* the guest's clock may be ahead; expiry ends no session */
+    /* The guest's clock may be ahead, even by a time zone. A shorter time would protect nothing:
+     * who logs in once can leave a key of their own. Expiry ends no session. */
+    CERTIFICATE_S = 24 * 3600
 };
 
 /* Whether it runs soon without anybody's help. */

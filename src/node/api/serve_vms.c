@@ -18,6 +18,7 @@ enum {
     OFF_POLL_MS = 100,
     WRITE_POLL_MS = 10,
     WRITE_PATIENCE_S = 10,
+    SHUTDOWN_PATIENCE_S = 15, /* with the write, less than a client of 0.2.0 waits */
     TAIL_SCAN_MAX = 1024 * 1024
 };
 
@@ -124,6 +125,8 @@ static bool find_trashed(const struct node_flows *flows, struct api_request *req
     return error == PPN_OK && is_here(flows, request, ref->vm.text, vm);
 }
 
+static const char removed[] = "removed";
+
 /* An answer that waits until the change of the VM is on the disk. */
 struct outcome {
     const struct node_flows *flows;
@@ -131,6 +134,7 @@ struct outcome {
     struct node_vm vm;
     const char *done; /* the text of the answer; NULL: answer with the VM */
     struct ppn_instant until;
+    struct ppn_instant shutdown_until; /* a removal waits for its guest */
     struct os_timer timer;
 };
 
@@ -156,8 +160,16 @@ static void look_at_outcome(void *context)
     struct node_vm vm = outcome->vm;
     const char *done = outcome->done;
     struct api_vm_view view;
+    struct ppn_instant now = os_now(flows->pool->loop);
+    bool shuts_down = done == removed && vm_host_find(host, &vm.info.id, &vm.info) &&
+                      vm.info.state == PPN_VM_STOPPING;
+    if (shuts_down && !ppn_due(outcome->shutdown_until, now)) {
+        outcome->until = ppn_after(now, ppn_seconds(WRITE_PATIENCE_S));
+        os_timer_after(&outcome->timer, ppn_ms(OFF_POLL_MS));
+        return;
+    }
     bool written = vm_host_written(host, &vm.info.id);
-    if (!written && !ppn_due(outcome->until, os_now(flows->pool->loop))) {
+    if (!written && !ppn_due(outcome->until, now)) {
         os_timer_after(&outcome->timer, ppn_ms(WRITE_POLL_MS));
         return;
     }
@@ -168,7 +180,7 @@ static void look_at_outcome(void *context)
         return;
     }
     if (done != NULL) {
-        api_reply_done(request, done);
+        api_reply_done(request, shuts_down ? "removed as soon as its guest has shut down" : done);
         return;
     }
     (void)vm_host_find(host, &vm.info.id, &vm.info);
@@ -195,6 +207,8 @@ void node_serve_outcome(const struct node_flows *flows, struct api_request *requ
     struct api_watch watch = {.context = outcome, .gone = on_outcome_gone};
     *outcome = (struct outcome){.flows = flows, .request = request, .vm = *vm, .done = done};
     outcome->until = ppn_after(os_now(flows->pool->loop), ppn_seconds(WRITE_PATIENCE_S));
+    outcome->shutdown_until =
+        ppn_after(os_now(flows->pool->loop), ppn_seconds(SHUTDOWN_PATIENCE_S));
     os_timer_init(&outcome->timer, flows->pool->loop, look_at_outcome, outcome);
     api_request_watch(request, &watch);
     look_at_outcome(outcome);
@@ -240,8 +254,7 @@ void node_serve_vm_remove(void *context, struct api_request *request, const stru
     struct node_vm vm;
     if (node_serve_find(flows, request, ref, &vm))
         node_serve_outcome(flows, request, &vm,
-                           vm_host_remove(node_own_vms_host(flows->own_vms), &vm.info.id),
-                           "removed");
+                           vm_host_remove(node_own_vms_host(flows->own_vms), &vm.info.id), removed);
 }
 
 void node_serve_trash_restore(void *context, struct api_request *request,

@@ -149,8 +149,6 @@ void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
     if (!ppn_node_id_equal(&vm->node, &flows->pool->identity.id) &&
         node_gossip_member(flows->pool, &vm->node, &member) == PPN_OK)
         view->node_down = member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE;
-    if (view->node_down && vm->info.state != PPN_VM_TRASHED)
-        view->info.state = PPN_VM_LOST;
     if (vm->info.private_only && vm->info.reason[0] == '\0' &&
         node_member_by_id(flows->pool, &vm->node, &buffer->member) &&
         (buffer->member.rights & PPN_RIGHT_RENTED) != 0)
@@ -402,6 +400,8 @@ void node_view_status(const struct node_flows *flows, struct node_view_buffer *b
         .id = flows->pool->identity.id,
         .name = flows->pool->name,
         .version = PPN_VERSION,
+        .findings = flows->pool->findings,
+        .finding_count = NODE_FINDINGS,
         .phase = phase_text(flows),
         .mesh = mesh_mode(flows),
         .mesh_interface = flows->pool->options.interface,

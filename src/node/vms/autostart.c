@@ -3,8 +3,6 @@
 
 #include <stdlib.h>
 
-#include "base/name.h"
-#include "host/kvm.h"
 #include "node/pool/pool.h"
 #include "node/vms/own_vms.h"
 
@@ -16,7 +14,6 @@ enum {
 struct node_autostart {
     struct node_autostart_config config;
     struct os_timer timer;
-    char cpu[HOST_CPU_MAX + 1];
 };
 
 static void start_or_wait(void *context)
@@ -29,7 +26,7 @@ static void start_or_wait(void *context)
         return;
     }
     node_own_vms_obey(config->own_vms);
-    vm_host_set_cpu(node_own_vms_host(config->own_vms), autostart->cpu);
+    vm_host_allow_starts(node_own_vms_host(config->own_vms));
 }
 
 enum ppn_error node_autostart_open(const struct node_autostart_config *config,
@@ -46,7 +43,7 @@ enum ppn_error node_autostart_open(const struct node_autostart_config *config,
 
 void node_autostart_kvm_probed(struct node_autostart *autostart, const char *cpu)
 {
-    (void)ppn_text_copy(autostart->cpu, sizeof(autostart->cpu), cpu);
+    vm_host_set_cpu(node_own_vms_host(autostart->config.own_vms), cpu);
     start_or_wait(autostart);
 }
 

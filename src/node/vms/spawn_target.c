@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/disk.h"
 #include "node/pool/labels.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
@@ -202,6 +203,35 @@ static enum ppn_error refuse(enum ppn_error code, const char *text,
     return code;
 }
 
+/* What to reserve for a request that names no disk size. It takes at most half of the room that the
+ * machine and the asker's share have left, so that the next VM finds room too. */
+static uint64_t default_disk(const struct node_spawn_target *target, struct node_share_ask ask)
+{
+    char why[PPN_REASON_MAX + 1];
+    uint64_t least = ask.wanted.disk_bytes;
+    uint64_t taken = node_spawn_target_reserved(target).disk_bytes + least;
+    uint64_t spare =
+        ppn_disk_spare(target->pool->profile.disk_total_bytes, vm_host_disk_free(target->host));
+    uint64_t size = ppn_disk_default(spare > taken ? (spare - taken) / 2 : 0);
+    for (; size > least; size = ppn_disk_default(size / 2)) {
+        ask.wanted.disk_bytes = 2 * size;
+        if (fits_share(target, &ask, why))
+            return size;
+    }
+    return least;
+}
+
+static uint64_t reserved_disk(const struct work *work)
+{
+    struct fleet_hold_view hold;
+    uint32_t cursor = 0;
+    while (fleet_hold_next(node_spawn_core(work->target->spawn), &cursor, &hold))
+        if (ppn_request_id_equal(&hold.id, &work->id) &&
+            ppn_node_id_equal(&hold.origin, &work->origin))
+            return hold.reserve.disk_bytes;
+    return 0;
+}
+
 /* Whether the VM may come here, and what it takes; if not, why. */
 static enum ppn_error check_fit(struct node_spawn_target *target, const struct fleet_action *action,
                                 struct fleet_reserve *reserve, char why[static PPN_REASON_MAX + 1])
@@ -220,6 +250,8 @@ static enum ppn_error check_fit(struct node_spawn_target *target, const struct f
         return refuse(PPN_ERROR_INVALID, "the request is malformed", why);
     if (vm_host_is_off(target->host))
         return refuse(PPN_ERROR_REFUSED, VM_HOST_OFF_TEXT, why);
+    if (target->pool->battery_low)
+        return refuse(PPN_ERROR_REFUSED, NODE_BATTERY_LOW_TEXT, why);
     if (!node_member_by_id(target->pool, &action->origin, &asker))
         return refuse(PPN_ERROR_UNAUTHORIZED, "the node that asks is not a member", why);
     struct placement_request request = {
@@ -231,6 +263,8 @@ static enum ppn_error check_fit(struct node_spawn_target *target, const struct f
     }
     *reserve = need(&verdict, &spec.demand);
     struct node_share_ask ask = {.member = &action->origin, .vm = &spec.id, .wanted = *reserve};
+    if (spec.demand.disk_default)
+        reserve->disk_bytes = default_disk(target, ask);
     return fits_share(target, &ask, why) ? PPN_OK : PPN_ERROR_REFUSED;
 }
 
@@ -301,6 +335,10 @@ static void make_disk(struct work *work)
         .done = on_prepared,
         .context = target,
     };
+    struct ppn_demand *demand = &work->spec.demand;
+    uint64_t granted = demand->disk_default ? ppn_disk_default(reserved_disk(work)) : 0;
+    if (granted > demand->disk_bytes)
+        demand->disk_bytes = granted;
     work->kind = WORK_DISK;
     working(work, FLEET_STEP_DISK, 0);
     if (vm_host_prepare(target->host, &prepare, &failure) == PPN_OK)
@@ -435,7 +473,7 @@ static void release(struct node_spawn_target *target, const struct fleet_action 
     if (find_work(target, &action->request, WORK_RELEASE) == NULL &&
         new_work(target, WORK_RELEASE, action) == NULL)
         return;
-    enum ppn_error error = vm_host_remove(target->host, &action->request);
+    enum ppn_error error = vm_host_disown(target->host, &action->request, NULL);
     struct work *work = find_work(target, &action->request, WORK_RELEASE);
     if (error != PPN_OK && work != NULL)
         end_work(work, PPN_OK, NULL);

@@ -62,9 +62,8 @@ static inline void step(enum vm_event_kind kind)
 /* "persist publish launch": the updates of the last step. */
 static inline const char *updates(void)
 {
-    static const char *const names[] = {"publish", "connect", "continue", "press",
-                                        "kill",    "forget",  "files",    "persist",
-                                        "removed", "disk",    "launch"};
+    static const char *const names[] = {"publish", "connect", "continue", "press",   "kill",
+                                        "forget",  "files",   "persist",  "removed", "launch"};
     static char text[128];
     text[0] = 0;
     for (uint32_t i = 0; i < update.count; i++) {

@@ -7,7 +7,7 @@ Test(vm, whole_life)
     cr_expect_eq(vm.record.disk, VM_DISK_KEPT);
     step(VM_EVENT_BEGUN);
     EXPECT("persist");
-    cr_expect_eq(vm.record.disk, VM_DISK_FIRST_BOOT);
+    cr_expect_eq(vm.record.setup, VM_SETUP_BEGUN);
     step(VM_EVENT_READY);
     EXPECT("persist publish");
     cr_expect(vm_info(&vm).ready);
@@ -123,9 +123,7 @@ Test(vm, goes_off_with_its_host_and_comes_back)
     step(VM_EVENT_EXITED);
     STATE(PPN_VM_WAITING);
     cr_expect(vm.record.want_running);
-    cr_expect_eq(vm.start_at.ns, PPN_NEVER.ns, "not on this host any more");
-    step(VM_EVENT_AUTOSTART);
-    EXPECT("");
+    cr_expect(ppn_due(vm.start_at, now), "the shell decides when its machine can run it again");
     struct vm_record record = vm.record;
     struct vm_config config = vm_config_default();
     vm_init(&vm, &config, &record);
@@ -188,21 +186,6 @@ Test(vm, a_paused_guest_outlives_its_daemon)
     cr_expect_eq(vm.start_deadline.ns, PPN_NEVER.ns);
 }
 
-Test(vm, killed_while_cloud_init_sets_it_up_gets_a_new_disk)
-{
-    run();
-    step(VM_EVENT_BEGUN);
-    step(VM_EVENT_KILL);
-    EXPECT("persist publish kill");
-    step(VM_EVENT_EXITED);
-    cr_expect_eq(vm.record.disk, VM_DISK_FIRST_BOOT);
-    step(VM_EVENT_START);
-    EXPECT("persist publish disk");
-    step(VM_EVENT_DISK_MADE);
-    EXPECT("persist launch");
-    cr_expect_eq(vm.record.disk, VM_DISK_KEPT);
-}
-
 /* An image without cloud-init says nothing: whenever it is killed, what it wrote stays. */
 Test(vm, a_disk_that_booted_is_never_reset_without_cloud_init)
 {
@@ -227,20 +210,6 @@ Test(vm, killed_once_ready_keeps_its_disk)
     step(VM_EVENT_EXITED);
     step(VM_EVENT_START);
     EXPECT("persist publish launch");
-}
-
-Test(vm, a_long_first_boot_keeps_its_disk_after_a_while)
-{
-    run();
-    step(VM_EVENT_BEGUN);
-    pass(ppn_seconds(600));
-    EXPECT("persist publish");
-    STATE(PPN_VM_RUNNING);
-    cr_expect(strstr(vm.record.reason, "still booting"));
-    cr_expect_eq(vm.record.disk, VM_DISK_KEPT);
-    step(VM_EVENT_READY);
-    cr_expect_str_eq(vm.record.reason, "");
-    cr_expect(vm.record.ready);
 }
 
 Test(vm, launch_that_fails_is_failed_and_may_be_tried_again_on_the_same_disk)
@@ -281,7 +250,6 @@ Test(vm, stop_before_the_launch_is_known)
 }
 
 /* Whatever dies between the steps: the next start goes on, and only what was to be deleted is. */
-/* It served once, and the disk of then was set aside: that is somebody's. */
 Test(vm, switched_off_in_its_first_boot_keeps_its_disk)
 {
     run();
@@ -424,19 +392,6 @@ Test(vm, asked_at_the_wrong_time)
     step(VM_EVENT_STOP);
     cr_expect_eq(step_text(VM_EVENT_START, NULL), PPN_ERROR_CONFLICT);
     cr_expect_eq(step_text(VM_EVENT_STOP, NULL), PPN_OK);
-    EXPECT("");
-}
-
-Test(vm, reboot_loop_is_told_once)
-{
-    run();
-    step(VM_EVENT_GUEST_RESET);
-    step(VM_EVENT_GUEST_RESET);
-    EXPECT("");
-    step(VM_EVENT_GUEST_RESET);
-    EXPECT("persist publish");
-    cr_expect(strstr(vm.record.reason, "keeps restarting"));
-    step(VM_EVENT_GUEST_RESET);
     EXPECT("");
 }
 

@@ -7,7 +7,7 @@ Test(vm, a_removed_one_is_in_the_trash_and_comes_back)
 {
     run();
     step(VM_EVENT_REMOVE);
-    EXPECT("persist publish kill");
+    EXPECT("persist publish press");
     step(VM_EVENT_REMOVE);
     EXPECT("");
     cr_expect_eq(step_text(VM_EVENT_START, NULL), PPN_ERROR_CONFLICT);
@@ -28,7 +28,8 @@ Test(vm, a_removed_one_is_in_the_trash_and_comes_back)
 Test(vm, the_trash_says_why_it_is_there_if_nobody_here_asked)
 {
     run();
-    cr_assert_eq(step_text(VM_EVENT_REMOVE, "given up"), PPN_OK);
+    cr_assert_eq(step_text(VM_EVENT_DISOWN, "given up"), PPN_OK);
+    EXPECT("persist publish kill");
     step(VM_EVENT_EXITED);
     STATE(PPN_VM_TRASHED);
     cr_expect_str_eq(vm.record.reason, "given up");
@@ -83,18 +84,27 @@ Test(vm, remove_of_a_prepared_one_leaves_nothing)
     EXPECT("forget");
 }
 
-Test(vm, remove_while_its_disk_is_made)
+Test(vm, a_removal_waits_for_the_guest_also_under_the_next_daemon)
 {
-    restore(PPN_VM_STOPPED, false, VM_DISK_FIRST_BOOT);
-    vm.record.served = true;
-    step(VM_EVENT_RESTORED_DEAD);
-    step(VM_EVENT_START);
-    EXPECT("persist publish disk");
-    step(VM_EVENT_REMOVE);
-    EXPECT("persist publish");
-    step(VM_EVENT_DISK_MADE);
-    EXPECT("persist publish removed");
+    restore(PPN_VM_STOPPING, false, VM_DISK_KEPT);
+    vm.record.removing = true;
+    step(VM_EVENT_RESTORED_ALIVE);
+    EXPECT("connect");
+    step(VM_EVENT_RUNNING);
+    EXPECT("press");
+    pass(ppn_seconds(60));
+    EXPECT("kill");
+    step(VM_EVENT_EXITED);
     STATE(PPN_VM_TRASHED);
+    cr_expect(strstr(vm.record.reason, "by force"));
+}
+
+Test(vm, a_copy_that_must_not_run_is_not_waited_for)
+{
+    run();
+    step(VM_EVENT_REMOVE);
+    step(VM_EVENT_DISOWN);
+    EXPECT("kill");
 }
 
 Test(vm, a_restored_one_may_get_a_new_name)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,7 +23,10 @@ static struct vm_record sample(void)
         .group = "shop",
         .want_running = true,
         .served = true,
-        .disk = VM_DISK_FIRST_BOOT,
+        .disk = VM_DISK_KEPT,
+        .setup = VM_SETUP_INTERRUPTED,
+        .hardware = {"pc-q35-7.2", "host"},
+        .cpu_name = "Some CPU @ 2.60GHz",
         .state = PPN_VM_RUNNING,
         .isolation = PPN_ISOLATION_KVM_SANDBOX,
         .created_unix_ms = 1790000000000,
@@ -59,6 +63,22 @@ Test(vm_file, comes_back_as_it_was)
     cr_assert_eq(parse(text, &back, NULL), PPN_OK);
     cr_assert_eq(memcmp(&record, &back, sizeof(record)), 0, "%s", text);
     free(text);
+}
+
+Test(vm_file, a_first_boot_under_the_last_release_keeps_its_disk)
+{
+    struct vm_record record = sample();
+    char *text = vm_file_text(&record);
+    json_t *root = json_loads(text, 0, NULL);
+    free(text);
+    cr_assert_eq(json_object_del(root, "observed"), 0);
+    json_object_set_new(root, "disk", json_string("first-boot"));
+    text = json_dumps(root, 0);
+    cr_assert_eq(parse(text, &record, NULL), PPN_OK);
+    cr_expect_eq(record.disk, VM_DISK_KEPT);
+    cr_expect_eq(record.setup, VM_SETUP_BEGUN);
+    free(text);
+    json_decref(root);
 }
 
 /* One wrong byte anywhere is refused, or read as another sound record: never a crash. */

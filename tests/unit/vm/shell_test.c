@@ -46,14 +46,20 @@ static const char *const golden[] = {
     "q35,usb=off,vmport=off,dump-guest-core=off",
     "-accel",
     "tcg,thread=multi,tb-size=128",
+    "-cpu",
+    "max,la57=off",
     "-m",
     "size=524288k",
     "-smp",
     "cpus=2",
     "-smbios",
-    "type=1,serial=ds=nocloud;i=" UUID ";h=web",
+    "type=1,serial=ds=nocloud;i=" UUID ";h=web;dsmode=net",
     "-display",
     "none",
+    "-device",
+    "VGA,vgamem_mb=4,addr=0x10",
+    "-device",
+    "virtio-balloon-pci,free-page-reporting=on,addr=0x11",
     "-boot",
     "strict=on",
     "-add-fd",
@@ -71,16 +77,16 @@ static const char *const golden[] = {
     "{\"driver\":\"qcow2\",\"node-name\":\"disk\",\"file\":\"disk-file\",\"backing\":\"base\","
     "\"discard\":\"unmap\"}",
     "-device",
-    "virtio-blk-pci,drive=disk,bootindex=1,werror=stop",
+    "virtio-blk-pci,drive=disk,bootindex=1,werror=stop,addr=0x1",
     "-blockdev",
     "{\"driver\":\"file\",\"node-name\":\"seed-file\",\"filename\":\"seed.img\","
     "\"read-only\":true}",
     "-blockdev",
     "{\"driver\":\"raw\",\"node-name\":\"seed\",\"file\":\"seed-file\",\"read-only\":true}",
     "-device",
-    "virtio-blk-pci,drive=seed",
+    "virtio-blk-pci,drive=seed,addr=0x2",
     "-device",
-    "virtio-rng-pci",
+    "virtio-rng-pci,addr=0x3",
     "-chardev",
     "socket,id=qmp,fd=4,server=on,wait=off",
     "-mon",
@@ -90,7 +96,7 @@ static const char *const golden[] = {
     "-serial",
     "chardev:console",
     "-device",
-    "virtio-serial-pci",
+    "virtio-serial-pci,addr=0x4",
     "-chardev",
     "ringbuf,id=ready,size=4096",
     "-device",
@@ -99,10 +105,14 @@ static const char *const golden[] = {
     "socket,id=channel,fd=8,server=on,wait=off",
     "-device",
     "virtserialport,id=channel,chardev=channel,name=org.ppn.channel.0",
+    "-chardev",
+    "socket,id=agent,fd=10,server=on,wait=off",
+    "-device",
+    "virtserialport,id=agent,chardev=agent,name=org.qemu.guest_agent.0",
     "-netdev",
     "tap,id=net0,fd=7",
     "-device",
-    "virtio-net-pci,netdev=net0,mac=52:54:00:50:00:03,romfile=",
+    "virtio-net-pci,netdev=net0,mac=52:54:00:50:00:03,romfile=,addr=0x5",
     NULL,
 };
 
@@ -132,9 +142,10 @@ Test(argv, a_card_on_the_lan)
     struct vm_argv argv;
     config.lan = true;
     config.lan_mac[0] = 2;
+    config.vhost[1] = true;
     cr_assert_eq(vm_argv_build(&argv, &config), PPN_OK);
-    cr_expect(has(&argv, "tap,id=net1,fd=9"));
-    cr_expect(has(&argv, "virtio-net-pci,netdev=net1,mac=02:00:00:00:00:00,romfile="));
+    cr_expect(has(&argv, "tap,id=net1,fd=9,vhost=on,vhostfd=12"));
+    cr_expect(has(&argv, "virtio-net-pci,netdev=net1,mac=02:00:00:00:00:00,romfile=,addr=0x6"));
 }
 
 Test(argv, kvm_raw_without_network)
@@ -222,7 +233,7 @@ Test(seed, documents)
                      "ssh-ed25519 AAAA \"]}\\n: ada");
     json_decref(meta);
     json_t *vendor = part(value, VM_SEED_VENDOR);
-    cr_assert_eq(json_array_size(vendor), 3);
+    cr_assert_eq(json_array_size(vendor), 4);
     const char *config = string_at(json_array_get(vendor, 0), "content");
     cr_expect(strstr(config, "#cloud-config\n{\"ssh_keys\":{\"ed25519_private\":\"-----BEGIN") ==
               config);
@@ -237,9 +248,11 @@ Test(seed, documents)
     char *text = json_dumps(nic, JSON_COMPACT | JSON_SORT_KEYS);
     cr_expect_str_eq(text,
                      "{\"addresses\":[\"198.18.7.2/15\",\"fd5b:1:2:7::2/128\"],\"dhcp4\":false,"
-                     "\"dhcp6\":false,\"gateway4\":\"198.18.0.1\",\"gateway6\":\"fe80::1\","
+                     "\"dhcp6\":false,"
                      "\"match\":{\"macaddress\":\"52:54:00:12:07:02\"},\"mtu\":1420,"
-                     "\"nameservers\":{\"addresses\":[\"198.18.0.1\"],\"search\":[\"ppn\"]}}");
+                     "\"nameservers\":{\"addresses\":[\"198.18.0.1\"],\"search\":[\"ppn\"]},"
+                     "\"routes\":[{\"to\":\"0.0.0.0/0\",\"via\":\"198.18.0.1\"},"
+                     "{\"to\":\"::/0\",\"via\":\"fe80::1\"}]}");
     free(text);
     json_decref(network);
 }
@@ -257,7 +270,7 @@ Test(seed, a_card_on_the_lan)
     cr_expect(strstr(text, "\"routes\":[{\"to\":\"fd5b:1:2::/48\",\"via\":\"fe80::1\"},"
                            "{\"to\":\"fd5a:1:2::/48\",\"via\":\"fe80::1\"}]"),
               "%s", text);
-    cr_expect_not(strstr(text, "gateway"));
+    cr_expect_not(strstr(text, "/0\""));
     free(text);
 }
 

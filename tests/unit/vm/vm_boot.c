@@ -367,7 +367,7 @@ static void crash(const struct ppn_vm_spec *spec)
     (void)kill(pid, SIGKILL);
     wait_state(PPN_VM_WAITING);
     begin("and starts by itself");
-    vm_host_set_cpu(t.host, "");
+    vm_host_allow_starts(t.host);
     wait_state(PPN_VM_RUNNING);
     begin("third boot on the same disk");
     while (!log_holds(&spec->id, "PPN-TINY boot 3"))

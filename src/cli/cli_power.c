@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: ISC
+#include "cli/cli_power.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "cli/cli_print.h"
+
+enum {
+    TARGET_MAX = 512,
+    POLL_MS = 100,
+    QUIET_POLLS = 2000 / POLL_MS,
+    POLLS_MAX = 90000 / POLL_MS /* a node waits a minute for a guest, unless told otherwise */
+};
+
+/* Makes the request, and returns whether its answer or its refusal says "stopping". */
+static bool answers_stopping(struct cli *cli, const char *target)
+{
+    struct api_client_call call = {.method = API_POST, .target = target};
+    struct api_client_failure failure;
+    char *text = NULL;
+    enum ppn_error error = api_client_do(cli_api(cli), &call, &text, &failure);
+    if (error != PPN_OK)
+        return error == PPN_ERROR_CONFLICT && strstr(failure.failure.text, " is stopping") != NULL;
+    json_t *answer = json_loads(text, 0, NULL);
+    bool stopping = strcmp(cli_text(json_object_get(answer, "vm"), "state"), "stopping") == 0;
+    json_decref(answer);
+    free(text);
+    return stopping;
+}
+
+/* The list of VMs lags behind a VM's own node, so the request itself is repeated. */
+static void repeat_while_stopping(struct cli *cli, const char *vm, const char *action)
+{
+    static const struct timespec pause = {0, POLL_MS * 1000000L};
+    char target[TARGET_MAX];
+    if (!cli_target(target, sizeof(target), "vms", vm, action))
+        return;
+    for (int polls = 0; polls < POLLS_MAX && answers_stopping(cli, target); polls++) {
+        if (polls == QUIET_POLLS && !cli->json)
+            (void)fprintf(stderr, "Waiting for %s to shut down.\n", vm);
+        (void)nanosleep(&pause, NULL);
+    }
+}
+
+void cli_power_off(struct cli *cli, const char *vm)
+{
+    repeat_while_stopping(cli, vm, "/stop");
+}
+
+void cli_power_on(struct cli *cli, const char *vm)
+{
+    repeat_while_stopping(cli, vm, "/start");
+}

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Waiting for a guest that shuts down. Only routes that every version has are used, so the VM may
+ * be on any node. Errors are not printed: the caller's next request meets and reports them. */
+
+#include "cli/cli.h"
+
+/* Asks the guest to shut down, and returns when it is off. vm: its name or id. */
+void cli_power_off(struct cli *cli, const char *vm);
+
+/* Asks for a start, again and again while the VM is still stopping. */
+void cli_power_on(struct cli *cli, const char *vm);

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: ISC
+#include "vm/vm_boot.h"
+
+#include <string.h>
+
+/* What GRUB, Linux, glibc, the initramfs, systemd and cloud-init print when they give up. A cause
+ * stands before its effects: most of them end in a kernel panic. */
+static const struct {
+    const char *text;
+    enum ppn_vm_problem problem;
+} symptoms[] = {
+    {"error: out of memory", PPN_PROBLEM_MEMORY},
+    {"System is deadlocked on memory", PPN_PROBLEM_MEMORY},
+    {"Out of memory and no killable processes", PPN_PROBLEM_MEMORY},
+    {"Initramfs unpacking failed: write error", PPN_PROBLEM_MEMORY},
+    {"CPU does not support x86-64-v", PPN_PROBLEM_CPU},
+    {"Unable to mount root fs", PPN_PROBLEM_FILE_SYSTEM},
+    {"\n(initramfs) ", PPN_PROBLEM_FILE_SYSTEM},
+    {"You are in emergency mode", PPN_PROBLEM_FILE_SYSTEM},
+    {"Entering emergency mode", PPN_PROBLEM_FILE_SYSTEM},
+    {"grub rescue>", PPN_PROBLEM_HUNG},
+    {"Kernel panic - not syncing", PPN_PROBLEM_PANIC},
+    {"failed run of stage", PPN_PROBLEM_CLOUD_INIT},
+};
+
+static bool contains(struct ppn_slice bytes, const char *text)
+{
+    size_t size = strlen(text);
+    for (size_t at = 0; at + size <= bytes.size; at++)
+        if (bytes.data[at] == (uint8_t)text[0] && memcmp(bytes.data + at, text, size) == 0)
+            return true;
+    return false;
+}
+
+static bool passed(struct ppn_instant since, struct ppn_instant now, int64_t seconds)
+{
+    return ppn_due(ppn_after(since, ppn_seconds(seconds)), now);
+}
+
+struct vm_boot vm_boot_begin(struct ppn_instant now)
+{
+    return (struct vm_boot){.watched = true, .began = now, .progressed = now};
+}
+
+bool vm_boot_in_firmware(const struct vm_boot_sample *sample)
+{
+    return sample->read_bytes <= VM_BOOT_SECTORS_BYTES && sample->written_bytes == 0;
+}
+
+static enum ppn_vm_problem likely_cause(const struct vm_boot *boot, struct ppn_instant now,
+                                        const struct vm_boot_sample *sample)
+{
+    for (size_t i = 0; i < sizeof(symptoms) / sizeof(symptoms[0]); i++)
+        if (contains(sample->console, symptoms[i].text))
+            return symptoms[i].problem;
+    if (boot->resets >= VM_BOOT_RESETS_MAX)
+        return PPN_PROBLEM_RESTARTS;
+    if (sample->read_bytes > 0 && vm_boot_in_firmware(sample) &&
+        passed(boot->progressed, now, VM_BOOT_NO_LOADER_S))
+        return PPN_PROBLEM_NO_LOADER;
+    if (sample->written_bytes == 0 && passed(boot->progressed, now, VM_BOOT_HUNG_S))
+        return PPN_PROBLEM_HUNG;
+    return PPN_PROBLEM_NONE;
+}
+
+void vm_boot_diagnose(struct vm_boot *boot, struct ppn_instant now,
+                      const struct vm_boot_sample *sample)
+{
+    uint64_t progress = sample->read_bytes + sample->written_bytes + sample->console_bytes;
+    if (progress != boot->progress)
+        boot->progressed = now;
+    boot->progress = progress;
+    boot->slow = passed(boot->began, now, VM_BOOT_SLOW_S);
+    boot->problem = likely_cause(boot, now, sample);
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Finds the likely cause when a guest does not boot. Pure. The host cannot look into a guest, so it
+ * samples what it sees from outside until the guest reports that it is ready. A diagnosis only
+ * informs people: each sample replaces it, and it never ends a VM. A slow guest is no problem as
+ * long as it makes progress. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+#include "base/time.h"
+#include "base/vm.h"
+
+enum {
+    VM_BOOT_SECTORS_BYTES = 16 * 1024, /* every boot loader reads more than this */
+    VM_BOOT_CONSOLE_BYTES = 64 * 1024, /* so much of the console's end is searched */
+    VM_BOOT_NO_LOADER_S = 20,          /* without progress after the boot sector */
+    VM_BOOT_HUNG_S = 180,              /* without progress before the first write */
+    VM_BOOT_SLOW_S = 600,
+    VM_BOOT_RESETS_MAX = 3 /* in a row, without cloud-init in between */
+};
+
+/* All since QEMU started. */
+struct vm_boot_sample {
+    uint64_t read_bytes, written_bytes; /* of the guest's disk */
+    uint64_t console_bytes;
+    struct ppn_slice console; /* its end; borrowed */
+};
+
+struct vm_boot {
+    bool watched;      /* samples are wanted */
+    bool slow;         /* VM_BOOT_SLOW_S have passed */
+    uint32_t resets;   /* since cloud-init last spoke */
+    uint64_t progress; /* the sum of the last sample's counters */
+    struct ppn_instant began, progressed;
+    enum ppn_vm_problem problem;
+};
+
+struct vm_boot vm_boot_begin(struct ppn_instant now);
+void vm_boot_diagnose(struct vm_boot *boot, struct ppn_instant now,
+                      const struct vm_boot_sample *sample);
+
+/* Whether the guest has got no further than its boot sector, and so has nothing to save. */
+bool vm_boot_in_firmware(const struct vm_boot_sample *sample);

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: ISC
+#include "core_rig.h"
+
+/* What people are told of a guest's boot, and the hardware that it keeps. */
+
+enum { MIB = 1 << 20 };
+
+static void tell(struct vm_event event)
+{
+    cr_assert_eq(vm_step(&vm, now, &event, &update), PPN_OK);
+}
+
+static void sample(int after_s, uint64_t read, uint64_t written, const char *console)
+{
+    struct ppn_slice text = ppn_slice(console, strlen(console));
+    now = ppn_after(now, ppn_seconds(after_s));
+    tell((struct vm_event){.kind = VM_EVENT_SAMPLE, .sample = {read, written, text.size, text}});
+}
+
+static void kill_and_start(void)
+{
+    step(VM_EVENT_KILL);
+    step(VM_EVENT_EXITED);
+    step(VM_EVENT_START);
+    EXPECT("persist publish launch");
+    step(VM_EVENT_LAUNCHED);
+}
+
+#define PROBLEM(wanted) cr_expect_eq(vm_info(&vm).problem, wanted)
+
+Test(boot, likely_causes)
+{
+    static const struct {
+        uint64_t read, written;
+        const char *console;
+        int quiet_s;
+        enum ppn_vm_problem problem;
+    } table[] = {
+        {0, 0, "", 60, PPN_PROBLEM_NONE},
+        {512, 0, "", 19, PPN_PROBLEM_NONE},
+        {512, 0, "", 20, PPN_PROBLEM_NO_LOADER},
+        {MIB, 0, "Booting", 179, PPN_PROBLEM_NONE},
+        {MIB, 0, "Booting", 180, PPN_PROBLEM_HUNG},
+        {MIB, MIB, "login:", 500, PPN_PROBLEM_NONE},
+        {MIB, 0, "Kernel panic - not syncing: System is deadlocked on memory", 0,
+         PPN_PROBLEM_MEMORY},
+        {MIB, 0, "CPU does not support x86-64-v3\nKernel panic - not syncing", 0, PPN_PROBLEM_CPU},
+        {MIB, 0, "a shell!\r\n(initramfs) ", 0, PPN_PROBLEM_FILE_SYSTEM},
+        {MIB, MIB, "failed run of stage init", 0, PPN_PROBLEM_CLOUD_INIT},
+    };
+    for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+        run();
+        sample(5, table[i].read, table[i].written, table[i].console);
+        sample(table[i].quiet_s, table[i].read, table[i].written, table[i].console);
+        struct ppn_vm_info info = vm_info(&vm);
+        cr_expect_eq(info.problem, table[i].problem, "row %zu", i);
+        cr_expect_str_eq(info.reason, ppn_vm_problem_text(table[i].problem));
+        step(VM_EVENT_READY);
+        PROBLEM(PPN_PROBLEM_NONE);
+    }
+}
+
+Test(boot, a_symptom_is_found_anywhere_in_noise)
+{
+    static const char panic[] = "Kernel panic - not syncing";
+    enum { SIZE = 200, LENGTH = sizeof(panic) - 1 };
+    uint64_t random = 1;
+    for (size_t at = 0; at + LENGTH <= SIZE; at++) {
+        uint8_t bytes[SIZE];
+        struct vm_boot boot = vm_boot_begin(now);
+        struct vm_boot_sample seen = {.console = ppn_slice(bytes, SIZE)};
+        for (size_t i = 0; i < SIZE; i++) {
+            random = random * 6364136223846793005U + 1442695040888963407U;
+            bytes[i] = (uint8_t)(random >> 56);
+        }
+        vm_boot_diagnose(&boot, now, &seen);
+        cr_assert_eq(boot.problem, PPN_PROBLEM_NONE);
+        memcpy(bytes + at, panic, LENGTH);
+        vm_boot_diagnose(&boot, now, &seen);
+        cr_assert_eq(boot.problem, PPN_PROBLEM_PANIC);
+    }
+}
+
+Test(boot, a_slow_guest_gets_a_note_and_is_no_problem)
+{
+    run();
+    step(VM_EVENT_BEGUN);
+    for (uint64_t minute = 1; minute <= 10; minute++)
+        sample(60, minute * MIB, 0, "");
+    EXPECT("publish");
+    struct ppn_vm_info info = vm_info(&vm);
+    cr_expect(strstr(info.reason, "still booting"));
+    PROBLEM(PPN_PROBLEM_NONE);
+}
+
+Test(boot, restarts_are_a_problem_unless_cloud_init_speaks_between_them)
+{
+    run();
+    for (int i = 0; i < 5; i++) {
+        step(VM_EVENT_BEGUN);
+        step(VM_EVENT_GUEST_RESET);
+    }
+    sample(5, MIB, MIB, "");
+    PROBLEM(PPN_PROBLEM_NONE);
+    step(VM_EVENT_GUEST_RESET);
+    step(VM_EVENT_GUEST_RESET);
+    sample(5, MIB, MIB, "");
+    PROBLEM(PPN_PROBLEM_RESTARTS);
+}
+
+Test(boot, the_last_result_of_cloud_init_counts)
+{
+    run();
+    tell((struct vm_event){.kind = VM_EVENT_READY, .errors = true});
+    EXPECT("persist publish");
+    PROBLEM(PPN_PROBLEM_CLOUD_INIT);
+    step(VM_EVENT_READY);
+    PROBLEM(PPN_PROBLEM_NONE);
+    step(VM_EVENT_READY);
+    EXPECT("");
+}
+
+Test(boot, an_interrupted_first_boot_keeps_its_disk_and_is_told_once)
+{
+    run();
+    step(VM_EVENT_BEGUN);
+    for (int boot = 2; boot <= 3; boot++) {
+        kill_and_start();
+        step(VM_EVENT_RUNNING);
+        step(VM_EVENT_BEGUN);
+        step(VM_EVENT_READY);
+        PROBLEM(boot == 2 ? PPN_PROBLEM_INTERRUPTED : PPN_PROBLEM_NONE);
+    }
+}
+
+Test(boot, a_stop_waits_only_for_a_guest_that_has_loaded_something)
+{
+    for (int loaded = 0; loaded < 2; loaded++) {
+        run();
+        step(VM_EVENT_STOP);
+        sample(0, loaded ? MIB : 512, 0, "");
+        EXPECT(loaded ? "" : "kill");
+    }
+}
+
+Test(boot, the_machine_type_is_checked_and_kept_while_qemu_has_it)
+{
+    run();
+    tell((struct vm_event){.kind = VM_EVENT_HARDWARE, .hardware = {"pc-q35-7.2,dumpdtb=x", "max"}});
+    EXPECT("");
+    tell((struct vm_event){.kind = VM_EVENT_HARDWARE, .hardware = {"pc-q35-7.2", "max"}});
+    EXPECT("persist publish");
+    kill_and_start();
+    cr_expect_str_eq(vm.record.hardware.machine_type, "pc-q35-7.2");
+    tell((struct vm_event){.kind = VM_EVENT_EXITED, .text = "Use -machine help to list them"});
+    STATE(PPN_VM_WAITING);
+    cr_expect_str_eq(vm.record.hardware.machine_type, "");
+}
