@@ -448,7 +448,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: { type: object, properties: { relay: { type: boolean, default: false, description: adds the right relay to the others }, replaces: { type: string, description: "name or fingerprint of the identity that the machine had; it gets its VMs" }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "how long it is a member unless a seal renews it; absent: for ever" }, labels: { $ref: '#/components/schemas/Labels' } } }
+            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: relay adds that right }, relay: { type: boolean, default: false, description: adds the right relay to the others }, replaces: { type: string, description: "name or fingerprint of the identity that the machine had; it gets its VMs" }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "how long it is a member unless a seal renews it; absent: for ever" }, labels: { $ref: '#/components/schemas/Labels' } } }
       responses:
         "200":
           description: Admitted
@@ -478,7 +478,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: { type: object, properties: { uses: { type: integer, minimum: 1, maximum: 1024, default: 1 }, ttl_seconds: { type: integer, minimum: 1, maximum: 2592000, default: 3600 }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "how long it is a member unless a seal renews it; absent: for ever" }, labels: { $ref: '#/components/schemas/Labels' } } }
+            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: relay adds that right }, uses: { type: integer, minimum: 1, maximum: 1024, default: 1 }, ttl_seconds: { type: integer, minimum: 1, maximum: 2592000, default: 3600 }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "how long it is a member unless a seal renews it; absent: for ever" }, labels: { $ref: '#/components/schemas/Labels' } } }
       responses:
         "200":
           description: The token, shown once
@@ -805,10 +805,12 @@ components:
         address: { type: string, description: in the mesh }
         state: { type: string, enum: [alive, suspect, dead, left] }
         state_detail: { type: string }
+        revocation_pending: { type: boolean, description: in the list of nodes; it has not confirmed the last revocation to this node }
         epoch: { type: integer, description: rises with each start of the node }
         incarnation: { type: integer, description: rises within an epoch when the node refutes a suspicion }
         self: { type: boolean }
         rights: { $ref: '#/components/schemas/Rights' }
+        relay: { type: boolean, deprecated: true, description: its rights include relay }
         relay_port: { type: integer, description: UDP port of its relay while that runs }
         relay_tcp_port: { type: integer, description: TCP port beside it for nodes in networks without UDP }
         relayed_bytes: { type: integer, description: what it sent through the relay of the node that answers }
@@ -868,6 +870,7 @@ components:
         vcpus: { type: integer }
         isolation: { $ref: '#/components/schemas/Isolation' }
         created_unix_ms: { type: integer }
+        address: { type: string, deprecated: true, description: the same as ipv6 }
         ipv4: { type: string, description: "missing: it has none" }
         ipv6: { type: string, description: "missing: it has no network" }
         reason: { type: string }
@@ -941,6 +944,7 @@ components:
         since_ms_ago: { type: integer, description: time since this path is used; absent if no path is proven }
         mtu: { type: integer, description: of packets inside the mesh to that node }
         relay: { type: string, description: name of the relay }
+        ways: { type: array, items: { type: object }, deprecated: true, description: the same as candidates }
         candidates:
           type: array
           description: all paths that were tried; the one in use comes first, then the best

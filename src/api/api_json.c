@@ -203,7 +203,10 @@ json_t *api_json_node(const struct api_node_view *node)
     add_u64(&m, "epoch", node->epoch);
     add_u64(&m, "incarnation", node->incarnation);
     add_bool(&m, "self", node->self);
+    if (node->revocation_pending)
+        add_bool(&m, "revocation_pending", true);
     add_text(&m, "rights", ppn_rights_text(node->rights, rights));
+    add_bool(&m, "relay", (node->rights & PPN_RIGHT_RELAY) != 0);
     if (profile->relay_port != 0)
         add_u64(&m, "relay_port", profile->relay_port);
     if (profile->relay_tcp_port != 0)
@@ -257,6 +260,7 @@ json_t *api_json_vm(const struct api_vm_view *vm)
     add_i64(&m, "created_unix_ms", vm->info.created_unix_ms);
     add_address(&m, "ipv4", vm->info.ipv4);
     add_address(&m, "ipv6", vm->info.ipv6);
+    add_address(&m, "address", vm->info.ipv6); /* its name in 0.1.0 */
     add_mac(&m, "lan_mac", vm->info.lan_mac);
     add_text(&m, "restart", ppn_restart_name(vm->info.restart));
     if (vm->info.state == PPN_VM_TRASHED)
@@ -503,6 +507,7 @@ json_t *api_json_path(const struct api_path_view *path)
         if (json_array_append_new(candidates, json_candidate(&path->candidates[i])) != 0)
             m.failed = true;
     }
+    add(&m, "ways", json_incref(candidates)); /* their name in 0.1.0 */
     add(&m, "candidates", candidates);
     return made(&m);
 }

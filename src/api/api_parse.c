@@ -231,6 +231,16 @@ static void read_rights(struct api_fields *fields, uint32_t *rights)
                                 "with commas between them, or none");
 }
 
+/* "role" is how 0.1.0 gave the right to relay. */
+static bool role_is_relay(struct api_fields *fields)
+{
+    char role[16] = "node";
+    api_field_text(fields, "role", role, sizeof(role));
+    if (strcmp(role, "relay") != 0 && strcmp(role, "node") != 0)
+        api_fields_fail(fields, "field \"role\" must be \"node\" or \"relay\"");
+    return strcmp(role, "relay") == 0;
+}
+
 enum ppn_error api_parse_admit(const struct api_call *call, void *arguments,
                                struct ppn_failure *failure)
 {
@@ -240,6 +250,7 @@ enum ppn_error api_parse_admit(const struct api_call *call, void *arguments,
     api_field_text(&fields, "replaces", admit->replaces, sizeof(admit->replaces));
     read_rights(&fields, &admit->rights);
     api_field_bool(&fields, "relay", &admit->relay);
+    admit->relay |= role_is_relay(&fields);
     api_field_u32(&fields, "lease_seconds", 1, API_LEASE_SECONDS_MAX, &admit->lease_seconds);
     api_field_labels(&fields, "labels", admit->labels, &admit->label_count);
     enum ppn_error error = api_fields_close(&fields);
@@ -284,6 +295,8 @@ enum ppn_error api_parse_invite(const struct api_call *call, void *arguments,
     api_field_u32(&fields, "ttl_seconds", 1, API_TTL_SECONDS_MAX, &invite->ttl_seconds);
     invite->rights = PPN_RIGHTS_OWN;
     read_rights(&fields, &invite->rights);
+    if (role_is_relay(&fields))
+        invite->rights |= PPN_RIGHT_RELAY;
     api_field_u32(&fields, "lease_seconds", 1, API_LEASE_SECONDS_MAX, &invite->lease_seconds);
     api_field_labels(&fields, "labels", invite->labels, &invite->label_count);
     return api_fields_close(&fields);

@@ -28,6 +28,7 @@ struct api_node_view {
     const char *state_detail; /* "daemon gone, machine reachable", in words; or NULL */
     uint32_t epoch, incarnation;
     bool self;
+    bool revocation_pending;           /* it has not confirmed the last revocation */
     uint32_t rights;                   /* PPN_RIGHT_* */
     const struct ppn_profile *profile; /* NULL: nothing heard of it yet */
     int64_t lease_until_unix_ms;       /* 0: it is a member for ever; left out */

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/name.h"
 #include "os/os_file.h"
+#include "vm/vm_legacy.h"
 #include "vm/vm_log.h"
 
 struct vm_instance *vm_instance_find(const struct vm_host *host, const struct ppn_request_id *id)
@@ -223,6 +224,10 @@ static void launch(struct vm_instance *instance)
     struct vm_image image;
     if (!image_of(instance, &image)) {
         without_image(instance);
+        return;
+    }
+    if (vm_legacy_prepare(instance, &failure)) {
+        vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, failure.text);
         return;
     }
     char lacks[PPN_REASON_MAX + 1] = "";
@@ -444,6 +449,9 @@ void vm_instance_adopt(struct vm_instance *instance)
     enum ppn_error error =
         vm_process_find(&instance->vm.record.id,
                         vm_host_uid(instance->host, instance->vm.record.slot), &pid, &pidfd);
+    if (error && vm_is_legacy(instance->vm.record.login_secret))
+        error = vm_process_find(&instance->vm.record.id,
+                                VM_LEGACY_UID_BASE + instance->vm.record.slot, &pid, &pidfd);
     if (!error)
         error = os_child_adopt(instance->host->loop, pid, pidfd, on_process_end, instance,
                                &instance->process, &failure);

@@ -164,6 +164,9 @@ uid_t vm_host_uid(const struct vm_host *host, uint32_t slot);
 
 /* The first record is on the disk, or could not be written. */
 void vm_preparation_recorded(struct vm_preparation *preparation, const struct ppn_failure *failure);
+enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
+                                      struct vm_address *address,
+                                      struct ppn_failure *failure) PPN_CHECK;
 struct vm_preparation *vm_preparation_find(const struct vm_host *host,
                                            const struct ppn_request_id *id);
 /* The preparation ends with CANCELLED when its jobs have ended, and leaves no files. */

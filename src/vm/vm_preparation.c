@@ -202,8 +202,8 @@ enum ppn_error vm_host_pool(struct vm_host *host, const struct vm_pool *pool)
 }
 
 /* VMs in the trash keep their addresses, and so do those that moved to another machine. */
-static enum ppn_error choose_address(const struct vm_host *host, bool grouped,
-                                     struct vm_address *address, struct ppn_failure *failure)
+enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
+                                      struct vm_address *address, struct ppn_failure *failure)
 {
     static struct vm_address taken[2 * PPN_VMS_MAX + VM_NUMBER_LAST];
     uint32_t count = 0;
@@ -271,7 +271,8 @@ static enum ppn_error fill_record(struct vm_host *host, const struct vm_prepare 
                         VM_VCPUS_MAX);
     if (!host->nic || spec->no_network)
         return PPN_OK;
-    enum ppn_error error = choose_address(host, record->group[0] != 0, &record->address, failure);
+    enum ppn_error error =
+        vm_host_choose_address(host, record->group[0] != 0, &record->address, failure);
     if (!error && demand->lan)
         vm_address_lan_mac(&record->id, record->address.lan_mac);
     return error;

@@ -12,6 +12,7 @@
 #include "os/os_clock.h"
 #include "os/os_stream.h"
 #include "vm/vm_host.h"
+#include "vm/vm_legacy.h"
 #include "vm/vm_login.h"
 
 /* People log in to VMs of this node: a certificate for the key that they made, and a connection to
@@ -40,6 +41,11 @@ static bool find_guest(const struct node_flows *flows, struct api_request *reque
     const char *name = vm->info.name;
     if (!vm_host_guest(node_own_vms_host(flows->own_vms), &vm->info.id, guest))
         api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is damaged; see ppn ps", name);
+    else if (vm_is_legacy(guest->login_secret))
+        api_reply_error(request, PPN_ERROR_CONFLICT,
+                        "VM %s was made by PPN 0.1.0 and knows only the keys that you gave it; "
+                        "use: ssh USER@%s.ppn, or ppn console %s",
+                        name, name, name);
     else if (!vm_address_set(&guest->address))
         api_reply_error(request, PPN_ERROR_CONFLICT,
                         "VM %s has no network card; use: ppn console %s", name, name);
