@@ -25,6 +25,7 @@ struct doctor {
     struct cli *cli;
     json_t *findings;
     unsigned problems;
+    bool has_findings; /* the daemon reports on KVM itself; that of 0.2.0 does not */
 };
 
 enum severity { GOOD, HINT, PROBLEM };
@@ -113,14 +114,40 @@ static bool has_time_service(void)
     return false;
 }
 
+/* A network manager that takes an interface gives it a default route or a link-local one. */
+static void check_routes(struct doctor *doctor)
+{
+    char line[TEXT_MAX], name[16], destination[9], mask[9];
+    FILE *file = fopen("/proc/net/route", "re");
+    if (file == NULL)
+        return;
+    while (fgets(line, sizeof(line), file) != NULL) {
+        if (sscanf(line, "%15s %8s %*s %*s %*s %*s %*s %8s", name, destination, mask) != 3 ||
+            strncmp(name, "ppn", 3) != 0)
+            continue;
+        bool link_local = ntohl((uint32_t)strtoul(destination, NULL, 16)) >> 16 == (169 << 8 | 254);
+        if (!link_local && strcmp(mask, "00000000") != 0)
+            continue;
+        find(doctor, PROBLEM, "interface-taken",
+             "run \"sudo tools/install\" again, or see \"Network managers\" in docs/machines.md",
+             "a network manager has put its routes on %s: this machine or its VMs may be offline",
+             name);
+        break;
+    }
+    (void)fclose(file);
+}
+
 static void check_machine(struct doctor *doctor)
 {
-    struct stat about;
     struct timex clock = {0};
-    if (stat("/dev/kvm", &about) != 0)
-        find(doctor, HINT, "no-kvm",
-             "enable virtualisation in the firmware (VT-x, AMD-V, SVM), or nested virtualisation "
-             "at the provider",
+    check_routes(doctor);
+    if (access("/proc/sys/net/ipv6/conf", F_OK) != 0)
+        find(doctor, PROBLEM, "no-ipv6",
+             "take ipv6.disable=1 out of /etc/default/grub, run \"sudo update-grub\", and restart "
+             "the machine",
+             "this kernel runs without IPv6, which the mesh uses inside its tunnels");
+    if (!doctor->has_findings && access("/dev/kvm", F_OK) != 0)
+        find(doctor, HINT, "no-kvm", "this may say why: sudo dmesg | grep -i kvm",
              "/dev/kvm is missing: this machine runs VMs only with --allow-emulation");
     if (adjtimex(&clock) >= 0 && (clock.status & STA_UNSYNC) != 0)
         find(doctor, HINT, "clock-unsynced",
@@ -217,6 +244,18 @@ static void check_names(struct doctor *doctor, const json_t *self)
         find(doctor, HINT, "names", fix, "this machine does not find VMs by name (VM.ppn)");
 }
 
+static void check_kvm_level(struct doctor *doctor, const char *level)
+{
+    static const char fix[] = "this says more: sudo journalctl -u ppn-node | grep event=kvm";
+    if (strcmp(level, "boots") == 0)
+        find(doctor, GOOD, "kvm", "", "KVM is proven (boots)");
+    else if (strcmp(level, "runs") == 0)
+        find(doctor, PROBLEM, "kvm-slow", fix,
+             "KVM works here, but far too slowly for hardware virtualisation");
+    else if (access("/dev/kvm", F_OK) == 0) /* else check_machine tells it */
+        find(doctor, HINT, "kvm-not-proven", fix, "KVM has not passed its test on this node");
+}
+
 static void check_nodes(struct doctor *doctor, const json_t *nodes, const char *version)
 {
     size_t index;
@@ -238,18 +277,26 @@ static void check_nodes(struct doctor *doctor, const json_t *nodes, const char *
         if (!cli_flag(node, "self"))
             continue;
         check_names(doctor, node);
-        if (strcmp(kvm, "runs") == 0)
-            find(doctor, PROBLEM, "kvm-slow",
-                 "this is nested virtualisation without hardware help; use another machine type",
-                 "KVM works here, but far too slowly for hardware virtualisation");
-        else if (strcmp(kvm, "boots") == 0 || strcmp(kvm, "fast") == 0)
-            find(doctor, GOOD, "kvm", "", "KVM is proven (%s)", kvm);
-        else if (access("/dev/kvm", F_OK) == 0) /* else check_machine tells it */
-            find(doctor, HINT, "kvm-not-proven",
-                 "switch on virtualisation in the firmware (VT-x, AMD-V, SVM). If it is on, this "
-                 "says why: sudo journalctl -u ppn-node | grep event=kvm",
-                 "KVM has not passed its test on this node, so VMs run here only with "
-                 "--allow-emulation");
+        if (!doctor->has_findings)
+            check_kvm_level(doctor, kvm);
+    }
+}
+
+static void show_findings(struct doctor *doctor, const json_t *findings)
+{
+    size_t index;
+    json_t *finding;
+    json_array_foreach(findings, index, finding)
+    {
+        char fix[TEXT_MAX];
+        const char *word = cli_text(finding, "severity");
+        enum severity severity = strcmp(word, "ok") == 0        ? GOOD
+                                 : strcmp(word, "problem") == 0 ? PROBLEM
+                                                                : HINT;
+        (void)snprintf(fix, sizeof(fix), "%s", cli_text(finding, "fix"));
+        cli_clean(fix);
+        find(doctor, severity, cli_text(finding, "code"), fix, "%s", cli_text(finding, "text"));
+        doctor->has_findings = true;
     }
 }
 
@@ -295,6 +342,7 @@ static void check_daemon(struct doctor *doctor, const json_t *status, const json
     if (cli_number(status, "joins_waiting", 0) > 0)
         find(doctor, HINT, "joins-waiting", "ppn joins", "%lld waiting to be admitted",
              (long long)cli_number(status, "joins_waiting", 0));
+    show_findings(doctor, json_object_get(status, "findings"));
     check_nodes(doctor, nodes, version);
 }
 
@@ -314,7 +362,8 @@ static void check_vms(struct doctor *doctor, const json_t *vms)
         {"failed", "ppn logs VM says why; then ppn start VM", PROBLEM},
         {"waiting", "it starts by itself as soon as possible", HINT},
         {"lost",
-         "it runs again when its machine is back; if that is gone permanently: ppn rm --lost VM",
+         "it runs again when its machine is back, or from your copy on a new one; only if you want "
+         "it no more: ppn rm --lost VM",
          HINT},
         {"unknown", "upgrade this machine", HINT},
         {"running", "", HINT}};
@@ -323,8 +372,13 @@ static void check_vms(struct doctor *doctor, const json_t *vms)
     json_array_foreach(vms, index, vm)
     {
         const char *state = cli_text(vm, "state"), *reason = cli_text(vm, "reason");
+        const char *problem = cli_text(vm, "problem");
+        if (problem[0] != '\0')
+            find(doctor, PROBLEM, "vm-guest", "\"ppn logs VM\" shows what the guest printed",
+                 "VM %s on %s: %s", cli_text(vm, "name"), cli_text(vm, "node"), problem);
         for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
-            bool well = strcmp(state, "running") == 0 && reason[0] == '\0';
+            bool well = strcmp(state, "running") == 0 &&
+                        (reason[0] == '\0' || strcmp(reason, problem) == 0);
             if (strcmp(state, states[i].state) == 0 && !well)
                 find(doctor, states[i].severity, "vm", states[i].fix, "VM %s on %s is %s%s%s",
                      cli_text(vm, "name"), cli_text(vm, "node"), state,
