@@ -9,6 +9,9 @@ install(FILES ppn.sysusers DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/sysusers.d RE
 install(FILES ppn.tmpfiles DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/tmpfiles.d RENAME ppn.conf)
 install(FILES ppn.networkmanager
     DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/NetworkManager/conf.d RENAME ppn.conf)
+install(FILES ppn.connman
+    DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/system/connman.service.d RENAME 00-ppn.conf)
+install(FILES ppn.network DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/network RENAME 00-ppn.network)
 install(FILES ppn.logind DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/logind.conf.d RENAME ppn.conf)
 install(FILES ppn.bash-completion
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME ppn)

@@ -15,6 +15,7 @@ struct node_autostart;
 struct node_change;
 struct node_host_facts;
 struct node_link;
+struct node_power;
 struct node_serve;
 
 struct node {
@@ -22,6 +23,7 @@ struct node {
     struct node_flows flows;
     struct node_host_facts *host_facts;
     struct node_autostart *autostart;
+    struct node_power *power;
     struct node_serve *serve;
     bool lease_ended; /* the lease ended during this run and is not renewed yet */
     struct os_timer look_timer, exit_timer, port_timer, revoked_timer;

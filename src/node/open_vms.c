@@ -5,6 +5,7 @@
 #include "node/mesh/mesh.h"
 #include "node/mesh/relay.h"
 #include "node/node.h"
+#include "node/power.h"
 #include "node/vms/autostart.h"
 #include "node/vms/directory.h"
 #include "node/vms/domains.h"
@@ -34,6 +35,10 @@ static enum ppn_error open_images(struct node *node, struct ppn_failure *failure
 static bool has_room(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
 {
     const struct node *node = context;
+    if (node->pool.battery_low) {
+        (void)ppn_text_copy(why, PPN_REASON_MAX + 1, NODE_BATTERY_LOW_TEXT);
+        return false;
+    }
     return node_spawn_target_room(node->flows.spawn_target, record, why);
 }
 
@@ -239,6 +244,9 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
     if (error == PPN_OK)
         error = open_autostart(node, failure);
     if (error == PPN_OK)
+        error = node_power_open(&node->pool, node_own_vms_host(node->flows.own_vms), &node->power,
+                                failure);
+    if (error == PPN_OK)
         error = open_directory(node, failure);
     if (error == PPN_OK)
         error = open_groups(node, failure);
@@ -257,6 +265,7 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
  * while it closes, and its hooks still call those flows. */
 void node_close_vms(struct node *node)
 {
+    node_power_close(node->power);
     node_autostart_close(node->autostart);
     node_moved_close(node->flows.moved);
     node->flows.moved = NULL;
