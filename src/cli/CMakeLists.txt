@@ -1,7 +1,7 @@
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(cli SOURCES ${sources}
-    LINK ppn_admin ppn_authority ppn_api_client ppn_api_words ppn_wire ppn_base PkgConfig::CURL PkgConfig::JANSSON
+    LINK ppn_admin ppn_authority ppn_api_client ppn_api_words ppn_wire ppn_os ppn_base PkgConfig::CURL PkgConfig::JANSSON
          PkgConfig::SODIUM crypt)
 
 add_executable(ppn main.c)
