@@ -4,6 +4,7 @@
 # meet at /run/wireguard/INTERFACE.sock, which network namespaces do not tell apart: each node has a
 # directory of its own mounted there, in a mount namespace that ends with the command. So it has a resolv.conf,
 # and, where its directory has a folder "net", that one in the place of /sys/class/net.
+# The daemon finds the programs in the directory PPN_LAB_SBIN before those of the machine.
 inside() {
     local node=$1
     shift
@@ -11,6 +12,7 @@ inside() {
         PPN_SOCKET=$lab/nodes/$node/ppn.sock PATH=$lab/bin:$PATH
     exec nsenter --net="/run/netns/$(namespace "$node")" unshare --mount sh -c \
         'mount --bind "$1/wireguard" /run/wireguard && mount --bind "$1/resolv.conf" /etc/resolv.conf &&
+         { [ -z "${PPN_LAB_SBIN-}" ] || mount --bind "$PPN_LAB_SBIN" /usr/local/sbin; } &&
          { [ ! -d "$1/net" ] || mount --bind "$1/net" /sys/class/net; } && shift && exec "$@"' lab "$lab/nodes/$node" "$@"
 }
 
