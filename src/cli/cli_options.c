@@ -10,6 +10,8 @@
 #include "cli/cli.h"
 #include "cli/cli_print.h"
 
+enum { USAGE_TEXT_MAX = 1024 };
+
 static void print_help(const struct cli_command *command, FILE *out)
 {
     (void)fprintf(out, "Usage: ppn %s %s\n\n%s.\n", command->name, command->synopsis,
@@ -22,9 +24,23 @@ static void print_help(const struct cli_command *command, FILE *out)
                   "  -h, --help       this text; more in \"man ppn\"\n");
 }
 
+/* getopt prints a wrong option as it is, so it must be silent if one could steer the terminal. */
+static bool options_are_plain(int argc, char **argv)
+{
+    for (int i = 1; i < argc; i++) {
+        char clean[USAGE_TEXT_MAX];
+        (void)ppn_text_copy(clean, sizeof(clean), argv[i]);
+        cli_clean(clean);
+        if (argv[i][0] == '-' && strcmp(clean, argv[i]) != 0)
+            return false;
+    }
+    return true;
+}
+
 int cli_getopt(struct cli *cli, int argc, char **argv, const char *letters,
                const struct option *options)
 {
+    opterr = options_are_plain(argc, argv);
     for (;;) {
         int letter = getopt_long(argc, argv, letters, options, NULL);
         switch (letter) {
@@ -42,6 +58,8 @@ int cli_getopt(struct cli *cli, int argc, char **argv, const char *letters,
             cli->exit = cli_finish(CLI_OK);
             return -1;
         case '?':
+            if (!opterr)
+                (void)fprintf(stderr, "ppn %s: an option is wrong\n", cli->command->name);
             (void)fprintf(stderr, "Try \"ppn %s --help\".\n", cli->command->name);
             cli->exit = CLI_USAGE;
             return -1;
@@ -54,10 +72,12 @@ int cli_getopt(struct cli *cli, int argc, char **argv, const char *letters,
 int cli_usage(struct cli *cli, const char *format, ...)
 {
     va_list arguments;
-    (void)fprintf(stderr, "ppn %s: ", cli->command->name);
+    char text[USAGE_TEXT_MAX];
     va_start(arguments, format);
-    (void)vfprintf(stderr, format, arguments);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
+    cli_clean(text);
+    (void)fprintf(stderr, "ppn %s: %s", cli->command->name, text);
     (void)fprintf(stderr, "\nUsage: ppn %s %s\n", cli->command->name, cli->command->synopsis);
     cli->exit = CLI_USAGE;
     return CLI_USAGE;

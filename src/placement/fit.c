@@ -30,7 +30,7 @@ void placement_features(const struct ppn_vm_spec *spec, struct placement_request
 {
     request->features_required = strcmp(spec->user, "root") == 0 ? PPN_FEATURE_ROOT_LOGIN : 0u;
     /* Older nodes take a request without a size too: their disk is as large as the image. */
-    request->features_preferred = spec->demand.disk_bytes == 0 ? PPN_FEATURE_DEFAULT_DISK : 0u;
+    request->features_preferred = spec->demand.disk_default ? PPN_FEATURE_DEFAULT_DISK : 0u;
 }
 
 bool placement_emulated(const struct ppn_profile *profile, const struct ppn_demand *demand)

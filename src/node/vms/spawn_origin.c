@@ -12,6 +12,7 @@
 #include "node/vms/name_claims.h"
 #include "node/vms/placement_view.h"
 #include "node/vms/spawn.h"
+#include "node/vms/spawn_report.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
 #include "wire/vm.h"
@@ -43,6 +44,7 @@ struct run {
     bool in_service; /* waits only for the VM to be listed, or for its first boot */
     struct ppn_node_id target;
     struct ppn_instant shown_until;
+    struct node_boot_wait boot;
 };
 
 static void free_run(struct run *run)
@@ -224,81 +226,21 @@ static void look_for_ready(void *context)
         next = run->next;
         if (!run->in_service)
             continue;
-        bool shown = node_vm_by_id(origin->directory, &run->spec.id, &vm) == PPN_OK &&
-                     vm.info.state != PPN_VM_PREPARED && vm.info.state != PPN_VM_STARTING;
-        bool over = shown && (vm.info.state == PPN_VM_FAILED || vm.info.state == PPN_VM_STOPPED);
+        struct ppn_failure why;
+        bool listed = node_vm_by_id(origin->directory, &run->spec.id, &vm) == PPN_OK;
+        bool shown = listed && vm.info.state != PPN_VM_PREPARED && vm.info.state != PPN_VM_STARTING;
         bool late = ppn_due(run->shown_until, os_now(origin->pool->loop));
         if (run->wait_ready ? (shown && vm.info.ready) : (shown || late))
             finish_run(run);
-        else if (run->wait_ready && over)
-            fail_run(run, PPN_ERROR_CONFLICT,
-                     vm.info.reason[0] != '\0' ? vm.info.reason
-                                               : "the VM stopped before its first boot finished");
+        else if (run->wait_ready &&
+                 node_spawn_report_boot(origin->pool, run->request, &run->target,
+                                        listed ? &vm : NULL, &run->boot, &why) != PPN_OK)
+            fail_run(run, why.code, why.text);
         else
             waiting = true;
     }
     if (waiting)
         os_timer_after(&origin->ready_timer, ppn_ms(READY_POLL_MS));
-}
-
-static const char *step_text(enum fleet_step step)
-{
-    static const char *const texts[FLEET_STEP_COUNT] = {
-        [FLEET_STEP_RESERVE] = "reserves room for the VM",
-        [FLEET_STEP_IMAGE] = "gets the image",
-        [FLEET_STEP_DISK] = "makes the disk",
-        [FLEET_STEP_SEED] = "writes the settings for the first boot",
-        [FLEET_STEP_LAUNCH] = "switches the VM on",
-    };
-    return step < FLEET_STEP_COUNT ? texts[step] : "works on it";
-}
-
-static void progress(struct run *run, const struct fleet_action *action, const char *name)
-{
-    char text[PPN_REASON_MAX + 128];
-    struct api_progress line = {
-        .stage = fleet_news_name(action->news), .node = name, .text = text, .percent = -1};
-    const char *where = name != NULL ? name : "?";
-    switch (action->news) {
-    case FLEET_NEWS_ACCEPTED:
-        (void)snprintf(text, sizeof(text), "accepted; it continues even if you close this window");
-        break;
-    case FLEET_NEWS_FOLLOWING:
-        (void)snprintf(text, sizeof(text), "%s has the same request; waiting for its result",
-                       where);
-        break;
-    case FLEET_NEWS_TRYING:
-        (void)snprintf(text, sizeof(text), "asking %s", where);
-        break;
-    case FLEET_NEWS_WORKING:
-        (void)snprintf(text, sizeof(text), "%s %s", where, step_text(action->step));
-        line.percent = action->step == FLEET_STEP_IMAGE ? (int)action->percent : -1;
-        break;
-    case FLEET_NEWS_PREPARED:
-        (void)snprintf(text, sizeof(text), "%s is prepared", where);
-        break;
-    case FLEET_NEWS_COMMITTED:
-        (void)snprintf(text, sizeof(text), "%s starts it", where);
-        break;
-    case FLEET_NEWS_REFUSED:
-    case FLEET_NEWS_LAUNCH_FAILED:
-        (void)snprintf(text, sizeof(text), "%s cannot: %s", where, action->reason);
-        break;
-    case FLEET_NEWS_NO_ANSWER:
-        (void)snprintf(text, sizeof(text), "%s does not answer; trying the next", where);
-        break;
-    case FLEET_NEWS_WAITING:
-        (void)snprintf(text, sizeof(text), "no node can take it now: %s", action->reason);
-        break;
-    case FLEET_NEWS_IN_SERVICE:
-        (void)snprintf(text, sizeof(text), "the VM has started on %s", where);
-        break;
-    case FLEET_NEWS_FAILED:
-    case FLEET_NEWS_LOST:
-        (void)snprintf(text, sizeof(text), "%s", action->reason);
-        break;
-    }
-    api_stream_progress(run->request, &line);
 }
 
 static void news(struct node_spawn_origin *origin, const struct fleet_action *action)
@@ -330,7 +272,7 @@ static void news(struct node_spawn_origin *origin, const struct fleet_action *ac
             fail_run(run, PPN_ERROR_UNREACHABLE, text);
             continue;
         }
-        progress(run, action, name);
+        node_spawn_report_news(run->request, action, name);
         if (action->news == FLEET_NEWS_IN_SERVICE) {
             run->in_service = true;
             run->target = action->node;
@@ -449,6 +391,7 @@ static struct run *new_run(struct node_spawn_origin *origin, struct api_request 
     run->origin = origin;
     run->request = request;
     run->spec = asked->spec;
+    run->spec.demand.disk_default = asked->spec.demand.disk_bytes == 0;
     run->named = asked->spec.name[0] != '\0';
     run->fresh = asked->fresh;
     run->wait_ready = asked->wait_ready;

@@ -122,9 +122,11 @@ Test(placement_fit, an_older_node_gets_only_requests_that_it_understands)
     char text[PPN_FAILURE_TEXT_MAX];
     setup();
     spec.demand = demand_of(GIB, 1);
+    spec.demand.disk_default = true;
     pool.profiles[0].features = 0;
     placement_features(&spec, &request);
     cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 1);
+    cr_assert_eq(rows[0].verdict.class & PLACEMENT_UPGRADED, 0);
 
     (void)ppn_text_copy(spec.user, sizeof(spec.user), "root");
     placement_features(&spec, &request);
