@@ -168,6 +168,7 @@ static void give_address(struct wg_device *device)
     static const char *const argv[] = {"ip", "-batch", "-", NULL};
     char script[WG_ADDRESS_TEXT_MAX];
     device->address_due = false;
+    wg_enable_ipv6(&device->config);
     wg_set_rules(&device->config, true);
     size_t size = wg_address_script(script, &device->config, device->backend);
     run_tool(device, argv, ppn_slice(script, size));
@@ -330,7 +331,9 @@ static void key_set(struct wg_device *device, const struct os_child_result *resu
         set_address(device);
         return;
     }
-    if (device->backend == WG_BACKEND_USERSPACE && result->error != PPN_ERROR_NOT_FOUND) {
+    bool taken = !device->ready_said && wg_tool_mentions(result, WG_PORT_TAKEN);
+    if (device->backend == WG_BACKEND_USERSPACE && result->error != PPN_ERROR_NOT_FOUND &&
+        !(taken && device->early_ends == EARLY_ENDS_MAX - 1)) {
         /* wireguard-go may be failing. The supervisor starts it again after it has ended. */
         ppn_log(PPN_LOG_ERROR, "wg-set-failed", "interface=%s cause=\"%s\"",
                 device->config.interface, wg_tool_cause(result));
@@ -338,16 +341,15 @@ static void key_set(struct wg_device *device, const struct os_child_result *resu
         return;
     }
     fail(device, PPN_ERROR_IO, wg_tool_cause(result),
-         "is the package wireguard-tools installed and the UDP port free?");
+         taken ? wg_address_advice(&device->config, result)
+               : "is the package wireguard-tools installed?");
 }
 
 static void address_set(struct wg_device *device, const struct os_child_result *result)
 {
     if (!os_child_ok(result)) {
         fail(device, PPN_ERROR_IO, wg_tool_cause(result),
-             device->backend == WG_BACKEND_PLAIN
-                 ? "--mesh plain needs an interface that exists, given with --interface"
-                 : "is IPv6 switched off (sysctl net.ipv6.conf.all.disable_ipv6)?");
+             wg_address_advice(&device->config, result));
         return;
     }
     device->phase = PHASE_UP;

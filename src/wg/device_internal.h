@@ -74,6 +74,16 @@ size_t wg_address_script(char text[static WG_ADDRESS_TEXT_MAX],
  * routing table. A failure is ignored: a kernel without such rules has no such VPN. */
 void wg_set_rules(const struct wg_device_config *config, bool wanted);
 
+/* The mesh needs IPv6 on its own interface, even if the machine has it switched off. */
+void wg_enable_ipv6(const struct wg_device_config *config);
+
+/* wireguard-go says this at `wg set`, the kernel when the interface comes up. */
+#define WG_PORT_TAKEN "Address already in use"
+
+/* What a person can do when the interface gets no address or does not come up. The text is valid until the next call. */
+const char *wg_address_advice(const struct wg_device_config *config,
+                              const struct os_child_result *result);
+
 bool wg_interface_name_valid(const char *name);
 
 /* ---- device_system.c ---- */

@@ -75,6 +75,33 @@ void wg_set_rules(const struct wg_device_config *config, bool wanted)
     set_rule(config->guests.range4, config->guests.range4_bits, wanted);
 }
 
+void wg_enable_ipv6(const struct wg_device_config *config)
+{
+    char path[WG_PATH_MAX], value[16];
+    struct ppn_failure failure = {0};
+    snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/disable_ipv6", config->interface);
+    if (config->mode != WG_MODE_PLAIN && os_file_read_text(path, value, sizeof(value)) == PPN_OK &&
+        value[0] != '0' && os_file_write_control(path, "0", &failure) != PPN_OK)
+        ppn_log(PPN_LOG_WARN, "mesh-interface", "cause=\"%s\"", failure.text);
+}
+
+const char *wg_address_advice(const struct wg_device_config *config,
+                              const struct os_child_result *result)
+{
+    static char text[PPN_FAILURE_TEXT_MAX];
+    if (config->mode == WG_MODE_PLAIN)
+        return "--mesh plain needs an interface that exists, given with --interface";
+    if (!os_file_exists("/proc/sys/net/ipv6"))
+        return "the mesh needs IPv6: take ipv6.disable=1 out of the kernel's command line";
+    if (!wg_tool_mentions(result, WG_PORT_TAKEN))
+        return "see whether other software manages this interface";
+    snprintf(text, sizeof(text),
+             "UDP port %u is taken, perhaps by another WireGuard (sudo wg): free it, or write "
+             "listen = PORT into /etc/ppn/ppn-node.conf",
+             config->listen_port);
+    return text;
+}
+
 bool wg_holds_addresses(const struct wg_device_config *config)
 {
     const struct wg_guests *guests = &config->guests;

@@ -225,3 +225,12 @@ Test(wg_link, what_came_of_making_the_interface)
         cr_expect(wg_link_of(&result) == cases[i].link, "case %zu", i);
     }
 }
+
+Test(wg_advice, names_a_port_that_is_taken)
+{
+    static const char said[] = "RTNETLINK answers: Address already in use\nCommand failed -:1\n";
+    const struct wg_device_config config = {.listen_port = 51999};
+    const struct os_child_result result = {.exit_code = 1, .err = ppn_slice(said, strlen(said))};
+    const char *advice = wg_address_advice(&config, &result);
+    cr_expect(strstr(advice, "UDP port 51999") && strstr(advice, "listen = "), "%s", advice);
+}
