@@ -85,6 +85,9 @@ enum ppn_error os_net_put_route(const char *interface, const uint8_t address[sta
 enum ppn_error os_net_put_neighbour(const char *interface, const uint8_t address[static 16],
                                     const uint8_t mac[static 6]);
 
+/* Removes the first default route of the main table that leads through this interface. */
+enum ppn_error os_net_remove_default_route(const char *interface, bool ipv4);
+
 /* A rule of policy routing: packets to this network take the routes of the main table, but not its
  * default route. So the rule does nothing once the routes to the network are gone. */
 struct os_net_rule {

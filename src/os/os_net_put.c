@@ -53,6 +53,20 @@ enum ppn_error os_net_put_route(const char *interface, const uint8_t address[sta
     return os_net_message_send(&message);
 }
 
+enum ppn_error os_net_remove_default_route(const char *interface, bool ipv4)
+{
+    struct os_net_message message = os_net_message(RTM_DELROUTE, sizeof(struct rtmsg));
+    uint32_t index = if_nametoindex(interface);
+    if (index == 0) /* it would match every interface */
+        return PPN_ERROR_NOT_FOUND;
+    message.header.nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK;
+    message.body.route = (struct rtmsg){.rtm_family = ipv4 ? AF_INET : AF_INET6,
+                                        .rtm_table = RT_TABLE_MAIN,
+                                        .rtm_scope = RT_SCOPE_NOWHERE};
+    os_net_message_add(&message, RTA_OIF, &index, sizeof(index));
+    return os_net_message_send(&message);
+}
+
 enum ppn_error os_net_put_neighbour(const char *interface, const uint8_t address[static 16],
                                     const uint8_t mac[static 6])
 {

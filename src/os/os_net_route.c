@@ -304,7 +304,10 @@ static void held_address6(void *context, const char *line)
 static bool has_address4(const char *interface, const uint8_t address[static 4])
 {
     struct ifreq request = {0};
-    struct sockaddr_in in;
+    struct sockaddr_in in = {.sin_family = AF_INET};
+    /* Asked without an address, the kernel gives the first one, which may be another program's. */
+    memcpy(&in.sin_addr, address, 4);
+    memcpy(&request.ifr_addr, &in, sizeof in);
     int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return true;

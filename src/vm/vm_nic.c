@@ -247,11 +247,12 @@ static void mend_taps(void *context)
 {
     struct vm_nic *nic = context;
     uint32_t count = nic->standing ? vm_taps_mend(nic->guests) : 0;
-    if (count == 0)
+    if (!vm_taps_drop_default_routes() && count == 0)
         return;
-    ppn_log(PPN_LOG_WARN, "vm-network-mended",
-            "vms=%u text=\"something took away the addresses or routes of VMs; they are back\"",
-            count);
+    if (count > 0)
+        ppn_log(PPN_LOG_WARN, "vm-network-mended",
+                "vms=%u text=\"something took away the addresses or routes of VMs; they are back\"",
+                count);
     /* Without the timer, the next change is repaired at once. */
     struct ppn_duration wait = ppn_mend_after(&nic->tap_mends, os_now(nic->loop));
     if (wait.ns > 0)
@@ -294,6 +295,7 @@ static void begin(void *context)
                                          .context = nic};
     if (nic->usable && os_nft_table_open(nic->loop, &config, &nic->rules, &failure) == PPN_OK) {
         open_watch(nic);
+        (void)vm_taps_drop_default_routes();
         look_soon(nic);
         vm_lan_mend(&nic->lan, nic->guests);
         return;

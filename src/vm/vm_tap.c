@@ -16,6 +16,7 @@
 #include "base/name.h"
 #include "os/os_file.h"
 #include "os/os_net.h"
+#include "vm/vm_lan.h"
 #include "vm/vm_sysctl.h"
 
 /* Lists all interfaces at once. Asking for a missing name would make the kernel search for a
@@ -125,6 +126,8 @@ static void mend_tap(void *context, int s, uint32_t slot, const char *name)
     enum ppn_error error = !wrong || set_flags(s, name, IFF_UP) ? PPN_OK : os_errno(errno);
     if (!error && ppn_address_is_ipv4(guest->ipv4))
         error = lead(name, gateway4, guest->ipv4, mac, &wrong);
+    if (vm_sysctl_get("ipv6/conf", name, "disable_ipv6") > 0)
+        vm_sysctl_set("ipv6/conf", name, "disable_ipv6", 0);
     if (!error && vm_sysctl_get("ipv6/conf", name, "disable_ipv6") == 0)
         error = lead(name, gateway6, guest->ipv6, mac, &wrong);
     if (error)
@@ -146,6 +149,30 @@ uint32_t vm_taps_mend(const struct vm_address guests[PPN_VMS_MAX])
     each_tap(s, mend_tap, &mending);
     close(s);
     return mending.count;
+}
+
+static bool drop_default(const char *name, bool ipv4)
+{
+    static const char *const prefixes[] = {VM_TAP_PREFIX, VM_LAN_TAP_PREFIX, "ppnlan"};
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(*prefixes); i++) {
+        if (strncmp(name, prefixes[i], strlen(prefixes[i])) != 0)
+            continue;
+        enum ppn_error error = os_net_remove_default_route(name, ipv4);
+        ppn_log(PPN_LOG_WARN, "vm-default-route",
+                "interface=%s removed=%s text=\"a network manager sent this machine's traffic to a "
+                "VM; tell it to ignore the interfaces ppn*\"",
+                name, error ? "no" : "yes");
+        return true;
+    }
+    return false;
+}
+
+bool vm_taps_drop_default_routes(void)
+{
+    struct os_net_routes routes;
+    os_net_default_routes(&routes);
+    bool ipv4 = drop_default(routes.ipv4.interface, true);
+    return drop_default(routes.ipv6.interface, false) || ipv4;
 }
 
 enum ppn_error vm_tap_open(const char *prefix, uint32_t slot, int *tap_fd,
