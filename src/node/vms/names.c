@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/names.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,7 @@ enum {
     RESTART_MAX_S = 30, /* dnsmasq starts at most this long after it is installed */
     SETTLED_MS = 1000,  /* a server that runs this long has its port */
     RESOLVECTL_TIMEOUT_S = 10,
+    LOOP_PROBES = 3, /* 1, 5 and 21 s after the mesh is up */
     ARGUMENTS_MAX = 4096,
     PATH_TEXT = NODE_PATH_MAX + 32
 };
@@ -36,7 +38,8 @@ struct node_names {
     char spare[PATH_TEXT], pid_file[PATH_TEXT];
     struct os_supervisor server;
     struct os_child *old; /* of an earlier ppn-node; it is being ended */
-    struct os_timer write;
+    struct os_timer write, probe;
+    uint32_t probes;
     char *text; /* in the file */
     char problem[PPN_FAILURE_TEXT_MAX];
 };
@@ -183,6 +186,8 @@ static void start(void *context)
                           "--except-interface=lo",
                           "--interface=" VM_TAP_PREFIX "*",
                           "--dns-loop-detect",
+                          "--servers-file=/dev/null",
+                          "--clear-on-reload",
                           "--no-hosts",
                           "--local=/ppn/",
                           mesh,
@@ -214,22 +219,37 @@ const char *node_names_problem(const struct node_names *names, const char **fix)
     return names->server.child != NULL && ppn_to_ms(ran) >= SETTLED_MS ? NULL : names->problem;
 }
 
+/* dnsmasq finds itself among its upstream servers only when the mesh address and the rule for port
+ * 53 exist. With a servers file, even an empty one, SIGHUP makes it probe them again. That is
+ * repeated, because nft may be slow at boot. */
+static void probe_loop(void *context)
+{
+    struct node_names *names = context;
+    if (names->server.child != NULL)
+        os_child_signal(names->server.child, SIGHUP);
+    if (++names->probes < LOOP_PROBES)
+        os_timer_after(&names->probe, ppn_ms((int64_t)SETTLED_MS << 2 * names->probes));
+}
+
 /* ---- systemd-resolved ---- */
 
 /* Fails if systemd-resolved does not run; ppn doctor then gives advice. resolved keeps the settings
  * across its restarts. Only the systemd service does this: resolved gets an interface index, and an
  * index from the network namespace of a test would name the wrong interface. */
-void node_names_mesh(struct node_names *names)
+static void tell_resolved(const struct node_names *names)
 {
     char address[OS_ENDPOINT_TEXT];
-    if (names == NULL || names->file[0] == '\0' || !os_notify_wanted())
+    if (!os_notify_wanted())
         return;
     const char *interface = names->pool->options.interface;
     os_address_text(names->pool->mesh_address, address);
     const char *server[] = {"resolvectl", "dns", interface, address, NULL};
     const char *domain[] = {"resolvectl", "domain", interface, "~ppn", NULL};
-    const char *const *const commands[] = {server, domain};
-    for (uint32_t i = 0; i < 2; i++) {
+    /* A link inherits these from the global settings, and dnsmasq here offers neither. */
+    const char *tls[] = {"resolvectl", "dnsovertls", interface, "no", NULL};
+    const char *dnssec[] = {"resolvectl", "dnssec", interface, "no", NULL};
+    const char *const *const commands[] = {tls, dnssec, server, domain};
+    for (size_t i = 0; i < sizeof(commands) / sizeof(*commands); i++) {
         const struct os_child_config config = {.argv = commands[i],
                                                .output = OS_CHILD_NULL,
                                                .timeout = ppn_seconds(RESOLVECTL_TIMEOUT_S)};
@@ -239,6 +259,15 @@ void node_names_mesh(struct node_names *names)
 }
 
 /* ---- */
+
+void node_names_mesh(struct node_names *names)
+{
+    if (names == NULL || names->file[0] == '\0')
+        return;
+    names->probes = 0;
+    os_timer_after(&names->probe, ppn_ms(SETTLED_MS));
+    tell_resolved(names);
+}
 
 static bool set_paths(struct node_names *names)
 {
@@ -271,6 +300,7 @@ struct node_names *node_names_open(const struct node_pool *pool,
     names->directory = directory;
     os_supervisor_init(&names->server, pool->loop, &server);
     os_timer_init(&names->write, pool->loop, write_file, names);
+    os_timer_init(&names->probe, pool->loop, probe_loop, names);
     if (os_process_is_root() && pool->options.mesh != NODE_MESH_PLAIN && set_paths(names)) {
         node_names_touch(names); /* the members are known when the timer fires */
         start(names);
@@ -283,6 +313,7 @@ void node_names_close(struct node_names *names)
     if (names == NULL)
         return;
     os_timer_stop(&names->write);
+    os_timer_stop(&names->probe);
     if (names->server.child != NULL && vm_taps_any()) {
         os_child_abandon(names->server.child);
         names->server.child = NULL;
