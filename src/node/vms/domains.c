@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/domains.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,6 +31,11 @@ enum {
     PATH_TEXT = NODE_PATH_MAX + 32
 };
 
+struct process {
+    pid_t pid;
+    uint64_t start_ticks;
+};
+
 struct node_domains {
     const struct node_pool *pool;
     struct node_domains_hooks hooks;
@@ -38,7 +44,7 @@ struct node_domains {
     int https, http; /* the open ports; -1: not open */
     bool bridge_away;
     struct os_supervisor proxy;
-    pid_t old[OLD_MAX]; /* each haproxy that was started; the last one may be the running one */
+    struct process old[OLD_MAX]; /* oldest first; the last one may be the running one */
     uint32_t old_count;
     struct ppn_instant due;     /* a change waits until then; PPN_NEVER: none does */
     struct ppn_instant settled; /* the earliest time for the next change */
@@ -78,22 +84,38 @@ static bool move_bridge(struct node_domains *domains, bool away)
     return away;
 }
 
-/* Starts a haproxy that replaces the running one. If there are too many old ones, it ends them all,
- * with their connections. */
+/* Forgets the processes that have ended. If all places are still taken, the oldest one ends, with its connections. */
+static void make_room(struct node_domains *domains)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < domains->old_count; i++) {
+        uint64_t ticks;
+        if (os_process_start_ticks(domains->old[i].pid, &ticks) == PPN_OK &&
+            ticks == domains->old[i].start_ticks)
+            domains->old[kept++] = domains->old[i];
+    }
+    if (kept == OLD_MAX) {
+        /* Only the loop reaps this child, so its pid cannot have been reused since the check. */
+        (void)kill(domains->old[0].pid, SIGKILL);
+        kept--;
+        memmove(domains->old, domains->old + 1, kept * sizeof(domains->old[0]));
+    }
+    domains->old_count = kept;
+}
+
+/* Starts a haproxy that replaces the running one. */
 static void run(struct node_domains *domains)
 {
-    char pids[OLD_MAX][16];
-    const char *argv[6 + OLD_MAX + 1] = {HAPROXY, "-db", "-q", "-f", domains->file};
-    uint32_t count = domains->old_count;
-    bool full = count == OLD_MAX;
+    char last[16];
+    const char *argv[8] = {HAPROXY, "-db", "-q", "-f", domains->file};
     if (domains->proxy.child != NULL)
         os_child_abandon(domains->proxy.child);
     domains->proxy.child = NULL;
-    if (count > 0)
-        argv[5] = full ? "-st" : "-sf";
-    for (uint32_t i = full || count == 0 ? 0 : count - 1, at = 6; i < count; i++) {
-        (void)snprintf(pids[i], sizeof(pids[i]), "%d", (int)domains->old[i]);
-        argv[at++] = pids[i];
+    make_room(domains);
+    if (domains->old_count > 0) {
+        (void)snprintf(last, sizeof(last), "%d", (int)domains->old[domains->old_count - 1].pid);
+        argv[5] = "-sf";
+        argv[6] = last;
     }
     const struct os_child_config config = {
         .argv = argv,
@@ -107,9 +129,9 @@ static void run(struct node_domains *domains)
         .ends_with_us = true};
     if (!os_supervisor_run(&domains->proxy, &config))
         return;
-    if (full)
-        domains->old_count = 0;
-    domains->old[domains->old_count++] = os_child_pid(domains->proxy.child);
+    struct process started = {.pid = os_child_pid(domains->proxy.child)};
+    if (os_process_start_ticks(started.pid, &started.start_ticks) == PPN_OK)
+        domains->old[domains->old_count++] = started;
     struct ppn_instant now = os_now(domains->pool->loop);
     domains->settled =
         ppn_after(ppn_after(now, ppn_ms(SETTLED_MS)), ppn_mend_after(&domains->changes, now));

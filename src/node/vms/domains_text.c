@@ -9,15 +9,16 @@
 #include "os/os_address.h"
 
 /* A connection takes 32 KiB: 64 MiB for all of them. One client may have a quarter of the
- * connections. With IPv6, a whole /64 counts as one client. */
+ * connections. With IPv6, a whole /64 counts as one client. Without client-fin, a client that vanished would keep its place for the hour of a tunnel after the VM has closed. */
 static const char head[] = "global\n"
                            "  maxconn 2000\n"
                            "  hard-stop-after 24h\n"
                            "defaults\n"
                            "  timeout connect 5s\n"
                            "  timeout client 1m\n"
+                           "  timeout client-fin 30s\n"
                            "  timeout http-request 10s\n"
-                           "  timeout server 1m\n"
+                           "  timeout server 15m\n"
                            "  timeout tunnel 1h\n"
                            "backend clients\n"
                            "  stick-table type ipv6 size 10k expire 2h store conn_cur\n";
