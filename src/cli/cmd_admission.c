@@ -7,6 +7,7 @@
 
 #include "admission/explain.h"
 #include "cli/cli_admin.h"
+#include "cli/cli_effects.h"
 #include "cli/cli_print.h"
 
 enum {
@@ -23,6 +24,7 @@ enum {
     OPTION_EXPORT,
     OPTION_KEY,
     OPTION_VMS,
+    OPTION_PORTS,
     OPTION_INVITE,
     OPTION_LEASE,
     OPTION_YES
@@ -206,6 +208,35 @@ static int confirm(struct cli *cli, const char *who, const char *question)
     return code;
 }
 
+static int admit(struct cli *cli, const struct cli_keys *keys, const char *who, json_t *body)
+{
+    if (cli_signs_here(cli, keys))
+        return cli_finish(cli_sign_admit(cli, keys, who, body));
+    return decide(cli, who, "joins", "/admit", body, "is admitted");
+}
+
+/* The old machine is looked up first, because the new one may take its name. */
+static int admit_instead(struct cli *cli, const struct cli_keys *keys, const char *who,
+                         const char *replaces, json_t *body)
+{
+    struct cli_admin admin;
+    struct ppn_node_id old;
+    int code = cli_admin_open_log(cli, &admin);
+    bool known = code == CLI_OK && admission_node_find(admin.log, replaces, &old);
+    uint32_t rights = known ? admission_rights_before(admin.log, &old) : 0;
+    cli_admin_close(&admin);
+    if (code != CLI_OK) {
+        json_decref(body);
+        return code;
+    }
+    json_t *ports = cli_ports_before(cli);
+    code = admit(cli, keys, who, body);
+    cli_ports_after(cli, ports, code == CLI_OK);
+    if (code == CLI_OK && known)
+        cli_compare_replacement(cli, who, rights);
+    return code;
+}
+
 int cmd_admit(struct cli *cli, int argc, char **argv)
 {
     static const struct option options[] = {{"rented", no_argument, NULL, OPTION_RENTED},
@@ -244,9 +275,8 @@ int cmd_admit(struct cli *cli, int argc, char **argv)
         json_decref(body);
         return code;
     }
-    if (cli_signs_here(cli, &keys))
-        return cli_finish(cli_sign_admit(cli, &keys, argv[optind], body));
-    return decide(cli, argv[optind], "joins", "/admit", body, "is admitted");
+    return replaces != NULL ? admit_instead(cli, &keys, argv[optind], replaces, body)
+                            : admit(cli, &keys, argv[optind], body);
 }
 
 int cmd_deny(struct cli *cli, int argc, char **argv)
@@ -295,16 +325,18 @@ int cmd_revoke(struct cli *cli, int argc, char **argv)
     static const struct option options[] = {{"reason", required_argument, NULL, OPTION_REASON},
                                             {"key", required_argument, NULL, OPTION_KEY},
                                             {"vms", required_argument, NULL, OPTION_VMS},
+                                            {"ports", required_argument, NULL, OPTION_PORTS},
                                             {"invite", required_argument, NULL, OPTION_INVITE},
                                             {"yes", no_argument, NULL, OPTION_YES},
                                             CLI_SIGNING_OPTIONS};
-    const char *reason = "", *vms = NULL, *invite = NULL;
+    const char *reason = "", *vms = NULL, *invite = NULL, *ports = "keep";
     bool yes = isatty(STDIN_FILENO) != 1;
     struct cli_keys keys = {0};
     int letter;
     while ((letter = cli_getopt(cli, argc, argv, "h", options)) != -1) {
         reason = letter == OPTION_REASON ? optarg : reason;
         vms = letter == OPTION_VMS ? optarg : vms;
+        ports = letter == OPTION_PORTS ? optarg : ports;
         invite = letter == OPTION_INVITE ? optarg : invite;
         yes = yes || letter == OPTION_YES;
         if (letter == OPTION_KEY && !cli_keys_add(cli, &keys, optarg))
@@ -319,13 +351,20 @@ int cmd_revoke(struct cli *cli, int argc, char **argv)
     if (vms != NULL && strcmp(vms, "keep") != 0 && strcmp(vms, "stop") != 0 &&
         strcmp(vms, "kill") != 0)
         return cli_usage(cli, "--vms: keep, stop or kill, not \"%s\"", vms);
+    if (strcmp(ports, "keep") != 0 && strcmp(ports, "close") != 0)
+        return cli_usage(cli, "--ports: keep or close");
     if (vms == NULL)
         cli_warn_unseen(cli, argv[optind]);
     int code =
         yes || cli->json ? CLI_OK : confirm(cli, argv[optind], "Remove it permanently? [y/N] ");
+    if (code != CLI_OK)
+        return code;
+    json_t *before = cli_ports_before(cli);
+    code = cli_signs_here(cli, &keys) ? cli_sign_revoke(cli, &keys, argv[optind], vms, reason)
+                                      : revoke_by_node(cli, argv[optind], vms, reason);
+    cli_ports_after(cli, before, code == CLI_OK && strcmp(ports, "keep") == 0);
     if (code == CLI_OK)
-        code = cli_signs_here(cli, &keys) ? cli_sign_revoke(cli, &keys, argv[optind], vms, reason)
-                                          : revoke_by_node(cli, argv[optind], vms, reason);
+        cli_name_unconfirmed(cli);
     return cli_finish(code);
 }
 

@@ -9,6 +9,7 @@
 #include "admission/admin/partly_signed.h"
 #include "admission/explain.h"
 #include "cli/cli_admin.h"
+#include "cli/cli_effects.h"
 #include "cli/cli_print.h"
 
 /* Entries that keys in several places sign: a file goes from one to the next. */
@@ -115,11 +116,17 @@ static int hand_in(struct cli *cli, struct cli_admin *admin, const struct partly
         error = last_signed_write(admin->author_path, admission_made_slice(&made), &why);
     if (error != PPN_OK)
         return cli_admin_failed(cli, error, &why);
+    json_t *ports = cli_ports_before(cli);
     int code = cli_admin_submit(cli, admission_made_slice(&made));
     if (code == CLI_OK)
         (void)unlink(path);
     if (code == CLI_OK && !cli->json)
         (void)printf("All have signed; it is in the log\n");
+    cli_ports_after(cli, ports, false);
+    if (code == CLI_OK &&
+        admission_record_at(admin->log, admission_entry_count(admin->log) - 1).kind ==
+            ADMISSION_REVOKE)
+        cli_name_unconfirmed(cli);
     return code;
 }
 

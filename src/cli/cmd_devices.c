@@ -15,6 +15,7 @@
 #include "base/name.h"
 #include "cli/cli_admin.h"
 #include "cli/cli_device.h"
+#include "cli/cli_effects.h"
 #include "cli/cli_print.h"
 
 /* Phones and laptops without PPN. Their private key is generated here and appears only in the
@@ -86,6 +87,17 @@ void cli_device_endpoint(const char *host, char endpoint[static CLI_ENDPOINT_MAX
                    rest);
 }
 
+bool cli_device_endpoint_valid(const char *endpoint)
+{
+    static const char name[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
+    bool ipv6 = endpoint[0] == '[';
+    const char *end = ipv6 ? "]:" : ":", *host = endpoint + ipv6;
+    size_t size = strspn(host, ipv6 ? "0123456789abcdefABCDEF:." : name);
+    uint32_t port;
+    return size > 0 && size <= UINT8_MAX && strncmp(host + size, end, strlen(end)) == 0 &&
+           cli_parse_count(host + size + strlen(end), 1, UINT16_MAX, &port);
+}
+
 static int find_place(struct cli *cli, const struct asked *asked, struct place *place)
 {
     int code = CLI_OK;
@@ -111,6 +123,9 @@ static int find_place(struct cli *cli, const struct asked *asked, struct place *
                       "tools/install advertise=ADDRESS, with the router's public address or name\n",
                       node == NULL ? "none of your machines has a" : "that machine has no");
         code = CLI_REFUSED;
+    } else if (!cli_device_endpoint_valid(place->endpoint)) {
+        code =
+            cli_usage(cli, "the endpoint is no host name or address; write --endpoint HOST[:PORT]");
     }
     json_decref(answer);
     return code;
@@ -331,6 +346,8 @@ static int take_away(struct cli *cli, const struct asked *asked)
     if (code == CLI_OK && !cli->json)
         (void)printf("%s is removed permanently\n", found.device.name);
     cli_admin_close(&admin);
+    if (code == CLI_OK)
+        cli_name_unconfirmed(cli);
     return code;
 }
 

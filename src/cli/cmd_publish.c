@@ -5,6 +5,7 @@
 
 #include "base/name.h"
 #include "cli/cli.h"
+#include "cli/cli_effects.h"
 #include "cli/cli_print.h"
 #include "cli/cli_publish.h"
 
@@ -104,6 +105,7 @@ int cli_publish(struct cli *cli, const char *vm, json_t *body)
                          cli_flag(port, "lan_only") ? " in this network" : "");
         if (cli_text(port, "problem")[0] != '\0')
             (void)fprintf(stderr, "It does not answer yet: %s\n", cli_text(port, "problem"));
+        cli_warn_leased_signer(cli);
     }
     json_decref(answer);
     return code;

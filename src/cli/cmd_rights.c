@@ -4,6 +4,7 @@
 
 #include "base/rights.h"
 #include "cli/cli_admin.h"
+#include "cli/cli_effects.h"
 #include "cli/cli_print.h"
 
 enum { TARGET_MAX = 512, OPTION_KEY = CLI_LONG, OPTION_YES, OPTION_OWN };
@@ -190,6 +191,9 @@ int cmd_rights(struct cli *cli, int argc, char **argv)
             "rights are any of host, operate, relay and rented with commas between them, or none");
     if (wish.own && (!set || (wish.rights & PPN_RIGHT_RENTED) != 0))
         return cli_usage(cli, "--own goes with a list of rights without \"rented\"");
-    return cli_finish(set && cli_signs_here(cli, &keys) ? sign_here(cli, &keys, &wish)
-                                                        : by_node(cli, &wish, set));
+    json_t *ports = set ? cli_ports_before(cli) : NULL;
+    int code =
+        set && cli_signs_here(cli, &keys) ? sign_here(cli, &keys, &wish) : by_node(cli, &wish, set);
+    cli_ports_after(cli, ports, code == CLI_OK);
+    return cli_finish(code);
 }

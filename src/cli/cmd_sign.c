@@ -428,6 +428,11 @@ int cli_settle_vms(struct cli *cli, const char *who, const char *how)
     const json_t *vms = json_object_get(answer, "vms");
     json_array_foreach(vms, index, vm) any = any || runs_there(vm, node);
     name_asked_for(vms, node);
+    if (!all)
+        (void)fprintf(stderr,
+                      "Ports that were published from %s will close. \"ppn publish\" on a member "
+                      "with the right \"operate\" shows all of them.\n",
+                      who);
     if (code == CLI_OK && any && how == NULL)
         how = ask_how(vms, node);
     if (code == CLI_OK && any && how == NULL)

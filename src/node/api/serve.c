@@ -15,6 +15,7 @@
 #include "node/api/views.h"
 #include "node/membership/gossip.h"
 #include "node/membership/log.h"
+#include "node/membership/log_sync.h"
 #include "node/membership/rekey.h"
 #include "node/mesh/mesh.h"
 #include "node/mesh/paths.h"
@@ -53,8 +54,10 @@ static void serve_nodes(void *context, struct api_request *request)
     api_list_begin(request, API_LIST_NODES);
     while (node_member_next(flows->pool, &cursor, &member)) {
         struct api_node_view view;
-        if (node_view_node(flows, &member.id, &view_buffer, &view))
-            api_list_add_node(request, &view);
+        if (!node_view_node(flows, &member.id, &view_buffer, &view))
+            continue;
+        view.revocation_pending = node_log_sync_pending(flows->log_sync, &member.id);
+        api_list_add_node(request, &view);
     }
     api_list_end(request);
 }
@@ -237,6 +240,7 @@ static void serve_leave(void *context, struct api_request *request)
         return;
     }
     node_gossip_leave(flows->gossip);
+    node_mesh_leave(flows->mesh);
     api_reply_done(request, "this node left the pool and stops; start ppn-node to come back");
     os_timer_init(&end, flows->pool->loop, stop_soon, flows->pool);
     os_timer_after(&end, ppn_ms(LEAVE_MS));
@@ -303,6 +307,7 @@ static void fill_admin_backend(struct api_backend *backend, struct node_flows *f
         .status = serve_status,
         .nodes = serve_nodes,
         .vms = serve_vms,
+        .ports = node_serve_ports,
         .joins = node_serve_joins,
         .log = node_serve_log,
         .log_export = node_serve_log_export,

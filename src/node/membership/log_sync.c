@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "node/membership/log.h"
+#include "node/membership/log_confirm.h"
 #include "node/membership/time.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
@@ -16,7 +17,8 @@
 enum {
     LOOK_S = 5,
     SYNC_PERIOD_S = 20,
-    FORWARD_COUNT = 2 /* a receiver forwards new entries to about this many members */
+    CONFIRM_ROUNDS = 5, /* of questions after a revocation, one a second */
+    FORWARD_COUNT = 2   /* a receiver forwards new entries to about this many members */
 };
 
 struct node_log_sync {
@@ -30,6 +32,9 @@ struct node_log_sync {
     struct admission_peer_penalties penalties; /* of members that send entries */
     bool awaits; /* waits for the answer of `asked`, which may show that this log is the latest */
     struct ppn_node_id asked;
+    struct node_log_confirm confirm;
+    struct os_timer confirm_timer;
+    uint32_t confirm_rounds; /* that are left */
 };
 
 _Static_assert((int)ADMISSION_ENVELOPE_MAX <= (int)WIRE_LOG_ENTRY_MAX, "an entry fits a batch");
@@ -53,6 +58,36 @@ static void send_log_frame(struct node_log_sync *sync, const struct ppn_node_id 
     enum ppn_error error = node_peers_send(sync->peers, to, frame);
     if (error != PPN_OK)
         ppn_log(PPN_LOG_DEBUG, "log-unsent", "cause=\"%s\"", ppn_error_text(error));
+}
+
+bool node_log_sync_pending(struct node_log_sync *sync, const struct ppn_node_id *member)
+{
+    return !ppn_node_id_equal(member, &sync->pool->identity.id) &&
+           node_log_confirm_pending(&sync->confirm, sync->pool->log, member);
+}
+
+/* Names the genesis as the only head. A node of any version answers that with its own heads. */
+static void ask_to_confirm(struct node_log_sync *sync, const struct ppn_node_id *member)
+{
+    if (!node_log_sync_pending(sync, member))
+        return;
+    struct ppn_hash genesis = admission_record_at(sync->pool->log, 0).id;
+    struct wire_peer_frame frame = {.kind = WIRE_PEER_LOG_HEADS};
+    frame.heads.bytes = ppn_slice(genesis.bytes, PPN_HASH_SIZE);
+    send_log_frame(sync, member, &frame);
+}
+
+static void ask_all_to_confirm(void *context)
+{
+    struct node_log_sync *sync = context;
+    struct node_member member;
+    uint32_t cursor = 0;
+    while (node_peers_up(sync->peers) && node_member_next(sync->pool, &cursor, &member)) {
+        if (node_member_may_hear(sync->pool, &member.id))
+            ask_to_confirm(sync, &member.id);
+    }
+    if (--sync->confirm_rounds > 0)
+        os_timer_after(&sync->confirm_timer, ppn_seconds(1));
 }
 
 /* Entries that were made here go to all members that may be reachable. Other entries go only to a
@@ -81,6 +116,10 @@ void node_log_sync_push(struct node_log_sync *sync, uint32_t first, uint32_t end
         if (made_here || listening <= FORWARD_COUNT + 1 ||
             ppn_random_below(&sync->random, listening) < FORWARD_COUNT)
             send_log_frame(sync, &member.id, &frame);
+    }
+    if (made_here && admission_record_at(sync->pool->log, first).kind == ADMISSION_REVOKE) {
+        sync->confirm_rounds = CONFIRM_ROUNDS;
+        ask_all_to_confirm(sync);
     }
 }
 
@@ -119,6 +158,7 @@ void node_log_sync_meet(struct node_log_sync *sync, const struct ppn_node_id *pe
     /* A peer with the same heads does not answer LOG_HEADS, but it answers LOG_WANT. */
     if (!node_log_latest(sync->log) && node_log_may_vouch(sync->pool, peer))
         send_want(sync, peer, from_start);
+    ask_to_confirm(sync, peer);
     node_time_ask(sync->time, peer);
 }
 
@@ -151,6 +191,8 @@ static void answer_heads(struct node_log_sync *sync, const struct ppn_node_id *p
     /* The peer lacks some entries. It will ask for them when it sees this node's heads. */
     if (!same)
         send_heads(sync, peer);
+    else
+        node_log_confirm_add(&sync->confirm, sync->pool->log, peer);
 }
 
 /* Sends an empty batch, so that the peer knows that it lacks nothing. */
@@ -307,13 +349,16 @@ struct node_log_sync *node_log_sync_open(const struct node_log_sync_config *conf
     ppn_random_init(&sync->random, config->pool->boot);
     admission_peer_penalty_init(&sync->penalties);
     os_timer_init(&sync->timer, config->pool->loop, on_timer, sync);
+    os_timer_init(&sync->confirm_timer, config->pool->loop, ask_all_to_confirm, sync);
     os_timer_after(&sync->timer, ppn_seconds(LOOK_S));
     return sync;
 }
 
 void node_log_sync_close(struct node_log_sync *sync)
 {
-    if (sync != NULL)
-        os_timer_stop(&sync->timer);
+    if (sync == NULL)
+        return;
+    os_timer_stop(&sync->timer);
+    os_timer_stop(&sync->confirm_timer);
     free(sync);
 }

@@ -34,5 +34,7 @@ void node_log_sync_frame(struct node_log_sync *sync, struct node_link *link,
                          const struct wire_peer_frame *frame);
 /* Compares logs and clocks with a member that has become reachable. */
 void node_log_sync_meet(struct node_log_sync *sync, const struct ppn_node_id *peer);
+/* Whether the member has yet to show that it has the last revocation of this log. */
+bool node_log_sync_pending(struct node_log_sync *sync, const struct ppn_node_id *member);
 /* Sends newly committed entries to other members (see node_log_hooks). */
 void node_log_sync_push(struct node_log_sync *sync, uint32_t first, uint32_t end, bool made_here);

@@ -31,6 +31,7 @@ struct node_mesh {
     struct wg_device *device; /* NULL: not started */
     enum wg_backend backend;  /* NONE: not ready */
     uint64_t version;         /* counts the member lists that the core got */
+    bool leaves;
     struct os_timer timer;
     struct os_net_watch *watch;
     struct node_paths *paths; /* NULL: plain, or no raw sockets */
@@ -422,10 +423,15 @@ void node_mesh_shut(struct node_mesh *mesh, bool remove)
     wg_free(&mesh->core);
 }
 
+void node_mesh_leave(struct node_mesh *mesh)
+{
+    mesh->leaves = true;
+}
+
 void node_mesh_free(struct node_mesh *mesh)
 {
     if (mesh == NULL)
         return;
-    node_mesh_shut(mesh, false);
+    node_mesh_shut(mesh, mesh->leaves);
     free(mesh);
 }

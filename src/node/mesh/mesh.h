@@ -36,7 +36,9 @@ bool node_mesh_started(const struct node_mesh *mesh);
 /* remove: also deletes the interface, because this node left or was revoked. node_mesh_start may
  * follow. */
 void node_mesh_shut(struct node_mesh *mesh, bool remove);
-/* Does not delete the interface. NULL is allowed. */
+/* This node leaves the pool: the interface is to end with the daemon. */
+void node_mesh_leave(struct node_mesh *mesh);
+/* Deletes the interface only after node_mesh_leave. NULL is allowed. */
 void node_mesh_free(struct node_mesh *mesh);
 
 /* Changes the WireGuard key of the device. */
