@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "node/migrate.h"
 #include "node/pool/settings.h"
 #include "node/rejoin_internal.h"
 #include "os/os_file.h"
@@ -15,8 +16,8 @@
 
 enum { MARK_BYTES = 64 * 1024, OLD_MAX = 1000 };
 
-static enum ppn_error join(char path[static OS_PATH_MAX], const char *directory, const char *name,
-                           struct ppn_failure *failure)
+enum ppn_error node_rejoin_path(char path[static OS_PATH_MAX], const char *directory,
+                                const char *name, struct ppn_failure *failure)
 {
     enum ppn_error error = os_path_join(path, OS_PATH_MAX, directory, name);
     return error == PPN_OK
@@ -27,7 +28,7 @@ static enum ppn_error join(char path[static OS_PATH_MAX], const char *directory,
 enum ppn_error node_rejoin_begin(const char *state_dir, struct ppn_failure *failure)
 {
     char mark[OS_PATH_MAX];
-    enum ppn_error error = join(mark, state_dir, "rejoin", failure);
+    enum ppn_error error = node_rejoin_path(mark, state_dir, "rejoin", failure);
     if (error == PPN_OK)
         error = os_directory_make_all(state_dir, 0700, failure);
     if (error == PPN_OK)
@@ -42,9 +43,9 @@ static enum ppn_error set_aside(const char *state_dir, const char *mark, const c
                                 struct ppn_failure *failure)
 {
     char from[OS_PATH_MAX], to[OS_PATH_MAX];
-    enum ppn_error error = join(from, state_dir, name, failure);
+    enum ppn_error error = node_rejoin_path(from, state_dir, name, failure);
     if (error == PPN_OK)
-        error = join(to, mark, name, failure);
+        error = node_rejoin_path(to, mark, name, failure);
     if (error != PPN_OK || os_file_exists(to) || !os_file_exists(from))
         return error;
     if (rename(from, to) != 0)
@@ -59,7 +60,7 @@ static enum ppn_error set_all_aside(const char *state_dir, const char *mark,
     static const char *const names[] = {"keys", "view", "durable", "format"};
     char path[OS_PATH_MAX];
     int lock = -1;
-    enum ppn_error error = join(path, state_dir, "lock", failure);
+    enum ppn_error error = node_rejoin_path(path, state_dir, "lock", failure);
     if (error == PPN_OK)
         error = os_file_lock(path, &lock, failure);
     for (size_t i = 0; error == PPN_OK && i < sizeof(names) / sizeof(names[0]); i++)
@@ -85,13 +86,17 @@ static enum ppn_error read_old(struct os_loop *loop, const char *mark,
     struct store *store = NULL;
     struct wire_settings old = {0};
     *settings = (struct wire_settings){0};
-    enum ppn_error error = join(path, mark, "durable/data.mdb", failure);
+    enum ppn_error error = node_rejoin_path(path, mark, "durable/data.mdb", failure);
     if (error != PPN_OK || !os_file_exists(path))
         return error;
     error = store_open(loop, &config, &store, failure);
     if (error == PPN_OK)
         error = node_settings_read(store, &old, failure);
+    else if (error == PPN_ERROR_UNSUPPORTED)
+        error = node_migrate_read_settings(mark, &old, failure);
     store_close(store);
+    if (error == PPN_ERROR_NOT_FOUND)
+        return PPN_OK;
     if (error == PPN_ERROR_CORRUPT || error == PPN_ERROR_VERSION || error == PPN_ERROR_IO) {
         ppn_log(PPN_LOG_WARN, "rejoin", "text=\"labels and cordon are lost\" cause=\"%s\"",
                 failure->text);
@@ -121,8 +126,8 @@ enum ppn_error node_rejoin_old(const char *state_dir, char path[static OS_PATH_M
 {
     for (int number = 1; number <= OLD_MAX; number++) {
         char name[32];
-        (void)snprintf(name, sizeof(name), "old-identity-%d", number);
-        enum ppn_error error = join(path, state_dir, name, failure);
+        (void)snprintf(name, sizeof(name), NODE_REJOIN_OLD "%d", number);
+        enum ppn_error error = node_rejoin_path(path, state_dir, name, failure);
         if (error != PPN_OK || !os_file_exists(path))
             return error;
     }
@@ -130,12 +135,12 @@ enum ppn_error node_rejoin_old(const char *state_dir, char path[static OS_PATH_M
                     state_dir, OLD_MAX);
 }
 
-enum ppn_error node_rejoin_finish(struct os_loop *loop, const char *state_dir,
-                                  struct ppn_failure *failure)
+static enum ppn_error change_identity(struct os_loop *loop, const char *state_dir,
+                                      struct ppn_failure *failure)
 {
     char mark[OS_PATH_MAX], old[OS_PATH_MAX];
     struct wire_settings settings;
-    enum ppn_error error = join(mark, state_dir, "rejoin", failure);
+    enum ppn_error error = node_rejoin_path(mark, state_dir, "rejoin", failure);
     if (error != PPN_OK || !os_file_exists(mark))
         return error;
     error = set_all_aside(state_dir, mark, failure);
@@ -155,4 +160,11 @@ enum ppn_error node_rejoin_finish(struct os_loop *loop, const char *state_dir,
                         strerror(errno));
     ppn_log(PPN_LOG_INFO, "rejoin", "text=\"new identity\" old=%s", old);
     return os_directory_sync(state_dir, failure);
+}
+
+enum ppn_error node_rejoin_finish(struct os_loop *loop, const char *state_dir,
+                                  struct ppn_failure *failure)
+{
+    enum ppn_error error = change_identity(loop, state_dir, failure);
+    return error == PPN_OK ? node_migrate_vms(state_dir, failure) : error;
 }

@@ -10,8 +10,9 @@
  *   3  keys, view, durable and format move into it
  *   4  the machine's name, its labels and whether it is cordoned go from the old store to a new one
  *   5  STATE/rejoin gets its final name, STATE/old-identity-N
+ *   6  VMs of 0.1.0 get their records from the old store (migrate.h)
  *
- * Nothing is deleted, and no step touches STATE/vms or STATE/images. Steps 3 to 5 wait for the next
+ * Nothing is deleted, and no step changes a disk or an image. Steps 3 to 6 wait for the next
  * start when a daemon runs. The keys move first, so a new store never uses a revoked key. */
 
 #include "base/error.h"
@@ -22,7 +23,7 @@ struct os_loop;
 /* Step 2. Doing it twice is no error. */
 enum ppn_error node_rejoin_begin(const char *state_dir, struct ppn_failure *failure) PPN_CHECK;
 
-/* Does steps 3 to 5 if step 2 was done. BUSY while a daemon uses the directory. */
+/* Does steps 3 to 5 if step 2 was done, and always step 6. BUSY while a daemon uses the directory. */
 enum ppn_error node_rejoin_finish(struct os_loop *loop, const char *state_dir,
                                   struct ppn_failure *failure) PPN_CHECK;
 

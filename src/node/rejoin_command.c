@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: ISC
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "node/founded.h"
+#include "node/migrate.h"
 #include "node/pool/identity.h"
 #include "node/rejoin.h"
 #include "node/rejoin_internal.h"
@@ -20,9 +22,23 @@ static int fail(const struct ppn_failure *failure)
 }
 
 struct vms {
-    const char *root;
-    uint32_t count, trashed;
+    const char *state_dir, *root;
+    uint32_t count, trashed, legacy;
 };
+
+/* False also while a daemon uses the store. */
+static bool read_legacy(const char *state_dir, const struct ppn_request_id *id,
+                        struct vm_record *record)
+{
+    char path[OS_PATH_MAX];
+    int lock = -1;
+    if (os_path_join(path, sizeof(path), state_dir, "lock") != PPN_OK ||
+        os_file_lock(path, &lock, NULL) != PPN_OK)
+        return false;
+    bool found = node_migrate_read_vm(state_dir, id, record, NULL) == PPN_OK;
+    close(lock);
+    return found;
+}
 
 /* Prints the VM's name, or its id if the record cannot be read. */
 static bool show_vm(void *context, const char *id)
@@ -36,6 +52,10 @@ static bool show_vm(void *context, const char *id)
         os_path_join(path, sizeof(path), vms->root, id) != PPN_OK)
         return true;
     bool sound = vm_file_read(path, VM_FILE_NAME, &record, &failure) == PPN_OK;
+    if (!sound && read_legacy(vms->state_dir, &parsed, &record)) {
+        sound = true;
+        vms->legacy++;
+    }
     if (sound && record.state == PPN_VM_TRASHED) {
         vms->trashed++;
         return true;
@@ -56,7 +76,7 @@ static bool count_image(void *context, const char *file)
 static void show_kept(const char *state_dir)
 {
     char path[OS_PATH_MAX];
-    struct vms vms = {.root = path};
+    struct vms vms = {.state_dir = state_dir, .root = path};
     uint32_t images = 0;
     (void)printf(
         "This machine gets a new identity. What it runs stays as it is.\n\n  VMs kept     ");
@@ -67,6 +87,9 @@ static void show_kept(const char *state_dir)
     (void)printf("%s%u in all", vms.count > 0 ? "; " : "", vms.count);
     if (vms.trashed > 0)
         (void)printf(", and %u in the trash", vms.trashed);
+    if (vms.legacy > 0)
+        (void)printf(
+            "\n               VMs of PPN 0.1.0 have no network until you stop and start them");
     if (os_path_join(path, sizeof(path), state_dir, "images") == PPN_OK && os_file_exists(path))
         (void)!os_directory_each(path, count_image, &images, NULL);
     (void)printf("\n  images kept  %u\n", images);

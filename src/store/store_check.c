@@ -13,6 +13,7 @@
 
 #include "base/assert.h"
 #include "os/os_file.h"
+#include "store/store_legacy.h"
 #include "store/store_value.h"
 
 /* The meta page of LMDB 0.9 (mdb.c, struct MDB_page and struct MDB_meta) on a 64-bit machine.
@@ -109,22 +110,11 @@ static bool free_list_record_sound(const MDB_val *value, uint64_t last_page)
     return true;
 }
 
-static bool known_table(const MDB_val *name, bool durable)
-{
-    for (int table = 0; table < STORE_TABLE_COUNT; table++) {
-        const char *known = store_table_name((enum store_table)table);
-        if (store_table_durable((enum store_table)table) == durable &&
-            name->mv_size == strlen(known) && memcmp(name->mv_data, known, name->mv_size) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* LMDB's own numbers of its free list and of its table of tables. */
 enum { FREE_LIST = 0, TABLES = 1 };
 
 /* Reads a whole table. The number of records must match the table's own count. */
-static bool visit(MDB_txn *txn, MDB_dbi table, uint64_t last_page, bool durable)
+static bool visit(MDB_txn *txn, MDB_dbi table, uint64_t last_page)
 {
     MDB_cursor *cursor;
     MDB_val key, value;
@@ -140,8 +130,7 @@ static bool visit(MDB_txn *txn, MDB_dbi table, uint64_t last_page, bool durable)
     while ((code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == MDB_SUCCESS) {
         const uint8_t *bytes = value.mv_data;
         if (++count > stat.ms_entries || count > most ||
-            (table == FREE_LIST && !free_list_record_sound(&value, last_page)) ||
-            (table == TABLES && !known_table(&key, durable)))
+            (table == FREE_LIST && !free_list_record_sound(&value, last_page)))
             return false;
         if (value.mv_size > 0)
             touched = (uint8_t)(touched ^ bytes[0] ^ bytes[value.mv_size - 1]);
@@ -150,44 +139,109 @@ static bool visit(MDB_txn *txn, MDB_dbi table, uint64_t last_page, bool durable)
     return code == MDB_NOTFOUND && count == stat.ms_entries;
 }
 
-/* Runs in the child process. */
-static bool visit_all(const char *directory, bool durable, uint64_t max_bytes)
+/* The exit status of the child. An errno is added to NOT_CHECKED. */
+enum { SOUND, DAMAGED, LEGACY, MORE_TABLES, NOT_CHECKED = 64 };
+
+/* False: damaged. *found counts the table if it exists. */
+static bool visit_named(MDB_txn *txn, const char *name, uint64_t last_page, size_t *found)
+{
+    MDB_dbi handle;
+    int code = mdb_dbi_open(txn, name, 0, &handle);
+    *found += code == MDB_SUCCESS;
+    return code == MDB_SUCCESS ? visit(txn, handle, last_page) : code == MDB_NOTFOUND;
+}
+
+static int visit_tables(MDB_txn *txn, uint64_t last_page, bool durable)
+{
+    MDB_stat tables;
+    size_t expected = 0, found = 0, legacy = 0;
+    if (!visit(txn, FREE_LIST, last_page) || !visit(txn, TABLES, last_page) ||
+        mdb_stat(txn, TABLES, &tables) != MDB_SUCCESS)
+        return DAMAGED;
+    for (int table = 0; table < STORE_TABLE_COUNT; table++) {
+        if (store_table_durable((enum store_table)table) != durable)
+            continue;
+        expected++;
+        if (!visit_named(txn, store_table_name((enum store_table)table), last_page, &found))
+            return DAMAGED;
+    }
+    if (found == tables.ms_entries)
+        return SOUND;
+    /* An unknown table in the place of a known one is a damaged name. */
+    if (found < expected || (durable && !visit_named(txn, STORE_LEGACY_VMS, last_page, &legacy)))
+        return DAMAGED;
+    return legacy > 0 ? LEGACY : MORE_TABLES;
+}
+
+/* Runs in the child process, and returns its exit status. */
+static int visit_all(const char *directory, bool durable, uint64_t max_bytes)
 {
     MDB_env *env;
     MDB_txn *txn;
     MDB_envinfo info;
-    if (mdb_env_create(&env) != MDB_SUCCESS ||
-        mdb_env_set_maxdbs(env, STORE_TABLE_COUNT) != MDB_SUCCESS ||
-        mdb_env_set_mapsize(env, max_bytes) != MDB_SUCCESS ||
-        mdb_env_open(env, directory, MDB_RDONLY | MDB_NOLOCK, 0600) != MDB_SUCCESS ||
-        mdb_env_info(env, &info) != MDB_SUCCESS ||
-        mdb_txn_begin(env, NULL, MDB_RDONLY, &txn) != MDB_SUCCESS)
-        return false;
-    bool sound = visit(txn, FREE_LIST, info.me_last_pgno, durable) &&
-                 visit(txn, TABLES, info.me_last_pgno, durable);
-    for (int table = 0; table < STORE_TABLE_COUNT && sound; table++) {
-        MDB_dbi handle;
-        if (store_table_durable((enum store_table)table) != durable)
-            continue;
-        int code = mdb_dbi_open(txn, store_table_name((enum store_table)table), 0, &handle);
-        sound = code == MDB_SUCCESS ? visit(txn, handle, info.me_last_pgno, durable)
-                                    : code == MDB_NOTFOUND;
-    }
-    return sound;
+    int code;
+    if ((code = mdb_env_create(&env)) == MDB_SUCCESS &&
+        (code = mdb_env_set_maxdbs(env, STORE_TABLE_COUNT)) == MDB_SUCCESS &&
+        (code = mdb_env_set_mapsize(env, max_bytes)) == MDB_SUCCESS &&
+        (code = mdb_env_open(env, directory, MDB_RDONLY | MDB_NOLOCK, 0600)) == MDB_SUCCESS &&
+        (code = mdb_env_info(env, &info)) == MDB_SUCCESS &&
+        (code = mdb_txn_begin(env, NULL, MDB_RDONLY, &txn)) == MDB_SUCCESS)
+        return visit_tables(txn, info.me_last_pgno, durable);
+    bool of_machine = code == ENOMEM || code == EAGAIN || code == EMFILE || code == ENFILE ||
+                      code == EACCES || code == EPERM || code == ENODEV;
+    return of_machine ? NOT_CHECKED + code : DAMAGED;
 }
+
+/* The signals that damaged pages can cause. Any other comes from outside. */
+static const int damage_signals[] = {SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL, SIGXCPU};
+enum { DAMAGE_SIGNAL_COUNT = sizeof damage_signals / sizeof damage_signals[0] };
 
 _Noreturn static void visit_in_child(const char *directory, bool durable, uint64_t max_bytes)
 {
-    static const int fatal_signals[] = {SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL, SIGTERM};
     /* Damaged pages can form a cycle. The CPU limit ends such an endless loop. */
-    struct rlimit cpu = {VISIT_CPU_S, VISIT_CPU_S}, core = {0, 0};
-    for (size_t i = 0; i < sizeof fatal_signals / sizeof fatal_signals[0]; i++)
-        signal(fatal_signals[i], SIG_DFL);
+    struct rlimit cpu = {VISIT_CPU_S, VISIT_CPU_S + 1}, core = {0, 0};
+    for (size_t i = 0; i < DAMAGE_SIGNAL_COUNT; i++)
+        signal(damage_signals[i], SIG_DFL);
+    signal(SIGTERM, SIG_DFL);
     setrlimit(RLIMIT_CPU, &cpu);
     setrlimit(RLIMIT_CORE, &core);
     int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
     dup2(null, STDERR_FILENO); /* hide the messages of LMDB's assertions */
-    _exit(visit_all(directory, durable, max_bytes) ? 0 : 1);
+    _exit(visit_all(directory, durable, max_bytes));
+}
+
+static bool killed_from_outside(int status)
+{
+    for (size_t i = 0; WIFSIGNALED(status) && i < DAMAGE_SIGNAL_COUNT; i++)
+        if (WTERMSIG(status) == damage_signals[i])
+            return false;
+    return WIFSIGNALED(status);
+}
+
+static enum ppn_error explain(int status, const char *path, struct ppn_failure *failure)
+{
+    int result = WIFEXITED(status) ? WEXITSTATUS(status) : DAMAGED;
+    if (killed_from_outside(status))
+        return ppn_fail(failure, PPN_ERROR_CANCELLED,
+                        "the check of %s was ended by signal %d, maybe for lack of memory (see "
+                        "sudo dmesg); start ppn-node again",
+                        path, WTERMSIG(status));
+    if (result > NOT_CHECKED)
+        return ppn_fail(failure, PPN_ERROR_CANCELLED,
+                        "cannot map %s into memory: %s. Check the limits of ppn-node (ulimit -a) "
+                        "and the file system, then start it again",
+                        path, strerror(result - NOT_CHECKED));
+    if (result == LEGACY)
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
+                        "%s is from PPN 0.1.0, whose machines must join again. This brings its VMs "
+                        "and images over: sudo ppn-node --rejoin (see docs/upgrading.md)",
+                        path);
+    if (result == MORE_TABLES)
+        return ppn_fail(failure, PPN_ERROR_VERSION,
+                        "%s has tables that this ppn-node (" PPN_VERSION
+                        ") does not know: upgrade ppn-node on this machine. Nothing was changed",
+                        path);
+    return result == SOUND ? PPN_OK : damaged(path, "its pages do not fit together", failure);
 }
 
 static enum ppn_error check_pages(const char *directory, const char *path, bool durable,
@@ -201,9 +255,7 @@ static enum ppn_error check_pages(const char *directory, const char *path, bool 
         return ppn_fail(failure, os_errno(errno), "cannot check %s: %s", path, strerror(errno));
     while (waitpid(pid, &status, 0) < 0)
         PPN_ASSERT(errno == EINTR);
-    if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
-        return PPN_OK;
-    return damaged(path, "its pages do not fit together", failure);
+    return explain(status, path, failure);
 }
 
 enum ppn_error store_check(const char *directory, bool durable, uint64_t max_bytes,

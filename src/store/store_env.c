@@ -201,7 +201,7 @@ enum ppn_error store_env_get(struct store_env *env, enum store_table table, stru
     code = mdb_get(txn, env->tables[table], &name, &sealed);
     enum ppn_error error = from_lmdb(code);
     if (error == PPN_OK)
-        error = store_value_open(table, key, from_val(&sealed), &value);
+        error = store_value_open(store_table_name(table), key, from_val(&sealed), &value);
     if (error == PPN_OK)
         fn(context, value);
     mdb_txn_abort(txn);
@@ -232,7 +232,8 @@ enum ppn_error store_env_scan(struct store_env *env, enum store_table table,
     code = mdb_cursor_get(cursor, &key, &sealed, prefix.size > 0 ? MDB_SET_RANGE : MDB_FIRST);
     while (code == MDB_SUCCESS && starts_with(from_val(&key), prefix)) {
         struct ppn_slice value;
-        enum ppn_error error = store_value_open(table, from_val(&key), from_val(&sealed), &value);
+        enum ppn_error error =
+            store_value_open(store_table_name(table), from_val(&key), from_val(&sealed), &value);
         *damaged += error != PPN_OK;
         if (!fn(context, from_val(&key), value, error))
             break;

@@ -32,9 +32,8 @@ bool store_table_durable(enum store_table table)
 
 /* Table and key make the hash key for the value, so that a value found under another key fails. The
  * table's name is hashed instead of its number, so that the enum can be reordered. */
-static uint64_t checksum(enum store_table table, struct ppn_slice key, struct ppn_slice value)
+static uint64_t checksum(const char *name, struct ppn_slice key, struct ppn_slice value)
 {
-    const char *name = store_table_name(table);
     uint64_t table_hash =
         ppn_hash64((struct ppn_hash_key){STORE_FORMAT, 0}, ppn_slice(name, strlen(name)));
     struct ppn_hash_key derived = {
@@ -49,12 +48,12 @@ void store_value_seal(enum store_table table, struct ppn_slice key, struct ppn_s
 {
     struct ppn_writer writer = ppn_writer(sealed, STORE_VALUE_HEADER + value.size);
     ppn_write_u8(&writer, STORE_FORMAT);
-    ppn_write_u64(&writer, checksum(table, key, value));
+    ppn_write_u64(&writer, checksum(store_table_name(table), key, value));
     ppn_write(&writer, value);
     PPN_ASSERT(!writer.overflow && writer.size == writer.capacity);
 }
 
-enum ppn_error store_value_open(enum store_table table, struct ppn_slice key,
+enum ppn_error store_value_open(const char *table_name, struct ppn_slice key,
                                 struct ppn_slice sealed, struct ppn_slice *value)
 {
     *value = ppn_slice(NULL, 0);
@@ -65,7 +64,7 @@ enum ppn_error store_value_open(enum store_table table, struct ppn_slice key,
     if (sealed.data[0] > STORE_FORMAT)
         return PPN_ERROR_VERSION;
     if (sealed.data[0] != STORE_FORMAT ||
-        ppn_read_u64(sealed.data + 1) != checksum(table, key, inner))
+        ppn_read_u64(sealed.data + 1) != checksum(table_name, key, inner))
         return PPN_ERROR_CORRUPT;
     *value = inner;
     return PPN_OK;

@@ -12,7 +12,7 @@ enum { STORE_FORMAT = 1, STORE_VALUE_HEADER = 9 };
 void store_value_seal(enum store_table table, struct ppn_slice key, struct ppn_slice value,
                       uint8_t *sealed);
 /* *value points into sealed. CORRUPT, or VERSION when a newer daemon wrote it. */
-enum ppn_error store_value_open(enum store_table table, struct ppn_slice key,
+enum ppn_error store_value_open(const char *table_name, struct ppn_slice key,
                                 struct ppn_slice sealed, struct ppn_slice *value) PPN_CHECK;
 
 const char *store_table_name(enum store_table table);

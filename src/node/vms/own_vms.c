@@ -14,6 +14,7 @@
 #include "node/vms/assignment.h"
 #include "node/vms/images.h"
 #include "node/vms/vm_owner.h"
+#include "vm/vm_legacy.h"
 #include "wire/vm.h"
 
 enum { TOLD_MAX = 64 };
@@ -293,6 +294,11 @@ static bool find_image(void *context, const struct ppn_hash *hash, struct vm_ima
 static bool room(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
 {
     const struct node_own_vms *own = context;
+    if (vm_legacy_lacks_address(record) && own->pool->phase != NODE_MEMBER) {
+        (void)ppn_text_copy(why, PPN_REASON_MAX + 1,
+                            "it gets its address when this machine has joined; see ppn status");
+        return false;
+    }
     return own->hooks.room(own->hooks.context, record, why);
 }
 

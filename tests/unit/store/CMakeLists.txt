@@ -1,4 +1,4 @@
-ppn_test(unit_store SOURCES store_test.c store_crash_test.c store_faults.c LINK ppn_store)
+ppn_test(unit_store SOURCES store_test.c store_check_test.c store_crash_test.c store_faults.c LINK ppn_store)
 
 # The store of a later version: these sources with raised numbers and one more table.
 set(newer ${CMAKE_CURRENT_BINARY_DIR}/newer)

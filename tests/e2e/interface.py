@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: ISC
+"""interface.py SOURCE BIN SOCKET: prints what programs can rely on in one version of PPN, one item a line.
+
+It asks the programs in BIN and the daemon at SOCKET, and changes nothing. The pool needs a node n2 and a VM web.
+SOURCE adds the routes, and the JSON fields that this pool does not show."""
+
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+
+SOURCE, BIN, SOCKET = map(pathlib.Path, sys.argv[1:])
+QUESTIONS = ["status", "nodes", "ps", "show web", "why n2", "trash", "publish", "devices", "image ls", "log --verify",
+             "admins", "policy", "invites", "joins", "rights n2", "explain tiny --memory 64M --allow-emulation"]
+# These come and go with the state of the pool. Only their names in the source are compared.
+PASSING = re.compile(r"alarms|warnings|problem|reason|advice|state_detail|mtu|.*_ago|round_trip.*|loss.*")
+
+
+def run(program, *arguments):
+    return subprocess.run([BIN / program, *arguments], env={"PPN_SOCKET": str(SOCKET)}, stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True, timeout=60)
+
+
+def flags(*command):
+    """Every long option begins with the empty name, so getopt lists them all as ambiguous."""
+    return re.findall(r"'(--[\w-]+)'", run(*command, "--=").stderr)
+
+
+def commands():
+    for name in re.findall(r"^  ([a-z][\w-]*) ", run("ppn", "--help").stdout, re.M):
+        yield f"command {name}"
+        text = run("ppn", name, "--help").stdout
+        subcommands = re.findall(r"(?:^|[\[|] ?)([a-z]+)", text.split("\n\n")[0].split(f" {name} ", 1)[1])
+        yield from (f"command {name} {word}" for word in subcommands)
+        letters = re.findall(r"[ \[](-[a-zA-Z])\b", text)
+        yield from (f"flag {name} {flag}" for flag in flags("ppn", name) + letters)
+
+
+def answer_to_setting(key):
+    with tempfile.NamedTemporaryFile("w") as file:
+        print(f"{key} = 1", file=file, flush=True)
+        return run("ppn-node", "--check-config", "--config", file.name).stderr.replace(file.name, "")
+
+
+def settings():
+    unknown = answer_to_setting("no-such-key")
+    for key in set(re.findall(r"--([a-z][\w-]+)", run("ppn-node", "--help").stdout)):
+        yield f"flag ppn-node --{key}"
+        if answer_to_setting(key) != unknown.replace("no-such-key", key):
+            yield f"setting {key}"
+
+
+def api():
+    text = "".join(file.read_text() for file in (SOURCE / "src/api").rglob("*.c"))
+    for method, path, query in re.findall(r'\{API_([A-Z]+), "([^"]+)",[^"}]*"([^"]*)"', text):
+        yield f"route {method} {path}"
+        yield from (f"route {method} {path}?{key}" for key in query.split())
+    yield from (f"request-field {key}" for key in re.findall(r'\bapi_field_\w+\(&?\w+,\s*"(\w+)"', text))
+    yield from (f"answer-field {key}" for key in re.findall(r'\badd\w*\(&?\w+,\s*"(\w+)"', text))
+
+
+def fields(path, value):
+    yield f"{path} {type(value).__name__}"
+    if isinstance(value, list):
+        for item in value:
+            yield from fields(f"{path}[]", item)
+    elif isinstance(value, dict):
+        for key, item in value.items():
+            if not PASSING.fullmatch(key):
+                yield from fields(f"{path}.{key}", item)
+
+
+def answers():
+    for words in map(str.split, QUESTIONS):
+        answer = run("ppn", *words, "--json")
+        if answer.returncode == 0:
+            yield from fields(f"json {words[0]}", json.loads(answer.stdout))
+
+
+items = {*commands(), *settings(), *api(), *answers()}
+for sample in ("command image add", "flag run --memory", "setting seed", "route GET vms/*/logs?tail",
+               "request-field image", "answer-field vcpus", "json ps.vms[].name str"):
+    assert sample in items, f"this script no longer finds '{sample}'"
+print("\n".join(sorted(items)))

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: ISC
+/* The encoders of release 0.1.0 wrote both samples. */
+#include <criterion/criterion.h>
+
+#include "../../support/legacy.h"
+#include "base/random.h"
+#include "os/os_file.h"
+
+enum { SAMPLE_MAX = 8192, ROUNDS = 2000, SEED = 1 };
+
+static struct ppn_slice sample(const char *path)
+{
+    static uint8_t *bytes;
+    size_t size;
+    cr_assert_eq(os_file_read(path, SAMPLE_MAX, &bytes, &size, NULL), PPN_OK);
+    return ppn_slice(bytes, size);
+}
+
+static void check_with_damage(struct ppn_slice sound, size_t changes,
+                              bool (*check)(struct ppn_slice))
+{
+    uint8_t bytes[SAMPLE_MAX];
+    struct ppn_random random;
+    uint32_t accepted = 0;
+    ppn_random_init(&random, SEED);
+    cr_assert(check(sound));
+    for (uint32_t round = 0; round < ROUNDS; round++) {
+        memcpy(bytes, sound.data, sound.size);
+        for (size_t i = 0; i < changes; i++) {
+            size_t at = ppn_random_below(&random, sound.size);
+            bytes[at] = (uint8_t)ppn_random_u64(&random);
+        }
+        accepted += check(ppn_slice(bytes, sound.size));
+    }
+    cr_assert(accepted > 0 && accepted < ROUNDS, "%u accepted", accepted);
+}
+
+Test(migrate, a_vm_that_was_being_removed_in_its_first_boot_is_kept)
+{
+    static struct vm_record record;
+    cr_assert_eq(node_migrate_record(sample(SAMPLES "/record"), &record), PPN_OK);
+    cr_assert_str_eq(record.name, "vault");
+    cr_assert_str_eq(record.image, "debian-12");
+    cr_assert(record.memory_bytes == 1 << 29 && record.disk_bytes == 1 << 30);
+    cr_assert(record.vcpus == 2 && record.slot == 3 && record.kvm && record.no_network);
+    cr_assert(record.state == PPN_VM_STOPPED && !record.removing && record.disk == VM_DISK_KEPT);
+    cr_assert(!vm_legacy_lacks_address(&record), "it must stay without a network");
+}
+
+Test(migrate, a_damaged_record_is_refused_or_valid)
+{
+    check_with_damage(sample(SAMPLES "/record"), 1, check_legacy_record);
+}
+
+Test(migrate, a_damaged_seed_is_refused_or_valid)
+{
+    check_with_damage(sample(SAMPLES "/seed"), 24, check_legacy_seed);
+}
