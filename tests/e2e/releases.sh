@@ -25,7 +25,7 @@ use_programs() { # FOLDER
 
 # Namespaces with n1 as the founder. 0.1.0 lacks options that `lab up` gives to a founder.
 found_with_010() { # NODES
-    up "$1" --no-nodes --env "PPN_RELEASE=$release"
+    up "$1" --no-nodes --kvm none --env "PPN_RELEASE=$release"
     use_programs "$release/bin"
     ln -sfn "$root/tests/e2e/ppn-node-0.1.0.sh" "$work/bin/ppn-node"
     lab start n1 --found old || fail "the release does not start"
