@@ -9,6 +9,7 @@
 #include "admission/paper.h"
 #include "base/name.h"
 #include "cli/cli_admin.h"
+#include "cli/cli_effects.h"
 #include "cli/cli_print.h"
 
 enum { OPTION_KEY = CLI_LONG, OPTION_POWERS, OPTION_TRUST_UNTIL, OPTION_REASON, POWERS_TEXT = 64 };
@@ -368,7 +369,9 @@ static int remove_admin(struct cli *cli, const struct admin_options *asked, char
     } else if (code == CLI_OK) {
         remove->key = who->key;
         uint32_t before = admission_member_count(admin.log);
+        json_t *ports = cli_ports_before(cli);
         code = cli_admin_sign(cli, &admin, &entry);
+        cli_ports_after(cli, ports, false);
         uint32_t after = admission_member_count(admin.log);
         if (code == CLI_OK && !cli->json)
             (void)printf("%s is no longer an admin%s\n", arguments[0],

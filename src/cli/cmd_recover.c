@@ -5,6 +5,7 @@
 #include "admission/admin/admin_key.h"
 #include "admission/paper.h"
 #include "cli/cli_admin.h"
+#include "cli/cli_effects.h"
 #include "cli/cli_print.h"
 
 /* Recovery after a root key was lost or stolen. The recovery keys are kept offline, and the genesis
@@ -184,7 +185,9 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
     if (code == CLI_OK) {
         fill(&asked, &admin);
         struct admission_entry entry = {.kind = ADMISSION_RECOVER, .as.recover = asked.recover};
+        json_t *ports = cli_ports_before(cli);
         code = cli_admin_sign(cli, &admin, &entry);
+        cli_ports_after(cli, ports, false);
     }
     if (code == CLI_OK && !cli->json)
         (void)printf("The root key%s of this network %s new; the old keys are removed, and their "

@@ -28,3 +28,4 @@ ppn_fuzz(vm_qmp SOURCES vm_qmp.c LINK ppn_vm_shell)
 ppn_fuzz(legacy SOURCES legacy.c LINK ppn_node)
 
 ppn_fuzz(bridge_stream SOURCES bridge_stream.c LINK ppn_bridge)
+ppn_fuzz(device_endpoint SOURCES device_endpoint.c LINK ppn_cli)
