@@ -16,15 +16,6 @@
 
 enum { MARK_BYTES = 64 * 1024, OLD_MAX = 1000 };
 
-enum ppn_error node_rejoin_path(char path[static OS_PATH_MAX], const char *directory,
-                                const char *name, struct ppn_failure *failure)
-{
-    enum ppn_error error = os_path_join(path, OS_PATH_MAX, directory, name);
-    return error == PPN_OK
-               ? PPN_OK
-               : ppn_fail(failure, error, "the path of the state directory is too long");
-}
-
 enum ppn_error node_rejoin_begin(const char *state_dir, struct ppn_failure *failure)
 {
     char mark[OS_PATH_MAX];
