@@ -239,6 +239,9 @@ static void follow(struct wg_peer *peer, const struct wg_entry *entry, struct pp
     if (!seen->has_endpoint)
         return;
     peer->due = peer->due && !ppn_endpoint_equal(&peer->endpoint, &seen->endpoint);
+    /* A guess must not replace an endpoint that works. */
+    if (!peer->proven && wg_path_good(entry, now))
+        peer->due = false;
     if (!peer->due)
         peer->endpoint = seen->endpoint;
     if (wg_path_good(entry, now))
@@ -452,6 +455,8 @@ static void emit(struct wg *wg, struct ppn_instant now, struct wg_update *update
             return;
         }
         update->kind = WG_UPDATE_NONE;
+        if (wg_diff_needs_read(wg, now))
+            wg->observe_at = now;
     }
     if (ppn_due(wg->observe_at, now)) {
         update->kind = WG_UPDATE_OBSERVE;

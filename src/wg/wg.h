@@ -16,7 +16,7 @@
  *
  * WireGuard waits 5 s between two handshake attempts. To avoid this, a peer without a session is
  * removed and added again when it gets its first endpoint, or a proven one. If no handshake follows
- * on a proven one, this is repeated a few times. */
+ * on a proven one, this is repeated a few times. The device is read right before each removal. */
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -51,6 +51,16 @@ static bool must_add_again(const struct wg_entry *entry, const struct wg_peer *p
                                (peer->proven || !entry->seen.has_endpoint));
 }
 
+bool wg_diff_needs_read(const struct wg *wg, struct ppn_instant now)
+{
+    for (size_t i = 0; i < wg->entry_count; i++) {
+        const struct wg_peer *peer = wg_peer_by_key(wg, &wg->entries[i].seen.key);
+        if (peer != NULL && must_add_again(&wg->entries[i], peer, now))
+            return true;
+    }
+    return false;
+}
+
 /* False: the batch is full and more removals are left. */
 static bool removals(const struct wg *wg, struct ppn_instant now, struct wg_update *update)
 {
@@ -58,7 +68,9 @@ static bool removals(const struct wg *wg, struct ppn_instant now, struct wg_upda
         const struct wg_entry *entry = &wg->entries[i];
         const struct wg_key *key = &entry->seen.key;
         const struct wg_peer *peer = wg_peer_by_key(wg, key);
-        if ((peer == NULL || must_add_again(entry, peer, now)) &&
+        /* Since an older read the peer may have started a session. A removal would end it. */
+        bool fresh = entry->seen_at.ns == now.ns;
+        if ((peer == NULL || (fresh && must_add_again(entry, peer, now))) &&
             next_change(update, WG_REMOVE, key) == NULL)
             return false;
     }
@@ -119,7 +131,7 @@ static void corrections(const struct wg *wg, struct ppn_instant now, struct wg_u
     for (size_t i = 0; i < wg->entry_count; i++) {
         const struct wg_entry *entry = &wg->entries[i];
         const struct wg_peer *peer = wg_peer_by_key(wg, &entry->seen.key);
-        /* This batch removes the peer. A change would create it again. */
+        /* This batch may remove the peer. A change would create it again. */
         if (peer == NULL || must_add_again(entry, peer, now))
             continue;
         bool moves = gets_endpoint(entry, peer);

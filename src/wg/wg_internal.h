@@ -71,6 +71,9 @@ bool wg_allowed_equal(const struct wg_allowed *a, const struct wg_allowed *b);
  * difference. Writes all of *update. */
 bool wg_diff(const struct wg *wg, struct ppn_instant now, struct wg_update *update);
 
+/* After wg_diff found nothing: whether a peer waits for a read before it is added again. */
+bool wg_diff_needs_read(const struct wg *wg, struct ppn_instant now);
+
 /* Updates the entries after a batch was applied. The memory for its additions is reserved
  * already. */
 void wg_diff_applied(struct wg *wg, struct ppn_instant now, const struct wg_update *update);

@@ -208,6 +208,38 @@ Test(wg_path, without_a_session_a_proven_path_adds_the_peer_again)
     cr_assert(update.kind == WG_UPDATE_APPLY && update.changes[0].kind == WG_ENDPOINT);
 }
 
+/* Both sides learn of each other at about the same time, and the other one may be faster. */
+Test(wg_path, a_session_that_began_since_the_last_read_is_kept)
+{
+    for (int proven = 0; proven < 2; proven++) {
+        stop();
+        start();
+        cr_assert(members(1, 2, 0) == PPN_OK && observed(NULL, 0) == PPN_OK);
+        cr_assert(applied(PPN_OK) == PPN_OK);
+        now = ppn_after(now, ppn_ms(300));
+        cr_assert(found(2, ipv4(192, 0, 2, 7), proven) == PPN_OK);
+        cr_assert(update.kind == WG_UPDATE_OBSERVE);
+        struct wg_observed peer = seen(2, ipv4(203, 0, 113, 2));
+        peer.has_handshake = true;
+        cr_assert(observed(&peer, 1) == PPN_OK);
+        if (proven)
+            cr_assert(update.count == 1 && update.changes[0].kind == WG_ENDPOINT);
+        else
+            cr_assert(update.kind == WG_UPDATE_NONE, "a guess replaces what works");
+    }
+}
+
+Test(wg_path, a_peer_is_added_again_once_a_read_shows_no_session)
+{
+    one_peer();
+    struct wg_observed peer = seen(2, ipv4(203, 0, 113, 2));
+    now = ppn_after(now, ppn_ms(300));
+    cr_assert(found(2, ipv4(192, 0, 2, 7), true) == PPN_OK && update.kind == WG_UPDATE_OBSERVE);
+    now = ppn_after(now, ppn_ms(5));
+    cr_assert(observed(&peer, 1) == PPN_OK);
+    cr_assert(update.count == 1 && update.changes[0].kind == WG_REMOVE);
+}
+
 /* Carries out all batches; how often a peer was removed in them. */
 static uint32_t settle(void)
 {
