@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "node/rejoin_internal.h"
 #include "os/os_file.h"
 #include "store/store_legacy.h"
 #include "vm/vm.h"
@@ -93,7 +92,7 @@ static enum ppn_error add_file(const char *folder, const char *name, struct ppn_
                                struct ppn_failure *failure)
 {
     char path[OS_PATH_MAX];
-    enum ppn_error error = node_rejoin_path(path, folder, name, failure);
+    enum ppn_error error = os_path_join(path, sizeof(path), folder, name);
     return error == PPN_OK ? os_file_replace(path, bytes, 0600, failure) : error;
 }
 
@@ -104,7 +103,7 @@ static enum ppn_error keep_seed(const char *folder, struct ppn_failure *failure)
     size_t size = 0;
     if (has_file(folder, VM_LEGACY_SEED) || !has_file(folder, "seed.img"))
         return PPN_OK;
-    enum ppn_error error = node_rejoin_path(path, folder, "seed.img", failure);
+    enum ppn_error error = os_path_join(path, sizeof(path), folder, "seed.img");
     if (error == PPN_OK)
         error = os_file_read(path, VM_FAT_BYTES, &seed, &size, failure);
     if (error == PPN_OK)
@@ -156,7 +155,7 @@ static bool visit_vm(void *context, const char *name)
 static bool visit_old_identity(void *context, const char *name)
 {
     struct walk *walk = context;
-    if (strncmp(name, NODE_REJOIN_OLD, strlen(NODE_REJOIN_OLD)) != 0 ||
+    if (strncmp(name, NODE_OLD_IDENTITY, strlen(NODE_OLD_IDENTITY)) != 0 ||
         os_path_join(walk->old_identity, OS_PATH_MAX, walk->state_dir, name) != PPN_OK ||
         !has_file(walk->old_identity, "durable"))
         return true;
@@ -169,7 +168,7 @@ static bool visit_old_identity(void *context, const char *name)
 enum ppn_error node_migrate_vms(const char *state_dir, struct ppn_failure *failure)
 {
     struct walk walk = {.state_dir = state_dir, .failure = failure};
-    enum ppn_error error = node_rejoin_path(walk.vms, state_dir, "vms", failure);
+    enum ppn_error error = os_path_join(walk.vms, sizeof(walk.vms), state_dir, "vms");
     if (error == PPN_OK && os_file_exists(walk.vms))
         error = os_directory_each(state_dir, visit_old_identity, &walk, failure);
     return error != PPN_OK ? error : walk.error;

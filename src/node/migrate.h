@@ -10,6 +10,8 @@
 #include "vm/vm_msg.h"
 #include "wire/stored.h"
 
+#define NODE_OLD_IDENTITY "old-identity-" /* and a number: a folder in the state directory */
+
 /* Turns a VM record of 0.1.0 into a valid one of today. CORRUPT for any other bytes. Pure. */
 enum ppn_error node_migrate_record(struct ppn_slice bytes, struct vm_record *record) PPN_CHECK;
 

@@ -16,10 +16,19 @@
 
 enum { MARK_BYTES = 64 * 1024, OLD_MAX = 1000 };
 
+static enum ppn_error join(char path[static OS_PATH_MAX], const char *directory, const char *name,
+                           struct ppn_failure *failure)
+{
+    enum ppn_error error = os_path_join(path, OS_PATH_MAX, directory, name);
+    return error == PPN_OK
+               ? PPN_OK
+               : ppn_fail(failure, error, "the path of the state directory is too long");
+}
+
 enum ppn_error node_rejoin_begin(const char *state_dir, struct ppn_failure *failure)
 {
     char mark[OS_PATH_MAX];
-    enum ppn_error error = node_rejoin_path(mark, state_dir, "rejoin", failure);
+    enum ppn_error error = join(mark, state_dir, "rejoin", failure);
     if (error == PPN_OK)
         error = os_directory_make_all(state_dir, 0700, failure);
     if (error == PPN_OK)
@@ -34,9 +43,9 @@ static enum ppn_error set_aside(const char *state_dir, const char *mark, const c
                                 struct ppn_failure *failure)
 {
     char from[OS_PATH_MAX], to[OS_PATH_MAX];
-    enum ppn_error error = node_rejoin_path(from, state_dir, name, failure);
+    enum ppn_error error = join(from, state_dir, name, failure);
     if (error == PPN_OK)
-        error = node_rejoin_path(to, mark, name, failure);
+        error = join(to, mark, name, failure);
     if (error != PPN_OK || os_file_exists(to) || !os_file_exists(from))
         return error;
     if (rename(from, to) != 0)
@@ -51,7 +60,7 @@ static enum ppn_error set_all_aside(const char *state_dir, const char *mark,
     static const char *const names[] = {"keys", "view", "durable", "format"};
     char path[OS_PATH_MAX];
     int lock = -1;
-    enum ppn_error error = node_rejoin_path(path, state_dir, "lock", failure);
+    enum ppn_error error = join(path, state_dir, "lock", failure);
     if (error == PPN_OK)
         error = os_file_lock(path, &lock, failure);
     for (size_t i = 0; error == PPN_OK && i < sizeof(names) / sizeof(names[0]); i++)
@@ -77,7 +86,7 @@ static enum ppn_error read_old(struct os_loop *loop, const char *mark,
     struct store *store = NULL;
     struct wire_settings old = {0};
     *settings = (struct wire_settings){0};
-    enum ppn_error error = node_rejoin_path(path, mark, "durable/data.mdb", failure);
+    enum ppn_error error = join(path, mark, "durable/data.mdb", failure);
     if (error != PPN_OK || !os_file_exists(path))
         return error;
     error = store_open(loop, &config, &store, failure);
@@ -117,8 +126,8 @@ enum ppn_error node_rejoin_old(const char *state_dir, char path[static OS_PATH_M
 {
     for (int number = 1; number <= OLD_MAX; number++) {
         char name[32];
-        (void)snprintf(name, sizeof(name), NODE_REJOIN_OLD "%d", number);
-        enum ppn_error error = node_rejoin_path(path, state_dir, name, failure);
+        (void)snprintf(name, sizeof(name), NODE_OLD_IDENTITY "%d", number);
+        enum ppn_error error = join(path, state_dir, name, failure);
         if (error != PPN_OK || !os_file_exists(path))
             return error;
     }
@@ -131,7 +140,7 @@ static enum ppn_error change_identity(struct os_loop *loop, const char *state_di
 {
     char mark[OS_PATH_MAX], old[OS_PATH_MAX];
     struct wire_settings settings;
-    enum ppn_error error = node_rejoin_path(mark, state_dir, "rejoin", failure);
+    enum ppn_error error = join(mark, state_dir, "rejoin", failure);
     if (error != PPN_OK || !os_file_exists(mark))
         return error;
     error = set_all_aside(state_dir, mark, failure);

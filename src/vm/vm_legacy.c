@@ -132,18 +132,16 @@ static enum ppn_error write_seed(const char *directory, const uint8_t *image,
     return PPN_OK;
 }
 
-enum ppn_error vm_legacy_prepare(struct vm_instance *instance, struct ppn_failure *failure)
+enum ppn_error vm_legacy_renew_seed(const char *directory, const struct vm_record *record,
+                                    struct ppn_failure *failure)
 {
     static uint8_t image[VM_FAT_BYTES];
-    struct vm_record *record = &instance->vm.record;
     char path[OS_PATH_MAX];
     uint8_t *old = NULL;
     size_t size = 0;
-    if (!vm_is_legacy(record->login_secret) || record->no_network || !instance->host->nic)
+    if (!vm_is_legacy(record->login_secret) || !vm_address_set(&record->address))
         return PPN_OK;
-    enum ppn_error error = os_path_join(path, sizeof(path), instance->directory, VM_LEGACY_SEED);
-    if (!error && vm_legacy_lacks_address(record))
-        error = vm_host_choose_address(instance->host, false, &record->address, failure);
+    enum ppn_error error = os_path_join(path, sizeof(path), directory, VM_LEGACY_SEED);
     if (!error)
         error = os_file_read(path, OLD_BYTES, &old, &size, failure);
     if (error)
@@ -153,5 +151,14 @@ enum ppn_error vm_legacy_prepare(struct vm_instance *instance, struct ppn_failur
     if (error)
         return ppn_fail(failure, error, "%s: %s; restore it from a backup", path,
                         ppn_error_text(error));
-    return write_seed(instance->directory, image, failure);
+    return write_seed(directory, image, failure);
+}
+
+enum ppn_error vm_legacy_prepare(struct vm_instance *instance, struct ppn_failure *failure)
+{
+    struct vm_record *record = &instance->vm.record;
+    enum ppn_error error = PPN_OK;
+    if (instance->host->nic && vm_legacy_lacks_address(record))
+        error = vm_host_choose_address(instance->host, false, &record->address, failure);
+    return error ? error : vm_legacy_renew_seed(instance->directory, record, failure);
 }

@@ -25,7 +25,10 @@ bool vm_legacy_lacks_address(const struct vm_record *record);
 enum ppn_error vm_legacy_seed(struct ppn_slice old, const struct vm_address *address,
                               uint8_t *image) PPN_CHECK;
 
-/* Call it before each launch; it does nothing for other VMs. The address is stored with the next
- * change of the record. The seed is not synced, because each launch writes it again. */
+/* Writes that seed into the VM's directory; it does nothing for other VMs. Call it before each
+ * launch, because the seed is not synced. */
+enum ppn_error vm_legacy_renew_seed(const char *directory, const struct vm_record *record,
+                                    struct ppn_failure *failure) PPN_CHECK;
+
 enum ppn_error vm_legacy_prepare(struct vm_instance *instance,
                                  struct ppn_failure *failure) PPN_CHECK;
