@@ -217,6 +217,16 @@ static bool open_cards(struct vm_instance *instance, struct vm_launch *what,
     return true;
 }
 
+/* A VM of 0.1.0 gets an address, which is stored with the next change of its record. */
+static enum ppn_error prepare_legacy(struct vm_instance *instance, struct ppn_failure *failure)
+{
+    struct vm_record *record = &instance->vm.record;
+    enum ppn_error error = PPN_OK;
+    if (instance->host->nic && vm_legacy_lacks_address(record))
+        error = vm_host_choose_address(instance->host, false, &record->address, failure);
+    return error ? error : vm_legacy_renew_seed(instance->directory, record, failure);
+}
+
 static void launch(struct vm_instance *instance)
 {
     struct vm_host *host = instance->host;
@@ -226,7 +236,7 @@ static void launch(struct vm_instance *instance)
         without_image(instance);
         return;
     }
-    if (vm_legacy_prepare(instance, &failure)) {
+    if (prepare_legacy(instance, &failure)) {
         vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, failure.text);
         return;
     }
