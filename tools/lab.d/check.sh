@@ -8,7 +8,7 @@ readonly hang_s=${PPN_LAB_HANG_S:-40}
 # Prints each crash with the lines around it. Returns 1 if there was one.
 lab_crashes() {
     local found
-    found=$(cd "$lab" && grep -sHaE -m 3 -B 3 -A 30 "$crash_pattern" nodes/*/{log,ends} sanitizer.*)
+    found=$(cd "$lab" && grep -sHaE -m 3 -B 3 -A 60 "$crash_pattern" nodes/*/{log,ends} sanitizer.*)
     [ -z "$found" ] || { echo "$found"; return 1; }
 }
 
