@@ -14,7 +14,9 @@ enum {
      * limit; a loss of 40 % in each direction does not. */
     HISTORY_BAD = 24,
     HISTORY_GOOD = 14,
-    LATELY = 0xff, /* bits of the last eight pings */
+    LATELY = 0xff,    /* bits of the last eight pings */
+    RECOVERING = 0x3, /* bits of the last two pings */
+    RECOVERING_PERIOD_MS = 500,
     TURNS_TRIED = 4,
     SILENT_PINGS = 25 /* after this many lost pings in a row, a degraded member is silent */
 };
@@ -102,6 +104,17 @@ static bool degraded(struct gossip *g, uint16_t index)
     return target->degraded;
 }
 
+/* A few seconds without a path fill the history with lost pings. One ping a round would need two
+ * minutes to replace them, so a degraded link is probed faster for as long as it loses nothing. */
+static void hasten_recovery(struct gossip *g, struct ppn_instant now, uint16_t index)
+{
+    struct gossip_target *target = target_of(g, index);
+    if (target == NULL || !target->degraded || (target->lost & RECOVERING) != 0)
+        return;
+    target->next = ppn_earlier(target->next, ppn_after(now, ppn_ms(RECOVERING_PERIOD_MS)));
+    g->probe_next = ppn_earlier(g->probe_next, target->next);
+}
+
 /* Makes the report after an answer: "ok", or still "degraded". */
 static void answer_judge(struct gossip *g, struct ppn_instant now, uint16_t index)
 {
@@ -140,6 +153,7 @@ void gossip_detector_acked(struct gossip *g, struct ppn_instant now, uint16_t in
         gossip_detector_retry_lost(g, now);
     }
     answer_judge(g, now, index);
+    hasten_recovery(g, now, index);
     gossip_probe_tell_requesters(g, &done, GOSSIP_OUTCOME_REACHED);
 }
 
