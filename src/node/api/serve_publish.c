@@ -170,7 +170,9 @@ static void on_answer(void *context, const struct ppn_publication *answer,
         return;
     }
     if (publishing->is_signed) {
-        view_port(flows, &publishing->publication, &publishing->vm.node, &member, &vm, &view);
+        /* The view borrows from the publication, so that must outlive `publishing`. */
+        const struct ppn_publication publication = publishing->publication;
+        view_port(flows, &publication, &publishing->vm.node, &member, &vm, &view);
         end_publishing(publishing);
         api_reply_port(request, &view);
         return;
