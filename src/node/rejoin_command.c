@@ -23,19 +23,20 @@ static int fail(const struct ppn_failure *failure)
 
 struct vms {
     const char *state_dir, *root;
-    uint32_t count, trashed, legacy;
+    uint32_t count, trashed;
+    bool legacy;
 };
 
-/* False also while a daemon uses the store. */
-static bool read_legacy(const char *state_dir, const struct ppn_request_id *id,
-                        struct vm_record *record)
+/* Whether 0.1.0 wrote the store. False also while a daemon uses it. */
+static bool is_legacy(const char *state_dir)
 {
+    struct wire_settings settings;
     char path[OS_PATH_MAX];
     int lock = -1;
     if (os_path_join(path, sizeof(path), state_dir, "lock") != PPN_OK ||
         os_file_lock(path, &lock, NULL) != PPN_OK)
         return false;
-    bool found = node_migrate_read_vm(state_dir, id, record, NULL) == PPN_OK;
+    bool found = node_migrate_read_settings(state_dir, &settings, NULL) == PPN_OK;
     close(lock);
     return found;
 }
@@ -52,10 +53,8 @@ static bool show_vm(void *context, const char *id)
         os_path_join(path, sizeof(path), vms->root, id) != PPN_OK)
         return true;
     bool sound = vm_file_read(path, VM_FILE_NAME, &record, &failure) == PPN_OK;
-    if (!sound && read_legacy(vms->state_dir, &parsed, &record)) {
-        sound = true;
-        vms->legacy++;
-    }
+    if (!sound && vms->legacy)
+        sound = node_migrate_read_vm(vms->state_dir, &parsed, &record, &failure) == PPN_OK;
     if (sound && record.state == PPN_VM_TRASHED) {
         vms->trashed++;
         return true;
@@ -73,10 +72,10 @@ static bool count_image(void *context, const char *file)
     return true;
 }
 
-static void show_kept(const char *state_dir)
+static void show_kept(const char *state_dir, bool legacy)
 {
     char path[OS_PATH_MAX];
-    struct vms vms = {.state_dir = state_dir, .root = path};
+    struct vms vms = {.state_dir = state_dir, .root = path, .legacy = legacy};
     uint32_t images = 0;
     (void)printf(
         "This machine gets a new identity. What it runs stays as it is.\n\n  VMs kept     ");
@@ -87,7 +86,7 @@ static void show_kept(const char *state_dir)
     (void)printf("%s%u in all", vms.count > 0 ? "; " : "", vms.count);
     if (vms.trashed > 0)
         (void)printf(", and %u in the trash", vms.trashed);
-    if (vms.legacy > 0)
+    if (legacy && vms.count > 0)
         (void)printf(
             "\n               VMs of PPN 0.1.0 have no network until you stop and start them");
     if (os_path_join(path, sizeof(path), state_dir, "images") == PPN_OK && os_file_exists(path))
@@ -112,7 +111,7 @@ static void show_old(const char *state_dir, const char *old,
                      old);
 }
 
-static void show_next(const struct node_options *options, const char *old, bool runs)
+static void show_next(const struct node_options *options, const char *old, bool runs, bool legacy)
 {
     bool service = os_file_exists("/run/systemd/system") && options->config[0] != '\0';
     if (runs)
@@ -122,7 +121,10 @@ static void show_next(const struct node_options *options, const char *old, bool 
     else
         (void)printf("\nNext: %sstart ppn-node%s\n", runs ? "end and " : "",
                      options->config[0] != '\0' ? "" : " with --seed HOST, --token or --found");
-    if (options->found[0] == '\0')
+    if (options->found[0] == '\0' && legacy) /* the new pool does not know the old identity */
+        (void)printf("Then, where an admin is: ppn joins, ppn admit NAME. A machine that you rent: "
+                     "add --rented.\n");
+    else if (options->found[0] == '\0')
         (void)printf("Then, where an admin is: ppn joins, ppn admit NAME --replaces %s; and ppn "
                      "revoke %s, if "
                      "that is a member still. A machine that you rent: add --rented.\n",
@@ -164,7 +166,8 @@ int node_rejoin_command(const struct node_options *given)
         error = node_rejoin_old(options.state_dir, old, &failure);
     if (error != PPN_OK)
         return fail(&failure);
-    show_kept(options.state_dir);
+    bool legacy = is_legacy(options.state_dir);
+    show_kept(options.state_dir, legacy);
     show_old(options.state_dir, old, print);
     (void)fflush(stdout);
     error = os_loop_open(&loop, &failure);
@@ -177,6 +180,6 @@ int node_rejoin_command(const struct node_options *given)
                       "\nNot finished. Fix this problem and run the command again to continue:\n");
         return fail(&failure);
     }
-    show_next(&options, print, error == PPN_ERROR_BUSY);
+    show_next(&options, print, error == PPN_ERROR_BUSY, legacy);
     return 0;
 }
