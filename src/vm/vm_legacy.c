@@ -11,7 +11,6 @@
 
 #include "os/os_file.h"
 #include "vm/vm_fat.h"
-#include "vm/vm_instance.h"
 #include "vm/vm_seed.h"
 
 #define ARCHIVE_HEADER "#cloud-config-archive\n"
@@ -152,13 +151,4 @@ enum ppn_error vm_legacy_renew_seed(const char *directory, const struct vm_recor
         return ppn_fail(failure, error, "%s: %s; restore it from a backup", path,
                         ppn_error_text(error));
     return write_seed(directory, image, failure);
-}
-
-enum ppn_error vm_legacy_prepare(struct vm_instance *instance, struct ppn_failure *failure)
-{
-    struct vm_record *record = &instance->vm.record;
-    enum ppn_error error = PPN_OK;
-    if (instance->host->nic && vm_legacy_lacks_address(record))
-        error = vm_host_choose_address(instance->host, false, &record->address, failure);
-    return error ? error : vm_legacy_renew_seed(instance->directory, record, failure);
 }

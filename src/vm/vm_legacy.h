@@ -10,8 +10,6 @@
 #include "vm/vm_login.h"
 #include "vm/vm_msg.h"
 
-struct vm_instance;
-
 enum { VM_LEGACY_UID_BASE = 210000 };   /* 0.1.0 ran the QEMU of slot N as this user plus N */
 #define VM_LEGACY_SEED "seed-0.1.0.img" /* the original seed, beside the disk */
 
@@ -29,6 +27,3 @@ enum ppn_error vm_legacy_seed(struct ppn_slice old, const struct vm_address *add
  * launch, because the seed is not synced. */
 enum ppn_error vm_legacy_renew_seed(const char *directory, const struct vm_record *record,
                                     struct ppn_failure *failure) PPN_CHECK;
-
-enum ppn_error vm_legacy_prepare(struct vm_instance *instance,
-                                 struct ppn_failure *failure) PPN_CHECK;
