@@ -1,0 +1,70 @@
+# shellcheck shell=bash
+# Sourced by kernel.sh: the disk of a Debian machine without PPN, with the kernel that Debian ships today.
+# shellcheck source=tests/machines/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+
+# An update of the kernel can break PPN, so a kept disk must not get old.
+disk_age_max_min=$((24 * 60))
+
+disk_packages() { # SUITE
+    local t64=t64
+    [ "$1" != bookworm ] || t64=
+    echo linux-image-amd64 systemd-sysv udev dbus apparmor systemd-resolved openssh-server e2fsprogs iputils-ping \
+        ca-certificates cmake libsodium23 liblmdb0 libjansson4 "libev4$t64" "libmicrohttpd12$t64"
+    awk '$1 == "run" {print $2}' "$root/tools/packages"
+}
+
+disk_install() { # SUITE TREE
+    local sources unused options=()
+    sources=$(debian_sources "$1")
+    mapfile -t options < <(apt_settings | sed 's/^/--aptopt=/; s/;$//')
+    for unused in /usr/share/{doc,man,locale} \
+        '*/kernel/'{sound,drivers/{gpu,media,infiniband,net/{ethernet,wireless}}}; do
+        options+=(--dpkgopt="path-exclude=$unused/*")
+    done
+    # shellcheck disable=SC2016 # mmdebstrap gives the tree to its hooks as $1
+    INITRD=No unshare --mount mmdebstrap --mode=root --variant=apt --dpkgopt=force-unsafe-io "${options[@]}" \
+        --include="$(disk_packages "$1" | xargs)" \
+        --customize-hook='printf "%s\n" MODULES=list FSTYPE=ext4 >"$1/etc/initramfs-tools/conf.d/test"' \
+        --customize-hook='printf "%s\n" virtio_pci virtio_blk ext4 >"$1/etc/initramfs-tools/modules"' \
+        --customize-hook='echo "/dev/vda / ext4 defaults 0 1" >"$1/etc/fstab"' \
+        --customize-hook='chroot "$1" env FSTYPE=ext4 mkinitramfs -o /initrd "$(ls "$1/lib/modules")"' \
+        "$1" "$2" ${sources:+-} <<<"$sources"
+}
+
+# Each machine gets its name and address from the kernel's command line.
+disk_configure() { # TREE PUBLIC-KEY
+    rm -f "$1"/etc/{hostname,resolv.conf} "$1/var/lib/dbus/machine-id" &&
+        truncate -s 0 "$1/etc/machine-id" &&
+        ln -s ../run/systemd/resolve/stub-resolv.conf "$1/etc/resolv.conf" &&
+        install -D -m 600 "$2" "$1/root/.ssh/authorized_keys" &&
+        chroot "$1" systemctl enable systemd-network{d,-generator}.service &&
+        chroot "$1" systemctl mask {apt-daily,apt-daily-upgrade,dpkg-db-backup,e2scrub_all,fstrim}.timer \
+            e2scrub_reap.service getty.target
+}
+
+disk_make() { # SUITE DIRECTORY
+    local tree=$2/tree
+    mkdir "$2" && ssh-keygen -q -t ed25519 -N '' -C test -f "$2/key" &&
+        disk_install "$1" "$tree" && disk_configure "$tree" "$2/key.pub" &&
+        mv "$tree/initrd" "$2" && cp "$tree"/boot/vmlinuz-* "$2/vmlinuz" &&
+        mkfs.ext4 -q -O ^orphan_file -E lazy_itable_init=0 -d "$tree" "$2/disk.raw" 200G &&
+        rm -rf --one-file-system "$tree"
+}
+
+# machine_disk SUITE DIRECTORY: links disk.raw, vmlinuz, initrd and root's SSH key into DIRECTORY, which is in $kept.
+machine_disk() {
+    local base=$kept/kernel-$1 recipe lock
+    recipe=$({ disk_packages "$1"; debian_sources "$1"; declare -f disk_{install,configure,make}; } | sha256sum)
+    exec {lock}>"$kept/.lock-kernel-$1"
+    flock "$lock"
+    if [ "$(find "$base/recipe" -mmin -$disk_age_max_min -exec cat {} + 2>/dev/null)" != "$recipe" ]; then
+        say "making a Debian $1 with its current kernel"
+        rm -rf --one-file-system "$base"
+        disk_make "$1" "$base" >"$base.log" 2>&1 {lock}>&- ||
+            { tail "$base.log"; fail "no Debian $1 could be made; the whole output is in $base.log"; }
+        echo "$recipe" >"$base/recipe"
+    fi
+    ln "$base"/{disk.raw,vmlinuz,initrd,key} "$2" || fail "cannot link $base"
+    exec {lock}>&-
+}
