@@ -12,7 +12,7 @@
 #include "os/os_nft.h"
 
 enum {
-    NFT_TIMEOUT_S = 10,
+    NFT_TIMEOUT_S = 120,
     CHECK_PERIOD_S = 60, /* for messages of the kernel that got lost */
     RETRY_MIN_MS = 1000,
     RETRY_MAX_MS = 300 * 1000,

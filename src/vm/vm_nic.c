@@ -18,7 +18,7 @@
 #include "vm/vm_tap.h"
 
 enum {
-    NFT_TIMEOUT_S = 10,
+    NFT_TIMEOUT_S = 120,
     LOOK_DELAY_MS = 1000,      /* others change their rules in many steps */
     RULESET_MAX = 1024 * 1024, /* of all programs together; a longer one is not checked */
 };
