@@ -127,3 +127,19 @@ uint32_t admission_rights_before(const struct admission *log, const struct ppn_n
         admission_identity_find(log, &key, &identity) && log->identities[identity].force != 0;
     return known ? admission_rights_of(log, identity) : PPN_RIGHTS_OWN;
 }
+
+uint32_t admission_rights_last(const struct admission *log, const struct ppn_node_id *node)
+{
+    struct admission_key key = admission_node_key(node);
+    const struct admission_item *last = NULL;
+    uint32_t identity;
+    if (!admission_identity_find(log, &key, &identity))
+        return PPN_RIGHTS_OWN;
+    for (uint32_t at = log->identities[identity].first_about; at != 0;
+         at = item_of(log, at - 1)->next_of_subject) {
+        const struct admission_item *item = item_of(log, at - 1);
+        if (counted(item) && (last == NULL || item->kind != ADMISSION_REDEEM))
+            last = item;
+    }
+    return last != NULL ? log->facts[last->facts - 1].rights : PPN_RIGHTS_OWN;
+}

@@ -169,13 +169,6 @@ static int decide(struct cli *cli, const char *who, const char *folder, const ch
     return cli_finish(code);
 }
 
-bool cli_node_meant(const json_t *node, const char *who)
-{
-    return strcmp(cli_text(node, "name"), who) == 0 ||
-           strcmp(cli_text(node, "fingerprint"), who) == 0 ||
-           strcmp(cli_text(node, "id"), who) == 0;
-}
-
 /* Shows a living member and asks for confirmation, because a name may be mistyped or may now belong
  * to another machine. The node itself refuses an unknown name. */
 static int confirm(struct cli *cli, const char *who, const char *question)
@@ -223,7 +216,7 @@ static int admit_instead(struct cli *cli, const struct cli_keys *keys, const cha
     struct ppn_node_id old;
     int code = cli_admin_open_log(cli, &admin);
     bool known = code == CLI_OK && admission_node_find(admin.log, replaces, &old);
-    uint32_t rights = known ? admission_rights_before(admin.log, &old) : 0;
+    uint32_t rights = known ? admission_rights_last(admin.log, &old) : 0;
     cli_admin_close(&admin);
     if (code != CLI_OK) {
         json_decref(body);

@@ -37,12 +37,6 @@ void cli_add_right(json_t *body, uint32_t right)
     (void)json_object_set_new(body, "rights", json_string(ppn_rights_text(rights | right, text)));
 }
 
-uint32_t cli_take_rights(const json_t *body)
-{
-    uint32_t rights;
-    return ppn_rights_parse(cli_text(body, "rights"), &rights) == PPN_OK ? rights : PPN_RIGHTS_OWN;
-}
-
 int cli_on_rented(struct cli *cli, bool *rented)
 {
     json_t *node;

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "base/rights.h"
+#include "cli/cli_admin.h"
+#include "cli/cli_print.h"
+
+/* Reads a node in an answer of the API. */
+
+bool cli_node_meant(const json_t *node, const char *who)
+{
+    return strcmp(cli_text(node, "name"), who) == 0 ||
+           strcmp(cli_text(node, "fingerprint"), who) == 0 ||
+           strcmp(cli_text(node, "id"), who) == 0;
+}
+
+uint32_t cli_take_rights(const json_t *body)
+{
+    uint32_t rights;
+    return ppn_rights_parse(cli_text(body, "rights"), &rights) == PPN_OK ? rights : PPN_RIGHTS_OWN;
+}
