@@ -27,16 +27,16 @@ struct node_power {
     char cause[CAUSE_MAX]; /* why it has not; "": no failure */
 };
 
-/* The inner shell runs only while the inhibitor is held, and says so on the control socket. It
- * ends when that socket closes, so a killed daemon leaves no inhibitor behind. */
+/* The inner shell starts only when the inhibitor is held, and says so on the control socket. */
 static void start_inhibitor(void *context)
 {
     static const char command[] =
         "exec systemd-inhibit --what=sleep:handle-lid-switch --mode=block --who=PPN "
-        "--why='This machine runs VMs for its pool' sh -c 'echo; read -r line' <&3 >&3";
+        "--why='This machine runs VMs for its pool' sh -c 'echo; exec sleep infinity' >&3";
     const char *argv[] = {"sh", "-c", command, NULL};
     struct node_power *power = context;
-    (void)os_supervisor_run(&power->inhibitor, &(struct os_child_config){.argv = argv});
+    (void)os_supervisor_run(&power->inhibitor,
+                            &(struct os_child_config){.argv = argv, .ends_with_us = true});
 }
 
 static size_t on_granted(void *context, struct ppn_slice bytes)
