@@ -18,6 +18,6 @@ install(FILES ppn.bash-completion
 install(FILES ppn-node.conf DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/man/ppn.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${PROJECT_SOURCE_DIR}/docs/man/ppn-node.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)
-foreach(page openapi.yaml OPERATING.md admission.md authority.md images.md machines.md networks.md troubleshooting.md)
+foreach(page openapi.yaml OPERATING.md admission.md authority.md images.md machines.md networks.md troubleshooting.md upgrading.md)
     install(FILES ${PROJECT_SOURCE_DIR}/docs/${page} DESTINATION ${CMAKE_INSTALL_DOCDIR})
 endforeach()
