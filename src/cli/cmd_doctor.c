@@ -15,6 +15,7 @@
 #include "base/rights.h"
 #include "cli/cli_admin.h"
 #include "cli/cli_print.h"
+#include "cli/cli_range.h"
 
 /* Each finding has a stable code, a description and the exact fix. Passed checks are shown, too. A
  * problem harms the pool now or is a security risk. A hint can wait, or is a matter of choice. */
@@ -242,6 +243,13 @@ static void check_names(struct doctor *doctor, const json_t *self)
         find(doctor, GOOD, "names", "", "this machine finds VMs by name: VM.ppn");
     else
         find(doctor, HINT, "names", fix, "this machine does not find VMs by name (VM.ppn)");
+    if (cli_range_catches_public_names(address))
+        find(doctor, PROBLEM, "range-taken",
+             "a proxy on this machine or its router makes up DNS answers (\"fake IP\"): give it "
+             "another range",
+             "%s resolves into the pool's range for VMs, so this machine and its VMs reach no "
+             "website by IPv4",
+             CLI_PUBLIC_NAME);
 }
 
 static void check_kvm_level(struct doctor *doctor, const char *level)
