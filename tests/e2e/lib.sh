@@ -4,6 +4,7 @@ set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 [ "$(id -u)" = 0 ] || { echo "skipped: needs root for network namespaces"; exit 77; }
 LAB=${LAB_PREFIX:-t}-$$
+while [ -e "/run/ppn-lab/$LAB" ]; do LAB+=x; done # process ids come again, and that lab is not ours
 export PPN_LAB_NAME=$LAB
 PATH=/usr/sbin:/usr/bin:$PATH # the programs of tools/packages, before wrappers that a user has installed
 . "$root/tests/support/verdict.sh"
