@@ -258,3 +258,27 @@ Test(cluster, a_machine_that_slept_comes_back_by_itself)
     t.world->nodes[2].healthy = true;
     end(&t);
 }
+
+/* A node that joins from behind a router reaches some members seconds before the others. */
+Test(cluster, a_node_is_not_suspect_for_long_after_its_links_work_again)
+{
+    uint32_t suspected = 0;
+    for (uint32_t seed = 1; seed <= 12; seed++) {
+        struct world *world = world_new(
+            &(struct world_options){.seed = seed, .nodes = 8, .delay_us = 300, .jitter_us = 200});
+        world_start_all(world, ppn_seconds(1));
+        world_run_for(world, ppn_seconds(3));
+        for (uint32_t other = 0; other < 4 + seed % 3; other++) {
+            world_cut(world, 7, other, true);
+            world_cut(world, other, 7, true);
+        }
+        world_run_for(world, ppn_seconds(15));
+        suspected += world_state(world, 0, 7) == GOSSIP_SUSPECT;
+        world_mend(world);
+        world_run_for(world, ppn_seconds(30));
+        for (uint32_t other = 0; other < 7; other++)
+            cr_assert(world_state(world, other, 7) == GOSSIP_ALIVE, "seed %u", seed);
+        world_free(world);
+    }
+    cr_assert(suspected > 0);
+}
