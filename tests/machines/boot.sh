@@ -28,6 +28,15 @@ leave() {
     local status=$? name
     trap - EXIT
     for name in ${machines[@]+"${machines[@]}"}; do
+        if on "$name" timeout 30 journalctl -u ppn-node -o cat --no-pager |
+            grep -E 'event=assertion|status=(4/ILL|6/ABRT|7/BUS|8/FPE|11/SEGV)|ended by signal (4|6|7|8|11)\b'; then
+            echo "FAILED: a program crashed on $name"
+            status=1
+        elif [ "$status" = "$late_status" ] && on "$name" systemctl is-active -q ppn-node &&
+            ! on "$name" timeout 60 ppn status >/dev/null; then
+            echo "FAILED: ppn-node hangs on $name"
+            status=1
+        fi
         unplug "$name"
         umount -l "$work/$name/root"
         find "$cgroups/$lab-$name" -depth -type d -exec rmdir {} \;
@@ -50,7 +59,7 @@ within() { # SECONDS COMMAND...
 # asks for: it finds nothing missing.
 make_base() { # sets $base
     local wanted packages log=$kept/boot.log
-    wanted="systemd-sysv dbus iputils-ping network-manager systemd-resolved docker.io ufw firewalld
+    wanted="systemd-sysv dbus iputils-ping network-manager systemd-resolved docker.io ufw firewalld connman dhcpcd polkitd
         $(awk '$1 == "build" || $1 == "run" {print $2}' "$root/tools/packages")"
     machine_archive bookworm
     base=$kept/boot-bookworm-$(sha256sum <<<"$archive $wanted" | cut -c 1-12)
@@ -129,7 +138,7 @@ machine() { # NAME LAST
     systemctl --root="$dir/root" -q enable systemd-networkd
     ln -sf /run/systemd/resolve/stub-resolv.conf "$etc/resolv.conf"
     systemctl --root="$dir/root" -q disable NetworkManager NetworkManager-wait-online \
-        docker docker.socket containerd firewalld ufw 2>/dev/null
+        docker docker.socket containerd firewalld ufw connman connman-wait-online dhcpcd 2>/dev/null
     power "$1"
 }
 power() { # NAME: switches it on and waits until it has booted
