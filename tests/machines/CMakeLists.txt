@@ -10,4 +10,13 @@ if(NOT PPN_SANITIZE AND NOT PPN_COVERAGE)
             TIMEOUT 1800 SKIP_RETURN_CODE 77 COST 2000 RESOURCE_LOCK ${kind} LABELS "system;machines"
             ENVIRONMENT "PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images")
     endforeach()
+
+    add_test(NAME machines_kernel_bookworm COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kernel bookworm)
+    add_test(NAME machines_kernel_trixie COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kernel trixie --nginx)
+    add_test(NAME e2e_debian_trixie COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/debian trixie)
+    set(long machines_kernel_trixie e2e_debian_trixie)
+    set_tests_properties(machines_kernel_bookworm ${long} PROPERTIES
+        TIMEOUT 2700 SKIP_RETURN_CODE 77 COST 5000 LABELS "system;machines"
+        ENVIRONMENT "PPN_BIN=${CMAKE_BINARY_DIR}/bin;PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images")
+    set_tests_properties(${long} PROPERTIES TIMEOUT 5400 COST 1 RESOURCE_LOCK emulation LABELS "system;machines;long")
 endif()

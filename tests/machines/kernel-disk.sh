@@ -22,19 +22,33 @@ disk_install() { # SUITE TREE
         '*/kernel/'{sound,drivers/{gpu,media,infiniband,net/{ethernet,wireless}}}; do
         options+=(--dpkgopt="path-exclude=$unused/*")
     done
-    # shellcheck disable=SC2016 # mmdebstrap gives the tree to its hooks as $1
     INITRD=No unshare --mount mmdebstrap --mode=root --variant=apt --dpkgopt=force-unsafe-io "${options[@]}" \
-        --include="$(disk_packages "$1" | xargs)" \
-        --customize-hook='printf "%s\n" MODULES=list FSTYPE=ext4 >"$1/etc/initramfs-tools/conf.d/test"' \
-        --customize-hook='printf "%s\n" virtio_pci virtio_blk ext4 >"$1/etc/initramfs-tools/modules"' \
-        --customize-hook='echo "/dev/vda / ext4 defaults 0 1" >"$1/etc/fstab"' \
-        --customize-hook='chroot "$1" env FSTYPE=ext4 mkinitramfs -o /initrd "$(ls "$1/lib/modules")"' \
-        "$1" "$2" ${sources:+-} <<<"$sources"
+        --include="$(disk_packages "$1" | xargs)" "$1" "$2" ${sources:+-} <<<"$sources"
 }
+
+# It only mounts the disk. Debian's initramfs runs udev, which takes a quarter of an emulated boot.
+disk_initramfs() ( # TREE FILE
+    # shellcheck source=/dev/null
+    . "$root/tools/guest/disk.sh"
+    local dir=$2.d
+    install -D "$(command -v busybox)" "$dir/bin/busybox" || exit
+    install /dev/stdin "$dir/init" <<'INIT'
+#!/bin/busybox sh
+/bin/busybox --install -s /bin
+mkdir -p /dev /root
+mount -t devtmpfs dev /dev
+while read -r module; do insmod "/modules/$module"; done </modules/order
+mount -r -t ext4 /dev/vda /root
+exec switch_root /root /sbin/init
+INIT
+    module_root=$1 kernel_version=$(ls "$1/lib/modules") copy_modules "$dir" virtio_pci virtio_blk ext4 &&
+        pack_initramfs "$dir" "$2" && rm -r "$dir"
+)
 
 # Each machine gets its name and address from the kernel's command line.
 disk_configure() { # TREE PUBLIC-KEY
     rm -f "$1"/etc/{hostname,resolv.conf} "$1/var/lib/dbus/machine-id" &&
+        echo "/dev/vda / ext4 defaults 0 1" >"$1/etc/fstab" &&
         truncate -s 0 "$1/etc/machine-id" &&
         ln -s ../run/systemd/resolve/stub-resolv.conf "$1/etc/resolv.conf" &&
         install -D -m 600 "$2" "$1/root/.ssh/authorized_keys" &&
@@ -47,15 +61,15 @@ disk_make() { # SUITE DIRECTORY
     local tree=$2/tree
     mkdir "$2" && ssh-keygen -q -t ed25519 -N '' -C test -f "$2/key" &&
         disk_install "$1" "$tree" && disk_configure "$tree" "$2/key.pub" &&
-        mv "$tree/initrd" "$2" && cp "$tree"/boot/vmlinuz-* "$2/vmlinuz" &&
-        mkfs.ext4 -q -O ^orphan_file -E lazy_itable_init=0 -d "$tree" "$2/disk.raw" 200G &&
+        disk_initramfs "$tree" "$2/initrd" && cp "$tree"/boot/vmlinuz-* "$2/vmlinuz" &&
+        mkfs.ext4 -q -O ^orphan_file -N 100000 -J size=64 -E lazy_itable_init=0 -d "$tree" "$2/disk.raw" 200G &&
         rm -rf --one-file-system "$tree"
 }
 
 # machine_disk SUITE DIRECTORY: links disk.raw, vmlinuz, initrd and root's SSH key into DIRECTORY, which is in $kept.
 machine_disk() {
     local base=$kept/kernel-$1 recipe lock
-    recipe=$({ disk_packages "$1"; debian_sources "$1"; declare -f disk_{install,configure,make}; } | sha256sum)
+    recipe=$({ disk_packages "$1"; debian_sources "$1"; declare -f disk_{install,initramfs,configure,make}; } | sha256sum)
     exec {lock}>"$kept/.lock-kernel-$1"
     flock "$lock"
     if [ "$(find "$base/recipe" -mmin -$disk_age_max_min -exec cat {} + 2>/dev/null)" != "$recipe" ]; then
