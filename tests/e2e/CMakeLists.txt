@@ -18,7 +18,7 @@ endfunction()
 set(floods chaos/members chaos/relay-flood chaos/join-flood chaos/firewall)
 # These take longest, so they start first.
 set(slowest e2e/domain e2e/upgrade e2e/migrate e2e/debian e2e/reach e2e/ssh e2e/life
-    e2e/names chaos/spawn chaos/disk-full chaos/clocks)
+    e2e/guest e2e/names chaos/spawn chaos/disk-full chaos/clocks)
 # tools/test runs these with the programs of the preset asan, and not a second time without.
 set(sanitized e2e/life e2e/moved e2e/publish e2e/rekey e2e/rights chaos/broken-into)
 file(GLOB scripts RELATIVE ${PROJECT_SOURCE_DIR}/tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/e2e/*
