@@ -11,9 +11,10 @@ if(NOT PPN_SANITIZE AND NOT PPN_COVERAGE)
             ENVIRONMENT "PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images")
     endforeach()
 
-    add_test(NAME machines_kernel_bookworm COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kernel bookworm)
-    add_test(NAME machines_kernel_trixie COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kernel trixie --nginx)
-    add_test(NAME e2e_debian_trixie COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/debian trixie)
+    set(limit ${PROJECT_SOURCE_DIR}/tests/e2e/limit.sh)
+    add_test(NAME machines_kernel_bookworm COMMAND ${limit} 2580 ${CMAKE_CURRENT_SOURCE_DIR}/kernel bookworm)
+    add_test(NAME machines_kernel_trixie COMMAND ${limit} 5280 ${CMAKE_CURRENT_SOURCE_DIR}/kernel trixie --long)
+    add_test(NAME e2e_debian_trixie COMMAND ${limit} 1800 ${PROJECT_SOURCE_DIR}/tests/e2e/debian trixie)
     set(long machines_kernel_trixie e2e_debian_trixie)
     set_tests_properties(machines_kernel_bookworm ${long} PROPERTIES
         TIMEOUT 2700 SKIP_RETURN_CODE 77 COST 5000 LABELS "system;machines"
