@@ -23,13 +23,27 @@ static const struct {
     {"failed run of stage", PPN_PROBLEM_CLOUD_INIT},
 };
 
-static bool contains(struct ppn_slice bytes, const char *text)
+/* Where the last occurrence of the text ends; 0: there is none. */
+static size_t last_end(struct ppn_slice bytes, const char *text)
 {
     size_t size = strlen(text);
-    for (size_t at = 0; at + size <= bytes.size; at++)
-        if (bytes.data[at] == (uint8_t)text[0] && memcmp(bytes.data + at, text, size) == 0)
-            return true;
-    return false;
+    for (size_t end = bytes.size; end >= size; end--)
+        if (bytes.data[end - size] == (uint8_t)text[0] &&
+            memcmp(bytes.data + end - size, text, size) == 0)
+            return end;
+    return 0;
+}
+
+static enum ppn_vm_problem symptom_in(struct ppn_slice console)
+{
+    size_t prompt = last_end(console, " login: ");
+    for (size_t i = 0; i < sizeof(symptoms) / sizeof(symptoms[0]); i++) {
+        /* A guest that got to its login prompt has recovered from all but a failed cloud-init. */
+        size_t recovered = symptoms[i].problem == PPN_PROBLEM_CLOUD_INIT ? 0 : prompt;
+        if (last_end(console, symptoms[i].text) > recovered)
+            return symptoms[i].problem;
+    }
+    return PPN_PROBLEM_NONE;
 }
 
 static bool passed(struct ppn_instant since, struct ppn_instant now, int64_t seconds)
@@ -42,6 +56,15 @@ struct vm_boot vm_boot_begin(struct ppn_instant now)
     return (struct vm_boot){.watched = true, .began = now, .progressed = now};
 }
 
+void vm_boot_reset(struct vm_boot *boot, struct ppn_instant now)
+{
+    struct vm_boot next = vm_boot_begin(now);
+    next.resets = boot->resets + (boot->resets < VM_BOOT_RESETS_MAX);
+    next.slow = boot->slow;
+    next.problem = boot->problem; /* what was published holds until the next sample */
+    *boot = next;
+}
+
 bool vm_boot_in_firmware(const struct vm_boot_sample *sample)
 {
     return sample->read_bytes <= VM_BOOT_SECTORS_BYTES && sample->written_bytes == 0;
@@ -50,15 +73,16 @@ bool vm_boot_in_firmware(const struct vm_boot_sample *sample)
 static enum ppn_vm_problem likely_cause(const struct vm_boot *boot, struct ppn_instant now,
                                         const struct vm_boot_sample *sample)
 {
-    for (size_t i = 0; i < sizeof(symptoms) / sizeof(symptoms[0]); i++)
-        if (contains(sample->console, symptoms[i].text))
-            return symptoms[i].problem;
+    enum ppn_vm_problem symptom = symptom_in(sample->console);
+    if (symptom != PPN_PROBLEM_NONE)
+        return symptom;
     if (boot->resets >= VM_BOOT_RESETS_MAX)
         return PPN_PROBLEM_RESTARTS;
     if (sample->read_bytes > 0 && vm_boot_in_firmware(sample) &&
         passed(boot->progressed, now, VM_BOOT_NO_LOADER_S))
         return PPN_PROBLEM_NO_LOADER;
-    if (sample->written_bytes == 0 && passed(boot->progressed, now, VM_BOOT_HUNG_S))
+    if (sample->written_bytes == 0 && !boot->may_be_up &&
+        passed(boot->progressed, now, VM_BOOT_HUNG_S))
         return PPN_PROBLEM_HUNG;
     return PPN_PROBLEM_NONE;
 }
@@ -70,6 +94,8 @@ void vm_boot_diagnose(struct vm_boot *boot, struct ppn_instant now,
     if (progress != boot->progress)
         boot->progressed = now;
     boot->progress = progress;
+    if (passed(boot->began, now, VM_BOOT_CALM_S))
+        boot->resets = 0;
     boot->slow = passed(boot->began, now, VM_BOOT_SLOW_S);
     boot->problem = likely_cause(boot, now, sample);
 }

@@ -18,11 +18,12 @@ enum {
     VM_BOOT_CONSOLE_BYTES = 64 * 1024, /* so much of the console's end is searched */
     VM_BOOT_NO_LOADER_S = 20,          /* without progress after the boot sector */
     VM_BOOT_HUNG_S = 180,              /* without progress before the first write */
+    VM_BOOT_CALM_S = 120,              /* without a reset: earlier ones no longer count */
     VM_BOOT_SLOW_S = 600,
     VM_BOOT_RESETS_MAX = 3 /* in a row, without cloud-init in between */
 };
 
-/* All since QEMU started. */
+/* The counters run since QEMU started; the console is that of the present boot. */
 struct vm_boot_sample {
     uint64_t read_bytes, written_bytes; /* of the guest's disk */
     uint64_t console_bytes;
@@ -31,6 +32,8 @@ struct vm_boot_sample {
 
 struct vm_boot {
     bool watched;      /* samples are wanted */
+    bool reported;     /* the guest said that this boot is finished */
+    bool may_be_up;    /* it may have said so to an earlier daemon, and then quiet is normal */
     bool slow;         /* VM_BOOT_SLOW_S have passed */
     uint32_t resets;   /* since cloud-init last spoke */
     uint64_t progress; /* the sum of the last sample's counters */
@@ -39,6 +42,8 @@ struct vm_boot {
 };
 
 struct vm_boot vm_boot_begin(struct ppn_instant now);
+/* The guest restarted itself: another boot begins. */
+void vm_boot_reset(struct vm_boot *boot, struct ppn_instant now);
 void vm_boot_diagnose(struct vm_boot *boot, struct ppn_instant now,
                       const struct vm_boot_sample *sample);
 

@@ -88,8 +88,9 @@ static void on_begun(void *context)
 static void on_ready(void *context, bool errors)
 {
     struct vm_instance *instance = context;
-    ppn_log(PPN_LOG_INFO, "vm-ready", "vm=%s result=%s", instance->vm.record.name,
-            errors ? "errors" : "ok");
+    if (!instance->vm.boot.reported)
+        ppn_log(PPN_LOG_INFO, "vm-ready", "vm=%s result=%s", instance->vm.record.name,
+                errors ? "errors" : "ok");
     tell(instance, &(struct vm_event){.kind = VM_EVENT_READY, .errors = errors});
 }
 
@@ -104,7 +105,7 @@ static void on_disk_counters(void *context, uint64_t read_bytes, uint64_t writte
     static uint8_t console[VM_BOOT_CONSOLE_BYTES];
     struct vm_instance *instance = context;
     uint64_t end = vm_log_end(instance->directory, instance->log_base);
-    uint64_t from = instance->log_launched, next = 0;
+    uint64_t from = instance->log_boot, next = 0;
     size_t size = 0;
     if (end > from + sizeof(console))
         from = end - sizeof(console);
@@ -125,7 +126,9 @@ static void on_guest_off(void *context)
 
 static void on_guest_reset(void *context)
 {
-    vm_instance_event(context, VM_EVENT_GUEST_RESET, NULL);
+    struct vm_instance *instance = context;
+    instance->log_boot = vm_log_end(instance->directory, instance->log_base);
+    vm_instance_event(instance, VM_EVENT_GUEST_RESET, NULL);
 }
 
 static void on_lost(void *context)
@@ -259,7 +262,7 @@ static void launch(struct vm_instance *instance)
         instance->pending |= 1u << VM_UPDATE_LAUNCH;
         return;
     }
-    instance->log_launched = vm_log_end(instance->directory, instance->log_base);
+    instance->log_boot = vm_log_end(instance->directory, instance->log_base);
     enum ppn_error error = vm_launch(&what, &instance->process, &failure);
     if (what.tap_fd >= 0)
         close(what.tap_fd);
@@ -468,6 +471,8 @@ void vm_instance_adopt(struct vm_instance *instance)
     if (!error) {
         instance->find_tries = 0;
         ppn_log(PPN_LOG_INFO, "vm-adopted", "vm=%s pid=%d", instance->vm.record.name, (int)pid);
+        uint64_t end = vm_log_end(instance->directory, instance->log_base);
+        instance->log_boot = end > VM_ADOPTED_LOG_BYTES ? end - VM_ADOPTED_LOG_BYTES : 0;
         restored(instance, VM_EVENT_RESTORED_ALIVE);
     } else if (++instance->find_tries <= VM_FIND_TRIES) {
         os_timer_after(&instance->retry, ppn_ms(VM_FIND_MS));

@@ -24,6 +24,9 @@ enum {
     VM_LAST_EVENTS_MS = 1000 /* wait for the last QMP events after the exit */
 };
 
+/* Where an adopted guest's boot began is not known. If it gave up, that is its last output. */
+enum { VM_ADOPTED_LOG_BYTES = 4096 };
+
 /* A person can undo `ppn rm` for at least this time, even on a full disk. */
 enum { VM_TRASH_SPARED_S = 600 };
 
@@ -50,7 +53,7 @@ struct vm_instance {
     struct vm_console *channel;      /* one viewer at a time */
     struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */
     uint64_t log_base;
-    uint64_t log_launched;              /* the offset in the log at which this process began */
+    uint64_t log_boot;                  /* the offset in the log at which the present boot began */
     uint64_t disk_used_bytes;           /* of the host's disk, by the overlay */
     struct vm_preparation *preparation; /* it ends when the first record is written */
 };

@@ -150,6 +150,8 @@ static void on_begun(struct vm *vm, struct vm_update *update)
 static void on_ready(struct vm *vm, bool errors, struct vm_update *update)
 {
     enum vm_setup before = vm->record.setup;
+    if (vm->boot.reported)
+        return; /* else a guest could keep its machine's disk and the pool busy */
     if (errors)
         vm->record.setup = VM_SETUP_FAILED;
     else if (before != VM_SETUP_INTERRUPTED)
@@ -161,7 +163,7 @@ static void on_ready(struct vm *vm, bool errors, struct vm_update *update)
     else if (vm->boot.problem != PPN_PROBLEM_NONE)
         vm_add_update(update, VM_UPDATE_PUBLISH);
     vm->record.ready = true;
-    vm->boot = (struct vm_boot){0};
+    vm->boot = (struct vm_boot){.reported = true};
 }
 
 static void on_sample(struct vm *vm, struct ppn_instant now, const struct vm_boot_sample *sample,
@@ -210,8 +212,8 @@ static void on_guest(struct vm *vm, struct ppn_instant now, const struct vm_even
         on_hardware(vm, event, update);
     else if (event->kind == VM_EVENT_GUEST_OFF)
         vm->guest_off = true;
-    else if (vm->boot.resets < VM_BOOT_RESETS_MAX)
-        vm->boot.resets++;
+    else
+        vm_boot_reset(&vm->boot, now);
 }
 
 /* The folder came from a machine with a newer QEMU, or an upgrade dropped an old type. */
@@ -271,8 +273,8 @@ static void restored_alive(struct vm *vm, struct ppn_instant now, struct vm_upda
         vm_kill_now(vm, update);
         return;
     }
-    if (!vm->record.ready)
-        vm->boot = vm_boot_begin(now);
+    vm->boot = vm_boot_begin(now);
+    vm->boot.may_be_up = vm->record.ready;
     if (vm->record.want_running)
         vm->start_deadline = ppn_after(now, vm->config.start_timeout);
     else

@@ -46,7 +46,8 @@ Test(boot, likely_causes)
          PPN_PROBLEM_MEMORY},
         {MIB, 0, "CPU does not support x86-64-v3\nKernel panic - not syncing", 0, PPN_PROBLEM_CPU},
         {MIB, 0, "a shell!\r\n(initramfs) ", 0, PPN_PROBLEM_FILE_SYSTEM},
-        {MIB, MIB, "failed run of stage init", 0, PPN_PROBLEM_CLOUD_INIT},
+        {MIB, MIB, "You are in emergency mode\nweb login: ", 0, PPN_PROBLEM_NONE},
+        {MIB, MIB, "failed run of stage init\nweb login: ", 0, PPN_PROBLEM_CLOUD_INIT},
     };
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
         run();
@@ -90,6 +91,7 @@ Test(boot, a_slow_guest_gets_a_note_and_is_no_problem)
     EXPECT("publish");
     struct ppn_vm_info info = vm_info(&vm);
     cr_expect(strstr(info.reason, "still booting"));
+    cr_expect_not(vm.boot.watched);
     PROBLEM(PPN_PROBLEM_NONE);
 }
 
@@ -106,6 +108,25 @@ Test(boot, restarts_are_a_problem_unless_cloud_init_speaks_between_them)
     step(VM_EVENT_GUEST_RESET);
     sample(5, MIB, MIB, "");
     PROBLEM(PPN_PROBLEM_RESTARTS);
+    sample(VM_BOOT_CALM_S, MIB, MIB, "");
+    PROBLEM(PPN_PROBLEM_NONE);
+}
+
+Test(boot, a_later_boot_is_watched_too_and_so_is_an_adopted_guest)
+{
+    run();
+    step(VM_EVENT_READY);
+    step(VM_EVENT_GUEST_RESET);
+    sample(5, MIB, MIB, "grub rescue>");
+    PROBLEM(PPN_PROBLEM_HUNG);
+    restore(PPN_VM_RUNNING, true, VM_DISK_KEPT);
+    vm.record.ready = true;
+    step(VM_EVENT_RESTORED_ALIVE);
+    sample(5, MIB, 0, "");
+    sample(VM_BOOT_HUNG_S, MIB, 0, "");
+    PROBLEM(PPN_PROBLEM_NONE);
+    sample(5, MIB, 0, "grub rescue>");
+    PROBLEM(PPN_PROBLEM_HUNG);
 }
 
 Test(boot, the_last_result_of_cloud_init_counts)
@@ -114,6 +135,9 @@ Test(boot, the_last_result_of_cloud_init_counts)
     tell((struct vm_event){.kind = VM_EVENT_READY, .errors = true});
     EXPECT("persist publish");
     PROBLEM(PPN_PROBLEM_CLOUD_INIT);
+    step(VM_EVENT_READY);
+    EXPECT(""); /* one report for each boot */
+    step(VM_EVENT_GUEST_RESET);
     step(VM_EVENT_READY);
     PROBLEM(PPN_PROBLEM_NONE);
     step(VM_EVENT_READY);
