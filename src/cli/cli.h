@@ -98,6 +98,11 @@ bool cli_split_pair(char *text, char **key, char **value);
 /* At most max bytes of a file; *bytes is NUL-terminated, the caller frees. */
 bool cli_read_file(const char *path, size_t max, char **bytes, size_t *size);
 
+/* The list "ports" of "/v1/ports", and so on. NULL after an error, which is not printed. */
+json_t *cli_fetch_list(struct cli *cli, const char *target);
+/* Whether the node that has this VM announces the feature (base/features.h). */
+bool cli_host_has(struct cli *cli, const json_t *vm, uint32_t feature);
+
 /* A new UUID version 7 (RFC 9562, 5.7). */
 void cli_new_request_id(struct ppn_request_id *id);
 

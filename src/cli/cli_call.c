@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/features.h"
 #include "base/name.h"
 #include "cli/cli.h"
 #include "cli/cli_print.h"
@@ -75,6 +76,37 @@ json_t *cli_call(struct cli *cli, enum api_method method, const char *target, js
     }
     free(answer);
     return json;
+}
+
+json_t *cli_fetch_list(struct cli *cli, const char *target)
+{
+    struct api_client_failure failure;
+    struct api_client_call call = {.method = API_GET, .target = target};
+    char *text = NULL;
+    bool answered = api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK;
+    json_t *answer = answered ? json_loads(text, 0, NULL) : NULL;
+    json_t *list = json_incref(json_object_get(answer, strrchr(target, '/') + 1));
+    json_decref(answer);
+    free(text);
+    return list;
+}
+
+bool cli_host_has(struct cli *cli, const json_t *vm, uint32_t feature)
+{
+    json_t *nodes = cli_fetch_list(cli, "/v1/nodes"),
+           *name = json_string(ppn_feature_name(feature));
+    bool has = false;
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i),
+                     *features = json_object_get(node, "features");
+        if (strcmp(cli_text(node, "id"), cli_text(vm, "node_id")) != 0)
+            continue;
+        for (size_t k = 0; k < json_array_size(features); k++)
+            has = has || json_equal(json_array_get(features, k), name);
+    }
+    json_decref(name);
+    json_decref(nodes);
+    return has;
 }
 
 bool cli_target(char *target, size_t capacity, const char *folder, const char *name,

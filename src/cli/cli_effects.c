@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/rights.h"
 #include "cli/cli_admin.h"
@@ -25,20 +26,6 @@ static void tell(const char *format, ...)
     cli_clean(text);
     (void)fflush(stdout);
     (void)fprintf(stderr, "%s\n", text);
-}
-
-/* The list "ports" of "/v1/ports", and so on. NULL after an error, which is not printed. */
-static json_t *fetch_list(struct cli *cli, const char *target)
-{
-    struct api_client_failure failure;
-    struct api_client_call call = {.method = API_GET, .target = target};
-    char *text = NULL;
-    bool answered = api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK;
-    json_t *answer = answered ? json_loads(text, 0, NULL) : NULL;
-    json_t *list = json_incref(json_object_get(answer, strrchr(target, '/') + 1));
-    json_decref(answer);
-    free(text);
-    return list;
 }
 
 static const json_t *find_node(const json_t *nodes, const char *who)
@@ -124,7 +111,17 @@ static bool publish_again(struct cli *cli, const json_t *port, struct api_client
     return error == PPN_OK;
 }
 
-static void settle_port(struct cli *cli, const json_t *port, const json_t *nodes, bool keep)
+static bool is_wanted(const struct cli *cli, enum cli_ports how, const char *port)
+{
+    char answer[TEXT_MAX] = "";
+    if (how != CLI_PORTS_ASK || cli->json || isatty(STDIN_FILENO) != 1)
+        return how == CLI_PORTS_KEEP;
+    tell("  %s: if you know this port, publish it again from here? [y/N]", port);
+    return fgets(answer, sizeof(answer), stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
+}
+
+static void settle_port(struct cli *cli, const json_t *port, const json_t *nodes,
+                        enum cli_ports how)
 {
     char text[TEXT_MAX];
     struct api_client_failure failure = {0};
@@ -133,7 +130,7 @@ static void settle_port(struct cli *cli, const json_t *port, const json_t *nodes
     port_text(port, gone ? "NODE" : node, text);
     if (gone)
         tell("  closed until a machine replaces %s, or: ppn publish %s", node, text);
-    else if (!keep || cli->tunnel != NULL)
+    else if (cli->tunnel != NULL || !is_wanted(cli, how, text))
         tell("  closed; to open it, on a member: ppn publish %s", text);
     else if (publish_again(cli, port, &failure))
         tell("  published again from here: %s", text);
@@ -143,13 +140,13 @@ static void settle_port(struct cli *cli, const json_t *port, const json_t *nodes
 
 json_t *cli_ports_before(struct cli *cli)
 {
-    return fetch_list(cli, "/v1/ports");
+    return cli_fetch_list(cli, "/v1/ports");
 }
 
-void cli_ports_after(struct cli *cli, json_t *before, bool keep)
+void cli_ports_settle(struct cli *cli, json_t *before, enum cli_ports how)
 {
-    json_t *now = json_array_size(before) > 0 ? fetch_list(cli, "/v1/ports") : NULL;
-    json_t *nodes = now != NULL ? fetch_list(cli, "/v1/nodes") : NULL;
+    json_t *now = json_array_size(before) > 0 ? cli_fetch_list(cli, "/v1/ports") : NULL;
+    json_t *nodes = now != NULL ? cli_fetch_list(cli, "/v1/nodes") : NULL;
     bool any = false;
     for (size_t i = 0; i < json_array_size(before); i++) {
         const json_t *port = json_array_get(before, i);
@@ -158,7 +155,7 @@ void cli_ports_after(struct cli *cli, json_t *before, bool keep)
         if (!any)
             tell("This affects published ports; ppn unpublish ends any that you do not know:");
         any = true;
-        settle_port(cli, port, nodes, keep);
+        settle_port(cli, port, nodes, how);
     }
     json_decref(nodes);
     json_decref(now);
@@ -167,7 +164,7 @@ void cli_ports_after(struct cli *cli, json_t *before, bool keep)
 
 void cli_warn_leased_signer(struct cli *cli)
 {
-    json_t *nodes = fetch_list(cli, "/v1/nodes");
+    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
         if (cli_flag(node, "self") && cli_number(node, "lease_until_unix_ms", 0) != 0)
@@ -191,11 +188,11 @@ static bool is_worth_waiting(const json_t *nodes)
 
 void cli_name_unconfirmed(struct cli *cli)
 {
-    json_t *nodes = fetch_list(cli, "/v1/nodes");
+    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
     bool any = false;
     for (int i = 0; i < CONFIRM_POLLS && is_worth_waiting(nodes); i++) {
         (void)poll(NULL, 0, POLL_MS);
-        json_t *newer = fetch_list(cli, "/v1/nodes");
+        json_t *newer = cli_fetch_list(cli, "/v1/nodes");
         if (newer == NULL)
             break;
         json_decref(nodes);
@@ -219,7 +216,7 @@ void cli_name_unconfirmed(struct cli *cli)
 void cli_compare_replacement(struct cli *cli, const char *who, uint32_t old_rights)
 {
     char text[PPN_RIGHTS_TEXT];
-    json_t *nodes = fetch_list(cli, "/v1/nodes");
+    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
     const json_t *node = find_node(nodes, who);
     if (node != NULL && cli_take_rights(node) != old_rights)
         tell("It has the rights %s. For those of the machine that it replaces: ppn rights %s %s",

@@ -10,9 +10,12 @@
  * member any more. Call this before such a decision. NULL: the node does not list its ports. */
 json_t *cli_ports_before(struct cli *cli);
 
-/* Names the ports that have closed since. With `keep` it publishes them again from the asked
+/* A thief may have published a port, so only its owner's word opens it again. */
+enum cli_ports { CLI_PORTS_CLOSE, CLI_PORTS_ASK /* on a terminal; else CLOSE */, CLI_PORTS_KEEP };
+
+/* Names the ports that have closed since, and publishes the wanted ones again from the asked
  * node. Releases `before`. */
-void cli_ports_after(struct cli *cli, json_t *before, bool keep);
+void cli_ports_settle(struct cli *cli, json_t *before, enum cli_ports how);
 
 /* Waits some seconds for the members to confirm the last revocation, and names those that do not. */
 void cli_name_unconfirmed(struct cli *cli);

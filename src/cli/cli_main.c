@@ -120,7 +120,7 @@ const struct cli_command cli_commands[] = {
      "                   invites shows its id\n"
      "  --vms WHAT       what to do with its VMs: keep them running there, or stop or kill\n"
      "                   them first; ppn asks if necessary\n"
-     "  --ports WHAT     keep (default) or close the ports that it published for VMs elsewhere\n"
+     "  --ports WHAT     keep or close the ports that it published for VMs elsewhere; asks\n"
      "  --yes            do not ask, even if the member is alive\n"
      "  --reason TEXT    for the log\n" KEY_OPTION,
      cmd_revoke},

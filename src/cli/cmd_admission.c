@@ -224,7 +224,7 @@ static int admit_instead(struct cli *cli, const struct cli_keys *keys, const cha
     }
     json_t *ports = cli_ports_before(cli);
     code = admit(cli, keys, who, body);
-    cli_ports_after(cli, ports, code == CLI_OK);
+    cli_ports_settle(cli, ports, CLI_PORTS_CLOSE);
     if (code == CLI_OK && known)
         cli_compare_replacement(cli, who, rights);
     return code;
@@ -322,7 +322,7 @@ int cmd_revoke(struct cli *cli, int argc, char **argv)
                                             {"invite", required_argument, NULL, OPTION_INVITE},
                                             {"yes", no_argument, NULL, OPTION_YES},
                                             CLI_SIGNING_OPTIONS};
-    const char *reason = "", *vms = NULL, *invite = NULL, *ports = "keep";
+    const char *reason = "", *vms = NULL, *invite = NULL, *ports = NULL;
     bool yes = isatty(STDIN_FILENO) != 1;
     struct cli_keys keys = {0};
     int letter;
@@ -344,7 +344,7 @@ int cmd_revoke(struct cli *cli, int argc, char **argv)
     if (vms != NULL && strcmp(vms, "keep") != 0 && strcmp(vms, "stop") != 0 &&
         strcmp(vms, "kill") != 0)
         return cli_usage(cli, "--vms: keep, stop or kill, not \"%s\"", vms);
-    if (strcmp(ports, "keep") != 0 && strcmp(ports, "close") != 0)
+    if (ports != NULL && strcmp(ports, "keep") != 0 && strcmp(ports, "close") != 0)
         return cli_usage(cli, "--ports: keep or close");
     if (vms == NULL)
         cli_warn_unseen(cli, argv[optind]);
@@ -355,7 +355,10 @@ int cmd_revoke(struct cli *cli, int argc, char **argv)
     json_t *before = cli_ports_before(cli);
     code = cli_signs_here(cli, &keys) ? cli_sign_revoke(cli, &keys, argv[optind], vms, reason)
                                       : revoke_by_node(cli, argv[optind], vms, reason);
-    cli_ports_after(cli, before, code == CLI_OK && strcmp(ports, "keep") == 0);
+    enum cli_ports how = ports == NULL && !yes ? CLI_PORTS_ASK : CLI_PORTS_CLOSE;
+    if (ports != NULL && strcmp(ports, "keep") == 0)
+        how = CLI_PORTS_KEEP;
+    cli_ports_settle(cli, before, how);
     if (code == CLI_OK)
         cli_name_unconfirmed(cli);
     return cli_finish(code);

@@ -348,7 +348,7 @@ static void tell_vm(struct cli *cli, const json_t *vm, bool network)
         (void)fprintf(stderr, "Log in: ppn %s %s\n", network ? "ssh" : "console", name);
 }
 
-static void tell_small_disk(const struct ask *ask, const json_t *vm)
+static void tell_small_disk(struct cli *cli, const struct ask *ask, const json_t *vm)
 {
     char size[CLI_TEXT_MAX], usual[CLI_TEXT_MAX];
     uint64_t bytes = (uint64_t)cli_number(vm, "disk_bytes", 0);
@@ -357,8 +357,7 @@ static void tell_small_disk(const struct ask *ask, const json_t *vm)
         return;
     cli_size_text(bytes, size);
     cli_size_text(PPN_DISK_DEFAULT_BYTES, usual);
-    /* A node of 0.2.0 reports no machine type. */
-    bool old = cli_text(vm, "machine_type")[0] == '\0';
+    bool old = !cli_host_has(cli, vm, PPN_FEATURE_DEFAULT_DISK);
     (void)fprintf(
         stderr, "Its disk has %s, not the usual %s: %s %s. --disk chooses the size of a new VM.\n",
         size, usual, cli_text(vm, "node"), old ? "has an older version of PPN" : "has little room");
@@ -442,7 +441,7 @@ static int run(struct cli *cli, struct ask *ask)
     if (error == PPN_OK) {
         if (!cli->json)
             tell_vm(cli, running.vm, json_object_get(ask->body, "network") == NULL);
-        tell_small_disk(ask, running.vm);
+        tell_small_disk(cli, ask, running.vm);
         int code = publish(cli, ask, running.vm);
         int guest = check_guest(cli, ask, running.vm);
         json_decref(running.vm);

@@ -5,8 +5,8 @@
 
 #include "cli/cli.h"
 #include "cli/cli_admin.h"
-#include "cli/cli_power.h"
 #include "cli/cli_print.h"
+#include "cli/cli_shutdown.h"
 
 /* Removing VMs, and the trash from which they come back. */
 
@@ -88,6 +88,26 @@ static int call_one(struct cli *cli, enum api_method method, const char *folder,
     return code;
 }
 
+/* A node that shuts the guest down itself goes on if this command is interrupted. Any other would
+ * pull the plug, so its guest is stopped first. */
+static int remove_one(struct cli *cli, const char *name)
+{
+    json_t *vms = cli_fetch_list(cli, "/v1/vms");
+    const json_t *vm = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(vms); i++)
+        if (is_meant(json_array_get(vms, i), name) && count++ == 0)
+            vm = json_array_get(vms, i);
+    bool graceful = count == 1 && cli_host_has(cli, vm, PPN_FEATURE_GRACEFUL_REMOVE);
+    if (!graceful)
+        cli_shut_down(cli, name);
+    int code = call_one(cli, API_DELETE, "vms", name, "", NULL);
+    if (graceful && code == CLI_OK)
+        cli_shut_down(cli, cli_text(vm, "id")); /* the node answers before a slow guest is off */
+    json_decref(vms);
+    return code;
+}
+
 int cmd_rm(struct cli *cli, int argc, char **argv)
 {
     struct said said = take_options(cli, argc, argv, rm_options);
@@ -103,10 +123,8 @@ int cmd_rm(struct cli *cli, int argc, char **argv)
             (void)fprintf(stderr, "%s stays.\n", argv[i]);
             continue;
         }
-        if (!said.lost) /* a node of 0.2.0 would pull the plug */
-            cli_power_off(cli, argv[i]);
         int one = said.lost ? call_one(cli, API_POST, "vms", argv[i], "/lost", NULL)
-                            : call_one(cli, API_DELETE, "vms", argv[i], "", NULL);
+                            : remove_one(cli, argv[i]);
         if (one == CLI_OK && !cli->json && said.lost)
             (void)printf("%s is given up, and its name is free. If its machine comes back, \"ppn "
                          "trash\" shows it\n",

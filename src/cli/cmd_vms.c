@@ -6,9 +6,9 @@
 #include "base/rights.h"
 #include "cli/cli.h"
 #include "cli/cli_admin.h"
-#include "cli/cli_power.h"
 #include "cli/cli_print.h"
 #include "cli/cli_publish.h"
+#include "cli/cli_shutdown.h"
 
 enum { TARGET_MAX = 512, VMS_OFF_TIMEOUT_S = 90, OPTION_GRACE = CLI_LONG, OPTION_RAW };
 
@@ -224,7 +224,7 @@ static int each(struct cli *cli, int argc, char **argv, const struct verb *verb,
         json_t *answer = NULL;
         int one = CLI_USAGE;
         if (strcmp(verb->rest, "/start") == 0)
-            cli_power_on(cli, argv[i]);
+            cli_start_when_off(cli, argv[i]);
         if (cli_target(target, sizeof(target), "vms", argv[i], verb->rest))
             one = cli_simple(cli, verb->method, target, json_incref(body), &answer);
         else

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "cli/cli_power.h"
+#include "cli/cli_shutdown.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -39,17 +39,17 @@ static void repeat_while_stopping(struct cli *cli, const char *vm, const char *a
         return;
     for (int polls = 0; polls < POLLS_MAX && answers_stopping(cli, target); polls++) {
         if (polls == QUIET_POLLS && !cli->json)
-            (void)fprintf(stderr, "Waiting for %s to shut down.\n", vm);
+            (void)fputs("Waiting for the guest to shut down.\n", stderr);
         (void)nanosleep(&pause, NULL);
     }
 }
 
-void cli_power_off(struct cli *cli, const char *vm)
+void cli_shut_down(struct cli *cli, const char *vm)
 {
     repeat_while_stopping(cli, vm, "/stop");
 }
 
-void cli_power_on(struct cli *cli, const char *vm)
+void cli_start_when_off(struct cli *cli, const char *vm)
 {
     repeat_while_stopping(cli, vm, "/start");
 }

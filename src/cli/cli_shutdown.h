@@ -7,7 +7,7 @@
 #include "cli/cli.h"
 
 /* Asks the guest to shut down, and returns when it is off. vm: its name or id. */
-void cli_power_off(struct cli *cli, const char *vm);
+void cli_shut_down(struct cli *cli, const char *vm);
 
 /* Asks for a start, again and again while the VM is still stopping. */
-void cli_power_on(struct cli *cli, const char *vm);
+void cli_start_when_off(struct cli *cli, const char *vm);
