@@ -33,6 +33,7 @@ enum ppn_error os_net_addresses(struct os_net_addresses *addresses,
 struct os_net_network {
     char interface[OS_INTERFACE_NAME_MAX + 1];
     uint32_t address, bits; /* the first address as a number, and the prefix */
+    uint32_t needed;        /* this machine's own address in it, or the route's gateway; 0: none */
 };
 enum { OS_NET_NETWORKS_MAX = 512 };
 struct os_net_networks {

@@ -218,13 +218,14 @@ void os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
 }
 
 static void add_network(struct os_net_networks *networks, const char *interface, uint32_t address,
-                        uint32_t bits)
+                        uint32_t bits, uint32_t needed)
 {
     struct os_net_network *network = &networks->list[networks->count];
     if (networks->count == OS_NET_NETWORKS_MAX || bits > 32 ||
         !ppn_text_copy(network->interface, sizeof network->interface, interface))
         return;
     network->bits = bits;
+    network->needed = needed;
     network->address = bits == 0 ? 0 : address & UINT32_MAX << (32 - bits);
     networks->count++;
 }
@@ -233,10 +234,12 @@ static void add_network(struct os_net_networks *networks, const char *interface,
 static void network_line(void *context, const char *line)
 {
     char interface[32];
-    unsigned destination, mask;
-    if (sscanf(line, "%31s %x %*x %*x %*u %*u %*u %x", interface, &destination, &mask) == 3 &&
+    unsigned destination, gateway, mask;
+    if (sscanf(line, "%31s %x %x %*x %*u %*u %*u %x", interface, &destination, &gateway, &mask) ==
+            4 &&
         strcmp(interface, "*") != 0)
-        add_network(context, interface, ntohl(destination), (uint32_t)__builtin_popcount(mask));
+        add_network(context, interface, ntohl(destination), (uint32_t)__builtin_popcount(mask),
+                    ntohl(gateway));
 }
 
 void os_net_ipv4_networks(struct os_net_networks *networks)
@@ -250,7 +253,8 @@ void os_net_ipv4_networks(struct os_net_networks *networks)
         uint32_t four;
         memcpy(&four, address->address + 12, sizeof four);
         if (ppn_address_is_ipv4(address->address) && !address->loopback)
-            add_network(networks, address->interface, ntohl(four), address->prefix_bits);
+            add_network(networks, address->interface, ntohl(four), address->prefix_bits,
+                        ntohl(four));
     }
     (void)each_line("/proc/net/route", network_line, networks);
 }

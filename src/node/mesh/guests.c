@@ -32,6 +32,7 @@ void node_guests_read(const struct node_pool *pool, struct wg_guests *guests,
         return;
     }
     os_net_ipv4_networks(&networks);
+    node_guest_range_narrow(&range, &networks);
     if (node_guest_range_fits(&range, &networks, pool->options.interface, &why) != PPN_OK) {
         (void)ppn_text_copy(problem->text, sizeof(problem->text), why.text);
         problem->fix = "give that network other addresses; until then VMs have IPv6 only in the "

@@ -7,6 +7,7 @@
 #include "vm/vm_tap.h"
 
 enum { INTERNET_BITS_MAX = 7 }; /* VPNs divide the default route into 0.0.0.0/1 and 128.0.0.0/1 */
+enum { SUMMARY_BITS_MAX = 8, CHOSEN_BITS = 15 };
 
 static void network_text(uint32_t address, uint32_t bits, char text[static NODE_RANGE_TEXT])
 {
@@ -90,11 +91,22 @@ struct admission_range node_guest_range_choose(const struct os_net_networks *net
     struct admission_range fitting[128];
     uint32_t count = 0;
     for (uint32_t second = 0; second < 256; second += 2) {
-        const struct admission_range range = {10U << 24 | second << 16, 15};
+        const struct admission_range range = {10U << 24 | second << 16, CHOSEN_BITS};
         struct ppn_failure unused = {0};
         if (!is_popular(second) &&
             node_guest_range_fits(&range, networks, mesh_interface, &unused) == PPN_OK)
             fitting[count++] = range;
     }
     return count > 0 ? fitting[chance % count] : admission_range_usual();
+}
+
+void node_guest_range_narrow(const struct admission_range *range, struct os_net_networks *networks)
+{
+    for (uint32_t i = 0; i < networks->count && range->bits >= CHOSEN_BITS; i++) {
+        struct os_net_network *network = &networks->list[i];
+        if (network->bits > SUMMARY_BITS_MAX)
+            continue;
+        network->address = network->needed;
+        network->bits = 32;
+    }
 }

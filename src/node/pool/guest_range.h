@@ -26,3 +26,7 @@ enum ppn_error node_guest_range_fits(const struct admission_range *range,
  * does not use. `chance` is a random number. If none fits: admission_range_usual. */
 struct admission_range node_guest_range_choose(const struct os_net_networks *networks,
                                                const char *mesh_interface, uint64_t chance);
+
+/* VPNs and clouds route all of 10.0.0.0/8, and use little of it. A pool cannot change its range, so
+ * a small range wins over such a network: this leaves only the address that is needed of it. */
+void node_guest_range_narrow(const struct admission_range *range, struct os_net_networks *networks);

@@ -36,20 +36,20 @@ Test(guest_range, fits_the_networks_of_this_machine)
         struct os_net_network network;
         bool fits;
     } cases[] = {
-        {{"eth0", IPV4(192, 168, 1, 0), 24}, true},
-        {{"eth0", IPV4(10, 63, 0, 0), 16}, true},
-        {{"eth0", IPV4(10, 64, 0, 0), 16}, false},
-        {{"eth0", IPV4(10, 127, 255, 255), 32}, false},
-        {{"tun0", IPV4(10, 0, 0, 0), 8}, false},
-        {{"eth0", 0, 0}, true},                    /* the default route */
-        {{"tun0", 0, 1}, true},                    /* a VPN for all */
-        {{"ppn0", IPV4(10, 64, 0, 0), 10}, true},  /* the mesh itself */
-        {{"ppnvm3", IPV4(10, 64, 9, 0), 30}, true} /* a VM */
+        {{"eth0", IPV4(192, 168, 1, 0), 24, 0}, true},
+        {{"eth0", IPV4(10, 63, 0, 0), 16, 0}, true},
+        {{"eth0", IPV4(10, 64, 0, 0), 16, 0}, false},
+        {{"eth0", IPV4(10, 127, 255, 255), 32, 0}, false},
+        {{"tun0", IPV4(10, 0, 0, 0), 8, 0}, false},
+        {{"eth0", 0, 0, 0}, true},                    /* the default route */
+        {{"tun0", 0, 1, 0}, true},                    /* a VPN for all */
+        {{"ppn0", IPV4(10, 64, 0, 0), 10, 0}, true},  /* the mesh itself */
+        {{"ppnvm3", IPV4(10, 64, 9, 0), 30, 0}, true} /* a VM */
     };
     const struct admission_range range = {IPV4(10, 64, 0, 0), 10};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct os_net_networks networks = {2,
-                                           {{"eth9", IPV4(172, 16, 0, 0), 12}, cases[i].network}};
+        struct os_net_networks networks = {
+            2, {{"eth9", IPV4(172, 16, 0, 0), 12, 0}, cases[i].network}};
         struct ppn_failure failure = {0};
         enum ppn_error error = node_guest_range_fits(&range, &networks, "ppn0", &failure);
         cr_expect_eq(error, cases[i].fits ? PPN_OK : PPN_ERROR_CONFLICT, "case %zu", i);
@@ -70,7 +70,7 @@ Test(guest_range, a_plain_mesh_has_no_addresses_of_guests)
 
 Test(guest_range, of_a_new_pool_is_private_and_free)
 {
-    struct os_net_networks networks = {1, {{"eth0", IPV4(10, 71, 3, 0), 24}}};
+    struct os_net_networks networks = {1, {{"eth0", IPV4(10, 71, 3, 0), 24, 0}}};
     bool seen[256] = {false};
     uint32_t different = 0;
     for (uint64_t chance = 0; chance < 256; chance++) {
@@ -83,6 +83,18 @@ Test(guest_range, of_a_new_pool_is_private_and_free)
     cr_expect_not(seen[70], "the machine's own network");
     cr_expect_not(seen[0] || seen[8] || seen[42] || seen[88] || seen[244], "popular ones");
     cr_expect_not(seen[54] || seen[96] || seen[98], "those of tools/lab");
-    networks.list[0] = (struct os_net_network){"tun0", IPV4(10, 0, 0, 0), 8};
+    networks.list[0] = (struct os_net_network){"tun0", IPV4(10, 0, 0, 0), 8, 0};
     cr_expect_eq(node_guest_range_choose(&networks, "ppn0", 7).address, IPV4(198, 18, 0, 0));
+}
+
+Test(guest_range, wins_over_a_route_to_all_of_ten_unless_its_gateway_is_inside)
+{
+    const struct admission_range range = {IPV4(10, 68, 0, 0), 15};
+    for (uint32_t second = 67; second <= 68; second++) {
+        struct os_net_networks networks = {
+            1, {{"tun0", IPV4(10, 0, 0, 0), 8, IPV4(10, second, 0, 1)}}};
+        node_guest_range_narrow(&range, &networks);
+        cr_expect_eq(node_guest_range_fits(&range, &networks, "ppn0", NULL),
+                     second == 68 ? PPN_ERROR_CONFLICT : PPN_OK);
+    }
 }
