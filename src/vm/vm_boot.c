@@ -61,6 +61,7 @@ void vm_boot_reset(struct vm_boot *boot, struct ppn_instant now)
     struct vm_boot next = vm_boot_begin(now);
     next.resets = boot->resets + (boot->resets < VM_BOOT_RESETS_MAX);
     next.slow = boot->slow;
+    next.rebase = true;
     next.problem = boot->problem; /* what was published holds until the next sample */
     *boot = next;
 }
@@ -97,5 +98,13 @@ void vm_boot_diagnose(struct vm_boot *boot, struct ppn_instant now,
     if (passed(boot->began, now, VM_BOOT_CALM_S))
         boot->resets = 0;
     boot->slow = passed(boot->began, now, VM_BOOT_SLOW_S);
-    boot->problem = likely_cause(boot, now, sample);
+    if (boot->rebase) {
+        boot->rebase = false;
+        boot->read_before = sample->read_bytes;
+        boot->written_before = sample->written_bytes;
+    }
+    struct vm_boot_sample present = *sample;
+    present.read_bytes -= boot->read_before;
+    present.written_bytes -= boot->written_before;
+    boot->problem = likely_cause(boot, now, &present);
 }

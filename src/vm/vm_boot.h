@@ -31,18 +31,20 @@ struct vm_boot_sample {
 };
 
 struct vm_boot {
-    bool watched;      /* samples are wanted */
-    bool reported;     /* the guest said that this boot is finished */
-    bool may_be_up;    /* it may have said so to an earlier daemon, and then quiet is normal */
-    bool slow;         /* VM_BOOT_SLOW_S have passed */
-    uint32_t resets;   /* since cloud-init last spoke */
-    uint64_t progress; /* the sum of the last sample's counters */
+    bool watched;    /* samples are wanted */
+    bool reported;   /* the guest said that this boot is finished */
+    bool may_be_up;  /* it may have said so to an earlier daemon, and then quiet is normal */
+    bool slow;       /* VM_BOOT_SLOW_S have passed */
+    uint32_t resets; /* since cloud-init last spoke */
+    bool rebase;     /* the next sample is the one taken at a reset */
+    uint64_t read_before, written_before; /* by earlier boots */
+    uint64_t progress;                    /* the sum of the last sample's counters */
     struct ppn_instant began, progressed;
     enum ppn_vm_problem problem;
 };
 
 struct vm_boot vm_boot_begin(struct ppn_instant now);
-/* The guest restarted itself: another boot begins. */
+/* The guest restarted itself: another boot begins. A sample must follow at once. */
 void vm_boot_reset(struct vm_boot *boot, struct ppn_instant now);
 void vm_boot_diagnose(struct vm_boot *boot, struct ppn_instant now,
                       const struct vm_boot_sample *sample);

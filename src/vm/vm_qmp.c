@@ -192,6 +192,7 @@ static void on_event(struct vm_qmp *qmp)
         if (message->guest)
             qmp->handler->on_guest_off(qmp->context);
     } else if (!strcmp(message->word, "RESET")) {
+        vm_qmp_disk_counters(qmp);
         if (message->guest)
             qmp->handler->on_guest_reset(qmp->context);
     } else if (!strcmp(message->word, "STOP") || !strcmp(message->word, "RESUME")) {

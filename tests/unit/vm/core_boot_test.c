@@ -117,6 +117,10 @@ Test(boot, a_later_boot_is_watched_too_and_so_is_an_adopted_guest)
     run();
     step(VM_EVENT_READY);
     step(VM_EVENT_GUEST_RESET);
+    sample(0, MIB, MIB, "");
+    sample(5, MIB + 512, MIB, "");
+    sample(20, MIB + 512, MIB, "");
+    PROBLEM(PPN_PROBLEM_NO_LOADER);
     sample(5, MIB, MIB, "grub rescue>");
     PROBLEM(PPN_PROBLEM_HUNG);
     restore(PPN_VM_RUNNING, true, VM_DISK_KEPT);
