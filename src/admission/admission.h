@@ -179,7 +179,8 @@ enum ppn_error admission_member_find(const struct admission *log, const char *te
 /* The default rights for a new admission of this node: its present rights in the log, even if its
  * lease has ended. A node without an admission gets PPN_RIGHTS_OWN. */
 uint32_t admission_rights_before(const struct admission *log, const struct ppn_node_id *node);
-/* The rights that a node had last, even if it was revoked. Only for telling people: among concurrent entries it takes the one that this log received last. */
+/* The rights that a node had last, even if it was revoked. Only for telling people: among
+ * concurrent entries it takes the one that this log received last. */
 uint32_t admission_rights_last(const struct admission *log, const struct ppn_node_id *node);
 
 /* Finds a node by its name, fingerprint or whole id, even if it is no longer a member. If several

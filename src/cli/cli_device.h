@@ -16,5 +16,6 @@ const json_t *cli_device_node(const json_t *nodes, const char *via, bool is_foun
 /* A name or address, with or without a port, as WireGuard writes it. */
 void cli_device_endpoint(const char *host, char endpoint[static CLI_ENDPOINT_MAX]);
 
-/* Whether it is HOST:PORT and nothing else. wg-quick runs commands from a device's settings as root, and the endpoint comes from a person or from a node. */
+/* Whether it is HOST:PORT and nothing else. wg-quick runs commands from a device's settings as
+ * root, and the endpoint comes from a person or from a node. */
 bool cli_device_endpoint_valid(const char *endpoint);

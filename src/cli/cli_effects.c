@@ -50,11 +50,11 @@ static bool is_answered(const json_t *port)
 }
 
 /* A port that is no longer listed went with its VM. One VM may have a port at several machines. */
-static bool has_closed(const json_t *port, const json_t *now)
+static bool is_closed_in(const json_t *port, const json_t *list)
 {
     bool closed = false;
-    for (size_t i = 0; is_answered(port) && i < json_array_size(now); i++) {
-        const json_t *other = json_array_get(now, i);
+    for (size_t i = 0; is_answered(port) && i < json_array_size(list); i++) {
+        const json_t *other = json_array_get(list, i);
         if (!same(port, other, "vm_id") || !same(port, other, "port") ||
             !same(port, other, "protocol") || !same(port, other, "domain") ||
             !same(port, other, "lan_only"))
@@ -138,6 +138,19 @@ static void settle_port(struct cli *cli, const json_t *port, const json_t *nodes
         tell("  closed (%s); to open it: ppn publish %s", failure.failure.text, text);
 }
 
+/* The ports that a revoked machine signed count again when another machine replaces it. */
+static void name_reopened(const json_t *before, const json_t *now)
+{
+    for (size_t i = 0; i < json_array_size(now); i++) {
+        char text[TEXT_MAX];
+        const json_t *port = json_array_get(now, i);
+        if (!is_closed_in(port, before))
+            continue;
+        port_text(port, cli_text(port, "node"), text);
+        tell("Open again: %s. If you do not know it, end it with ppn unpublish.", text);
+    }
+}
+
 json_t *cli_ports_before(struct cli *cli)
 {
     return cli_fetch_list(cli, "/v1/ports");
@@ -150,13 +163,14 @@ void cli_ports_settle(struct cli *cli, json_t *before, enum cli_ports how)
     bool any = false;
     for (size_t i = 0; i < json_array_size(before); i++) {
         const json_t *port = json_array_get(before, i);
-        if (!has_closed(port, now))
+        if (!is_closed_in(port, now))
             continue;
         if (!any)
             tell("This affects published ports; ppn unpublish ends any that you do not know:");
         any = true;
         settle_port(cli, port, nodes, how);
     }
+    name_reopened(before, now);
     json_decref(nodes);
     json_decref(now);
     json_decref(before);

@@ -17,7 +17,8 @@ enum cli_ports { CLI_PORTS_CLOSE, CLI_PORTS_ASK /* on a terminal; else CLOSE */,
  * node. Releases `before`. */
 void cli_ports_settle(struct cli *cli, json_t *before, enum cli_ports how);
 
-/* Waits some seconds for the members to confirm the last revocation, and names those that do not. */
+/* Waits some seconds for the members to confirm the last revocation, and names those that do
+ * not. */
 void cli_name_unconfirmed(struct cli *cli);
 
 /* Warns if the asked node has a lease, because the ports that it publishes close with that. */

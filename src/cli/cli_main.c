@@ -113,8 +113,8 @@ const struct cli_command cli_commands[] = {
     {"deny", "NAME|FINGERPRINT [--key FILE]...", "Refuses a machine that asks to join", KEY_OPTION,
      cmd_deny},
     {"revoke",
-     "NAME|FINGERPRINT|ID [--vms keep|stop|kill] [--reason TEXT] [--yes] [--key FILE]... "
-     "| --invite ID",
+     "NAME|FINGERPRINT|ID [--vms keep|stop|kill] [--ports keep|close] [--reason TEXT] [--yes] "
+     "[--key FILE]... | --invite ID",
      "Removes a member permanently, or closes an invite",
      "  --invite ID      close this invite, so that nobody can join with it; ppn\n"
      "                   invites shows its id\n"

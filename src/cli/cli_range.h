@@ -2,7 +2,8 @@
 #pragma once
 
 /* Some proxies, also in routers, answer every DNS query with a made-up address from a range of
- * their own. If that is the pool's range for VMs, this machine sends its web traffic to the mesh. */
+ * their own. If that is the pool's range for VMs, this machine sends its web traffic to the
+ * mesh. */
 
 #include <stdbool.h>
 

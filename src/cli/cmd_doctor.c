@@ -272,6 +272,10 @@ static void check_nodes(struct doctor *doctor, const json_t *nodes, const char *
     {
         const char *name = cli_text(node, "name"), *kvm = cli_text(node, "kvm");
         check_alive(doctor, node);
+        if (cli_flag(node, "revocation_pending") && strcmp(cli_text(node, "state"), "alive") != 0)
+            find(doctor, HINT, "revocation-pending",
+                 "if that machine is on, run there: sudo systemctl start ppn-node",
+                 "node %s has not confirmed the last revocation to this node", name);
         int newer = cli_text(node, "version")[0] != '\0'
                         ? strverscmp(cli_text(node, "version"), version)
                         : 0;

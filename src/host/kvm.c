@@ -47,7 +47,8 @@ struct host_kvm_probe {
 };
 
 /* CPU models to try, the best first. The second one is for machines whose KVM refuses the MSR of
- * arch-capabilities, which makes QEMU abort (MSR 0x10a, seen on nested EPYC). The last one is x86-64-v2 with AES; QEMU leaves out what the machine lacks. */
+ * arch-capabilities, which makes QEMU abort (MSR 0x10a, seen on nested EPYC). The last one is
+ * x86-64-v2 with AES; QEMU leaves out what the machine lacks. */
 static const char *const ladder[] = {"host", "host,-arch-capabilities",
                                      "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes"};
 enum { LADDER = sizeof(ladder) / sizeof(ladder[0]) };
@@ -60,7 +61,8 @@ const char *host_kvm_level_name(enum ppn_kvm_level level)
     return level_names[level];
 }
 
-/* Builds a boot sector that counts down `steps` (at least 1), prints its message on COM1 and writes to QEMU's exit port. */
+/* Builds a boot sector that counts down `steps` (at least 1), prints its message on COM1 and writes
+ * to QEMU's exit port. */
 static void boot_sector(uint8_t sector[static 512], uint32_t steps)
 {
     static const uint8_t code[] = {

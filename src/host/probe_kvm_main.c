@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 
-/* ppn-probe-kvm [DEVICE [MIN_RATE]] tests KVM. It prints one line after each step ("device", "runs", "rate N",
- * "fast"), so the caller knows the last good step even if it must kill the probe. The cause of a
- * failure goes to standard error. It is a separate process, because an ioctl of a broken nested KVM
- * may never return. */
+/* ppn-probe-kvm [DEVICE [MIN_RATE]] tests KVM. It prints one line after each step ("device",
+ * "runs", "rate N", "fast"), so the caller knows the last good step even if it must kill the probe.
+ * The cause of a failure goes to standard error. It is a separate process, because an ioctl of a
+ * broken nested KVM may never return. */
 
 #include <errno.h>
 #include <fcntl.h>

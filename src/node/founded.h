@@ -14,7 +14,8 @@
 enum ppn_error node_founded_check(const struct node_options *options,
                                   struct ppn_failure *failure) PPN_CHECK;
 
-/* Chooses the range for guests if the options name none. CONFLICT when this machine is in a network that overlaps it. */
+/* Chooses the range for guests if the options name none. CONFLICT when this machine is in a network
+ * that overlaps it. */
 enum ppn_error node_founded_range(struct node_options *options,
                                   struct ppn_failure *failure) PPN_CHECK;
 

@@ -145,10 +145,17 @@ static bool visit_vm(void *context, const char *name)
         has_file(folder, VM_FILE_NAME) || has_file(folder, VM_FILE_OLD))
         return true;
     enum ppn_error error = node_migrate_read_vm(walk->old_identity, &id, &record, walk->failure);
-    /* Damage is a usual reason to set a store aside. A VM that ever ran is then shown as damaged. */
-    if (error == PPN_ERROR_NOT_FOUND || error == PPN_ERROR_CORRUPT)
+    if (error == PPN_ERROR_NOT_FOUND)
         return true;
-    walk->error = error == PPN_OK ? write_vm(folder, &record, walk->failure) : error;
+    if (error == PPN_OK)
+        error = write_vm(folder, &record, walk->failure);
+    /* One damaged file must not keep the other VMs down. Each start tries it again. */
+    if (error == PPN_ERROR_CORRUPT || error == PPN_ERROR_TOO_BIG || error == PPN_ERROR_IO)
+        ppn_log(PPN_LOG_WARN, "vm-not-migrated",
+                "folder=%s cause=\"%s\" text=\"see docs/upgrading.md\"", folder,
+                walk->failure->text);
+    else
+        walk->error = error;
     return walk->error == PPN_OK;
 }
 

@@ -2,8 +2,8 @@
 #pragma once
 
 /* Brings over the state of release 0.1.0 (docs/upgrading.md). Its log cannot be read any more, so
- * the machine takes a new identity (rejoin.h), and the old store is set aside. That store also holds
- * the records of the VMs, which now belong beside their disks. Images need no change.
+ * the machine takes a new identity (rejoin.h), and the old store is set aside. That store also
+ * holds the records of the VMs, which now belong beside their disks. Images need no change.
  * vm/vm_legacy.h gives the guests their new addresses. May block: start-up only. */
 
 #include "base/error.h"
@@ -22,7 +22,8 @@ enum ppn_error node_migrate_read_vm(const char *directory, const struct ppn_requ
                                     struct vm_record *record,
                                     struct ppn_failure *failure) PPN_CHECK;
 
-/* Writes a record for each VM folder that has none, if a store in STATE/old-identity-N knows the VM.
- * It only adds files, each atomically and the record last, so it may be interrupted and repeated.
- * It must succeed before the VMs are restored, because that removes folders without a record. */
+/* Writes a record for each VM folder that has none, if a store in STATE/old-identity-N knows the
+ * VM. It only adds files, each atomically and the record last, so it may be interrupted and
+ * repeated. It must succeed before the VMs are restored, because that removes folders without a
+ * record. */
 enum ppn_error node_migrate_vms(const char *state_dir, struct ppn_failure *failure) PPN_CHECK;

@@ -23,7 +23,8 @@ struct os_loop;
 /* Step 2. Doing it twice is no error. */
 enum ppn_error node_rejoin_begin(const char *state_dir, struct ppn_failure *failure) PPN_CHECK;
 
-/* Does steps 3 to 5 if step 2 was done, and always step 6. BUSY while a daemon uses the directory. */
+/* Does steps 3 to 5 if step 2 was done, and always step 6. BUSY while a daemon uses the
+ * directory. */
 enum ppn_error node_rejoin_finish(struct os_loop *loop, const char *state_dir,
                                   struct ppn_failure *failure) PPN_CHECK;
 

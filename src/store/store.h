@@ -67,8 +67,8 @@ struct store_config {
 };
 
 /* Checks both files before LMDB maps them: a truncated or foreign file is PPN_ERROR_CORRUPT with
- * its path, never a crash. VERSION when a newer program wrote there, UNSUPPORTED when 0.1.0 did. BUSY when another process owns
- * the directory. May block: start-up only.
+ * its path, never a crash. VERSION when a newer program wrote there, UNSUPPORTED when 0.1.0 did.
+ * BUSY when another process owns the directory. May block: start-up only.
  */
 enum ppn_error store_open(struct os_loop *loop, const struct store_config *config,
                           struct store **store, struct ppn_failure *failure) PPN_CHECK;

@@ -22,7 +22,7 @@
  *   QEMU                        WAITING, started again
  *   ppn-node                    RESTORED_ALIVE: the guest noticed nothing
  *   the host, any time          RESTORED_DEAD: WAITING, on the disk as the power cut left it
- *   the host, in cloud-init     the same, with a note; the guest repeats its login setup (vm_seed.h)
+ *   the host, in cloud-init     the same, with a note; the guest repeats its login setup
  *
  * A guest that does not boot stays RUNNING, with its likely cause (vm_boot.h). */
 

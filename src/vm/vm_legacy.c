@@ -148,7 +148,7 @@ enum ppn_error vm_legacy_renew_seed(const char *directory, const struct vm_recor
     error = vm_legacy_seed(ppn_slice(old, size), &record->address, image);
     free(old);
     if (error)
-        return ppn_fail(failure, error, "%s: %s; restore it from a backup", path,
+        return ppn_fail(failure, error, "%s: %s; restore it from a backup", VM_LEGACY_SEED,
                         ppn_error_text(error));
     return write_seed(directory, image, failure);
 }

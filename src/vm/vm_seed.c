@@ -20,7 +20,8 @@ enum { MTU = 1420 }; /* of the mesh */
 
 /* A boothook runs at every boot, before cloud-init's modules. A module runs again if its semaphore
  * is gone: always the one for our scripts, and those for the login until one boot has finished,
- * since a power cut can keep a semaphore and lose the work. The person's commands never run twice. */
+ * since a power cut can keep a semaphore and lose the work. The person's commands never run
+ * twice. */
 static const char begun_script[] = "#!/bin/sh\n"
                                    "port=/dev/virtio-ports/" VM_READY_PORT "\n"
                                    "[ ! -e $port ] || echo 'begun %s' >$port\n"

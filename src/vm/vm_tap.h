@@ -29,5 +29,6 @@ uint32_t vm_taps_mend(const struct vm_address guests[PPN_VMS_MAX]);
 
 bool vm_taps_any(void);
 
-/* Removes the machine's preferred default routes if they lead to an interface of a VM. ConnMan adds such routes. False: there was none. */
+/* Removes the machine's preferred default routes if they lead to an interface of a VM. ConnMan adds
+ * such routes. False: there was none. */
 bool vm_taps_drop_default_routes(void);

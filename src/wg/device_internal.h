@@ -80,7 +80,8 @@ void wg_enable_ipv6(const struct wg_device_config *config);
 /* wireguard-go says this at `wg set`, the kernel when the interface comes up. */
 #define WG_PORT_TAKEN "Address already in use"
 
-/* What a person can do when the interface gets no address or does not come up. The text is valid until the next call. */
+/* What a person can do when the interface gets no address or does not come up. The text is valid
+ * until the next call. */
 const char *wg_address_advice(const struct wg_device_config *config,
                               const struct os_child_result *result);
 

@@ -31,7 +31,7 @@ node_exec() {
 ppn_of() {
     local node=$1
     shift
-    timeout 10 "$lab/bin/ppn" --socket "$lab/nodes/$node/ppn.sock" "$@"
+    timeout "${PPN_LAB_HANG_S:-10}" "$lab/bin/ppn" --socket "$lab/nodes/$node/ppn.sock" "$@"
 }
 
 # node_launch NODE [MORE ARGUMENTS]: the daemon in the background, its pid remembered. Port 9000 is open to

@@ -84,7 +84,8 @@ static bool move_bridge(struct node_domains *domains, bool away)
     return away;
 }
 
-/* Forgets the processes that have ended. If all places are still taken, the oldest one ends, with its connections. */
+/* Forgets the processes that have ended. If all places are still taken, the oldest one ends, with
+ * its connections. */
 static void make_room(struct node_domains *domains)
 {
     uint32_t kept = 0;

@@ -9,7 +9,8 @@
 #include "os/os_address.h"
 
 /* A connection takes 32 KiB: 64 MiB for all of them. One client may have a quarter of the
- * connections. With IPv6, a whole /64 counts as one client. Without client-fin, a client that vanished would keep its place for the hour of a tunnel after the VM has closed. */
+ * connections. With IPv6, a whole /64 counts as one client. Without client-fin, a client that
+ * vanished would keep its place for the hour of a tunnel after the VM has closed. */
 static const char head[] = "global\n"
                            "  maxconn 2000\n"
                            "  hard-stop-after 24h\n"
