@@ -39,7 +39,8 @@ static void repeat_while_stopping(struct cli *cli, const char *vm, const char *a
         return;
     for (int polls = 0; polls < POLLS_MAX && answers_stopping(cli, target); polls++) {
         if (polls == QUIET_POLLS && !cli->json)
-            (void)fputs("Waiting for the guest to shut down.\n", stderr);
+            (void)fputs("Waiting for the guest to shut down; if it does not, it is switched off.\n",
+                        stderr);
         (void)nanosleep(&pause, NULL);
     }
 }

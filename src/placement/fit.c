@@ -201,10 +201,14 @@ static uint32_t class_of(const struct placement_node *node, const struct placeme
     uint64_t left = verdict->memory_free_bytes - verdict->memory_need_bytes;
     bool roomy = left >= verdict->memory_total_bytes / PLACEMENT_ROOMY_SHARE;
     bool rested = !load->throttled && load->load_per_mille < PLACEMENT_BUSY_PER_MILLE;
+    /* A target gives a default disk at most half of its room. */
+    bool whole_disk =
+        !request->demand->disk_default ||
+        verdict->disk_free_bytes >= add(verdict->disk_need_bytes, 2 * PPN_DISK_DEFAULT_BYTES);
     bool upgraded = (request->features_preferred & ~node->profile->features) == 0;
     return ((node->rights & PPN_RIGHT_RENTED) == 0 ? PLACEMENT_OWNED : 0u) |
            (upgraded ? PLACEMENT_UPGRADED : 0u) | (!verdict->emulated ? PLACEMENT_REAL : 0u) |
-           (roomy ? PLACEMENT_ROOMY : 0u) |
+           (whole_disk ? PLACEMENT_WHOLE_DISK : 0u) | (roomy ? PLACEMENT_ROOMY : 0u) |
            (node->profile->link != PPN_LINK_WIFI ? PLACEMENT_CABLED : 0u) |
            (!node->path_degraded ? PLACEMENT_DIRECT : 0u) | (rested ? PLACEMENT_RESTED : 0u);
 }

@@ -166,7 +166,7 @@ static void text_of_room(const struct placement_node *node, const struct placeme
         return;
     default:
         PPN_ASSERT(verdict->reason == PLACEMENT_DISK);
-        snprintf(text, capacity, "it needs %s of disk%s, %s is free",
+        snprintf(text, capacity, "it needs %s of disk%s, %s is free and not reserved for VMs",
                  size_text(verdict->disk_need_bytes, need),
                  verdict->image_present ? "" : " with the image",
                  size_text(verdict->disk_free_bytes, have));
@@ -182,6 +182,7 @@ static void text_of_class(uint32_t class, char *text, size_t capacity)
     } merits[] = {{PLACEMENT_OWNED, "; it is rented: its provider could read the VM"},
                   {PLACEMENT_REAL, "; under emulation: no isolation"},
                   {PLACEMENT_UPGRADED, "; not upgraded yet"},
+                  {PLACEMENT_WHOLE_DISK, "; with a smaller disk than usual"},
                   {PLACEMENT_ROOMY, "; nearly full"},
                   {PLACEMENT_CABLED, "; on Wi-Fi"},
                   {PLACEMENT_DIRECT, "; through a relay or a bad path"},

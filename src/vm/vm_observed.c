@@ -8,6 +8,8 @@
 
 /* Handles the shell's observations of a VM's process, guest and disk. */
 
+#define FORCED_TEXT "the guest did not shut down, so it was switched off by force"
+
 static void wait(struct vm *vm, struct ppn_instant start_at, const char *reason,
                  struct vm_update *update)
 {
@@ -40,8 +42,10 @@ static void crashed(struct vm *vm, struct ppn_instant now, const char *reason,
 
 static void host_went_off(struct vm *vm, struct ppn_instant now, struct vm_update *update)
 {
+    const char *reason =
+        vm->forced ? FORCED_TEXT : "its machine shuts down; it starts again with ppn-node";
     vm_process_ended(vm);
-    wait(vm, now, "its machine shuts down; it starts again with ppn-node", update);
+    wait(vm, now, reason, update);
 }
 
 /* A start ended before there was a process. */
@@ -240,10 +244,7 @@ static void on_exited(struct vm *vm, struct ppn_instant now, const struct vm_eve
     if (vm->first_process && !vm->ran && !vm->killed && !vm->guest_off)
         vm->record.disk = VM_DISK_FRESH; /* QEMU refused to start, so no guest ran */
     if (!vm->record.want_running)
-        vm_stopped(vm, PPN_VM_STOPPED,
-                   vm->forced ? "the guest did not shut down, so it was switched off by force"
-                              : NULL,
-                   update);
+        vm_stopped(vm, PPN_VM_STOPPED, vm->forced ? FORCED_TEXT : NULL, update);
     else if (vm->host_off)
         host_went_off(vm, now, update);
     else if (vm->guest_off)

@@ -323,6 +323,9 @@ static void spoil_merit(enum placement_merit merit, uint32_t node)
     case PLACEMENT_UPGRADED:
         pool.profiles[node].features = 0;
         break;
+    case PLACEMENT_WHOLE_DISK:
+        pool.loads[node].disk_free_bytes = 50 * GIB;
+        break;
     case PLACEMENT_ROOMY:
         pool.loads[node].memory_reserved_bytes = pool.profiles[node].memory_total_bytes * 8 / 10;
         break;
@@ -348,6 +351,7 @@ Test(placement_rank, each_merit_outweighs_all_below_it_and_every_draw)
         struct ppn_demand demand = demand_of(GIB, 1);
         demand.kvm_required = false;
         demand.allow_emulation = true;
+        demand.disk_default = true;
         pool.count = 0;
         (void)pool_add(&pool, 256 * GIB, 64);
         (void)pool_add(&pool, 16 * GIB, 8);

@@ -132,6 +132,16 @@ Test(vm, goes_off_with_its_host_and_comes_back)
     cr_expect(ppn_due(vm.start_at, now));
 }
 
+Test(vm, a_guest_that_did_not_go_off_with_its_host_has_a_note)
+{
+    run();
+    step(VM_EVENT_HOST_OFF);
+    pass(ppn_seconds(60));
+    step(VM_EVENT_EXITED);
+    STATE(PPN_VM_WAITING);
+    cr_expect(strstr(vm.record.reason, "by force"));
+}
+
 Test(vm, a_stop_while_its_host_goes_off_is_a_wish)
 {
     run();
