@@ -25,7 +25,6 @@
 /* Constants of the rules. */
 enum {
     PLACEMENT_VCPUS_PER_CPU = 4, /* vcpus that may be reserved per CPU; most VMs are idle */
-    PLACEMENT_WHOLE_DISK = 16,   /* need not make a default disk smaller */
     PLACEMENT_ROOMY_SHARE = 5,   /* a node with less than 1/5 of its memory left is nearly full */
     PLACEMENT_BUSY_PER_MILLE = 1000 /* load of a node whose CPUs are all busy */
 };
@@ -116,13 +115,14 @@ enum placement_reason {
 
 /* Properties that rank a node higher, the most important first. */
 enum placement_merit {
-    PLACEMENT_OWNED = 128,   /* not rented */
-    PLACEMENT_REAL = 64,     /* KVM, no emulation */
-    PLACEMENT_UPGRADED = 32, /* has the features that the request prefers */
-    PLACEMENT_ROOMY = 8,     /* not nearly full after it takes this VM */
-    PLACEMENT_CABLED = 4,    /* not on Wi-Fi */
-    PLACEMENT_DIRECT = 2,    /* its path is good and uses no relay */
-    PLACEMENT_RESTED = 1     /* neither busy nor slowed down by heat */
+    PLACEMENT_OWNED = 128,     /* not rented */
+    PLACEMENT_REAL = 64,       /* KVM, no emulation */
+    PLACEMENT_UPGRADED = 32,   /* has the features that the request prefers */
+    PLACEMENT_WHOLE_DISK = 16, /* need not make a default disk smaller */
+    PLACEMENT_ROOMY = 8,       /* not nearly full after it takes this VM */
+    PLACEMENT_CABLED = 4,      /* not on Wi-Fi */
+    PLACEMENT_DIRECT = 2,      /* its path is good and uses no relay */
+    PLACEMENT_RESTED = 1       /* neither busy nor slowed down by heat */
 };
 
 /* The result for one node, and the numbers behind it. Numbers that are not known are zero. */
