@@ -123,7 +123,7 @@ new_machine() { # NAME
     power_on "$1"
 }
 power_on() { # NAME
-    local cpu=qemu64,+svm,+npt,+rdrand,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes
+    local cpu=qemu64,+svm,+npt,+rdrand,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq
     local arguments="root=/dev/vda console=ttyS0 quiet net.ifnames=0 systemd.hostname=$1"
     arguments+=" ip=${address[$1]}::$router:255.255.255.0::eth0:off:$router"
     # Other tests share the CPU.
