@@ -17,7 +17,7 @@ endfunction()
 
 set(floods chaos/members chaos/relay-flood chaos/join-flood chaos/firewall)
 # These take longest, so they start first.
-set(slowest e2e/domain e2e/upgrade e2e/migrate e2e/debian e2e/reach e2e/ssh e2e/life
+set(slowest e2e/domain e2e/upgrade e2e/migrate e2e/reach e2e/ssh e2e/life
     e2e/guest e2e/names chaos/spawn chaos/disk-full chaos/clocks)
 # tools/test runs these with the programs of the preset asan, and not a second time without.
 set(sanitized e2e/life e2e/moved e2e/publish e2e/rekey e2e/rights chaos/broken-into)
@@ -54,7 +54,7 @@ system_test(long_outages chaos/outages 3600 PPN_MEASURE=1)
 system_test(long_asleep chaos/asleep 3600 PPN_SLEEP_S=600)
 ppn_check(long_admission COMMAND ppn-admission-property --dags 100000 --mutants TIMEOUT 7200)
 ppn_check(long_fuzz COMMAND ${PROJECT_SOURCE_DIR}/tools/fuzz TIMEOUT 7200)
-set_property(TEST long_outages long_asleep long_admission long_fuzz APPEND PROPERTY LABELS long)
+set_property(TEST e2e_debian long_outages long_asleep long_admission long_fuzz APPEND PROPERTY LABELS long)
 
 # The daemon of a later version: VM lists, VM records and admission entries have raised numbers (the store's:
 # tests/unit/store).

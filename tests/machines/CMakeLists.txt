@@ -10,6 +10,7 @@ if(NOT PPN_SANITIZE AND NOT PPN_COVERAGE)
             TIMEOUT 1800 SKIP_RETURN_CODE 77 COST 2000 RESOURCE_LOCK ${kind} LABELS "system;machines"
             ENVIRONMENT "PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images")
     endforeach()
+    set_property(TEST machines_fresh_bookworm APPEND PROPERTY LABELS long) # the boot tests install on Debian 12
 
     set(limit ${PROJECT_SOURCE_DIR}/tests/e2e/limit.sh)
     add_test(NAME machines_kernel_bookworm COMMAND ${limit} 2580 ${CMAKE_CURRENT_SOURCE_DIR}/kernel bookworm)

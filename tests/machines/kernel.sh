@@ -132,11 +132,13 @@ power_on() { # NAME
     # package has no profile for what PPN runs, so none is compiled.
     arguments+=" norandmaps mitigations=off cryptomgr.notests init_on_alloc=0 modprobe.blacklist=cfg80211"
     arguments+=" systemd.mask=apparmor.service"
-    in_lab qemu-system-x86_64 -nodefaults -display none -no-reboot -daemonize -pidfile "$work/$1.pid" \
+    in_lab nice -n -5 qemu-system-x86_64 -nodefaults -display none -no-reboot -daemonize -pidfile "$work/$1.pid" \
         -machine q35,accel=tcg -cpu $cpu -m "${memory[$1]}" -serial "file:$work/$1.console" \
         -kernel "$work/vmlinuz" -initrd "$work/initrd" -append "$arguments" \
         -drive "if=virtio,cache=unsafe,file=$work/$1.qcow2" -netdev "tap,id=lan,ifname=$1,script=no,downscript=no" \
         -device "virtio-net-pci,netdev=lan,romfile=,mac=02:00:00:00:00:0${address[$1]##*.}" || fail "QEMU for $1"
+    # This is the longest test, and it cannot use a second core. Linux shares the CPU by session, where it is set so.
+    echo -5 2>/dev/null >"/proc/$(<"$work/$1.pid")/autogroup" || true
 }
 # systemd starts a crashed daemon again, so no other check would notice.
 check_no_crash() { # NAME
