@@ -59,7 +59,8 @@ struct vm_boot vm_boot_begin(struct ppn_instant now)
 void vm_boot_reset(struct vm_boot *boot, struct ppn_instant now)
 {
     struct vm_boot next = vm_boot_begin(now);
-    next.resets = boot->resets + (boot->resets < VM_BOOT_RESETS_MAX);
+    next.resets = boot->resets;
+    next.read_before = boot->read_before;
     next.slow = boot->slow;
     next.rebase = true;
     next.problem = boot->problem; /* what was published holds until the next sample */
@@ -99,6 +100,9 @@ void vm_boot_diagnose(struct vm_boot *boot, struct ppn_instant now,
         boot->resets = 0;
     boot->slow = passed(boot->began, now, VM_BOOT_SLOW_S);
     if (boot->rebase) {
+        /* One reboot makes several resets: only a boot that read the disk counts. */
+        if (sample->read_bytes != boot->read_before && boot->resets < VM_BOOT_RESETS_MAX)
+            boot->resets++;
         boot->rebase = false;
         boot->read_before = sample->read_bytes;
         boot->written_before = sample->written_bytes;

@@ -95,20 +95,27 @@ Test(boot, a_slow_guest_gets_a_note_and_is_no_problem)
     PROBLEM(PPN_PROBLEM_NONE);
 }
 
+static void reboot(uint64_t read)
+{
+    for (int resets = 0; resets < 3; resets++) {
+        step(VM_EVENT_GUEST_RESET);
+        sample(0, read, MIB, "");
+    }
+}
+
 Test(boot, restarts_are_a_problem_unless_cloud_init_speaks_between_them)
 {
+    uint64_t read = 0;
     run();
     for (int i = 0; i < 5; i++) {
         step(VM_EVENT_BEGUN);
-        step(VM_EVENT_GUEST_RESET);
+        reboot(read += MIB);
+        PROBLEM(PPN_PROBLEM_NONE);
     }
-    sample(5, MIB, MIB, "");
-    PROBLEM(PPN_PROBLEM_NONE);
-    step(VM_EVENT_GUEST_RESET);
-    step(VM_EVENT_GUEST_RESET);
-    sample(5, MIB, MIB, "");
+    reboot(read += MIB);
+    reboot(read += MIB);
     PROBLEM(PPN_PROBLEM_RESTARTS);
-    sample(VM_BOOT_CALM_S, MIB, MIB, "");
+    sample(VM_BOOT_CALM_S, read + MIB, MIB, "");
     PROBLEM(PPN_PROBLEM_NONE);
 }
 
