@@ -317,8 +317,8 @@ int cli_main(int argc, char **argv)
         return CLI_USAGE;
     }
     const char *name = argv[optind];
+    char *again[] = {argv[0], name[0] == 'v' ? "--version" : "--help", NULL};
     if (strcmp(name, "version") == 0 || strcmp(name, "help") == 0) {
-        char *again[] = {argv[0], name[0] == 'v' ? "--version" : "--help", NULL};
         if (name[0] == 'h' && optind + 1 < argc && cli_find(argv[optind + 1]) != NULL)
             name = again[0] = argv[optind + 1];
         argc = 2;

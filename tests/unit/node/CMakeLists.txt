@@ -1,7 +1,7 @@
 ppn_test(unit_node SOURCES assignment_test.c clocks_test.c domains_test.c filter_test.c guest_range_test.c identity_test.c joins_test.c key_turns_test.c labels_test.c log_test.c ../admission/fixture.c names_test.c options_test.c proof_test.c publication_test.c refusals_test.c relay_key_test.c share_test.c offer_test.c next_endpoint_test.c vm_owner_test.c vm_word_test.c LINK ppn_node)
 ppn_test(unit_rejoin SOURCES rejoin_test.c ../store/store_faults.c LINK ppn_node TIMEOUT 300)
 ppn_test(unit_spawn_target SOURCES spawn_target_test.c LINK ppn_node)
-foreach(replaced vm_host_find vm_host_remove node_spawn_event node_spawn_core node_images_store
+foreach(replaced vm_host_find vm_host_disown node_spawn_event node_spawn_core node_images_store
         image_store_by_hash node_member_operates node_member_now node_member_was vm_host_is_off node_images_fetch node_images_fetch_cancel
         vm_host_list fleet_hold_next node_member_name)
     target_link_options(unit_spawn_target PRIVATE LINKER:--wrap=${replaced})
@@ -29,7 +29,7 @@ foreach(replaced node_rights node_own_vms_host vm_host_publications node_publica
 endforeach()
 ppn_test(unit_proxy SOURCES proxy_test.c LINK ppn_node)
 foreach(replaced access node_rights os_listen_tcp os_supervisor_init os_supervisor_run os_supervisor_restart
-        os_supervisor_stop os_child_pid os_child_abandon os_now os_timer_at os_process_is_root os_file_exchange)
+        kill os_process_start_ticks os_supervisor_stop os_child_pid os_child_abandon os_now os_timer_at os_process_is_root os_file_exchange)
     target_link_options(unit_proxy PRIVATE LINKER:--wrap=${replaced})
 endforeach()
 ppn_test(unit_answered SOURCES answered_test.c ../admission/fixture.c LINK ppn_node)

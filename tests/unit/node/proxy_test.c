@@ -140,6 +140,23 @@ void __wrap_os_child_abandon(struct os_child *child)
     (void)child;
 }
 
+static pid_t killed, ended_up_to;
+int __wrap_kill(pid_t pid, int number);
+enum ppn_error __wrap_os_process_start_ticks(pid_t pid, uint64_t *ticks);
+
+int __wrap_kill(pid_t pid, int number)
+{
+    (void)number;
+    killed = pid;
+    return 0;
+}
+
+enum ppn_error __wrap_os_process_start_ticks(pid_t pid, uint64_t *ticks)
+{
+    *ticks = 1;
+    return pid > ended_up_to ? PPN_OK : PPN_ERROR_NOT_FOUND;
+}
+
 static void begin(void)
 {
     static const struct node_domains_hooks hooks;
@@ -158,9 +175,12 @@ Test(proxy, old_ones_end_when_they_are_too_many)
         proxy.start(proxy.context);
     cr_expect_str_eq(arguments, " -sf 107");
     proxy.start(proxy.context);
-    cr_expect_str_eq(arguments, " -st 101 102 103 104 105 106 107 108");
+    cr_expect_str_eq(arguments, " -sf 108");
+    cr_expect_eq(killed, 101);
+    ended_up_to = 102;
     proxy.start(proxy.context);
     cr_expect_str_eq(arguments, " -sf 109");
+    cr_expect_eq(killed, 101, "one that ended by itself made room");
     node_domains_close(domains);
 }
 

@@ -21,7 +21,8 @@ static bool operates, is_out;
 
 bool __wrap_vm_host_find(const struct vm_host *host, const struct ppn_request_id *id,
                          struct ppn_vm_info *info);
-enum ppn_error __wrap_vm_host_remove(struct vm_host *host, const struct ppn_request_id *id);
+enum ppn_error __wrap_vm_host_disown(struct vm_host *host, const struct ppn_request_id *id,
+                                     const char *reason);
 void __wrap_node_spawn_event(struct node_spawn *spawn, const struct fleet_event *event);
 const struct fleet *__wrap_node_spawn_core(const struct node_spawn *spawn);
 
@@ -140,10 +141,12 @@ bool __wrap_vm_host_find(const struct vm_host *host, const struct ppn_request_id
     return ppn_request_id_equal(id, &vm);
 }
 
-enum ppn_error __wrap_vm_host_remove(struct vm_host *host, const struct ppn_request_id *id)
+enum ppn_error __wrap_vm_host_disown(struct vm_host *host, const struct ppn_request_id *id,
+                                     const char *reason)
 {
     (void)host;
     (void)id;
+    (void)reason;
     removals++;
     return PPN_ERROR_NOT_FOUND;
 }
