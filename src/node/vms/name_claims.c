@@ -179,7 +179,8 @@ static void ask_members(struct node_name_claim *claim)
         struct wire_peer_frame frame = {.kind = WIRE_PEER_NAME_CLAIM, .name_use = claim->own};
         struct question *question = &claim->questions[asked];
         if (is_self(pool, &member.id) || !node_member_alive(pool, &member.id) ||
-            !node_member_operates(pool, &member.id))
+            !node_member_operates(pool, &member.id) ||
+            node_peers_refused(claim->claims->peers, &member.id))
             continue;
         *question = (struct question){
             .claim = claim,
