@@ -49,6 +49,14 @@ static const char lan_script[] = FIND_CARD
     "    nmcli device reapply \"$card\"\n"
     "exit 0\n";
 
+/* cloud-init drops the options of root's keys, so the authority's line is added again after it. The
+ * second file lets root in before that, where sshd reads it. */
+static const char root_script[] = "#!/bin/sh\n"
+                                  "umask 077\n"
+                                  "mkdir -p /root/.ssh\n"
+                                  "line='cert-authority %s ppn ssh' file=/root/.ssh/%s\n"
+                                  "grep -qsxF \"$line\" $file || echo \"$line\" >>$file\n";
+
 /* Backgrounded, so that it neither delays nor is delayed by the person's own commands; cloud-init's
  * last unit leaves such processes alone (KillMode=process). */
 static const char ready_script[] =
@@ -151,7 +159,7 @@ static char *config_text(const struct vm_seed *seed)
         json_object_set_new(user, "passwd", json_string(spec->password_hash));
     }
     json_object_set_new(config, "user", user);
-    if (strcmp(spec->user, "root") == 0) /* else cloud-init replaces the options of root's keys */
+    if (strcmp(spec->user, "root") == 0) /* else root's keys only print a refusal */
         json_object_set_new(config, "disable_root", json_false());
     return dump(config, "#cloud-config\n");
 }
@@ -185,6 +193,14 @@ static json_t *network_repair(const struct vm_address *address)
                      json_sprintf(routes_script, mac, gateway));
 }
 
+static json_t *root_login(const struct vm_seed *seed, const char *type, const char *file)
+{
+    char authority[VM_LOGIN_LINE_MAX];
+    vm_login_public(seed->login_secret, VM_LOGIN_AUTHORITY, authority);
+    return json_pack("{s:s, s:o}", "type", type, "content",
+                     json_sprintf(root_script, authority, file));
+}
+
 /* The user, the host key, and the two scripts that tell how far the first boot is. */
 static char *vendor_data(const struct vm_seed *seed, const char *uuid)
 {
@@ -198,6 +214,10 @@ static char *vendor_data(const struct vm_seed *seed, const char *uuid)
                                 "content", config, "type", "text/cloud-boothook", "content", begun,
                                 "type", "text/x-shellscript", "content", ready);
     free(config);
+    if (strcmp(seed->spec->user, "root") == 0) {
+        json_array_append_new(archive, root_login(seed, "text/cloud-boothook", "authorized_keys2"));
+        json_array_append_new(archive, root_login(seed, "text/x-shellscript", "authorized_keys"));
+    }
     if (vm_address_set(&seed->address))
         json_array_append_new(archive, network_repair(&seed->address));
     return dump(archive, "#cloud-config-archive\n");
