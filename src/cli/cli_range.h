@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#define CLI_PUBLIC_NAME "deb.debian.org"
+#define CLI_PUBLIC_NAME "www.debian.org"
 
 /* Whether CLI_PUBLIC_NAME resolves to an IPv4 address that this machine routes into the mesh. It
  * asks no name server unless an interface here has the mesh address and an IPv4 address. */
