@@ -209,12 +209,14 @@ static uint64_t default_disk(const struct node_spawn_target *target, struct node
 {
     char why[PPN_REASON_MAX + 1];
     uint64_t least = ask.wanted.disk_bytes;
-    uint64_t taken = node_spawn_target_reserved(target).disk_bytes + least;
-    /* The load is a moment old, and of another disk if the VMs have their own. */
-    uint64_t now = vm_host_disk_free(target->host), told = target->pool->load.disk_free_bytes;
+    uint64_t held = node_spawn_target_reserved(target).disk_bytes;
+    uint64_t unused = vm_host_disk_free(target->host), now = unused > held ? unused - held : 0;
+    /* The load counts the reservations too. It is a moment old, and of another disk if the VMs have
+     * their own. */
+    uint64_t told = target->pool->load.disk_free_bytes;
     uint64_t spare =
         ppn_disk_spare(target->pool->profile.disk_total_bytes, now < told ? now : told);
-    uint64_t size = ppn_disk_default(spare > taken ? (spare - taken) / 2 : 0);
+    uint64_t size = ppn_disk_default(spare > least ? (spare - least) / 2 : 0);
     for (; size > least; size = ppn_disk_default(size / 2)) {
         ask.wanted.disk_bytes = 2 * size;
         if (fits_share(target, &ask, why))
