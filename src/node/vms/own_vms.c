@@ -64,7 +64,9 @@ static void forget_lost_address(const struct node_pool *pool, struct ppn_vm_info
     if (!node_member_by_id(pool, &pool->identity.id, &self))
         return;
     node_vm_own_addresses(pool, &self, info);
-    if (info->reason[0] != '\0' || info->state == PPN_VM_TRASHED)
+    /* A guest's problem has a field of its own, so it need not hide a lost address. */
+    if (info->state == PPN_VM_TRASHED ||
+        (info->reason[0] != '\0' && strcmp(info->reason, ppn_vm_problem_text(info->problem)) != 0))
         return;
     if (!ppn_address_is_zero(had.ipv6) && ppn_address_is_zero(info->ipv6))
         node_vm_explain_addresses(pool, &had, info->reason);
