@@ -76,12 +76,6 @@ within() { # SECONDS COMMAND...
         if [ $((polls++)) -lt 10 ]; then sleep 0.2; else sleep 0.7; fi
     done
 }
-# Like within, for a promise that may take a while to show, such as "the VM is still there". If the command succeeds
-# only in a further minute, the test was late. If it never does, this returns 1.
-settles() { # SECONDS COMMAND...
-    within "$@" && return 0
-    within 60 "${@:2}" && late "'${*:2}' took more than $1 s"
-}
 # The command succeeds for SECONDS, however often it is asked.
 stays() { # SECONDS COMMAND...
     local end=$((SECONDS + $1 + 1))
