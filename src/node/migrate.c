@@ -134,6 +134,13 @@ struct walk {
     struct ppn_failure *failure;
 };
 
+/* One damaged file must not keep the other VMs down. Each start tries it again. */
+static void warn(const char *folder, const struct ppn_failure *failure)
+{
+    ppn_log(PPN_LOG_WARN, "vm-not-migrated",
+            "folder=%s cause=\"%s\" text=\"see docs/upgrading.md\"", folder, failure->text);
+}
+
 static bool visit_vm(void *context, const char *name)
 {
     static struct vm_record record;
@@ -144,16 +151,18 @@ static bool visit_vm(void *context, const char *name)
         os_path_join(folder, sizeof(folder), walk->vms, name) != PPN_OK ||
         has_file(folder, VM_FILE_NAME) || has_file(folder, VM_FILE_OLD))
         return true;
-    enum ppn_error error = node_migrate_read_vm(walk->old_identity, &id, &record, walk->failure);
-    if (error == PPN_ERROR_NOT_FOUND)
+    struct ppn_failure unread = {0};
+    enum ppn_error error = node_migrate_read_vm(walk->old_identity, &id, &record, &unread);
+    /* The store's own text advises a new identity, which would cost the sound one in use. */
+    if (error == PPN_ERROR_CORRUPT)
+        (void)ppn_fail(&unread, error, "the store in %s is damaged", walk->old_identity);
+    if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)
+        warn(folder, &unread);
+    if (error != PPN_OK)
         return true;
-    if (error == PPN_OK)
-        error = write_vm(folder, &record, walk->failure);
-    /* One damaged file must not keep the other VMs down. Each start tries it again. */
+    error = write_vm(folder, &record, walk->failure);
     if (error == PPN_ERROR_CORRUPT || error == PPN_ERROR_TOO_BIG || error == PPN_ERROR_IO)
-        ppn_log(PPN_LOG_WARN, "vm-not-migrated",
-                "folder=%s cause=\"%s\" text=\"see docs/upgrading.md\"", folder,
-                walk->failure->text);
+        warn(folder, walk->failure);
     else
         walk->error = error;
     return walk->error == PPN_OK;

@@ -24,6 +24,6 @@ enum ppn_error node_migrate_read_vm(const char *directory, const struct ppn_requ
 
 /* Writes a record for each VM folder that has none, if a store in STATE/old-identity-N knows the
  * VM. It only adds files, each atomically and the record last, so it may be interrupted and
- * repeated. It must succeed before the VMs are restored, because that removes folders without a
- * record. */
+ * repeated. It must run before the VMs are restored. An old store that cannot be read is only a
+ * warning. */
 enum ppn_error node_migrate_vms(const char *state_dir, struct ppn_failure *failure) PPN_CHECK;

@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: ISC
 /* The encoders of release 0.1.0 wrote both samples. */
 #include <criterion/criterion.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "../../support/legacy.h"
 #include "base/random.h"
 #include "os/os_file.h"
 
-enum { SAMPLE_MAX = 8192, ROUNDS = 2000, SEED = 1 };
+enum { SAMPLE_MAX = 8192, ROUNDS = 2000, SEED = 1, WARNING_MAX = 1024 };
 
 static struct ppn_slice sample(const char *path)
 {
@@ -55,4 +61,49 @@ Test(migrate, a_damaged_record_is_refused_or_valid)
 Test(migrate, a_damaged_seed_is_refused_or_valid)
 {
     check_with_damage(sample(SAMPLES "/seed"), 24, check_legacy_seed);
+}
+
+static int remove_entry(const char *path, const struct stat *about, int kind, struct FTW *walk)
+{
+    (void)about;
+    (void)kind;
+    (void)walk;
+    return remove(path);
+}
+
+static void write_junk(const char *path)
+{
+    static const uint8_t junk[4 * SAMPLE_MAX] = {1};
+    cr_assert_eq(os_file_replace(path, ppn_slice(junk, sizeof(junk)), 0600, NULL), PPN_OK);
+}
+
+Test(migrate, an_old_identity_that_cannot_be_read_only_warns)
+{
+    static const char *const folders[] = {"vms",
+                                          "vms/01900000-0000-7000-8000-000000000001",
+                                          "old-identity-1",
+                                          "old-identity-1/durable",
+                                          "old-identity-2",
+                                          "old-identity-3",
+                                          "old-identity-3/durable",
+                                          "old-identity-3/durable/data.mdb"};
+    char state[] = "/tmp/ppn-migrate-XXXXXX", line[WARNING_MAX];
+    struct ppn_failure failure = {0};
+    uint32_t warnings = 0;
+    FILE *said = tmpfile();
+    cr_assert(said != NULL && mkdtemp(state) != NULL && chdir(state) == 0);
+    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++)
+        cr_assert_eq(mkdir(folders[i], 0700), 0);
+    write_junk("./old-identity-1/durable/data.mdb");
+    write_junk("./old-identity-2/durable");
+    cr_assert_eq(dup2(fileno(said), STDERR_FILENO), STDERR_FILENO);
+    cr_expect_eq(node_migrate_vms(state, &failure), PPN_OK, "%s", failure.text);
+    cr_assert_eq(fseek(said, 0, SEEK_SET), 0);
+    while (fgets(line, sizeof(line), said) != NULL) {
+        cr_expect_null(strstr(line, "--rejoin"), "%s", line);
+        warnings += strstr(line, "vm-not-migrated") != NULL;
+    }
+    cr_expect_eq(warnings, 3);
+    cr_assert_eq(fclose(said), 0);
+    cr_assert_eq(nftw(state, remove_entry, 4, FTW_DEPTH | FTW_PHYS), 0);
 }
