@@ -197,6 +197,11 @@ uint32_t admission_identities(const struct admission *log, const struct ppn_node
  * replaces no node. Each new admission of the node must repeat this value. */
 struct ppn_node_id admission_replaced(const struct admission *log, const struct ppn_node_id *node);
 
+/* Whether the node has an admission, and all its admissions have the entry `index` among their
+ * ancestors. Then it has never been a member without that entry. */
+bool admission_admitted_after(const struct admission *log, const struct ppn_node_id *node,
+                              uint32_t index);
+
 /* The labels that the member's admission gives it. */
 void admission_member_labels(const struct admission *log, const struct admission_member *member,
                              struct admission_labels *labels);

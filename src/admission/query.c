@@ -112,6 +112,26 @@ bool admission_node_find(const struct admission *log, const char *text, struct p
     return false;
 }
 
+bool admission_admitted_after(const struct admission *log, const struct ppn_node_id *node,
+                              uint32_t index)
+{
+    struct admission_key key = admission_node_key(node);
+    uint32_t identity;
+    bool admitted = false;
+    if (!admission_identity_find(log, &key, &identity))
+        return false;
+    for (uint32_t at = log->identities[identity].first_about; at != 0;
+         at = log->items[at - 1].next_of_subject) {
+        const struct admission_item *item = &log->items[at - 1];
+        if (item->kind != ADMISSION_ADMIT && item->kind != ADMISSION_REDEEM)
+            continue;
+        if (!admission_ancestors_include(&item->ancestors, index))
+            return false;
+        admitted = true;
+    }
+    return admitted;
+}
+
 struct ppn_node_id admission_replaced(const struct admission *log, const struct ppn_node_id *node)
 {
     struct admission_key key = admission_node_key(node);

@@ -2,6 +2,7 @@
 #include "node/membership/log_sync.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "admission/peer_penalty.h"
 #include "admission/sync.h"
@@ -12,6 +13,7 @@
 #include "node/membership/time.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
+#include "store/store.h"
 #include "wire/log.h"
 
 enum {
@@ -60,10 +62,43 @@ static void send_log_frame(struct node_log_sync *sync, const struct ppn_node_id 
         ppn_log(PPN_LOG_DEBUG, "log-unsent", "cause=\"%s\"", ppn_error_text(error));
 }
 
+/* Confirmations share the view table of gossip, because 0.2.0 takes a further table for damage.
+ * Gossip skips keys of another size than its own. */
+static const char confirm_prefix[] = "confirmed:";
+enum { CONFIRM_KEY_SIZE = sizeof(confirm_prefix) - 1 + PPN_ID_SIZE };
+
+static struct ppn_slice confirm_key(uint8_t key[static CONFIRM_KEY_SIZE],
+                                    const struct ppn_node_id *member)
+{
+    memcpy(key, confirm_prefix, sizeof(confirm_prefix) - 1);
+    memcpy(key + sizeof(confirm_prefix) - 1, member->bytes, PPN_ID_SIZE);
+    return ppn_slice(key, CONFIRM_KEY_SIZE);
+}
+
 bool node_log_sync_pending(struct node_log_sync *sync, const struct ppn_node_id *member)
 {
-    return !ppn_node_id_equal(member, &sync->pool->identity.id) &&
-           node_log_confirm_pending(&sync->confirm, sync->pool->log, member);
+    uint8_t key[CONFIRM_KEY_SIZE];
+    struct ppn_hash stored;
+    size_t size;
+    if (ppn_node_id_equal(member, &sync->pool->identity.id) ||
+        !node_log_confirm_pending(&sync->confirm, sync->pool->log, member))
+        return false;
+    if (store_get_copy(sync->pool->store, STORE_VIEW_MEMBERS, confirm_key(key, member),
+                       stored.bytes, PPN_HASH_SIZE, &size) != PPN_OK ||
+        size != PPN_HASH_SIZE || !ppn_hash_equal(&stored, &sync->confirm.mark))
+        return true;
+    node_log_confirm_add(&sync->confirm, sync->pool->log, member);
+    return false;
+}
+
+static void keep_confirmation(struct node_log_sync *sync, const struct ppn_node_id *member)
+{
+    uint8_t key[CONFIRM_KEY_SIZE];
+    if (!node_log_sync_pending(sync, member))
+        return;
+    node_log_confirm_add(&sync->confirm, sync->pool->log, member);
+    store_view_put(sync->pool->store, STORE_VIEW_MEMBERS, confirm_key(key, member),
+                   ppn_slice(sync->confirm.mark.bytes, PPN_HASH_SIZE));
 }
 
 /* Names the genesis as the only head. A node of any version answers that with its own heads. */
@@ -192,7 +227,7 @@ static void answer_heads(struct node_log_sync *sync, const struct ppn_node_id *p
     if (!same)
         send_heads(sync, peer);
     else
-        node_log_confirm_add(&sync->confirm, sync->pool->log, peer);
+        keep_confirmation(sync, peer);
 }
 
 /* Sends an empty batch, so that the peer knows that it lacks nothing. */

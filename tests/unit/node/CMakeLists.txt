@@ -44,8 +44,9 @@ foreach(replaced os_timer_after node_own_vms_host vm_host_list node_member_by_id
         node_vm_own_addresses admission_vm_find admission_guest_home)
     target_link_options(unit_moved PRIVATE LINKER:--wrap=${replaced})
 endforeach()
-ppn_test(unit_log_sync SOURCES log_sync_test.c ../admission/fixture.c LINK ppn_node)
-foreach(replaced node_peers_send node_link_peer node_log_batch node_log_latest node_log_set_latest node_time_ask)
+ppn_test(unit_log_sync SOURCES log_confirm_test.c log_sync_test.c ../admission/fixture.c LINK ppn_node)
+foreach(replaced node_peers_send node_link_peer node_log_batch node_log_latest node_log_set_latest node_time_ask
+        store_get_copy store_view_put)
     target_link_options(unit_log_sync PRIVATE LINKER:--wrap=${replaced})
 endforeach()
 ppn_test(unit_join_client SOURCES join_client_test.c ../admission/fixture.c LINK ppn_node)

@@ -6,6 +6,7 @@
 #include "node/membership/log_sync.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
+#include "store/store.h"
 #include "wire/log.h"
 
 /* Two nodes compare their logs through real frames. The store and the connection are replaced. */
@@ -19,6 +20,7 @@ static struct side {
     struct node_pool pool;
     struct node_log_sync *sync;
     bool latest;
+    struct ppn_hash stored; /* the confirmation of the other side */
 } sides[2];
 
 static struct sent {
@@ -79,6 +81,31 @@ void __wrap_node_time_ask(void)
 {
 }
 
+void __wrap_store_view_put(struct side *side, enum store_table table, struct ppn_slice key,
+                           struct ppn_slice value)
+{
+    cr_assert(table == STORE_VIEW_MEMBERS && key.size != PPN_ID_SIZE + 1, "gossip must skip it");
+    cr_assert_eq(value.size, PPN_HASH_SIZE);
+    memcpy(side->stored.bytes, value.data, value.size);
+}
+
+enum ppn_error __wrap_store_get_copy(const struct side *side, enum store_table table,
+                                     struct ppn_slice key, void *buffer, size_t capacity,
+                                     size_t *size)
+{
+    (void)table;
+    (void)key;
+    *size = capacity;
+    memcpy(buffer, side->stored.bytes, capacity);
+    return PPN_OK;
+}
+
+static void open_sync(struct side *side)
+{
+    side->sync = node_log_sync_open(&(struct node_log_sync_config){
+        .pool = &side->pool, .peers = (void *)side, .log = (void *)side});
+}
+
 static void start(void)
 {
     cr_assert_eq(os_loop_open(&loop, NULL), PPN_OK);
@@ -93,8 +120,8 @@ static void start(void)
         side->pool.loop = loop;
         side->pool.log = side->f.log;
         side->pool.identity.id = node_id((uint8_t)(FIRST + i));
-        side->sync = node_log_sync_open(&(struct node_log_sync_config){
-            .pool = &side->pool, .peers = (void *)side, .log = (void *)side});
+        side->pool.store = (void *)side;
+        open_sync(side);
     }
 }
 
@@ -153,4 +180,24 @@ Test(log_sync, an_entry_without_its_parent_from_a_third_node_blocks_no_key)
     sides[0].latest = false;
     first_meets_second();
     cr_assert(sides[0].latest);
+}
+
+static bool pending_after_restart(void)
+{
+    node_log_sync_close(sides[0].sync);
+    open_sync(&sides[0]);
+    return node_log_sync_pending(sides[0].sync, &sides[1].pool.identity.id);
+}
+
+Test(log_sync, a_confirmation_outlasts_a_restart_but_not_the_next_revocation)
+{
+    struct admission_key rogue = pair(ROGUE).key, next = pair(ROGUE + 1).key;
+    admit(&sides[0].f, &old.founder, ROGUE + 1, "next");
+    revoke(&sides[0].f, &old.founder, &rogue);
+    cr_assert(pending_after_restart());
+    first_meets_second(); /* the entries pass */
+    first_meets_second();
+    cr_assert_not(pending_after_restart());
+    revoke(&sides[0].f, &old.founder, &next);
+    cr_assert(pending_after_restart());
 }
