@@ -691,6 +691,7 @@ components:
         lan_only: { type: boolean, description: only clients in that network get an answer }
         addresses: { type: array, items: { type: string }, description: "where people find it, the public ones first" }
         problem: { type: string, description: "why it does not answer; empty: it does" }
+        signer_id: { type: string, description: "the id of the node on which it was published; it may be no member now" }
     Done:
       type: object
       properties: { schema: { type: integer }, ok: { type: boolean }, message: { type: string } }
@@ -805,7 +806,7 @@ components:
         address: { type: string, description: in the mesh }
         state: { type: string, enum: [alive, suspect, dead, left] }
         state_detail: { type: string }
-        revocation_pending: { type: boolean, description: in the list of nodes; it has not confirmed the last revocation to this node }
+        revocation_pending: { type: boolean, description: in the list of nodes; it has not confirmed the last revocation of a node or device to this node }
         epoch: { type: integer, description: rises with each start of the node }
         incarnation: { type: integer, description: rises within an epoch when the node refutes a suspicion }
         self: { type: boolean }

@@ -16,15 +16,17 @@ static json_t *address_json(const uint8_t address[static 16])
 
 json_t *api_json_port(const struct api_port_view *port)
 {
-    char id[PPN_UUID_TEXT];
+    char id[PPN_UUID_TEXT], signer[2 * PPN_ID_SIZE + 1];
     json_t *addresses = json_array();
     for (uint32_t i = 0; i < port->address_count; i++)
         (void)json_array_append_new(addresses, address_json(port->addresses[i]));
     ppn_request_id_text(&port->vm_id, id);
-    return json_pack("{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:b, s:o, s:s}", "vm",
+    ppn_hex(port->signer.bytes, PPN_ID_SIZE, signer);
+    return json_pack("{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:b, s:o, s:s, s:s}", "vm",
                      port->vm != NULL ? port->vm : "", "vm_id", id, "domain",
                      port->domain != NULL ? port->domain : "", "port", (int)port->port, "vm_port",
                      (int)port->vm_port, "protocol", port->udp ? "udp" : "tcp", "node",
                      port->node != NULL ? port->node : "", "lan_only", port->lan_only, "addresses",
-                     addresses, "problem", port->problem != NULL ? port->problem : "");
+                     addresses, "problem", port->problem != NULL ? port->problem : "", "signer_id",
+                     signer);
 }

@@ -60,6 +60,7 @@ struct api_port_view {
     bool udp;
     const char *node; /* the answering node; NULL: none */
     bool lan_only;    /* clients elsewhere get no answer */
+    struct ppn_node_id signer;
     uint32_t address_count;
     uint8_t addresses[PPN_ENDPOINTS_MAX][16]; /* where people find it */
     const char *problem;                      /* why it does not answer, or NULL */

@@ -49,15 +49,29 @@ static bool is_answered(const json_t *port)
     return cli_text(port, "node")[0] != '\0';
 }
 
+/* ppn unpublish ends such ports together, at whichever machines they are. */
+static bool is_same_port(const json_t *a, const json_t *b)
+{
+    return same(a, b, "vm_id") && same(a, b, "port") && same(a, b, "protocol") &&
+           same(a, b, "domain");
+}
+
+static bool has_same_port(const json_t *list, const json_t *port)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        if (is_same_port(json_array_get(list, i), port))
+            return true;
+    }
+    return false;
+}
+
 /* A port that is no longer listed went with its VM. One VM may have a port at several machines. */
 static bool is_closed_in(const json_t *port, const json_t *list)
 {
     bool closed = false;
     for (size_t i = 0; is_answered(port) && i < json_array_size(list); i++) {
         const json_t *other = json_array_get(list, i);
-        if (!same(port, other, "vm_id") || !same(port, other, "port") ||
-            !same(port, other, "protocol") || !same(port, other, "domain") ||
-            !same(port, other, "lan_only"))
+        if (!is_same_port(port, other) || !same(port, other, "lan_only"))
             continue;
         if (same(port, other, "node"))
             return false;
@@ -111,31 +125,186 @@ static bool publish_again(struct cli *cli, const json_t *port, struct api_client
     return error == PPN_OK;
 }
 
-static bool is_wanted(const struct cli *cli, enum cli_ports how, const char *port)
+/* The argument of ppn unpublish after the VM. */
+static void port_key(const json_t *port, char text[static TEXT_MAX])
 {
-    char answer[TEXT_MAX] = "";
-    if (how != CLI_PORTS_ASK || cli->json || isatty(STDIN_FILENO) != 1)
-        return how == CLI_PORTS_KEEP;
-    tell("  %s: if you know this port, publish it again from here? [y/N]", port);
-    return fgets(answer, sizeof(answer), stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
+    if (cli_text(port, "domain")[0] != '\0')
+        (void)snprintf(text, TEXT_MAX, "%s", cli_text(port, "domain"));
+    else
+        (void)snprintf(text, TEXT_MAX, "%lld%s", (long long)cli_number(port, "port", 0),
+                       strcmp(cli_text(port, "protocol"), "udp") == 0 ? "/udp" : "");
 }
 
-static void settle_port(struct cli *cli, const json_t *port, const json_t *nodes,
-                        enum cli_ports how)
+static bool unpublish(struct cli *cli, const json_t *port, struct api_client_failure *failure)
+{
+    char target[TEXT_MAX], rest[TEXT_MAX], *answer = NULL;
+    if (cli_text(port, "domain")[0] != '\0')
+        (void)snprintf(rest, sizeof(rest), "/ports?domain=%s", cli_text(port, "domain"));
+    else
+        (void)snprintf(rest, sizeof(rest), "/ports?port=%lld&protocol=%s",
+                       (long long)cli_number(port, "port", 0), cli_text(port, "protocol"));
+    if (!cli_target(target, sizeof(target), "vms", cli_text(port, "vm_id"), rest))
+        return false;
+    struct api_client_call call = {.method = API_DELETE, .target = target};
+    enum ppn_error error = api_client_do(cli_api(cli), &call, &answer, failure);
+    free(answer);
+    return error == PPN_OK;
+}
+
+/* What one decision did to the ports. */
+struct effects {
+    struct cli *cli;
+    json_t *now, *nodes;
+    json_t *ended; /* the ports that this command has unpublished */
+    uint32_t id_count;
+    struct ppn_node_id ids[ADMISSION_IDENTITIES_MAX]; /* of a revoked machine, the newest first */
+};
+
+/* An earlier identity that is still a member stands for its ports itself. */
+static bool is_of_revoked(const struct effects *effects, const json_t *port)
+{
+    const char *text = cli_text(port, "signer_id");
+    struct ppn_node_id signer;
+    if (ppn_unhex(text, signer.bytes, sizeof(signer.bytes)) != PPN_OK)
+        return false;
+    for (uint32_t i = 0; i < effects->id_count; i++) {
+        if (ppn_node_id_equal(&effects->ids[i], &signer))
+            return find_node(effects->nodes, text) == NULL;
+    }
+    return false;
+}
+
+/* Whether ppn publish can make this port again where it was. */
+static bool has_place(const struct effects *effects, const json_t *port)
+{
+    return cli_flag(port, "lan_only") || find_node(effects->nodes, cli_text(port, "node")) != NULL;
+}
+
+static void describe(const struct effects *effects, const json_t *port, char text[static TEXT_MAX])
+{
+    port_text(port, has_place(effects, port) ? cli_text(port, "node") : "NODE", text);
+}
+
+/* The owner's ports that only answered at the revoked machine wait for its replacement. A node of
+ * 0.2.0 names no signer. */
+static bool is_in_doubt(const struct effects *effects, const json_t *port)
+{
+    return cli_text(port, "signer_id")[0] != '\0' ? is_of_revoked(effects, port)
+                                                  : has_place(effects, port);
+}
+
+static enum cli_ports ask(const struct effects *effects, const json_t *port, enum cli_ports how)
+{
+    char text[TEXT_MAX], answer[TEXT_MAX] = "";
+    if (!is_in_doubt(effects, port))
+        return how == CLI_PORTS_KEEP ? how : CLI_PORTS_NAME;
+    if (how != CLI_PORTS_ASK)
+        return how;
+    if (effects->cli->json || effects->cli->tunnel != NULL || isatty(STDIN_FILENO) != 1)
+        return CLI_PORTS_NAME;
+    describe(effects, port, text);
+    tell("  %s: do you know this port and keep it? If not, it is unpublished. [y/N]", text);
+    if (fgets(answer, sizeof(answer), stdin) == NULL)
+        return CLI_PORTS_NAME;
+    return answer[0] == 'y' || answer[0] == 'Y' ? CLI_PORTS_KEEP : CLI_PORTS_CLOSE;
+}
+
+static void tell_how_to_end(const json_t *port)
+{
+    char key[TEXT_MAX];
+    port_key(port, key);
+    tell("    to end it, on a member: ppn unpublish %s %s",
+         cli_text(port, cli_text(port, "vm")[0] != '\0' ? "vm" : "vm_id"), key);
+}
+
+static bool end_port(struct effects *effects, json_t *port, bool open)
 {
     char text[TEXT_MAX];
     struct api_client_failure failure = {0};
-    const char *node = cli_text(port, "node");
-    bool gone = !cli_flag(port, "lan_only") && find_node(nodes, node) == NULL;
-    port_text(port, gone ? "NODE" : node, text);
-    if (gone)
-        tell("  closed until a machine replaces %s, or: ppn publish %s", node, text);
-    else if (cli->tunnel != NULL || !is_wanted(cli, how, text))
+    describe(effects, port, text);
+    if (has_same_port(effects->ended, port) ||
+        (effects->cli->tunnel == NULL && unpublish(effects->cli, port, &failure))) {
+        (void)json_array_append(effects->ended, port);
+        tell("  unpublished: %s", text);
+        return true;
+    }
+    tell("  %s, and not unpublished (%s): %s", open ? "still open" : "closed for now",
+         effects->cli->tunnel != NULL ? "--node cannot do that" : failure.failure.text, text);
+    tell_how_to_end(port);
+    return !open;
+}
+
+static void leave_port(const struct effects *effects, const json_t *port, bool open, bool wanted)
+{
+    char text[TEXT_MAX];
+    struct api_client_failure failure = {0};
+    bool ended = has_same_port(effects->ended, port), placed = has_place(effects, port);
+    describe(effects, port, text);
+    if (open && !ended) {
+        tell("  still open, because its machine was replaced: %s", text);
+        if (!wanted)
+            tell_how_to_end(port);
+    } else if (!placed && !ended && is_answered(port)) {
+        tell("  closed until a machine replaces %s, or: ppn publish %s", cli_text(port, "node"),
+             text);
+    } else if (!placed || !wanted || effects->cli->tunnel != NULL) {
         tell("  closed; to open it, on a member: ppn publish %s", text);
-    else if (publish_again(cli, port, &failure))
+    } else if (publish_again(effects->cli, port, &failure)) {
         tell("  published again from here: %s", text);
-    else
+    } else {
         tell("  closed (%s); to open it: ppn publish %s", failure.failure.text, text);
+    }
+}
+
+/* Copies of the ports that have closed or that the revoked machine signed, each with "open". */
+static json_t *list_affected(const struct effects *effects, const json_t *before)
+{
+    json_t *affected = json_array();
+    for (size_t i = 0; i < json_array_size(before); i++) {
+        if (is_closed_in(json_array_get(before, i), effects->now))
+            (void)json_array_append_new(affected, json_copy(json_array_get(before, i)));
+    }
+    for (size_t i = 0; i < json_array_size(effects->now); i++) {
+        json_t *port = json_array_get(effects->now, i);
+        if (!is_of_revoked(effects, port) || (!is_answered(port) && has_same_port(affected, port)))
+            continue;
+        port = json_copy(port);
+        (void)json_object_set_new(port, "open", json_boolean(is_answered(port)));
+        (void)json_array_append_new(affected, port);
+    }
+    return affected;
+}
+
+/* All ports are ended before any is published again, because an unpublish also ends the VM's same
+ * port at other machines. Those of other signers are then published again, too. */
+static bool settle(struct effects *effects, const json_t *before, enum cli_ports how)
+{
+    json_t *affected = list_affected(effects, before), *left = json_array();
+    bool done = true;
+    if (json_array_size(affected) > 0)
+        tell("This affects published ports; ppn unpublish ends any that you do not know:");
+    for (size_t i = 0; i < json_array_size(affected); i++) {
+        json_t *port = json_array_get(affected, i);
+        enum cli_ports answer = ask(effects, port, how);
+        (void)json_object_set_new(port, "wanted", json_boolean(answer == CLI_PORTS_KEEP));
+        if (answer == CLI_PORTS_CLOSE)
+            done = end_port(effects, port, cli_flag(port, "open")) && done;
+        else
+            (void)json_array_append(left, port);
+    }
+    for (size_t i = 0; i < json_array_size(left); i++) {
+        const json_t *port = json_array_get(left, i);
+        leave_port(effects, port, cli_flag(port, "open"), cli_flag(port, "wanted"));
+    }
+    for (size_t i = 0; i < json_array_size(effects->now); i++) {
+        const json_t *port = json_array_get(effects->now, i);
+        if (is_answered(port) && !is_of_revoked(effects, port) &&
+            has_same_port(effects->ended, port))
+            leave_port(effects, port, true, true);
+    }
+    json_decref(left);
+    json_decref(affected);
+    return done;
 }
 
 /* The ports that a revoked machine signed count again when another machine replaces it. */
@@ -156,24 +325,83 @@ json_t *cli_ports_before(struct cli *cli)
     return cli_fetch_list(cli, "/v1/ports");
 }
 
-void cli_ports_settle(struct cli *cli, json_t *before, enum cli_ports how)
+static bool compare(struct effects *effects, json_t *before, enum cli_ports how)
 {
-    json_t *now = json_array_size(before) > 0 ? cli_fetch_list(cli, "/v1/ports") : NULL;
-    json_t *nodes = now != NULL ? cli_fetch_list(cli, "/v1/nodes") : NULL;
-    bool any = false;
-    for (size_t i = 0; i < json_array_size(before); i++) {
-        const json_t *port = json_array_get(before, i);
-        if (!is_closed_in(port, now))
-            continue;
-        if (!any)
-            tell("This affects published ports; ppn unpublish ends any that you do not know:");
-        any = true;
-        settle_port(cli, port, nodes, how);
-    }
-    name_reopened(before, now);
-    json_decref(nodes);
-    json_decref(now);
+    effects->now = json_array_size(before) > 0 ? cli_fetch_list(effects->cli, "/v1/ports") : NULL;
+    effects->nodes = effects->now != NULL ? cli_fetch_list(effects->cli, "/v1/nodes") : NULL;
+    effects->ended = json_array();
+    bool done = effects->nodes != NULL ? settle(effects, before, how)
+                                       : how != CLI_PORTS_CLOSE || json_array_size(before) == 0;
+    name_reopened(before, effects->now);
+    json_decref(effects->ended);
+    json_decref(effects->nodes);
+    json_decref(effects->now);
     json_decref(before);
+    return done;
+}
+
+void cli_ports_name(struct cli *cli, json_t *before)
+{
+    struct effects effects = {.cli = cli};
+    (void)compare(&effects, before, CLI_PORTS_NAME);
+}
+
+enum cli_ports cli_ports_choice(const char *word, bool may_ask)
+{
+    if (word == NULL)
+        return may_ask ? CLI_PORTS_ASK : CLI_PORTS_NAME;
+    return strcmp(word, "keep") == 0 ? CLI_PORTS_KEEP : CLI_PORTS_CLOSE;
+}
+
+struct cli_revoked cli_revoked_before(struct cli *cli, const char *who)
+{
+    struct cli_revoked revoked = {.who = who, .ports = cli_ports_before(cli)};
+    json_t *nodes = json_array_size(revoked.ports) > 0 ? cli_fetch_list(cli, "/v1/nodes") : NULL;
+    revoked.known = ppn_unhex(cli_text(find_node(nodes, who), "id"), revoked.id.bytes,
+                              sizeof(revoked.id.bytes)) == PPN_OK;
+    json_decref(nodes);
+    return revoked;
+}
+
+static bool settle_revoked(struct cli *cli, struct cli_revoked *revoked, enum cli_ports how)
+{
+    struct effects effects = {.cli = cli, .id_count = revoked->known ? 1 : 0, .ids = {revoked->id}};
+    struct cli_admin admin = {0};
+    if (json_array_size(revoked->ports) > 0 && cli_admin_open_log(cli, &admin) == CLI_OK &&
+        (revoked->known || admission_node_find(admin.log, revoked->who, &revoked->id)))
+        effects.id_count = admission_identities(admin.log, &revoked->id, effects.ids);
+    cli_admin_close(&admin);
+    return compare(&effects, revoked->ports, how);
+}
+
+int cli_revoked_after(struct cli *cli, struct cli_revoked *revoked, int code, enum cli_ports how)
+{
+    /* A revocation that timed out may be in the log, so its ports are named, but not changed. */
+    if (code != CLI_OK) {
+        cli_ports_name(cli, revoked->ports);
+        return code;
+    }
+    bool settled = settle_revoked(cli, revoked, how);
+    cli_name_unconfirmed(cli);
+    if (!settled)
+        tell("ppn revoke: %s is revoked, but not all of its ports are closed", revoked->who);
+    return settled ? CLI_OK : CLI_FAILED;
+}
+
+void cli_warn_unseen_ports(struct cli *cli, const char *who)
+{
+    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    bool sees_all = false;
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        if (cli_flag(node, "self"))
+            sees_all = (cli_take_rights(node) & PPN_RIGHT_OPERATE) != 0 && cli->tunnel == NULL;
+    }
+    if (!sees_all)
+        tell("Ports that were published from %s may be open again, and this machine may not see "
+             "them. \"ppn publish\" on a member with the right \"operate\" shows all of them.",
+             who);
+    json_decref(nodes);
 }
 
 void cli_warn_leased_signer(struct cli *cli)

@@ -4,18 +4,44 @@
 /* What a decision about one machine does to the others. It is looked at after the decision is in
  * the log, so nothing here can delay or undo a revocation. All output goes to standard error. */
 
+#include "base/id.h"
 #include "cli/cli.h"
 
 /* A published port closes when the machine that signed it loses the right `operate`, or is no
  * member any more. Call this before such a decision. NULL: the node does not list its ports. */
 json_t *cli_ports_before(struct cli *cli);
 
-/* A thief may have published a port, so only its owner's word opens it again. */
-enum cli_ports { CLI_PORTS_CLOSE, CLI_PORTS_ASK /* on a terminal; else CLOSE */, CLI_PORTS_KEEP };
+/* Names the ports that have closed or opened since. Releases `before`. */
+void cli_ports_name(struct cli *cli, json_t *before);
 
-/* Names the ports that have closed since, and publishes the wanted ones again from the asked
- * node. Releases `before`. */
-void cli_ports_settle(struct cli *cli, json_t *before, enum cli_ports how);
+/* A thief may have published a port, so only its owner's word opens it again. */
+enum cli_ports {
+    CLI_PORTS_NAME, /* changes nothing */
+    CLI_PORTS_ASK,  /* on a terminal; else NAME */
+    CLI_PORTS_KEEP, /* publishes them again from the asked node */
+    CLI_PORTS_CLOSE /* unpublishes them, so that no replacement of the machine opens them */
+};
+
+/* `word` is that of --ports: "keep", "close" or NULL. */
+enum cli_ports cli_ports_choice(const char *word, bool may_ask);
+
+struct cli_revoked {
+    const char *who;
+    bool known; /* it was a member, with this id */
+    struct ppn_node_id id;
+    json_t *ports;
+};
+/* Call this before the revocation of `who`, because its name may then pass to another member. */
+struct cli_revoked cli_revoked_before(struct cli *cli, const char *who);
+
+/* Settles the ports that the revocation closed, and those that the revoked machine signed: they
+ * still count if another one has replaced it. Then names the members that do not confirm. `code` is
+ * the exit code so far; it becomes FAILED if a port that was to be closed still answers. Releases
+ * the ports of `revoked`. */
+int cli_revoked_after(struct cli *cli, struct cli_revoked *revoked, int code, enum cli_ports how);
+
+/* Warns if the asked node may not list the ports that a replacement of `who` has opened. */
+void cli_warn_unseen_ports(struct cli *cli, const char *who);
 
 /* Waits some seconds for the members to confirm the last revocation, and names those that do
  * not. */

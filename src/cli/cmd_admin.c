@@ -371,7 +371,7 @@ static int remove_admin(struct cli *cli, const struct admin_options *asked, char
         uint32_t before = admission_member_count(admin.log);
         json_t *ports = cli_ports_before(cli);
         code = cli_admin_sign(cli, &admin, &entry);
-        cli_ports_settle(cli, ports, CLI_PORTS_CLOSE);
+        cli_ports_name(cli, ports);
         uint32_t after = admission_member_count(admin.log);
         if (code == CLI_OK && !cli->json)
             (void)printf("%s is no longer an admin%s\n", arguments[0],

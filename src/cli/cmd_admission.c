@@ -224,7 +224,9 @@ static int admit_instead(struct cli *cli, const struct cli_keys *keys, const cha
     }
     json_t *ports = cli_ports_before(cli);
     code = admit(cli, keys, who, body);
-    cli_ports_settle(cli, ports, CLI_PORTS_CLOSE);
+    cli_ports_name(cli, ports);
+    if (code == CLI_OK)
+        cli_warn_unseen_ports(cli, replaces);
     if (code == CLI_OK && known)
         cli_compare_replacement(cli, who, rights);
     return code;
@@ -352,16 +354,10 @@ int cmd_revoke(struct cli *cli, int argc, char **argv)
         yes || cli->json ? CLI_OK : confirm(cli, argv[optind], "Remove it permanently? [y/N] ");
     if (code != CLI_OK)
         return code;
-    json_t *before = cli_ports_before(cli);
+    struct cli_revoked revoked = cli_revoked_before(cli, argv[optind]);
     code = cli_signs_here(cli, &keys) ? cli_sign_revoke(cli, &keys, argv[optind], vms, reason)
                                       : revoke_by_node(cli, argv[optind], vms, reason);
-    enum cli_ports how = ports == NULL && !yes ? CLI_PORTS_ASK : CLI_PORTS_CLOSE;
-    if (ports != NULL && strcmp(ports, "keep") == 0)
-        how = CLI_PORTS_KEEP;
-    cli_ports_settle(cli, before, how);
-    if (code == CLI_OK)
-        cli_name_unconfirmed(cli);
-    return cli_finish(code);
+    return cli_finish(cli_revoked_after(cli, &revoked, code, cli_ports_choice(ports, !yes)));
 }
 
 static int invite_option(struct cli *cli, json_t *body, int letter)

@@ -122,7 +122,7 @@ static int hand_in(struct cli *cli, struct cli_admin *admin, const struct partly
         (void)unlink(path);
     if (code == CLI_OK && !cli->json)
         (void)printf("All have signed; it is in the log\n");
-    cli_ports_settle(cli, ports, CLI_PORTS_CLOSE);
+    cli_ports_name(cli, ports);
     if (code == CLI_OK &&
         admission_record_at(admin->log, admission_entry_count(admin->log) - 1).kind ==
             ADMISSION_REVOKE)

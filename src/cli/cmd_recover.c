@@ -187,7 +187,7 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
         struct admission_entry entry = {.kind = ADMISSION_RECOVER, .as.recover = asked.recover};
         json_t *ports = cli_ports_before(cli);
         code = cli_admin_sign(cli, &admin, &entry);
-        cli_ports_settle(cli, ports, CLI_PORTS_CLOSE);
+        cli_ports_name(cli, ports);
     }
     if (code == CLI_OK && !cli->json)
         (void)printf("The root key%s of this network %s new; the old keys are removed, and their "

@@ -188,6 +188,6 @@ int cmd_rights(struct cli *cli, int argc, char **argv)
     json_t *ports = set ? cli_ports_before(cli) : NULL;
     int code =
         set && cli_signs_here(cli, &keys) ? sign_here(cli, &keys, &wish) : by_node(cli, &wish, set);
-    cli_ports_settle(cli, ports, CLI_PORTS_CLOSE);
+    cli_ports_name(cli, ports);
     return cli_finish(code);
 }

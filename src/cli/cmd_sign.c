@@ -430,7 +430,8 @@ int cli_settle_vms(struct cli *cli, const char *who, const char *how)
     name_asked_for(vms, node);
     if (!all)
         (void)fprintf(stderr,
-                      "Ports that were published from %s will close. \"ppn publish\" on a member "
+                      "Ports that were published from %s will close, but count again for a "
+                      "machine that replaces it. \"ppn publish\" on a member "
                       "with the right \"operate\" shows all of them.\n",
                       who);
     if (code == CLI_OK && any && how == NULL)

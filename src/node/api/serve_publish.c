@@ -84,7 +84,8 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
                                    .port = publication->port,
                                    .vm_port = publication->vm_port,
                                    .domain = publication->domain,
-                                   .udp = publication->udp};
+                                   .udp = publication->udp,
+                                   .signer = publication->signer};
     bool known = node_vm_by_id(flows->directory, &publication->vm, vm) == PPN_OK;
     view->vm = known ? vm->info.name : "";
     view->lan_only = ppn_node_id_is_zero(&publication->node);
