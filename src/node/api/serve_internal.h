@@ -16,6 +16,11 @@ struct node_vm;
 bool node_serve_find(const struct node_flows *flows, struct api_request *request,
                      const struct api_vm_ref *ref, struct node_vm *vm);
 
+/* Answers why there is no such VM, or forwards to the VM's node. True: it is here, and whoever asks
+ * may handle it. A member without that right gets the same error as for a missing VM. */
+bool node_serve_is_here(const struct node_flows *flows, struct api_request *request,
+                        const char *name, const struct node_vm *vm);
+
 /* Finds a VM on any node, for a local request. False: the request got an error. */
 bool node_serve_which(const struct node_flows *flows, struct api_request *request,
                       const struct api_vm_ref *ref, struct node_vm *vm);

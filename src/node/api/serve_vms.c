@@ -22,10 +22,8 @@ enum {
     TAIL_SCAN_MAX = 1024 * 1024
 };
 
-/* Answers why there is no such VM, or forwards to the VM's node. True: it is here, and whoever asks
- * may handle it. A member without that right gets the same error as for a missing VM. */
-static bool is_here(const struct node_flows *flows, struct api_request *request, const char *name,
-                    const struct node_vm *vm)
+bool node_serve_is_here(const struct node_flows *flows, struct api_request *request,
+                        const char *name, const struct node_vm *vm)
 {
     struct api_asker asker = api_request_asker(request);
     struct gossip_member member;
@@ -92,37 +90,13 @@ bool node_serve_find(const struct node_flows *flows, struct api_request *request
 {
     struct api_asker asker = api_request_asker(request);
     if (asker.local)
-        return node_serve_which(flows, request, ref, vm) && is_here(flows, request, ref->text, vm);
+        return node_serve_which(flows, request, ref, vm) &&
+               node_serve_is_here(flows, request, ref->text, vm);
     if (node_vm_of(flows->directory, &asker.member, ref, vm) == PPN_OK)
         return true;
     api_reply_error(request, PPN_ERROR_NOT_FOUND, "no VM %s of yours on %s; see ppn ps", ref->text,
                     flows->pool->name);
     return false;
-}
-
-/* Two nodes may have the same VM in their trash if its first attempt failed. Then the person must
- * name a node. A forwarded request always means this node. */
-static bool find_trashed(const struct node_flows *flows, struct api_request *request,
-                         const struct api_trash_ref *ref, struct node_vm *vm)
-{
-    struct node_member member = {.id = flows->pool->identity.id};
-    struct api_asker asker = api_request_asker(request);
-    bool local = asker.local;
-    const struct ppn_node_id *on = local && ref->node[0] == '\0' ? NULL : &member.id;
-    if (local && ref->node[0] != '\0' && !node_member_by_name(flows->pool, ref->node, &member)) {
-        api_reply_error(request, PPN_ERROR_NOT_FOUND, "no node %s; see ppn nodes", ref->node);
-        return false;
-    }
-    enum ppn_error error =
-        node_vm_trashed(flows->directory, &ref->vm, on, local ? NULL : &asker.member, vm);
-    if (error == PPN_ERROR_CONFLICT)
-        api_reply_error(request, error,
-                        "several VMs named %s are in the trash; use the id that ppn trash shows, "
-                        "or --node",
-                        ref->vm.text);
-    else if (error != PPN_OK)
-        api_reply_error(request, error, "no VM %s in the trash; see ppn trash", ref->vm.text);
-    return error == PPN_OK && is_here(flows, request, ref->vm.text, vm);
 }
 
 static const char removed[] = "removed";
@@ -255,66 +229,6 @@ void node_serve_vm_remove(void *context, struct api_request *request, const stru
     if (node_serve_find(flows, request, ref, &vm))
         node_serve_outcome(flows, request, &vm,
                            vm_host_remove(node_own_vms_host(flows->own_vms), &vm.info.id), removed);
-}
-
-void node_serve_trash_restore(void *context, struct api_request *request,
-                              const struct api_trash_ref *ref)
-{
-    const struct node_flows *flows = context;
-    struct node_vm vm, other;
-    if (!find_trashed(flows, request, ref, &vm))
-        return;
-    const char *name = ref->name[0] != '\0' ? ref->name : vm.info.name;
-    struct api_asker asker = api_request_asker(request);
-    /* A VM that is renamed, or that the log disowned, has no valid assignment. It would belong to
-     * this node and no longer count for its old owner. So this needs `operate`. */
-    bool disowned = node_vm_disowned(flows->pool, &vm);
-    if ((disowned || strcmp(name, vm.info.name) != 0) && !asker.local &&
-        !node_member_operates(flows->pool, &asker.member)) {
-        api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
-                        disowned
-                            ? "the VM %s has no owner any more: only a machine with the right "
-                              "`operate` restores it"
-                            : "only a machine with the right `operate` gives a VM another name; "
-                              "restore it as %s",
-                        vm.info.name);
-        return;
-    }
-    if (node_vm_by_id(flows->directory, &vm.info.id, &other) != PPN_ERROR_NOT_FOUND &&
-        node_vm_trusted(flows->pool, &other)) {
-        char scratch[PPN_FINGERPRINT_TEXT];
-        api_reply_error(request, PPN_ERROR_CONFLICT,
-                        "%s has this VM now, as %s; to go on with the copy here, remove that one "
-                        "first: ppn rm %s",
-                        node_member_name(flows->pool, &other.node, scratch), other.info.name,
-                        other.info.name);
-        return;
-    }
-    if (node_vm_by_name(flows->directory, name, &other) != PPN_ERROR_NOT_FOUND &&
-        node_vm_trusted(flows->pool, &other)) {
-        api_reply_error(request, PPN_ERROR_EXISTS,
-                        "another VM is named %s; give this one a new name: --name NAME", name);
-        return;
-    }
-    static const struct ppn_vm_assignment none;
-    struct vm_host *host = node_own_vms_host(flows->own_vms);
-    if (disowned)
-        vm_host_assign(host, &vm.info.id, &none);
-    enum ppn_error error = vm_host_untrash(host, &vm.info.id, name);
-    if (disowned && error != PPN_OK)
-        vm_host_assign(host, &vm.info.id, &vm.info.assignment);
-    node_serve_outcome(flows, request, &vm, error, NULL);
-}
-
-void node_serve_trash_purge(void *context, struct api_request *request,
-                            const struct api_trash_ref *ref)
-{
-    const struct node_flows *flows = context;
-    struct node_vm vm;
-    if (find_trashed(flows, request, ref, &vm))
-        node_serve_outcome(flows, request, &vm,
-                           vm_host_purge(node_own_vms_host(flows->own_vms), &vm.info.id),
-                           "deleted");
 }
 
 /* ---- the machine shuts down ---- */

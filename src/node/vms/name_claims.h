@@ -40,7 +40,7 @@ enum ppn_error node_name_check_listed(const struct node_name_claims *claims,
                                       struct ppn_failure *failure) PPN_CHECK;
 
 /* `done` comes once, maybe from inside the call; `spec` is borrowed until then. If failure is NULL,
- * the name is free, and `done` must submit the request before it returns. */
+ * the name is free, and `done` must take it before it returns. */
 typedef void node_name_claimed_fn(void *context, const struct ppn_failure *failure);
 void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *spec,
                      node_name_claimed_fn *done, void *context);

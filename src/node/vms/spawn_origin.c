@@ -496,6 +496,11 @@ void node_spawn_origin_frame(struct node_spawn_origin *origin, struct node_link 
     node_name_claims_frame(&origin->names, link, frame);
 }
 
+struct node_name_claims *node_spawn_origin_names(struct node_spawn_origin *origin)
+{
+    return &origin->names;
+}
+
 /* ---- open and close ---- */
 
 enum ppn_error node_spawn_origin_open(const struct node_spawn_origin_config *config,

@@ -13,6 +13,7 @@ struct node_images;
 struct node_link;
 struct node_peers;
 struct node_pool;
+struct node_name_claims;
 struct node_spawn;
 struct node_spawn_origin;
 struct node_vm;
@@ -43,6 +44,8 @@ void node_spawn_origin_close(struct node_spawn_origin *origin);
 /* See struct node_spawn_hooks. */
 void node_spawn_origin_act(struct node_spawn_origin *origin, const struct fleet_action *action);
 
+/* For others who give a VM a name. */
+struct node_name_claims *node_spawn_origin_names(struct node_spawn_origin *origin);
 /* NAME_CLAIM frame of a member. */
 void node_spawn_origin_frame(struct node_spawn_origin *origin, struct node_link *link,
                              const struct wire_peer_frame *frame);

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/api_request.h"
+#include "node/api/flows.h"
+#include "node/api/serve_internal.h"
+#include "node/vms/directory.h"
+#include "node/vms/name_claims.h"
+#include "node/vms/own_vms.h"
+#include "node/vms/spawn_origin.h"
+#include "vm/vm_host.h"
+
+/* Two nodes may have the same VM in their trash if its first attempt failed. Then the person must
+ * name a node. A forwarded request always means this node. */
+static bool find_trashed(const struct node_flows *flows, struct api_request *request,
+                         const struct api_trash_ref *ref, struct node_vm *vm)
+{
+    struct node_member member = {.id = flows->pool->identity.id};
+    struct api_asker asker = api_request_asker(request);
+    bool local = asker.local;
+    const struct ppn_node_id *on = local && ref->node[0] == '\0' ? NULL : &member.id;
+    if (local && ref->node[0] != '\0' && !node_member_by_name(flows->pool, ref->node, &member)) {
+        api_reply_error(request, PPN_ERROR_NOT_FOUND, "no node %s; see ppn nodes", ref->node);
+        return false;
+    }
+    enum ppn_error error =
+        node_vm_trashed(flows->directory, &ref->vm, on, local ? NULL : &asker.member, vm);
+    if (error == PPN_ERROR_CONFLICT)
+        api_reply_error(request, error,
+                        "several VMs named %s are in the trash; use the id that ppn trash shows, "
+                        "or --node",
+                        ref->vm.text);
+    else if (error != PPN_OK)
+        api_reply_error(request, error, "no VM %s in the trash; see ppn trash", ref->vm.text);
+    return error == PPN_OK && node_serve_is_here(flows, request, ref->vm.text, vm);
+}
+
+/* False: the request got an error. */
+static bool may_restore(const struct node_flows *flows, struct api_request *request,
+                        const struct node_vm *vm, const char *name)
+{
+    struct node_vm other;
+    struct api_asker asker = api_request_asker(request);
+    /* A VM that is renamed, or that the log disowned, has no valid assignment. It would belong to
+     * this node and no longer count for its old owner. So this needs `operate`. */
+    bool disowned = node_vm_disowned(flows->pool, vm);
+    if ((disowned || strcmp(name, vm->info.name) != 0) && !asker.local &&
+        !node_member_operates(flows->pool, &asker.member)) {
+        api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
+                        disowned
+                            ? "the VM %s has no owner any more: only a machine with the right "
+                              "`operate` restores it"
+                            : "only a machine with the right `operate` gives a VM another name; "
+                              "restore it as %s",
+                        vm->info.name);
+        return false;
+    }
+    if (node_vm_by_id(flows->directory, &vm->info.id, &other) != PPN_ERROR_NOT_FOUND &&
+        node_vm_trusted(flows->pool, &other)) {
+        char scratch[PPN_FINGERPRINT_TEXT];
+        api_reply_error(request, PPN_ERROR_CONFLICT,
+                        "%s has this VM now, as %s; to go on with the copy here, remove that one "
+                        "first: ppn rm %s",
+                        node_member_name(flows->pool, &other.node, scratch), other.info.name,
+                        other.info.name);
+        return false;
+    }
+    return true;
+}
+
+/* A restored VM takes a name, so it claims that name as a new VM does. */
+struct restoring {
+    const struct node_flows *flows;
+    struct api_request *request; /* NULL: the asker has gone */
+    struct node_vm vm;
+    struct ppn_vm_spec spec; /* only its id and name */
+};
+
+static void restore(struct restoring *restoring)
+{
+    static const struct ppn_vm_assignment none;
+    const struct node_flows *flows = restoring->flows;
+    struct node_vm *vm = &restoring->vm;
+    struct vm_host *host = node_own_vms_host(flows->own_vms);
+    /* It may have been deleted or restored while the members were asked. */
+    if (!vm_host_find(host, &vm->info.id, &vm->info) || vm->info.state != PPN_VM_TRASHED) {
+        api_reply_error(restoring->request, PPN_ERROR_NOT_FOUND,
+                        "no VM %s in the trash; see ppn trash", vm->info.name);
+        return;
+    }
+    if (!may_restore(flows, restoring->request, vm, restoring->spec.name))
+        return;
+    bool disowned = node_vm_disowned(flows->pool, vm);
+    if (disowned)
+        vm_host_assign(host, &vm->info.id, &none);
+    enum ppn_error error = vm_host_untrash(host, &vm->info.id, restoring->spec.name);
+    if (disowned && error != PPN_OK)
+        vm_host_assign(host, &vm->info.id, &vm->info.assignment);
+    node_serve_outcome(flows, restoring->request, vm, error, NULL);
+}
+
+static void on_name(void *context, const struct ppn_failure *failure)
+{
+    struct restoring *restoring = context;
+    struct api_request *request = restoring->request;
+    if (request != NULL) {
+        api_request_watch(request, &(struct api_watch){0});
+        if (failure == NULL)
+            restore(restoring);
+        else if (failure->code == PPN_ERROR_EXISTS)
+            api_reply_error(request, PPN_ERROR_EXISTS,
+                            "another VM is named %s; give this one a new name: --name NAME",
+                            restoring->spec.name);
+        else
+            api_reply_failure(request, failure);
+    }
+    free(restoring);
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct restoring *restoring = context;
+    (void)request;
+    restoring->request = NULL;
+}
+
+void node_serve_trash_restore(void *context, struct api_request *request,
+                              const struct api_trash_ref *ref)
+{
+    const struct node_flows *flows = context;
+    struct node_vm vm;
+    if (!find_trashed(flows, request, ref, &vm))
+        return;
+    const char *name = ref->name[0] != '\0' ? ref->name : vm.info.name;
+    if (!may_restore(flows, request, &vm, name))
+        return;
+    struct restoring *restoring = malloc(sizeof(*restoring));
+    if (restoring == NULL) {
+        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *restoring =
+        (struct restoring){.flows = flows, .request = request, .vm = vm, .spec.id = vm.info.id};
+    (void)ppn_text_copy(restoring->spec.name, sizeof(restoring->spec.name), name);
+    api_request_watch(request, &(struct api_watch){.context = restoring, .gone = on_gone});
+    node_name_claim(node_spawn_origin_names(flows->spawn_origin), &restoring->spec, on_name,
+                    restoring);
+}
+
+void node_serve_trash_purge(void *context, struct api_request *request,
+                            const struct api_trash_ref *ref)
+{
+    const struct node_flows *flows = context;
+    struct node_vm vm;
+    if (find_trashed(flows, request, ref, &vm))
+        node_serve_outcome(flows, request, &vm,
+                           vm_host_purge(node_own_vms_host(flows->own_vms), &vm.info.id),
+                           "deleted");
+}
