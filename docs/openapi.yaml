@@ -818,7 +818,7 @@ components:
         relayed_over_rate_packets: { type: integer, description: its packets that the relay dropped because it sent too much }
         arch: { type: string }
         version: { type: string }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems" }
         cpus: { type: integer }
         memory_total_bytes: { type: integer }
         memory_free_bytes: { type: integer, description: free memory as placement counts it }

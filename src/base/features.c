@@ -10,6 +10,7 @@ static const struct words {
     {"root-login", "let root log in to a VM"},
     {"default-disk", "give a VM the default disk size"},
     {"graceful-remove", "shut a guest down before it is removed"},
+    {"guest-problems", "report a failed boot or cloud-init"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

@@ -290,6 +290,7 @@ struct running {
     struct cli *cli;
     struct cli_progress progress;
     bool wait_ready;
+    bool started; /* the VM exists, even if the wait for its boot fails */
     json_t *vm;
     struct ppn_failure failure;
 };
@@ -307,6 +308,7 @@ static bool on_line(void *context, json_t *line, struct ppn_slice text)
     }
     if (progress != NULL) {
         const char *words = cli_text(progress, "text");
+        running->started |= strcmp(cli_text(progress, "stage"), "in-service") == 0;
         cli_progress_show(&running->progress, (int)cli_number(progress, "percent", -1), "%s%s",
                           words[0] != '\0' ? words : cli_text(progress, "stage"),
                           running->wait_ready &&
@@ -367,14 +369,22 @@ static void tell_small_disk(struct cli *cli, const struct ask *ask, const json_t
 static int check_guest(struct cli *cli, const struct ask *ask, const json_t *vm)
 {
     struct api_client_failure failure = {0};
-    if (!ask->wait_ready || cli_text(vm, "problem")[0] == '\0')
+    if (!ask->wait_ready)
         return CLI_OK;
+    if (cli_text(vm, "problem")[0] == '\0') {
+        if (!cli_host_has(cli, vm, PPN_FEATURE_GUEST_PROBLEMS))
+            (void)fprintf(stderr,
+                          "%s has an older version of PPN, and cannot %s. See ppn logs %s\n",
+                          cli_text(vm, "node"), ppn_feature_text(PPN_FEATURE_GUEST_PROBLEMS),
+                          cli_text(vm, "name"));
+        return CLI_OK;
+    }
     (void)ppn_fail(&failure.failure, PPN_ERROR_CONFLICT, "%s runs, but %s", cli_text(vm, "name"),
                    cli_text(vm, "problem"));
     return cli_failed(cli, &failure);
 }
 
-static char interrupted_text[160];
+static char interrupted_text[192];
 
 static void on_interrupt(int number)
 {
@@ -387,9 +397,9 @@ static void explain_interrupt(const struct ask *ask)
 {
     struct sigaction before, action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
     (void)snprintf(interrupted_text, sizeof(interrupted_text),
-                   "\nThe request goes on; see ppn ps. To wait for it again, repeat the command "
+                   "\nIf the request was accepted, it goes on%s. To finish it, repeat the command "
                    "with --request-id %s\n",
-                   ask->id);
+                   json_array_size(ask->ports) > 0 ? ", but publishes no port" : "", ask->id);
     if (sigaction(SIGINT, NULL, &before) == 0 && before.sa_handler != SIG_IGN)
         (void)sigaction(SIGINT, &action, NULL);
 }
@@ -451,6 +461,8 @@ static int run(struct cli *cli, struct ask *ask)
     if (running.failure.code != PPN_OK)
         failure.failure = running.failure;
     int code = cli_failed(cli, &failure);
+    if (running.started && json_array_size(ask->ports) > 0)
+        (void)fputs("No port was published; ppn publish does that.\n", stderr);
     if (failure.failure.code == PPN_ERROR_CLOSED || failure.failure.code == PPN_ERROR_TIMEOUT)
         (void)fprintf(stderr,
                       "The VM may still start. To ask again without making a second VM, repeat the "

@@ -29,8 +29,8 @@ uint64_t placement_memory_need_bytes(const struct ppn_demand *demand, bool emula
 void placement_features(const struct ppn_vm_spec *spec, struct placement_request *request)
 {
     request->features_required = strcmp(spec->user, "root") == 0 ? PPN_FEATURE_ROOT_LOGIN : 0u;
-    /* Older nodes take a request without a size too: their disk is as large as the image. */
-    request->features_preferred = spec->demand.disk_default ? PPN_FEATURE_DEFAULT_DISK : 0u;
+    /* An older node takes any other request, but serves the guest worse (docs/upgrading.md). */
+    request->features_preferred = PPN_FEATURES_ALL;
 }
 
 bool placement_emulated(const struct ppn_profile *profile, const struct ppn_demand *demand)
