@@ -14,7 +14,8 @@ enum {
     POLLS_MAX = 90000 / POLL_MS /* a node waits a minute for a guest, unless told otherwise */
 };
 
-/* Makes the request, and returns whether its answer or its refusal says "stopping". */
+/* Makes the request, and returns whether its answer or its refusal says "stopping". A refusal has
+ * no field for the state, and the text is that of 0.2.0. */
 static bool answers_stopping(struct cli *cli, const char *target)
 {
     struct api_client_call call = {.method = API_POST, .target = target};
@@ -31,26 +32,29 @@ static bool answers_stopping(struct cli *cli, const char *target)
 }
 
 /* The list of VMs lags behind a VM's own node, so the request itself is repeated. */
-static void repeat_while_stopping(struct cli *cli, const char *vm, const char *action)
+static bool repeat_while_stopping(struct cli *cli, const char *vm, const char *action)
 {
     static const struct timespec pause = {0, POLL_MS * 1000000L};
     char target[TARGET_MAX];
     if (!cli_target(target, sizeof(target), "vms", vm, action))
-        return;
-    for (int polls = 0; polls < POLLS_MAX && answers_stopping(cli, target); polls++) {
+        return true;
+    for (int polls = 0; answers_stopping(cli, target); polls++) {
+        if (polls == POLLS_MAX)
+            return false;
         if (polls == QUIET_POLLS && !cli->json)
             (void)fputs("Waiting for the guest to shut down; if it does not, it is switched off.\n",
                         stderr);
         (void)nanosleep(&pause, NULL);
     }
+    return true;
 }
 
-void cli_shut_down(struct cli *cli, const char *vm)
+bool cli_shut_down(struct cli *cli, const char *vm)
 {
-    repeat_while_stopping(cli, vm, "/stop");
+    return repeat_while_stopping(cli, vm, "/stop");
 }
 
 void cli_start_when_off(struct cli *cli, const char *vm)
 {
-    repeat_while_stopping(cli, vm, "/start");
+    (void)repeat_while_stopping(cli, vm, "/start");
 }

@@ -6,8 +6,9 @@
 
 #include "cli/cli.h"
 
-/* Asks the guest to shut down, and returns when it is off. vm: its name or id. */
-void cli_shut_down(struct cli *cli, const char *vm);
+/* Asks the guest to shut down, and returns when it is off. vm: its name or id.
+ * False: it is still stopping after 90 s, because it was given a longer grace period. */
+bool cli_shut_down(struct cli *cli, const char *vm);
 
 /* Asks for a start, again and again while the VM is still stopping. */
 void cli_start_when_off(struct cli *cli, const char *vm);

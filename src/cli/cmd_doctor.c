@@ -264,6 +264,14 @@ static void check_kvm_level(struct doctor *doctor, const char *level)
         find(doctor, HINT, "kvm-not-proven", fix, "KVM has not passed its test on this node");
 }
 
+/* A VM that leaves the trash reserves its disk again, and other programs may fill the disk too. */
+static void check_room(struct doctor *doctor, const json_t *node)
+{
+    if (cli_number(node, "vm_count", 0) > 0 && cli_number(node, "disk_free_bytes", -1) == 0)
+        find(doctor, HINT, "disk-promised", "free space there; on a full disk its VMs are paused",
+             "the disks of the VMs on %s may grow to fill that machine", cli_text(node, "name"));
+}
+
 static void check_nodes(struct doctor *doctor, const json_t *nodes, const char *version)
 {
     size_t index;
@@ -286,6 +294,7 @@ static void check_nodes(struct doctor *doctor, const json_t *nodes, const char *
                  "node %s has version %s, this one %s", name, cli_text(node, "version"), version);
         check_lease(doctor, node);
         check_rights(doctor, node);
+        check_room(doctor, node);
         if (!cli_flag(node, "self"))
             continue;
         check_names(doctor, node);
@@ -359,6 +368,25 @@ static void check_daemon(struct doctor *doctor, const json_t *status, const json
 }
 
 /* VMs that are not as their owner wants them. */
+/* Two machines that cannot talk may each give out one name. */
+static void check_vm_names(struct doctor *doctor, const json_t *vms)
+{
+    for (size_t i = 0; i < json_array_size(vms); i++) {
+        const json_t *vm = json_array_get(vms, i);
+        for (size_t k = 0; k < i; k++) {
+            const json_t *other = json_array_get(vms, k);
+            if (strcmp(cli_text(vm, "name"), cli_text(other, "name")) != 0)
+                continue;
+            find(doctor, HINT, "vm-name",
+                 "use their ids. To rename one: ppn rm ID, then ppn trash restore ID --name NEW",
+                 "two VMs are named %s: %s on %s, and %s on %s", cli_text(vm, "name"),
+                 cli_text(other, "id"), cli_text(other, "node"), cli_text(vm, "id"),
+                 cli_text(vm, "node"));
+            break;
+        }
+    }
+}
+
 static void check_vms(struct doctor *doctor, const json_t *vms)
 {
     static const struct {
@@ -397,6 +425,7 @@ static void check_vms(struct doctor *doctor, const json_t *vms)
                      reason[0] != '\0' ? ": " : "", reason);
         }
     }
+    check_vm_names(doctor, vms);
 }
 
 /* Published ports at which people get no answer. */

@@ -66,6 +66,11 @@ static bool confirmed(const json_t *vms, const char *name, bool lost)
                 stderr,
                 "%s is %s on %s. Free its name? It stays off if that machine comes back. [y/N] ",
                 name, state, cli_text(vm, "node"));
+        else if (strcmp(state, "paused") == 0)
+            (void)fprintf(stderr,
+                          "%s is paused on %s, so it cannot shut down, and loses what it has not "
+                          "written. Switch it off and put it into the trash? [y/N] ",
+                          name, cli_text(vm, "node"));
         else
             (void)fprintf(stderr, "%s is %s on %s. %s it into the trash? [y/N] ", name, state,
                           cli_text(vm, "node"), off ? "Put" : "Shut it down and put");
@@ -92,6 +97,7 @@ static int call_one(struct cli *cli, enum api_method method, const char *folder,
  * pull the plug, so its guest is stopped first. */
 static int remove_one(struct cli *cli, const char *name)
 {
+    bool off = true;
     json_t *vms = cli_fetch_list(cli, "/v1/vms");
     const json_t *vm = NULL;
     size_t count = 0;
@@ -100,10 +106,16 @@ static int remove_one(struct cli *cli, const char *name)
             vm = json_array_get(vms, i);
     bool graceful = count == 1 && cli_host_has(cli, vm, PPN_FEATURE_GRACEFUL_REMOVE);
     if (!graceful)
-        cli_shut_down(cli, name);
+        (void)cli_shut_down(cli, name);
     int code = call_one(cli, API_DELETE, "vms", name, "", NULL);
-    if (graceful && code == CLI_OK)
-        cli_shut_down(cli, cli_text(vm, "id")); /* the node answers before a slow guest is off */
+    if (graceful && code == CLI_OK) /* the node answers before a slow guest is off */
+        off = cli_shut_down(cli, cli_text(vm, "id"));
+    if (code == CLI_OK && !cli->json && off)
+        (void)printf("%s removed; \"ppn trash restore %s\" brings it back, for 7 days. It is "
+                     "deleted sooner when the disk of its machine is full\n",
+                     name, name);
+    else if (code == CLI_OK && !cli->json)
+        (void)printf("%s is still shutting down, and goes into the trash when it is off\n", name);
     json_decref(vms);
     return code;
 }
@@ -129,10 +141,6 @@ int cmd_rm(struct cli *cli, int argc, char **argv)
             (void)printf("%s is given up, and its name is free. If its machine comes back, \"ppn "
                          "trash\" shows it\n",
                          argv[i]);
-        else if (one == CLI_OK && !cli->json)
-            (void)printf("%s removed; \"ppn trash restore %s\" brings it back, for 7 days. It is "
-                         "deleted sooner when the disk of its machine is full\n",
-                         argv[i], argv[i]);
         code = code == CLI_OK ? one : code;
     }
     json_decref(list);
