@@ -157,7 +157,7 @@ struct effects {
     json_t *now, *nodes;
     json_t *ended; /* the ports that this command has unpublished */
     uint32_t id_count;
-    struct ppn_node_id ids[ADMISSION_IDENTITIES_MAX]; /* of a revoked machine, the newest first */
+    const struct ppn_node_id *ids; /* of a revoked machine */
 };
 
 /* An earlier identity that is still a member stands for its ports itself. */
@@ -325,67 +325,25 @@ json_t *cli_ports_before(struct cli *cli)
     return cli_fetch_list(cli, "/v1/ports");
 }
 
-static bool compare(struct effects *effects, json_t *before, enum cli_ports how)
+bool cli_ports_settle(struct cli *cli, json_t *before, const struct ppn_node_id *ids,
+                      uint32_t id_count, enum cli_ports how)
 {
-    effects->now = json_array_size(before) > 0 ? cli_fetch_list(effects->cli, "/v1/ports") : NULL;
-    effects->nodes = effects->now != NULL ? cli_fetch_list(effects->cli, "/v1/nodes") : NULL;
-    effects->ended = json_array();
-    bool done = effects->nodes != NULL ? settle(effects, before, how)
-                                       : how != CLI_PORTS_CLOSE || json_array_size(before) == 0;
-    name_reopened(before, effects->now);
-    json_decref(effects->ended);
-    json_decref(effects->nodes);
-    json_decref(effects->now);
+    struct effects effects = {.cli = cli, .ended = json_array(), .ids = ids, .id_count = id_count};
+    effects.now = json_array_size(before) > 0 ? cli_fetch_list(cli, "/v1/ports") : NULL;
+    effects.nodes = effects.now != NULL ? cli_fetch_list(cli, "/v1/nodes") : NULL;
+    bool done = effects.nodes != NULL ? settle(&effects, before, how)
+                                      : how != CLI_PORTS_CLOSE || json_array_size(before) == 0;
+    name_reopened(before, effects.now);
+    json_decref(effects.ended);
+    json_decref(effects.nodes);
+    json_decref(effects.now);
     json_decref(before);
     return done;
 }
 
 void cli_ports_name(struct cli *cli, json_t *before)
 {
-    struct effects effects = {.cli = cli};
-    (void)compare(&effects, before, CLI_PORTS_NAME);
-}
-
-enum cli_ports cli_ports_choice(const char *word, bool may_ask)
-{
-    if (word == NULL)
-        return may_ask ? CLI_PORTS_ASK : CLI_PORTS_NAME;
-    return strcmp(word, "keep") == 0 ? CLI_PORTS_KEEP : CLI_PORTS_CLOSE;
-}
-
-struct cli_revoked cli_revoked_before(struct cli *cli, const char *who)
-{
-    struct cli_revoked revoked = {.who = who, .ports = cli_ports_before(cli)};
-    json_t *nodes = json_array_size(revoked.ports) > 0 ? cli_fetch_list(cli, "/v1/nodes") : NULL;
-    revoked.known = ppn_unhex(cli_text(find_node(nodes, who), "id"), revoked.id.bytes,
-                              sizeof(revoked.id.bytes)) == PPN_OK;
-    json_decref(nodes);
-    return revoked;
-}
-
-static bool settle_revoked(struct cli *cli, struct cli_revoked *revoked, enum cli_ports how)
-{
-    struct effects effects = {.cli = cli, .id_count = revoked->known ? 1 : 0, .ids = {revoked->id}};
-    struct cli_admin admin = {0};
-    if (json_array_size(revoked->ports) > 0 && cli_admin_open_log(cli, &admin) == CLI_OK &&
-        (revoked->known || admission_node_find(admin.log, revoked->who, &revoked->id)))
-        effects.id_count = admission_identities(admin.log, &revoked->id, effects.ids);
-    cli_admin_close(&admin);
-    return compare(&effects, revoked->ports, how);
-}
-
-int cli_revoked_after(struct cli *cli, struct cli_revoked *revoked, int code, enum cli_ports how)
-{
-    /* A revocation that timed out may be in the log, so its ports are named, but not changed. */
-    if (code != CLI_OK) {
-        cli_ports_name(cli, revoked->ports);
-        return code;
-    }
-    bool settled = settle_revoked(cli, revoked, how);
-    cli_name_unconfirmed(cli);
-    if (!settled)
-        tell("ppn revoke: %s is revoked, but not all of its ports are closed", revoked->who);
-    return settled ? CLI_OK : CLI_FAILED;
+    (void)cli_ports_settle(cli, before, NULL, 0, CLI_PORTS_NAME);
 }
 
 void cli_warn_unseen_ports(struct cli *cli, const char *who)

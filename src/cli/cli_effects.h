@@ -22,23 +22,11 @@ enum cli_ports {
     CLI_PORTS_CLOSE /* unpublishes them, so that no replacement of the machine opens them */
 };
 
-/* `word` is that of --ports: "keep", "close" or NULL. */
-enum cli_ports cli_ports_choice(const char *word, bool may_ask);
-
-struct cli_revoked {
-    const char *who;
-    bool known; /* it was a member, with this id */
-    struct ppn_node_id id;
-    json_t *ports;
-};
-/* Call this before the revocation of `who`, because its name may then pass to another member. */
-struct cli_revoked cli_revoked_before(struct cli *cli, const char *who);
-
-/* Settles the ports that the revocation closed, and those that the revoked machine signed: they
- * still count if another one has replaced it. Then names the members that do not confirm. `code` is
- * the exit code so far; it becomes FAILED if a port that was to be closed still answers. Releases
- * the ports of `revoked`. */
-int cli_revoked_after(struct cli *cli, struct cli_revoked *revoked, int code, enum cli_ports how);
+/* Settles the ports that a revocation closed, and those that the revoked machine signed: they still
+ * count if another one has replaced it. `ids` are its identities. False: a port that was to be
+ * closed may still answer. Releases `before`. */
+bool cli_ports_settle(struct cli *cli, json_t *before, const struct ppn_node_id *ids,
+                      uint32_t id_count, enum cli_ports how);
 
 /* Warns if the asked node may not list the ports that a replacement of `who` has opened. */
 void cli_warn_unseen_ports(struct cli *cli, const char *who);

@@ -9,6 +9,7 @@
 #include "cli/cli_admin.h"
 #include "cli/cli_effects.h"
 #include "cli/cli_print.h"
+#include "cli/cli_revoked.h"
 
 enum {
     TARGET_MAX = 512,
@@ -357,7 +358,7 @@ int cmd_revoke(struct cli *cli, int argc, char **argv)
     struct cli_revoked revoked = cli_revoked_before(cli, argv[optind]);
     code = cli_signs_here(cli, &keys) ? cli_sign_revoke(cli, &keys, argv[optind], vms, reason)
                                       : revoke_by_node(cli, argv[optind], vms, reason);
-    return cli_finish(cli_revoked_after(cli, &revoked, code, cli_ports_choice(ports, !yes)));
+    return cli_finish(cli_revoked_after(cli, &revoked, code, ports, !yes));
 }
 
 static int invite_option(struct cli *cli, json_t *body, int letter)
