@@ -4,24 +4,28 @@
 #include <string.h>
 
 /* What GRUB, Linux, glibc, the initramfs, systemd and cloud-init print when they give up. A cause
- * stands before its effects: most of them end in a kernel panic. */
+ * stands before its effects: most of them end in a kernel panic. After the last stage of its row, a
+ * text comes from one of the guest's own programs, and says nothing about the boot. */
 static const struct {
     const char *text;
     enum ppn_vm_problem problem;
+    enum vm_boot_stage last_stage;
 } symptoms[] = {
-    {"error: out of memory", PPN_PROBLEM_MEMORY},
-    {"System is deadlocked on memory", PPN_PROBLEM_MEMORY},
-    {"Out of memory and no killable processes", PPN_PROBLEM_MEMORY},
-    {"Initramfs unpacking failed: write error", PPN_PROBLEM_MEMORY},
-    {"CPU does not support x86-64-v", PPN_PROBLEM_CPU},
-    {"Unable to mount root fs", PPN_PROBLEM_FILE_SYSTEM},
-    {"\n(initramfs) ", PPN_PROBLEM_FILE_SYSTEM},
-    {"You are in emergency mode", PPN_PROBLEM_FILE_SYSTEM},
-    {"Entering emergency mode", PPN_PROBLEM_FILE_SYSTEM},
-    {"grub rescue>", PPN_PROBLEM_HUNG},
-    {"Kernel panic - not syncing", PPN_PROBLEM_PANIC},
-    {"failed run of stage", PPN_PROBLEM_CLOUD_INIT},
+    {"error: out of memory", PPN_PROBLEM_MEMORY, VM_BOOT_EARLY},
+    {"System is deadlocked on memory", PPN_PROBLEM_MEMORY, VM_BOOT_SYSTEM},
+    {"Out of memory and no killable processes", PPN_PROBLEM_MEMORY, VM_BOOT_SYSTEM},
+    {"Initramfs unpacking failed: write error", PPN_PROBLEM_MEMORY, VM_BOOT_EARLY},
+    {"CPU does not support x86-64-v", PPN_PROBLEM_CPU, VM_BOOT_EARLY},
+    {"Unable to mount root fs", PPN_PROBLEM_FILE_SYSTEM, VM_BOOT_EARLY},
+    {"\n(initramfs) ", PPN_PROBLEM_FILE_SYSTEM, VM_BOOT_EARLY},
+    {"You are in emergency mode", PPN_PROBLEM_FILE_SYSTEM, VM_BOOT_SYSTEM},
+    {"Entering emergency mode", PPN_PROBLEM_FILE_SYSTEM, VM_BOOT_SYSTEM},
+    {"grub rescue>", PPN_PROBLEM_HUNG, VM_BOOT_EARLY},
+    {"Kernel panic - not syncing", PPN_PROBLEM_PANIC, VM_BOOT_UP},
+    {"failed run of stage", PPN_PROBLEM_CLOUD_INIT, VM_BOOT_LOGIN},
 };
+
+static const char login_prompt[] = " login: ";
 
 /* Where the last occurrence of the text ends; 0: there is none. */
 static size_t last_end(struct ppn_slice bytes, const char *text)
@@ -34,13 +38,13 @@ static size_t last_end(struct ppn_slice bytes, const char *text)
     return 0;
 }
 
-static enum ppn_vm_problem symptom_in(struct ppn_slice console)
+static enum ppn_vm_problem symptom_in(struct ppn_slice console, enum vm_boot_stage stage)
 {
-    size_t prompt = last_end(console, " login: ");
+    size_t prompt = last_end(console, login_prompt);
     for (size_t i = 0; i < sizeof(symptoms) / sizeof(symptoms[0]); i++) {
         /* A guest that got to its login prompt has recovered from all but a failed cloud-init. */
         size_t recovered = symptoms[i].problem == PPN_PROBLEM_CLOUD_INIT ? 0 : prompt;
-        if (last_end(console, symptoms[i].text) > recovered)
+        if (stage <= symptoms[i].last_stage && last_end(console, symptoms[i].text) > recovered)
             return symptoms[i].problem;
     }
     return PPN_PROBLEM_NONE;
@@ -54,6 +58,12 @@ static bool passed(struct ppn_instant since, struct ppn_instant now, int64_t sec
 struct vm_boot vm_boot_begin(struct ppn_instant now)
 {
     return (struct vm_boot){.watched = true, .began = now, .progressed = now};
+}
+
+void vm_boot_reach(struct vm_boot *boot, enum vm_boot_stage stage)
+{
+    if (stage > boot->stage)
+        boot->stage = stage;
 }
 
 void vm_boot_reset(struct vm_boot *boot, struct ppn_instant now)
@@ -75,7 +85,7 @@ bool vm_boot_in_firmware(const struct vm_boot_sample *sample)
 static enum ppn_vm_problem likely_cause(const struct vm_boot *boot, struct ppn_instant now,
                                         const struct vm_boot_sample *sample)
 {
-    enum ppn_vm_problem symptom = symptom_in(sample->console);
+    enum ppn_vm_problem symptom = symptom_in(sample->console, boot->stage);
     if (symptom != PPN_PROBLEM_NONE)
         return symptom;
     if (boot->resets >= VM_BOOT_RESETS_MAX)
@@ -83,7 +93,7 @@ static enum ppn_vm_problem likely_cause(const struct vm_boot *boot, struct ppn_i
     if (sample->read_bytes > 0 && vm_boot_in_firmware(sample) &&
         passed(boot->progressed, now, VM_BOOT_NO_LOADER_S))
         return PPN_PROBLEM_NO_LOADER;
-    if (sample->written_bytes == 0 && !boot->may_be_up &&
+    if (sample->written_bytes == 0 && boot->stage == VM_BOOT_EARLY &&
         passed(boot->progressed, now, VM_BOOT_HUNG_S))
         return PPN_PROBLEM_HUNG;
     return PPN_PROBLEM_NONE;
@@ -110,5 +120,8 @@ void vm_boot_diagnose(struct vm_boot *boot, struct ppn_instant now,
     struct vm_boot_sample present = *sample;
     present.read_bytes -= boot->read_before;
     present.written_bytes -= boot->written_before;
+    /* The prompt of an adopted guest may have scrolled away long ago. */
+    if (last_end(sample->console, login_prompt) > 0 || (boot->adopted && present.written_bytes > 0))
+        vm_boot_reach(boot, VM_BOOT_LOGIN);
     boot->problem = likely_cause(boot, now, &present);
 }

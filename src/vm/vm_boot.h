@@ -30,10 +30,19 @@ struct vm_boot_sample {
     struct ppn_slice console; /* its end; borrowed */
 };
 
+/* How far the present boot has got, or may have got unseen. */
+enum vm_boot_stage {
+    VM_BOOT_EARLY,  /* firmware, boot loader, kernel or initramfs */
+    VM_BOOT_SYSTEM, /* cloud-init has begun */
+    VM_BOOT_LOGIN,  /* a login prompt was shown */
+    VM_BOOT_UP      /* it may have told an earlier daemon that it is ready */
+};
+
 struct vm_boot {
+    enum vm_boot_stage stage;
     bool watched;    /* samples are wanted */
     bool reported;   /* the guest said that this boot is finished */
-    bool may_be_up;  /* it may have said so to an earlier daemon, and then quiet is normal */
+    bool adopted;    /* this boot began under an earlier daemon */
     bool slow;       /* VM_BOOT_SLOW_S have passed */
     uint32_t resets; /* since cloud-init last spoke */
     bool rebase;     /* the next sample is the one taken at a reset */
@@ -44,6 +53,8 @@ struct vm_boot {
 };
 
 struct vm_boot vm_boot_begin(struct ppn_instant now);
+/* A stage never goes back within one boot. */
+void vm_boot_reach(struct vm_boot *boot, enum vm_boot_stage stage);
 /* The guest restarted itself: another boot begins. A sample must follow at once. */
 void vm_boot_reset(struct vm_boot *boot, struct ppn_instant now);
 void vm_boot_diagnose(struct vm_boot *boot, struct ppn_instant now,

@@ -145,6 +145,7 @@ static void on_paused(struct vm *vm, struct ppn_instant now, const struct vm_eve
 static void on_begun(struct vm *vm, struct vm_update *update)
 {
     vm->boot.resets = 0;
+    vm_boot_reach(&vm->boot, VM_BOOT_SYSTEM);
     if (vm->record.ready || vm->record.setup != VM_SETUP_NONE)
         return;
     vm->record.setup = VM_SETUP_BEGUN;
@@ -275,7 +276,9 @@ static void restored_alive(struct vm *vm, struct ppn_instant now, struct vm_upda
         return;
     }
     vm->boot = vm_boot_begin(now);
-    vm->boot.may_be_up = vm->record.ready;
+    vm->boot.adopted = true;
+    if (vm->record.ready)
+        vm_boot_reach(&vm->boot, VM_BOOT_UP);
     if (vm->record.want_running)
         vm->start_deadline = ppn_after(now, vm->config.start_timeout);
     else

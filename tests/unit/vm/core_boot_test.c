@@ -47,6 +47,9 @@ Test(boot, likely_causes)
         {MIB, 0, "CPU does not support x86-64-v3\nKernel panic - not syncing", 0, PPN_PROBLEM_CPU},
         {MIB, 0, "a shell!\r\n(initramfs) ", 0, PPN_PROBLEM_FILE_SYSTEM},
         {MIB, MIB, "You are in emergency mode\nweb login: ", 0, PPN_PROBLEM_NONE},
+        {MIB, 0, "web login: ", 180, PPN_PROBLEM_NONE},
+        {MIB, MIB, "web login: myapp: error: out of memory", 0, PPN_PROBLEM_NONE},
+        {MIB, MIB, "web login: Kernel panic - not syncing", 0, PPN_PROBLEM_PANIC},
         {MIB, MIB, "failed run of stage init\nweb login: ", 0, PPN_PROBLEM_CLOUD_INIT},
     };
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
@@ -136,8 +139,51 @@ Test(boot, a_later_boot_is_watched_too_and_so_is_an_adopted_guest)
     sample(5, MIB, 0, "");
     sample(VM_BOOT_HUNG_S, MIB, 0, "");
     PROBLEM(PPN_PROBLEM_NONE);
-    sample(5, MIB, 0, "grub rescue>");
-    PROBLEM(PPN_PROBLEM_HUNG);
+    sample(5, MIB, 0, "Kernel panic - not syncing");
+    PROBLEM(PPN_PROBLEM_PANIC);
+}
+
+static const char programs_print[] = "myapp: error: out of memory\n"
+                                     "Fatal glibc error: CPU does not support x86-64-v3\n";
+
+Test(boot, what_programs_print_counts_for_nothing_until_the_next_boot)
+{
+    for (int prompt = 0; prompt < 2; prompt++) {
+        run();
+        if (prompt)
+            sample(5, MIB, MIB, "web login: ");
+        else
+            step(VM_EVENT_BEGUN);
+        sample(5, MIB, MIB, programs_print);
+        PROBLEM(PPN_PROBLEM_NONE);
+        step(VM_EVENT_GUEST_RESET);
+        sample(0, MIB, MIB, "error: out of memory");
+        PROBLEM(PPN_PROBLEM_MEMORY);
+    }
+}
+
+Test(boot, the_console_of_an_adopted_guest_is_no_boot_log_if_it_may_be_up)
+{
+    static const struct {
+        uint64_t written;
+        const char *console;
+        bool ready;
+        enum ppn_vm_problem problem;
+    } table[] = {
+        {0, programs_print, true, PPN_PROBLEM_NONE},
+        {MIB, "failed run of stage init\nYou are in emergency mode", true, PPN_PROBLEM_NONE},
+        {MIB, programs_print, false, PPN_PROBLEM_NONE},
+        {MIB, "failed run of stage init", false, PPN_PROBLEM_CLOUD_INIT},
+        {0, "error: out of memory", false, PPN_PROBLEM_MEMORY},
+    };
+    for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+        restore(PPN_VM_RUNNING, true, VM_DISK_KEPT);
+        vm.record.ready = table[i].ready;
+        step(VM_EVENT_RESTORED_ALIVE);
+        sample(VM_BOOT_SLOW_S, MIB, table[i].written, table[i].console);
+        cr_expect_eq(vm_info(&vm).problem, table[i].problem, "row %zu", i);
+        cr_expect_eq(vm.boot.watched, table[i].problem != PPN_PROBLEM_NONE, "row %zu", i);
+    }
 }
 
 Test(boot, the_last_result_of_cloud_init_counts)
