@@ -28,7 +28,9 @@ static const char *reason_of(const struct vm *vm)
         return ppn_vm_problem_text(problem_of(vm));
     if (record->setup == VM_SETUP_NONE)
         return "the guest has not reported: its image may lack cloud-init; see ppn logs";
-    return "still booting: cloud-init in the guest has not finished yet";
+    /* A seed of 0.2.0 reports only in the first boot, which the user-data may have cut short. */
+    return "cloud-init has not reported its end: the guest is still booting, or PPN 0.2.0 made it "
+           "and it restarted during its first boot; see ppn logs";
 }
 
 struct ppn_vm_info vm_info(const struct vm *vm)
