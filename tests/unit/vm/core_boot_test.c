@@ -214,6 +214,20 @@ Test(boot, an_interrupted_first_boot_keeps_its_disk_and_is_told_once)
     }
 }
 
+Test(boot, user_data_that_ends_with_a_power_off_was_not_interrupted)
+{
+    run();
+    step(VM_EVENT_BEGUN);
+    step(VM_EVENT_GUEST_OFF);
+    step(VM_EVENT_EXITED);
+    step(VM_EVENT_START);
+    step(VM_EVENT_LAUNCHED);
+    step(VM_EVENT_RUNNING);
+    step(VM_EVENT_BEGUN);
+    step(VM_EVENT_READY);
+    PROBLEM(PPN_PROBLEM_NONE);
+}
+
 Test(boot, a_stop_waits_only_for_a_guest_that_has_loaded_something)
 {
     for (int loaded = 0; loaded < 2; loaded++) {

@@ -257,6 +257,37 @@ Test(seed, documents)
     json_decref(network);
 }
 
+static bool has_part(json_t *vendor, const char *type, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(vendor); i++) {
+        json_t *one = json_array_get(vendor, i);
+        if (strcmp(string_at(one, "type"), type) == 0 && strstr(string_at(one, "content"), text))
+            return true;
+    }
+    return false;
+}
+
+Test(seed, the_guest_reports_at_every_boot)
+{
+    json_t *vendor = part(spec(), VM_SEED_VENDOR);
+    cr_expect(has_part(vendor, "text/cloud-boothook", "\nrm -f config_scripts_vendor\n"));
+    json_decref(vendor);
+}
+
+Test(seed, root_gets_a_login_only_if_it_is_the_user)
+{
+    for (int root = 0; root < 2; root++) {
+        struct ppn_vm_spec *value = spec();
+        (void)ppn_text_copy(value->user, sizeof(value->user), root ? "root" : "ada");
+        json_t *vendor = part(value, VM_SEED_VENDOR);
+        cr_expect_eq(has_part(vendor, "text/cloud-config", "\"disable_root\":false"), root);
+        cr_expect_eq(has_part(vendor, "text/cloud-boothook", "/root/.ssh/authorized_keys2\n"),
+                     root);
+        cr_expect_eq(has_part(vendor, "text/x-shellscript", "/root/.ssh/authorized_keys\n"), root);
+        json_decref(vendor);
+    }
+}
+
 /* The default route comes from the LAN's router. */
 Test(seed, a_card_on_the_lan)
 {
