@@ -29,18 +29,14 @@ void vm_add_update(struct vm_update *update, enum vm_update_kind kind)
     update->kinds[update->count++] = kind;
 }
 
-void vm_copy_printable(char *to, size_t capacity, const char *text)
-{
-    (void)snprintf(to, capacity, "%s", text ? text : "");
-    /* QEMU's messages may contain any byte. Only printable ASCII is stored and sent. */
-    for (; *to; to++)
-        if ((unsigned char)*to < 0x20 || (unsigned char)*to > 0x7e)
-            *to = '?';
-}
-
 void vm_set_reason(struct vm *vm, const char *text)
 {
-    vm_copy_printable(vm->record.reason, sizeof(vm->record.reason), text);
+    char *reason = vm->record.reason;
+    (void)snprintf(reason, sizeof(vm->record.reason), "%s", text ? text : "");
+    /* QEMU's messages may contain any byte. Only printable ASCII is stored and sent. */
+    for (; *reason; reason++)
+        if ((unsigned char)*reason < 0x20 || (unsigned char)*reason > 0x7e)
+            *reason = '?';
 }
 
 void vm_change(struct vm *vm, enum ppn_vm_state state, struct vm_update *update)

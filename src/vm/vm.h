@@ -75,7 +75,7 @@ enum vm_event_kind {
     VM_EVENT_BEGUN,          /* the guest's cloud-init said that it begins */
     VM_EVENT_READY,          /* cloud-init finished a boot: errors */
     VM_EVENT_SAMPLE,         /* sample; due while boot.watched, and after each POWERDOWN */
-    VM_EVENT_HARDWARE,       /* hardware; text: the name of the CPU */
+    VM_EVENT_HARDWARE,       /* hardware */
     VM_EVENT_GUEST_OFF,      /* the guest switched itself off */
     VM_EVENT_GUEST_RESET,
     VM_EVENT_QMP_LOST,

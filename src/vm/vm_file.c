@@ -85,9 +85,9 @@ char *vm_file_text(const struct vm_record *record)
         record->private_only, "owner", owner, "attempt", (json_int_t)record->assignment.attempt,
         "assignment", signature, "user", record->user, "login_secret", secret, "ipv4", ipv4, "ipv6",
         ipv6, "lan_mac", lan_mac, "published", publications_json(record));
-    json_t *observed = json_pack("{s:s, s:s, s:s, s:s}", "setup", setups[record->setup],
-                                 "machine_type", record->hardware.machine_type, "cpu_model",
-                                 record->hardware.cpu_model, "cpu_name", record->cpu_name);
+    json_t *observed =
+        json_pack("{s:s, s:s, s:s}", "setup", setups[record->setup], "machine_type",
+                  record->hardware.machine_type, "cpu_model", record->hardware.cpu_model);
     bool whole = json_object_set_new(root, "observed", observed) == 0;
     char *text = whole ? json_dumps(root, JSON_INDENT(2)) : NULL;
     json_decref(root);
@@ -225,7 +225,6 @@ static void read_observed(struct fields *outer, struct vm_record *record)
         return;
     text(&fields, "machine_type", hardware->machine_type, sizeof(hardware->machine_type));
     text(&fields, "cpu_model", hardware->cpu_model, sizeof(hardware->cpu_model));
-    text(&fields, "cpu_name", record->cpu_name, sizeof(record->cpu_name));
     text(&fields, "setup", word, sizeof(word));
     for (uint32_t setup = 0; setup <= VM_SETUP_FAILED; setup++)
         if (strcmp(setups[setup], word) == 0)

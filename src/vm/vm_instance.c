@@ -94,9 +94,9 @@ static void on_ready(void *context, bool errors)
     tell(instance, &(struct vm_event){.kind = VM_EVENT_READY, .errors = errors});
 }
 
-static void on_hardware(void *context, const struct ppn_vm_hardware *hardware, const char *cpu_name)
+static void on_hardware(void *context, const struct ppn_vm_hardware *hardware)
 {
-    struct vm_event event = {.kind = VM_EVENT_HARDWARE, .hardware = *hardware, .text = cpu_name};
+    struct vm_event event = {.kind = VM_EVENT_HARDWARE, .hardware = *hardware};
     tell(context, &event);
 }
 

@@ -25,7 +25,6 @@ void vm_stopped(struct vm *vm, enum ppn_vm_state state, const char *reason,
 /* Whether each text is empty or safe on QEMU's command line. */
 bool vm_hardware_valid(const struct ppn_vm_hardware *hardware);
 /* Copies text from QEMU, cut to fit, with '?' for all but printable ASCII. NULL: none. */
-void vm_copy_printable(char *to, size_t capacity, const char *text);
 
 void vm_observed(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                  struct vm_update *update);

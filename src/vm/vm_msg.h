@@ -26,8 +26,6 @@ enum vm_setup {
     VM_SETUP_FAILED       /* it reported errors at the last boot */
 };
 
-enum { VM_CPU_NAME_MAX = 48 }; /* CPUID's brand string */
-
 /* The permanent addresses of a guest. */
 struct vm_address {
     uint8_t ipv4[16];   /* ::ffff:a.b.c.d; zero: none */
@@ -58,9 +56,8 @@ struct vm_record {
     enum vm_disk disk;
     enum vm_setup setup;
     struct ppn_vm_hardware hardware;
-    char cpu_name[VM_CPU_NAME_MAX + 1]; /* says which CPU the model "host" was */
-    enum ppn_vm_state state;            /* up to PPN_VM_TRASHED */
-    uint32_t trash_hours;               /* hours in the trash, counted while ppn-node ran */
+    enum ppn_vm_state state; /* up to PPN_VM_TRASHED */
+    uint32_t trash_hours;    /* hours in the trash, counted while ppn-node ran */
     enum ppn_isolation isolation;
     int64_t created_unix_ms;
     char reason[PPN_REASON_MAX + 1];

@@ -189,15 +189,11 @@ static void on_sample(struct vm *vm, struct ppn_instant now, const struct vm_boo
 static void on_hardware(struct vm *vm, const struct vm_event *event, struct vm_update *update)
 {
     struct vm_record *record = &vm->record;
-    char name[sizeof(record->cpu_name)];
-    vm_copy_printable(name, sizeof(name), event->text);
     bool same = !strcmp(record->hardware.machine_type, event->hardware.machine_type) &&
-                !strcmp(record->hardware.cpu_model, event->hardware.cpu_model) &&
-                !strcmp(record->cpu_name, name);
+                !strcmp(record->hardware.cpu_model, event->hardware.cpu_model);
     if (same || !vm_hardware_valid(&event->hardware))
         return;
     record->hardware = event->hardware;
-    vm_copy_printable(record->cpu_name, sizeof(record->cpu_name), name);
     vm_change(vm, record->state, update);
 }
 

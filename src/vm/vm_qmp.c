@@ -21,8 +21,7 @@ enum {
     ID_READY,
     ID_COUNTERS,
     ID_MACHINE_TYPE,
-    ID_CPU_MODEL,
-    ID_CPU_NAME
+    ID_CPU_MODEL
 };
 enum { LOOKS_MAX = 20, LOOK_MS = 50 }; /* polls for the line after the guest opened the port */
 
@@ -71,7 +70,6 @@ static void ask_hardware(struct vm_qmp *qmp)
     static const char first_cpu[] = "/machine/unattached/device[0]";
     ask_property(qmp, "/machine", "type", ID_MACHINE_TYPE);
     ask_property(qmp, first_cpu, "type", ID_CPU_MODEL);
-    ask_property(qmp, first_cpu, "model-id", ID_CPU_NAME);
 }
 
 /* QEMU names a type as its command line does, with a suffix. */
@@ -174,10 +172,8 @@ static void on_return(struct vm_qmp *qmp)
         return;
     case ID_CPU_MODEL:
         take_model(qmp->hardware.cpu_model, qmp->message.text, "-x86_64-cpu");
-        return;
-    case ID_CPU_NAME:
         if (!qmp->hardware_told)
-            qmp->handler->on_hardware(qmp->context, &qmp->hardware, qmp->message.text);
+            qmp->handler->on_hardware(qmp->context, &qmp->hardware);
         qmp->hardware_told = true;
         return;
     default:

@@ -61,8 +61,7 @@ struct vm_qmp_handler {
     void (*on_begun)(void *context); /* cloud-init in the guest */
     void (*on_ready)(void *context, bool errors);
     /* Once for each connection. The texts are not checked. */
-    void (*on_hardware)(void *context, const struct ppn_vm_hardware *hardware,
-                        const char *cpu_name);
+    void (*on_hardware)(void *context, const struct ppn_vm_hardware *hardware);
     void (*on_disk_counters)(void *context, uint64_t read_bytes, uint64_t written_bytes);
     void (*on_guest_off)(void *context);
     void (*on_guest_reset)(void *context);

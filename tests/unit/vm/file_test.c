@@ -26,7 +26,6 @@ static struct vm_record sample(void)
         .disk = VM_DISK_KEPT,
         .setup = VM_SETUP_INTERRUPTED,
         .hardware = {"pc-q35-7.2", "host"},
-        .cpu_name = "Some CPU @ 2.60GHz",
         .state = PPN_VM_RUNNING,
         .isolation = PPN_ISOLATION_KVM_SANDBOX,
         .created_unix_ms = 1790000000000,
