@@ -84,7 +84,8 @@ static struct ppn_finding judge(const char *root, const struct host_kvm_report *
     if (report->basic_cpu)
         return (struct ppn_finding){
             "kvm-basic-cpu", "hint", "upgrade the kernel and QEMU. " REPEATED,
-            "new VMs get a basic CPU without AVX, because QEMU fails with this machine's own"};
+            "each VM with KVM gets a basic CPU without AVX at its next start, because QEMU fails "
+            "with this machine's own"};
     return (struct ppn_finding){"kvm", "ok", "", "KVM is proven (boots)"};
 }
 
