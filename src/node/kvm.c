@@ -56,7 +56,7 @@ static void start_probe(void *context)
         kvm->pool->profile.kvm = PPN_KVM_DEVICE;
         kvm->pool->findings[NODE_FINDING_KVM] =
             (struct ppn_finding){"kvm-testing", "hint", "wait a few seconds",
-                                 "KVM is being tested; VMs wait for the result"};
+                                 "KVM is being tested; VMs that use it wait for the result"};
         node_tell_self(kvm->pool);
     }
 }

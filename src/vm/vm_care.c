@@ -38,7 +38,7 @@ static void on_start(void *context)
     host->looked = now;
     for (uint32_t i = 0; i < count; i++)
         booting += vm_boots(vms[i], now);
-    uint32_t due_count = vm_start_order(vms, count, now, due);
+    uint32_t due_count = vm_start_order(vms, count, host->probed, now, due);
     for (uint32_t i = 0; i < due_count && booting < VM_STARTS_MAX; i++) {
         struct vm_instance *instance = vm_instance_find(host, &due[i]->record.id);
         char why[PPN_REASON_MAX + 1] = "";
@@ -57,7 +57,7 @@ void vm_care_look(struct vm_host *host)
     struct vm *vms[PPN_VMS_MAX];
     if (!host->may_start || host->off || host->closing)
         return;
-    struct ppn_instant next = vm_start_next(vms, collect(host, vms));
+    struct ppn_instant next = vm_start_next(vms, collect(host, vms), host->probed);
     struct ppn_instant soonest = ppn_after(host->looked, ppn_ms(START_LOOK_MS));
     os_timer_at(&host->start, ppn_before(next, soonest) ? soonest : next);
 }

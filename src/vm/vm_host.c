@@ -304,6 +304,8 @@ enum ppn_error vm_host_pairs(struct vm_host *host, const struct vm_pair *pairs, 
 void vm_host_set_cpu(struct vm_host *host, const char *cpu)
 {
     set_cpu(host, cpu);
+    host->probed = true;
+    vm_care_look(host);
 }
 
 void vm_host_assign(struct vm_host *host, const struct ppn_request_id *id,

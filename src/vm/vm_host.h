@@ -93,7 +93,7 @@ void vm_host_publications(const struct vm_host *host, struct ppn_publications *p
 enum ppn_error vm_host_answer(struct vm_host *host, const struct vm_published *published,
                               uint32_t count) PPN_CHECK;
 
-/* Sets the CPU string after the KVM probe. */
+/* Sets the CPU string after the KVM probe. Waiting VMs with KVM start only after this call. */
 void vm_host_set_cpu(struct vm_host *host, const char *cpu);
 /* Waiting VMs start only after this call. */
 void vm_host_allow_starts(struct vm_host *host);

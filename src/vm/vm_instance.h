@@ -109,7 +109,8 @@ struct vm_host {
     struct ppn_instant next_hour;
     struct ppn_instant looked;      /* the last search for VMs to start */
     struct ppn_instant short_since; /* the disk is full; PPN_NEVER: it is not */
-    bool may_start;                 /* the KVM probe has ended */
+    bool may_start;                 /* see vm_host_allow_starts */
+    bool probed;                    /* the first KVM probe has ended */
     bool off;                       /* it shuts down */
     uint32_t instance_count, preparation_count, damaged_count;
     uint32_t surplus; /* VMs beyond PPN_VMS_MAX, left alone */

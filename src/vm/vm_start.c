@@ -11,9 +11,10 @@ bool vm_boots(const struct vm *vm, struct ppn_instant now)
            ppn_between(vm->running, now).ns < ppn_seconds(BOOT_S).ns;
 }
 
-static bool waits(const struct vm *vm)
+static bool waits(const struct vm *vm, bool probed)
 {
-    return vm->record.state == PPN_VM_WAITING && vm->start_at.ns != PPN_NEVER.ns;
+    return vm->record.state == PPN_VM_WAITING && vm->start_at.ns != PPN_NEVER.ns &&
+           (probed || !vm->record.kvm);
 }
 
 static bool before(const struct vm *a, const struct vm *b)
@@ -23,12 +24,12 @@ static bool before(const struct vm *a, const struct vm *b)
     return a->record.created_unix_ms < b->record.created_unix_ms;
 }
 
-uint32_t vm_start_order(struct vm *const *vms, uint32_t count, struct ppn_instant now,
+uint32_t vm_start_order(struct vm *const *vms, uint32_t count, bool probed, struct ppn_instant now,
                         struct vm **due)
 {
     uint32_t found = 0;
     for (uint32_t i = 0; i < count; i++) {
-        if (!waits(vms[i]) || !ppn_due(vms[i]->start_at, now))
+        if (!waits(vms[i], probed) || !ppn_due(vms[i]->start_at, now))
             continue;
         uint32_t at = found++;
         for (; at > 0 && before(vms[i], due[at - 1]); at--)
@@ -38,11 +39,11 @@ uint32_t vm_start_order(struct vm *const *vms, uint32_t count, struct ppn_instan
     return found;
 }
 
-struct ppn_instant vm_start_next(struct vm *const *vms, uint32_t count)
+struct ppn_instant vm_start_next(struct vm *const *vms, uint32_t count, bool probed)
 {
     struct ppn_instant next = PPN_NEVER;
     for (uint32_t i = 0; i < count; i++)
-        if (waits(vms[i]))
+        if (waits(vms[i], probed))
             next = ppn_earlier(next, vms[i]->start_at);
     return next;
 }

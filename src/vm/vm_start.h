@@ -17,12 +17,12 @@ enum { VM_STARTS_MAX = 2 }; /* guests that boot at the same time */
 bool vm_boots(const struct vm *vm, struct ppn_instant now);
 
 /* The VMs that are due, the one to start first at [0]. `due` has room for `count`; returns how many
- * there are. */
-uint32_t vm_start_order(struct vm *const *vms, uint32_t count, struct ppn_instant now,
+ * there are. Until KVM is `probed`, only emulated VMs count, here and below. */
+uint32_t vm_start_order(struct vm *const *vms, uint32_t count, bool probed, struct ppn_instant now,
                         struct vm **due);
 
 /* The time of the next check; PPN_NEVER if no VM waits. */
-struct ppn_instant vm_start_next(struct vm *const *vms, uint32_t count);
+struct ppn_instant vm_start_next(struct vm *const *vms, uint32_t count, bool probed);
 
 /* The free space needed to resume guests that a full disk paused: 5% of the disk, at most 1 GiB. */
 uint64_t vm_room_bytes(uint64_t disk_bytes);

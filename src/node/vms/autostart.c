@@ -37,6 +37,7 @@ enum ppn_error node_autostart_open(const struct node_autostart_config *config,
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     autostart->config = *config;
     os_timer_init(&autostart->timer, config->pool->loop, start_or_wait, autostart);
+    os_timer_after(&autostart->timer, ppn_ms(0));
     *out = autostart;
     return PPN_OK;
 }
@@ -44,7 +45,6 @@ enum ppn_error node_autostart_open(const struct node_autostart_config *config,
 void node_autostart_kvm_probed(struct node_autostart *autostart, const char *cpu)
 {
     vm_host_set_cpu(node_own_vms_host(autostart->config.own_vms), cpu);
-    start_or_wait(autostart);
 }
 
 void node_autostart_close(struct node_autostart *autostart)

@@ -2,8 +2,8 @@
 #pragma once
 
 /* Decides when the waiting VMs of this machine may start after the daemon has started. They wait
- * for the KVM probe, and a few seconds at most for the log of another member. That log may say that
- * another machine took over a VM, or that a person freed its name. */
+ * a few seconds at most for the log of another member. That log may say that another machine took
+ * over a VM, or that a person freed its name. VMs with KVM also wait for the KVM probe. */
 
 #include <stdbool.h>
 

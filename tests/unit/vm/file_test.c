@@ -134,12 +134,25 @@ Test(vm_start, the_smallest_that_is_due_comes_first)
     struct vm *all[5] = {&vms[0], &vms[1], &vms[2], &vms[3], &vms[4]}, *due[5];
     struct ppn_instant now = {ppn_seconds(10).ns};
     vms[4].record.state = PPN_VM_STOPPED;
-    cr_assert_eq(vm_start_order(all, 5, now, due), 3);
+    cr_assert_eq(vm_start_order(all, 5, true, now, due), 3);
     cr_expect(due[0] == &vms[1] && due[1] == &vms[3] && due[2] == &vms[0]);
-    cr_expect_eq(vm_start_next(all, 5).ns, 0);
+    cr_expect_eq(vm_start_next(all, 5, true).ns, 0);
     vms[0].start_at = vms[1].start_at = vms[3].start_at = PPN_NEVER; /* the host goes off */
-    cr_expect_eq(vm_start_next(all, 5).ns, ppn_seconds(60).ns);
-    cr_expect_eq(vm_start_order(all, 5, now, due), 0);
+    cr_expect_eq(vm_start_next(all, 5, true).ns, ppn_seconds(60).ns);
+    cr_expect_eq(vm_start_order(all, 5, true, now, due), 0);
+}
+
+Test(vm_start, only_vms_with_kvm_wait_for_its_probe)
+{
+    struct vm vms[2] = {waiting(256, 0), waiting(512, 5)};
+    struct vm *all[2] = {&vms[0], &vms[1]}, *due[2];
+    struct ppn_instant now = {ppn_seconds(10).ns};
+    vms[0].record.kvm = true;
+    vms[1].record.kvm = false;
+    cr_assert_eq(vm_start_order(all, 2, false, now, due), 1);
+    cr_expect(due[0] == &vms[1]);
+    cr_expect_eq(vm_start_next(all, 2, false).ns, ppn_seconds(5).ns);
+    cr_expect_eq(vm_start_order(all, 2, true, now, due), 2);
 }
 
 Test(vm_start, a_guest_boots_for_a_while)
