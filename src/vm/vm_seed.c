@@ -39,7 +39,7 @@ static const char begun_script[] = "#!/bin/sh\n"
  * which a link-local gateway needs. */
 static const char routes_script[] = FIND_CARD
     "ip -4 route | grep -q ^default || ip -4 route add default via %s dev \"$card\"\n"
-    "ip -6 route | grep -q ^default || ip -6 route add default via fe80::1 dev \"$card\"\n"
+    "ip -6 route | grep -q 'via fe80::1 ' || ip -6 route add default via fe80::1 dev \"$card\"\n"
     "exit 0\n";
 
 /* For NetworkManager, cloud-init drops `use-dns: false`: the router would be asked for .ppn. */
@@ -250,8 +250,9 @@ static json_t *lan_card(const struct vm_address *address, json_t *first)
 }
 
 /* Version 2, no top-level "network" key in NoCloud. A route to 0.0.0.0/0, not "to: default":
- * networkd's renderer of older cloud-init turns the latter into no default route. All other guests
- * are on the link, since not every renderer knows a gateway outside of the address's network. */
+ * networkd's renderer of older cloud-init turns the latter into no default route. cloud-init 22.4
+ * reads ::/0 as ::/64, so that route comes in halves. All other guests are on the link, since not
+ * every renderer knows a gateway outside of the address's network. */
 static json_t *network_config(const struct vm_address *address)
 {
     char mac[18], ipv4[OS_ENDPOINT_TEXT], ipv6[OS_ENDPOINT_TEXT], gateway[OS_ENDPOINT_TEXT];
@@ -259,9 +260,11 @@ static json_t *network_config(const struct vm_address *address)
     vm_address_mac(address, m);
     mac_text(m, mac);
     os_address_text(address->ipv6, ipv6);
-    json_t *nic = json_pack("{s:{s:s}, s:b, s:b, s:i, s:[o], s:[{s:s, s:s}]}", "match",
-                            "macaddress", mac, "dhcp4", 0, "dhcp6", 0, "mtu", MTU, "addresses",
-                            json_sprintf("%s/128", ipv6), "routes", "to", "::/0", "via", "fe80::1");
+    json_t *routes = json_pack("[{s:s, s:s}, {s:s, s:s}]", "to", "::/1", "via", "fe80::1", "to",
+                               "8000::/1", "via", "fe80::1");
+    json_t *nic = json_pack("{s:{s:s}, s:b, s:b, s:i, s:[o], s:o}", "match", "macaddress", mac,
+                            "dhcp4", 0, "dhcp6", 0, "mtu", MTU, "addresses",
+                            json_sprintf("%s/128", ipv6), "routes", routes);
     if (ppn_address_is_ipv4(address->ipv4)) {
         os_address_text(address->ipv4, ipv4);
         gateway_text(address, gateway);

@@ -252,7 +252,8 @@ Test(seed, documents)
                      "\"match\":{\"macaddress\":\"52:54:00:12:07:02\"},\"mtu\":1420,"
                      "\"nameservers\":{\"addresses\":[\"198.18.0.1\"],\"search\":[\"ppn\"]},"
                      "\"routes\":[{\"to\":\"0.0.0.0/0\",\"via\":\"198.18.0.1\"},"
-                     "{\"to\":\"::/0\",\"via\":\"fe80::1\"}]}");
+                     "{\"to\":\"::/1\",\"via\":\"fe80::1\"},"
+                     "{\"to\":\"8000::/1\",\"via\":\"fe80::1\"}]}");
     free(text);
     json_decref(network);
 }
