@@ -40,12 +40,12 @@ enum vm_boot_stage {
 
 struct vm_boot {
     enum vm_boot_stage stage;
-    bool watched;    /* samples are wanted */
-    bool reported;   /* the guest said that this boot is finished */
-    bool adopted;    /* this boot began under an earlier daemon */
-    bool slow;       /* VM_BOOT_SLOW_S have passed */
-    uint32_t resets; /* since cloud-init last spoke */
-    bool rebase;     /* the next sample is the one taken at a reset */
+    bool watched;                         /* samples are wanted */
+    bool reported;                        /* the guest said that this boot is finished */
+    bool adopted;                         /* this boot began under an earlier daemon */
+    bool slow;                            /* VM_BOOT_SLOW_S have passed */
+    uint32_t resets;                      /* since cloud-init last spoke */
+    bool rebase;                          /* the next sample is the one taken at a reset */
     uint64_t read_before, written_before; /* by earlier boots */
     uint64_t progress;                    /* the sum of the last sample's counters */
     struct ppn_instant began, progressed;
