@@ -1,11 +1,12 @@
 # Sourced by tests/machines/boot*: Debian machines that boot with systemd as process 1, on a network of
 # their own. systemd-nspawn runs them; what each changes lies in an overlay over one root file system.
 # PPN_IMAGES: where images are built once and kept; build/images unless told otherwise.
+# PPN_SUITE: bookworm (the default) or trixie.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 command -v systemd-nspawn >/dev/null || skip "needs systemd-nspawn; run: sudo apt-get install systemd-container"
 command -v jq >/dev/null || skip "needs jq; run: sudo tools/install-packages test"
 ! command -v gojq >/dev/null || jq() { gojq "$@"; } # it starts ten times faster
-lab=boot-$$
+lab=boot-$$ suite=${PPN_SUITE:-bookworm}
 work=$kept/$lab
 cgroups=/sys/fs/cgroup
 [ -e $cgroups/cgroup.procs ] || cgroups=$cgroups/unified
@@ -61,11 +62,12 @@ make_base() { # sets $base
     local wanted packages log=$kept/boot.log
     wanted="systemd-sysv dbus iputils-ping network-manager systemd-resolved docker.io ufw firewalld connman dhcpcd polkitd
         $(awk '$1 == "build" || $1 == "run" {print $2}' "$root/tools/packages")"
-    machine_archive bookworm
-    base=$kept/boot-bookworm-$(sha256sum <<<"$archive $wanted" | cut -c 1-12)
+    [ "$suite" = bookworm ] || wanted+=" docker-cli"
+    machine_archive "$suite"
+    base=$kept/boot-$suite-$(sha256sum <<<"$archive $wanted" | cut -c 1-12)
     [ ! -d "$base" ] || return 0
     say "installing its packages"
-    rm -rf --one-file-system "$kept"/boot-bookworm-*
+    rm -rf --one-file-system "$kept/boot-$suite"-*
     machine_unpack "$base.new"
     packages=$base.new/var/cache/apt/archives # not the shared folder: a fresh machine may hold its lock
     # shellcheck disable=SC2016,SC2086 # for the inner shell; a list of names
@@ -85,7 +87,7 @@ make_base() { # sets $base
 # machines see the same one: what the first has built is there for the others, and for the next run.
 make_clone() { # sets $clone
     local commit
-    clone=$kept/clone
+    clone=$kept/clone-$suite
     commit=$(git -C "$root" stash create)
     [ -d "$clone/.git" ] || git init -q "$clone"
     git -C "$clone" fetch -q --depth 1 "file://$root" "${commit:-$(git -C "$root" rev-parse HEAD)}" &&

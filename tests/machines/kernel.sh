@@ -128,10 +128,10 @@ power_on() { # NAME
     arguments+=" ip=${address[$1]}::$router:255.255.255.0::eth0:off:$router"
     # Other tests share the CPU.
     arguments+=" no_timer_check nowatchdog systemd.default_timeout_start_sec=600"
-    # These save time. With random addresses QEMU translates a program anew at each start. AppArmor is on, but its
-    # package has no profile for what PPN runs, so none is compiled.
+    # These save time. With random addresses QEMU translates a program anew at each start. AppArmor is on, but only
+    # the long test compiles its profiles.
     arguments+=" norandmaps mitigations=off cryptomgr.notests init_on_alloc=0 modprobe.blacklist=cfg80211"
-    arguments+=" systemd.mask=apparmor.service"
+    [ "${long-}" = 1 ] || arguments+=" systemd.mask=apparmor.service"
     in_lab nice -n -5 qemu-system-x86_64 -nodefaults -display none -no-reboot -daemonize -pidfile "$work/$1.pid" \
         -machine q35,accel=tcg -cpu $cpu -m "${memory[$1]}" -serial "file:$work/$1.console" \
         -kernel "$work/vmlinuz" -initrd "$work/initrd" -append "$arguments" \
@@ -161,7 +161,8 @@ power_off() { # NAME HOW
 prepare_machine() { # NAME
     await "it boots and has KVM" "$1" test -c /dev/kvm
     check "it takes the checkout" "$1" tar -xmP <"$work/checkout.tar"
-    check "it trusts the router" "$1" 'cat >/etc/ssl/certs/ca-certificates.crt' <"$work/tls.crt"
+    check "tools/packages brings certificates, and it trusts the router instead" "$1" \
+        'cd /etc/ssl/certs && test -s ca-certificates.crt && cat >ca-certificates.crt' <"$work/tls.crt"
     check "it takes the setting" "$1" install -D -m 644 /dev/stdin /etc/systemd/system/ppn-node.service.d/test.conf \
         <<<$'[Service]\nEnvironment=PPN_KVM_MIN_RATE=100000'
 }
