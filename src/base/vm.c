@@ -35,7 +35,8 @@ const char *ppn_vm_problem_text(enum ppn_vm_problem problem)
         [PPN_PROBLEM_NO_LOADER] = "it does not boot: its disk has no BIOS boot loader. The image "
                                   "may be for UEFI only, or for another CPU than x86-64",
         [PPN_PROBLEM_HUNG] =
-            "it does not boot: it seems to hang in its boot loader or kernel; see ppn logs",
+            "it does not boot: it seems to hang in its boot loader or kernel; see ppn logs. If "
+            "they are empty, it may need a larger --memory",
         [PPN_PROBLEM_MEMORY] =
             "it does not boot: the guest ran out of memory; this image needs a larger --memory",
         [PPN_PROBLEM_CPU] = "it does not boot: the image needs a newer CPU than its machine has; "

@@ -400,7 +400,9 @@ static void check_vms(struct doctor *doctor, const json_t *vms)
          "After another fault of the disk: ppn start VM",
          PROBLEM},
         {"failed", "ppn logs VM says why; then ppn start VM", PROBLEM},
-        {"waiting", "it starts by itself as soon as possible", HINT},
+        {"waiting",
+         "it starts by itself as soon as possible; after \"ppn vms-off\", when ppn-node restarts",
+         HINT},
         {"lost",
          "it runs again when its machine is back, or from your copy on a new one; only if you want "
          "it no more: ppn rm --lost VM",

@@ -14,6 +14,7 @@
 #include "vm/vm_cgroup.h"
 #include "vm/vm_file.h"
 #include "vm/vm_instance.h"
+#include "vm/vm_legacy.h"
 #include "vm/vm_log.h"
 
 void vm_host_directory(const struct vm_host *host, const struct ppn_request_id *id, char *path)
@@ -436,6 +437,16 @@ static struct ppn_vm_info damaged_info(const struct vm_damaged *damaged)
     return info;
 }
 
+static struct ppn_vm_info instance_info(const struct vm_instance *instance)
+{
+    struct ppn_vm_info info = vm_info(&instance->vm);
+    if (info.state == PPN_VM_RUNNING && instance->host->nic &&
+        vm_legacy_lacks_address(&instance->vm.record))
+        (void)ppn_text_copy(info.reason, sizeof(info.reason),
+                            "PPN 0.1.0 started it, so it has no network: stop it and start it");
+    return info;
+}
+
 bool vm_host_find(const struct vm_host *host, const struct ppn_request_id *id,
                   struct ppn_vm_info *info)
 {
@@ -443,7 +454,7 @@ bool vm_host_find(const struct vm_host *host, const struct ppn_request_id *id,
     const struct vm_damaged *damaged = instance ? NULL : vm_damaged_find(host, id);
     if (!instance && !damaged)
         return false;
-    *info = instance ? vm_info(&instance->vm) : damaged_info(damaged);
+    *info = instance ? instance_info(instance) : damaged_info(damaged);
     return true;
 }
 
@@ -465,7 +476,7 @@ uint32_t vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos, uin
     uint32_t count = 0;
     for (uint32_t i = 0; i < host->instance_count; i++) {
         if (count < capacity)
-            infos[count] = vm_info(&host->instances[i]->vm);
+            infos[count] = instance_info(host->instances[i]);
         count++;
     }
     for (uint32_t i = 0; i < host->damaged_count; i++, count++)
