@@ -169,6 +169,7 @@ paths:
       - { $ref: '#/components/parameters/vm' }
     post:
       operationId: vm_lost
+      x-from: local
       summary: Its machine is gone; the name is free, and the VM stays off if that machine comes back
       responses:
         "200":
@@ -183,7 +184,7 @@ paths:
     post:
       operationId: vm_stop
       x-from: members
-      summary: Asks the guest to shut down; kills it after the grace period
+      summary: Asks the guest to shut down; kills it after the grace period, or at once if it is still in its firmware
       requestBody:
         content:
           application/json:
@@ -257,6 +258,7 @@ paths:
       operationId: vm_login
       x-from: members
       summary: A certificate for a key, with which its owner logs in to the VM
+      description: A VM that 0.1.0 made knows no such certificate; the error is `conflict`.
       requestBody:
         required: true
         content:
@@ -385,6 +387,7 @@ paths:
       operationId: trash_restore
       x-from: members
       summary: Brings it back, stopped
+      description: The error is `exists` if another VM, or a request under way, has the name.
       parameters:
         - { name: node, in: query, schema: { type: string }, description: of this node }
       requestBody:
@@ -733,7 +736,7 @@ components:
         network: { type: boolean, default: true, description: 'false: no network card' }
         restart: { type: string, enum: [always, never], default: always, description: after a crash or a power cut }
         lan: { type: boolean, default: false, description: a second card in the node's LAN }
-        wait_ready: { type: boolean, default: false, description: 'answer after the first boot: see `problem` of the VM. A guest that does not boot is an error' }
+        wait_ready: { type: boolean, default: false, description: 'answer after the first boot. It is an error if before that the VM gets a `problem`, stops or is removed, or its node is lost' }
     Isolation: { type: string, enum: [tcg, kvm, kvm+sandbox, sev-snp, tdx] }
     Progress:
       type: object
@@ -806,7 +809,7 @@ components:
         address: { type: string, description: in the mesh }
         state: { type: string, enum: [alive, suspect, dead, left] }
         state_detail: { type: string }
-        revocation_pending: { type: boolean, description: in the list of nodes; it has not confirmed the last revocation of a node or device to this node }
+        revocation_pending: { type: boolean, description: "only in the list of nodes, and absent if false: it has not confirmed the last revocation of a node or device to this node" }
         epoch: { type: integer, description: rises with each start of the node }
         incarnation: { type: integer, description: rises within an epoch when the node refutes a suspicion }
         self: { type: boolean }
