@@ -15,6 +15,13 @@ install(FILES ppn.network DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/networ
 install(FILES ppn.logind DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/logind.conf.d RENAME ppn.conf)
 install(FILES ppn.bash-completion
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME ppn)
+# Debian's zsh reads site-functions only below /usr/local.
+if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")
+    set(zsh_folder vendor-completions)
+else()
+    set(zsh_folder site-functions)
+endif()
+install(FILES ppn.zsh-completion DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/${zsh_folder} RENAME _ppn)
 install(FILES ppn-node.conf DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/man/ppn.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${PROJECT_SOURCE_DIR}/docs/man/ppn-node.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)

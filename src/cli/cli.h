@@ -45,12 +45,25 @@ struct cli {
     int exit; /* the exit code, if an option set one: usage or help */
 };
 
+/* The sections of ppn --help, in their order. */
+enum cli_group {
+    CLI_GROUP_EVERYDAY,
+    CLI_GROUP_VMS,
+    CLI_GROUP_REACH,
+    CLI_GROUP_MACHINES,
+    CLI_GROUP_MEMBERS,
+    CLI_GROUP_KEYS,
+    CLI_GROUP_COUNT
+};
+
 struct cli_command {
     const char *name;
     const char *synopsis; /* arguments and options */
     const char *summary;  /* one line */
     const char *options;  /* the lines of its help, or "" */
     int (*run)(struct cli *cli, int argc, char **argv);
+    enum cli_group group;
+    const char *examples; /* whole command lines, each with its newline; at least one */
 };
 
 /* The table of commands, ended by a NULL name, and the lookup by name. */
@@ -68,10 +81,7 @@ enum { CLI_LONG = 256 };
 
 #define CLI_COMMON_OPTIONS                                                                         \
     {"socket", required_argument, NULL, 'S'}, {"json", no_argument, NULL, 'J'},                    \
-        {"help", no_argument, NULL, 'h'},                                                          \
-    {                                                                                              \
-        NULL, 0, NULL, 0                                                                           \
-    }
+        {"help", no_argument, NULL, 'h'}, {NULL, 0, NULL, 0}
 
 /* Options of commands that may sign with the key of the node. */
 #define CLI_SIGNING_OPTIONS {"force", no_argument, NULL, 'F'}, CLI_COMMON_OPTIONS
@@ -143,6 +153,7 @@ int cmd_show(struct cli *cli, int argc, char **argv);
 int cmd_stop(struct cli *cli, int argc, char **argv);
 int cmd_kill(struct cli *cli, int argc, char **argv);
 int cmd_start(struct cli *cli, int argc, char **argv);
+int cmd_restart(struct cli *cli, int argc, char **argv);
 int cmd_rm(struct cli *cli, int argc, char **argv);
 int cmd_trash(struct cli *cli, int argc, char **argv);
 int cmd_publish(struct cli *cli, int argc, char **argv);
@@ -151,6 +162,9 @@ int cmd_vms_off(struct cli *cli, int argc, char **argv);
 int cmd_logs(struct cli *cli, int argc, char **argv);
 int cmd_console(struct cli *cli, int argc, char **argv);
 int cmd_ssh(struct cli *cli, int argc, char **argv);
+int cmd_shell(struct cli *cli, int argc, char **argv);
+int cmd_exec(struct cli *cli, int argc, char **argv);
+int cmd_ssh_config(struct cli *cli, int argc, char **argv);
 int cmd_cp(struct cli *cli, int argc, char **argv);
 int cmd_nodes(struct cli *cli, int argc, char **argv);
 int cmd_why(struct cli *cli, int argc, char **argv);

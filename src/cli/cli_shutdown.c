@@ -54,6 +54,18 @@ bool cli_shut_down(struct cli *cli, const char *vm)
     return repeat_while_stopping(cli, vm, "/stop");
 }
 
+int cli_ask_to_stop(struct cli *cli, const char *vm)
+{
+    char target[TARGET_MAX];
+    struct api_client_call call = {.method = API_POST, .target = target};
+    struct api_client_failure failure;
+    if (!cli_target(target, sizeof(target), "vms", vm, "/stop"))
+        return cli_usage(cli, "\"%.40s...\" is too long for a name", vm);
+    enum ppn_error error = api_client_do(cli_api(cli), &call, NULL, &failure);
+    bool off = error == PPN_ERROR_CONFLICT && strstr(failure.failure.text, " is failed") != NULL;
+    return error == PPN_OK || off ? CLI_OK : cli_failed(cli, &failure);
+}
+
 void cli_start_when_off(struct cli *cli, const char *vm)
 {
     (void)repeat_while_stopping(cli, vm, "/start");

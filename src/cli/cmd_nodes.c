@@ -272,7 +272,9 @@ int cmd_set(struct cli *cli, int argc, char **argv)
     for (int i = optind; i < argc; i++) {
         if (!cli_split_pair(argv[i], &key, &value)) {
             json_decref(body);
-            return cli_usage(cli, "write KEY=VALUE, or KEY= to remove it");
+            return cli_usage(
+                cli,
+                "write KEY=VALUE, or KEY= to remove it; to label another node, run this there");
         }
         (void)json_object_set_new(body, key, value[0] != '\0' ? json_string(value) : json_null());
     }

@@ -30,7 +30,11 @@ static struct said take_options(struct cli *cli, int argc, char **argv,
 {
     struct said said = {0};
     int letter;
-    while ((letter = cli_getopt(cli, argc, argv, "h", options)) != -1) {
+    while ((letter = cli_getopt(cli, argc, argv, options == rm_options ? "hf" : "h", options)) !=
+           -1) {
+        if (letter == 'f')
+            (void)cli_usage(cli, "there is no -f: --yes asks no question, and \"ppn kill\" before "
+                                 "it does not wait for the guest");
         said.yes = said.yes || letter == OPTION_YES;
         said.lost = said.lost || letter == OPTION_LOST;
         said.node = letter == OPTION_NODE ? optarg : said.node;

@@ -213,6 +213,7 @@ struct verb {
     enum api_method method;
     const char *rest;
     const char *done; /* printed after the name */
+    bool stops_first;
 };
 
 /* One or more VMs, each by itself; the first failure gives the exit code, the rest go on. */
@@ -223,6 +224,11 @@ static int each(struct cli *cli, int argc, char **argv, const struct verb *verb,
         char target[TARGET_MAX];
         json_t *answer = NULL;
         int one = CLI_USAGE;
+        int stopped = verb->stops_first ? cli_ask_to_stop(cli, argv[i]) : CLI_OK;
+        if (stopped != CLI_OK) {
+            code = code == CLI_OK ? stopped : code;
+            continue;
+        }
         if (strcmp(verb->rest, "/start") == 0)
             cli_start_when_off(cli, argv[i]);
         if (cli_target(target, sizeof(target), "vms", argv[i], verb->rest))
@@ -251,7 +257,7 @@ static int simple_verb(struct cli *cli, int argc, char **argv, const struct verb
 
 int cmd_stop(struct cli *cli, int argc, char **argv)
 {
-    static const struct verb verb = {API_POST, "/stop", "stopping"};
+    static const struct verb verb = {API_POST, "/stop", "stopping", false};
     static const struct option options[] = {{"grace", required_argument, NULL, OPTION_GRACE},
                                             CLI_COMMON_OPTIONS};
     json_t *body = NULL;
@@ -271,12 +277,17 @@ int cmd_stop(struct cli *cli, int argc, char **argv)
 
 int cmd_kill(struct cli *cli, int argc, char **argv)
 {
-    return simple_verb(cli, argc, argv, &(struct verb){API_POST, "/kill", "killed"});
+    return simple_verb(cli, argc, argv, &(struct verb){API_POST, "/kill", "killed", false});
 }
 
 int cmd_start(struct cli *cli, int argc, char **argv)
 {
-    return simple_verb(cli, argc, argv, &(struct verb){API_POST, "/start", "starting"});
+    return simple_verb(cli, argc, argv, &(struct verb){API_POST, "/start", "starting", false});
+}
+
+int cmd_restart(struct cli *cli, int argc, char **argv)
+{
+    return simple_verb(cli, argc, argv, &(struct verb){API_POST, "/start", "starting", true});
 }
 
 int cmd_vms_off(struct cli *cli, int argc, char **argv)

@@ -31,7 +31,7 @@ def flags(*command):
 def commands():
     for name in re.findall(r"^  ([a-z][\w-]*) ", run("ppn", "--help").stdout, re.M):
         yield f"command {name}"
-        text = run("ppn", name, "--help").stdout
+        text = run("ppn", name, "--help").stdout.split("\nExample")[0]
         subcommands = re.findall(r"(?:^|[\[|] ?)([a-z]+)", text.split("\n\n")[0].split(f" {name} ", 1)[1])
         yield from (f"command {name} {word}" for word in subcommands)
         letters = re.findall(r"[ \[](-[a-zA-Z])\b", text)
@@ -80,7 +80,8 @@ def answers():
 
 
 items = {*commands(), *settings(), *api(), *answers()}
-for sample in ("command image add", "flag run --memory", "setting seed", "route GET vms/*/logs?tail",
+for sample in ("command run", "command recover", "command image add", "flag logs -f",
+               "flag run --memory", "setting seed", "route GET vms/*/logs?tail",
                "request-field image", "answer-field vcpus", "json ps.vms[].name str"):
     assert sample in items, f"this script no longer finds '{sample}'"
 print("\n".join(sorted(items)))

@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/id.h"
@@ -13,7 +11,7 @@
 #include "cli/cli_device.h"
 #include "cli/cli_print.h"
 #include "cli/cli_upload.h"
-#include "fake_daemon.h"
+#include "run_ppn.h"
 
 /* ---- parsing ---- */
 
@@ -200,56 +198,7 @@ Test(print, guest_output_loses_its_escapes)
 
 /* ---- whole commands, in a child each ---- */
 
-static char out_text[8 * 1024 * 1024];
-static char err_text[64 * 1024];
-
-static void read_back(int fd, char *text, size_t capacity)
-{
-    ssize_t size = pread(fd, text, capacity - 1, 0);
-    text[size > 0 ? size : 0] = '\0';
-    (void)close(fd);
-}
-
-/* Runs ppn with these words; its exit code. */
-static int ppn(const char *socket, const char *const *words)
-{
-    char *argv[32] = {"ppn", "--socket", (char *)socket};
-    int argc = 3, status, out = memfd_create("out", MFD_CLOEXEC), err = memfd_create("err", 0);
-    while (*words != NULL)
-        argv[argc++] = strdup(*words++);
-    pid_t pid = fork();
-    if (pid == 0) {
-        int nothing = open("/dev/null", O_RDONLY);
-        (void)dup2(nothing, 0);
-        (void)dup2(out, 1);
-        (void)dup2(err, 2);
-        optind = 1;
-        _exit(cli_finish(cli_main(argc, argv)));
-    }
-    cr_assert_eq(waitpid(pid, &status, 0), pid);
-    while (argc > 3)
-        free(argv[--argc]);
-    read_back(out, out_text, sizeof(out_text));
-    read_back(err, err_text, sizeof(err_text));
-    cr_assert(WIFEXITED(status), "%s", err_text);
-    return WEXITSTATUS(status);
-}
-
-#define PPN(...) ppn(daemon_.socket, (const char *const[]){__VA_ARGS__, NULL})
-
-static struct fake_daemon daemon_;
-
-static void setup(void)
-{
-    fake_daemon_start(&daemon_);
-}
-
-static void teardown(void)
-{
-    cr_assert_eq(fake_daemon_stop(&daemon_), 0);
-}
-
-TestSuite(command, .init = setup, .fini = teardown, .timeout = 60);
+TestSuite(command, .init = start_daemon, .fini = stop_daemon, .timeout = 60);
 
 Test(command, exit_codes)
 {
@@ -474,7 +423,7 @@ Test(command, run_tells_its_request_and_ends_with_the_vm)
 Test(command, a_private_key_is_not_sent)
 {
     char path[128];
-    (void)snprintf(path, sizeof(path), "%s/key", daemon_.directory);
+    (void)snprintf(path, sizeof(path), "%s/key", test_daemon.directory);
     FILE *file = fopen(path, "we");
     (void)fputs("-----BEGIN OPENSSH PRIVATE KEY-----\n", file);
     (void)fclose(file);
@@ -486,7 +435,7 @@ Test(command, a_private_key_is_not_sent)
 Test(command, image_add_streams_the_file)
 {
     char path[128];
-    (void)snprintf(path, sizeof(path), "%s/image", daemon_.directory);
+    (void)snprintf(path, sizeof(path), "%s/image", test_daemon.directory);
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     cr_assert_eq(ftruncate(fd, 300000), 0);
     (void)close(fd);

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* "ppn complete", which the completion scripts of all shells ask. It prints one word a line:
+ *
+ *   ppn complete                  the commands
+ *   ppn complete COMMAND          its long options
+ *   ppn complete --line WORD...   what the last WORD may become; the words are those after "ppn"
+ *
+ * The line ":files" asks the shell to add file names. Names from the node are printed only if they
+ * mean nothing to a shell. If the node does not answer, they are left out without a message. */
+
+#include "cli/cli.h"
+
+/* words: those after "complete". Returns the exit code. */
+int cli_complete(struct cli *cli, int count, char **words);

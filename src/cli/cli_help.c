@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: ISC
+#include "cli/cli_help.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "base/name.h"
+#include "cli/cli_print.h"
+
+enum { WORD_MAX = CLI_TEXT_MAX, GUESSES_MAX = 4 };
+
+static const char *const headings[CLI_GROUP_COUNT] = {
+    [CLI_GROUP_EVERYDAY] = "Every day",      [CLI_GROUP_VMS] = "More for VMs and images",
+    [CLI_GROUP_REACH] = "Letting others in", [CLI_GROUP_MACHINES] = "Machines",
+    [CLI_GROUP_MEMBERS] = "Who is a member", [CLI_GROUP_KEYS] = "Admin keys and their log"};
+
+/* The words of Multipass, Incus, Docker, Vagrant and virsh, each with a space on both sides. */
+static const struct {
+    const char *words;
+    const char *meant;
+} habits[] = {
+    {" list vms instances ", "ls"},
+    {" info inspect describe ", "show VM"},
+    {" images find ", "image ls"},
+    {" pull ", "image pull NAME"},
+    {" import load ", "image add FILE --name NAME"},
+    {" rmi ", "image rm NAME"},
+    {" launch create new init up ", "run IMAGE"},
+    {" delete del remove destroy undefine ", "rm VM"},
+    {" purge prune ", "trash empty"},
+    {" restore undelete ", "trash restore VM"},
+    {" shutdown halt poweroff down ", "stop VM"},
+    {" reboot reload ", "restart VM"},
+    {" transfer copy scp file push ", "cp FROM TO"},
+    {" attach ", "console VM"},
+    {" login enter connect sh bash ", "shell VM"},
+    {" port ports expose forward ", "publish"},
+    {" cluster node members machines hosts ", "nodes"},
+    {" monitor watch ", "events"},
+};
+
+void cli_help_commands(FILE *out)
+{
+    (void)fputs("Usage: ppn [--socket PATH] [--json] COMMAND [ARGUMENT]...\n"
+                "       ppn --node HOST[:PORT] --key FILE COMMAND   for an admin elsewhere\n",
+                out);
+    for (enum cli_group group = 0; group < CLI_GROUP_COUNT; group++) {
+        (void)fprintf(out, "\n%s:\n", headings[group]);
+        for (const struct cli_command *command = cli_commands; command->name != NULL; command++) {
+            if (command->group == group)
+                (void)fprintf(out, "  %-10s %s\n", command->name, command->summary);
+        }
+    }
+    (void)fputs("\n\"ppn COMMAND --help\" explains one command, with an example; \"man ppn\" is "
+                "the full manual.\n",
+                out);
+}
+
+int cli_help_examples(const struct cli_command *command)
+{
+    const char *line = command->examples;
+    (void)puts(strchr(line, '\n') == strrchr(line, '\n') ? "\nExample:" : "\nExamples:");
+    for (const char *end; (end = strchr(line, '\n')) != NULL; line = end + 1)
+        (void)printf("  %.*s\n", (int)(end - line), line);
+    return cli_finish(CLI_OK);
+}
+
+static size_t least(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+/* How many letters must be added, dropped, changed or swapped with their neighbour. */
+static size_t slips_between(const char *a, const char *b)
+{
+    size_t rows = strnlen(a, WORD_MAX), columns = strnlen(b, WORD_MAX);
+    size_t slips[WORD_MAX + 1][WORD_MAX + 1] = {{0}};
+    for (size_t i = 0; i <= rows; i++) {
+        for (size_t k = 0; k <= columns; k++) {
+            if (i == 0 || k == 0) {
+                slips[i][k] = i + k;
+                continue;
+            }
+            slips[i][k] = least(least(slips[i - 1][k], slips[i][k - 1]) + 1,
+                                slips[i - 1][k - 1] + (a[i - 1] != b[k - 1]));
+            if (i > 1 && k > 1 && a[i - 1] == b[k - 2] && a[i - 2] == b[k - 1])
+                slips[i][k] = least(slips[i][k], slips[i - 2][k - 2] + 1);
+        }
+    }
+    return slips[rows][columns];
+}
+
+/* The beginning of a name counts as one slip. */
+static size_t distance(const char *word, const char *name)
+{
+    size_t size = strlen(word), slips = slips_between(word, name);
+    return size >= 3 && strncmp(word, name, size) == 0 ? least(slips, 1) : slips;
+}
+
+/* Returns the number of guesses. word: in small letters. */
+static size_t guess(const char *word, const char *guesses[static GUESSES_MAX])
+{
+    char spaced[WORD_MAX + 2];
+    (void)snprintf(spaced, sizeof(spaced), " %s ", word);
+    for (size_t i = 0; i < sizeof(habits) / sizeof(habits[0]); i++) {
+        if (strstr(habits[i].words, spaced) != NULL) {
+            guesses[0] = habits[i].meant;
+            return 1;
+        }
+    }
+    size_t count = 0, best = strlen(word) > 5 ? 2 : 1;
+    for (const struct cli_command *command = cli_commands; command->name != NULL; command++) {
+        size_t slips = distance(word, command->name);
+        if (slips < best) {
+            best = slips;
+            count = 0;
+        }
+        if (slips == best && count < GUESSES_MAX)
+            guesses[count++] = command->name;
+    }
+    return count;
+}
+
+void cli_help_unknown(const char *name, FILE *out)
+{
+    char shown[WORD_MAX], word[WORD_MAX] = "";
+    const char *guesses[GUESSES_MAX];
+    (void)ppn_text_copy(shown, sizeof(shown), name);
+    cli_clean(shown);
+    for (size_t i = 0; shown[i] != '\0'; i++)
+        word[i] = (char)tolower((unsigned char)shown[i]);
+    (void)fprintf(out, "ppn: there is no command \"%s\"; \"ppn --help\" lists them\n", shown);
+    size_t count = guess(word, guesses);
+    for (size_t i = 0; i < count; i++)
+        (void)fprintf(out, "%s\"ppn %s\"%s", i == 0 ? "Did you mean " : " or ", guesses[i],
+                      i + 1 == count ? "?\n" : "");
+}
