@@ -725,7 +725,7 @@ components:
         disk_bytes: { type: integer, default: 0, description: "0: 20 GiB, less where the node has little room, and never less than the image" }
         user: { type: string, default: ppn }
         password_hash: { type: string, description: "For the console, as crypt(5) writes it" }
-        ssh_keys: { type: array, maxItems: 8, items: { type: string, maxLength: 1024 } }
+        ssh_keys: { type: array, maxItems: 8, items: { type: string, maxLength: 1024 }, description: "One public key each; one that is cut off is refused" }
         user_data: { type: string, description: "cloud-init user data; at most 64 KiB" }
         user_data_base64: { type: string, description: the same for bytes that are no UTF-8 }
         node: { type: string }

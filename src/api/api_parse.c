@@ -6,6 +6,8 @@
 #include "api/api_internal.h"
 #include "base/assert.h"
 #include "base/publication.h"
+#include "input/name.h"
+#include "input/text.h"
 
 /* The value of a query parameter, or NULL. */
 static const char *api_query_get(const struct api_query *query, const char *key)
@@ -59,8 +61,10 @@ static enum ppn_error parse_vm_ref(const char *text, struct api_vm_ref *vm,
                                    struct ppn_failure *failure)
 {
     vm->is_id = ppn_request_id_parse(text, &vm->id) == PPN_OK;
-    if ((!vm->is_id && !ppn_name_valid(text)) || !ppn_text_copy(vm->text, sizeof(vm->text), text))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "this is not the name or id of a VM");
+    if (vm->is_id ? !ppn_text_copy(vm->text, sizeof(vm->text), text)
+                  : !input_known_name(text, vm->text))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "this is not the name or id of a VM; see ppn ps");
     return PPN_OK;
 }
 
@@ -76,21 +80,20 @@ static bool fingerprint_valid(const char *text)
     return true;
 }
 
+/* Capitals mean the same as small letters. */
 static enum ppn_error parse_who_text(const char *text, struct api_who *who,
                                      struct ppn_failure *failure)
 {
-    if (strlen(text) == sizeof(who->text) - 1 &&
-        ppn_unhex(text, who->id.bytes, sizeof(who->id.bytes)) == PPN_OK)
+    bool fits = ppn_text_copy(who->text, sizeof(who->text), text);
+    for (char *c = who->text; *c != '\0'; c++)
+        *c = input_lower((uint8_t)*c);
+    if (fits && ppn_unhex(who->text, who->id.bytes, sizeof(who->id.bytes)) == PPN_OK)
         who->kind = API_WHO_ID;
-    else if (fingerprint_valid(text))
-        who->kind = API_WHO_FINGERPRINT;
-    else if (ppn_name_valid(text))
-        who->kind = API_WHO_NAME;
+    else if (input_known_name(text, who->text))
+        who->kind = fingerprint_valid(who->text) ? API_WHO_FINGERPRINT : API_WHO_NAME;
     else
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "this is not a node name, a fingerprint (xxxx-xxxx-xxxx-xxxx) or an id");
-    bool fits = ppn_text_copy(who->text, sizeof(who->text), text);
-    PPN_ASSERT(fits);
     return PPN_OK;
 }
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: ISC
-#include <ctype.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -9,6 +8,8 @@
 #include "api/api_fields.h"
 #include "api/api_internal.h"
 #include "base/assert.h"
+#include "input/ssh_key.h"
+#include "input/text.h"
 
 enum { VCPUS_MAX = 256, NAME_SUFFIX = 5 };
 
@@ -21,22 +22,19 @@ void api_run_release(void *run)
     free(((struct api_run *)run)->spec.user_data);
 }
 
-/* One line of an authorized_keys file without options: "type base64 [comment]". Options would let a
- * pasted text change what the key may do. */
-static bool ssh_key_valid(const char *key)
+static enum ppn_error read_key(const char *text, struct input_ssh_key *key,
+                               struct ppn_failure *failure)
 {
-    static const char *const types[] = {"ssh-ed25519 ", "ssh-rsa ", "ecdsa-sha2-", "sk-ssh-",
-                                        "sk-ecdsa-"};
-    for (const char *c = key; *c != '\0'; c++) {
-        if (iscntrl((unsigned char)*c))
-            return false;
-    }
-    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
-        const char *blank = strchr(key, ' ');
-        if (strncmp(key, types[i], strlen(types[i])) == 0 && blank != NULL)
-            return strlen(blank + 1) >= 16;
-    }
-    return false;
+    struct input_ssh_reader reader = {.rest = input_string(text != NULL ? text : "")};
+    struct input_ssh_key second;
+    if (input_ssh_is_private(reader.rest))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "this is a private key; give the public one");
+    enum ppn_error error = input_ssh_next(&reader, key, failure);
+    if (error == PPN_ERROR_NOT_FOUND ||
+        (error == PPN_OK && input_ssh_next(&reader, &second, NULL) != PPN_ERROR_NOT_FOUND))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "give one public key as a text: \"ssh-ed25519 AAAA... comment\"");
+    return error;
 }
 
 static void read_keys(struct api_fields *fields, struct ppn_vm_spec *spec)
@@ -48,15 +46,12 @@ static void read_keys(struct api_fields *fields, struct ppn_vm_spec *spec)
         api_fields_fail(fields, "field \"ssh_keys\" must be a list of at most %d keys",
                         PPN_SSH_KEYS_MAX);
     for (size_t i = 0; i < json_array_size(keys) && fields->error == PPN_OK; i++) {
-        const char *key = json_string_value(json_array_get(keys, i));
-        char *to = spec->ssh_keys[spec->ssh_key_count];
-        if (key != NULL && ssh_key_valid(key) && ppn_text_copy(to, PPN_SSH_KEY_TEXT_MAX + 1, key))
-            spec->ssh_key_count++;
+        struct input_ssh_key key;
+        struct ppn_failure cause;
+        if (read_key(json_string_value(json_array_get(keys, i)), &key, &cause) == PPN_OK)
+            memcpy(spec->ssh_keys[spec->ssh_key_count++], key.text, sizeof(key.text));
         else
-            api_fields_fail(fields,
-                            "field \"ssh_keys\": key %zu is not one line of a public key file "
-                            "(\"ssh-ed25519 AAAA... comment\", up to %d bytes)",
-                            i + 1, PPN_SSH_KEY_TEXT_MAX);
+            api_fields_fail(fields, "field \"ssh_keys\": key %zu: %s", i + 1, cause.text);
     }
     json_decref(keys);
 }
@@ -95,14 +90,9 @@ static void read_user(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     (void)ppn_text_copy(spec->user, sizeof(spec->user), "ppn");
     api_field_text(fields, "user", spec->user, sizeof(spec->user));
-    const char *c = spec->user;
-    bool valid = islower((unsigned char)*c) || *c == '_';
-    for (; *c != '\0'; c++)
-        valid = valid && (islower((unsigned char)*c) || isdigit((unsigned char)*c) || *c == '_' ||
-                          *c == '-');
-    if (!valid)
+    if (!ppn_user_valid(spec->user))
         api_fields_fail(fields,
-                        "field \"user\": 1 to %d of a-z, 0-9, '_' and '-', beginning with a "
+                        "field \"user\": 1 to %d of a-z, 0-9, '_', '.' and '-', beginning with a "
                         "letter",
                         PPN_USER_MAX);
 }

@@ -32,6 +32,12 @@ bool ppn_image_name_valid(const char *name)
     return name_valid(name, true);
 }
 
+bool ppn_user_valid(const char *user)
+{
+    return ((user[0] >= 'a' && user[0] <= 'z') || user[0] == '_') &&
+           user[strspn(user, "abcdefghijklmnopqrstuvwxyz0123456789_.-")] == '\0';
+}
+
 bool ppn_domain_valid(const char *domain)
 {
     char label[PPN_NAME_MAX + 1];

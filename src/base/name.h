@@ -14,6 +14,9 @@ enum { PPN_NAME_MAX = 63, PPN_LABEL_VALUE_MAX = 63, PPN_DOMAIN_MAX = 253 };
 bool ppn_name_valid(const char *name);
 bool ppn_image_name_valid(const char *name);
 
+/* A user in a guest: [a-z_][a-z0-9_.-]*, which the useradd of every distribution takes. */
+bool ppn_user_valid(const char *user);
+
 /* A public DNS name: two or more labels as above, with dots between them. */
 bool ppn_domain_valid(const char *domain);
 

@@ -2,7 +2,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(cli SOURCES ${sources}
     LINK ppn_admin ppn_authority ppn_api_client ppn_api_words ppn_wire ppn_os ppn_base PkgConfig::CURL PkgConfig::JANSSON
-         PkgConfig::SODIUM crypt)
+         PkgConfig::SODIUM crypt ppn_input_user_data)
 
 add_executable(ppn main.c)
 target_link_libraries(ppn PRIVATE ppn_cli)

@@ -97,15 +97,14 @@ bool cli_arguments(struct cli *cli, int argc, int min, int max);
 /* Usage error with a text; returns CLI_USAGE. */
 int cli_usage(struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* "512M", "1G", "1.5G", "2T", "1048576": binary multiples, "iB" or "B" allowed after them. */
-bool cli_parse_size(const char *text, uint64_t *bytes);
 /* "90", "90s", "15m", "1h", "2d": seconds. */
 bool cli_parse_seconds(const char *text, uint32_t *seconds);
 bool cli_parse_count(const char *text, uint32_t min, uint32_t max, uint32_t *count);
 /* Splits "key=value" in place; false without '='. */
 bool cli_split_pair(char *text, char **key, char **value);
 
-/* At most max bytes of a file; *bytes is NUL-terminated, the caller frees. */
+/* A file of at most max bytes, or standard input for "-". *bytes ends in a NUL; the caller frees.
+ * False: it printed why. */
 bool cli_read_file(const char *path, size_t max, char **bytes, size_t *size);
 
 /* The list "ports" of "/v1/ports", and so on. NULL after an error, which is not printed. */

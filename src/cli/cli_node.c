@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: ISC
-#include <string.h>
+#include <strings.h>
 
 #include "base/rights.h"
 #include "cli/cli_admin.h"
 #include "cli/cli_print.h"
+#include "input/name.h"
 
 /* Reads a node in an answer of the API. */
 
 bool cli_node_meant(const json_t *node, const char *who)
 {
-    return strcmp(cli_text(node, "name"), who) == 0 ||
-           strcmp(cli_text(node, "fingerprint"), who) == 0 ||
-           strcmp(cli_text(node, "id"), who) == 0;
+    return input_name_means(who, cli_text(node, "name")) ||
+           input_name_means(who, cli_text(node, "fingerprint")) ||
+           strcasecmp(cli_text(node, "id"), who) == 0;
 }
 
 uint32_t cli_take_rights(const json_t *body)

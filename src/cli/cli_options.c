@@ -95,43 +95,6 @@ bool cli_arguments(struct cli *cli, int argc, int min, int max)
     return cli->exit < 0;
 }
 
-bool cli_parse_size(const char *text, uint64_t *bytes)
-{
-    static const char units[] = "KMGTP";
-    char *end;
-    if (*text < '0' || *text > '9')
-        return false;
-    errno = 0;
-    unsigned long long whole = strtoull(text, &end, 10);
-    uint64_t hundredths = 0, scale = 1;
-    if (errno != 0)
-        return false;
-    if (*end == '.') {
-        uint64_t weight = 10;
-        for (end++; *end >= '0' && *end <= '9'; end++) {
-            hundredths += (uint64_t)(*end - '0') * weight;
-            weight /= 10;
-        }
-    }
-    char letter = *end >= 'a' && *end <= 'z' ? (char)(*end - 'a' + 'A') : *end;
-    const char *unit = letter != '\0' ? strchr(units, letter) : NULL;
-    if (unit != NULL) {
-        scale = 1ULL << (10 * (unit - units + 1));
-        end++;
-        if (*end == 'i')
-            end++;
-    }
-    if (*end == 'B' || *end == 'b')
-        end++;
-    uint64_t product;
-    if (*end != '\0' || (hundredths != 0 && unit == NULL) ||
-        __builtin_mul_overflow((uint64_t)whole, scale, &product) ||
-        __builtin_add_overflow(product, scale / 100 * hundredths + scale % 100 * hundredths / 100,
-                               bytes))
-        return false;
-    return true;
-}
-
 bool cli_parse_seconds(const char *text, uint32_t *seconds)
 {
     char *end;
@@ -174,18 +137,23 @@ bool cli_split_pair(char *text, char **key, char **value)
 
 bool cli_read_file(const char *path, size_t max, char **bytes, size_t *size)
 {
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        (void)fprintf(stderr, "ppn: cannot read %s: %s\n", path, strerror(errno));
-        return false;
-    }
-    char *data = malloc(max + 2);
+    char name[USAGE_TEXT_MAX], limit[CLI_TEXT_MAX];
+    bool piped = strcmp(path, "-") == 0;
+    FILE *file = piped ? stdin : fopen(path, "re");
+    char *data = file != NULL ? malloc(max + 2) : NULL;
     size_t got = data != NULL ? fread(data, 1, max + 1, file) : 0;
-    bool failed = data == NULL || ferror(file) != 0;
-    (void)fclose(file);
-    if (failed || got > max) {
-        (void)fprintf(stderr, "ppn: cannot read %s: %s\n", path,
-                      failed ? "it is not a readable file" : "it is too big");
+    int cause = data == NULL || ferror(file) != 0 ? errno : 0;
+    if (file != NULL && !piped)
+        (void)fclose(file);
+    if (data == NULL || cause != 0 || got > max) {
+        (void)ppn_text_copy(name, sizeof(name), piped ? "standard input" : path);
+        cli_clean(name);
+        cli_size_text(max, limit);
+        if (got > max)
+            (void)fprintf(stderr, "ppn: cannot read %s: it is larger than the limit of %s\n", name,
+                          limit);
+        else
+            (void)fprintf(stderr, "ppn: cannot read %s: %s\n", name, strerror(cause));
         free(data);
         return false;
     }

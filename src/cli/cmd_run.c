@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: ISC
 #include <signal.h>
-#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,15 +9,17 @@
 #include "base/limits.h"
 #include "base/name.h"
 #include "cli/cli.h"
+#include "cli/cli_guest_files.h"
 #include "cli/cli_login.h"
 #include "cli/cli_print.h"
 #include "cli/cli_publish.h"
+#include "input/name.h"
+#include "input/size.h"
 
 enum { IMAGE_DIGITS_MIN = 8 };
 
 enum {
     OPTION_NAME = CLI_LONG,
-    OPTION_MEMORY,
     OPTION_CPUS,
     OPTION_DISK,
     OPTION_KEY,
@@ -37,12 +38,11 @@ enum {
     OPTION_PRIVATE,
     OPTION_WAIT,
     OPTION_ID,
-    OPTION_DRY,
-    OPTION_PUBLISH
+    OPTION_DRY
 };
 
 static const struct option options[] = {{"name", required_argument, NULL, OPTION_NAME},
-                                        {"memory", required_argument, NULL, OPTION_MEMORY},
+                                        {"memory", required_argument, NULL, 'm'},
                                         {"cpus", required_argument, NULL, OPTION_CPUS},
                                         {"disk", required_argument, NULL, OPTION_DISK},
                                         {"ssh-key", required_argument, NULL, OPTION_KEY},
@@ -62,12 +62,13 @@ static const struct option options[] = {{"name", required_argument, NULL, OPTION
                                         {"wait-ready", no_argument, NULL, OPTION_WAIT},
                                         {"request-id", required_argument, NULL, OPTION_ID},
                                         {"dry-run", no_argument, NULL, OPTION_DRY},
-                                        {"publish", required_argument, NULL, OPTION_PUBLISH},
+                                        {"publish", required_argument, NULL, 'p'},
                                         CLI_COMMON_OPTIONS};
 
 /* The options of the command line, collected as the JSON body of the request. */
 struct ask {
     json_t *body, *keys, *labels, *ports;
+    const char *user_data; /* the file */
     bool wait_ready, dry_run, id_given, password, alone;
     char id[PPN_UUID_TEXT];
 };
@@ -80,60 +81,34 @@ static void set(struct ask *ask, const char *key, json_t *value)
     }
 }
 
-static int add_size(struct cli *cli, struct ask *ask, const char *key, const char *option)
+static int add_size(struct cli *cli, struct ask *ask, enum input_size_use use)
 {
+    const char *option = use == INPUT_SIZE_DISK ? "disk" : "memory";
+    struct ppn_failure why;
     uint64_t bytes;
-    if (!cli_parse_size(optarg, &bytes) || bytes > INT64_MAX)
-        return cli_usage(cli, "--%s: \"%s\" is not a size; write 512M or 2G", option, optarg);
-    if (bytes > 0 && bytes < 1U << 20)
-        return cli_usage(cli, "--%s: %s bytes is too little; did you mean %sM?", option, optarg,
-                         optarg);
-    set(ask, key, json_integer((json_int_t)bytes));
+    if (input_size(optarg, &bytes, &why) != PPN_OK ||
+        input_size_plausible(optarg, bytes, use, &why) != PPN_OK)
+        return cli_usage(cli, "--%s: %s", option, why.text);
+    /* The node's refusal names its limit. */
+    set(ask, use == INPUT_SIZE_DISK ? "disk_bytes" : "memory_bytes",
+        json_integer(bytes > INT64_MAX ? INT64_MAX : (json_int_t)bytes));
     return CLI_OK;
 }
 
-/* Each line of a public key file that is a key. */
-static int add_keys(struct cli *cli, struct ask *ask)
+static int add_name(struct cli *cli, struct ask *ask, const char *key)
 {
-    char *text, *rest = NULL;
-    size_t size, before = json_array_size(ask->keys);
-    if (!cli_read_file(optarg, (size_t)PPN_SSH_KEYS_MAX * PPN_SSH_KEY_TEXT_MAX, &text, &size))
-        return CLI_FAILED;
-    if (strstr(text, "PRIVATE KEY") != NULL) {
-        (void)fprintf(
-            stderr, "ppn run: %s is a private key and was not sent; give the public one (%s.pub)\n",
-            optarg, optarg);
-        free(text);
-        return CLI_USAGE;
-    }
-    for (char *line = strtok_r(text, "\r\n", &rest); line != NULL;
-         line = strtok_r(NULL, "\r\n", &rest)) {
-        line += strspn(line, " \t");
-        if (*line != '\0' && *line != '#')
-            (void)json_array_append_new(ask->keys, json_string(line));
-    }
-    free(text);
-    if (json_array_size(ask->keys) == before)
-        return cli_usage(cli, "--ssh-key: there is no public key in %s", optarg);
+    struct ppn_failure why;
+    if (input_new_name(optarg, &why) != PPN_OK)
+        return cli_usage(cli, "--%s: %s", key, why.text);
+    set(ask, key, json_string(optarg));
     return CLI_OK;
 }
 
-static int add_user_data(struct ask *ask)
+static int add_node(struct ask *ask)
 {
-    char *bytes;
-    size_t size;
-    if (!cli_read_file(optarg, PPN_USER_DATA_MAX, &bytes, &size))
-        return CLI_FAILED;
-    size_t capacity = sodium_base64_ENCODED_LEN(size, sodium_base64_VARIANT_ORIGINAL);
-    char *text = malloc(capacity);
-    if (text != NULL) {
-        (void)sodium_bin2base64(text, capacity, (const unsigned char *)bytes, size,
-                                sodium_base64_VARIANT_ORIGINAL);
-        set(ask, "user_data_base64", json_string(text));
-    }
-    free(text);
-    free(bytes);
-    return text != NULL ? CLI_OK : CLI_FAILED;
+    char name[PPN_NAME_MAX + 1];
+    set(ask, "node", json_string(input_known_name(optarg, name) ? name : optarg));
+    return CLI_OK;
 }
 
 static int add_label(struct cli *cli, struct ask *ask)
@@ -170,19 +145,18 @@ static int take_option(struct cli *cli, struct ask *ask, int letter)
     uint32_t count;
     switch (letter) {
     case OPTION_NAME:
-        set(ask, "name", json_string(optarg));
-        return CLI_OK;
-    case OPTION_MEMORY:
-        return add_size(cli, ask, "memory_bytes", "memory");
+        return add_name(cli, ask, "name");
+    case 'm':
+        return add_size(cli, ask, INPUT_SIZE_MEMORY);
     case OPTION_DISK:
-        return add_size(cli, ask, "disk_bytes", "disk");
+        return add_size(cli, ask, INPUT_SIZE_DISK);
     case OPTION_CPUS:
         if (!cli_parse_count(optarg, 1, 256, &count))
             return cli_usage(cli, "--cpus: a number from 1 to 256");
         set(ask, "vcpus", json_integer(count));
         return CLI_OK;
     case OPTION_KEY:
-        return add_keys(cli, ask);
+        return cli_keys_of_file(optarg, ask->keys);
     case OPTION_USER:
         set(ask, "user", json_string(optarg));
         return CLI_OK;
@@ -190,10 +164,9 @@ static int take_option(struct cli *cli, struct ask *ask, int letter)
         ask->password = true;
         return CLI_OK;
     case OPTION_USER_DATA:
-        return add_user_data(ask);
+        return cli_user_data(optarg, &ask->user_data, ask->body);
     case OPTION_NODE:
-        set(ask, "node", json_string(optarg));
-        return CLI_OK;
+        return add_node(ask);
     case OPTION_LABEL:
         return add_label(cli, ask);
     case OPTION_PRIVATE:
@@ -206,8 +179,7 @@ static int take_option(struct cli *cli, struct ask *ask, int letter)
         set(ask, "isolation_min", json_string(optarg));
         return CLI_OK;
     case OPTION_GROUP:
-        set(ask, "group", json_string(optarg));
-        return CLI_OK;
+        return add_name(cli, ask, "group");
     case OPTION_ALONE:
         ask->alone = true;
         return CLI_OK;
@@ -228,7 +200,7 @@ static int take_option(struct cli *cli, struct ask *ask, int letter)
     case OPTION_DRY:
         ask->dry_run = true;
         return CLI_OK;
-    case OPTION_PUBLISH:
+    case 'p':
         return add_port(cli, ask);
     default:
         return CLI_USAGE;
@@ -243,7 +215,7 @@ static bool read_ask(struct cli *cli, struct ask *ask, int argc, char **argv)
     ask->keys = json_array();
     ask->labels = json_object();
     ask->ports = json_array();
-    while ((letter = cli_getopt(cli, argc, argv, "h", options)) != -1) {
+    while ((letter = cli_getopt(cli, argc, argv, "hm:p:", options)) != -1) {
         int code = take_option(cli, ask, letter);
         if (code != CLI_OK) {
             cli->exit = code;
@@ -256,11 +228,19 @@ static bool read_ask(struct cli *cli, struct ask *ask, int argc, char **argv)
         (void)cli_usage(cli, "give --group or --alone, not both");
         return false;
     }
+    if (strchr(argv[optind], '/') != NULL) {
+        (void)cli_usage(
+            cli,
+            "%s is a file or URL, not the name of an image. First: ppn image add %s --name NAME",
+            argv[optind], argv[optind]);
+        return false;
+    }
     if (ask->alone) /* it gets a group of its own */
         set(ask, "group", json_string(ask->id));
     set(ask, "image", json_string(argv[optind]));
-    if (json_array_size(ask->keys) == 0 && !ask->dry_run)
-        cli_login_keys(ask->keys);
+    if (json_array_size(ask->keys) == 0 && !ask->dry_run &&
+        json_object_get(ask->body, "network") == NULL)
+        cli_keys_of_person(ask->keys);
     if (ask->password && !ask->dry_run) {
         char hash[PPN_PASSWORD_HASH_MAX + 1];
         if (!cli_login_password(hash)) {
@@ -350,14 +330,18 @@ static void tell_vm(struct cli *cli, const json_t *vm, bool network)
         (void)fprintf(stderr, "Log in: ppn %s %s\n", network ? "ssh" : "console", name);
 }
 
-static void tell_small_disk(struct cli *cli, const struct ask *ask, const json_t *vm)
+static void tell_disk(struct cli *cli, const struct ask *ask, const json_t *vm)
 {
     char size[CLI_TEXT_MAX], usual[CLI_TEXT_MAX];
     uint64_t bytes = (uint64_t)cli_number(vm, "disk_bytes", 0);
-    if (cli_number(ask->body, "disk_bytes", 0) != 0 || bytes == 0 ||
-        bytes >= PPN_DISK_DEFAULT_BYTES)
-        return;
+    uint64_t asked = (uint64_t)cli_number(ask->body, "disk_bytes", 0);
     cli_size_text(bytes, size);
+    if (asked != 0 && bytes >= asked + (1U << 20))
+        (void)fprintf(
+            stderr, "Its disk has %s, more than --disk says: no disk is smaller than its image.\n",
+            size);
+    if (asked != 0 || bytes == 0 || bytes >= PPN_DISK_DEFAULT_BYTES)
+        return;
     cli_size_text(PPN_DISK_DEFAULT_BYTES, usual);
     bool old = !cli_host_has(cli, vm, PPN_FEATURE_DEFAULT_DISK);
     (void)fprintf(
@@ -451,7 +435,7 @@ static int run(struct cli *cli, struct ask *ask)
     if (error == PPN_OK) {
         if (!cli->json)
             tell_vm(cli, running.vm, json_object_get(ask->body, "network") == NULL);
-        tell_small_disk(cli, ask, running.vm);
+        tell_disk(cli, ask, running.vm);
         int code = publish(cli, ask, running.vm);
         int guest = check_guest(cli, ask, running.vm);
         json_decref(running.vm);

@@ -7,6 +7,7 @@
 #include "cli/cli_admin.h"
 #include "cli/cli_print.h"
 #include "cli/cli_shutdown.h"
+#include "input/name.h"
 
 /* Removing VMs, and the trash from which they come back. */
 
@@ -51,7 +52,8 @@ static bool said_yes(void)
 
 static bool is_meant(const json_t *vm, const char *name)
 {
-    return strcmp(cli_text(vm, "name"), name) == 0 || strcmp(cli_text(vm, "id"), name) == 0;
+    return input_name_means(name, cli_text(vm, "name")) ||
+           input_name_means(name, cli_text(vm, "id"));
 }
 
 /* Asks about each VM that exists; one that does not is refused by the node. */

@@ -9,6 +9,7 @@
 #include "cli/cli_print.h"
 #include "cli/cli_publish.h"
 #include "cli/cli_shutdown.h"
+#include "input/name.h"
 
 enum { TARGET_MAX = 512, VMS_OFF_TIMEOUT_S = 90, OPTION_GRACE = CLI_LONG, OPTION_RAW };
 
@@ -186,8 +187,8 @@ int cmd_show(struct cli *cli, int argc, char **argv)
                       json_object_get(ports, "ports")};
     json_array_foreach(all.vms, index, vm)
     {
-        if (strcmp(cli_text(vm, "name"), argv[optind]) == 0 ||
-            strcmp(cli_text(vm, "id"), argv[optind]) == 0)
+        if (input_name_means(argv[optind], cli_text(vm, "name")) ||
+            input_name_means(argv[optind], cli_text(vm, "id")))
             (void)json_array_append(found, vm);
     }
     if (ports != NULL && json_array_size(found) == 0) {

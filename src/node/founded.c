@@ -10,11 +10,13 @@
 #include "admission/admission.h"
 #include "admission/paper.h"
 #include "base/log.h"
+#include "input/setting.h"
+#include "input/text.h"
 #include "node/pool/guest_range.h"
 #include "os/os_file.h"
 #include "os/os_random.h"
 
-enum { CONFIG_MAX = 256 * 1024, MARK_PATH_MAX = NODE_PATH_MAX + 16 };
+enum { MARK_PATH_MAX = NODE_PATH_MAX + 16 };
 
 static void mark_path(const struct node_options *options, char path[static MARK_PATH_MAX])
 {
@@ -110,10 +112,11 @@ enum ppn_error node_founded_key(const struct node_options *options, const struct
 static bool is_first_start(const char *line)
 {
     static const char *const keys[] = {"found", "seed", "token"};
-    line += strspn(line, " \t");
-    size_t size = strcspn(line, " \t=\r\n");
+    struct input_setting setting;
+    if (input_setting(ppn_slice(line, strcspn(line, "\n")), &setting, NULL) != PPN_OK)
+        return false;
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-        if (strlen(keys[i]) == size && memcmp(line, keys[i], size) == 0)
+        if (ppn_slice_equal(setting.key, input_string(keys[i])))
             return true;
     }
     return false;
@@ -148,7 +151,8 @@ enum ppn_error node_founded_rewrite(const struct node_options *options, struct p
     size_t size;
     if (options->config[0] == '\0')
         return PPN_OK;
-    enum ppn_error error = os_file_read(options->config, CONFIG_MAX, &old, &size, failure);
+    enum ppn_error error =
+        os_file_read(options->config, INPUT_SETTINGS_FILE_MAX, &old, &size, failure);
     if (error != PPN_OK)
         return error;
     FILE *out = open_memstream(&text, &size);

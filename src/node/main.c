@@ -43,6 +43,28 @@ static int run(struct node *node)
     return error != PPN_OK && node->pool.exit_code == 0 ? 1 : node->pool.exit_code;
 }
 
+static void print_warnings(const struct node_options *options)
+{
+    for (uint32_t i = 0; i < options->warning_count && i < NODE_WARNINGS_MAX; i++)
+        (void)fprintf(stderr, "ppn-node: warning: %s\n", options->warnings[i].text);
+    if (options->warning_count > NODE_WARNINGS_MAX)
+        (void)fprintf(stderr, "ppn-node: these are the first %d of %u warnings\n",
+                      NODE_WARNINGS_MAX, options->warning_count);
+}
+
+/* The service runs this before each start, so a warning must not fail it. */
+static int check_config(const struct node_options *options)
+{
+    struct ppn_failure failure;
+    if (node_options_can_join(options, &failure) != PPN_OK) {
+        (void)fprintf(stderr, "ppn-node: %s\n", failure.text);
+        return EXIT_USAGE;
+    }
+    (void)puts(options->warning_count == 0 ? "the configuration is right"
+                                           : "the configuration can be used, but see the warnings");
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
     static struct node node;
@@ -56,10 +78,9 @@ int main(int argc, char **argv)
                     stdout);
         return 0;
     }
-    if (node.pool.options.check_config) {
-        (void)puts("the configuration is right");
-        return 0;
-    }
+    print_warnings(&node.pool.options);
+    if (node.pool.options.check_config)
+        return check_config(&node.pool.options);
     if (node.pool.options.guard_ports || node.pool.options.free_ports)
         return node_ports_command(&node.pool.options);
     ppn_log_level_set(node.pool.options.log_level);

@@ -71,14 +71,6 @@ static const char ready_script[] =
     "    echo \"ready %s $result\" >/dev/virtio-ports/" VM_READY_PORT "\n"
     ") </dev/null >/dev/null 2>&1 &\n";
 
-static bool user_valid(const char *user)
-{
-    /* useradd's NAME_REGEX of Debian. */
-    static const char first[] = "abcdefghijklmnopqrstuvwxyz_";
-    static const char rest[] = "abcdefghijklmnopqrstuvwxyz_0123456789-";
-    return strchr(first, user[0]) && strspn(user, rest) == strlen(user);
-}
-
 static bool key_valid(const char *key)
 {
     if (!key[0] || key[0] == '#' || key[0] == ' ')
@@ -96,9 +88,9 @@ enum ppn_error vm_seed_check(const struct ppn_vm_spec *spec, struct ppn_failure 
     if (!ppn_name_valid(spec->name))
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "a VM's name is 1 to 63 of a-z, 0-9 and '-', with no '-' at either end");
-    if (spec->user[0] && !user_valid(spec->user))
+    if (spec->user[0] && !ppn_user_valid(spec->user))
         return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "a user name starts with a-z or '_' and continues with a-z, 0-9, '_', '-'");
+                        "a user name starts with a-z or '_' and continues with a-z, 0-9 and _ . -");
     if (strpbrk(spec->password_hash, ":\n") ||
         (spec->password_hash[0] && spec->password_hash[0] != '$'))
         return ppn_fail(failure, PPN_ERROR_INVALID, "the password is not a hash of crypt(5)");

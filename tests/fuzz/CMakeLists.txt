@@ -29,3 +29,6 @@ ppn_fuzz(legacy SOURCES legacy.c LINK ppn_node)
 
 ppn_fuzz(bridge_stream SOURCES bridge_stream.c LINK ppn_bridge)
 ppn_fuzz(device_endpoint SOURCES device_endpoint.c LINK ppn_cli)
+
+ppn_fuzz(input SOURCES input.c LINK ppn_input)
+ppn_fuzz(input_user_data SOURCES input_user_data.c LINK ppn_input_user_data)

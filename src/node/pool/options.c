@@ -8,12 +8,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/assert.h"
+#include "input/address.h"
+#include "input/name.h"
+#include "input/size.h"
+#include "input/text.h"
 #include "node/pool/guest_range.h"
+#include "node/pool/options_file.h"
 
-enum { CONFIG_LINE_MAX = 4096 };
+enum { KEY_MAX = 63, VALUE_MAX = 4095, PLACE_MAX = NODE_PATH_MAX + 16 };
+
+_Static_assert((int)NODE_HOST_MAX == (int)INPUT_HOST_MAX, "a host fits");
+_Static_assert((int)NODE_TOKEN_MAX == (int)INPUT_INVITE_MAX, "an invite fits");
 
 static const char default_config[] = "/etc/ppn/ppn-node.conf";
 
@@ -62,65 +69,20 @@ const char *node_options_usage(void)
     return usage_text;
 }
 
-static enum ppn_error parse_port(const char *text, uint16_t *port)
-{
-    char *end;
-    errno = 0;
-    long value = strtol(text, &end, 10);
-    if (errno != 0 || *text < '0' || *text > '9' || *end != '\0' || value < 1 || value > 65535)
-        return PPN_ERROR_INVALID;
-    *port = (uint16_t)value;
-    return PPN_OK;
-}
-
-static bool host_valid(const char *host)
-{
-    for (const char *c = host; *c != '\0'; c++) {
-        bool plain = (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') ||
-                     (*c >= '0' && *c <= '9') || strchr("-._:%", *c) != NULL;
-        if (!plain)
-            return false;
-    }
-    return host[0] != '\0' && host[0] != '-';
-}
-
-/* HOST, HOST:PORT, [ADDR]:PORT, or a bare IPv6 address (two colons or more). */
 static enum ppn_error parse_host(const char *key, const char *text, struct node_host *host,
                                  struct ppn_failure *failure)
 {
-    char copy[NODE_HOST_MAX + 8];
+    struct ppn_failure cause;
     *host = (struct node_host){0};
-    if (!ppn_text_copy(copy, sizeof(copy), text))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "%s: the address is too long", key);
-    char *name = copy, *port = NULL;
-    if (copy[0] == '[') {
-        char *close = strchr(copy, ']');
-        if (close == NULL || (close[1] != '\0' && close[1] != ':'))
-            return ppn_fail(failure, PPN_ERROR_INVALID, "%s: write '%s' as [ADDR]:PORT", key, text);
-        name = copy + 1;
-        port = close[1] == ':' ? close + 2 : NULL;
-        *close = '\0';
-    } else {
-        char *colon = strchr(copy, ':');
-        if (colon != NULL && strchr(colon + 1, ':') == NULL) {
-            *colon = '\0';
-            port = colon + 1;
-        }
-    }
-    if (!host_valid(name) || !ppn_text_copy(host->host, sizeof(host->host), name))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "%s: '%s' is not a host name or address", key,
-                        text);
-    if (port != NULL && parse_port(port, &host->port) != PPN_OK)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "%s: '%s' is not a port (1 to 65535)", key,
-                        port);
-    return PPN_OK;
+    enum ppn_error error = input_address(text, host->host, &host->port, &cause);
+    return error == PPN_OK ? PPN_OK : ppn_fail(failure, error, "%s: %s", key, cause.text);
 }
 
 static enum ppn_error parse_listen(const char *value, struct node_host *listen,
                                    struct ppn_failure *failure)
 {
     *listen = (struct node_host){0};
-    if (parse_port(value, &listen->port) == PPN_OK)
+    if (input_port(value, &listen->port))
         return PPN_OK;
     enum ppn_error error = parse_host("listen", value, listen, failure);
     if (error == PPN_OK && listen->port == 0)
@@ -151,18 +113,9 @@ static enum ppn_error parse_label(const char *value, struct node_options *option
 static enum ppn_error parse_size(const char *key, const char *value, uint64_t *bytes,
                                  struct ppn_failure *failure)
 {
-    static const char units[] = "KMGT";
-    char *end;
-    errno = 0;
-    unsigned long long number = strtoull(value, &end, 10);
-    const char *unit = *end != '\0' ? strchr(units, *end) : NULL;
-    int shift = unit != NULL ? 10 * ((int)(unit - units) + 1) : 0;
-    bool tail = *end == '\0' || (unit != NULL && end[1] == '\0');
-    if (errno != 0 || value[0] < '0' || value[0] > '9' || !tail || number > UINT64_MAX >> shift)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "%s: '%s' is not a size; write 512M or 2G", key,
-                        value);
-    *bytes = (uint64_t)number << shift;
-    return PPN_OK;
+    struct ppn_failure cause;
+    enum ppn_error error = input_size(value, bytes, &cause);
+    return error == PPN_OK ? PPN_OK : ppn_fail(failure, error, "%s: %s", key, cause.text);
 }
 
 static enum ppn_error add_open(const char *value, struct node_options *options,
@@ -170,7 +123,7 @@ static enum ppn_error add_open(const char *value, struct node_options *options,
 {
     if (options->open_count == NODE_OPEN_MAX)
         return ppn_fail(failure, PPN_ERROR_FULL, "open: at most %d ports", NODE_OPEN_MAX);
-    if (parse_port(value, &options->open[options->open_count]) != PPN_OK)
+    if (!input_port(value, &options->open[options->open_count]))
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "open: '%s' is not a port from 1 to 65535; give one per line", value);
     options->open_count++;
@@ -181,7 +134,7 @@ static enum ppn_error parse_relay_tcp(const char *value, struct node_options *op
                                       struct ppn_failure *failure)
 {
     options->relay_tcp_port = 0;
-    if (strcmp(value, "off") == 0 || parse_port(value, &options->relay_tcp_port) == PPN_OK)
+    if (strcmp(value, "off") == 0 || input_port(value, &options->relay_tcp_port))
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_INVALID,
                     "relay-tcp: '%s' is neither a port from 1 to 65535 nor off", value);
@@ -195,8 +148,8 @@ static enum ppn_error parse_relay_ports(const char *value, struct node_options *
     const char *dash = strchr(value, '-');
     if (dash != NULL && (size_t)(dash - value) < sizeof(first)) {
         memcpy(first, value, (size_t)(dash - value));
-        if (parse_port(first, &options->relay_port) == PPN_OK &&
-            parse_port(dash + 1, &options->relay_port_last) == PPN_OK &&
+        if (input_port(first, &options->relay_port) &&
+            input_port(dash + 1, &options->relay_port_last) &&
             options->relay_port_last > options->relay_port &&
             options->relay_port_last - options->relay_port <= NODE_RELAY_PORTS_MAX)
             return PPN_OK;
@@ -259,29 +212,16 @@ enum ppn_error node_options_token(const struct node_options *options,
                                   char token[static NODE_TOKEN_MAX + 1],
                                   struct ppn_failure *failure)
 {
-    const char *path = options->token + 1;
-    if (options->token[0] != '@') {
-        (void)ppn_text_copy(token, NODE_TOKEN_MAX + 1, options->token);
-        return PPN_OK;
-    }
-    FILE *file = fopen(path, "re");
-    if (file == NULL)
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "token: cannot read %s: %s", path,
-                        strerror(errno));
-    bool got = fgets(token, NODE_TOKEN_MAX + 1, file) != NULL;
-    (void)fclose(file);
-    token[got ? strcspn(token, " \t\r\n") : 0] = '\0';
-    if (token[0] == '\0')
-        return ppn_fail(failure, PPN_ERROR_INVALID, "token: %s holds no invite", path);
-    return PPN_OK;
+    token[0] = '\0';
+    return options->token[0] == '\0' ? PPN_OK : node_options_invite(options->token, token, failure);
 }
 
 static enum ppn_error set_name(const char *key, const char *value, char name[PPN_NAME_MAX + 1],
                                struct ppn_failure *failure)
 {
-    if (!ppn_name_valid(value))
-        return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "%s: '%s' is not a valid name: 1 to 63 of a-z, 0-9 and '-'", key, value);
+    struct ppn_failure cause;
+    if (input_new_name(value, &cause) != PPN_OK)
+        return ppn_fail(failure, cause.code, "%s: %s", key, cause.text);
     (void)ppn_text_copy(name, PPN_NAME_MAX + 1, value);
     return PPN_OK;
 }
@@ -363,53 +303,141 @@ enum ppn_error node_options_set(struct node_options *o, const char *key, const c
         o->log_level = (enum ppn_log_level)choice;
         return error;
     }
-    return ppn_fail(failure, PPN_ERROR_INVALID, "unknown setting '%s' (see ppn-node --help)", key);
+    return ppn_fail(failure, PPN_ERROR_INVALID,
+                    "unknown setting '%s'; write an option of ppn-node --help in small letters, "
+                    "like state-dir",
+                    key);
 }
 
-static char *trim(char *text)
+static void warn(struct node_options *options, const char *place, const char *key, const char *text)
 {
-    while (*text == ' ' || *text == '\t')
-        text++;
-    char *end = text + strlen(text);
-    while (end > text && strchr(" \t\r\n", end[-1]) != NULL)
-        *--end = '\0';
-    return text;
+    if (options->warning_count < NODE_WARNINGS_MAX)
+        (void)ppn_fail(&options->warnings[options->warning_count], PPN_ERROR_INVALID, "%s%s: %s",
+                       place, key, text);
+    options->warning_count++;
+}
+
+/* 0.2.0 took these values, and a node may run with them. So they only get a warning. */
+static enum ppn_error review(const struct node_options *o, const char *key, const char *value,
+                             struct ppn_failure *doubt)
+{
+    char invite[NODE_TOKEN_MAX + 1];
+    if (strcmp(key, "seed") == 0)
+        return input_address_plausible(o->seeds[o->seed_count - 1].host, doubt);
+    if (strcmp(key, "advertise") == 0)
+        return input_address_plausible(o->advertise[o->advertise_count - 1].host, doubt);
+    if (strcmp(key, "listen") == 0 && o->listen.host[0] != '\0')
+        return input_address_plausible(o->listen.host, doubt);
+    if (strcmp(key, "memory-reserve") == 0)
+        return input_size_plausible(value, o->memory_reserve_bytes, INPUT_SIZE_MEMORY, doubt);
+    if (strcmp(key, "relay-rate") == 0 && o->relay_rate_bytes < PPN_DATAGRAM_MAX)
+        return input_size_plausible(value, o->relay_rate_bytes, INPUT_SIZE_MEMORY, doubt);
+    if (strcmp(key, "token") != 0 || value[0] == '@')
+        return PPN_OK;
+    enum ppn_error error = node_options_invite(value, invite, doubt);
+    sodium_memzero(invite, sizeof(invite));
+    return error;
+}
+
+/* `place` comes before each sentence: "FILE:LINE: " or "--". */
+static enum ppn_error take(struct node_options *options, const char *place, const char *key,
+                           const char *value, struct ppn_failure *failure)
+{
+    struct ppn_failure cause = {0};
+    enum ppn_error error = node_options_set(options, key, value, &cause);
+    if (error != PPN_OK)
+        return ppn_fail(failure, error, "%s%s", place, cause.text);
+    if (review(options, key, value, &cause) != PPN_OK)
+        warn(options, place, key, cause.text);
+    return PPN_OK;
+}
+
+/* Whether a line of `before` gives this setting another value, and it is no list. */
+static bool overrides(struct ppn_slice before, const struct input_setting *setting)
+{
+    struct ppn_slice lists = input_string("seed advertise open label recovery-key");
+    struct input_setting other;
+    while (lists.size > 0) {
+        if (ppn_slice_equal(input_word(&lists), setting->key))
+            return false;
+    }
+    while (before.size > 0) {
+        if (input_setting(input_line(&before), &other, NULL) == PPN_OK &&
+            ppn_slice_equal(other.key, setting->key) &&
+            !ppn_slice_equal(other.value, setting->value))
+            return true;
+    }
+    return false;
+}
+
+static enum ppn_error read_line(struct ppn_slice before, struct ppn_slice line, const char *place,
+                                struct node_options *options, struct ppn_failure *failure)
+{
+    char key[KEY_MAX + 1], value[VALUE_MAX + 1];
+    struct input_setting setting;
+    struct ppn_failure cause = {0};
+    if (input_find(input_trim(line), "\r") < input_trim(line).size)
+        warn(options, place, "CR", "only LF ends a line; save the file with Unix line ends");
+    enum ppn_error error = input_setting(line, &setting, &cause);
+    if (error != PPN_OK)
+        return error == PPN_ERROR_NOT_FOUND ? PPN_OK
+                                            : ppn_fail(failure, error, "%s%s", place, cause.text);
+    bool as_written = node_options_path_as_written(&setting);
+    (void)input_copy(key, sizeof(key), setting.key); /* a cut one is unknown */
+    if (!input_copy(value, sizeof(value), as_written ? setting.written : setting.value))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "%sa value has at most %d characters", place,
+                        VALUE_MAX);
+    if (as_written)
+        warn(options, place, key,
+             "the # or the quotes count as part of the path, because that path exists; to say "
+             "so, put all of it in quotes");
+    if (overrides(before, &setting))
+        warn(options, place, key, "an earlier line sets it too, and is ignored; remove that one");
+    return take(options, place, key, value, failure);
 }
 
 static enum ppn_error read_config(const char *path, bool must_exist, struct node_options *options,
                                   struct ppn_failure *failure)
 {
-    char line[CONFIG_LINE_MAX];
-    enum ppn_error error = PPN_OK;
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        if (!must_exist && errno == ENOENT)
-            return PPN_OK;
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "cannot read %s: %s", path, strerror(errno));
+    struct node_options_file file;
+    enum ppn_error error = node_options_file_read(path, INPUT_SETTINGS_FILE_MAX, &file, failure);
+    if (error != PPN_OK)
+        return !must_exist && error == PPN_ERROR_NOT_FOUND && errno == ENOENT ? PPN_OK : error;
+    if (file.regular && !ppn_text_copy(options->config, sizeof(options->config), path))
+        error = ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path %.100s... is too long", path);
+    struct ppn_slice rest = ppn_slice(file.bytes, file.size);
+    for (int number = 1; error == PPN_OK && rest.size > 0; number++) {
+        char place[PLACE_MAX];
+        struct ppn_slice before = ppn_slice(file.bytes, file.size - rest.size);
+        (void)snprintf(place, sizeof(place), "%.*s:%d: ", NODE_PATH_MAX, path, number);
+        error = read_line(before, input_line(&rest), place, options, failure);
     }
-    struct stat about;
-    bool regular = fstat(fileno(file), &about) == 0 && S_ISREG(about.st_mode);
-    if (regular && !ppn_text_copy(options->config, sizeof(options->config), path)) {
-        (void)fclose(file);
-        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path %.100s... is too long", path);
-    }
-    for (int number = 1; error == PPN_OK && fgets(line, sizeof(line), file) != NULL; number++) {
-        struct ppn_failure cause = {0};
-        char *key = trim(line);
-        if (*key == '\0' || *key == '#' || *key == ';')
-            continue;
-        char *equals = strchr(key, '=');
-        if (equals == NULL) {
-            error = ppn_fail(failure, PPN_ERROR_INVALID, "%s:%d: not KEY = VALUE", path, number);
-            break;
-        }
-        *equals = '\0';
-        error = node_options_set(options, trim(key), trim(equals + 1), &cause);
-        if (error != PPN_OK)
-            (void)ppn_fail(failure, error, "%s:%d: %s", path, number, cause.text);
-    }
-    (void)fclose(file);
+    free(file.bytes);
     return error;
+}
+
+enum ppn_error node_options_can_join(const struct node_options *options,
+                                     struct ppn_failure *failure)
+{
+    char invite[NODE_TOKEN_MAX + 1];
+    struct ppn_failure cause = {0};
+    if (node_options_has_node(options->state_dir))
+        return PPN_OK;
+    if (options->token[0] != '\0') {
+        enum ppn_error error = node_options_token(options, invite, &cause);
+        sodium_memzero(invite, sizeof(invite));
+        /* The file may come later, or be for root's eyes only. */
+        return error == PPN_OK || error == PPN_ERROR_NOT_FOUND
+                   ? PPN_OK
+                   : ppn_fail(failure, error, "this machine cannot join: %s", cause.text);
+    }
+    for (uint32_t i = 0; i < options->seed_count; i++) {
+        if (input_address_plausible(options->seeds[i].host, NULL) != PPN_ERROR_INVALID)
+            return PPN_OK;
+    }
+    return options->seed_count == 0 ? PPN_OK
+                                    : ppn_fail(failure, PPN_ERROR_INVALID,
+                                               "this machine cannot join: no seed is an address");
 }
 
 enum {
@@ -509,10 +537,7 @@ static enum ppn_error read_arguments(int argc, char **argv, struct node_options 
             seen_open = true;
             options->open_count = 0;
         }
-        struct ppn_failure cause = {0};
-        error = node_options_set(options, key, optarg, &cause);
-        if (error != PPN_OK)
-            (void)ppn_fail(failure, error, "--%s", cause.text);
+        error = take(options, "--", key, optarg, failure);
     }
     return error;
 }

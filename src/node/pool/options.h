@@ -2,8 +2,7 @@
 #pragma once
 
 /* The options of ppn-node. The command line wins over the configuration file, and the file wins
- * over the stored settings. This file only parses: it opens no socket and does not touch the
- * state directory. */
+ * over the stored settings. This file only parses: it opens no socket and changes no file. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,7 +17,7 @@
 enum { NODE_PATH_MAX = 255, NODE_HOST_MAX = 255, NODE_TOKEN_MAX = 2047, NODE_INTERFACE_MAX = 15 };
 enum { NODE_RELAY_PORTS_MAX = 1024, NODE_RELAY_PORTS_DEFAULT = 256 }; /* mailboxes */
 
-enum { NODE_OPEN_MAX = 64 };
+enum { NODE_OPEN_MAX = 64, NODE_WARNINGS_MAX = 8 };
 enum { NODE_RECOVERY_KEYS_MAX = 8, NODE_PUBLIC_KEY_SIZE = 32 };
 
 enum node_mesh_mode { NODE_MESH_AUTO, NODE_MESH_KERNEL, NODE_MESH_USERSPACE, NODE_MESH_PLAIN };
@@ -59,6 +58,8 @@ struct node_options {
     enum ppn_log_level log_level;
     char config[NODE_PATH_MAX + 1]; /* the file that was read; "": none, or a pipe or device */
     bool found_in_file; /* `found` comes from the file: it works only once (founded.h) */
+    uint32_t warning_count; /* of values that are taken, but hardly meant; it may pass the limit */
+    struct ppn_failure warnings[NODE_WARNINGS_MAX];
     bool check_config;
     bool guard_ports, free_ports; /* ports.h */
     bool rejoin;
@@ -79,6 +80,10 @@ enum ppn_error node_options_set(struct node_options *options, const char *key, c
 enum ppn_error node_options_token(const struct node_options *options,
                                   char token[static NODE_TOKEN_MAX + 1],
                                   struct ppn_failure *failure) PPN_CHECK;
+
+/* Fails if the machine is no node yet, and its invite or all of its seeds cannot work. */
+enum ppn_error node_options_can_join(const struct node_options *options,
+                                     struct ppn_failure *failure) PPN_CHECK;
 
 /* The text of --help. */
 const char *node_options_usage(void);

@@ -198,7 +198,7 @@ Test(route, refuses_odd_paths)
     expect_refusal(API_GET, "/v1/nodes?x=1", NULL, true, 400, "not known");
     /* Whoever wants the log checked does it with what the log's export gives. */
     expect_refusal(API_GET, "/v1/log?verify=1", NULL, true, 400, "not known");
-    expect_refusal(API_POST, "/v1/vms/Web/kill", NULL, true, 400, "not the name");
+    expect_refusal(API_POST, "/v1/vms/web.example/kill", NULL, true, 400, "not the name");
     expect_refusal(API_GET, "/v1/nodes", "{}", true, 400, "takes no body");
 }
 
@@ -287,7 +287,8 @@ Test(body, a_run_is_read_whole)
         open_as(API_POST, "/v1/vms",
                 "{" ID ",\"image\":\"debian-12.1\",\"memory_bytes\":536870912,\"vcpus\":2,"
                 "\"labels\":{\"room\":\"attic\"},\"node\":\"n2\",\"fresh\":true,"
-                "\"ssh_keys\":[\"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI "
+                "\"ssh_keys\":[\"ssh-ed25519 "
+                "AAAAC3NzaC1lZDI1NTE5AAAAIG9uZSBvZiBubyB1c2UgYXQgYWxsIGhlcmUgaW4gYWxs "
                 "me\"],\"user_data_base64\":\"eA==\"}",
                 true);
     const struct ppn_vm_spec *spec = &seen.run.spec;
@@ -331,8 +332,10 @@ Test(body, who_is_name_fingerprint_or_id)
         enum api_who_kind kind;
     } cases[] = {{"/v1/nodes/n1/path", API_WHO_NAME},
                  {"/v1/nodes/0a1b-2c3d-4e5f-6789/path", API_WHO_FINGERPRINT},
+                 {"/v1/nodes/0A1B-2C3D-4E5F-6789/path", API_WHO_FINGERPRINT},
+                 {"/v1/nodes/N1.ppn/path", API_WHO_NAME},
                  {target, API_WHO_ID}};
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct api_request *request = open_as(API_GET, cases[i].target, NULL, true);
         cr_assert_eq(seen.who.kind, cases[i].kind);
         api_reply_done(request, NULL);

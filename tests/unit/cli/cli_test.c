@@ -15,40 +15,6 @@
 
 /* ---- parsing ---- */
 
-Test(parse, sizes)
-{
-    static const struct {
-        const char *text;
-        bool valid;
-        uint64_t bytes;
-    } cases[] = {{"0", true, 0},
-                 {"1048576", true, 1048576},
-                 {"1K", true, 1024},
-                 {"512M", true, 512ULL << 20},
-                 {"1G", true, 1ULL << 30},
-                 {"1GiB", true, 1ULL << 30},
-                 {"2gb", true, 2ULL << 30},
-                 {"1.5G", true, 3ULL << 29},
-                 {"0.25M", true, 256 << 10},
-                 {"3T", true, 3ULL << 40},
-                 {"", false, 0},
-                 {"G", false, 0},
-                 {"-1", false, 0},
-                 {"1X", false, 0},
-                 {"1.5", false, 0},
-                 {"1G!", false, 0},
-                 {" 1G", false, 0},
-                 {"18446744073709551615K", false, 0},
-                 {"99999999999999999999", false, 0}};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        uint64_t bytes = 0;
-        cr_expect_eq(cli_parse_size(cases[i].text, &bytes), cases[i].valid, "%s", cases[i].text);
-        if (cases[i].valid)
-            cr_expect_eq(bytes, cases[i].bytes, "%s: %llu", cases[i].text,
-                         (unsigned long long)bytes);
-    }
-}
-
 Test(parse, times)
 {
     static const struct {

@@ -3,8 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "admission/token.h"
 #include "node/pool/options.h"
 #include "node/ports.h"
 
@@ -229,11 +231,9 @@ Test(options, sizes)
         {"", false, 0},
         {"M", false, 0},
         {"-1", false, 0},
-        {" 1", false, 0},
-        {"1 M", false, 0},
-        {"1MB", false, 0},
-        {"1m", false, 0},
-        {"1.5G", false, 0},
+        {"2048", true, 2048},
+        {"2GB", true, 2ULL << 30},
+        {"1.5 g", true, 3ULL << 29},
         {"0x10", false, 0},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -335,21 +335,53 @@ Test(options, tokens)
     cr_expect_eq(node_options_token(&options, token, &failure), PPN_ERROR_NOT_FOUND);
     cr_expect_not_null(strstr(failure.text, "/nonexistent/file"));
 
+    char invite[ADMISSION_TOKEN_TEXT_MAX], text[2 * ADMISSION_TOKEN_TEXT_MAX];
+    cr_assert_eq(admission_token_text(&(struct admission_token){.endpoint_count = 1}, invite),
+                 PPN_OK);
     static const struct {
-        const char *content, *token; /* NULL: refused */
-    } files[] = {{"abc\n", "abc"},  {"abc", "abc"}, {"abc\r\nmore\n", "abc"},
-                 {"abc \n", "abc"}, {"", NULL},     {"\n", NULL},
-                 {" \n", NULL}};
+        int size;         /* of the invite that is in the file */
+        const char *says; /* NULL: it is taken */
+    } files[] = {{ADMISSION_TOKEN_TEXT_MAX, NULL},
+                 {40, ":2: the token is incomplete"},
+                 {0, "holds no invite"}};
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
-        write_file(path, files[i].content);
+        (void)snprintf(text, sizeof(text), "\n%.*s\r\nmore\n", files[i].size, invite);
+        write_file(path, text);
         (void)snprintf(word, sizeof(word), "@%s", path);
         cr_assert_eq(set("token", word), PPN_OK);
         cr_expect_eq(node_options_token(&options, token, &failure),
-                     files[i].token != NULL ? PPN_OK : PPN_ERROR_INVALID, "file %zu", i);
-        if (files[i].token != NULL)
-            cr_expect_str_eq(token, files[i].token);
+                     files[i].says == NULL ? PPN_OK : PPN_ERROR_INVALID, "file %zu", i);
+        if (files[i].says == NULL)
+            cr_expect_str_eq(token, invite);
+        else
+            cr_expect_not_null(strstr(failure.text, files[i].says), "%s", failure.text);
         cr_expect_eq(unlink(path), 0);
     }
+}
+
+Test(options, a_folder_that_was_made_with_a_comment_in_its_name_stays_in_use)
+{
+    static const struct {
+        const char *written, *made, *read;
+    } cases[] = {{"state  # big disk", NULL, "state"},
+                 {"state  # big disk", "state  # big disk", "state  # big disk"},
+                 {"state # on /dev/sdb", NULL, "state"},
+                 {"disk #2/ppn", "disk #2", "disk #2/ppn"},
+                 {"\"state\"", NULL, "state"},
+                 {"\"state\"", "\"state\"", "\"state\""},
+                 {"'disk #2' # new", NULL, "disk #2"}};
+    char folder[] = "/tmp/ppn-options-XXXXXX", path[32], text[64];
+    cr_assert(mkdtemp(folder) != NULL && chdir(folder) == 0 && mkdir("state", 0700) == 0);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        (void)snprintf(text, sizeof(text), "state-dir = %s\n", cases[i].written);
+        write_file(path, text);
+        cr_assert(cases[i].made == NULL || mkdir(cases[i].made, 0700) == 0);
+        cr_expect_eq(parse(path, (const char *const[]){NULL}), PPN_OK, "%s", failure.text);
+        cr_expect_str_eq(options.state_dir, cases[i].read);
+        cr_expect_eq(options.warning_count, cases[i].made != NULL);
+        cr_assert(unlink(path) == 0 && (cases[i].made == NULL || rmdir(cases[i].made) == 0));
+    }
+    cr_expect(rmdir("state") == 0 && rmdir(folder) == 0);
 }
 
 Test(options, a_file_and_the_command_line_over_it)

@@ -1,0 +1,6 @@
+ppn_core(input SOURCES address.c invite.c name.c setting.c size.c ssh_key.c text.c
+    LINK ppn_base PkgConfig::SODIUM)
+
+# Apart, because the daemon links no YAML parser.
+pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
+ppn_core(input_user_data SOURCES user_data.c LINK ppn_input PkgConfig::YAML)

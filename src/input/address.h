@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Addresses of machines: HOST, HOST:PORT, [ADDR]:PORT, or a bare IPv6 address. Nothing is looked
+ * up. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+
+enum { INPUT_HOST_MAX = 255 };
+
+/* 1 to 65535. False: *port is unchanged. */
+bool input_port(const char *text, uint16_t *port);
+
+/* *port is 0 if the text has none. INVALID. */
+enum ppn_error input_address(const char *text, char host[static INPUT_HOST_MAX + 1], uint16_t *port,
+                             struct ppn_failure *failure) PPN_CHECK;
+
+/* For a host that input_address gave. INVALID: it looks like an IP address, but is none, so no
+ * lookup finds it. CONFLICT: the system reads it otherwise than people do ("010" is 8). */
+enum ppn_error input_address_plausible(const char *host, struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Names as people type them. base/name.h says which ones are valid. */
+
+#include "base/error.h"
+#include "base/name.h"
+
+/* A name for something new. It is never changed, because people will look for what they typed.
+ * INVALID: the sentence suggests a valid one. */
+enum ppn_error input_new_name(const char *text, struct ppn_failure *failure) PPN_CHECK;
+
+/* A reference to a VM or node that exists: "web", "Web", "web.ppn" and "web.ppn." give "web", as
+ * in DNS. False: it can be no name. */
+bool input_known_name(const char *text, char name[static PPN_NAME_MAX + 1]);
+
+/* Whether the text is such a reference to this name, fingerprint or UUID. */
+bool input_name_means(const char *text, const char *name);

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Sizes: "512M", "2 GiB", "2gb", "1.5G", "1048576". K, M, G, T and P are powers of 1024, however
+ * they are spelled. A number without a unit counts bytes. A part of a byte is dropped. */
+
+#include <stdint.h>
+
+#include "base/error.h"
+
+/* INVALID: *bytes is unchanged. */
+enum ppn_error input_size(const char *text, uint64_t *bytes, struct ppn_failure *failure) PPN_CHECK;
+
+enum input_size_use { INPUT_SIZE_MEMORY, INPUT_SIZE_DISK };
+
+/* INVALID for a size above 0 and below 1 MiB, which no memory or disk has. If the text has no
+ * unit, the sentence suggests the likely one. */
+enum ppn_error input_size_plausible(const char *text, uint64_t bytes, enum input_size_use use,
+                                    struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Public SSH keys, in the form of OpenSSH or of RFC 4716, which PuTTY saves. Each key is decoded,
+ * so one that is cut off is found. Keys may be wrapped, quoted, or joined without a line end. */
+
+#include "base/limits.h"
+#include "base/slice.h"
+
+enum { INPUT_SSH_FILE_MAX = 1024 * 1024 };
+
+/* Begin with {.rest = TEXT}, a text from input_text, which it borrows. */
+struct input_ssh_reader {
+    struct ppn_slice rest;
+    uint32_t lines_read;
+};
+
+struct input_ssh_key {
+    char text[PPN_SSH_KEY_TEXT_MAX + 1]; /* "KIND BASE64 COMMENT": one line of UTF-8 */
+    size_t key_size;                     /* of "KIND BASE64": equal keys are equal that far */
+    uint32_t line;                       /* where it begins; also set after an error */
+    bool comment_cut;                    /* to fit PPN_SSH_KEY_TEXT_MAX */
+};
+
+/* Whether the text holds a private key, of OpenSSH, OpenSSL or PuTTY. Ask this first. */
+bool input_ssh_is_private(struct ppn_slice text);
+
+/* The next key. NOT_FOUND: the end. After the other errors the reader goes on behind the bad key:
+ * INVALID, TOO_BIG, and UNSUPPORTED for a certificate. No sentence quotes the text. */
+enum ppn_error input_ssh_next(struct input_ssh_reader *reader, struct input_ssh_key *key,
+                              struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: ISC
+#include "input/text.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+
+enum { SURROGATE_HIGH = 0xd800, SURROGATE_LOW = 0xdc00, SURROGATE_END = 0xe000 };
+
+struct ppn_slice input_string(const char *text)
+{
+    return ppn_slice(text, strlen(text));
+}
+
+struct ppn_slice input_after(struct ppn_slice text, size_t count)
+{
+    PPN_ASSERT(count <= text.size);
+    return count == 0 ? text : ppn_slice(text.data + count, text.size - count);
+}
+
+bool input_copy(char *to, size_t capacity, struct ppn_slice text)
+{
+    size_t size = text.size < capacity ? text.size : capacity - 1;
+    if (size > 0)
+        memcpy(to, text.data, size);
+    to[size] = '\0';
+    return size == text.size;
+}
+
+bool input_begins(struct ppn_slice text, const char *start)
+{
+    for (size_t i = 0; start[i] != '\0'; i++) {
+        if (i == text.size || input_lower(text.data[i]) != input_lower((uint8_t)start[i]))
+            return false;
+    }
+    return true;
+}
+
+size_t input_find(struct ppn_slice text, const char *part)
+{
+    size_t at = 0;
+    while (at < text.size && !input_begins(input_after(text, at), part))
+        at++;
+    return at;
+}
+
+bool input_only(struct ppn_slice text, const char *letters)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] == '\0' || strchr(letters, text.data[i]) == NULL)
+            return false;
+    }
+    return true;
+}
+
+/* The size of the blank that the text begins with, or 0. */
+static size_t blank_size(struct ppn_slice text)
+{
+    if (input_begins(text, "\xc2\xa0"))
+        return 2;
+    return text.size > 0 && input_only(ppn_slice(text.data, 1), " \t\r\n") ? 1 : 0;
+}
+
+static struct ppn_slice skip_blanks(struct ppn_slice text)
+{
+    while (blank_size(text) > 0)
+        text = input_after(text, blank_size(text));
+    return text;
+}
+
+struct ppn_slice input_trim(struct ppn_slice text)
+{
+    text = skip_blanks(text);
+    while (text.size > 0) {
+        if (blank_size(input_after(text, text.size - 1)) == 1)
+            text.size--;
+        else if (text.size > 1 && blank_size(input_after(text, text.size - 2)) == 2)
+            text.size -= 2;
+        else
+            break;
+    }
+    return text;
+}
+
+struct ppn_slice input_unquote(struct ppn_slice text)
+{
+    bool quoted = text.size >= 2 && (text.data[0] == '"' || text.data[0] == '\'') &&
+                  text.data[text.size - 1] == text.data[0];
+    return quoted ? ppn_slice(text.data + 1, text.size - 2) : text;
+}
+
+struct ppn_slice input_line(struct ppn_slice *rest)
+{
+    struct ppn_slice line = ppn_slice(rest->data, input_find(*rest, "\n"));
+    *rest = input_after(*rest, line.size + (line.size < rest->size ? 1 : 0));
+    return line;
+}
+
+struct ppn_slice input_word(struct ppn_slice *rest)
+{
+    *rest = skip_blanks(*rest);
+    struct ppn_slice word = ppn_slice(rest->data, 0);
+    while (rest->size > 0 && blank_size(*rest) == 0) {
+        *rest = input_after(*rest, 1);
+        word.size++;
+    }
+    return word;
+}
+
+bool input_is_utf16(struct ppn_slice file)
+{
+    return input_begins(file, "\xff\xfe") || input_begins(file, "\xfe\xff");
+}
+
+struct ppn_slice input_skip_mark(struct ppn_slice file)
+{
+    return input_after(file, input_begins(file, "\xef\xbb\xbf") ? 3 : 0);
+}
+
+/* The size of the valid character that a text begins with, or 0. RFC 3629. */
+static size_t character_size(struct ppn_slice text)
+{
+    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
+    uint8_t first = text.data[0];
+    if (first < 0x80)
+        return 1;
+    size_t size = 2U + (first >= 0xe0) + (first >= 0xf0);
+    if (first < 0xc0 || first > 0xf4 || size > text.size)
+        return 0;
+    uint32_t character = first & (0x7fU >> size);
+    for (size_t i = 1; i < size; i++) {
+        if ((text.data[i] & 0xc0) != 0x80)
+            return 0;
+        character = character << 6 | (text.data[i] & 0x3fU);
+    }
+    bool surrogate = character >= SURROGATE_HIGH && character < SURROGATE_END;
+    return character < least[size] || character > 0x10ffff || surrogate ? 0 : size;
+}
+
+size_t input_utf8_size(struct ppn_slice text)
+{
+    size_t at = 0;
+    while (at < text.size && character_size(input_after(text, at)) > 0)
+        at += character_size(input_after(text, at));
+    return at;
+}
+
+void input_write_character(struct ppn_writer *out, uint32_t character)
+{
+    static const uint8_t lead[] = {0, 0xc0, 0xe0, 0xf0};
+    unsigned more = 0U + (character >= 0x80) + (character >= 0x800) + (character >= 0x10000);
+    ppn_write_u8(out, (uint8_t)(lead[more] | character >> (6 * more)));
+    while (more-- > 0)
+        ppn_write_u8(out, (uint8_t)(0x80 | (character >> (6 * more) & 0x3f)));
+}
+
+static uint32_t utf16_unit(struct ppn_slice file, size_t at)
+{
+    size_t high = file.data[0] == 0xff ? 1 : 0;
+    return at + 1 < file.size ? (uint32_t)file.data[at + high] << 8 | file.data[at + 1 - high]
+                              : SURROGATE_LOW;
+}
+
+/* Half a character becomes a lone surrogate, which input_utf8_size then finds. */
+static uint32_t take_utf16(struct ppn_slice file, size_t *at)
+{
+    uint32_t first = utf16_unit(file, *at);
+    *at += 2;
+    uint32_t second = utf16_unit(file, *at);
+    if (first < SURROGATE_HIGH || first >= SURROGATE_LOW || *at + 1 >= file.size ||
+        second < SURROGATE_LOW || second >= SURROGATE_END)
+        return first;
+    *at += 2;
+    return 0x10000 + ((first - SURROGATE_HIGH) << 10) + (second - SURROGATE_LOW);
+}
+
+void input_text(struct ppn_slice file, struct ppn_writer *out)
+{
+    bool wide = input_is_utf16(file), after_cr = false;
+    size_t at = wide ? 2 : file.size - input_skip_mark(file).size;
+    while (at < file.size) {
+        uint32_t character = wide ? take_utf16(file, &at) : file.data[at++];
+        if (character == '\r' || (character == '\n' && !after_cr))
+            ppn_write_u8(out, '\n');
+        else if (character != '\n' && wide)
+            input_write_character(out, character);
+        else if (character != '\n')
+            ppn_write_u8(out, (uint8_t)character);
+        after_cr = character == '\r';
+    }
+}

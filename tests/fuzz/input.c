@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+
+#include "fuzz.h"
+#include "input/address.h"
+#include "input/invite.h"
+#include "input/name.h"
+#include "input/setting.h"
+#include "input/size.h"
+#include "input/ssh_key.h"
+#include "input/text.h"
+
+/* The node reads again what ppn has read, and must find the same key. */
+static void read_keys(struct ppn_slice text)
+{
+    struct input_ssh_reader reader = {.rest = text};
+    struct input_ssh_key key, again;
+    enum ppn_error error;
+    while ((error = input_ssh_next(&reader, &key, NULL)) != PPN_ERROR_NOT_FOUND) {
+        if (error != PPN_OK)
+            continue;
+        struct input_ssh_reader node = {.rest = input_string(key.text)};
+        PPN_ASSERT(input_utf8_size(node.rest) == node.rest.size);
+        PPN_ASSERT(input_ssh_next(&node, &again, NULL) == PPN_OK);
+        PPN_ASSERT(again.key_size == key.key_size &&
+                   memcmp(again.text, key.text, key.key_size) == 0);
+        PPN_ASSERT(input_ssh_next(&node, &again, NULL) == PPN_ERROR_NOT_FOUND);
+    }
+}
+
+static enum ppn_error ends_in_z(const char *invite, struct ppn_failure *failure)
+{
+    (void)failure;
+    return invite[0] != '\0' && invite[strlen(invite) - 1] == 'z' ? PPN_OK : PPN_ERROR_INVALID;
+}
+
+static void read_value(struct ppn_slice value)
+{
+    char text[512], host[INPUT_HOST_MAX + 1], name[PPN_NAME_MAX + 1];
+    uint64_t bytes;
+    uint16_t port;
+    (void)input_copy(text, sizeof(text), value);
+    if (input_size(text, &bytes, NULL) == PPN_OK)
+        PPN_ASSERT(input_size_plausible(text, bytes, INPUT_SIZE_DISK, NULL) == PPN_OK ||
+                   bytes < 1U << 20);
+    if (input_address(text, host, &port, NULL) == PPN_OK &&
+        input_address_plausible(host, NULL) == PPN_OK)
+        PPN_ASSERT(host[0] != '-' && strstr(text, host) != NULL);
+    if (input_new_name(text, NULL) == PPN_OK)
+        PPN_ASSERT(input_known_name(text, name) && strcmp(name, text) == 0);
+    else if (input_known_name(text, name))
+        PPN_ASSERT(ppn_name_valid(name));
+}
+
+/* Each input goes to all the readers that need no library. */
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    char invite[INPUT_INVITE_MAX + 1];
+    struct input_setting setting;
+    uint32_t line;
+    struct ppn_slice file = ppn_slice(data, size);
+    struct ppn_writer text = ppn_writer(malloc(INPUT_TEXT_GROWTH * size), INPUT_TEXT_GROWTH * size);
+    input_text(file, &text);
+    PPN_ASSERT(!text.overflow);
+    read_keys(ppn_written(&text));
+    if (input_invite(ppn_written(&text), ends_in_z, invite, &line, NULL) == PPN_OK)
+        PPN_ASSERT(input_begins(input_string(invite), "ppn1-") && line > 0);
+    free(text.data);
+    while (file.size > 0) {
+        if (input_setting(input_line(&file), &setting, NULL) == PPN_OK)
+            read_value(setting.value);
+    }
+    return 0;
+}
