@@ -191,7 +191,8 @@ static enum ppn_error finish(const struct draft *draft, struct input_ssh_key *ke
     if (key->key_size > PPN_SSH_KEY_TEXT_MAX)
         return ppn_fail(failure, PPN_ERROR_TOO_BIG,
                         "the key has %zu characters, and the limit is %d (RSA of 4096 bits fits); "
-                        "make a shorter one with ssh-keygen -t ed25519",
+                        "put it into ssh_authorized_keys of user-data, or make a shorter one: "
+                        "ssh-keygen -t ed25519",
                         key->key_size, PPN_SSH_KEY_TEXT_MAX);
     (void)snprintf(key->text, sizeof(key->text), "%s ", draft->kind->name);
     (void)sodium_bin2base64(key->text + start, sizeof(key->text) - start, draft->blob,
