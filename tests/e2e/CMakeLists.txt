@@ -29,7 +29,7 @@ if(PPN_SANITIZE)
 endif()
 foreach(test ${scripts})
     string(REPLACE "/" "_" name ${test})
-    if(test MATCHES "^long/")
+    if(test MATCHES "^long/|^e2e/debian$")
         system_test(${name} ${test} 7200)
         set_property(TEST ${name} APPEND PROPERTY LABELS long)
     else()
@@ -54,7 +54,7 @@ system_test(long_outages chaos/outages 3600 PPN_MEASURE=1)
 system_test(long_asleep chaos/asleep 3600 PPN_SLEEP_S=600)
 ppn_check(long_admission COMMAND ppn-admission-property --dags 100000 --mutants TIMEOUT 7200)
 ppn_check(long_fuzz COMMAND ${PROJECT_SOURCE_DIR}/tools/fuzz TIMEOUT 7200)
-set_property(TEST e2e_debian long_outages long_asleep long_admission long_fuzz APPEND PROPERTY LABELS long)
+set_property(TEST long_outages long_asleep long_admission long_fuzz APPEND PROPERTY LABELS long)
 
 # The daemon of a later version: VM lists, VM records and admission entries have raised numbers (the store's:
 # tests/unit/store).
