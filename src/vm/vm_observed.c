@@ -150,6 +150,8 @@ static void on_begun(struct vm *vm, struct vm_update *update)
         return;
     vm->record.setup = VM_SETUP_BEGUN;
     vm_add_update(update, VM_UPDATE_PERSIST);
+    if (vm->boot.slow) /* its note said that the image may lack cloud-init */
+        vm_add_update(update, VM_UPDATE_PUBLISH);
 }
 
 static void on_ready(struct vm *vm, bool errors, struct vm_update *update)

@@ -98,6 +98,15 @@ Test(boot, a_slow_guest_gets_a_note_and_is_no_problem)
     PROBLEM(PPN_PROBLEM_NONE);
 }
 
+Test(boot, others_hear_when_a_slow_guest_has_cloud_init_after_all)
+{
+    run();
+    for (uint64_t minute = 1; minute <= 10; minute++)
+        sample(60, minute * MIB, 0, "");
+    step(VM_EVENT_BEGUN);
+    EXPECT("persist publish");
+}
+
 static void reboot(uint64_t read)
 {
     for (int resets = 0; resets < 3; resets++) {
