@@ -11,6 +11,7 @@ checkout=$work/ppn # the same path on the machines, because CMake records it
 router=203.0.113.1
 declare -A address=([office]=203.0.113.7 [laptop]=203.0.113.8) memory=([office]=1G [laptop]=4G)
 step_max_s=600
+clock_rate=1 # of the machines, against the real time
 # shellcheck source=/dev/null
 own_suite=$(. /etc/os-release && echo "${VERSION_CODENAME-}")
 
@@ -132,7 +133,11 @@ power_on() { # NAME
     # the long test compiles its profiles.
     arguments+=" norandmaps mitigations=off cryptomgr.notests init_on_alloc=0 modprobe.blacklist=cfg80211"
     [ "${long-}" = 1 ] || arguments+=" systemd.mask=apparmor.service"
-    in_lab nice -n -5 qemu-system-x86_64 -nodefaults -display none -no-reboot -daemonize -pidfile "$work/$1.pid" \
+    local clock=()
+    [ "$clock_rate" = 1 ] ||
+        clock=("LD_PRELOAD=/usr/lib/$(uname -m)-linux-gnu/faketime/libfaketimeMT.so.1" "FAKETIME=+0 x$clock_rate")
+    in_lab nice -n -5 env "${clock[@]}" \
+        qemu-system-x86_64 -nodefaults -display none -no-reboot -daemonize -pidfile "$work/$1.pid" \
         -machine q35,accel=tcg -cpu $cpu -m "${memory[$1]}" -serial "file:$work/$1.console" \
         -kernel "$work/vmlinuz" -initrd "$work/initrd" -append "$arguments" \
         -drive "if=virtio,cache=unsafe,file=$work/$1.qcow2" -netdev "tap,id=lan,ifname=$1,script=no,downscript=no" \
