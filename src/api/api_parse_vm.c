@@ -30,8 +30,10 @@ static enum ppn_error read_key(const char *text, struct input_ssh_key *key,
     if (input_ssh_is_private(reader.rest))
         return ppn_fail(failure, PPN_ERROR_INVALID, "this is a private key; give the public one");
     enum ppn_error error = input_ssh_next(&reader, key, failure);
-    if (error == PPN_ERROR_NOT_FOUND ||
-        (error == PPN_OK && input_ssh_next(&reader, &second, NULL) != PPN_ERROR_NOT_FOUND))
+    enum ppn_error more =
+        error == PPN_OK ? input_ssh_next(&reader, &second, NULL) : PPN_ERROR_NOT_FOUND;
+    bool only_comment = more == PPN_ERROR_NOT_FOUND || (more != PPN_OK && second.line == key->line);
+    if (error == PPN_ERROR_NOT_FOUND || !only_comment)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "give one public key as a text: \"ssh-ed25519 AAAA... comment\"");
     return error;

@@ -115,7 +115,8 @@ static int print_settings(struct cli *cli, const char *top)
                     stderr);
     else if (cli->terminal)
         (void)fputs("\nAdd them once:  ppn ssh-config >> ~/.ssh/config\n"
-                    "Then:           ssh NAME.ppn\n",
+                    "Then:           ssh NAME.ppn\n"
+                    "If that file has a \"Host *\", put them above it: the first setting wins.\n",
                     stderr);
     return code;
 }

@@ -111,6 +111,14 @@ static struct ppn_slice next_line(struct input_ssh_reader *reader)
     return input_unquote(input_trim(input_skip_mark(input_line(&reader->rest))));
 }
 
+/* Whether a key right after this comment is meant as one. After a blank or a '#' it may have had
+ * options, or be switched off: then all of the comment is read as a line, and refused. */
+static bool is_joined(struct ppn_slice comment)
+{
+    return comment.size == 0 ||
+           (!holds(comment, "#") && !input_only(input_after(comment, comment.size - 1), " \t"));
+}
+
 /* `line` is what follows the name of the kind. */
 static void read_openssh(struct input_ssh_reader *reader, struct ppn_slice line,
                          struct draft *draft)
@@ -132,7 +140,7 @@ static void read_openssh(struct input_ssh_reader *reader, struct ppn_slice line,
     /* cat puts the next key into the comment if a file lacks its last line end. */
     draft->comment = ppn_slice(line.data, find_key(line));
     if (draft->comment.size < line.size && draft->kind != NULL) {
-        const uint8_t *next = line.data + draft->comment.size;
+        const uint8_t *next = line.data + (is_joined(draft->comment) ? draft->comment.size : 0);
         reader->rest = ppn_slice(next, (size_t)(reader->rest.data - next) + reader->rest.size);
         reader->lines_read--;
     }

@@ -50,7 +50,8 @@ static enum form form_of(struct ppn_slice text)
     }
     /* The header of another reader, such as #alpine-config, must stay the first line. */
     struct ppn_slice first = input_word(&start);
-    if (input_begins(first, "#") && input_find(first, "-config") < first.size)
+    if (input_begins(first, "#ps1") ||
+        (input_begins(first, "#") && input_find(first, "-config") < first.size))
         return FORM_UNKNOWN;
     while (text.size > 0) {
         struct ppn_slice line = input_line(&text);
@@ -90,6 +91,14 @@ static enum ppn_error explain_yaml(const yaml_parser_t *parser, struct ppn_slice
     if (strcmp(parser->problem, "found unexpected ':'") == 0) {
         (void)ppn_fail(&data->note, PPN_ERROR_INVALID,
                        "the YAML was checked only up to this ':'; put quotes around its word");
+        return PPN_OK;
+    }
+    /* Nor does libyaml take a block whose text begins with a tab, or JSON's pairs of \u escapes. */
+    if (strcmp(parser->problem, "found a tab character where an indentation space is expected") ==
+            0 ||
+        strcmp(parser->problem, "found invalid Unicode character escape code") == 0) {
+        (void)ppn_fail(&data->note, PPN_ERROR_INVALID, "the YAML was checked only up to here (%s)",
+                       parser->problem);
         return PPN_OK;
     }
     if (indented_with(text, data->line, "\t") || indented_with(text, data->line, "\xc2\xa0"))
@@ -252,6 +261,12 @@ static enum ppn_error read_text(struct ppn_slice file, struct ppn_slice text,
     struct ppn_failure added = data->note;
     data->note.text[0] = '\0';
     error = check_yaml(text, form, data, failure);
+    if (error == PPN_ERROR_INVALID && form == FORM_BARE_CONFIG) { /* it may be for another reader */
+        (void)ppn_fail(&data->note, PPN_ERROR_INVALID,
+                       "cloud-init will ignore this file: it lacks #cloud-config, and %s",
+                       failure->text);
+        return keep("", file, data, failure);
+    }
     if (data->note.text[0] == '\0')
         data->note = added;
     return error;

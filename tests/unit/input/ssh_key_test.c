@@ -119,6 +119,24 @@ Test(ssh_key, a_cut_key_is_named_and_costs_no_other)
     }
 }
 
+Test(ssh_key, a_key_in_a_comment_opens_nothing)
+{
+    static const char *const comments[] = {"a@x # revoked: ", "a@x#", "#", "a@xrestrict ",
+                                           "a@xcommand=\"/bin/false\" "};
+    char meant[KEY_MAX], other[KEY_MAX];
+    choose_from(1);
+    any_key(meant);
+    any_key(other);
+    for (size_t i = 0; i < sizeof(comments) / sizeof(comments[0]); i++) {
+        (void)snprintf(text, sizeof(text), "%s %s%s\n", meant, comments[i], other);
+        struct input_ssh_reader reader = {.rest = input_string(text)};
+        cr_assert_eq(input_ssh_next(&reader, &key, &why), PPN_OK);
+        cr_expect_null(strstr(key.text, other));
+        cr_expect_neq(input_ssh_next(&reader, &key, &why), PPN_OK, "%s", comments[i]);
+        cr_expect_eq(input_ssh_next(&reader, &key, &why), PPN_ERROR_NOT_FOUND);
+    }
+}
+
 static enum ppn_error first(const char *before, const char *middle, const char *after)
 {
     (void)snprintf(text, sizeof(text), "%s%s%s", before, middle, after);

@@ -78,6 +78,10 @@ Test(user_data, other_kinds_pass_unchanged)
         {"#alpine-config\npackages: [git]\n", "will ignore"},
         {"#cloud-config\nruncmd: [a]\nruncmd: [b]\n", "also in line 2"},
         {"#cloud-config\nruncmd: [[echo, a:, b]]\n", "only up to"},
+        {"#cloud-config\nruncmd:\n- |\n  \tpost-up\n", "only up to"},
+        {"#cloud-config\nfinal_message: \"\\ud83d\\ude00\"\n", "only up to"},
+        {"hostname: w1\n---\nkind: other\n", "will ignore"},
+        {"#ps1_sysnative\nhostname: w1\n", "will ignore"},
         {"", "empty"}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         cr_expect(gives(input_string(cases[i][0]), cases[i][0]), "%s: %s", cases[i][0], why.text);
