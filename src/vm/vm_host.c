@@ -187,15 +187,33 @@ static bool take_old(const char *directory, struct vm_record *record)
     return true;
 }
 
-/* A VM that was never finished has no record and was never started: QEMU's log is made with the
- * first start. */
+/* QEMU's log is made with the first start. */
+static bool was_started(const char *directory)
+{
+    char log[OS_PATH_MAX];
+    return os_path_join(log, sizeof(log), directory, "qemu.log") || os_file_exists(log);
+}
+
+/* A record is written under the old one's name first. If ppn-node ended before the first record got
+ * its own name, nothing is damaged. */
+static bool take_first(const char *directory, struct vm_record *record)
+{
+    struct vm_record first;
+    if (was_started(directory) || vm_file_read(directory, VM_FILE_OLD, &first, NULL) ||
+        first.state != PPN_VM_PREPARED)
+        return false;
+    *record = first;
+    return true;
+}
+
+/* A VM that was never finished has no record and was never started. */
 static enum ppn_error without_record(struct vm_host *host, const struct ppn_request_id *id,
                                      const char *directory, struct ppn_failure *failure)
 {
     static const struct vm_record nothing;
-    char log[OS_PATH_MAX], uuid[PPN_UUID_TEXT];
+    char uuid[PPN_UUID_TEXT];
     ppn_request_id_text(id, uuid);
-    if (os_path_join(log, sizeof(log), directory, "qemu.log") || os_file_exists(log)) {
+    if (was_started(directory)) {
         set_damaged(host, id, &nothing, "its record.json is missing; see docs/machines.md");
         return PPN_OK;
     }
@@ -211,6 +229,8 @@ static enum ppn_error read_one(struct vm_host *host, const struct ppn_request_id
     char directory[VM_PATH_MAX + 1];
     vm_host_directory(host, id, directory);
     enum ppn_error error = vm_file_read(directory, VM_FILE_NAME, &record, &why);
+    if (error == PPN_ERROR_NOT_FOUND && take_first(directory, &record))
+        error = PPN_OK;
     if (error != PPN_OK && error != PPN_ERROR_VERSION && take_old(directory, &record))
         error = PPN_OK;
     if (error == PPN_ERROR_NOT_FOUND)

@@ -263,6 +263,28 @@ Test(trash, killed_at_each_step)
     cr_assert_gt(cut, 12, "the sweep saw the calls");
 }
 
+/* Else the VM would count as used, go into the trash, and block its own request. */
+Test(trash, a_first_record_that_was_not_renamed_is_no_damage)
+{
+    struct vm_record record;
+    struct ppn_vm_info info;
+    make_vm();
+    cr_assert_eq(vm_file_read(at(VM), VM_FILE_NAME, &record, &failure), PPN_OK);
+    record.state = PPN_VM_PREPARED;
+    record.served = false;
+    char *text = vm_file_text(&record);
+    cr_assert_eq(os_file_remove(at(VM "/" VM_FILE_NAME), &failure), PPN_OK);
+    cr_assert_eq(
+        os_file_replace(at(VM "/" VM_FILE_OLD), ppn_slice(text, strlen(text)), 0600, &failure),
+        PPN_OK);
+    free(text);
+    open_host();
+    cr_assert(vm_host_find(t.host, &record.id, &info));
+    cr_expect_eq(info.state, PPN_VM_PREPARED);
+    cr_expect_str_empty(info.reason);
+    close_host();
+}
+
 /* The way that makes room must not need room. */
 Test(trash, on_a_disk_that_is_really_full)
 {
