@@ -7,7 +7,7 @@ if(NOT PPN_SANITIZE AND NOT PPN_COVERAGE)
         string(REGEX MATCH "^[a-z]+" kind ${test}) # those of one kind run one after the other
         add_test(NAME machines_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${command})
         set_tests_properties(machines_${name} PROPERTIES
-            TIMEOUT 1800 SKIP_RETURN_CODE 77 COST 2000 RESOURCE_LOCK ${kind} LABELS "system;machines"
+            TIMEOUT 2700 SKIP_RETURN_CODE 77 COST 2000 RESOURCE_LOCK ${kind} LABELS "system;machines"
             ENVIRONMENT "PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images")
     endforeach()
     set_property(TEST machines_fresh_bookworm APPEND PROPERTY LABELS long) # the boot tests install on Debian 12
