@@ -15,7 +15,7 @@
 #include "node/pool/pool.h"
 #include "os/os_file.h"
 #include "os/os_net.h"
-#include "vm/vm_start.h"
+#include "vm/core/vm_start.h"
 #include "wire/facts.h"
 
 enum { COLLECT_PERIOD_S = 10 };
@@ -163,7 +163,7 @@ enum ppn_error node_host_facts_open(const struct node_host_facts_config *config,
     os_timer_init(&facts->timer, config->pool->loop, on_timer, facts);
     os_closure_init(&facts->collect, collect, facts);
     os_timer_after(&facts->timer, ppn_seconds(COLLECT_PERIOD_S));
-    collect_candidates(facts); /* an invite needs the endpoints, even right after the start */
+    collect_candidates(facts);    /* an invite needs the endpoints, even right after the start */
     node_host_facts_touch(facts); /* the first request may come before the mesh is up */
     facts->kvm = (struct node_kvm){
         .pool = facts->pool, .context = facts->hooks.context, .probed = facts->hooks.kvm_probed};

@@ -7,10 +7,10 @@
 #include "base/log.h"
 #include "os/os_file.h"
 #include "store/store_legacy.h"
-#include "vm/vm.h"
-#include "vm/vm_fat.h"
-#include "vm/vm_file.h"
-#include "vm/vm_legacy.h"
+#include "vm/core/vm.h"
+#include "vm/guest/vm_fat.h"
+#include "vm/guest/vm_legacy.h"
+#include "vm/host/vm_file.h"
 #include "wire/codec.h"
 
 enum { RECORD_MAJOR = 1, RECORD_FIELDS = 19, RECORD_BYTES_MAX = 1024 };

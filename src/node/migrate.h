@@ -4,10 +4,10 @@
 /* Brings over the state of release 0.1.0 (docs/reference/versions.md). Its log cannot be read any
  * more, so the machine takes a new identity (rejoin.h), and the old store is set aside. That store
  * also holds the records of the VMs, which now belong beside their disks. Images need no change.
- * vm/vm_legacy.h gives the guests their new addresses. May block: start-up only. */
+ * vm/guest/vm_legacy.h gives the guests their new addresses. May block: start-up only. */
 
 #include "base/error.h"
-#include "vm/vm_msg.h"
+#include "vm/core/vm_msg.h"
 #include "wire/stored.h"
 
 #define NODE_OLD_IDENTITY "old-identity-" /* and a number: a folder in the state directory */

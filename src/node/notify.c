@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "node/api/events.h"
 #include "node/api/remote.h"
+#include "node/images/images.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_server.h"
 #include "node/membership/joins.h"
@@ -16,15 +17,14 @@
 #include "node/node.h"
 #include "node/peers/peers.h"
 #include "node/pool/loans.h"
+#include "node/reach/groups.h"
+#include "node/reach/names.h"
+#include "node/reach/publish.h"
 #include "node/vms/directory.h"
-#include "node/vms/groups.h"
-#include "node/vms/images.h"
 #include "node/vms/moved.h"
-#include "node/vms/names.h"
 #include "node/vms/own_vms.h"
-#include "node/vms/publish.h"
-#include "node/vms/spawn.h"
-#include "node/vms/spawn_origin.h"
+#include "node/vms/spawn/spawn.h"
+#include "node/vms/spawn/spawn_origin.h"
 
 static const char *state_name(enum gossip_state state)
 {

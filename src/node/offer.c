@@ -7,7 +7,7 @@
 #include "host/facts.h"
 #include "os/os_address.h"
 #include "placement/placement.h"
-#include "vm/vm_tap.h"
+#include "vm/net/vm_tap.h"
 #include "wire/facts.h"
 
 enum { MEMORY_STEP_MIB = 64, MEMORY_SHARE = 32 };

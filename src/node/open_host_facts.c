@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: ISC
 #include "node/host_facts.h"
+#include "node/images/images.h"
 #include "node/membership/gossip.h"
 #include "node/mesh/mesh.h"
 #include "node/mesh/relay.h"
 #include "node/node.h"
 #include "node/offer.h"
 #include "node/vms/autostart.h"
-#include "node/vms/images.h"
 #include "node/vms/own_vms.h"
-#include "node/vms/spawn_target.h"
+#include "node/vms/spawn/spawn_target.h"
 
 static bool observed_endpoint(void *context, struct ppn_endpoint *endpoint)
 {

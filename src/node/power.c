@@ -11,7 +11,7 @@
 #include "node/pool/pool.h"
 #include "os/os_file.h"
 #include "os/os_supervisor.h"
-#include "vm/vm_host.h"
+#include "vm/host/vm_host.h"
 
 /* An empty file here also masks PPN's settings for logind, so one switch covers both. */
 #define OPT_OUT_FILE "/etc/systemd/logind.conf.d/ppn.conf"

@@ -10,7 +10,7 @@
 #include "node/rejoin.h"
 #include "node/rejoin_internal.h"
 #include "os/os_loop.h"
-#include "vm/vm_file.h"
+#include "vm/host/vm_file.h"
 
 enum { NAMES_SHOWN = 12 };
 

@@ -1,5 +1,7 @@
-ppn_core(vm SOURCES vm.c vm_address.c vm_boot.c vm_dhcp.c vm_observed.c vm_packet.c vm_publish.c vm_record.c vm_slots.c vm_start.c vm_trash.c LINK ppn_base)
-ppn_library(vm_shell
-    SOURCES vm_argv.c vm_care.c vm_cgroup.c vm_console.c vm_fat.c vm_file.c vm_forward6.c vm_host.c vm_jobs.c vm_lan.c vm_launch.c vm_legacy.c vm_link.c vm_log.c vm_login.c vm_instance.c
-            vm_preparation.c vm_nic.c vm_nic_forward.c vm_nic_rules.c vm_process.c vm_published.c vm_published_rules.c vm_qmp.c vm_qmp_parse.c vm_restore.c vm_seed.c vm_sysctl.c vm_tap.c vm_uefi.c vm_uplink.c
+file(GLOB core CONFIGURE_DEPENDS core/*.c)
+file(GLOB pure_net CONFIGURE_DEPENDS net/vm_address.c net/vm_dhcp.c net/vm_packet.c)
+ppn_core(vm SOURCES ${core} ${pure_net} LINK ppn_base)
+file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c guest/*.c disk/*.c host/*.c)
+list(REMOVE_ITEM shell ${pure_net})
+ppn_library(vm_shell SOURCES ${shell}
     LINK ppn_vm ppn_image ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)

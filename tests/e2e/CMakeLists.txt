@@ -61,7 +61,7 @@ set_property(TEST long_outages long_asleep long_admission long_fuzz APPEND PROPE
 # The daemon of a later version: VM lists, VM records and admission entries have raised numbers (the store's:
 # tests/unit/store).
 set(newer_sources ${PROJECT_SOURCE_DIR}/src/node/main.c)
-foreach(file wire/vm.c vm/vm_file.c)
+foreach(file wire/vm.c vm/host/vm_file.c)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${file})
     file(READ ${PROJECT_SOURCE_DIR}/src/${file} text)
     string(REGEX REPLACE "VM_MAJOR = [0-9]+" "VM_MAJOR = 99" text "${text}")

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "os/os_file.h"
-#include "vm/vm_cgroup.h"
+#include "vm/qemu/vm_cgroup.h"
 
 #define GROUP "/sys/fs/cgroup/system.slice/ppn-vms.service/ppn-vm-greedy"
 enum { TAKEN_BYTES = 96 << 20 };

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "vm/vm_dhcp.h"
-#include "vm/vm_packet.h"
+#include "vm/net/vm_dhcp.h"
+#include "vm/net/vm_packet.h"
 
 /* What a guest may send on its card. A lease is always for its own address. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "vm/vm.h"
-#include "vm/vm_file.h"
-#include "vm/vm_qmp.h"
+#include "vm/core/vm.h"
+#include "vm/host/vm_file.h"
+#include "vm/qemu/vm_qmp.h"
 
 /* What QEMU, the guest's port and a damaged record may say: nothing of it is trusted. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -9,9 +9,9 @@
 
 #include "base/assert.h"
 #include "node/migrate.h"
-#include "vm/vm_fat.h"
-#include "vm/vm_file.h"
-#include "vm/vm_legacy.h"
+#include "vm/guest/vm_fat.h"
+#include "vm/guest/vm_legacy.h"
+#include "vm/host/vm_file.h"
 
 /* An accepted record can be written and read again, and never leads to the loss of a disk. */
 static inline bool check_legacy_record(struct ppn_slice bytes)

@@ -12,9 +12,9 @@
 #include "node/mesh/mesh.h"
 #include "node/peers/peers.h"
 #include "node/peers/refusals.h"
+#include "node/reach/domains.h"
+#include "node/reach/names.h"
 #include "node/vms/directory.h"
-#include "node/vms/domains.h"
-#include "node/vms/names.h"
 
 static void add(struct node_alarms *alarms, const char *code, const char *fix, const char *format,
                 ...) __attribute__((format(printf, 4, 5)));

@@ -22,7 +22,7 @@
 #include "node/pool/labels.h"
 #include "node/pool/settings.h"
 #include "node/vms/directory.h"
-#include "node/vms/spawn_origin.h"
+#include "node/vms/spawn/spawn_origin.h"
 #include "os/os_address.h"
 #include "os/os_stream.h"
 

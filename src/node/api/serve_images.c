@@ -5,7 +5,7 @@
 #include "api/api_request.h"
 #include "node/api/flows.h"
 #include "node/api/serve_internal.h"
-#include "node/vms/images.h"
+#include "node/images/images.h"
 #include "node/vms/own_vms.h"
 
 enum { HOLDERS_MAX = 32, ROWS_MAX = 512 };

@@ -11,9 +11,9 @@
 #include "node/vms/own_vms.h"
 #include "os/os_clock.h"
 #include "os/os_stream.h"
-#include "vm/vm_host.h"
-#include "vm/vm_legacy.h"
-#include "vm/vm_login.h"
+#include "vm/guest/vm_legacy.h"
+#include "vm/guest/vm_login.h"
+#include "vm/host/vm_host.h"
 
 /* People log in to VMs of this node: a certificate for the key that they made, and a connection to
  * the guest's SSH server. node_serve_find checks that the asker may handle the VM. */

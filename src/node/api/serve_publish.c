@@ -7,13 +7,13 @@
 #include "base/endpoint.h"
 #include "node/api/flows.h"
 #include "node/api/serve_internal.h"
-#include "node/vms/answering.h"
+#include "node/reach/answering.h"
+#include "node/reach/publish.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/publication.h"
-#include "node/vms/publish.h"
 #include "os/os_clock.h"
-#include "vm/vm_host.h"
+#include "vm/host/vm_host.h"
 
 /* A port that is being published. The answering node is asked first, then the VM's node. */
 struct publishing {
@@ -63,7 +63,7 @@ struct rival {
 };
 
 /* Two VMs can get the same port during a network partition. The newer publication wins, as in
- * node/vms/publish.c. */
+ * node/reach/publish.c. */
 static void look_for_rival(void *context, const struct ppn_publication *other,
                            const struct ppn_node_id *host)
 {

@@ -6,10 +6,10 @@
 #include "node/api/flows.h"
 #include "node/api/serve_internal.h"
 #include "node/vms/directory.h"
-#include "node/vms/name_claims.h"
 #include "node/vms/own_vms.h"
-#include "node/vms/spawn_origin.h"
-#include "vm/vm_host.h"
+#include "node/vms/spawn/name_claims.h"
+#include "node/vms/spawn/spawn_origin.h"
+#include "vm/host/vm_host.h"
 
 /* Two nodes may have the same VM in their trash if its first attempt failed. Then the person must
  * name a node. A forwarded request always means this node. */

@@ -9,7 +9,7 @@
 #include "node/api/views.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
-#include "vm/vm_host.h"
+#include "vm/host/vm_host.h"
 
 enum {
     LOG_CHUNK = 16 * 1024,

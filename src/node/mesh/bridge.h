@@ -10,7 +10,7 @@
 
 #include "base/facts.h"
 #include "node/pool/options.h"
-#include "vm/vm_host.h"
+#include "vm/host/vm_host.h"
 #include "wg/bridge/control.h"
 
 enum { NODE_BRIDGE_UID = VM_UID_BASE - 2 }; /* only bridges run as this user */

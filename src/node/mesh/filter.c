@@ -13,8 +13,8 @@
 #include "node/pool/pool.h"
 #include "os/os_address.h"
 #include "os/os_nft_table.h"
-#include "vm/vm_nic.h"
-#include "vm/vm_tap.h"
+#include "vm/net/vm_nic.h"
+#include "vm/net/vm_tap.h"
 
 _Static_assert((int)NODE_FILTER_TEXT_MAX <= (int)OS_NFT_TEXT_MAX, "all members may operate");
 
@@ -55,7 +55,7 @@ static void guests4_rule(const struct node_filter_rules *rules, char *text, size
 }
 
 /* "ct status dnat" in the chain "through": this machine forwards published ports into the mesh.
- * The rules for VMs name these ports (vm/vm_published.h).
+ * The rules for VMs name these ports (vm/net/vm_published.h).
  *
  * "ct direction reply": answers pass, but each packet of a connection that a member opened is
  * checked by its port. So the connection ends when the right or the setting that allowed it

@@ -4,7 +4,7 @@
 /* The firewall of the mesh. Other members reach only this on this machine: PPN's ports, ping, the
  * ports that the owner opens (--open), and SSH if they have the right `operate`. Answers to this
  * machine's own packets pass, too. Only packets from and to VMs and people's devices are forwarded
- * from or into the mesh (vm/vm_nic.h says which), and machines in other networks cannot send to the
+ * from or into the mesh (vm/net/vm_nic.h says which), and machines in other networks cannot send to the
  * mesh address.
  *
  * Through the mesh, VMs reach no service of this machine. From their addresses only answers and

@@ -13,7 +13,7 @@
 #include "node/pool/pool.h"
 #include "os/os_process.h"
 #include "os/os_supervisor.h"
-#include "vm/vm_host.h"
+#include "vm/host/vm_host.h"
 #include "wg/relay/control.h"
 #include "wire/path.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "vm/vm_tap.h"
+#include "vm/net/vm_tap.h"
 
 enum { INTERNET_BITS_MAX = 7 }; /* VPNs divide the default route into 0.0.0.0/1 and 128.0.0.0/1 */
 enum { SUMMARY_BITS_MAX = 8, CHOSEN_BITS = 15 };

@@ -55,7 +55,7 @@ typedef bool node_vm_fn(void *context, const struct node_vm *vm);
 void node_vm_each(const struct node_directory *directory, node_vm_fn *fn, void *context);
 
 /* Each published port that a member listed, own ones first. Their signatures are valid.
- * node/vms/answering.h decides whether the signer had the right. */
+ * node/reach/answering.h decides whether the signer had the right. */
 typedef void node_publication_fn(void *context, const struct ppn_publication *publication,
                                  const struct ppn_node_id *host);
 void node_publication_each(const struct node_directory *directory, node_publication_fn *fn,

@@ -7,14 +7,13 @@
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "node/images/images.h"
 #include "node/peers/peers.h"
 #include "node/pool/loans.h"
 #include "node/pool/pool.h"
-#include "node/vms/answering.h"
 #include "node/vms/assignment.h"
-#include "node/vms/images.h"
 #include "node/vms/vm_owner.h"
-#include "vm/vm_legacy.h"
+#include "vm/guest/vm_legacy.h"
 #include "wire/vm.h"
 
 enum { TOLD_MAX = 64 };

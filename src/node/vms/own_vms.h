@@ -6,7 +6,7 @@
 
 #include "base/error.h"
 #include "node/vms/vm_owner.h"
-#include "vm/vm_host.h"
+#include "vm/host/vm_host.h"
 
 struct node_images;
 struct node_link;

@@ -132,3 +132,13 @@ struct node_vm_word node_vm_word_of(const struct node_pool *pool, const struct n
                                  .rented = node_member_by_id(pool, &vm->node, &host) &&
                                            (host.rights & PPN_RIGHT_RENTED) != 0};
 }
+
+bool node_publication_concerns(const struct node_pool *pool,
+                               const struct ppn_publication *publication,
+                               const struct ppn_node_id *member)
+{
+    struct node_member found;
+    if (ppn_address_is_zero(publication->address))
+        return node_member_was(pool, member, &publication->node);
+    return node_member_by_id(pool, member, &found) && (found.rights & PPN_RIGHT_RENTED) == 0;
+}

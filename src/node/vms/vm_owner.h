@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/id.h"
+#include "base/publication.h"
 #include "base/vm.h"
 #include "node/vms/vm_word.h"
 
@@ -52,3 +53,8 @@ void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm
 
 /* The statement of the node that lists this VM. */
 struct node_vm_word node_vm_word_of(const struct node_pool *pool, const struct node_vm *vm);
+
+/* Whether this member may have to answer there, so that it must know of it. */
+bool node_publication_concerns(const struct node_pool *pool,
+                               const struct ppn_publication *publication,
+                               const struct ppn_node_id *member);

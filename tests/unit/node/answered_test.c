@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 /* What a machine does for publications that others list; the linker puts the functions below in the
  * place of the real ones. */
-#include "node/vms/domains.h"
-#include "node/vms/publish.h"
+#include "node/reach/domains.h"
+#include "node/reach/publish.h"
 
 #include "../admission/fixture.h"
 #include "base/endpoint.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "node/vms/domains_text.h"
+#include "node/reach/domains_text.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

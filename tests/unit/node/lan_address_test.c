@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 /* Answering for addresses of the LAN; the linker puts the functions below in the place of the real
  * ones. */
-#include "node/vms/lan_address.h"
+#include "node/reach/lan_address.h"
 
 #include <criterion/criterion.h>
 #include <string.h>

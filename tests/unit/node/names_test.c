@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "node/vms/names_text.h"
+#include "node/reach/names_text.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

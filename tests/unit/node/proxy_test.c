@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 /* How haproxy is started for published domains; the linker puts the functions below in the place of the
  * real ones. */
-#include "node/vms/domains.h"
+#include "node/reach/domains.h"
 
 #include <criterion/criterion.h>
 #include <fcntl.h>

@@ -3,7 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "node/vms/lan.h"
+#include "node/reach/lan.h"
 #include "node/vms/publication.h"
 
 static const struct ppn_hash network = {{1}};

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: ISC
 /* What a node answers to the questions before a port is published; the linker puts the functions below
  * in the place of the real ones. */
-#include "node/vms/publish.h"
+#include "node/reach/publish.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 
 #include "node/pool/pool.h"
-#include "node/vms/answering.h"
+#include "node/reach/answering.h"
+#include "node/reach/lan_address.h"
 #include "node/vms/directory.h"
-#include "node/vms/lan_address.h"
 #include "node/vms/own_vms.h"
 
 static struct ppn_publications own;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/name.h"
-#include "node/vms/share.h"
+#include "node/vms/spawn/share.h"
 
 static const struct fleet_reserve room = {.memory_bytes = 800, .disk_bytes = 8000, .vcpus = 16};
 

@@ -4,12 +4,12 @@
 #include <criterion/criterion.h>
 #include <sodium.h>
 
+#include "node/images/images.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
-#include "node/vms/images.h"
-#include "node/vms/share.h"
-#include "node/vms/spawn.h"
-#include "node/vms/spawn_target.h"
+#include "node/vms/spawn/share.h"
+#include "node/vms/spawn/spawn.h"
+#include "node/vms/spawn/spawn_target.h"
 #include "wire/vm.h"
 
 static const struct ppn_node_id self = {{1}}, ant = {{2}}, bee = {{3}};

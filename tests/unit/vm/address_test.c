@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "base/limits.h"
-#include "vm/vm_address.h"
+#include "vm/net/vm_address.h"
 
 /* Which addresses a VM gets. */
 

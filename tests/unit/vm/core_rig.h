@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/name.h"
-#include "vm/vm.h"
+#include "vm/core/vm.h"
 
 /* One VM and a clock. The core is fed events; each test reads as the updates that came out. */
 

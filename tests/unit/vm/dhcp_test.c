@@ -4,8 +4,8 @@
 
 #include "base/name.h"
 #include "base/random.h"
-#include "vm/vm_dhcp.h"
-#include "vm/vm_packet.h"
+#include "vm/net/vm_dhcp.h"
+#include "vm/net/vm_packet.h"
 
 /* The packets of the DHCP server. tests/e2e/dhcp and tests/long/dhcp-clients run real clients. */
 

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/name.h"
-#include "vm/vm.h"
-#include "vm/vm_file.h"
-#include "vm/vm_start.h"
+#include "vm/core/vm.h"
+#include "vm/core/vm_start.h"
+#include "vm/host/vm_file.h"
 
 /* The record beside the disk, and the order in which VMs start. */
 

@@ -3,8 +3,8 @@
 #include <sched.h>
 
 #include "os/os_process.h"
-#include "vm/vm_forward6.h"
-#include "vm/vm_sysctl.h"
+#include "vm/net/vm_forward6.h"
+#include "vm/net/vm_sysctl.h"
 
 static const char kind[] = "ipv6/conf";
 

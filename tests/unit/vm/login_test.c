@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "vm/vm_login.h"
+#include "vm/guest/vm_login.h"
 
 /* OpenSSH itself reads what is made for it. */
 

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/limits.h"
-#include "vm/vm_internal.h"
-#include "vm/vm_nic.h"
+#include "vm/core/vm_internal.h"
+#include "vm/net/vm_nic.h"
 
 /* The rules of published ports. tests/e2e/publish tries them. */
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/limits.h"
-#include "vm/vm_nic.h"
+#include "vm/net/vm_nic.h"
 
 /* The text of the firewall rules of VMs. tests/chaos/firewall and tests/e2e/reach try them. */
 

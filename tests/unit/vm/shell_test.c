@@ -7,13 +7,13 @@
 #include <unistd.h>
 
 #include "base/name.h"
-#include "vm/vm_argv.h"
-#include "vm/vm_fat.h"
-#include "vm/vm_launch.h"
-#include "vm/vm_login.h"
-#include "vm/vm_nic.h"
-#include "vm/vm_qmp.h"
-#include "vm/vm_seed.h"
+#include "vm/guest/vm_fat.h"
+#include "vm/guest/vm_login.h"
+#include "vm/guest/vm_seed.h"
+#include "vm/net/vm_nic.h"
+#include "vm/qemu/vm_argv.h"
+#include "vm/qemu/vm_launch.h"
+#include "vm/qemu/vm_qmp.h"
 
 #define UUID "01890000-0000-7000-8000-000000000001"
 

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "base/limits.h"
-#include "vm/vm.h"
+#include "vm/core/vm.h"
 
 enum { NOT_KNOWN = PPN_VMS_MAX, CASE_SLOTS = 4 };
 

@@ -20,8 +20,8 @@
 #include "os/os_loop.h"
 #include "os/os_process.h"
 #include "os/os_worker.h"
-#include "vm/vm_file.h"
-#include "vm/vm_host.h"
+#include "vm/host/vm_file.h"
+#include "vm/host/vm_host.h"
 
 /* A VM on its way into the trash, out of it, and away for good, cut off at each call that changes a
  * file: its disk is there until somebody asked to delete it. */

@@ -21,8 +21,8 @@
 #include "os/os_loop.h"
 #include "os/os_process.h"
 #include "os/os_worker.h"
-#include "vm/vm_host.h"
-#include "vm/vm_launch.h"
+#include "vm/host/vm_host.h"
+#include "vm/qemu/vm_launch.h"
 
 enum { STEP_SECONDS = 300, IMPORT_PIECE = 1 << 20 };
 

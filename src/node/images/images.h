@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Sends chunks of images to other members, and fetches the images that this node lacks. */
+
+#include "base/error.h"
+#include "base/facts.h"
+#include "image/image_store.h"
+#include "node/images/images_survey.h"
+
+struct node_pool;
+struct node_images;
+struct node_link;
+struct wire_peer_frame;
+
+enum { NODE_FETCHES_MAX = 4 };
+
+struct node_images_hooks {
+    void *context;
+    /* Whether a VM of this node uses it as its base image. */
+    bool (*is_used)(void *context, const struct ppn_hash *image);
+};
+
+struct node_images_config {
+    struct node_pool *pool;
+    struct node_peers *peers;
+    struct node_images_hooks hooks;
+};
+
+enum ppn_error node_images_open(const struct node_images_config *config,
+                                struct node_images **images, struct ppn_failure *failure) PPN_CHECK;
+void node_images_close(struct node_images *images);
+struct image_store *node_images_store(struct node_images *images);
+/* The tags this node announces, newest names first; returns how many. */
+uint32_t node_images_tags(const struct node_images *images, struct ppn_image_tag *tags,
+                          uint32_t capacity);
+
+/* IMAGE_* frames that open a stream. */
+void node_images_frame(struct node_images *images, struct node_link *link,
+                       const struct wire_peer_frame *frame);
+
+/* Brings an image here, without a name. `from` is asked first (may be zero), then every member
+ * whose tags name it. Several callers of one hash share a fetch. progress may be NULL. done comes
+ * once, never from inside the call: failure NULL at success. */
+struct node_fetch_caller {
+    void *context;
+    void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
+    void (*done)(void *context, const struct ppn_failure *failure);
+    bool keep; /* after a failure, keep the received part for a day, unless it filled the disk */
+};
+void node_images_fetch(struct node_images *images, const struct ppn_hash *hash, uint64_t file_bytes,
+                       const struct ppn_node_id *from, const struct node_fetch_caller *caller);
+/* Removes this caller. The fetch continues if it has other callers. */
+void node_images_fetch_cancel(struct node_images *images, void *context);
+
+/* Resolves an image name: first in the own store, then in the lists of members with the right
+ * `operate` (asked over the mesh). `found` is called once, perhaps from inside the call, with the
+ * image or with a failure. */
+typedef void node_image_found_fn(void *context, const struct node_image_found *image,
+                                 const struct ppn_failure *failure);
+void node_images_resolve(struct node_images *images, const char *name, node_image_found_fn *found,
+                         void *context);

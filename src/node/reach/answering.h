@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides which member answers at a published port. Each member checks for itself that the signer
+ * has the right `operate` or is the answering member. So the node that runs a VM cannot open a port
+ * on another machine. */
+
+#include <stdbool.h>
+
+#include "base/publication.h"
+#include "node/reach/lan.h"
+
+struct node_member;
+struct node_pool;
+
+/* Whether it names a member that answers, or an address of a LAN, and not both. */
+bool node_publication_sound(const struct ppn_publication *publication);
+
+/* Whether the signer may make `node` answer. */
+bool node_publication_counts(const struct node_pool *pool,
+                             const struct ppn_publication *publication,
+                             const struct ppn_node_id *node);
+
+/* Who answers now, for a VM of `host`. False: nobody can. */
+bool node_publication_answering(const struct node_pool *pool,
+                                const struct ppn_publication *publication,
+                                const struct ppn_node_id *host, struct node_member *member);
+
+/* Its address in a LAN, and the LAN. */
+struct node_lan node_publication_lan(const struct ppn_publication *publication);

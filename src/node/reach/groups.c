@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: ISC
+#include "node/reach/groups.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/endpoint.h"
+#include "base/log.h"
+#include "base/rights.h"
+#include "node/vms/directory.h"
+#include "node/vms/own_vms.h"
+#include "vm/net/vm_pool.h"
+
+struct node_groups {
+    struct node_groups_config config;
+    struct os_closure match;
+    bool full; /* some VMs of a group do not reach each other, since there are too many */
+};
+
+struct search {
+    const struct node_pool *pool;
+    const struct ppn_vm_info *own; /* in named groups, with a network */
+    uint32_t own_count;
+    struct vm_pair *pairs;
+    uint32_t count;
+    bool full;
+};
+
+static bool is_grouped(const struct ppn_vm_info *info)
+{
+    return info->group[0] != '\0' && !ppn_address_is_zero(info->ipv6);
+}
+
+static struct vm_block addresses(const struct ppn_vm_info *info)
+{
+    struct vm_block block;
+    memcpy(block.ipv4, info->ipv4, sizeof(block.ipv4));
+    memcpy(block.ipv6, info->ipv6, sizeof(block.ipv6));
+    return block;
+}
+
+/* The VMs of rented machines reach nobody. */
+static bool is_rented(const struct node_pool *pool, const struct ppn_node_id *id)
+{
+    struct node_member member;
+    return !node_member_by_id(pool, id, &member) || (member.rights & PPN_RIGHT_RENTED) != 0;
+}
+
+static bool match_one(void *context, const struct node_vm *vm)
+{
+    struct search *search = context;
+    if (!is_grouped(&vm->info) || is_rented(search->pool, &vm->node))
+        return true;
+    for (uint32_t i = 0; i < search->own_count; i++) {
+        if (strcmp(search->own[i].group, vm->info.group) != 0 ||
+            ppn_request_id_equal(&search->own[i].id, &vm->info.id))
+            continue;
+        search->full = search->count == VM_PAIRS_MAX;
+        if (search->full)
+            return false;
+        search->pairs[search->count++] =
+            (struct vm_pair){addresses(&search->own[i]), addresses(&vm->info)};
+    }
+    return true;
+}
+
+void node_groups_match(struct node_groups *groups)
+{
+    static struct ppn_vm_info own[PPN_VMS_MAX];
+    static struct vm_pair pairs[VM_PAIRS_MAX];
+    struct search search = {.pool = groups->config.pool, .own = own, .pairs = pairs};
+    uint32_t count = node_own_vms_list(groups->config.own_vms, own);
+    for (uint32_t i = 0; i < count; i++) {
+        if (is_grouped(&own[i]))
+            own[search.own_count++] = own[i];
+    }
+    if (search.own_count > 0)
+        node_vm_each(groups->config.directory, match_one, &search);
+    if (search.full && !groups->full)
+        ppn_log(PPN_LOG_WARN, "vm-groups",
+                "text=\"the groups of VMs here are too large: some VMs do not reach each other\"");
+    groups->full = search.full;
+    if (vm_host_pairs(node_own_vms_host(groups->config.own_vms), pairs, search.count) != PPN_OK)
+        ppn_log(PPN_LOG_ERROR, "vm-groups", "text=\"out of memory: the groups are as before\"");
+}
+
+static void match(void *context)
+{
+    node_groups_match(context);
+}
+
+void node_groups_changed(struct node_groups *groups)
+{
+    if (groups != NULL)
+        os_defer(groups->config.pool->loop, &groups->match);
+}
+
+enum ppn_error node_groups_open(const struct node_groups_config *config, struct node_groups **out,
+                                struct ppn_failure *failure)
+{
+    struct node_groups *groups = calloc(1, sizeof(*groups));
+    if (groups == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    groups->config = *config;
+    os_closure_init(&groups->match, match, groups);
+    *out = groups;
+    return PPN_OK;
+}
+
+void node_groups_close(struct node_groups *groups)
+{
+    if (groups != NULL)
+        os_defer_cancel(groups->config.pool->loop, &groups->match);
+    free(groups);
+}

@@ -1,0 +1,327 @@
+// SPDX-License-Identifier: ISC
+#include "node/reach/names.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/endpoint.h"
+#include "base/log.h"
+#include "node/pool/pool.h"
+#include "node/reach/names_text.h"
+#include "node/vms/directory.h"
+#include "os/os_address.h"
+#include "os/os_file.h"
+#include "os/os_notify.h"
+#include "os/os_process.h"
+#include "os/os_supervisor.h"
+#include "vm/net/vm_nic.h"
+#include "vm/net/vm_tap.h"
+
+enum {
+    RESTART_FIRST_MS = 200,
+    RESTART_MAX_S = 30, /* dnsmasq starts at most this long after it is installed */
+    SETTLED_MS = 1000,  /* a server that runs this long has its port */
+    RESOLVECTL_TIMEOUT_S = 10,
+    LOOP_PROBES = 3, /* 1, 5 and 21 s after the mesh is up */
+    ARGUMENTS_MAX = 4096,
+    PATH_TEXT = NODE_PATH_MAX + 32
+};
+
+struct node_names {
+    const struct node_pool *pool;
+    const struct node_directory *directory;
+    char folder[PATH_TEXT]; /* dnsmasq reads all files in it but those with a dot in front */
+    char file[PATH_TEXT];   /* "": there are no names here */
+    char spare[PATH_TEXT], pid_file[PATH_TEXT];
+    struct os_supervisor server;
+    struct os_child *old; /* of an earlier ppn-node; it is being ended */
+    struct os_timer write, probe;
+    uint32_t probes;
+    char *text; /* in the file */
+    char problem[PPN_FAILURE_TEXT_MAX];
+};
+
+/* ---- the file ---- */
+
+struct collection {
+    const struct node_pool *pool;
+    struct node_named_vm *vms;
+    uint32_t count, capacity;
+};
+
+static bool collect(void *context, const struct node_vm *vm)
+{
+    struct collection *all = context;
+    struct node_member host;
+    if (vm->info.state == PPN_VM_TRASHED || !node_member_by_id(all->pool, &vm->node, &host))
+        return true;
+    if (all->count == all->capacity) {
+        uint32_t capacity = all->capacity > 0 ? 2 * all->capacity : 64;
+        struct node_named_vm *more = realloc(all->vms, capacity * sizeof(*more));
+        if (more == NULL)
+            return false;
+        all->vms = more;
+        all->capacity = capacity;
+    }
+    struct node_named_vm *one = &all->vms[all->count++];
+    *one = (struct node_named_vm){.machine = host.name, .word = node_vm_word_of(all->pool, vm)};
+    memcpy(one->name, vm->info.name, sizeof(one->name));
+    if (vm->info.state != PPN_VM_DAMAGED) {
+        memcpy(one->ipv4, vm->info.ipv4, sizeof(one->ipv4));
+        if (!vm->info.no_cloud_init) /* DHCP gives it no IPv6 address */
+            memcpy(one->ipv6, vm->info.ipv6, sizeof(one->ipv6));
+    }
+    return all->count < NODE_NAMES_VMS_MAX;
+}
+
+/* NULL: out of memory. */
+static char *describe_pool(const struct node_names *names, size_t *size)
+{
+    const struct node_pool *pool = names->pool;
+    struct collection all = {.pool = pool};
+    struct node_member member;
+    struct node_named_machine *machines = NULL;
+    uint32_t cursor = 0, count = 0;
+    if (node_member_by_id(pool, &pool->identity.id, &member) &&
+        (member.rights & PPN_RIGHT_RENTED) == 0) {
+        while (node_member_next(pool, &cursor, &member))
+            count++;
+        machines = calloc(count, sizeof(*machines));
+        for (cursor = count = 0; machines != NULL && node_member_next(pool, &cursor, &member);
+             count++) {
+            machines[count].name = member.name;
+            memcpy(machines[count].address, member.address, sizeof(member.address));
+        }
+        node_vm_each(names->directory, collect, &all);
+    }
+    char *text = node_names_text(machines, machines != NULL ? count : 0, all.vms, all.count, size);
+    free(machines);
+    free(all.vms);
+    return text;
+}
+
+static void write_file(void *context)
+{
+    struct node_names *names = context;
+    struct ppn_failure failure = {0};
+    size_t size = 0;
+    char *text = describe_pool(names, &size);
+    if (text == NULL || (names->text != NULL && strcmp(text, names->text) == 0)) {
+        free(text);
+        return;
+    }
+    if (os_file_exchange(names->file, names->spare, ppn_slice(text, size), 0644, &failure) !=
+        PPN_OK) {
+        ppn_log(PPN_LOG_WARN, "names", "text=\"names of VMs are old: %s\"", failure.text);
+        free(text);
+        return;
+    }
+    free(names->text);
+    names->text = text;
+}
+
+void node_names_touch(struct node_names *names)
+{
+    if (names != NULL && names->file[0] != '\0' && !os_timer_armed(&names->write))
+        os_timer_after(&names->write, ppn_ms(NODE_NAMES_DELAY_MS));
+}
+
+/* ---- the server ---- */
+
+static void start(void *context);
+
+static void on_old_end(void *context, const struct os_child_result *result)
+{
+    struct node_names *names = context;
+    (void)result;
+    names->old = NULL;
+    start(names);
+}
+
+/* Ends the dnsmasq of an earlier ppn-node. It holds the port and may have other options. */
+static bool end_old(struct node_names *names)
+{
+    char text[16], path[64];
+    uint8_t *arguments = NULL;
+    size_t size = 0;
+    uint64_t ticks;
+    int pidfd = -1;
+    if (os_file_read_text(names->pid_file, text, sizeof(text)) != PPN_OK)
+        return false;
+    pid_t pid = (pid_t)strtol(text, NULL, 10);
+    (void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
+    if (pid <= 1 || os_process_start_ticks(pid, &ticks) != PPN_OK ||
+        os_file_read(path, ARGUMENTS_MAX, &arguments, &size, NULL) != PPN_OK)
+        return false;
+    bool ours = memmem(arguments, size, names->folder, strlen(names->folder) + 1) != NULL;
+    free(arguments);
+    if (!ours || os_process_open(pid, ticks, &pidfd) != PPN_OK ||
+        os_child_adopt(names->pool->loop, pid, pidfd, on_old_end, names, &names->old, NULL) !=
+            PPN_OK)
+        return false;
+    os_child_terminate(names->old, ppn_seconds(1));
+    return true;
+}
+
+static void start(void *context)
+{
+    struct node_names *names = context;
+    char port[16], folder[PATH_TEXT + 16], pid_file[PATH_TEXT + 16];
+    char mesh[NODE_INTERFACE_MAX + 16];
+    if (end_old(names))
+        return;
+    (void)snprintf(port, sizeof(port), "--port=%d", VM_NIC_DNS_PORT);
+    (void)snprintf(folder, sizeof(folder), "--hostsdir=%s", names->folder);
+    (void)snprintf(pid_file, sizeof(pid_file), "--pid-file=%s", names->pid_file);
+    (void)snprintf(mesh, sizeof(mesh), "--interface=%s", names->pool->options.interface);
+    /* Listens only on taps and on the mesh interface, also if they appear later. dnsmasq detects
+     * the loop if /etc/resolv.conf names this server. */
+    const char *argv[] = {"dnsmasq",
+                          "--keep-in-foreground",
+                          "--conf-file=/dev/null",
+                          "--user=dnsmasq",
+                          "--bind-dynamic",
+                          "--except-interface=lo",
+                          "--interface=" VM_TAP_PREFIX "*",
+                          "--dns-loop-detect",
+                          "--servers-file=/dev/null",
+                          "--clear-on-reload",
+                          "--no-hosts",
+                          "--local=/ppn/",
+                          mesh,
+                          port,
+                          folder,
+                          pid_file,
+                          NULL};
+    const struct os_child_config config = {
+        .argv = argv, .output_max = 4096, .no_new_privileges = true, .new_session = true};
+    (void)os_supervisor_run(&names->server, &config);
+}
+
+static void on_end(void *context, const char *cause, struct ppn_duration wait)
+{
+    struct node_names *names = context;
+    if (strcmp(cause, names->problem) == 0)
+        return;
+    ppn_log(PPN_LOG_WARN, "names-ended", "again_ms=%d cause=\"%s\"", (int)ppn_to_ms(wait), cause);
+    (void)ppn_text_copy(names->problem, sizeof(names->problem), cause);
+    node_tell_alarms(names->pool);
+}
+
+const char *node_names_problem(const struct node_names *names, const char **fix)
+{
+    *fix = "check that dnsmasq is installed: sudo apt install dnsmasq-base";
+    if (names == NULL || names->problem[0] == '\0')
+        return NULL;
+    struct ppn_duration ran = ppn_between(names->server.since, os_now(names->pool->loop));
+    return names->server.child != NULL && ppn_to_ms(ran) >= SETTLED_MS ? NULL : names->problem;
+}
+
+/* dnsmasq finds itself among its upstream servers only when the mesh address and the rule for port
+ * 53 exist. With a servers file, even an empty one, SIGHUP makes it probe them again. That is
+ * repeated, because nft may be slow at boot. */
+static void probe_loop(void *context)
+{
+    struct node_names *names = context;
+    if (names->server.child != NULL)
+        os_child_signal(names->server.child, SIGHUP);
+    if (++names->probes < LOOP_PROBES)
+        os_timer_after(&names->probe, ppn_ms((int64_t)SETTLED_MS << 2 * names->probes));
+}
+
+/* ---- systemd-resolved ---- */
+
+/* Fails if systemd-resolved does not run; ppn doctor then gives advice. resolved keeps the settings
+ * across its restarts. Only the systemd service does this: resolved gets an interface index, and an
+ * index from the network namespace of a test would name the wrong interface. */
+static void tell_resolved(const struct node_names *names)
+{
+    char address[OS_ENDPOINT_TEXT];
+    if (!os_notify_wanted())
+        return;
+    const char *interface = names->pool->options.interface;
+    os_address_text(names->pool->mesh_address, address);
+    const char *server[] = {"resolvectl", "dns", interface, address, NULL};
+    const char *domain[] = {"resolvectl", "domain", interface, "~ppn", NULL};
+    /* A link inherits these from the global settings, and dnsmasq here offers neither. */
+    const char *tls[] = {"resolvectl", "dnsovertls", interface, "no", NULL};
+    const char *dnssec[] = {"resolvectl", "dnssec", interface, "no", NULL};
+    const char *const *const commands[] = {tls, dnssec, server, domain};
+    for (size_t i = 0; i < sizeof(commands) / sizeof(*commands); i++) {
+        const struct os_child_config config = {.argv = commands[i],
+                                               .output = OS_CHILD_NULL,
+                                               .timeout = ppn_seconds(RESOLVECTL_TIMEOUT_S)};
+        struct ppn_failure unused = {0};
+        (void)!os_child_spawn(names->pool->loop, &config, NULL, NULL, NULL, &unused);
+    }
+}
+
+/* ---- */
+
+void node_names_mesh(struct node_names *names)
+{
+    if (names == NULL || names->file[0] == '\0')
+        return;
+    names->probes = 0;
+    os_timer_after(&names->probe, ppn_ms(SETTLED_MS));
+    tell_resolved(names);
+}
+
+static bool set_paths(struct node_names *names)
+{
+    struct ppn_failure failure = {0};
+    const char *socket = names->pool->options.socket, *slash = strrchr(socket, '/');
+    int length = slash != NULL ? (int)(slash + 1 - socket) : 0;
+    (void)snprintf(names->folder, sizeof(names->folder), "%.*snames", length, socket);
+    (void)snprintf(names->pid_file, sizeof(names->pid_file), "%.*snames.pid", length, socket);
+    bool fits = os_path_join(names->file, sizeof(names->file), names->folder, "pool") == PPN_OK &&
+                os_path_join(names->spare, sizeof(names->spare), names->folder, ".pool") == PPN_OK;
+    if (fits && os_directory_make(names->folder, 0755, &failure) == PPN_OK)
+        return true;
+    names->file[0] = '\0';
+    ppn_log(PPN_LOG_WARN, "names", "text=\"VMs have no names: %s\"", failure.text);
+    return false;
+}
+
+struct node_names *node_names_open(const struct node_pool *pool,
+                                   const struct node_directory *directory)
+{
+    struct node_names *names = calloc(1, sizeof(*names));
+    if (names == NULL)
+        return NULL;
+    const struct os_supervisor_config server = {.context = names,
+                                                .first = ppn_ms(RESTART_FIRST_MS),
+                                                .most = ppn_seconds(RESTART_MAX_S),
+                                                .start = start,
+                                                .ended = on_end};
+    names->pool = pool;
+    names->directory = directory;
+    os_supervisor_init(&names->server, pool->loop, &server);
+    os_timer_init(&names->write, pool->loop, write_file, names);
+    os_timer_init(&names->probe, pool->loop, probe_loop, names);
+    if (os_process_is_root() && pool->options.mesh != NODE_MESH_PLAIN && set_paths(names)) {
+        node_names_touch(names); /* the members are known when the timer fires */
+        start(names);
+    }
+    return names;
+}
+
+void node_names_close(struct node_names *names)
+{
+    if (names == NULL)
+        return;
+    os_timer_stop(&names->write);
+    os_timer_stop(&names->probe);
+    if (names->server.child != NULL && vm_taps_any()) {
+        os_child_abandon(names->server.child);
+        names->server.child = NULL;
+    }
+    os_supervisor_stop(&names->server);
+    if (names->old != NULL)
+        os_child_abandon(names->old);
+    free(names->text);
+    free(names);
+}

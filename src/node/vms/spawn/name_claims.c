@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: ISC
+#include "node/vms/spawn/name_claims.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "node/peers/peers.h"
+#include "node/pool/pool.h"
+#include "node/vms/directory.h"
+#include "node/vms/spawn/spawn.h"
+#include "wire/vm.h"
+
+struct node_name_claim {
+    struct node_name_claims *claims;
+    struct node_name_claim *next;
+    const struct ppn_vm_spec *spec;
+    struct wire_name_use own;
+    struct ppn_request_id holder; /* own.request, until another request turns out to have it */
+    node_name_claimed_fn *done;
+    void *context;
+    uint32_t unanswered; /* one more while the members are being asked */
+    struct question {
+        struct node_name_claim *claim;
+        struct node_exchange exchange;
+    } questions[NODE_NAME_ASKED_MAX];
+};
+
+static bool is_self(const struct node_pool *pool, const struct ppn_node_id *id)
+{
+    return ppn_node_id_equal(id, &pool->identity.id);
+}
+
+static bool is_listed(const struct node_name_claims *claims, const char *name,
+                      const struct ppn_request_id *except, struct node_vm *vm)
+{
+    return node_vm_by_name(claims->directory, name, vm) != PPN_ERROR_NOT_FOUND &&
+           node_vm_trusted(claims->pool, vm) && !ppn_request_id_equal(&vm->info.id, except);
+}
+
+enum ppn_error node_name_check_listed(const struct node_name_claims *claims,
+                                      const struct ppn_vm_spec *spec, struct node_vm *vm,
+                                      struct ppn_failure *failure)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    if (!is_listed(claims, spec->name, &spec->id, vm))
+        return PPN_OK;
+    const char *where = node_member_name(claims->pool, &vm->node, scratch);
+    if (is_self(claims->pool, &vm->node) || node_member_alive(claims->pool, &vm->node))
+        return ppn_fail(
+            failure, PPN_ERROR_EXISTS,
+            "a VM named %s exists on %s; choose another --name, or remove it: ppn rm %s",
+            spec->name, where, spec->name);
+    return ppn_fail(failure, PPN_ERROR_EXISTS,
+                    "a VM named %s exists on %s, which is offline; choose another --name. If that "
+                    "machine is gone permanently, this frees the name: ppn rm --lost %s",
+                    spec->name, where, spec->name);
+}
+
+/* Whether the encoded spec is of another request for the same name. */
+static bool is_rival(struct ppn_slice bytes, const struct wire_name_use *use)
+{
+    static struct ppn_vm_spec spec;
+    return bytes.size > 0 && wire_spec_decode(bytes, &spec) == PPN_OK &&
+           strcmp(spec.name, use->name) == 0 && !ppn_request_id_equal(&spec.id, &use->request);
+}
+
+/* The accepted request that has the name on this node; use->request if no other has it. */
+static struct ppn_request_id accepted_holder(const struct node_name_claims *claims,
+                                             const struct wire_name_use *use)
+{
+    const struct fleet *fleet = node_spawn_core(claims->spawn);
+    struct fleet_request_view request;
+    struct fleet_hold_view hold;
+    struct node_vm vm;
+    /* A lost request holds nothing, or `ppn rm --lost` could not free its name. */
+    for (uint32_t cursor = 0; fleet_request_next(fleet, &cursor, &request);)
+        if (!request.lost && is_rival(request.spec, use))
+            return request.id;
+    /* The origin of a reservation may be off at the moment. */
+    for (uint32_t cursor = 0; fleet_hold_next(fleet, &cursor, &hold);)
+        if (hold.state <= FLEET_HOLD_PREPARING &&
+            node_member_operates(claims->pool, &hold.origin) && is_rival(hold.spec, use))
+            return hold.id;
+    /* The asker may not have the latest list of this node. */
+    if (is_listed(claims, use->name, &use->request, &vm) && is_self(claims->pool, &vm.node))
+        return vm.info.id;
+    return use->request;
+}
+
+static bool is_leading(const struct node_name_claim *claim)
+{
+    return ppn_request_id_equal(&claim->holder, &claim->own.request);
+}
+
+/* The request that gets the name, as far as this node knows. Among open claims the lowest id wins,
+ * so two nodes that ask each other agree. Claims of this node that lose are marked. */
+static struct ppn_request_id contend(struct node_name_claims *claims,
+                                     const struct wire_name_use *use)
+{
+    struct ppn_request_id holder = accepted_holder(claims, use);
+    if (!ppn_request_id_equal(&holder, &use->request))
+        return holder;
+    for (struct node_name_claim *claim = claims->open; claim != NULL; claim = claim->next) {
+        if (!is_leading(claim) || strcmp(claim->own.name, use->name) != 0)
+            continue;
+        if (memcmp(claim->own.request.bytes, use->request.bytes, PPN_REQUEST_ID_SIZE) < 0)
+            return claim->own.request;
+        claim->holder = use->request;
+    }
+    return use->request;
+}
+
+void node_name_claims_frame(struct node_name_claims *claims, struct node_link *link,
+                            const struct wire_peer_frame *frame)
+{
+    struct wire_peer_frame answer = {
+        .kind = WIRE_PEER_NAME_HOLDER, .stream = frame->stream, .name_use = frame->name_use};
+    /* A member without `operate` must neither learn the names of others nor take them away. */
+    if (node_member_operates(claims->pool, node_link_peer(link)))
+        answer.name_use.request = contend(claims, &frame->name_use);
+    if (node_link_send(link, &answer) != PPN_OK)
+        ppn_log(PPN_LOG_DEBUG, "name-holder-unsent", "name=%s", frame->name_use.name);
+}
+
+static enum ppn_error outcome(const struct node_name_claim *claim, struct ppn_failure *failure)
+{
+    char holder[PPN_UUID_TEXT];
+    struct node_vm vm;
+    if (claim->claims->pool->stopping)
+        return ppn_fail(failure, PPN_ERROR_CLOSED, "this node stops; try again when it is back");
+    enum ppn_error error = node_name_check_listed(claim->claims, claim->spec, &vm, failure);
+    if (error != PPN_OK || is_leading(claim))
+        return error;
+    ppn_request_id_text(&claim->holder, holder);
+    return ppn_fail(failure, PPN_ERROR_EXISTS,
+                    "a VM named %s is being made already; choose another --name, or wait for it: "
+                    "repeat this command with --request-id %s",
+                    claim->own.name, holder);
+}
+
+static void count_answer(struct node_name_claim *claim)
+{
+    struct ppn_failure failure = {0};
+    if (--claim->unanswered > 0)
+        return;
+    struct node_name_claim **at = &claim->claims->open;
+    while (*at != claim)
+        at = &(*at)->next;
+    *at = claim->next;
+    claim->done(claim->context, outcome(claim, &failure) == PPN_OK ? NULL : &failure);
+    free(claim);
+}
+
+static void on_answer(void *context, const struct wire_peer_frame *frame)
+{
+    struct question *question = context;
+    node_exchange_close(&question->exchange, false, PPN_OK, NULL);
+    if (frame->kind == WIRE_PEER_NAME_HOLDER && is_leading(question->claim))
+        question->claim->holder = frame->name_use.request;
+    count_answer(question->claim);
+}
+
+/* The member is silent, or runs 0.2.0. A pool must take requests while a laptop is away. */
+static void on_no_answer(void *context, enum ppn_error reason, const char *text)
+{
+    const struct question *question = context;
+    (void)reason;
+    (void)text;
+    count_answer(question->claim);
+}
+
+static void ask_members(struct node_name_claim *claim)
+{
+    const struct node_pool *pool = claim->claims->pool;
+    struct node_member member;
+    uint32_t cursor = 0, asked = 0;
+    while (asked < NODE_NAME_ASKED_MAX && node_member_next(pool, &cursor, &member)) {
+        struct wire_peer_frame frame = {.kind = WIRE_PEER_NAME_CLAIM, .name_use = claim->own};
+        struct question *question = &claim->questions[asked];
+        if (is_self(pool, &member.id) || !node_member_alive(pool, &member.id) ||
+            !node_member_operates(pool, &member.id) ||
+            node_peers_refused(claim->claims->peers, &member.id))
+            continue;
+        *question = (struct question){
+            .claim = claim,
+            .exchange = {.context = question, .on_frame = on_answer, .on_end = on_no_answer}};
+        if (node_exchange_open(claim->claims->peers, &member.id, &question->exchange,
+                               ppn_seconds(NODE_NAME_PATIENCE_S), &frame) == PPN_OK) {
+            claim->unanswered++;
+            asked++;
+        }
+    }
+}
+
+void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *spec,
+                     node_name_claimed_fn *done, void *context)
+{
+    struct node_name_claim *claim = malloc(sizeof(*claim));
+    if (claim == NULL) {
+        done(context, &(struct ppn_failure){PPN_ERROR_NO_MEMORY, "out of memory"});
+        return;
+    }
+    *claim = (struct node_name_claim){.claims = claims,
+                                      .next = claims->open,
+                                      .spec = spec,
+                                      .own.request = spec->id,
+                                      .done = done,
+                                      .context = context,
+                                      .unanswered = 1};
+    (void)ppn_text_copy(claim->own.name, sizeof(claim->own.name), spec->name);
+    claim->holder = contend(claims, &claim->own);
+    claims->open = claim;
+    if (is_leading(claim))
+        ask_members(claim);
+    count_answer(claim);
+}

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: ISC
+#include "node/vms/spawn/share.h"
+
+#include <stdio.h>
+
+#include "base/disk.h"
+#include "base/rights.h"
+#include "node/pool/pool.h"
+#include "placement/placement.h"
+#include "vm/core/vm.h"
+#include "vm/host/vm_host.h"
+
+static void add(struct fleet_reserve *sum, const struct fleet_reserve *more)
+{
+    sum->memory_bytes += more->memory_bytes;
+    sum->disk_bytes += more->disk_bytes;
+    sum->vcpus += more->vcpus;
+}
+
+static bool within(struct fleet_reserve held, const struct fleet_reserve *wanted,
+                   const struct fleet_reserve *room, uint32_t divisor)
+{
+    add(&held, wanted);
+    return held.memory_bytes <= room->memory_bytes / divisor &&
+           held.disk_bytes <= room->disk_bytes / divisor && held.vcpus <= room->vcpus / divisor;
+}
+
+bool node_share_allows(const struct node_share *share, const struct fleet_reserve *wanted,
+                       const char *name, char why[static PPN_REASON_MAX + 1])
+{
+    if (!within(share->held, wanted, &share->room, NODE_SHARE_DIVISOR)) {
+        (void)snprintf(
+            why, PPN_REASON_MAX + 1,
+            "%s may fill only half of a machine, trash included: use another, or see ppn rights",
+            name);
+        return false;
+    }
+    struct fleet_reserve shared = {
+        .memory_bytes =
+            share->room.memory_bytes - share->room.memory_bytes / NODE_SHARE_KEPT_DIVISOR,
+        .disk_bytes = share->room.disk_bytes - share->room.disk_bytes / NODE_SHARE_KEPT_DIVISOR,
+        .vcpus = share->room.vcpus - share->room.vcpus / NODE_SHARE_KEPT_DIVISOR};
+    if (!within(share->all, wanted, &shared, 1)) {
+        (void)snprintf(
+            why, PPN_REASON_MAX + 1,
+            "members without the right operate fill three quarters of it, the limit: use another");
+        return false;
+    }
+    if (share->vms >= NODE_SHARE_VMS_MAX) {
+        (void)snprintf(why, PPN_REASON_MAX + 1,
+                       "%s has %d VMs there, trash included, the limit: use another machine, or "
+                       "see ppn rights",
+                       name, NODE_SHARE_VMS_MAX);
+        return false;
+    }
+    if (share->open.memory_bytes > 0 &&
+        !within(share->open, wanted, &share->room, NODE_SHARE_OPEN_DIVISOR)) {
+        (void)snprintf(why, PPN_REASON_MAX + 1,
+                       "it still prepares other VMs for %s; try again when they run", name);
+        return false;
+    }
+    return true;
+}
+
+static struct fleet_reserve room_of(const struct node_pool *pool)
+{
+    uint64_t total = pool->profile.memory_total_bytes, disk = pool->profile.disk_total_bytes;
+    uint64_t kept = PLACEMENT_HOST_RESERVE_BYTES + pool->options.memory_reserve_bytes;
+    return (struct fleet_reserve){.memory_bytes = total > kept ? total - kept : 0,
+                                  .disk_bytes = ppn_disk_spare(disk, disk),
+                                  .vcpus = pool->profile.cpus * PLACEMENT_VCPUS_PER_CPU};
+}
+
+/* A VM that is off or in the trash uses only its disk. A waiting VM is checked when it starts. */
+static struct fleet_reserve held_by(const struct ppn_vm_info *info)
+{
+    struct fleet_reserve held = {.disk_bytes = info->disk_bytes};
+    if (info->state == PPN_VM_PREPARED || info->state == PPN_VM_STARTING ||
+        info->state == PPN_VM_RUNNING || info->state == PPN_VM_PAUSED ||
+        info->state == PPN_VM_STOPPING) {
+        held.memory_bytes =
+            vm_host_memory_bytes(info->memory_bytes, info->isolation != PPN_ISOLATION_TCG);
+        held.vcpus = info->vcpus;
+    }
+    return held;
+}
+
+/* A removed member has no limit: it cannot ask for more, and its VMs now belong to the pool. */
+static bool is_limited(const struct node_pool *pool, const struct ppn_node_id *owner)
+{
+    struct node_member member;
+    return !ppn_node_id_is_zero(owner) && node_member_now(pool, owner, &member) &&
+           !ppn_node_id_equal(&member.id, &pool->identity.id) &&
+           (member.rights & PPN_RIGHT_OPERATE) == 0;
+}
+
+static bool is_one_machine(const struct node_pool *pool, const struct ppn_node_id *a,
+                           const struct ppn_node_id *b)
+{
+    return node_member_was(pool, a, b) || node_member_was(pool, b, a);
+}
+
+static void sum_up(const struct node_pool *pool, const struct vm_host *host,
+                   const struct fleet *fleet, const struct node_share_ask *ask,
+                   struct node_share *share)
+{
+    static struct ppn_vm_info infos[PPN_VMS_MAX];
+    uint32_t count = vm_host_list(host, infos, PPN_VMS_MAX), cursor = 0;
+    struct fleet_hold_view hold;
+    struct ppn_vm_info info;
+    for (uint32_t i = 0; i < count; i++) {
+        struct fleet_reserve held = held_by(&infos[i]);
+        if (ppn_request_id_equal(&infos[i].id, ask->vm) ||
+            !is_limited(pool, &infos[i].assignment.owner))
+            continue;
+        add(&share->all, &held);
+        if (!is_one_machine(pool, &infos[i].assignment.owner, ask->member))
+            continue;
+        add(&share->held, &held);
+        share->vms += !ask->starts;
+    }
+    while (fleet_hold_next(fleet, &cursor, &hold)) {
+        if (ppn_request_id_equal(&hold.id, ask->vm) || !is_limited(pool, &hold.origin))
+            continue;
+        bool here = vm_host_find(host, &hold.id, &info);
+        if (!here)
+            add(&share->all, &hold.reserve);
+        if (!is_one_machine(pool, &hold.origin, ask->member))
+            continue;
+        if (!here) {
+            add(&share->held, &hold.reserve);
+            share->vms += !ask->starts && hold.state < FLEET_HOLD_IN_SERVICE; /* no tombstones */
+        }
+        if (hold.state != FLEET_HOLD_LAUNCHING && !ask->starts)
+            add(&share->open, &hold.reserve);
+    }
+}
+
+bool node_share_fits(const struct node_pool *pool, const struct vm_host *host,
+                     const struct fleet *fleet, const struct node_share_ask *ask,
+                     char why[static PPN_REASON_MAX + 1])
+{
+    struct node_share share = {.room = room_of(pool)};
+    char scratch[PPN_FINGERPRINT_TEXT];
+    if (!is_limited(pool, ask->member))
+        return true;
+    sum_up(pool, host, fleet, ask, &share);
+    return node_share_allows(&share, &ask->wanted, node_member_name(pool, ask->member, scratch),
+                             why);
+}

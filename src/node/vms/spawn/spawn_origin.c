@@ -1,0 +1,544 @@
+// SPDX-License-Identifier: ISC
+#include "node/vms/spawn/spawn_origin.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "node/images/images.h"
+#include "node/pool/pool.h"
+#include "node/vms/directory.h"
+#include "node/vms/spawn/name_claims.h"
+#include "node/vms/spawn/placement_view.h"
+#include "node/vms/spawn/spawn.h"
+#include "node/vms/spawn/spawn_report.h"
+#include "os/os_clock.h"
+#include "os/os_random.h"
+#include "wire/vm.h"
+
+enum { READY_POLL_MS = 250, SHOWN_WAIT_MS = 3000 };
+
+struct node_spawn_origin {
+    struct node_pool *pool;
+    struct node_peers *peers;
+    struct node_images *images;
+    struct node_directory *directory;
+    struct node_spawn *spawn;
+    struct node_spawn_origin_hooks hooks;
+    struct node_name_claims names;
+    struct os_timer ready_timer;
+    struct run *runs;
+    uint64_t seed; /* the random seed for the next placement */
+};
+
+/* A client that waits for the result of a request. The request continues without it. */
+struct run {
+    struct node_spawn_origin *origin;
+    struct run *next;
+    struct api_request *request; /* NULL: the client left */
+    struct ppn_vm_spec spec;     /* user_data owned */
+    bool named, fresh, wait_ready, placement_only;
+    bool resolving; /* it waits for the image, for a member's list of VMs, or for its name */
+    struct node_directory_wait list;
+    bool in_service; /* waits only for the VM to be listed, or for its first boot */
+    struct ppn_node_id target;
+    struct ppn_instant shown_until;
+    struct node_boot_wait boot;
+};
+
+static void free_run(struct run *run)
+{
+    struct run **at = &run->origin->runs;
+    while (*at != run)
+        at = &(*at)->next;
+    *at = run->next;
+    free(run->spec.user_data);
+    free(run);
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct run *run = context;
+    (void)request;
+    run->request = NULL;
+    if (!run->resolving)
+        free_run(run);
+}
+
+static void fail_run(struct run *run, enum ppn_error code, const char *text)
+{
+    struct ppn_failure failure = {.code = code};
+    struct api_request *request = run->request;
+    (void)ppn_text_copy(failure.text, sizeof(failure.text), text);
+    free_run(run);
+    if (request != NULL)
+        api_reply_failure(request, &failure);
+}
+
+/* ---- placement ---- */
+
+struct ranking {
+    struct placement_request request;
+    struct placement_node *nodes;
+    struct placement_row *rows; /* count of them; NULL: out of memory */
+    size_t count, fitting;
+};
+
+/* For run and explain alike: until the next VM is placed, both get the same answer. */
+static struct ranking rank(const struct node_spawn_origin *origin, const struct ppn_vm_spec *spec)
+{
+    struct ranking ranking = {.request = {.seed = origin->seed,
+                                          .demand = &spec->demand,
+                                          .arch = "",
+                                          .asker_rights = node_rights(origin->pool)}};
+    placement_features(spec, &ranking.request);
+    ranking.nodes = node_placement_view(origin->pool, origin->peers, &ranking.count);
+    if (ranking.nodes == NULL)
+        return ranking;
+    for (size_t i = 0; i < ranking.count; i++) {
+        struct placement_node *node = &ranking.nodes[i];
+        if (origin->hooks.is_relayed(origin->hooks.context, &node->id))
+            node->path_degraded = true;
+    }
+    ranking.rows = calloc(ranking.count + 1, sizeof(*ranking.rows));
+    if (ranking.rows != NULL)
+        ranking.fitting =
+            placement_rank(ranking.nodes, ranking.count, &ranking.request, ranking.rows);
+    return ranking;
+}
+
+static void free_ranking(struct ranking *ranking)
+{
+    free(ranking->rows);
+    free(ranking->nodes);
+}
+
+/* ---- actions of the core ---- */
+
+static void choose_candidates(struct node_spawn_origin *origin, const struct fleet_action *action)
+{
+    static struct ppn_vm_spec spec;
+    struct fleet_event event = {.kind = FLEET_EVENT_CANDIDATES, .request = action->request};
+    char reason[PPN_REASON_MAX + 1] = "the stored request is damaged";
+    struct ppn_node_id chosen[FLEET_CANDIDATES_MAX];
+    event.code = PPN_ERROR_NO_CANDIDATE;
+    event.reason = reason;
+    event.nodes = chosen;
+    struct node_vm rival;
+    bool sound = wire_spec_decode(action->spec, &spec) == PPN_OK;
+    if (sound && node_name_check_listed(&origin->names, &spec, &rival, NULL) != PPN_OK) {
+        event.code = PPN_ERROR_EXISTS; /* this node was off or cut off when that VM was asked for */
+        event.reason = "another VM got its name in the meantime; see ppn ps";
+    } else if (sound) {
+        struct ranking ranking = rank(origin, &spec);
+        if (ranking.rows != NULL && ranking.fitting == 0)
+            placement_none_text(ranking.rows, ranking.count, &ranking.request, reason,
+                                sizeof(reason));
+        for (size_t i = 0; i < ranking.fitting && event.count < FLEET_CANDIDATES_MAX; i++)
+            chosen[event.count++] = ranking.rows[i].node->id;
+        if (event.count > 0)
+            origin->seed++;
+        free_ranking(&ranking);
+    }
+    node_spawn_event(origin->spawn, &event);
+}
+
+/* A member without `operate` is believed only if a trusted owner signed that it runs this VM. */
+static bool is_doubted(const struct node_spawn_origin *origin, const struct node_member *member,
+                       const struct ppn_request_id *id)
+{
+    struct node_vm vm;
+    return (member->rights & PPN_RIGHT_OPERATE) == 0 &&
+           (node_vm_by_id(origin->directory, id, &vm) != PPN_OK ||
+            !node_vm_trusted(origin->pool, &vm) || !ppn_node_id_equal(&vm.node, &member->id));
+}
+
+static void list_members(struct node_spawn_origin *origin, const struct fleet_action *action)
+{
+    struct node_pool *pool = origin->pool;
+    struct fleet_event event = {.kind = FLEET_EVENT_MEMBERS, .request = action->request};
+    struct node_member member;
+    uint32_t cursor = 0, members = 0;
+    int64_t wall = os_clock_wall().unix_ms;
+    while (node_member_next(pool, &cursor, &member))
+        members++;
+    struct fleet_member *list = calloc(members + 1, sizeof(*list));
+    if (list == NULL) {
+        node_fatal(pool, "requests", "out of memory");
+        return;
+    }
+    cursor = 0;
+    while (event.count < members && node_member_next(pool, &cursor, &member)) {
+        struct fleet_member *row = &list[event.count];
+        struct gossip_member seen;
+        if (ppn_node_id_equal(&member.id, &pool->identity.id))
+            continue;
+        *row = (struct fleet_member){.id = member.id,
+                                     .name = member.name,
+                                     .doubted = is_doubted(origin, &member, &action->request)};
+        if (node_gossip_member(pool, &member.id, &seen) == PPN_OK) {
+            row->reachable = seen.state == GOSSIP_ALIVE || seen.state == GOSSIP_SUSPECT;
+            if (seen.heard.ns != INT64_MIN)
+                row->last_heard_unix_ms =
+                    wall - ppn_to_ms(ppn_between(seen.heard, os_now(pool->loop)));
+            if (seen.state == GOSSIP_LEFT)
+                continue;
+        }
+        event.count++;
+    }
+    event.members = list;
+    node_spawn_event(origin->spawn, &event);
+    free(list);
+}
+
+/* ---- a run ---- */
+
+static void finish_run(struct run *run)
+{
+    const struct node_spawn_origin *origin = run->origin;
+    struct api_request *request = run->request;
+    struct node_vm vm;
+    if (node_vm_by_id(origin->directory, &run->spec.id, &vm) != PPN_OK) {
+        vm.node = run->target;
+        vm.info = (struct ppn_vm_info){.id = run->spec.id,
+                                       .state = PPN_VM_RUNNING,
+                                       .memory_bytes = run->spec.demand.memory_bytes,
+                                       .disk_bytes = run->spec.demand.disk_bytes,
+                                       .vcpus = run->spec.demand.vcpus,
+                                       .firmware = run->spec.demand.firmware,
+                                       .created_unix_ms = os_clock_wall().unix_ms};
+        (void)ppn_text_copy(vm.info.name, sizeof(vm.info.name), run->spec.name);
+        (void)ppn_text_copy(vm.info.image, sizeof(vm.info.image), run->spec.demand.image);
+    }
+    free_run(run);
+    if (request != NULL)
+        origin->hooks.answer(origin->hooks.context, request, &vm);
+}
+
+/* Checks for each waiting client whether its VM is listed here, or has finished its first boot. */
+static void look_for_ready(void *context)
+{
+    struct node_spawn_origin *origin = context;
+    struct run *next;
+    bool waiting = false;
+    for (struct run *run = origin->runs; run != NULL; run = next) {
+        struct node_vm vm;
+        next = run->next;
+        if (!run->in_service)
+            continue;
+        struct ppn_failure why;
+        bool listed = node_vm_by_id(origin->directory, &run->spec.id, &vm) == PPN_OK;
+        bool shown = listed && vm.info.state != PPN_VM_PREPARED && vm.info.state != PPN_VM_STARTING;
+        bool late = ppn_due(run->shown_until, os_now(origin->pool->loop));
+        if (run->wait_ready ? (shown && vm.info.ready) : (shown || late))
+            finish_run(run);
+        else if (run->wait_ready &&
+                 node_spawn_report_boot(origin->pool, run->request, &run->target,
+                                        listed ? &vm : NULL, &run->boot, &why) != PPN_OK)
+            fail_run(run, why.code, why.text);
+        else
+            waiting = true;
+    }
+    if (waiting)
+        os_timer_after(&origin->ready_timer, ppn_ms(READY_POLL_MS));
+}
+
+static void news(struct node_spawn_origin *origin, const struct fleet_action *action)
+{
+    struct run *next;
+    char scratch[PPN_FINGERPRINT_TEXT], id[PPN_UUID_TEXT];
+    const char *name = ppn_node_id_is_zero(&action->node)
+                           ? NULL
+                           : node_member_name(origin->pool, &action->node, scratch);
+    ppn_request_id_text(&action->request, id);
+    ppn_log(action->news == FLEET_NEWS_WORKING ? PPN_LOG_DEBUG : PPN_LOG_INFO, "request",
+            "id=%s news=%s node=%s reason=\"%s\"", id, fleet_news_name(action->news),
+            name != NULL ? name : "-", action->reason);
+    for (struct run *run = origin->runs; run != NULL; run = next) {
+        next = run->next;
+        if (run->request == NULL || run->resolving || run->placement_only ||
+            !ppn_request_id_equal(&run->spec.id, &action->request) || run->in_service)
+            continue;
+        if (action->news == FLEET_NEWS_FAILED) {
+            fail_run(run, action->code, action->reason);
+            continue;
+        }
+        if (action->news == FLEET_NEWS_LOST) {
+            char text[PPN_FAILURE_TEXT_MAX];
+            (void)snprintf(text, sizeof(text),
+                           "committed to %s, which cannot be reached: the VM may or may not run "
+                           "there; it shows in ppn ps when %s is back",
+                           name != NULL ? name : "?", name != NULL ? name : "it");
+            fail_run(run, PPN_ERROR_UNREACHABLE, text);
+            continue;
+        }
+        node_spawn_report_news(run->request, action, name);
+        if (action->news == FLEET_NEWS_IN_SERVICE) {
+            run->in_service = true;
+            run->target = action->node;
+            run->shown_until = ppn_after(os_now(origin->pool->loop), ppn_ms(SHOWN_WAIT_MS));
+            os_timer_after(&origin->ready_timer, ppn_ms(0));
+        }
+    }
+}
+
+static void submit(struct run *run)
+{
+    static uint8_t bytes[WIRE_SPEC_MAX];
+    struct node_spawn_origin *origin = run->origin;
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    enum ppn_error error = wire_spec_encode(&run->spec, &writer);
+    struct fleet_event event = {
+        .kind = FLEET_EVENT_SUBMIT, .request = run->spec.id, .fresh = run->fresh};
+    event.spec = ppn_written(&writer);
+    struct ppn_request_id id = run->spec.id;
+    if (error == PPN_OK)
+        error = node_spawn_step(origin->spawn, &event);
+    if (error == PPN_OK)
+        return;
+    for (struct run *left = origin->runs; left != NULL; left = left->next) {
+        if (left == run && ppn_request_id_equal(&run->spec.id, &id)) {
+            fail_run(run, error,
+                     error == PPN_ERROR_FULL
+                         ? "too many requests are under way here; try again in a while"
+                     : error == PPN_ERROR_STALE
+                         ? "this request id is too old to be looked up; make a new one"
+                         : ppn_error_text(error));
+            return;
+        }
+    }
+}
+
+static void reply_table(struct run *run)
+{
+    const struct node_spawn_origin *origin = run->origin;
+    struct api_request *request = run->request;
+    struct ranking ranking = rank(origin, &run->spec);
+    if (ranking.rows == NULL) {
+        free_ranking(&ranking);
+        fail_run(run, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    api_list_begin(request, API_LIST_PLACEMENT);
+    for (size_t i = 0; i < ranking.count; i++) {
+        const struct placement_row *row = &ranking.rows[i];
+        char text[PPN_FAILURE_TEXT_MAX];
+        placement_verdict_text(row->node, &ranking.request, &row->verdict, text, sizeof(text));
+        struct api_placement_row view = {
+            .id = row->node->id,
+            .node = row->node->name,
+            .fits = i < ranking.fitting,
+            .rank = i < ranking.fitting ? (uint32_t)i + 1 : 0,
+            .reason = text,
+        };
+        api_list_add_row(request, &view);
+    }
+    free_run(run);
+    free_ranking(&ranking);
+    api_list_end(request);
+}
+
+static void on_name(void *context, const struct ppn_failure *failure)
+{
+    struct run *run = context;
+    run->resolving = false;
+    if (run->request == NULL)
+        free_run(run);
+    else if (failure != NULL)
+        fail_run(run, failure->code, failure->text);
+    else
+        submit(run);
+}
+
+static void on_image(void *context, const struct node_image_found *image,
+                     const struct ppn_failure *failure)
+{
+    struct run *run = context;
+    run->resolving = false;
+    if (run->request == NULL) {
+        free_run(run);
+        return;
+    }
+    if (image == NULL && !run->placement_only) {
+        fail_run(run, failure->code, failure->text);
+        return;
+    }
+    if (image != NULL) {
+        run->spec.demand.image_hash = image->hash;
+        run->spec.demand.image_bytes = image->file_bytes;
+        if (run->spec.demand.disk_bytes < image->virtual_bytes)
+            run->spec.demand.disk_bytes = image->virtual_bytes;
+        if (!run->spec.demand.has_firmware)
+            run->spec.demand.firmware = image->firmware;
+        run->spec.demand.has_firmware = true;
+    }
+    if (run->placement_only) {
+        reply_table(run);
+    } else if (run->named) {
+        run->resolving = true;
+        node_name_claim(&run->origin->names, &run->spec, on_name, run);
+    } else {
+        submit(run);
+    }
+}
+
+static struct run *new_run(struct node_spawn_origin *origin, struct api_request *request,
+                           const struct api_run *asked)
+{
+    struct run *run = calloc(1, sizeof(*run));
+    struct api_watch watch = {.context = run, .gone = on_gone};
+    if (run == NULL) {
+        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return NULL;
+    }
+    run->origin = origin;
+    run->request = request;
+    run->spec = asked->spec;
+    run->spec.demand.disk_default = asked->spec.demand.disk_bytes == 0;
+    run->named = asked->spec.name[0] != '\0';
+    run->fresh = asked->fresh;
+    run->wait_ready = asked->wait_ready;
+    run->next = origin->runs;
+    origin->runs = run;
+    run->spec.user_data = NULL;
+    if (asked->spec.user_data_size > 0) {
+        run->spec.user_data = malloc(asked->spec.user_data_size);
+        if (run->spec.user_data == NULL) {
+            fail_run(run, PPN_ERROR_NO_MEMORY, "out of memory");
+            return NULL;
+        }
+        memcpy(run->spec.user_data, asked->spec.user_data, asked->spec.user_data_size);
+    }
+    if (!run->named)
+        (void)snprintf(run->spec.name, sizeof(run->spec.name), "vm-%02x%02x%02x%02x",
+                       run->spec.id.bytes[12], run->spec.id.bytes[13], run->spec.id.bytes[14],
+                       run->spec.id.bytes[15]);
+    api_request_watch(request, &watch);
+    return run;
+}
+
+static void resolve(struct run *run)
+{
+    run->resolving = true;
+    node_images_resolve(run->origin->images, run->spec.demand.image, on_image, run);
+}
+
+static void on_list(void *context)
+{
+    struct run *run = context;
+    struct node_vm vm;
+    struct ppn_failure taken;
+    run->resolving = false;
+    if (run->request == NULL)
+        free_run(run);
+    else if (run->origin->pool->stopping)
+        return; /* node_spawn_origin_close answers it */
+    else if (node_name_check_listed(&run->origin->names, &run->spec, &vm, &taken) != PPN_OK)
+        fail_run(run, taken.code, taken.text);
+    else
+        resolve(run);
+}
+
+void node_spawn_origin_run(struct node_spawn_origin *origin, struct api_request *request,
+                           const struct api_run *asked)
+{
+    struct fleet_request_view known;
+    struct ppn_failure taken;
+    struct node_vm vm;
+    if (origin->pool->phase != NODE_MEMBER) {
+        api_reply_error(request, PPN_ERROR_CONFLICT,
+                        "this node is not a member of a network yet; see ppn status");
+        return;
+    }
+    struct run *run = new_run(origin, request, asked);
+    if (run == NULL)
+        return;
+    if (fleet_request(node_spawn_core(origin->spawn), &run->spec.id, &known) == PPN_OK) {
+        submit(run);
+        return;
+    }
+    if (!run->named || node_name_check_listed(&origin->names, &run->spec, &vm, &taken) == PPN_OK) {
+        resolve(run);
+        return;
+    }
+    /* The stored list may be out of date, especially after a restart. Ask for it before
+     * refusing. */
+    run->list = (struct node_directory_wait){.context = run, .done = on_list};
+    run->resolving = true;
+    if (ppn_node_id_equal(&vm.node, &origin->pool->identity.id) ||
+        !node_member_alive(origin->pool, &vm.node) ||
+        node_directory_ask(origin->directory, &vm.node, &run->list) != PPN_OK) {
+        run->resolving = false;
+        fail_run(run, taken.code, taken.text);
+    }
+}
+
+void node_spawn_origin_placement(struct node_spawn_origin *origin, struct api_request *request,
+                                 const struct api_run *asked)
+{
+    struct run *run = new_run(origin, request, asked);
+    if (run == NULL)
+        return;
+    run->placement_only = true;
+    resolve(run);
+}
+
+void node_spawn_origin_act(struct node_spawn_origin *origin, const struct fleet_action *action)
+{
+    if (action->kind == FLEET_DO_NEWS)
+        news(origin, action);
+    else if (action->kind == FLEET_DO_NEED_CANDIDATES)
+        choose_candidates(origin, action);
+    else if (action->kind == FLEET_DO_NEED_MEMBERS)
+        list_members(origin, action);
+}
+
+void node_spawn_origin_frame(struct node_spawn_origin *origin, struct node_link *link,
+                             const struct wire_peer_frame *frame)
+{
+    node_name_claims_frame(&origin->names, link, frame);
+}
+
+struct node_name_claims *node_spawn_origin_names(struct node_spawn_origin *origin)
+{
+    return &origin->names;
+}
+
+/* ---- open and close ---- */
+
+enum ppn_error node_spawn_origin_open(const struct node_spawn_origin_config *config,
+                                      struct node_spawn_origin **out, struct ppn_failure *failure)
+{
+    struct node_spawn_origin *origin = calloc(1, sizeof(*origin));
+    if (origin == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    origin->pool = config->pool;
+    origin->peers = config->peers;
+    origin->images = config->images;
+    origin->directory = config->directory;
+    origin->spawn = config->spawn;
+    origin->hooks = config->hooks;
+    origin->names = (struct node_name_claims){config->pool, config->peers, config->directory,
+                                              config->spawn, NULL};
+    origin->seed = os_random_u64(); /* nodes that place at the same time spread their VMs */
+    os_timer_init(&origin->ready_timer, config->pool->loop, look_for_ready, origin);
+    *out = origin;
+    return PPN_OK;
+}
+
+void node_spawn_origin_close(struct node_spawn_origin *origin)
+{
+    if (origin == NULL)
+        return;
+    os_timer_stop(&origin->ready_timer);
+    while (origin->runs != NULL) {
+        struct run *run = origin->runs;
+        if (run->request != NULL)
+            fail_run(run, PPN_ERROR_CLOSED,
+                     "this node stops; the request continues when it is back");
+        else
+            free_run(run);
+    }
+    free(origin);
+}

@@ -1,0 +1,578 @@
+// SPDX-License-Identifier: ISC
+#include "node/vms/spawn/spawn_target.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/disk.h"
+#include "node/images/images.h"
+#include "node/pool/labels.h"
+#include "node/pool/pool.h"
+#include "node/vms/assignment.h"
+#include "node/vms/spawn/share.h"
+#include "node/vms/spawn/spawn.h"
+#include "os/os_clock.h"
+#include "placement/placement.h"
+#include "wire/vm.h"
+
+struct node_spawn_target {
+    struct node_pool *pool;
+    struct node_images *images;
+    struct vm_host *host;
+    struct node_spawn *spawn;
+    struct work *works;
+};
+
+/* An action of the core that is in progress. */
+enum work_kind { WORK_IMAGE, WORK_DISK, WORK_LAUNCH, WORK_RELEASE };
+
+struct work {
+    struct node_spawn_target *target;
+    struct work *next;
+    enum work_kind kind;
+    struct ppn_request_id id;
+    struct ppn_node_id origin;
+    uint32_t attempt;
+    struct ppn_vm_spec spec; /* IMAGE, DISK: user_data owned */
+    bool emulated;
+    uint32_t percent;
+};
+
+static void free_work(struct work *work)
+{
+    struct work **at = &work->target->works;
+    while (*at != work)
+        at = &(*at)->next;
+    *at = work->next;
+    free(work->spec.user_data);
+    free(work);
+}
+
+static struct work *new_work(struct node_spawn_target *target, enum work_kind kind,
+                             const struct fleet_action *action)
+{
+    struct work *work = calloc(1, sizeof(*work));
+    if (work == NULL) {
+        node_fatal(target->pool, "requests", "out of memory");
+        return NULL;
+    }
+    work->target = target;
+    work->kind = kind;
+    work->id = action->request;
+    work->origin = action->origin;
+    work->attempt = action->attempt;
+    work->next = target->works;
+    target->works = work;
+    return work;
+}
+
+static struct work *find_work(struct node_spawn_target *target, const struct ppn_request_id *id,
+                              enum work_kind kind)
+{
+    for (struct work *work = target->works; work != NULL; work = work->next) {
+        if (work->kind == kind && ppn_request_id_equal(&work->id, id))
+            return work;
+    }
+    return NULL;
+}
+
+static void answer(struct node_spawn_target *target, enum fleet_event_kind kind,
+                   const struct fleet_action *action, enum ppn_error code, const char *reason)
+{
+    struct fleet_event event = {.kind = kind,
+                                .request = action->request,
+                                .origin = action->origin,
+                                .attempt = action->attempt,
+                                .code = code,
+                                .reason = reason};
+    node_spawn_event(target->spawn, &event);
+}
+
+/* Reports the result to the core and frees the work. */
+static void end_work(struct work *work, enum ppn_error code, const char *reason)
+{
+    static const enum fleet_event_kind answers[] = {
+        [WORK_IMAGE] = FLEET_EVENT_WORK_DONE,
+        [WORK_DISK] = FLEET_EVENT_WORK_DONE,
+        [WORK_LAUNCH] = FLEET_EVENT_LAUNCHED,
+        [WORK_RELEASE] = FLEET_EVENT_RELEASED,
+    };
+    struct fleet_event event = {.kind = answers[work->kind],
+                                .request = work->id,
+                                .origin = work->origin,
+                                .attempt = work->attempt,
+                                .code = code,
+                                .reason = reason};
+    node_spawn_event(work->target->spawn, &event);
+    free_work(work);
+}
+
+static void working(struct work *work, enum fleet_step step, uint32_t percent)
+{
+    struct fleet_event event = {.kind = FLEET_EVENT_WORKING,
+                                .request = work->id,
+                                .origin = work->origin,
+                                .attempt = work->attempt,
+                                .step = step,
+                                .percent = percent};
+    node_spawn_event(work->target->spawn, &event);
+}
+
+struct fleet_reserve node_spawn_target_reserved(const struct node_spawn_target *target)
+{
+    struct fleet_reserve sum = {0};
+    struct fleet_hold_view hold;
+    struct ppn_vm_info info;
+    uint32_t cursor = 0;
+    while (fleet_hold_next(node_spawn_core(target->spawn), &cursor, &hold)) {
+        if (vm_host_find(target->host, &hold.id, &info))
+            continue;
+        sum.memory_bytes += hold.reserve.memory_bytes;
+        sum.disk_bytes += hold.reserve.disk_bytes;
+        sum.vcpus += hold.reserve.vcpus;
+    }
+    return sum;
+}
+
+/* This node as placement sees it, with the reservations as they are this very moment. */
+static void describe_self(struct node_spawn_target *target, struct placement_node *self,
+                          struct ppn_profile *profile, struct ppn_load *load)
+{
+    struct node_pool *pool = target->pool;
+    struct vm_host_usage usage = vm_host_usage(target->host);
+    struct fleet_reserve promised = node_spawn_target_reserved(target);
+    *load = pool->load;
+    load->memory_reserved_bytes =
+        usage.memory_bytes + promised.memory_bytes + pool->options.memory_reserve_bytes;
+    load->vcpus_reserved = usage.vcpus + promised.vcpus;
+    *profile = pool->profile;
+    node_labels_of(pool, &pool->identity.id, profile);
+    *self = (struct placement_node){
+        .id = pool->identity.id,
+        .name = pool->name,
+        .rights = node_rights(pool),
+        .profile = profile,
+        .load = load,
+        .state = PLACEMENT_STATE_ALIVE,
+    };
+}
+
+/* Whether the authenticated sender signed that this node is to run the VM. */
+static bool is_assigned_by(const struct node_pool *pool, const struct fleet_action *action,
+                           const struct ppn_vm_spec *spec)
+{
+    struct node_assignment_about about = {&pool->network, &spec->id, spec->name, spec->group,
+                                          &pool->identity.id};
+    return ppn_node_id_equal(&spec->assignment.owner, &action->origin) &&
+           spec->assignment.attempt == action->attempt &&
+           node_assignment_check(&about, &spec->assignment);
+}
+
+static struct fleet_reserve need(const struct placement_verdict *verdict,
+                                 const struct ppn_demand *demand)
+{
+    return (struct fleet_reserve){verdict->memory_need_bytes, verdict->disk_need_bytes,
+                                  demand->vcpus};
+}
+
+/* Ids are not secret. A member must not get access to another member's VM by using its id. */
+static bool is_of_another(const struct node_spawn_target *target, const struct fleet_action *action)
+{
+    const struct node_pool *pool = target->pool;
+    struct ppn_vm_info info;
+    for (const struct work *work = target->works; work != NULL; work = work->next) {
+        if (ppn_request_id_equal(&work->id, &action->request) &&
+            !ppn_node_id_equal(&work->origin, &action->origin))
+            return true;
+    }
+    return vm_host_find(target->host, &action->request, &info) &&
+           !node_assignment_is_of(&info.assignment, &pool->identity.id, &action->origin);
+}
+
+static bool fits_share(const struct node_spawn_target *target, const struct node_share_ask *ask,
+                       char why[static PPN_REASON_MAX + 1])
+{
+    return node_share_fits(target->pool, target->host, node_spawn_core(target->spawn), ask, why);
+}
+
+static enum ppn_error refuse(enum ppn_error code, const char *text,
+                             char why[static PPN_REASON_MAX + 1])
+{
+    (void)ppn_text_copy(why, PPN_REASON_MAX + 1, text);
+    return code;
+}
+
+/* What to reserve for a request that names no disk size. It takes at most half of the room that the
+ * machine and the asker's share have left, so that the next VM finds room too. */
+static uint64_t default_disk(const struct node_spawn_target *target, struct node_share_ask ask)
+{
+    char why[PPN_REASON_MAX + 1];
+    uint64_t least = ask.wanted.disk_bytes;
+    uint64_t held = node_spawn_target_reserved(target).disk_bytes;
+    uint64_t unused = vm_host_disk_free(target->host), now = unused > held ? unused - held : 0;
+    /* The load counts the reservations too. It is a moment old, and of another disk if the VMs have
+     * their own. */
+    uint64_t told = target->pool->load.disk_free_bytes;
+    uint64_t spare =
+        ppn_disk_spare(target->pool->profile.disk_total_bytes, now < told ? now : told);
+    uint64_t size = ppn_disk_default(spare > least ? (spare - least) / 2 : 0);
+    for (; size > least; size = ppn_disk_default(size / 2)) {
+        ask.wanted.disk_bytes = 2 * size;
+        if (fits_share(target, &ask, why))
+            return size;
+    }
+    return least;
+}
+
+static uint64_t reserved_disk(const struct work *work)
+{
+    struct fleet_hold_view hold;
+    uint32_t cursor = 0;
+    while (fleet_hold_next(node_spawn_core(work->target->spawn), &cursor, &hold))
+        if (ppn_request_id_equal(&hold.id, &work->id) &&
+            ppn_node_id_equal(&hold.origin, &work->origin))
+            return hold.reserve.disk_bytes;
+    return 0;
+}
+
+/* An origin of 0.2.0 names no firmware. Then the image's mark decides, once the image is here. */
+static void default_firmware(struct node_spawn_target *target, struct ppn_demand *demand)
+{
+    if (demand->has_firmware)
+        return;
+    const struct image *image =
+        image_store_by_hash(node_images_store(target->images), &demand->image_hash);
+    if (image != NULL)
+        demand->firmware = image->facts.firmware;
+}
+
+/* Whether the VM may come here, and what it takes; if not, why. */
+static enum ppn_error check_fit(struct node_spawn_target *target, const struct fleet_action *action,
+                                struct fleet_reserve *reserve, char why[static PPN_REASON_MAX + 1])
+{
+    static struct ppn_vm_spec spec;
+    static struct ppn_profile profile;
+    struct placement_node self;
+    struct ppn_load load;
+    struct placement_verdict verdict;
+    struct node_member asker;
+    if (is_of_another(target, action))
+        return refuse(PPN_ERROR_CONFLICT, "it has a VM with this id already", why);
+    if (wire_spec_decode(action->spec, &spec) != PPN_OK ||
+        !ppn_request_id_equal(&spec.id, &action->request) ||
+        !is_assigned_by(target->pool, action, &spec))
+        return refuse(PPN_ERROR_INVALID, "the request is malformed", why);
+    if (vm_host_is_off(target->host))
+        return refuse(PPN_ERROR_REFUSED, VM_HOST_OFF_TEXT, why);
+    if (target->pool->battery_low)
+        return refuse(PPN_ERROR_REFUSED, NODE_BATTERY_LOW_TEXT, why);
+    if (!node_member_by_id(target->pool, &action->origin, &asker))
+        return refuse(PPN_ERROR_UNAUTHORIZED, "the node that asks is not a member", why);
+    default_firmware(target, &spec.demand);
+    struct placement_request request = {
+        .demand = &spec.demand, .arch = "", .asker_rights = asker.rights};
+    describe_self(target, &self, &profile, &load);
+    if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
+        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        return PPN_ERROR_REFUSED;
+    }
+    *reserve = need(&verdict, &spec.demand);
+    struct node_share_ask ask = {.member = &action->origin, .vm = &spec.id, .wanted = *reserve};
+    if (spec.demand.disk_default)
+        reserve->disk_bytes = default_disk(target, ask);
+    return fits_share(target, &ask, why) ? PPN_OK : PPN_ERROR_REFUSED;
+}
+
+static void fit(struct node_spawn_target *target, const struct fleet_action *action)
+{
+    char why[PPN_REASON_MAX + 1];
+    struct fleet_event event = {.kind = FLEET_EVENT_FIT,
+                                .request = action->request,
+                                .origin = action->origin,
+                                .attempt = action->attempt};
+    event.code = check_fit(target, action, &event.reserve, why);
+    event.reason = event.code != PPN_OK ? why : NULL;
+    node_spawn_event(target->spawn, &event);
+}
+
+bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_record *record,
+                            char why[static PPN_REASON_MAX + 1])
+{
+    static struct ppn_profile profile;
+    struct placement_node self;
+    struct ppn_load load;
+    struct placement_verdict verdict;
+    struct ppn_demand demand = {.memory_bytes = record->memory_bytes,
+                                .vcpus = record->vcpus,
+                                .kvm_required = record->kvm,
+                                .allow_emulation = !record->kvm,
+                                .private_only = record->private_only};
+    struct placement_request request = {.demand = &demand, .arch = ""};
+    struct node_member owner;
+    if (node_member_now(target->pool, &record->assignment.owner, &owner))
+        request.asker_rights = owner.rights;
+    uint64_t waiting = vm_host_usage(target->host).waiting_bytes;
+    describe_self(target, &self, &profile, &load);
+    load.memory_reserved_bytes -= waiting; /* VMs that wait would wait for each other */
+    enum placement_reason reason = placement_start(&self, &request, &verdict);
+    if (reason == PLACEMENT_KVM)
+        (void)snprintf(why, PPN_REASON_MAX + 1, "KVM does not work on its machine at the moment");
+    else if (reason != PLACEMENT_FITS)
+        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+    struct node_share_ask ask = {.member = &record->assignment.owner,
+                                 .vm = &record->id,
+                                 .wanted = need(&verdict, &demand),
+                                 .starts = true};
+    return reason == PLACEMENT_FITS && fits_share(target, &ask, why);
+}
+
+static void on_prepared(void *context, const struct ppn_request_id *id,
+                        const struct ppn_failure *failure)
+{
+    struct node_spawn_target *target = context;
+    struct work *work = find_work(target, id, WORK_DISK);
+    if (work == NULL)
+        return;
+    end_work(work, failure != NULL ? failure->code : PPN_OK,
+             failure != NULL ? failure->text : NULL);
+}
+
+static void make_disk(struct work *work)
+{
+    struct node_spawn_target *target = work->target;
+    struct node_pool *pool = target->pool;
+    struct ppn_failure failure = {0};
+    struct vm_prepare prepare = {
+        .spec = &work->spec,
+        .kvm = !work->emulated,
+        .isolation = work->emulated ? PPN_ISOLATION_TCG : pool->profile.isolation_max,
+        .created_unix_ms = os_clock_wall().unix_ms,
+        .done = on_prepared,
+        .context = target,
+    };
+    struct ppn_demand *demand = &work->spec.demand;
+    uint64_t granted = demand->disk_default ? ppn_disk_default(reserved_disk(work)) : 0;
+    if (granted > demand->disk_bytes)
+        demand->disk_bytes = granted;
+    default_firmware(target, demand);
+    work->kind = WORK_DISK;
+    working(work, FLEET_STEP_DISK, 0);
+    if (vm_host_prepare(target->host, &prepare, &failure) == PPN_OK)
+        return;
+    end_work(work, failure.code, failure.text);
+}
+
+static void on_image_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    struct work *work = context;
+    uint32_t percent = total_bytes > 0 ? (uint32_t)(done_bytes * 100 / total_bytes) : 0;
+    if (percent == work->percent)
+        return;
+    work->percent = percent;
+    working(work, FLEET_STEP_IMAGE, percent);
+}
+
+static void on_image(void *context, const struct ppn_failure *failure)
+{
+    struct work *work = context;
+    if (failure == NULL) {
+        make_disk(work);
+        return;
+    }
+    end_work(work, failure->code, failure->text);
+}
+
+static bool take_spec(struct work *work, struct ppn_slice bytes)
+{
+    enum ppn_error error = wire_spec_decode(bytes, &work->spec);
+    const uint8_t *borrowed = work->spec.user_data;
+    work->spec.user_data = NULL;
+    if (error != PPN_OK || work->spec.user_data_size == 0)
+        return error == PPN_OK;
+    work->spec.user_data = malloc(work->spec.user_data_size);
+    if (work->spec.user_data != NULL)
+        memcpy(work->spec.user_data, borrowed, work->spec.user_data_size);
+    return work->spec.user_data != NULL;
+}
+
+/* Only a few fetches run at once. A member without `operate` must not use all of them. */
+static bool fetches_another(const struct work *work)
+{
+    const struct node_pool *pool = work->target->pool;
+    if (ppn_node_id_equal(&work->origin, &pool->identity.id) ||
+        node_member_operates(pool, &work->origin))
+        return false;
+    for (const struct work *other = work->target->works; other != NULL; other = other->next) {
+        if (other->kind == WORK_IMAGE && ppn_node_id_equal(&other->origin, &work->origin) &&
+            !ppn_hash_equal(&other->spec.demand.image_hash, &work->spec.demand.image_hash))
+            return true;
+    }
+    return false;
+}
+
+static void prepare(struct node_spawn_target *target, const struct fleet_action *action)
+{
+    struct node_pool *pool = target->pool;
+    struct work *work = find_work(target, &action->request, WORK_IMAGE);
+    if (work != NULL || find_work(target, &action->request, WORK_DISK) != NULL)
+        return;
+    work = new_work(target, WORK_IMAGE, action);
+    if (work == NULL)
+        return;
+    if (!take_spec(work, action->spec)) {
+        end_work(work, PPN_ERROR_INVALID, "the request is malformed");
+        return;
+    }
+    const struct ppn_demand *demand = &work->spec.demand;
+    work->emulated = placement_emulated(&pool->profile, demand);
+    if (image_store_by_hash(node_images_store(target->images), &demand->image_hash) != NULL) {
+        make_disk(work);
+        return;
+    }
+    if (fetches_another(work)) {
+        end_work(work, PPN_ERROR_BUSY,
+                 "it still fetches another image for you; try again when it is there");
+        return;
+    }
+    struct node_fetch_caller caller = {
+        .context = work, .progress = on_image_progress, .done = on_image};
+    working(work, FLEET_STEP_IMAGE, 0);
+    node_images_fetch(target->images, &demand->image_hash, demand->image_bytes, &work->origin,
+                      &caller);
+}
+
+static void launch(struct node_spawn_target *target, const struct fleet_action *action)
+{
+    struct vm_host *host = target->host;
+    struct ppn_vm_info info;
+    if (!vm_host_find(host, &action->request, &info)) {
+        answer(target, FLEET_EVENT_LAUNCHED, action, PPN_ERROR_NOT_FOUND,
+               "the prepared VM is gone");
+        return;
+    }
+    if (info.state == PPN_VM_TRASHED || info.state == PPN_VM_DAMAGED) {
+        answer(target, FLEET_EVENT_LAUNCHED, action, PPN_ERROR_NOT_FOUND,
+               "the VM was removed, or its record is damaged");
+        return;
+    }
+    if (info.state == PPN_VM_RUNNING || info.state == PPN_VM_PAUSED ||
+        info.state == PPN_VM_STOPPING || info.state == PPN_VM_STOPPED) {
+        answer(target, FLEET_EVENT_LAUNCHED, action, PPN_OK, NULL);
+        return;
+    }
+    if (find_work(target, &action->request, WORK_LAUNCH) != NULL ||
+        new_work(target, WORK_LAUNCH, action) == NULL || info.state == PPN_VM_STARTING ||
+        info.state == PPN_VM_WAITING)
+        return;
+    enum ppn_error error = vm_host_start(host, &action->request);
+    if (error == PPN_OK)
+        return;
+    struct work *work = find_work(target, &action->request, WORK_LAUNCH);
+    if (work != NULL)
+        end_work(work, error, NULL);
+}
+
+static void release(struct node_spawn_target *target, const struct fleet_action *action)
+{
+    struct work *fetching = find_work(target, &action->request, WORK_IMAGE);
+    struct work *launching = find_work(target, &action->request, WORK_LAUNCH);
+    if (is_of_another(target, action)) {
+        answer(target, FLEET_EVENT_RELEASED, action, PPN_OK, NULL);
+        return;
+    }
+    if (fetching != NULL) {
+        node_images_fetch_cancel(target->images, fetching);
+        free_work(fetching);
+    }
+    if (launching != NULL)
+        free_work(launching);
+    if (find_work(target, &action->request, WORK_RELEASE) == NULL &&
+        new_work(target, WORK_RELEASE, action) == NULL)
+        return;
+    enum ppn_error error = vm_host_disown(target->host, &action->request, NULL);
+    struct work *work = find_work(target, &action->request, WORK_RELEASE);
+    if (error != PPN_OK && work != NULL)
+        end_work(work, PPN_OK, NULL);
+}
+
+static void vm_gone(struct node_spawn_target *target, const struct ppn_request_id *id)
+{
+    struct work *releasing = find_work(target, id, WORK_RELEASE);
+    struct work *launching = find_work(target, id, WORK_LAUNCH);
+    struct fleet_event event = {.kind = FLEET_EVENT_VM_REMOVED, .request = *id};
+    if (launching != NULL)
+        free_work(launching);
+    if (releasing != NULL)
+        end_work(releasing, PPN_OK, NULL);
+    else
+        node_spawn_event(target->spawn, &event);
+}
+
+void node_spawn_target_vm(struct node_spawn_target *target, const struct ppn_request_id *id,
+                          const struct ppn_vm_info *info)
+{
+    if (info == NULL) {
+        vm_gone(target, id);
+        return;
+    }
+    struct work *launching = find_work(target, id, WORK_LAUNCH);
+    if (launching == NULL)
+        return;
+    if (info->state == PPN_VM_RUNNING || info->state == PPN_VM_PAUSED)
+        end_work(launching, PPN_OK, NULL);
+    else if (info->state == PPN_VM_FAILED || info->state == PPN_VM_STOPPED)
+        end_work(launching, PPN_ERROR_REFUSED,
+                 info->reason[0] != '\0' ? info->reason : "it did not start");
+}
+
+void node_spawn_target_act(struct node_spawn_target *target, const struct fleet_action *action)
+{
+    if (action->kind == FLEET_DO_CHECK_FIT)
+        fit(target, action);
+    else if (action->kind == FLEET_DO_PREPARE)
+        prepare(target, action);
+    else if (action->kind == FLEET_DO_LAUNCH)
+        launch(target, action);
+    else if (action->kind == FLEET_DO_RELEASE)
+        release(target, action);
+}
+
+/* Tells the core about VMs that disappeared while this node was off. */
+static void tell_gone(struct node_spawn_target *target)
+{
+    struct fleet_hold_view hold;
+    struct ppn_vm_info info;
+    uint32_t cursor = 0;
+    while (fleet_hold_next(node_spawn_core(target->spawn), &cursor, &hold)) {
+        struct fleet_event removed = {.kind = FLEET_EVENT_VM_REMOVED, .request = hold.id};
+        if (hold.state == FLEET_HOLD_IN_SERVICE &&
+            (!vm_host_find(target->host, &hold.id, &info) || info.state == PPN_VM_TRASHED))
+            node_spawn_event(target->spawn, &removed);
+    }
+}
+
+enum ppn_error node_spawn_target_open(const struct node_spawn_target_config *config,
+                                      struct node_spawn_target **out, struct ppn_failure *failure)
+{
+    struct node_spawn_target *target = calloc(1, sizeof(*target));
+    if (target == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    target->pool = config->pool;
+    target->images = config->images;
+    target->host = config->host;
+    target->spawn = config->spawn;
+    *out = target;
+    tell_gone(target);
+    return PPN_OK;
+}
+
+void node_spawn_target_close(struct node_spawn_target *target)
+{
+    while (target != NULL && target->works != NULL) {
+        if (target->works->kind == WORK_IMAGE)
+            node_images_fetch_cancel(target->images, target->works);
+        free_work(target->works);
+    }
+    free(target);
+}

@@ -1,0 +1,363 @@
+// SPDX-License-Identifier: ISC
+#include "vm/core/vm.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/limits.h"
+#include "base/name.h"
+#include "vm/core/vm_internal.h"
+
+struct vm_config vm_config_default(void)
+{
+    return (struct vm_config){
+        .start_timeout = ppn_seconds(30),
+        .stop_timeout = ppn_seconds(60),
+        .press_interval = ppn_seconds(5),
+        .reconnect_interval = ppn_seconds(1),
+        .restart_first = ppn_seconds(5),
+        .restart_max = ppn_seconds(300),
+        .calm = ppn_seconds(600),
+        .trash_hours = 7 * 24,
+    };
+}
+
+void vm_add_update(struct vm_update *update, enum vm_update_kind kind)
+{
+    PPN_ASSERT(update->count < VM_UPDATES_MAX);
+    update->kinds[update->count++] = kind;
+}
+
+void vm_set_reason(struct vm *vm, const char *text)
+{
+    char *reason = vm->record.reason;
+    (void)snprintf(reason, sizeof(vm->record.reason), "%s", text ? text : "");
+    /* QEMU's messages may contain any byte. Only printable ASCII is stored and sent. */
+    for (; *reason; reason++)
+        if ((unsigned char)*reason < 0x20 || (unsigned char)*reason > 0x7e)
+            *reason = '?';
+}
+
+void vm_change(struct vm *vm, enum ppn_vm_state state, struct vm_update *update)
+{
+    vm->record.state = state;
+    vm_add_update(update, VM_UPDATE_PERSIST);
+    vm_add_update(update, VM_UPDATE_PUBLISH);
+}
+
+static void no_deadlines(struct vm *vm)
+{
+    vm->start_deadline = PPN_NEVER;
+    vm->stop_deadline = PPN_NEVER;
+    vm->press_at = PPN_NEVER;
+    vm->reconnect_at = PPN_NEVER;
+}
+
+void vm_init(struct vm *vm, const struct vm_config *config, const struct vm_record *record)
+{
+    PPN_ASSERT(vm_record_check(record) == PPN_OK);
+    memset(vm, 0, sizeof(*vm));
+    vm->config = *config;
+    vm->record = *record;
+    vm->running = PPN_NEVER;
+    vm->start_at = PPN_NEVER;
+    no_deadlines(vm);
+}
+
+/* Whether the process must end, because of a request or a shutdown of the machine. */
+bool vm_ending(const struct vm *vm)
+{
+    return !vm->record.want_running || vm->host_off;
+}
+
+/* Resets all state of the process that just ended. */
+void vm_process_ended(struct vm *vm)
+{
+    vm->process = VM_PROCESS_NONE;
+    vm->answers = false;
+    vm->ran = false;
+    vm->killed = false;
+    vm->guest_off = false;
+    vm->pause = VM_PAUSE_NONE;
+    vm->host_off = false;
+    vm->forced = false;
+    vm->boot = (struct vm_boot){0};
+    vm->running = PPN_NEVER;
+    no_deadlines(vm);
+}
+
+static void launch(struct vm *vm, struct vm_update *update)
+{
+    vm->process = VM_PROCESS_LAUNCHING;
+    vm->first_process = vm->record.disk != VM_DISK_KEPT;
+    vm->start_at = PPN_NEVER;
+    /* From here on a crash leaves a disk on which something may have been written. */
+    vm->record.disk = VM_DISK_KEPT;
+    if (vm->record.ready)
+        vm->record.setup = VM_SETUP_NONE;
+    else if (vm->record.setup == VM_SETUP_BEGUN)
+        vm->record.setup = VM_SETUP_INTERRUPTED;
+    vm_set_reason(vm, NULL);
+    vm_change(vm, PPN_VM_STARTING, update);
+    vm_add_update(update, VM_UPDATE_LAUNCH);
+}
+
+void vm_kill_now(struct vm *vm, struct vm_update *update)
+{
+    PPN_ASSERT(vm->process == VM_PROCESS_ALIVE);
+    if (vm->killed)
+        return;
+    vm->killed = true;
+    vm->stop_deadline = PPN_NEVER;
+    vm->press_at = PPN_NEVER;
+    vm_add_update(update, VM_UPDATE_KILL);
+}
+
+static enum ppn_error on_start(struct vm *vm, struct vm_update *update)
+{
+    if (vm->record.removing || vm->record.state == PPN_VM_TRASHED)
+        return PPN_ERROR_CONFLICT;
+    if (vm->record.state == PPN_VM_PAUSED) {
+        vm_add_update(update, VM_UPDATE_CONTINUE);
+        return PPN_OK;
+    }
+    if (vm->record.state == PPN_VM_STARTING || vm->record.state == PPN_VM_RUNNING)
+        return PPN_OK; /* as asked already */
+    if (vm->process != VM_PROCESS_NONE)
+        return PPN_ERROR_CONFLICT; /* still stopping */
+    vm->record.want_running = true;
+    vm->crashes = 0;
+    launch(vm, update);
+    return PPN_OK;
+}
+
+void vm_press(struct vm *vm, struct ppn_instant now, struct vm_update *update)
+{
+    vm->press_at = ppn_after(now, vm->config.press_interval);
+    if (vm->pause != VM_PAUSE_NONE)
+        vm_add_update(update, VM_UPDATE_CONTINUE); /* a paused guest ignores the button */
+    vm_add_update(update, VM_UPDATE_POWERDOWN);
+}
+
+/* The guest is asked to switch itself off, and killed when it does not. */
+static void ask_to_end(struct vm *vm, struct ppn_instant now, struct ppn_duration timeout,
+                       struct vm_update *update)
+{
+    vm_change(vm, PPN_VM_STOPPING, update);
+    if (vm->process != VM_PROCESS_ALIVE)
+        return; /* ends as soon as the outcome of the launch is known */
+    vm->stop_deadline = ppn_after(now, timeout.ns > 0 ? timeout : vm->config.stop_timeout);
+    if (vm->answers)
+        vm_press(vm, now, update);
+}
+
+/* Stops a VM that waits to be started. */
+static void give_up_waiting(struct vm *vm, struct vm_update *update)
+{
+    vm->start_at = PPN_NEVER;
+    vm->record.want_running = false;
+    vm_set_reason(vm, NULL);
+    vm_change(vm, PPN_VM_STOPPED, update);
+}
+
+static enum ppn_error on_stop(struct vm *vm, struct ppn_instant now, struct ppn_duration timeout,
+                              struct vm_update *update)
+{
+    if (vm->record.removing || vm->record.state == PPN_VM_PAUSED)
+        return PPN_ERROR_CONFLICT; /* a paused guest would lose its unwritten data */
+    if (vm->record.state == PPN_VM_WAITING) {
+        give_up_waiting(vm, update);
+        return PPN_OK;
+    }
+    if (vm->process == VM_PROCESS_NONE)
+        return vm->record.state == PPN_VM_STOPPED ? PPN_OK : PPN_ERROR_CONFLICT;
+    bool asked = vm_ending(vm);
+    vm->record.want_running = false;
+    if (asked && !vm->host_off)
+        return PPN_OK; /* stopping already */
+    vm->host_off = false;
+    ask_to_end(vm, now, timeout, update);
+    return PPN_OK;
+}
+
+static void on_host_off(struct vm *vm, struct ppn_instant now, struct vm_update *update)
+{
+    if (!vm->record.want_running || vm->host_off || vm->process == VM_PROCESS_NONE)
+        return;
+    vm->host_off = true;
+    ask_to_end(vm, now, (struct ppn_duration){0}, update);
+}
+
+static enum ppn_error on_kill(struct vm *vm, struct vm_update *update)
+{
+    if (vm->record.removing && vm->process == VM_PROCESS_NONE)
+        return PPN_ERROR_CONFLICT;
+    if (vm->record.state == PPN_VM_WAITING) {
+        give_up_waiting(vm, update);
+        return PPN_OK;
+    }
+    if (vm->process == VM_PROCESS_NONE)
+        return vm->record.state == PPN_VM_STOPPED ? PPN_OK : PPN_ERROR_CONFLICT;
+    if (vm->record.want_running) {
+        vm->record.want_running = false;
+        vm_change(vm, PPN_VM_STOPPING, update);
+    }
+    if (vm->process == VM_PROCESS_ALIVE)
+        vm_kill_now(vm, update);
+    return PPN_OK;
+}
+
+static void on_remove(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
+                      struct vm_update *update)
+{
+    bool disowned = event->kind == VM_EVENT_DISOWN;
+    bool paused = vm->record.state == PPN_VM_PAUSED; /* it cannot shut down */
+    bool stopping = vm_ending(vm);
+    if (vm->record.state == PPN_VM_TRASHED)
+        return;
+    if (!vm->record.removing) {
+        vm->record.removing = true;
+        vm->record.want_running = false;
+        vm->start_at = PPN_NEVER;
+        if (disowned || vm->record.state != PPN_VM_STOPPED)
+            vm_set_reason(vm, event->text);
+        if (vm->process == VM_PROCESS_NONE)
+            vm_removed(vm, update);
+        else if (disowned || paused || stopping)
+            vm_change(vm, PPN_VM_STOPPING, update);
+        else
+            ask_to_end(vm, now, (struct ppn_duration){0}, update);
+    }
+    if (vm->process == VM_PROCESS_ALIVE && (disowned || paused)) {
+        vm->forced = !disowned;
+        vm_kill_now(vm, update);
+    }
+}
+
+/* No process, and none is wanted. */
+void vm_stopped(struct vm *vm, enum ppn_vm_state state, const char *reason,
+                struct vm_update *update)
+{
+    vm_process_ended(vm);
+    vm->record.want_running = false;
+    if (vm->record.removing) {
+        if (reason)
+            vm_set_reason(vm, reason);
+        vm_removed(vm, update);
+        return;
+    }
+    vm_set_reason(vm, reason);
+    vm_change(vm, state, update);
+}
+
+static void on_time(struct vm *vm, struct ppn_instant now, struct vm_update *update)
+{
+    if (ppn_due(vm->start_deadline, now)) {
+        vm->start_deadline = PPN_NEVER;
+        if (vm->process == VM_PROCESS_ALIVE && !vm->answers)
+            vm_kill_now(vm, update);
+    }
+    if (ppn_due(vm->stop_deadline, now) && vm->process == VM_PROCESS_ALIVE) {
+        vm->forced = true;
+        vm_kill_now(vm, update);
+    }
+    if (ppn_due(vm->press_at, now)) {
+        vm->press_at = PPN_NEVER;
+        if (vm->answers)
+            vm_press(vm, now, update);
+    }
+    if (ppn_due(vm->reconnect_at, now)) {
+        vm->reconnect_at = PPN_NEVER;
+        vm_add_update(update, VM_UPDATE_CONNECT);
+    }
+}
+
+static enum ppn_error on_port(struct vm *vm, const struct vm_event *event, struct vm_update *update)
+{
+    enum ppn_error error = event->kind == VM_EVENT_PUBLISH
+                               ? vm_publish(&vm->record, event->publication)
+                               : vm_unpublish(&vm->record, event->publication);
+    if (!error)
+        vm_change(vm, vm->record.state, update);
+    return error;
+}
+
+static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
+                            struct vm_update *update)
+{
+    switch ((int)event->kind) {
+    case VM_EVENT_START:
+        return on_start(vm, update);
+    case VM_EVENT_STOP:
+        return on_stop(vm, now, event->stop_timeout, update);
+    case VM_EVENT_KILL:
+        return on_kill(vm, update);
+    case VM_EVENT_RESTORE:
+        return vm_restore(vm, event->text, update);
+    case VM_EVENT_PURGE:
+        return vm_purge(vm, event->text, update);
+    case VM_EVENT_PUBLISH:
+    case VM_EVENT_UNPUBLISH:
+        return on_port(vm, event, update);
+    default:
+        on_remove(vm, now, event, update);
+        return PPN_OK;
+    }
+}
+
+static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
+                    struct vm_update *update)
+{
+    bool waits = vm->record.state == PPN_VM_WAITING;
+    switch ((int)event->kind) {
+    case VM_EVENT_AUTOSTART:
+        if (waits)
+            launch(vm, update);
+        return;
+    case VM_EVENT_NO_ROOM:
+        if (!waits)
+            return;
+        vm->start_at = ppn_after(now, ppn_seconds(VM_LOOK_AGAIN_S));
+        if (!strcmp(vm->record.reason, event->text))
+            return;
+        vm_set_reason(vm, event->text);
+        vm_add_update(update, VM_UPDATE_PUBLISH);
+        return;
+    case VM_EVENT_ROOM:
+        if (vm->pause == VM_PAUSE_FULL && vm->answers)
+            vm_add_update(update, VM_UPDATE_CONTINUE);
+        return;
+    case VM_EVENT_HOUR:
+        vm_trash_hour(vm, update);
+        return;
+    default:
+        on_host_off(vm, now, update);
+        return;
+    }
+}
+
+enum ppn_error vm_step(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
+                       struct vm_update *update)
+{
+    *update = (struct vm_update){0};
+    enum ppn_error error = PPN_OK;
+    PPN_ASSERT(event->kind < VM_EVENT_KINDS);
+    if (event->kind == VM_EVENT_TIME)
+        on_time(vm, now, update);
+    else if (event->kind <= VM_EVENT_UNPUBLISH)
+        error = asked(vm, now, event, update);
+    else if (event->kind <= VM_EVENT_HOUR)
+        decided(vm, now, event, update);
+    else
+        vm_observed(vm, now, event, update);
+    PPN_ASSERT(error == PPN_OK || update->count == 0);
+    PPN_ASSERT(!vm->record.removing || !vm->record.want_running);
+    return error;
+}
+
+struct ppn_instant vm_deadline(const struct vm *vm)
+{
+    struct ppn_instant at = ppn_earlier(vm->start_deadline, vm->stop_deadline);
+    return ppn_earlier(at, ppn_earlier(vm->press_at, vm->reconnect_at));
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "vm/core/vm_internal.h"
+
+/* The published ports of a VM. They stay in its record while it is off or in the trash. */
+
+/* Whether both have the same port on the same node or on the LAN. A new LAN address replaces the
+ * old one. */
+static bool replaces(const struct ppn_publication *known, const struct ppn_publication *publication)
+{
+    return known->port == publication->port && known->udp == publication->udp &&
+           ppn_node_id_equal(&known->node, &publication->node) &&
+           strcmp(known->domain, publication->domain) == 0;
+}
+
+enum ppn_error vm_publish(struct vm_record *record, const struct ppn_publication *publication)
+{
+    uint32_t at = 0;
+    if (record->removing || record->state == PPN_VM_TRASHED)
+        return PPN_ERROR_CONFLICT;
+    while (at < record->publication_count && !replaces(&record->publications[at], publication))
+        at++;
+    if (at == PPN_PUBLICATIONS_OF_VM_MAX)
+        return PPN_ERROR_FULL;
+    record->publications[at] = *publication;
+    record->publication_count += at == record->publication_count;
+    return PPN_OK;
+}
+
+enum ppn_error vm_unpublish(struct vm_record *record, const struct ppn_publication *publication)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < record->publication_count; i++) {
+        const struct ppn_publication *known = &record->publications[i];
+        if (known->port != publication->port || known->udp != publication->udp ||
+            strcmp(known->domain, publication->domain) != 0)
+            record->publications[kept++] = *known;
+    }
+    if (kept == record->publication_count)
+        return PPN_ERROR_NOT_FOUND;
+    record->publication_count = kept;
+    return PPN_OK;
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "base/limits.h"
+#include "base/name.h"
+#include "vm/core/vm_internal.h"
+
+#define MIB ((uint64_t)1 << 20)
+
+static enum ppn_vm_problem problem_of(const struct vm *vm)
+{
+    if (vm->record.state != PPN_VM_RUNNING)
+        return PPN_PROBLEM_NONE;
+    if (vm->boot.problem != PPN_PROBLEM_NONE || !vm->record.ready)
+        return vm->boot.problem;
+    if (vm->record.setup == VM_SETUP_FAILED)
+        return PPN_PROBLEM_CLOUD_INIT;
+    return vm->record.setup == VM_SETUP_INTERRUPTED ? PPN_PROBLEM_INTERRUPTED : PPN_PROBLEM_NONE;
+}
+
+/* A problem is the reason too, because 0.2.0 shows only that. */
+static const char *reason_of(const struct vm *vm)
+{
+    const struct vm_record *record = &vm->record;
+    if (record->reason[0] || record->state != PPN_VM_RUNNING)
+        return record->reason;
+    if (vm->boot.silent && !record->ready && problem_of(vm) == PPN_PROBLEM_NONE)
+        return "the guest asks for no address: its network card is enp0s5 here; set that to DHCP "
+               "before the export, see /usr/share/doc/ppn/manual/images.md";
+    if (problem_of(vm) != PPN_PROBLEM_NONE || record->ready || !vm->boot.slow)
+        return ppn_vm_problem_text(problem_of(vm));
+    if (record->setup == VM_SETUP_NONE)
+        return "the guest has not reported: its image may lack cloud-init; see ppn logs";
+    /* A seed of 0.2.0 reports only in the first boot, which the user-data may have cut short. */
+    return "cloud-init has not reported its end: the guest is still booting, or PPN 0.2.0 made it "
+           "and it restarted during its first boot; see ppn logs";
+}
+
+struct ppn_vm_info vm_info(const struct vm *vm)
+{
+    const struct vm_record *record = &vm->record;
+    struct ppn_vm_info info = {
+        .id = record->id,
+        .state = record->state,
+        .ready = record->ready,
+        .memory_bytes = record->memory_bytes,
+        .disk_bytes = record->disk_bytes,
+        .vcpus = record->vcpus,
+        .isolation = record->isolation,
+        .created_unix_ms = record->created_unix_ms,
+        .restart = record->restart,
+        .private_only = record->private_only,
+        .assignment = record->assignment,
+        .problem = problem_of(vm),
+        .hardware = record->hardware,
+        .firmware = record->firmware,
+        .no_cloud_init = record->no_cloud_init,
+    };
+    if (record->state == PPN_VM_TRASHED && record->trash_hours < vm->config.trash_hours)
+        info.trash_hours = vm->config.trash_hours - record->trash_hours;
+    memcpy(info.lan_mac, record->address.lan_mac, sizeof(info.lan_mac));
+    memcpy(info.ipv4, record->address.ipv4, sizeof(info.ipv4));
+    memcpy(info.ipv6, record->address.ipv6, sizeof(info.ipv6));
+    (void)ppn_text_copy(info.name, sizeof(info.name), record->name);
+    (void)ppn_text_copy(info.group, sizeof(info.group), record->group);
+    (void)ppn_text_copy(info.image, sizeof(info.image), record->image);
+    (void)ppn_text_copy(info.reason, sizeof(info.reason), reason_of(vm));
+    return info;
+}
+
+static bool terminated(const char *text, size_t capacity)
+{
+    return memchr(text, 0, capacity) != NULL;
+}
+
+static bool model_valid(const char model[static PPN_MODEL_MAX + 1])
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+    return terminated(model, PPN_MODEL_MAX + 1) && strspn(model, allowed) == strlen(model);
+}
+
+bool vm_hardware_valid(const struct ppn_vm_hardware *hardware)
+{
+    static const char family[] = "pc-q35-";
+    const char *type = hardware->machine_type;
+    return model_valid(type) && model_valid(hardware->cpu_model) &&
+           (!type[0] || memcmp(type, family, sizeof(family) - 1) == 0);
+}
+
+enum ppn_error vm_record_check(const struct vm_record *record)
+{
+    if (!terminated(record->name, sizeof(record->name)) ||
+        !terminated(record->group, sizeof(record->group)) ||
+        !terminated(record->image, sizeof(record->image)) ||
+        !terminated(record->reason, sizeof(record->reason)))
+        return PPN_ERROR_INVALID;
+    if (!ppn_name_valid(record->name) || ppn_hash_is_zero(&record->image_hash))
+        return PPN_ERROR_INVALID;
+    if ((record->image[0] && !ppn_image_name_valid(record->image)) ||
+        (record->group[0] && !ppn_name_valid(record->group)))
+        return PPN_ERROR_INVALID;
+    if (record->memory_bytes < VM_MEMORY_MIN || record->memory_bytes > VM_MEMORY_MAX ||
+        record->vcpus < 1 || record->vcpus > VM_VCPUS_MAX)
+        return PPN_ERROR_INVALID;
+    if (record->disk_bytes == 0 || record->disk_bytes > VM_DISK_MAX || record->slot >= PPN_VMS_MAX)
+        return PPN_ERROR_INVALID;
+    if ((unsigned)record->disk > VM_DISK_KEPT || (unsigned)record->state > PPN_VM_TRASHED ||
+        (unsigned)record->isolation > PPN_ISOLATION_TDX)
+        return PPN_ERROR_INVALID;
+    if ((unsigned)record->setup > VM_SETUP_FAILED || !vm_hardware_valid(&record->hardware))
+        return PPN_ERROR_INVALID;
+    if ((unsigned)record->firmware > PPN_FIRMWARE_UEFI)
+        return PPN_ERROR_INVALID;
+    if (record->removing && record->want_running)
+        return PPN_ERROR_INVALID;
+    return PPN_OK;
+}
+
+/* QEMU's default translation cache is 1 GiB for any guest; a quarter of the guest's memory showed
+ * no difference in boot time at a fifth of the resident size. */
+uint32_t vm_tb_mib(uint64_t guest_bytes)
+{
+    uint64_t mib = guest_bytes / 4 / MIB;
+    if (mib < 32)
+        mib = 32;
+    if (mib > 512)
+        mib = 512;
+    return (uint32_t)mib;
+}
+
+/* QEMU without its guest: 60 MiB measured with these devices; page tables and slack make it more
+ * with the guest's size. */
+uint64_t vm_host_memory_bytes(uint64_t guest_bytes, bool kvm)
+{
+    uint64_t overhead = 80 * MIB + guest_bytes / 64;
+    if (!kvm)
+        overhead += vm_tb_mib(guest_bytes) * MIB;
+    return guest_bytes + overhead;
+}
+
+/* Memory beyond the reservation, for QEMU's disk caches and the machine's page cache. */
+#define MEMORY_MARGIN (256 * MIB)
+
+struct vm_limits vm_limits(const struct vm_record *record)
+{
+    uint64_t memory = vm_host_memory_bytes(record->memory_bytes, record->kvm);
+    return (struct vm_limits){
+        .memory_bytes = memory + MEMORY_MARGIN,
+        .cpus = record->vcpus + 1, /* one for the disks and the network */
+        .tasks = VM_TASKS_MAX,
+    };
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: ISC
+#include "vm/core/vm_start.h"
+
+enum { BOOT_S = 20 };
+
+bool vm_boots(const struct vm *vm, struct ppn_instant now)
+{
+    if (vm->process == VM_PROCESS_NONE || vm->pause != VM_PAUSE_NONE)
+        return false;
+    return vm->running.ns == PPN_NEVER.ns ||
+           ppn_between(vm->running, now).ns < ppn_seconds(BOOT_S).ns;
+}
+
+static bool waits(const struct vm *vm, bool probed)
+{
+    return vm->record.state == PPN_VM_WAITING && vm->start_at.ns != PPN_NEVER.ns &&
+           (probed || !vm->record.kvm);
+}
+
+static bool before(const struct vm *a, const struct vm *b)
+{
+    if (a->record.memory_bytes != b->record.memory_bytes)
+        return a->record.memory_bytes < b->record.memory_bytes;
+    return a->record.created_unix_ms < b->record.created_unix_ms;
+}
+
+uint32_t vm_start_order(struct vm *const *vms, uint32_t count, bool probed, struct ppn_instant now,
+                        struct vm **due)
+{
+    uint32_t found = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!waits(vms[i], probed) || !ppn_due(vms[i]->start_at, now))
+            continue;
+        uint32_t at = found++;
+        for (; at > 0 && before(vms[i], due[at - 1]); at--)
+            due[at] = due[at - 1];
+        due[at] = vms[i];
+    }
+    return found;
+}
+
+struct ppn_instant vm_start_next(struct vm *const *vms, uint32_t count, bool probed)
+{
+    struct ppn_instant next = PPN_NEVER;
+    for (uint32_t i = 0; i < count; i++)
+        if (waits(vms[i], probed))
+            next = ppn_earlier(next, vms[i]->start_at);
+    return next;
+}
+
+uint64_t vm_room_bytes(uint64_t disk_bytes)
+{
+    uint64_t share = disk_bytes / 20, most = (uint64_t)1 << 30;
+    return share < most ? share : most;
+}

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "base/name.h"
+#include "vm/core/vm_internal.h"
+
+/* A removed VM stays where it is, with its disk and its record; only its state says that it is in
+ * the trash. So removing and restoring cannot lose a file. Its age is counted in hours in which
+ * ppn-node ran: a clock that jumps deletes nothing. */
+
+void vm_removed(struct vm *vm, struct vm_update *update)
+{
+    bool never_ran = vm->record.disk == VM_DISK_FRESH && !vm->record.served;
+    if (never_ran || vm->record.state == PPN_VM_TRASHED) {
+        vm->record.removing = true;
+        vm_add_update(update, VM_UPDATE_PUBLISH);
+        vm_add_update(update, VM_UPDATE_REMOVE_FILES);
+        return;
+    }
+    vm->record.removing = false;
+    vm->record.trash_hours = 0;
+    vm_change(vm, PPN_VM_TRASHED, update);
+    vm_add_update(update, VM_UPDATE_REMOVED);
+}
+
+enum ppn_error vm_restore(struct vm *vm, const char *name, struct vm_update *update)
+{
+    if (vm->record.state != PPN_VM_TRASHED || vm->record.removing)
+        return PPN_ERROR_CONFLICT;
+    if (name && !ppn_name_valid(name))
+        return PPN_ERROR_INVALID;
+    if (name && strcmp(name, vm->record.name) != 0) {
+        (void)ppn_text_copy(vm->record.name, sizeof(vm->record.name), name);
+        vm->record.assignment = (struct ppn_vm_assignment){0}; /* its owner signed the old name */
+    }
+    vm_set_reason(vm, NULL);
+    vm_change(vm, PPN_VM_STOPPED, update);
+    return PPN_OK;
+}
+
+enum ppn_error vm_purge(struct vm *vm, const char *reason, struct vm_update *update)
+{
+    if (vm->record.state != PPN_VM_TRASHED)
+        return PPN_ERROR_CONFLICT;
+    if (vm->record.removing)
+        return PPN_OK;
+    vm_set_reason(vm, reason);
+    vm_removed(vm, update);
+    return PPN_OK;
+}
+
+void vm_trash_hour(struct vm *vm, struct vm_update *update)
+{
+    if (vm->record.state != PPN_VM_TRASHED || vm->record.removing)
+        return;
+    if (++vm->record.trash_hours >= vm->config.trash_hours)
+        vm_removed(vm, update);
+    else
+        vm_change(vm, PPN_VM_TRASHED, update);
+}

@@ -1,0 +1,320 @@
+// SPDX-License-Identifier: ISC
+#include "vm/guest/vm_seed.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/endpoint.h"
+#include "base/name.h"
+#include "os/os_address.h"
+#include "vm/guest/vm_fat.h"
+#include "vm/guest/vm_login.h"
+#include "vm/qemu/vm_argv.h"
+#include "vm/qemu/vm_uefi.h"
+
+#define INSTANCE_FOLDER "/var/lib/cloud/instance"
+
+/* A boothook runs at every boot, before cloud-init's modules. A module runs again if its semaphore
+ * is gone: always the one for our scripts, and those for the login until one boot has finished,
+ * since a power cut can keep a semaphore and lose the work. The person's commands never run
+ * twice. */
+static const char begun_script[] = "#!/bin/sh\n"
+                                   "port=/dev/virtio-ports/" VM_READY_PORT "\n"
+                                   "[ ! -e $port ] || echo 'begun %s' >$port\n"
+                                   "cd " INSTANCE_FOLDER "/sem 2>/dev/null || exit 0\n"
+                                   "rm -f config_scripts_vendor\n"
+                                   "[ -e ../ppn-ready ] || rm -f config_users_groups config_ssh\n";
+
+/* Sets $card to the name of the card with a MAC address. */
+#define FIND_CARD                                                                                  \
+    "#!/bin/sh\n"                                                                                  \
+    "[ -d " INSTANCE_FOLDER " ] || exit 0\n"                                                       \
+    "card=$(grep -l %s /sys/class/net/*/address | head -n 1 | cut -d / -f 5)\n"
+
+/* For ifupdown, cloud-init writes default routes that need net-tools, and that lack the device
+ * which a link-local gateway needs. */
+static const char routes_script[] = FIND_CARD
+    "ip -4 route | grep -q ^default || ip -4 route add default via %s dev \"$card\"\n"
+    "ip -6 route | grep -q 'via fe80::1 ' || ip -6 route add default via fe80::1 dev \"$card\"\n"
+    "exit 0\n";
+
+/* For NetworkManager, cloud-init drops `use-dns: false`: the router would be asked for .ppn. */
+static const char lan_script[] = FIND_CARD
+    "name=$(nmcli -g GENERAL.CONNECTION device show \"$card\" 2>/dev/null) &&\n"
+    "    nmcli connection modify \"$name\" ipv4.ignore-auto-dns yes ipv6.ignore-auto-dns yes &&\n"
+    "    nmcli device reapply \"$card\"\n"
+    "exit 0\n";
+
+/* cloud-init drops the options of root's keys, so the authority's line is added again after it. The
+ * second file lets root in before that, where sshd reads it. */
+static const char root_script[] = "#!/bin/sh\n"
+                                  "umask 077\n"
+                                  "mkdir -p /root/.ssh\n"
+                                  "line='cert-authority %s ppn ssh' file=/root/.ssh/%s\n"
+                                  "grep -qsxF \"$line\" $file || echo \"$line\" >>$file\n";
+
+/* Backgrounded, so that it neither delays nor is delayed by the person's own commands; cloud-init's
+ * last unit leaves such processes alone (KillMode=process). */
+static const char ready_script[] =
+    "#!/bin/sh\n"
+    "(\n"
+    "    until [ -e /run/cloud-init/result.json ]; do sleep 1; done\n"
+    "    [ \"$(systemctl is-system-running)\" != stopping ] || exit\n"
+    "    sync\n"
+    "    true >" INSTANCE_FOLDER "/ppn-ready && sync\n"
+    "    result=errors\n"
+    "    grep -q '\"errors\": *\\[\\]' /run/cloud-init/result.json && result=ok\n"
+    "    echo \"ready %s $result\" >/dev/virtio-ports/" VM_READY_PORT "\n"
+    ") </dev/null >/dev/null 2>&1 &\n";
+
+static bool key_valid(const char *key)
+{
+    if (!key[0] || key[0] == '#' || key[0] == ' ')
+        return false;
+    for (const char *at = key; *at; at++)
+        if ((unsigned char)*at < 0x20 || *at == 0x7f)
+            return false;
+    json_t *text = json_string(key); /* NULL when it is no UTF-8 */
+    json_decref(text);
+    return text != NULL;
+}
+
+enum ppn_error vm_seed_check(const struct ppn_vm_spec *spec, struct ppn_failure *failure)
+{
+    if (!ppn_name_valid(spec->name))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "a VM's name is 1 to 63 of a-z, 0-9 and '-', with no '-' at either end");
+    if (spec->user[0] && !ppn_user_valid(spec->user))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "a user name starts with a-z or '_' and continues with a-z, 0-9 and _ . -");
+    if (strpbrk(spec->password_hash, ":\n") ||
+        (spec->password_hash[0] && spec->password_hash[0] != '$'))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "the password is not a hash of crypt(5)");
+    if (spec->ssh_key_count > PPN_SSH_KEYS_MAX)
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "at most %d SSH keys", PPN_SSH_KEYS_MAX);
+    for (uint32_t i = 0; i < spec->ssh_key_count; i++)
+        if (!key_valid(spec->ssh_keys[i]))
+            return ppn_fail(failure, PPN_ERROR_INVALID,
+                            "SSH key %u is not one line of an authorized_keys file", i + 1);
+    if (spec->user_data_size > PPN_USER_DATA_MAX)
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "user-data is larger than %d KiB",
+                        PPN_USER_DATA_MAX / 1024);
+    return PPN_OK;
+}
+
+/* Who may log in: the person's keys, and certificates of the VM's node. */
+static json_t *meta_data(const struct vm_seed *seed, const char *uuid)
+{
+    const struct ppn_vm_spec *spec = seed->spec;
+    json_t *keys = json_array();
+    char authority[VM_LOGIN_LINE_MAX];
+    vm_login_public(seed->login_secret, VM_LOGIN_AUTHORITY, authority);
+    json_array_append_new(keys, json_sprintf("cert-authority %s ppn ssh", authority));
+    for (uint32_t i = 0; i < spec->ssh_key_count; i++)
+        json_array_append_new(keys, json_string(spec->ssh_keys[i]));
+    return json_pack("{s:s, s:s, s:o}", "instance-id", uuid, "local-hostname", spec->name,
+                     "public-keys", keys);
+}
+
+static char *dump(json_t *json, const char *prefix)
+{
+    char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
+    json_decref(json);
+    if (!text)
+        return NULL;
+    size_t size = strlen(prefix) + strlen(text) + 2;
+    char *whole = malloc(size);
+    if (whole)
+        (void)snprintf(whole, size, "%s%s\n", prefix, text);
+    free(text);
+    return whole;
+}
+
+/* The default user and the host key. */
+static char *config_text(const struct vm_seed *seed)
+{
+    const struct ppn_vm_spec *spec = seed->spec;
+    char private[VM_LOGIN_FILE_MAX], public[VM_LOGIN_LINE_MAX];
+    vm_login_host_file(seed->login_secret, private);
+    vm_login_public(seed->login_secret, VM_LOGIN_HOST, public);
+    json_t *config = json_pack("{s:{s:s, s:s}}", "ssh_keys", "ed25519_private", private,
+                               "ed25519_public", public);
+    json_t *user = json_object();
+    if (spec->user[0])
+        json_object_set_new(user, "name", json_string(spec->user));
+    if (spec->password_hash[0]) {
+        json_object_set_new(user, "lock_passwd", json_false());
+        json_object_set_new(user, "passwd", json_string(spec->password_hash));
+    }
+    json_object_set_new(config, "user", user);
+    if (strcmp(spec->user, "root") == 0) /* else root's keys only print a refusal */
+        json_object_set_new(config, "disable_root", json_false());
+    return dump(config, "#cloud-config\n");
+}
+
+static void mac_text(const uint8_t m[static 6], char text[static 18])
+{
+    (void)snprintf(text, 18, "%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1], m[2], m[3], m[4], m[5]);
+}
+
+static void gateway_text(const struct vm_address *address, char text[static OS_ENDPOINT_TEXT])
+{
+    uint8_t gateway[16];
+    vm_address_gateway(address, gateway);
+    os_address_text(gateway, text);
+}
+
+/* The part of vendor-data that adds what cloud-init leaves out of the network's settings. */
+static json_t *network_repair(const struct vm_address *address)
+{
+    char mac[18], gateway[OS_ENDPOINT_TEXT];
+    uint8_t first[6];
+    if (vm_address_on_lan(address)) {
+        mac_text(address->lan_mac, mac);
+        return json_pack("{s:s, s:o}", "type", "text/x-shellscript", "content",
+                         json_sprintf(lan_script, mac));
+    }
+    vm_address_mac(address, first);
+    mac_text(first, mac);
+    gateway_text(address, gateway);
+    return json_pack("{s:s, s:o}", "type", "text/cloud-boothook", "content",
+                     json_sprintf(routes_script, mac, gateway));
+}
+
+static json_t *root_login(const struct vm_seed *seed, const char *type, const char *file)
+{
+    char authority[VM_LOGIN_LINE_MAX];
+    vm_login_public(seed->login_secret, VM_LOGIN_AUTHORITY, authority);
+    return json_pack("{s:s, s:o}", "type", type, "content",
+                     json_sprintf(root_script, authority, file));
+}
+
+/* The user, the host key, and the two scripts that tell how far the first boot is. */
+static char *vendor_data(const struct vm_seed *seed, const char *uuid)
+{
+    char begun[sizeof(begun_script) + PPN_UUID_TEXT], ready[sizeof(ready_script) + PPN_UUID_TEXT];
+    (void)snprintf(begun, sizeof(begun), begun_script, uuid);
+    (void)snprintf(ready, sizeof(ready), ready_script, uuid);
+    char *config = config_text(seed);
+    if (!config)
+        return NULL;
+    json_t *archive = json_pack("[{s:s, s:s}, {s:s, s:s}, {s:s, s:s}]", "type", "text/cloud-config",
+                                "content", config, "type", "text/cloud-boothook", "content", begun,
+                                "type", "text/x-shellscript", "content", ready);
+    free(config);
+    if (strcmp(seed->spec->user, "root") == 0) {
+        json_array_append_new(archive, root_login(seed, "text/cloud-boothook", "authorized_keys2"));
+        json_array_append_new(archive, root_login(seed, "text/x-shellscript", "authorized_keys"));
+    }
+    if (vm_address_set(&seed->address))
+        json_array_append_new(archive, network_repair(&seed->address));
+    return dump(archive, "#cloud-config-archive\n");
+}
+
+/* A route to the /48 of all guests, or to that of all machines. */
+static json_t *pool_route(const struct vm_address *address, uint8_t bit)
+{
+    char prefix[OS_ENDPOINT_TEXT];
+    uint8_t first[16] = {0};
+    memcpy(first, address->ipv6, 6);
+    first[VM_GUEST_BYTE] ^= bit;
+    os_address_text(first, prefix);
+    return json_pack("{s:o, s:s}", "to", json_sprintf("%s/48", prefix), "via", "fe80::1");
+}
+
+/* A guest on the LAN has its default route from the router there, so that replies to clients behind
+ * that router return through it. The first card leads to the pool alone. A second default route for
+ * the time without a router would need a metric, and cloud-init without netplan drops that. The DNS
+ * server of the machine knows the names of the LAN, too. */
+static json_t *lan_card(const struct vm_address *address, json_t *first)
+{
+    char mac[18];
+    json_object_set_new(
+        first, "routes",
+        json_pack("[o, o]", pool_route(address, 0), pool_route(address, VM_GUEST_BIT)));
+    mac_text(address->lan_mac, mac);
+    return json_pack("{s:{s:s}, s:b, s:{s:b}}", "match", "macaddress", mac, "dhcp4", 1,
+                     "dhcp4-overrides", "use-dns", 0);
+}
+
+/* Version 2, no top-level "network" key in NoCloud. A route to 0.0.0.0/0, not "to: default":
+ * networkd's renderer of older cloud-init turns the latter into no default route. cloud-init 22.4
+ * reads ::/0 as ::/64, so that route comes in halves. All other guests are on the link, since not
+ * every renderer knows a gateway outside of the address's network. */
+static json_t *network_config(const struct vm_address *address)
+{
+    char mac[18], ipv4[OS_ENDPOINT_TEXT], ipv6[OS_ENDPOINT_TEXT], gateway[OS_ENDPOINT_TEXT];
+    uint8_t m[6];
+    vm_address_mac(address, m);
+    mac_text(m, mac);
+    os_address_text(address->ipv6, ipv6);
+    json_t *routes = json_pack("[{s:s, s:s}, {s:s, s:s}]", "to", "::/1", "via", "fe80::1", "to",
+                               "8000::/1", "via", "fe80::1");
+    json_t *nic = json_pack("{s:{s:s}, s:b, s:b, s:i, s:[o], s:o}", "match", "macaddress", mac,
+                            "dhcp4", 0, "dhcp6", 0, "mtu", VM_MTU, "addresses",
+                            json_sprintf("%s/128", ipv6), "routes", routes);
+    if (ppn_address_is_ipv4(address->ipv4)) {
+        os_address_text(address->ipv4, ipv4);
+        gateway_text(address, gateway);
+        json_array_insert_new(json_object_get(nic, "addresses"), 0,
+                              json_sprintf("%s/%u", ipv4, address->ipv4_range));
+        json_array_insert_new(json_object_get(nic, "routes"), 0,
+                              json_pack("{s:s, s:s}", "to", "0.0.0.0/0", "via", gateway));
+        json_object_set_new(nic, "nameservers",
+                            json_pack("{s:[s], s:[s]}", "addresses", gateway, "search", "ppn"));
+    }
+    json_t *cards = json_pack("{s:o}", "nic0", nic);
+    if (vm_address_on_lan(address))
+        json_object_set_new(cards, "nic1", lan_card(address, nic));
+    return json_pack("{s:i, s:o}", "version", 2, "ethernets", cards);
+}
+
+char *vm_seed_text(const struct vm_seed *seed, enum vm_seed_part part)
+{
+    char uuid[PPN_UUID_TEXT];
+    ppn_request_id_text(&seed->spec->id, uuid);
+    switch (part) {
+    case VM_SEED_META:
+        return dump(meta_data(seed, uuid), "");
+    case VM_SEED_VENDOR:
+        return vendor_data(seed, uuid);
+    case VM_SEED_NETWORK:
+        if (!vm_address_set(&seed->address))
+            return dump(json_pack("{s:i, s:{}}", "version", 2, "ethernets"), "");
+        return dump(network_config(&seed->address), "");
+    }
+    PPN_UNREACHABLE();
+}
+
+enum ppn_error vm_seed_build(const struct vm_seed *seed, uint8_t *image)
+{
+    const struct ppn_vm_spec *spec = seed->spec;
+    static const char empty[] = "#cloud-config\n{}\n";
+    char *meta = vm_seed_text(seed, VM_SEED_META);
+    char *vendor = vm_seed_text(seed, VM_SEED_VENDOR);
+    char *net = vm_seed_text(seed, VM_SEED_NETWORK);
+    enum ppn_error error = PPN_ERROR_NO_MEMORY;
+    if (meta && vendor && net) {
+        struct ppn_slice user = spec->user_data_size > 0
+                                    ? ppn_slice(spec->user_data, spec->user_data_size)
+                                    : ppn_slice(empty, sizeof(empty) - 1);
+        struct vm_fat_file files[] = {
+            {"meta-data", ppn_slice(meta, strlen(meta))},
+            {"user-data", user},
+            {"vendor-data", ppn_slice(vendor, strlen(vendor))},
+            {"network-config", ppn_slice(net, strlen(net))},
+            {VM_UEFI_SCRIPT, vm_uefi_script()},
+        };
+        uint32_t count = sizeof(files) / sizeof(files[0]);
+        if (spec->demand.firmware != PPN_FIRMWARE_UEFI)
+            count--;
+        error = vm_fat_build(image, "CIDATA", files, count);
+    }
+    free(meta);
+    free(vendor);
+    free(net);
+    return error;
+}

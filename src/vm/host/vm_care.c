@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: ISC
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "base/log.h"
+#include "os/os_file.h"
+#include "vm/core/vm_start.h"
+#include "vm/host/vm_instance.h"
+#include "vm/qemu/vm_log.h"
+
+/* Periodic work of vm_host. Every few seconds it checks logs and disks. Every hour it ages the
+ * trash. While a VM waits to start, it checks for room. */
+
+enum {
+    START_LOOK_MS = 1000,
+    HOUR_S = 3600,
+    SHORT_S = 600,         /* a disk is full this long before trash is deleted */
+    SHORT_PAUSED_S = 30,   /* the same while a guest is paused */
+    TRASH_SLOTS_FREE = 16, /* with fewer free slots, trash is deleted */
+};
+
+/* ---- guests without cloud-init ---- */
+
+static struct vm *running_in(const struct vm_host *host, uint32_t slot)
+{
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        struct vm *vm = &host->instances[i]->vm;
+        if (vm->record.slot == slot && vm->process == VM_PROCESS_ALIVE)
+            return vm;
+    }
+    return NULL;
+}
+
+static const char *name_in(void *context, uint32_t slot)
+{
+    const struct vm *vm = running_in(context, slot);
+    return vm ? vm->record.name : NULL;
+}
+
+static void on_heard(void *context, uint32_t slot, enum vm_boot_sign sign)
+{
+    const struct vm_host *host = context;
+    struct vm *vm = running_in(host, slot);
+    if (sign == VM_BOOT_LEASE && (vm->boot.signs & VM_BOOT_LEASE) == 0)
+        ppn_log(PPN_LOG_INFO, "vm-lease", "vm=%s", vm->record.name);
+    vm_boot_hear(&vm->boot, os_now(host->loop), sign);
+}
+
+/* A person may repair the network of a guest long after its boot, so a VM that is not ready is
+ * asked for ever, and sampled again once it answers. */
+static void look_at_guest(struct vm_instance *instance)
+{
+    const struct vm *vm = &instance->vm;
+    struct vm_nic *nic = instance->host->nic;
+    bool unready = vm->process == VM_PROCESS_ALIVE && !vm->record.ready;
+    if (nic && !vm->boot.seeded && (vm->boot.watched || unready))
+        vm_nic_probe(nic, vm->record.slot);
+    if (instance->qmp && (vm->boot.watched || (unready && vm_boot_unseeded(&vm->boot))))
+        vm_qmp_disk_counters(instance->qmp);
+}
+
+/* ---- starts ---- */
+
+static uint32_t collect(const struct vm_host *host, struct vm **vms)
+{
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        vms[i] = &host->instances[i]->vm;
+    return host->instance_count;
+}
+
+static void on_start(void *context)
+{
+    struct vm_host *host = context;
+    struct vm *vms[PPN_VMS_MAX], *due[PPN_VMS_MAX];
+    struct ppn_instant now = os_now(host->loop);
+    uint32_t count = collect(host, vms), booting = 0;
+    host->looked = now;
+    for (uint32_t i = 0; i < count; i++)
+        booting += vm_boots(vms[i], now);
+    uint32_t due_count = vm_start_order(vms, count, host->probed, now, due);
+    for (uint32_t i = 0; i < due_count && booting < VM_STARTS_MAX; i++) {
+        struct vm_instance *instance = vm_instance_find(host, &due[i]->record.id);
+        char why[PPN_REASON_MAX + 1] = "";
+        if (host->hooks.room(host->context, &due[i]->record, why)) {
+            vm_instance_event(instance, VM_EVENT_AUTOSTART, NULL);
+            booting++;
+        } else {
+            vm_instance_event(instance, VM_EVENT_NO_ROOM, why);
+        }
+    }
+    vm_care_look(host);
+}
+
+void vm_care_look(struct vm_host *host)
+{
+    struct vm *vms[PPN_VMS_MAX];
+    for (uint32_t i = 0; host->nic && i < host->instance_count; i++) {
+        const struct vm *vm = &host->instances[i]->vm;
+        if (vm->process == VM_PROCESS_ALIVE)
+            vm_nic_ipv4_only(host->nic, vm->record.slot, vm->record.no_cloud_init);
+    }
+    if (!host->may_start || host->off || host->closing)
+        return;
+    struct ppn_instant next = vm_start_next(vms, collect(host, vms), host->probed);
+    struct ppn_instant soonest = ppn_after(host->looked, ppn_ms(START_LOOK_MS));
+    os_timer_at(&host->start, ppn_before(next, soonest) ? soonest : next);
+}
+
+void vm_host_allow_starts(struct vm_host *host)
+{
+    host->may_start = true;
+    vm_care_look(host);
+}
+
+void vm_host_park(struct vm_host *host)
+{
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        vm_instance_event(host->instances[i], VM_EVENT_HOST_OFF, NULL);
+}
+
+void vm_host_off(struct vm_host *host)
+{
+    host->off = true;
+    os_timer_stop(&host->start);
+    vm_host_park(host);
+}
+
+bool vm_host_is_off(const struct vm_host *host)
+{
+    return host->off;
+}
+
+/* ---- disks ---- */
+
+static uint64_t used_bytes(const struct vm_instance *instance)
+{
+    char path[OS_PATH_MAX];
+    struct stat about;
+    if (os_path_join(path, sizeof(path), instance->directory, "disk.qcow2") ||
+        stat(path, &about) != 0)
+        return 0;
+    return (uint64_t)about.st_blocks * 512;
+}
+
+uint64_t vm_host_disk_free(const struct vm_host *host)
+{
+    struct os_space space;
+    uint64_t promised = vm_host_usage(host).disk_bytes;
+    if (os_file_space(host->root, &space, NULL) || space.free_bytes < promised)
+        return 0;
+    return space.free_bytes - promised;
+}
+
+/* The oldest VM in the trash that may be deleted. */
+static struct vm_instance *oldest_trash(const struct vm_host *host)
+{
+    struct vm_instance *oldest = NULL;
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        struct vm_instance *instance = host->instances[i];
+        const struct vm_record *record = &instance->vm.record;
+        if (record->state == PPN_VM_TRASHED &&
+            ppn_due(instance->spared_until, os_now(host->loop)) &&
+            (!oldest || record->trash_hours > oldest->vm.record.trash_hours))
+            oldest = instance;
+    }
+    return oldest;
+}
+
+static void purge_early(struct vm_host *host, const char *why)
+{
+    struct vm_instance *trash = oldest_trash(host);
+    if (!trash || trash->vm.record.removing)
+        return;
+    ppn_log(PPN_LOG_WARN, "trash-early", "vm=%s cause=\"%s\"", trash->vm.record.name, why);
+    vm_instance_event(trash, VM_EVENT_PURGE, why);
+}
+
+/* Deletes VMs from the trash to make room, one at a time and only while necessary. */
+static void look_at_trash(struct vm_host *host, bool room, bool paused)
+{
+    struct ppn_instant now = os_now(host->loop);
+    if (room)
+        host->short_since = PPN_NEVER;
+    else if (host->short_since.ns == PPN_NEVER.ns)
+        host->short_since = now;
+    int64_t patience_s = paused ? SHORT_PAUSED_S : SHORT_S;
+    if (ppn_due(ppn_after(host->short_since, ppn_seconds(patience_s)), now))
+        purge_early(host, "deleted from the trash early: the disk is full");
+    else if (host->instance_count + host->damaged_count > PPN_VMS_MAX - TRASH_SLOTS_FREE)
+        purge_early(host, "deleted from the trash early: this node has too many VMs");
+}
+
+static void look_at_disk(struct vm_host *host)
+{
+    struct os_space space;
+    bool paused = false;
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        host->instances[i]->disk_used_bytes = used_bytes(host->instances[i]);
+        paused |= host->instances[i]->vm.pause == VM_PAUSE_FULL;
+    }
+    if (os_file_space(host->root, &space, NULL))
+        return;
+    bool room = space.free_bytes >= vm_room_bytes(space.total_bytes);
+    look_at_trash(host, room, paused);
+    for (uint32_t i = 0; i < host->instance_count && room && paused; i++)
+        vm_instance_event(host->instances[i], VM_EVENT_ROOM, NULL);
+}
+
+static void on_care(void *context)
+{
+    struct vm_host *host = context;
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (host->instances[i]->vm.process == VM_PROCESS_ALIVE)
+            vm_log_trim(host->instances[i]->directory, VM_CONSOLE_LOG_MAX,
+                        &host->instances[i]->log_base);
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        look_at_guest(host->instances[i]);
+    look_at_disk(host);
+    if (ppn_due(host->next_hour, os_now(host->loop))) {
+        host->next_hour = ppn_after(os_now(host->loop), ppn_seconds(HOUR_S));
+        for (uint32_t i = 0; i < host->instance_count; i++)
+            vm_instance_event(host->instances[i], VM_EVENT_HOUR, NULL);
+    }
+    os_timer_after(&host->care, ppn_ms(VM_CARE_MS));
+}
+
+void vm_care_open(struct vm_host *host)
+{
+    os_timer_init(&host->care, host->loop, on_care, host);
+    os_timer_init(&host->start, host->loop, on_start, host);
+    os_timer_after(&host->care, ppn_ms(VM_CARE_MS));
+    if (host->nic)
+        vm_nic_listen(host->nic, &(struct vm_link_hooks){host, name_in, on_heard});
+    host->looked = (struct ppn_instant){0};
+    host->short_since = PPN_NEVER;
+    host->next_hour = ppn_after(os_now(host->loop), ppn_seconds(HOUR_S));
+}
+
+void vm_care_close(struct vm_host *host)
+{
+    os_timer_stop(&host->care);
+    os_timer_stop(&host->start);
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Stores a VM's record beside its disk, in STATE/vms/UUID/record.json. It is text, so a person can
+ * read and repair it. The folder and the VM's image are enough to run it, even if all other state
+ * is lost. A write is atomic and works on a full disk. record.old.json is the previous version. */
+
+#include "base/error.h"
+#include "base/slice.h"
+#include "vm/core/vm_msg.h"
+
+/* Only the record of a UEFI VM has the higher version. PPN 0.2.0 leaves such a VM alone, instead of
+ * starting it with a BIOS, and still runs all others. */
+enum { VM_FILE_VERSION = 1, VM_FILE_UEFI_VERSION = 2, VM_FILE_MAX = 16384 };
+#define VM_FILE_NAME "record.json"
+#define VM_FILE_OLD  "record.old.json"
+
+/* The record as text; the caller frees it. NULL: out of memory. */
+char *vm_file_text(const struct vm_record *record);
+
+/* Pure. VERSION: a newer PPN wrote it; INVALID: the record is not valid. The text says what and
+ * where. The fields of *record are set as far as they could be read. */
+enum ppn_error vm_file_parse(struct ppn_slice text, struct vm_record *record,
+                             struct ppn_failure *failure) PPN_CHECK;
+
+/* Reads and checks VM_FILE_NAME or VM_FILE_OLD of this directory. NOT_FOUND: there is none. May
+ * block: start-up only.
+ */
+enum ppn_error vm_file_read(const char *directory, const char *name, struct vm_record *record,
+                            struct ppn_failure *failure) PPN_CHECK;
+/* In a worker thread. */
+enum ppn_error vm_file_write(const char *directory, const char *text,
+                             struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,428 @@
+// SPDX-License-Identifier: ISC
+#include "vm/host/vm_host.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/name.h"
+#include "os/os_file.h"
+#include "os/os_process.h"
+#include "vm/guest/vm_legacy.h"
+#include "vm/host/vm_instance.h"
+#include "vm/qemu/vm_cgroup.h"
+#include "vm/qemu/vm_log.h"
+
+void vm_host_directory(const struct vm_host *host, const struct ppn_request_id *id, char *path)
+{
+    char uuid[PPN_UUID_TEXT];
+    ppn_request_id_text(id, uuid);
+    int length = snprintf(path, VM_PATH_MAX + 1, "%s/%s", host->root, uuid);
+    PPN_ASSERT(length > 0 && length <= VM_PATH_MAX);
+}
+
+uid_t vm_host_uid(const struct vm_host *host, uint32_t slot)
+{
+    return host->uid_base ? host->uid_base + slot : 0;
+}
+
+/* The rules were loaded, or loading failed. Waiting launches continue. */
+static void on_network(void *context)
+{
+    struct vm_host *host = context;
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        host->instances[i]->wants_tap = false;
+        vm_instance_continue(host->instances[i]);
+    }
+}
+
+static bool lives(const struct vm_instance *instance)
+{
+    return instance->vm.process == VM_PROCESS_ALIVE;
+}
+
+static enum ppn_error set_paths(struct vm_host *host, const struct vm_host_config *config,
+                                struct ppn_failure *failure)
+{
+    int length = snprintf(host->root, sizeof(host->root), "%s/vms", config->state_dir);
+    /* A VM's id and the names beneath must fit too. */
+    if (length < 0 || (size_t)length + PPN_UUID_TEXT + 16 > sizeof(host->root))
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the state directory is too long");
+    if (!ppn_text_copy(host->program, sizeof(host->program),
+                       config->qemu_path ? config->qemu_path : "qemu-system-x86_64"))
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of QEMU is too long");
+    return os_directory_make(host->root, 0700, failure);
+}
+
+static void set_cpu(struct vm_host *host, const char *cpu)
+{
+    if (!ppn_text_copy(host->cpu, sizeof(host->cpu), cpu ? cpu : ""))
+        host->cpu[0] = 0;
+}
+
+enum ppn_error vm_host_open(const struct vm_host_config *config, struct vm_host **out,
+                            struct ppn_failure *failure)
+{
+    struct vm_host *host = calloc(1, sizeof(*host));
+    if (!host)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    host->loop = config->loop;
+    host->worker = config->worker;
+    host->hooks = *config->hooks;
+    host->context = config->context;
+    set_cpu(host, config->cpu);
+    if (os_process_is_root())
+        host->uid_base = config->uid_base ? config->uid_base : VM_UID_BASE;
+    enum ppn_error error = set_paths(host, config, failure);
+    if (!error)
+        error = os_worker_open(host->loop, 1, &host->writer, failure);
+    if (!error && config->network)
+        error = vm_nic_open(host->loop, on_network, host, &host->nic, failure);
+    if (error) {
+        if (host->writer)
+            os_worker_close(host->writer);
+        free(host);
+        return error;
+    }
+    if (host->uid_base && !vm_cgroup_limits())
+        ppn_log(PPN_LOG_WARN, "vm-limits",
+                "VMs have no limits of memory, CPU and processes: this machine offers no control "
+                "groups of version 2 with these controllers");
+    vm_care_open(host);
+    *out = host;
+    return PPN_OK;
+}
+
+void vm_host_job_done(struct vm_host *host)
+{
+    PPN_ASSERT(host->jobs > 0);
+    host->jobs--;
+    if (host->closing && host->jobs == 0)
+        free(host);
+}
+
+void vm_host_close(struct vm_host *host)
+{
+    if (!host)
+        return;
+    os_worker_close(host->writer); /* waits for the writes in progress */
+    host->closing = true;
+    while (host->instance_count > 0)
+        vm_instance_drop(host->instances[host->instance_count - 1]);
+    for (uint32_t i = host->preparation_count; i-- > 0;)
+        vm_preparation_close(host->preparations[i]);
+    vm_care_close(host);
+    vm_nic_close(host->nic);
+    host->nic = NULL;
+    if (host->jobs == 0)
+        free(host);
+}
+
+const struct vm_damaged *vm_damaged_find(const struct vm_host *host,
+                                         const struct ppn_request_id *id)
+{
+    for (uint32_t i = 0; i < host->damaged_count; i++)
+        if (ppn_request_id_equal(&host->damaged[i].id, id))
+            return &host->damaged[i];
+    return NULL;
+}
+
+enum ppn_error vm_host_pairs(struct vm_host *host, const struct vm_pair *pairs, uint32_t count)
+{
+    return host->nic ? vm_nic_pairs(host->nic, pairs, count) : PPN_OK;
+}
+
+void vm_host_set_cpu(struct vm_host *host, const char *cpu)
+{
+    set_cpu(host, cpu);
+    host->probed = true;
+    vm_care_look(host);
+}
+
+void vm_host_assign(struct vm_host *host, const struct ppn_request_id *id,
+                    const struct ppn_vm_assignment *assignment)
+{
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (instance)
+        instance->vm.record.assignment = *assignment;
+}
+
+const char *vm_host_warning(const struct vm_host *host)
+{
+    if (host->write_problem[0])
+        return host->write_problem;
+    if (!host->uid_base)
+        return "ppn-node does not run as root: VMs run as its own user and have no network";
+    return host->nic ? vm_nic_problem(host->nic) : "";
+}
+
+static enum ppn_error ask(struct vm_host *host, const struct ppn_request_id *id,
+                          const struct vm_event *event)
+{
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance && vm_damaged_find(host, id))
+        return PPN_ERROR_CONFLICT;
+    if (!instance)
+        return vm_preparation_find(host, id) ? PPN_ERROR_BUSY : PPN_ERROR_NOT_FOUND;
+    if (instance->preparation)
+        return PPN_ERROR_BUSY; /* its record is not written yet */
+    if (instance->find_tries > 0)
+        return PPN_ERROR_BUSY; /* not known yet whether it runs */
+    return vm_instance_step(instance, event);
+}
+
+bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id,
+                  char why[static PPN_REASON_MAX + 1])
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance || instance->vm.process != VM_PROCESS_NONE)
+        return true;
+    if (host->off)
+        (void)snprintf(why, PPN_REASON_MAX + 1, VM_HOST_OFF_TEXT);
+    return !host->off && host->hooks.room(host->context, &instance->vm.record, why);
+}
+
+enum ppn_error vm_host_start(struct vm_host *host, const struct ppn_request_id *id)
+{
+    if (host->off)
+        return PPN_ERROR_CONFLICT;
+    return ask(host, id, &(struct vm_event){.kind = VM_EVENT_START});
+}
+
+enum ppn_error vm_host_stop(struct vm_host *host, const struct ppn_request_id *id,
+                            struct ppn_duration timeout)
+{
+    return ask(host, id, &(struct vm_event){.kind = VM_EVENT_STOP, .stop_timeout = timeout});
+}
+
+enum ppn_error vm_host_kill(struct vm_host *host, const struct ppn_request_id *id)
+{
+    return ask(host, id, &(struct vm_event){.kind = VM_EVENT_KILL});
+}
+
+static enum ppn_error remove_by(struct vm_host *host, const struct ppn_request_id *id,
+                                const struct vm_event *event)
+{
+    struct vm_preparation *preparation = vm_preparation_find(host, id);
+    if (preparation && !preparation->recorded) {
+        vm_preparation_cancel(preparation);
+        return PPN_OK;
+    }
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance)
+        return vm_damaged_find(host, id) ? PPN_ERROR_CONFLICT : PPN_ERROR_NOT_FOUND;
+    if (instance->vm.record.state == PPN_VM_TRASHED)
+        return PPN_ERROR_NOT_FOUND; /* removed already */
+    if (instance->find_tries > 0) {
+        instance->removal = *event;
+        return PPN_OK;
+    }
+    if (instance->preparation)
+        instance->preparation->cancelled =
+            true; /* `removed` follows also if it cannot be recorded */
+    return vm_instance_step(instance, event);
+}
+
+enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id *id,
+                              const char *reason)
+{
+    return remove_by(host, id, &(struct vm_event){.kind = VM_EVENT_DISOWN, .text = reason});
+}
+
+enum ppn_error vm_host_remove(struct vm_host *host, const struct ppn_request_id *id)
+{
+    return remove_by(host, id, &(struct vm_event){.kind = VM_EVENT_REMOVE});
+}
+
+enum ppn_error vm_host_untrash(struct vm_host *host, const struct ppn_request_id *id,
+                               const char *name)
+{
+    return ask(host, id, &(struct vm_event){.kind = VM_EVENT_RESTORE, .text = name});
+}
+
+enum ppn_error vm_host_purge(struct vm_host *host, const struct ppn_request_id *id)
+{
+    return ask(host, id, &(struct vm_event){.kind = VM_EVENT_PURGE});
+}
+
+bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    return !instance || vm_instance_written(instance);
+}
+
+uint32_t vm_host_running(const struct vm_host *host)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        count += host->instances[i]->vm.process != VM_PROCESS_NONE;
+    return count;
+}
+
+static struct ppn_vm_info damaged_info(const struct vm_damaged *damaged)
+{
+    struct ppn_vm_info info = {.id = damaged->id, .state = PPN_VM_DAMAGED};
+    (void)ppn_text_copy(info.name, sizeof(info.name), damaged->name);
+    (void)ppn_text_copy(info.reason, sizeof(info.reason), damaged->reason);
+    return info;
+}
+
+static struct ppn_vm_info instance_info(const struct vm_instance *instance)
+{
+    struct ppn_vm_info info = vm_info(&instance->vm);
+    if (info.state == PPN_VM_RUNNING && instance->host->nic &&
+        vm_legacy_lacks_address(&instance->vm.record))
+        (void)ppn_text_copy(info.reason, sizeof(info.reason),
+                            "PPN 0.1.0 started it, so it has no network: stop it and start it");
+    return info;
+}
+
+bool vm_host_find(const struct vm_host *host, const struct ppn_request_id *id,
+                  struct ppn_vm_info *info)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    const struct vm_damaged *damaged = instance ? NULL : vm_damaged_find(host, id);
+    if (!instance && !damaged)
+        return false;
+    *info = instance ? instance_info(instance) : damaged_info(damaged);
+    return true;
+}
+
+bool vm_host_guest(const struct vm_host *host, const struct ppn_request_id *id,
+                   struct vm_guest *guest)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance)
+        return false;
+    const struct vm_record *record = &instance->vm.record;
+    *guest = (struct vm_guest){.address = record->address};
+    memcpy(guest->user, record->user, sizeof(guest->user));
+    memcpy(guest->login_secret, record->login_secret, sizeof(guest->login_secret));
+    return true;
+}
+
+uint32_t vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos, uint32_t capacity)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        if (count < capacity)
+            infos[count] = instance_info(host->instances[i]);
+        count++;
+    }
+    for (uint32_t i = 0; i < host->damaged_count; i++, count++)
+        if (count < capacity)
+            infos[count] = damaged_info(&host->damaged[i]);
+    return count;
+}
+
+bool vm_host_uses_image(const struct vm_host *host, const struct ppn_hash *hash)
+{
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (ppn_hash_equal(&host->instances[i]->vm.record.image_hash, hash))
+            return true;
+    for (uint32_t i = 0; i < host->preparation_count; i++)
+        if (ppn_hash_equal(&host->preparations[i]->record.image_hash, hash))
+            return true;
+    for (uint32_t i = 0; i < host->damaged_count; i++)
+        if (ppn_hash_is_zero(&host->damaged[i].image_hash) ||
+            ppn_hash_equal(&host->damaged[i].image_hash, hash))
+            return true;
+    return host->surplus > 0;
+}
+
+struct vm_host_usage vm_host_usage(const struct vm_host *host)
+{
+    struct vm_host_usage usage = {0};
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        const struct vm_instance *instance = host->instances[i];
+        const struct vm_record *record = &instance->vm.record;
+        uint64_t memory = vm_host_memory_bytes(record->memory_bytes, record->kvm);
+        if (record->state == PPN_VM_TRASHED)
+            continue;
+        usage.vm_count++;
+        if (record->disk_bytes > instance->disk_used_bytes)
+            usage.disk_bytes += record->disk_bytes - instance->disk_used_bytes;
+        bool waits = record->state == PPN_VM_WAITING;
+        if (instance->vm.process == VM_PROCESS_NONE && record->state != PPN_VM_PREPARED && !waits)
+            continue;
+        usage.memory_bytes += memory;
+        usage.waiting_bytes += waits ? memory : 0;
+        usage.vcpus += record->vcpus;
+    }
+    for (uint32_t i = 0; i < host->damaged_count; i++)
+        usage.memory_bytes += host->damaged[i].memory_bytes;
+    return usage;
+}
+
+enum ppn_error vm_host_log_read(struct vm_host *host, const struct ppn_request_id *id,
+                                uint64_t offset, uint8_t *bytes, size_t capacity, size_t *size,
+                                uint64_t *next_offset)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance)
+        return PPN_ERROR_NOT_FOUND;
+    return vm_log_read(instance->directory, instance->log_base, offset, bytes, capacity, size,
+                       next_offset);
+}
+
+uint64_t vm_host_log_tail(struct vm_host *host, const struct ppn_request_id *id, uint64_t tail)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance)
+        return 0;
+    uint64_t end = vm_log_end(instance->directory, instance->log_base);
+    return end > tail ? end - tail : 0;
+}
+
+static enum ppn_error reach(struct vm_host *host, const struct ppn_request_id *id,
+                            struct vm_instance **instance, struct ppn_failure *failure)
+{
+    *instance = vm_instance_find(host, id);
+    if (!*instance)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such VM on this node");
+    if (!lives(*instance) || (*instance)->directory_fd < 0)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s does not run; start it first",
+                        (*instance)->vm.record.name);
+    return PPN_OK;
+}
+
+static enum ppn_error open_socket(struct vm_instance *instance, const char *name,
+                                  struct vm_console **console, struct ppn_failure *failure)
+{
+    char path[VM_SOCKET_PATH];
+    if (*console)
+        return PPN_OK;
+    vm_socket_path(instance->directory_fd, name, path);
+    return vm_console_open(instance->host->loop, path, console, failure);
+}
+
+enum ppn_error vm_host_console_attach(struct vm_host *host, const struct ppn_request_id *id,
+                                      const struct vm_viewer_handler *handler, void *context,
+                                      struct vm_viewer **viewer, struct ppn_failure *failure)
+{
+    struct vm_instance *instance;
+    enum ppn_error error = reach(host, id, &instance, failure);
+    if (!error)
+        error = open_socket(instance, "console.sock", &instance->console, failure);
+    if (error)
+        return error;
+    return vm_console_attach(instance->console, handler, context, viewer, failure);
+}
+
+enum ppn_error vm_host_channel_attach(struct vm_host *host, const struct ppn_request_id *id,
+                                      const struct vm_viewer_handler *handler, void *context,
+                                      struct vm_viewer **viewer, struct ppn_failure *failure)
+{
+    struct vm_instance *instance;
+    enum ppn_error error = reach(host, id, &instance, failure);
+    if (!error)
+        error = open_socket(instance, "channel.sock", &instance->channel, failure);
+    if (error)
+        return error;
+    if (vm_console_used(instance->channel))
+        return ppn_fail(failure, PPN_ERROR_BUSY, "somebody else is connected to %s at the moment",
+                        instance->vm.record.name);
+    return vm_console_attach(instance->channel, handler, context, viewer, failure);
+}

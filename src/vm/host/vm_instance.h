@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Shared by the files of vm_host only. A vm_instance is one VM with its core, its process and
+ * its connections. A vm_preparation is a VM that is being made. */
+
+#include "os/os_child.h"
+#include "os/os_file.h"
+#include "os/os_loop.h"
+#include "os/os_worker.h"
+#include "vm/core/vm.h"
+#include "vm/guest/vm_fat.h"
+#include "vm/host/vm_host.h"
+#include "vm/net/vm_nic.h"
+#include "vm/qemu/vm_console.h"
+#include "vm/qemu/vm_launch.h"
+#include "vm/qemu/vm_qmp.h"
+
+enum {
+    VM_FIND_TRIES = 50, /* searches for a process that holds the lock but is not visible yet */
+    VM_FIND_MS = 100,
+    VM_WRITE_RETRY_MS = 2000,
+    VM_CARE_MS = 5000,       /* between checks of logs, disks and paused guests */
+    VM_LAST_EVENTS_MS = 1000 /* wait for the last QMP events after the exit */
+};
+
+/* Where an adopted guest's boot began is not known. If it gave up, that is its last output. */
+enum { VM_ADOPTED_LOG_BYTES = 4096 };
+
+/* A person can undo `ppn rm` for at least this time, even on a full disk. */
+enum { VM_TRASH_SPARED_S = 600 };
+
+struct vm_instance {
+    struct vm_host *host;
+    struct vm vm;
+    char uuid[PPN_UUID_TEXT];
+    char directory[VM_PATH_MAX + 1];
+    int directory_fd; /* for socket paths; -1 while there is no process */
+    uint32_t pending; /* a bit for each vm_update_kind */
+    bool carrying;    /* vm_instance_continue runs and also handles new updates */
+    bool wants_tap;   /* the launch waits for the network's rules */
+    bool exited;      /* the process ended; its last QMP events are still awaited */
+    uint32_t find_tries;
+    struct vm_event removal; /* one that came during the search for its process; TIME: none */
+    struct os_timer timer;   /* the core's deadline */
+    struct os_timer retry;   /* look for the process again, last events, remove files again */
+    struct os_timer write_again;
+    struct os_closure drop; /* frees a removed instance, outside of its own functions */
+    struct os_child *process;
+    struct vm_files_job *job; /* the worker writes the record or removes the directory */
+    struct vm_qmp *qmp;
+    struct vm_console *console;
+    struct vm_console *channel;      /* one viewer at a time */
+    struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */
+    uint64_t log_base;
+    uint64_t log_boot;                  /* the offset in the log at which the present boot began */
+    uint64_t disk_used_bytes;           /* of the host's disk, by the overlay */
+    struct vm_preparation *preparation; /* it ends when the first record is written */
+};
+
+/* A VM that has no record yet. Disk (child) and seed (worker) are made side by side. */
+struct vm_preparation {
+    struct vm_host *host;
+    struct vm_record record;
+    struct ppn_vm_spec spec;
+    char directory[VM_PATH_MAX + 1];
+    vm_prepared_fn *done;
+    void *context;
+    struct os_child *disk;
+    bool seed_pending;
+    bool cancelled;
+    bool recorded;              /* waits for the record of its instance */
+    struct ppn_failure failure; /* the first one; code PPN_OK: none */
+    struct ppn_failure seed_failure;
+    uint8_t image[VM_FAT_BYTES];
+};
+
+/* A directory whose record cannot be used. */
+struct vm_damaged {
+    struct ppn_request_id id;
+    uint32_t slot;              /* stays taken; PPN_VMS_MAX: not known */
+    struct vm_address address;  /* likewise; not set: not known */
+    uint64_t memory_bytes;      /* if its guest still runs */
+    struct ppn_hash image_hash; /* zero: unknown, so it may use any image */
+    char name[PPN_NAME_MAX + 1];
+    char reason[PPN_REASON_MAX + 1];
+};
+
+struct vm_host {
+    struct os_loop *loop;
+    struct os_worker *worker;
+    struct os_worker *writer; /* only for records, so that hashing an image delays none */
+    struct vm_host_hooks hooks;
+    void *context;
+    char root[VM_PATH_MAX + 1]; /* STATE/vms */
+    char program[VM_PATH_MAX + 1];
+    char cpu[128];
+    char write_problem[PPN_FAILURE_TEXT_MAX]; /* the last record could not be written */
+    uid_t uid_base;                           /* 0: our own user */
+    bool closing;
+    uint32_t jobs;      /* of the worker, not yet reported */
+    struct vm_nic *nic; /* NULL: no network asked for */
+    bool member;        /* this machine is a member, and the block below is valid */
+    struct vm_block block;
+    uint8_t ipv4_range;
+    bool lent[VM_NUMBER_LAST + 1]; /* as in vm_pool.h */
+    struct os_timer care;          /* vm_care.c */
+    struct os_timer start;         /* a VM waits to be started */
+    struct ppn_instant next_hour;
+    struct ppn_instant looked;      /* the last search for VMs to start */
+    struct ppn_instant short_since; /* the disk is full; PPN_NEVER: it is not */
+    bool may_start;                 /* see vm_host_allow_starts */
+    bool probed;                    /* the first KVM probe has ended */
+    bool off;                       /* it shuts down */
+    uint32_t instance_count, preparation_count, damaged_count;
+    uint32_t surplus; /* VMs beyond PPN_VMS_MAX, left alone */
+    struct vm_instance *instances[PPN_VMS_MAX];
+    struct vm_preparation *preparations[PPN_VMS_MAX];
+    struct vm_damaged damaged[PPN_VMS_MAX];
+};
+
+struct vm_instance *vm_instance_find(const struct vm_host *host, const struct ppn_request_id *id);
+const struct vm_damaged *vm_damaged_find(const struct vm_host *host,
+                                         const struct ppn_request_id *id);
+/* NULL: out of memory. The record is checked. */
+struct vm_instance *vm_instance_add(struct vm_host *host, const struct vm_record *record);
+/* Sorts the instances by creation time. */
+void vm_instances_sort(struct vm_host *host);
+/* Frees the instance and its watches. QEMU keeps running. */
+void vm_instance_drop(struct vm_instance *instance);
+
+/* Gives one event to the core and carries out its updates. */
+enum ppn_error vm_instance_step(struct vm_instance *instance, const struct vm_event *event);
+void vm_instance_event(struct vm_instance *instance, enum vm_event_kind kind, const char *text);
+/* Writes the first record of a new VM. */
+void vm_instance_record(struct vm_instance *instance);
+bool vm_instance_written(const struct vm_instance *instance);
+/* Outcomes of its jobs (vm_jobs.c). */
+void vm_instance_recorded(struct vm_instance *instance, const struct ppn_failure *failure);
+void vm_instance_files_removed(struct vm_instance *instance, enum ppn_error error);
+/* Carries out the pending updates that are possible now. Call it after a write, or when the
+ * firewall rules are loaded. */
+void vm_instance_continue(struct vm_instance *instance);
+/* Finds and watches the process that holds the lock. */
+void vm_instance_adopt(struct vm_instance *instance);
+
+/* Work on a VM's directory that may block: writes its record; removes the directory. BUSY: the
+ * queue is full; try again. */
+enum ppn_error vm_job_record(struct vm_instance *instance) PPN_CHECK;
+enum ppn_error vm_job_remove(struct vm_instance *instance) PPN_CHECK;
+/* The instance is freed. Its job still runs to the end. */
+void vm_job_orphan(struct vm_files_job *job);
+/* Removes the directory root/name atomically: it renames it first. If the removal is interrupted,
+ * the next start finishes it. Any thread. */
+enum ppn_error vm_files_remove(const char *root, const char *name,
+                               struct ppn_failure *failure) PPN_CHECK;
+#define VM_GONE_SUFFIX ".gone"
+
+/* Periodic work (vm_care.c). */
+void vm_care_open(struct vm_host *host);
+void vm_care_close(struct vm_host *host);
+/* Call it when a VM changed. It looks for a VM that waits to be started. */
+void vm_care_look(struct vm_host *host);
+
+/* STATE/vms/UUID. */
+void vm_host_directory(const struct vm_host *host, const struct ppn_request_id *id, char *path);
+uid_t vm_host_uid(const struct vm_host *host, uint32_t slot);
+
+/* The first record is on the disk, or could not be written. */
+void vm_preparation_recorded(struct vm_preparation *preparation, const struct ppn_failure *failure);
+enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
+                                      struct vm_address *address,
+                                      struct ppn_failure *failure) PPN_CHECK;
+struct vm_preparation *vm_preparation_find(const struct vm_host *host,
+                                           const struct ppn_request_id *id);
+/* The preparation ends with CANCELLED when its jobs have ended, and leaves no files. */
+void vm_preparation_cancel(struct vm_preparation *preparation);
+/* At close: ends without calling `done`. The next start removes its directory. */
+void vm_preparation_close(struct vm_preparation *preparation);
+
+/* A job of the worker ended; at close the last one frees the host. */
+void vm_host_job_done(struct vm_host *host);

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: ISC
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "os/os_file.h"
+#include "vm/host/vm_file.h"
+#include "vm/host/vm_instance.h"
+
+/* A job has copies of all it needs, since it runs in another thread. */
+struct vm_files_job {
+    struct vm_host *host;
+    struct vm_instance *instance; /* NULL: dropped meanwhile */
+    char root[VM_PATH_MAX + 1];
+    char name[PPN_UUID_TEXT];
+    char *record; /* NULL: removes the directory */
+    struct ppn_failure failure;
+    enum ppn_error error;
+};
+
+enum ppn_error vm_files_remove(const char *root, const char *name, struct ppn_failure *failure)
+{
+    char from[OS_PATH_MAX], to[OS_PATH_MAX], gone[PPN_UUID_TEXT + sizeof(VM_GONE_SUFFIX)];
+    (void)snprintf(gone, sizeof(gone), "%s" VM_GONE_SUFFIX, name);
+    enum ppn_error error = os_path_join(from, sizeof(from), root, name);
+    if (!error)
+        error = os_path_join(to, sizeof(to), root, gone);
+    if (!error)
+        error = os_directory_remove(root, gone, failure); /* of an earlier try */
+    if (error)
+        return error;
+    if (rename(from, to) != 0 && errno != ENOENT)
+        return ppn_fail(failure, os_errno(errno), "cannot remove %s: %s", from, strerror(errno));
+    return os_directory_remove(root, gone, failure);
+}
+
+static void work(void *context)
+{
+    struct vm_files_job *job = context;
+    char directory[OS_PATH_MAX];
+    if (!job->record) {
+        job->error = vm_files_remove(job->root, job->name, &job->failure);
+        return;
+    }
+    job->error = os_path_join(directory, sizeof(directory), job->root, job->name);
+    if (!job->error)
+        job->error = vm_file_write(directory, job->record, &job->failure);
+}
+
+static void done(void *context, bool cancelled)
+{
+    struct vm_files_job *job = context;
+    struct vm_instance *instance = job->instance;
+    if (cancelled)
+        job->error = ppn_fail(&job->failure, PPN_ERROR_CANCELLED, "ppn-node is stopping");
+    bool record = job->record != NULL;
+    struct ppn_failure failure = job->failure;
+    enum ppn_error error = job->error;
+    vm_host_job_done(job->host);
+    free(job->record);
+    free(job);
+    if (!instance)
+        return;
+    instance->job = NULL;
+    if (record)
+        vm_instance_recorded(instance, error ? &failure : NULL);
+    else
+        vm_instance_files_removed(instance, error);
+}
+
+static enum ppn_error submit(struct vm_instance *instance, char *record)
+{
+    struct vm_files_job *job = calloc(1, sizeof(*job));
+    if (!job) {
+        free(record);
+        return PPN_ERROR_NO_MEMORY;
+    }
+    job->host = instance->host;
+    job->instance = instance;
+    job->record = record;
+    memcpy(job->root, instance->host->root, sizeof(job->root));
+    memcpy(job->name, instance->uuid, sizeof(job->name));
+    struct os_worker *worker = record ? instance->host->writer : instance->host->worker;
+    enum ppn_error error = os_worker_submit(worker, work, done, job);
+    if (error) {
+        free(record);
+        free(job);
+        return error;
+    }
+    instance->job = job;
+    instance->host->jobs++;
+    return PPN_OK;
+}
+
+enum ppn_error vm_job_record(struct vm_instance *instance)
+{
+    char *text = vm_file_text(&instance->vm.record);
+    return text ? submit(instance, text) : PPN_ERROR_NO_MEMORY;
+}
+
+enum ppn_error vm_job_remove(struct vm_instance *instance)
+{
+    return submit(instance, NULL);
+}
+
+void vm_job_orphan(struct vm_files_job *job)
+{
+    job->instance = NULL;
+}

@@ -1,0 +1,400 @@
+// SPDX-License-Identifier: ISC
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/limits.h"
+#include "base/name.h"
+#include "os/os_file.h"
+#include "vm/guest/vm_seed.h"
+#include "vm/host/vm_instance.h"
+#include "vm/qemu/vm_uefi.h"
+
+static enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
+                                     const struct vm_image *image, uint64_t bytes,
+                                     os_child_exit_fn *on_exit, void *context,
+                                     struct os_child **child, struct ppn_failure *failure)
+{
+    char size[24];
+    (void)snprintf(size, sizeof(size), "%" PRIu64, bytes);
+    /* -u: the base is not opened, its facts are known; QEMU itself is given the base as an open
+     * descriptor and never follows the name in the header. */
+    const char *const argv[] = {"qemu-img", "create",    "-q", "-u",
+                                "-f",       "qcow2",     "-F", image_format_name(image->format),
+                                "-b",       image->path, "--", "disk.qcow2",
+                                size,       NULL};
+    struct os_child_config config = {
+        .argv = argv,
+        .directory = directory,
+        .timeout = ppn_seconds(60),
+    };
+    return os_child_spawn(host->loop, &config, on_exit, context, child, failure);
+}
+
+static void vm_disk_failure(const struct os_child_result *result, struct ppn_failure *failure)
+{
+    const char *words = (const char *)result->err.data;
+    size_t line = words ? strcspn(words, "\n") : 0;
+    if (line > 0)
+        (void)ppn_fail(failure, strstr(words, "No space") ? PPN_ERROR_NO_SPACE : PPN_ERROR_IO,
+                       "the disk cannot be made: %.*s", (int)(line > 180 ? 180 : line), words);
+    else
+        (void)ppn_fail(failure, result->error ? result->error : PPN_ERROR_IO,
+                       "the disk cannot be made: qemu-img: %s", result->text);
+}
+
+static void free_preparation(struct vm_preparation *preparation)
+{
+    struct vm_host *host = preparation->host;
+    uint32_t at = 0;
+    while (at < host->preparation_count && host->preparations[at] != preparation)
+        at++;
+    PPN_ASSERT(at < host->preparation_count && !preparation->disk && !preparation->seed_pending);
+    host->preparations[at] = host->preparations[--host->preparation_count];
+    free(preparation->spec.user_data);
+    free(preparation);
+}
+
+/* Ends a preparation that failed, and removes all that it made. */
+static void give_up(struct vm_preparation *preparation)
+{
+    char uuid[PPN_UUID_TEXT];
+    struct ppn_failure failure = preparation->failure;
+    ppn_request_id_text(&preparation->record.id, uuid);
+    (void)!vm_files_remove(preparation->host->root, uuid, NULL);
+    vm_prepared_fn *done = preparation->done;
+    void *context = preparation->context;
+    struct ppn_request_id id = preparation->record.id;
+    struct vm_host *host = preparation->host;
+    bool removed = preparation->cancelled;
+    free_preparation(preparation);
+    done(context, &id, &failure);
+    if (removed)
+        host->hooks.removed(host->context, &id);
+}
+
+void vm_preparation_recorded(struct vm_preparation *preparation, const struct ppn_failure *failure)
+{
+    struct vm_host *host = preparation->host;
+    struct ppn_request_id id = preparation->record.id;
+    if (failure) {
+        (void)ppn_fail(&preparation->failure, failure->code, "the VM cannot be recorded: %s",
+                       failure->text);
+        vm_instance_drop(vm_instance_find(host, &id));
+        give_up(preparation);
+        return;
+    }
+    vm_prepared_fn *done = preparation->done;
+    void *context = preparation->context;
+    free_preparation(preparation);
+    done(context, &id, NULL);
+}
+
+/* The disk or the seed is finished. Continues when both are. */
+static void part_done(struct vm_preparation *preparation)
+{
+    if (preparation->disk || preparation->seed_pending)
+        return;
+    if (!preparation->failure.code && preparation->cancelled)
+        (void)ppn_fail(&preparation->failure, PPN_ERROR_CANCELLED, "the preparation was cancelled");
+    if (preparation->failure.code) {
+        give_up(preparation);
+        return;
+    }
+    struct vm_instance *instance = vm_instance_add(preparation->host, &preparation->record);
+    if (!instance) {
+        (void)ppn_fail(&preparation->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+        give_up(preparation);
+        return;
+    }
+    preparation->recorded = true;
+    instance->preparation = preparation;
+    vm_instance_record(instance);
+}
+
+static void on_disk(void *context, const struct os_child_result *result)
+{
+    struct vm_preparation *preparation = context;
+    preparation->disk = NULL;
+    if (!os_child_ok(result) && !preparation->failure.code)
+        vm_disk_failure(result, &preparation->failure);
+    part_done(preparation);
+}
+
+static enum ppn_error write_seed(struct vm_preparation *preparation)
+{
+    struct ppn_failure *failure = &preparation->seed_failure;
+    struct vm_seed seed = {.spec = &preparation->spec,
+                           .login_secret = preparation->record.login_secret,
+                           .address = preparation->record.address};
+    enum ppn_error error = vm_seed_build(&seed, preparation->image);
+    if (error)
+        return ppn_fail(failure, error, "the first-boot data cannot be made: %s",
+                        ppn_error_text(error));
+    int fd = -1;
+    error = os_file_open_beneath(preparation->directory, "seed.img", O_WRONLY | O_CREAT | O_EXCL,
+                                 0600, &fd, failure);
+    if (error)
+        return error;
+    ssize_t written = write(fd, preparation->image, sizeof(preparation->image));
+    bool ok = written == (ssize_t)sizeof(preparation->image) && fdatasync(fd) == 0;
+    int number = written >= 0 && !ok && errno == 0 ? ENOSPC : errno;
+    close(fd);
+    if (!ok)
+        return ppn_fail(failure, os_errno(number), "%s/seed.img: %s", preparation->directory,
+                        strerror(number));
+    return os_directory_sync(preparation->directory, failure);
+}
+
+/* In a worker thread; the loop touches neither seed_failure nor image until seed_done. */
+static void seed_work(void *context)
+{
+    struct vm_preparation *preparation = context;
+    if (write_seed(preparation) == PPN_OK && preparation->record.firmware == PPN_FIRMWARE_UEFI)
+        (void)!vm_uefi_create("", preparation->directory, &preparation->seed_failure);
+}
+
+static void seed_done(void *context, bool cancelled)
+{
+    struct vm_preparation *preparation = context;
+    struct vm_host *host = preparation->host;
+    preparation->seed_pending = false;
+    if (host->closing) {
+        free_preparation(preparation);
+        vm_host_job_done(host);
+        return;
+    }
+    vm_host_job_done(host);
+    if (cancelled)
+        (void)ppn_fail(&preparation->seed_failure, PPN_ERROR_CANCELLED, "ppn-node is stopping");
+    if (!preparation->failure.code)
+        preparation->failure = preparation->seed_failure;
+    part_done(preparation);
+}
+
+static bool vm_slot_taken(const struct vm_host *host, uint32_t slot)
+{
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (host->instances[i]->vm.record.slot == slot)
+            return true;
+    for (uint32_t i = 0; i < host->preparation_count; i++)
+        if (host->preparations[i]->record.slot == slot)
+            return true;
+    for (uint32_t i = 0; i < host->damaged_count; i++)
+        if (host->damaged[i].slot == slot)
+            return true;
+    return false;
+}
+
+enum ppn_error vm_host_pool(struct vm_host *host, const struct vm_pool *pool)
+{
+    host->member = pool != NULL;
+    host->block = pool ? pool->own : (struct vm_block){0};
+    host->ipv4_range = pool ? pool->range4_bits : 0;
+    memset(host->lent, 0, sizeof(host->lent));
+    if (pool)
+        memcpy(host->lent, pool->lent, sizeof(host->lent));
+    return host->nic ? vm_nic_pool(host->nic, pool) : PPN_OK;
+}
+
+/* VMs in the trash keep their addresses, and so do those that moved to another machine. */
+enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
+                                      struct vm_address *address, struct ppn_failure *failure)
+{
+    static struct vm_address taken[2 * PPN_VMS_MAX + VM_NUMBER_LAST];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        taken[count++] = host->instances[i]->vm.record.address;
+    for (uint32_t i = 0; i < host->preparation_count; i++)
+        taken[count++] = host->preparations[i]->record.address;
+    for (uint32_t i = 0; i < host->damaged_count; i++)
+        taken[count++] = host->damaged[i].address;
+    for (uint8_t number = VM_NUMBER_FIRST; number <= VM_NUMBER_LAST; number++)
+        if (host->lent[number]) {
+            memcpy(taken[count].ipv6, host->block.ipv6, sizeof(taken[count].ipv6));
+            taken[count++].ipv6[15] = number;
+        }
+    if (!host->member)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "this machine is not a member of a network, so its VMs get no addresses; "
+                        "see ppn status");
+    if (!vm_address_choose(&host->block, host->ipv4_range, grouped, taken, count, address))
+        return ppn_fail(failure, PPN_ERROR_FULL,
+                        "this node has no address left for a VM; VMs in the trash keep theirs: see "
+                        "ppn trash");
+    return PPN_OK;
+}
+
+static enum ppn_error fill_record(struct vm_host *host, const struct vm_prepare *prepare,
+                                  const struct vm_image *image, struct vm_record *record,
+                                  struct ppn_failure *failure)
+{
+    const struct ppn_vm_spec *spec = prepare->spec;
+    const struct ppn_demand *demand = &spec->demand;
+    *record = (struct vm_record){
+        .id = spec->id,
+        .image_hash = demand->image_hash,
+        .memory_bytes = demand->memory_bytes,
+        .disk_bytes = demand->disk_bytes ? demand->disk_bytes : image->virtual_bytes,
+        .vcpus = demand->vcpus,
+        .kvm = prepare->kvm,
+        .firmware = demand->firmware,
+        .no_network = spec->no_network,
+        .restart = spec->restart,
+        .private_only = demand->private_only,
+        .state = PPN_VM_PREPARED,
+        .isolation = prepare->isolation,
+        .created_unix_ms = prepare->created_unix_ms,
+        .assignment = spec->assignment,
+    };
+    (void)ppn_text_copy(record->name, sizeof(record->name), spec->name);
+    (void)ppn_text_copy(record->group, sizeof(record->group), spec->group);
+    (void)ppn_text_copy(record->user, sizeof(record->user), spec->user);
+    randombytes_buf(record->login_secret, sizeof(record->login_secret));
+    (void)ppn_text_copy(record->image, sizeof(record->image), demand->image);
+    while (record->slot < PPN_VMS_MAX && vm_slot_taken(host, record->slot))
+        record->slot++;
+    uint32_t count = host->instance_count + host->preparation_count + host->damaged_count;
+    if (record->slot == PPN_VMS_MAX || count >= PPN_VMS_MAX)
+        return ppn_fail(failure, PPN_ERROR_FULL, "this node has %d VMs already", PPN_VMS_MAX);
+    if (record->disk_bytes < image->virtual_bytes)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "the image needs a disk of at least %" PRIu64 " MiB",
+                        (image->virtual_bytes + (1 << 20) - 1) >> 20);
+    if (vm_record_check(record))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "memory, CPUs or disk are out of range (memory at least 32 MiB, at most "
+                        "%d CPUs)",
+                        VM_VCPUS_MAX);
+    if (!host->nic || spec->no_network)
+        return PPN_OK;
+    enum ppn_error error =
+        vm_host_choose_address(host, record->group[0] != 0, &record->address, failure);
+    if (!error && demand->lan)
+        vm_address_lan_mac(&record->id, record->address.lan_mac);
+    return error;
+}
+
+static enum ppn_error make_directory(struct vm_preparation *preparation,
+                                     struct ppn_failure *failure)
+{
+    char uuid[PPN_UUID_TEXT];
+    ppn_request_id_text(&preparation->record.id, uuid);
+    /* Remove the files of an interrupted preparation. No known VM has this id. */
+    enum ppn_error error = vm_files_remove(preparation->host->root, uuid, failure);
+    if (!error)
+        error = os_directory_make(preparation->directory, 0710, failure);
+    if (error)
+        return error;
+    uid_t uid = vm_host_uid(preparation->host, preparation->record.slot);
+    if (uid != 0 && chown(preparation->directory, 0, uid) < 0)
+        return ppn_fail(failure, os_errno(errno), "%s: %s", preparation->directory,
+                        strerror(errno));
+    return PPN_OK;
+}
+
+static enum ppn_error copy_spec(struct vm_preparation *preparation, const struct ppn_vm_spec *spec)
+{
+    preparation->spec = *spec;
+    preparation->spec.user_data = NULL;
+    if (spec->user_data_size == 0)
+        return PPN_OK;
+    preparation->spec.user_data = malloc(spec->user_data_size);
+    if (!preparation->spec.user_data)
+        return PPN_ERROR_NO_MEMORY;
+    memcpy(preparation->spec.user_data, spec->user_data, spec->user_data_size);
+    return PPN_OK;
+}
+
+/* Both parts are begun before either can end; a part that cannot begin ends the other. */
+static enum ppn_error begin(struct vm_preparation *preparation, const struct vm_image *image,
+                            struct ppn_failure *failure)
+{
+    struct vm_host *host = preparation->host;
+    enum ppn_error error = make_directory(preparation, failure);
+    if (!error)
+        error = vm_disk_create(host, preparation->directory, image, preparation->record.disk_bytes,
+                               on_disk, preparation, &preparation->disk, failure);
+    if (error)
+        return error;
+    error = os_worker_submit(host->worker, seed_work, seed_done, preparation);
+    if (error) {
+        os_child_kill(preparation->disk);
+        preparation->disk = NULL;
+        return ppn_fail(failure, error, "this node is too busy; try again");
+    }
+    preparation->seed_pending = true;
+    host->jobs++;
+    return PPN_OK;
+}
+
+enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *prepare,
+                               struct ppn_failure *failure)
+{
+    const struct ppn_vm_spec *spec = prepare->spec;
+    struct vm_image image;
+    struct vm_instance *old = vm_instance_find(host, &spec->id);
+    if (vm_preparation_find(host, &spec->id))
+        return ppn_fail(failure, PPN_ERROR_BUSY, "this VM is being prepared already");
+    if (old && (old->vm.record.removing || old->vm.record.state == PPN_VM_TRASHED))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "this VM is in the trash here");
+    if (vm_damaged_find(host, &spec->id))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "this VM is here, and its record is damaged");
+    if (old) {
+        prepare->done(prepare->context, &spec->id, NULL);
+        return PPN_OK;
+    }
+    enum ppn_error error = vm_seed_check(spec, failure);
+    if (error)
+        return error;
+    if (!host->hooks.image(host->context, &spec->demand.image_hash, &image))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the image %s is not on this node",
+                        spec->demand.image);
+    struct vm_preparation *preparation = calloc(1, sizeof(*preparation));
+    if (!preparation)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    preparation->host = host;
+    preparation->done = prepare->done;
+    preparation->context = prepare->context;
+    error = fill_record(host, prepare, &image, &preparation->record, failure);
+    vm_host_directory(host, &spec->id, preparation->directory);
+    if (!error)
+        error = copy_spec(preparation, spec);
+    if (!error)
+        error = begin(preparation, &image, failure);
+    if (error) {
+        free(preparation->spec.user_data);
+        free(preparation);
+        return error;
+    }
+    host->preparations[host->preparation_count++] = preparation;
+    return PPN_OK;
+}
+
+struct vm_preparation *vm_preparation_find(const struct vm_host *host,
+                                           const struct ppn_request_id *id)
+{
+    for (uint32_t i = 0; i < host->preparation_count; i++)
+        if (ppn_request_id_equal(&host->preparations[i]->record.id, id))
+            return host->preparations[i];
+    return NULL;
+}
+
+void vm_preparation_cancel(struct vm_preparation *preparation)
+{
+    preparation->cancelled = true;
+}
+
+void vm_preparation_close(struct vm_preparation *preparation)
+{
+    os_child_kill(preparation->disk);
+    preparation->disk = NULL;
+    if (!preparation->seed_pending)
+        free_preparation(preparation);
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: ISC
+#include "vm/net/vm_published.h"
+
+#include <string.h>
+
+#include "vm/host/vm_instance.h"
+
+static enum ppn_error change(struct vm_host *host, enum vm_event_kind kind,
+                             const struct ppn_publication *publication)
+{
+    struct vm_instance *instance = vm_instance_find(host, &publication->vm);
+    if (!instance)
+        return vm_preparation_find(host, &publication->vm) ? PPN_ERROR_BUSY : PPN_ERROR_NOT_FOUND;
+    if (instance->preparation || instance->find_tries > 0)
+        return PPN_ERROR_BUSY;
+    struct vm_event event = {.kind = kind, .publication = publication};
+    return vm_instance_step(instance, &event);
+}
+
+enum ppn_error vm_host_publish(struct vm_host *host, const struct ppn_publication *publication)
+{
+    struct ppn_publications all;
+    vm_host_publications(host, &all);
+    return all.count == PPN_PUBLICATIONS_MAX ? PPN_ERROR_FULL
+                                             : change(host, VM_EVENT_PUBLISH, publication);
+}
+
+enum ppn_error vm_host_unpublish(struct vm_host *host, const struct ppn_publication *publication)
+{
+    return change(host, VM_EVENT_UNPUBLISH, publication);
+}
+
+void vm_host_publications(const struct vm_host *host, struct ppn_publications *publications)
+{
+    memset(publications, 0, sizeof(*publications));
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        const struct vm_record *record = &host->instances[i]->vm.record;
+        bool gone = record->removing || record->state == PPN_VM_TRASHED;
+        for (uint32_t k = 0; !gone && k < record->publication_count; k++)
+            if (publications->count < PPN_PUBLICATIONS_MAX)
+                publications->list[publications->count++] = record->publications[k];
+    }
+}
+
+enum ppn_error vm_host_answer(struct vm_host *host, const struct vm_published *published,
+                              uint32_t count)
+{
+    return host->nic ? vm_nic_publish(host->nic, published, count) : PPN_OK;
+}

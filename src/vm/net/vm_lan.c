@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: ISC
+#include "vm/net/vm_lan.h"
+
+#include <net/if.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/name.h"
+#include "os/os_net.h"
+#include "vm/net/vm_sysctl.h"
+
+#define OWN_PREFIX "ppnlan"
+
+enum { NAME_SIZE = OS_INTERFACE_NAME_MAX + 1 };
+
+struct found {
+    uint32_t taps[PPN_VMS_MAX], owns[PPN_VMS_MAX];
+    uint32_t count;
+    const char *before; /* the previous problem */
+};
+
+/* Lists all interfaces at once. Asking for a missing name would make the kernel search for a
+ * module. */
+static void find(struct found *found)
+{
+    struct if_nameindex *all = if_nameindex();
+    *found = (struct found){0};
+    for (const struct if_nameindex *one = all; one && one->if_index != 0; one++) {
+        unsigned slot;
+        char rest;
+        bool tap = sscanf(one->if_name, VM_LAN_TAP_PREFIX "%u%c", &slot, &rest) == 1;
+        if ((!tap && sscanf(one->if_name, OWN_PREFIX "%u%c", &slot, &rest) != 1) ||
+            slot >= PPN_VMS_MAX)
+            continue;
+        (tap ? found->taps : found->owns)[slot] = one->if_index;
+        found->count++;
+    }
+    if (all)
+        if_freenameindex(all);
+}
+
+/* Disables IPv6, so that the machine sends nothing with the guest's MAC address. */
+static void silence(const char *name)
+{
+    if (vm_sysctl_get("ipv6/conf", name, "disable_ipv6") == 0)
+        vm_sysctl_set("ipv6/conf", name, "disable_ipv6", 1);
+}
+
+/* Brings the tap up only after all its packets are redirected to the LAN. */
+static enum ppn_error join(const char *tap, const char *own, const char *cable,
+                           const uint8_t mac[static 6])
+{
+    enum ppn_error error = os_net_put_card(own, cable, mac);
+    if (error)
+        return error;
+    silence(own);
+    silence(tap);
+    error = os_net_redirect(tap, own);
+    if (!error)
+        error = os_net_redirect(own, tap);
+    if (!error)
+        error = os_net_up(own);
+    if (!error)
+        error = os_net_up(tap);
+    if (error)
+        (void)os_net_remove(own);
+    return error;
+}
+
+static void mend_one(struct vm_lan *lan, uint32_t slot, const struct found *found,
+                     const char *cable, const uint8_t mac[static 6])
+{
+    struct vm_lan_joint *joint = &lan->joints[slot];
+    char tap[NAME_SIZE], own[NAME_SIZE];
+    uint32_t at = cable[0] ? if_nametoindex(cable) : joint->cable;
+    if (found->taps[slot] != 0 && joint->tap == found->taps[slot] && joint->cable == at &&
+        joint->own == found->owns[slot]) {
+        /* Do not retry with the same interfaces. Each try changes the network, which would trigger
+         * the next try. */
+        if (joint->own == 0)
+            (void)ppn_text_copy(lan->problem, sizeof(lan->problem), found->before);
+        return;
+    }
+    (void)snprintf(tap, sizeof(tap), VM_LAN_TAP_PREFIX "%u", slot);
+    (void)snprintf(own, sizeof(own), OWN_PREFIX "%u", slot);
+    *joint = (struct vm_lan_joint){0};
+    if (found->owns[slot] != 0)
+        (void)os_net_remove(own);
+    if (found->taps[slot] == 0)
+        return;
+    if (!cable[0]) {
+        (void)snprintf(
+            lan->problem, sizeof(lan->problem),
+            "VMs are not on the LAN: this machine uses no cable; plug it in, and switch Wi-Fi off");
+        return;
+    }
+    enum ppn_error error = join(tap, own, cable, mac);
+    if (error)
+        (void)snprintf(lan->problem, sizeof(lan->problem),
+                       "VMs are not on the LAN: the kernel does not let them use %s (%s)", cable,
+                       ppn_error_text(error));
+    *joint = (struct vm_lan_joint){found->taps[slot], error ? 0 : if_nametoindex(own), at};
+}
+
+void vm_lan_mend(struct vm_lan *lan, const struct vm_address guests[PPN_VMS_MAX])
+{
+    char cable[NAME_SIZE] = "", before[sizeof(lan->problem)];
+    struct found found;
+    find(&found);
+    memcpy(before, lan->problem, sizeof(before));
+    found.before = before;
+    lan->problem[0] = 0;
+    if (found.count == 0)
+        return;
+    os_net_lan_interface(cable);
+    if (os_net_link(cable) != PPN_LINK_CABLE)
+        cable[0] = 0;
+    for (uint32_t slot = 0; slot < PPN_VMS_MAX; slot++)
+        if (found.taps[slot] != 0 || found.owns[slot] != 0)
+            mend_one(lan, slot, &found, cable, guests[slot].lan_mac);
+    if (lan->problem[0] && strcmp(before, lan->problem) != 0)
+        ppn_log(PPN_LOG_WARN, "vm-lan", "%s", lan->problem);
+}

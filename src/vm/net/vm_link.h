@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Listens on the tap of each VM: answers DHCP (vm_dhcp.h), and hears which addresses the guest has
+ * (vm_packet.h). The tap decides which guest speaks, so a faked MAC address gets nothing. Nothing
+ * listens on the LAN or on a VM's LAN card. */
+
+#include <stdint.h>
+
+#include "base/limits.h"
+#include "os/os_loop.h"
+#include "vm/core/vm_boot.h"
+#include "vm/net/vm_address.h"
+
+struct vm_link_hooks {
+    void *context;
+    /* The name of the VM that runs in this slot; NULL: none does. */
+    const char *(*name)(void *context, uint32_t slot);
+    void (*heard)(void *context, uint32_t slot, enum vm_boot_sign sign);
+};
+
+struct vm_link {
+    struct vm_links *all;
+    struct os_link *socket; /* NULL: no tap, or it could not be opened */
+    uint32_t interface;     /* the index of the tap; 0: there is none */
+};
+
+/* Set the first three, and zero the rest. */
+struct vm_links {
+    struct os_loop *loop;
+    const struct vm_address *guests; /* PPN_VMS_MAX, by slot; borrowed */
+    struct vm_link_hooks hooks;
+    struct vm_link slots[PPN_VMS_MAX];
+};
+
+/* Follows the taps that exist now. Failures are logged, and tried again with the next call. */
+void vm_links_update(struct vm_links *links);
+void vm_links_close(struct vm_links *links);
+
+/* Asks the guest for both of its addresses. Its answers come through `heard`. */
+void vm_links_probe(const struct vm_links *links, uint32_t slot);

@@ -1,0 +1,473 @@
+// SPDX-License-Identifier: ISC
+#include "vm/net/vm_nic.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/name.h"
+#include "base/retry.h"
+#include "os/os_child.h"
+#include "os/os_net.h"
+#include "os/os_nft_table.h"
+#include "os/os_process.h"
+#include "vm/net/vm_forward6.h"
+#include "vm/net/vm_lan.h"
+#include "vm/net/vm_tap.h"
+
+enum {
+    NFT_TIMEOUT_S = 120,
+    LOOK_DELAY_MS = 1000,      /* others change their rules in many steps */
+    RULESET_MAX = 1024 * 1024, /* of all programs together; a longer one is not checked */
+};
+
+_Static_assert((int)VM_NIC_TEXT_MAX <= (int)OS_NFT_TEXT_MAX, "the largest pool fits");
+
+struct vm_nic {
+    struct os_loop *loop;
+    os_fn *on_settled;
+    void *context;
+    struct os_closure begin;
+    bool usable;   /* taps and rules can be made here */
+    bool standing; /* the rules are in the kernel, whole; else every tap is down */
+    bool told;     /* the result of the first load was reported */
+    struct os_nft_table *rules;
+    struct vm_uplinks given, held; /* in the rules written last; in the active rules */
+    bool given6, held6;            /* the same for the rule that limits IPv6 forwarding */
+    struct ppn_instant cut_at;
+    struct ppn_mends tap_mends;
+    struct os_timer mend;       /* delays the repair of taps that others change often */
+    struct os_child *look;      /* lists everybody's rules, or adds some to Docker's */
+    bool added;                 /* rules were added to Docker's chain and have not helped yet */
+    struct os_timer look_again; /* after other programs changed their rules */
+    struct ppn_mends looks;
+    struct os_net_watch *watch;
+    struct vm_address guests[PPN_VMS_MAX]; /* by slot */
+    bool ipv4_only[PPN_VMS_MAX];
+    struct vm_links links;
+    bool member;
+    struct vm_pool pool;
+    struct vm_block *machines; /* of the pool */
+    struct vm_pair *pairs;
+    uint32_t pair_count;
+    struct vm_published *published;
+    uint32_t published_count;
+    struct vm_lan lan;
+    char uplink[OS_INTERFACE_NAME_MAX + 1];
+    char problem[PPN_FAILURE_TEXT_MAX];
+    char forward_problem[PPN_FAILURE_TEXT_MAX]; /* another firewall blocks VMs */
+};
+
+/* Packets for VMs come in by the default route's interface and by the mesh, so these must
+ * forward. */
+static void forward_uplinks(struct vm_nic *nic)
+{
+    char lan[OS_INTERFACE_NAME_MAX + 1]; /* with a VPN, some traffic may still use the LAN */
+    const char *const names[] = {nic->uplink, nic->pool.mesh, lan};
+    os_net_default_interface(nic->uplink);
+    os_net_lan_interface(lan);
+    if (!nic->standing ||
+        (!vm_taps_any() && !nic->pool.carries_devices && nic->published_count == 0)) {
+        vm_uplinks_stop(NULL);
+        vm_forward6_stop();
+        return;
+    }
+    vm_uplinks_stop(&nic->held);
+    for (uint32_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+        /* Forward only where the rules protect the interface; they cover at most VM_UPLINKS_MAX. */
+        if (vm_uplinks_have(&nic->held, names[i]) && os_net_interface_exists(names[i]))
+            vm_uplink_forward(names[i]);
+    for (uint32_t i = 0; nic->published_count > 0 && i < nic->held.count; i++)
+        if (os_net_interface_exists(nic->held.names[i]))
+            vm_uplink_forward(nic->held.names[i]);
+    if (nic->held6)
+        vm_forward6_start();
+}
+
+/* ---- the rules ---- */
+
+/* Clients of published ports come in wherever this machine has an address. */
+static void add_clients(struct vm_nic *nic)
+{
+    struct os_net_addresses addresses;
+    if (nic->published_count == 0 || os_net_addresses(&addresses, NULL))
+        return;
+    for (uint32_t i = 0; i < addresses.count; i++) {
+        const struct os_net_address *own = &addresses.list[i];
+        if (!own->loopback && !own->link_local &&
+            strncmp(own->interface, VM_TAP_PREFIX, strlen(VM_TAP_PREFIX)) != 0)
+            vm_uplinks_add(&nic->given, own->interface);
+    }
+}
+
+static size_t write_rules(void *context, char *text, size_t capacity)
+{
+    struct vm_nic *nic = context;
+    char lan[OS_INTERFACE_NAME_MAX + 1];
+    os_net_default_interface(nic->uplink);
+    os_net_lan_interface(lan);
+    vm_uplinks_read(nic->uplink, nic->pool.mesh, &nic->given);
+    vm_uplinks_add(&nic->given, lan);
+    add_clients(nic);
+    nic->given6 = !vm_forward6_others();
+    struct vm_rules rules = {.forwards6 = nic->given6,
+                             .guests = nic->guests,
+                             .pool = nic->member ? &nic->pool : NULL,
+                             .pairs = nic->pairs,
+                             .pair_count = nic->pair_count,
+                             .uplinks = nic->given,
+                             .published = nic->published,
+                             .published_count = nic->published_count};
+    memcpy(rules.ipv4_only, nic->ipv4_only, sizeof(rules.ipv4_only));
+    return vm_nic_rules(&rules, text, capacity);
+}
+
+/* The input of the rules may have changed. */
+static void update(struct vm_nic *nic)
+{
+    if (nic->rules)
+        os_nft_table_update(nic->rules);
+}
+
+/* Takes all taps down. Without the rules a VM could reach this machine and its LAN. */
+static void cut(struct vm_nic *nic)
+{
+    uint32_t count = vm_taps_cut();
+    if (nic->standing)
+        nic->cut_at = os_now(nic->loop);
+    nic->standing = false;
+    forward_uplinks(nic);
+    if (count > 0)
+        ppn_log(PPN_LOG_WARN, "vm-network-cut",
+                "vms=%u text=\"the firewall rules of VMs are missing, so their network is off\"",
+                count);
+}
+
+static void rules_stand(struct vm_nic *nic)
+{
+    bool before = nic->standing;
+    nic->standing = true;
+    uint32_t count = vm_taps_mend(nic->guests);
+    forward_uplinks(nic);
+    if (!before && nic->told && count > 0)
+        ppn_log(PPN_LOG_INFO, "vm-network-back", "vms=%u after_ms=%lld", count,
+                (long long)ppn_to_ms(ppn_between(nic->cut_at, os_now(nic->loop))));
+}
+
+static void on_rules(void *context)
+{
+    struct vm_nic *nic = context;
+    const char *why = os_nft_table_problem(nic->rules);
+    nic->problem[0] = 0;
+    if (why[0])
+        (void)snprintf(nic->problem, sizeof(nic->problem),
+                       "the firewall rules that VMs need cannot be loaded (%s); VMs have no "
+                       "network until that works, it is tried again",
+                       why);
+    bool stand = os_nft_table_stands(nic->rules);
+    if (stand && !why[0]) {
+        nic->held = nic->given;
+        nic->held6 = nic->given6;
+    }
+    if (stand)
+        rules_stand(nic);
+    else
+        cut(nic);
+    nic->told = true;
+    nic->on_settled(nic->context);
+}
+
+/* ---- network changes by other programs ---- */
+
+static void look_soon(void *context);
+
+static void on_added(void *context, const struct os_child_result *result)
+{
+    struct vm_nic *nic = context;
+    nic->look = NULL;
+    if (os_child_ok(result))
+        ppn_log(PPN_LOG_INFO, "vm-network",
+                "text=\"Docker blocks the traffic of VMs: two rules in its chain DOCKER-USER allow "
+                "it\"");
+    look_soon(nic);
+}
+
+/* Not twice in a row: where these rules do not help, a person is told. */
+static bool add_to_docker(struct vm_nic *nic, const char *ruleset)
+{
+    char rules[VM_NIC_DOCKER_TEXT];
+    const char *const argv[] = {"nft", rules, NULL};
+    struct os_child_config config = {.argv = argv, .timeout = ppn_seconds(NFT_TIMEOUT_S)};
+    struct ppn_failure failure = {0};
+    if (nic->added || !vm_nic_docker_rules(ruleset, rules))
+        return false;
+    nic->added = true;
+    return os_child_spawn(nic->loop, &config, on_added, nic, &nic->look, &failure) == PPN_OK;
+}
+
+static void on_look(void *context, const struct os_child_result *result)
+{
+    struct vm_nic *nic = context;
+    char before[sizeof(nic->forward_problem)];
+    memcpy(before, nic->forward_problem, sizeof(before));
+    nic->look = NULL;
+    nic->forward_problem[0] = 0;
+    if (!os_child_ok(result) || result->truncated)
+        return;
+    const char *ruleset = (const char *)result->out.data;
+    if (!vm_nic_forward_problem(ruleset, nic->forward_problem, sizeof(nic->forward_problem)))
+        nic->added = false;
+    else if (add_to_docker(nic, ruleset))
+        nic->forward_problem[0] = 0;
+    else if (strcmp(before, nic->forward_problem) != 0)
+        ppn_log(PPN_LOG_WARN, "vm-network", "%s", nic->forward_problem);
+}
+
+static void look(void *context)
+{
+    /* Terse: without the elements of sets, which may be many. */
+    static const char *const argv[] = {"nft", "-t", "list", "ruleset", NULL};
+    struct vm_nic *nic = context;
+    struct os_child_config config = {
+        .argv = argv, .output_max = RULESET_MAX, .timeout = ppn_seconds(NFT_TIMEOUT_S)};
+    struct ppn_failure failure = {0};
+    if (!nic->look && os_child_spawn(nic->loop, &config, on_look, nic, &nic->look, &failure))
+        ppn_log(PPN_LOG_WARN, "vm-network", "the firewall cannot be read: %s", failure.text);
+}
+
+static void look_soon(void *context)
+{
+    struct vm_nic *nic = context;
+    if (os_timer_armed(&nic->look_again))
+        return;
+    struct ppn_duration wait = ppn_mend_after(&nic->looks, os_now(nic->loop));
+    os_timer_after(&nic->look_again, ppn_ms(LOOK_DELAY_MS + ppn_to_ms(wait)));
+}
+
+static void mend_taps(void *context)
+{
+    struct vm_nic *nic = context;
+    uint32_t count = nic->standing ? vm_taps_mend(nic->guests) : 0;
+    if (!vm_taps_drop_default_routes() && count == 0)
+        return;
+    if (count > 0)
+        ppn_log(PPN_LOG_WARN, "vm-network-mended",
+                "vms=%u text=\"something took away the addresses or routes of VMs; they are back\"",
+                count);
+    /* Without the timer, the next change is repaired at once. */
+    struct ppn_duration wait = ppn_mend_after(&nic->tap_mends, os_now(nic->loop));
+    if (wait.ns > 0)
+        os_timer_after(&nic->mend, wait);
+}
+
+/* Links, addresses, routes or forwarding changed. The tap of a VM also causes this. */
+static void on_net_change(void *context)
+{
+    struct vm_nic *nic = context;
+    if (nic->told) /* until then an earlier ppn-node's forwarding stays as it is */
+        forward_uplinks(nic);
+    update(nic);
+    vm_links_update(&nic->links);
+    vm_lan_mend(&nic->lan, nic->guests);
+    if (!os_timer_armed(&nic->mend))
+        mend_taps(nic);
+}
+
+/* ---- */
+
+/* If the watch fails, VMs still have their network, so only log a warning. */
+static void open_watch(struct vm_nic *nic)
+{
+    struct ppn_failure why = {0};
+    if (os_net_watch_open(nic->loop, on_net_change, nic, &nic->watch, &why))
+        ppn_log(PPN_LOG_WARN, "vm-network", "changes of the network go unnoticed: %s", why.text);
+}
+
+/* Only in the next turn of the loop: by then the VMs that run and the pool are known, and the first
+ * rules cut no guest off. */
+static void begin(void *context)
+{
+    struct vm_nic *nic = context;
+    struct ppn_failure failure = {0};
+    struct os_nft_table_config config = {.name = VM_NIC_TABLE,
+                                         .text_max = VM_NIC_TEXT_MAX,
+                                         .write = write_rules,
+                                         .on_change = on_rules,
+                                         .on_others = look_soon,
+                                         .context = nic};
+    if (nic->usable && os_nft_table_open(nic->loop, &config, &nic->rules, &failure) == PPN_OK) {
+        open_watch(nic);
+        (void)vm_taps_drop_default_routes();
+        look_soon(nic);
+        vm_links_update(&nic->links);
+        vm_lan_mend(&nic->lan, nic->guests);
+        return;
+    }
+    if (nic->usable)
+        memcpy(nic->problem, failure.text, sizeof(nic->problem));
+    nic->usable = false;
+    nic->on_settled(nic->context);
+}
+
+enum ppn_error vm_nic_open(struct os_loop *loop, os_fn *on_settled, void *context,
+                           struct vm_nic **out, struct ppn_failure *failure)
+{
+    struct vm_nic *nic = calloc(1, sizeof(*nic));
+    if (!nic)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    nic->loop = loop;
+    nic->on_settled = on_settled;
+    nic->context = context;
+    nic->cut_at = os_now(loop);
+    nic->links.loop = loop;
+    nic->links.guests = nic->guests;
+    nic->usable = os_process_is_root();
+    os_closure_init(&nic->begin, begin, nic);
+    os_timer_init(&nic->mend, loop, mend_taps, nic);
+    os_timer_init(&nic->look_again, loop, look, nic);
+    if (!nic->usable)
+        (void)ppn_text_copy(nic->problem, sizeof(nic->problem),
+                            "VMs have no network, because ppn-node does not run as root");
+    os_defer(loop, &nic->begin);
+    *out = nic;
+    return PPN_OK;
+}
+
+void vm_nic_close(struct vm_nic *nic)
+{
+    if (!nic)
+        return;
+    os_defer_cancel(nic->loop, &nic->begin);
+    os_timer_stop(&nic->mend);
+    os_timer_stop(&nic->look_again);
+    os_net_watch_close(nic->watch);
+    vm_links_close(&nic->links);
+    os_nft_table_close(nic->rules);
+    os_child_kill(nic->look);
+    free(nic->machines);
+    free(nic->pairs);
+    free(nic->published);
+    free(nic);
+}
+
+const char *vm_nic_problem(const struct vm_nic *nic)
+{
+    if (nic->problem[0] || !vm_taps_any())
+        return nic->problem;
+    return nic->forward_problem[0] ? nic->forward_problem : nic->lan.problem;
+}
+
+enum ppn_error vm_nic_pool(struct vm_nic *nic, const struct vm_pool *pool)
+{
+    struct vm_block *machines = NULL;
+    if (pool && pool->machine_count > 0) {
+        machines = malloc(pool->machine_count * sizeof(*machines));
+        if (!machines)
+            return PPN_ERROR_NO_MEMORY;
+        memcpy(machines, pool->machines, pool->machine_count * sizeof(*machines));
+    }
+    free(nic->machines);
+    nic->machines = machines;
+    nic->member = pool != NULL;
+    nic->pool = pool ? *pool : (struct vm_pool){0};
+    nic->pool.machines = machines;
+    update(nic);
+    return PPN_OK;
+}
+
+enum ppn_error vm_nic_pairs(struct vm_nic *nic, const struct vm_pair *pairs, uint32_t count)
+{
+    struct vm_pair *copy = NULL;
+    PPN_ASSERT(count <= VM_PAIRS_MAX);
+    if (count == nic->pair_count &&
+        (count == 0 || memcmp(pairs, nic->pairs, count * sizeof(*pairs)) == 0))
+        return PPN_OK;
+    if (count > 0) {
+        copy = malloc(count * sizeof(*copy));
+        if (!copy)
+            return PPN_ERROR_NO_MEMORY;
+        memcpy(copy, pairs, count * sizeof(*copy));
+    }
+    free(nic->pairs);
+    nic->pairs = copy;
+    nic->pair_count = count;
+    update(nic);
+    return PPN_OK;
+}
+
+enum ppn_error vm_nic_publish(struct vm_nic *nic, const struct vm_published *published,
+                              uint32_t count)
+{
+    size_t size = count * sizeof(*published);
+    struct vm_published *copy = count > 0 ? malloc(size) : NULL;
+    PPN_ASSERT(count <= VM_PUBLISHED_MAX);
+    if (count > 0 && !copy)
+        return PPN_ERROR_NO_MEMORY;
+    if (count > 0)
+        memcpy(copy, published, size);
+    free(nic->published);
+    nic->published = copy;
+    nic->published_count = count;
+    update(nic);
+    return PPN_OK;
+}
+
+void vm_nic_guest(struct vm_nic *nic, uint32_t slot, const struct vm_address *address)
+{
+    PPN_ASSERT(slot < PPN_VMS_MAX);
+    if (memcmp(&nic->guests[slot], address, sizeof(*address)) == 0)
+        return;
+    nic->guests[slot] = *address;
+    update(nic);
+}
+
+void vm_nic_ipv4_only(struct vm_nic *nic, uint32_t slot, bool ipv4_only)
+{
+    PPN_ASSERT(slot < PPN_VMS_MAX);
+    if (nic->ipv4_only[slot] == ipv4_only)
+        return;
+    nic->ipv4_only[slot] = ipv4_only;
+    update(nic);
+}
+
+void vm_nic_listen(struct vm_nic *nic, const struct vm_link_hooks *hooks)
+{
+    nic->links.hooks = *hooks;
+}
+
+void vm_nic_probe(struct vm_nic *nic, uint32_t slot)
+{
+    PPN_ASSERT(slot < PPN_VMS_MAX);
+    vm_links_probe(&nic->links, slot);
+}
+
+enum ppn_error vm_nic_attach(struct vm_nic *nic, uint32_t slot, int *tap_fd,
+                             struct ppn_failure *failure)
+{
+    if (!nic->usable)
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "%s", nic->problem);
+    if (!nic->told)
+        return PPN_ERROR_BUSY;
+    enum ppn_error error = vm_tap_open(VM_TAP_PREFIX, slot, tap_fd, failure);
+    vm_links_update(&nic->links);
+    if (error == PPN_OK && nic->standing) {
+        (void)vm_taps_mend(nic->guests);
+        forward_uplinks(nic);
+    }
+    return error;
+}
+
+enum ppn_error vm_nic_attach_lan(struct vm_nic *nic, uint32_t slot, int *tap_fd,
+                                 struct ppn_failure *failure)
+{
+    *tap_fd = -1;
+    enum ppn_error error = vm_tap_open(VM_LAN_TAP_PREFIX, slot, tap_fd, failure);
+    if (error)
+        return error;
+    vm_lan_mend(&nic->lan, nic->guests);
+    return nic->lan.joints[slot].own != 0
+               ? PPN_OK
+               : ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "%s", nic->lan.problem);
+}

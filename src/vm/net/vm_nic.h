@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The host's end of VMs' network cards. Each running VM has a tap, and the node routes: there is no
+ * bridge. A guest has its addresses from its seed, or by DHCP (vm_link.h). On every node the host's
+ * end is the first address of the guests' range, and fe80::1. The tap answers ARP for all other
+ * guests (proxy ARP), and has a route and a permanent neighbour entry for its own one.
+ *
+ * One nftables table holds all rules except the ARP rule, which needs a table of its own family. A
+ * guest may send only with its own card and addresses. It reaches the internet (IPv4), and the
+ * guests of its group on the owner's machines. The destination machine enforces this; the source
+ * machine also rejects forbidden packets at once. It reaches no port of any node but DNS
+ * (node/reach/names.h), and no private, shared, link-local or multicast range. The owner's machines
+ * reach it, too. Guests of a rented machine reach the internet alone. On the internet a guest uses
+ * the address of its node.
+ *
+ * A device whose tunnel ends here reaches the guests on the owner's machines and nothing else.
+ * Nobody opens a connection to it.
+ *
+ * Forwarding is switched on only while there is a VM with a network, or such a device. For IPv4
+ * that is on the taps and on a few more interfaces alone (vm_uplink.h), for IPv6 see vm_forward6.h.
+ *
+ * A tap lives as long as a process holds it, which after the start is QEMU alone. So no crash
+ * leaves a tap behind.
+ *
+ * Other software on the host changes all this: `systemctl restart nftables` flushes the rules,
+ * NetworkManager takes addresses and routes away, sysctl ends the forwarding. The kernel reports
+ * each change (netlink), and PPN repairs it at once, or with a delay if it repeats. While the rules
+ * are missing every tap is down, so that no guest gets free access to this machine and its LAN. The
+ * taps are down 0 to 6 ms after the flush, and the network is back after 30 to 80 ms (measured by
+ * tests/chaos/firewall on 2 busy cores; 0 of 900 packets passed meanwhile). Nothing is repaired
+ * while ppn-node is stopped; it repairs everything when it starts.
+ *
+ * Rules of other programs can drop the packets of guests to the internet or to the DNS server here,
+ * and no rule of ours can overrule that in nftables: a packet passes only if every table accepts
+ * it. Docker drops them as a side effect and has a chain for the rules of others: PPN adds two
+ * rules there. PPN changes no other firewall; it tells people which rule to add. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/limits.h"
+#include "os/os_loop.h"
+#include "vm/net/vm_link.h"
+#include "vm/net/vm_pool.h"
+#include "vm/net/vm_published.h"
+#include "vm/net/vm_uplink.h"
+
+struct vm_nic;
+
+#define VM_NIC_TABLE "ppn_vm" /* of the families inet and arp */
+
+enum {
+    /* Enough for the longest addresses. */
+    VM_NIC_TEXT_MAX = PPN_MEMBERS_MAX * 52 + PPN_VMS_MAX * 48 + VM_PAIRS_MAX * 120 + 120 * 1024 +
+                      VM_PUBLISHED_TEXT,
+    /* The TCP and UDP port of PPN's DNS server. Rules redirect port 53 to it, because another DNS
+     * server may use 53 on all addresses. Only root can bind ports below 1024. */
+    VM_NIC_DNS_PORT = 253
+};
+
+struct vm_rules {
+    const struct vm_address *guests; /* PPN_VMS_MAX, by slot; not set: no guest */
+    bool ipv4_only[PPN_VMS_MAX];     /* by slot: the guest lacks its IPv6 address */
+    const struct vm_pool *pool;      /* NULL: this machine is no member */
+    const struct vm_pair *pairs;
+    uint32_t pair_count;
+    struct vm_uplinks uplinks;
+    bool forwards6; /* nobody but PPN forwards IPv6 */
+    const struct vm_published *published;
+    uint32_t published_count;
+};
+
+/* The whole table as `nft -f -` takes it. Pure. Returns the length, 0 when it does not fit. */
+size_t vm_nic_rules(const struct vm_rules *rules, char *text, size_t capacity);
+
+/* Whether other rules in the output of `nft list ruleset` drop the forwarded packets or DNS queries
+ * of VMs. If so, `text` names the firewall and the rule to add. Pure. */
+bool vm_nic_forward_problem(const char *ruleset, char *text, size_t capacity);
+
+/* The nft commands that let the packets of VMs pass Docker's firewall, in the chain DOCKER-USER.
+ * False: no rule is missing. Pure. */
+enum { VM_NIC_DOCKER_TEXT = 512 };
+bool vm_nic_docker_rules(const char *ruleset, char rules[static VM_NIC_DOCKER_TEXT]);
+
+/* Loads the rules in the next turn of the loop, and again whenever they change, somebody removes
+ * them, or it failed (os_nft_table.h); on_settled comes from the loop each time. */
+enum ppn_error vm_nic_open(struct os_loop *loop, os_fn *on_settled, void *context,
+                           struct vm_nic **nic, struct ppn_failure *failure) PPN_CHECK;
+/* Leaves taps and rules as they are: VMs go on. NULL is allowed. */
+void vm_nic_close(struct vm_nic *nic);
+
+/* Why VMs have no network or no internet. "": no problem is known. */
+const char *vm_nic_problem(const struct vm_nic *nic);
+
+/* Which addresses belong to which machine; NULL: this one is no member. Copied. */
+enum ppn_error vm_nic_pool(struct vm_nic *nic, const struct vm_pool *pool) PPN_CHECK;
+
+/* Sets the VMs that share a group with VMs here, without the default group; at most VM_PAIRS_MAX.
+ * Copied. */
+enum ppn_error vm_nic_pairs(struct vm_nic *nic, const struct vm_pair *pairs,
+                            uint32_t count) PPN_CHECK;
+
+/* The guest that runs, or is about to, in this slot. */
+void vm_nic_guest(struct vm_nic *nic, uint32_t slot, const struct vm_address *address);
+
+/* Connections to the IPv6 address of such a guest are refused, so that clients turn to IPv4 at
+ * once. */
+void vm_nic_ipv4_only(struct vm_nic *nic, uint32_t slot, bool ipv4_only);
+
+/* Call it before the loop's next turn. Copied. */
+void vm_nic_listen(struct vm_nic *nic, const struct vm_link_hooks *hooks);
+/* As vm_links_probe. */
+void vm_nic_probe(struct vm_nic *nic, uint32_t slot);
+
+/* Sets the published ports that this machine answers, or that other machines forward to its VMs.
+ * Copied; at most VM_PUBLISHED_MAX, each port and address once. */
+enum ppn_error vm_nic_publish(struct vm_nic *nic, const struct vm_published *published,
+                              uint32_t count) PPN_CHECK;
+
+/* Opens the tap of this slot. It is up while the rules are loaded. The caller owns the descriptor.
+ * BUSY: the rules are being loaded for the first time, wait for on_settled. Anything else: the VM
+ * starts without a network card. */
+enum ppn_error vm_nic_attach(struct vm_nic *nic, uint32_t slot, int *tap_fd,
+                             struct ppn_failure *failure) PPN_CHECK;
+
+/* The same for the second card, which is on the LAN (vm_lan.h). With an error there may be a tap,
+ * which is joined to the LAN as soon as that is possible; else it is -1. */
+enum ppn_error vm_nic_attach_lan(struct vm_nic *nic, uint32_t slot, int *tap_fd,
+                                 struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: ISC
+#include "vm/net/vm_packet.h"
+
+#include <string.h>
+
+#include "base/endpoint.h"
+
+enum { ARP_REQUEST = 1, ARP_REPLY = 2 };
+enum { IPV6_HEADER = 40, PROTOCOL_ICMPV6 = 58, SOLICIT = 135, ADVERT = 136, TARGET = 8 };
+
+/* For Ethernet and IPv4, up to the low byte of the operation. */
+static const uint8_t arp_header[7] = {0, 1, 8, 0, 6, 4, 0};
+
+uint16_t vm_packet_checksum(uint32_t sum, struct ppn_slice bytes)
+{
+    for (size_t i = 0; i < bytes.size; i++)
+        sum += (uint32_t)bytes.data[i] << (i % 2 == 0 ? 8 : 0);
+    while (sum > 0xffff)
+        sum = (sum & 0xffff) + (sum >> 16);
+    return (uint16_t)~sum;
+}
+
+void vm_packet_arp(const struct vm_address *guest, const uint8_t host_mac[static 6],
+                   uint8_t packet[static VM_PACKET_ARP_SIZE])
+{
+    uint8_t gateway[16];
+    vm_address_gateway(guest, gateway);
+    memset(packet, 0, VM_PACKET_ARP_SIZE);
+    memcpy(packet, arp_header, sizeof(arp_header));
+    packet[7] = ARP_REQUEST;
+    memcpy(packet + 8, host_mac, 6);
+    memcpy(packet + 14, gateway + 12, 4);
+    memcpy(packet + 24, guest->ipv4 + 12, 4);
+}
+
+void vm_packet_solicit(const struct vm_address *guest, const uint8_t host_mac[static 6],
+                       uint8_t packet[static VM_PACKET_SOLICIT_SIZE])
+{
+    enum { SIZE = VM_PACKET_SOLICIT_SIZE - IPV6_HEADER, HOPS = 255 };
+    /* Up to the end of the source address, fe80::1. */
+    static const uint8_t header[24] = {0x60, [5] = SIZE, PROTOCOL_ICMPV6, HOPS,
+                                       0xfe, 0x80,       [23] = 1};
+    uint8_t *icmp = packet + IPV6_HEADER;
+    memset(packet, 0, VM_PACKET_SOLICIT_SIZE);
+    memcpy(packet, header, sizeof(header));
+    memcpy(packet + sizeof(header), guest->ipv6, 16);
+    icmp[0] = SOLICIT;
+    memcpy(icmp + TARGET, guest->ipv6, 16);
+    icmp[24] = icmp[25] = 1; /* the option with the sender's MAC address, and its length */
+    memcpy(icmp + 26, host_mac, 6);
+    /* The pseudo header's addresses are the 32 bytes before the message. */
+    struct ppn_slice summed = ppn_slice(icmp - 32, 32 + SIZE);
+    vm_packet_put_u16(icmp + 2, vm_packet_checksum(PROTOCOL_ICMPV6 + SIZE, summed));
+}
+
+bool vm_packet_has_ipv4(const struct vm_address *guest, struct ppn_slice packet)
+{
+    return ppn_address_is_ipv4(guest->ipv4) && packet.size >= VM_PACKET_ARP_SIZE &&
+           memcmp(packet.data, arp_header, sizeof(arp_header)) == 0 &&
+           packet.data[7] == ARP_REPLY && memcmp(packet.data + 14, guest->ipv4 + 12, 4) == 0;
+}
+
+bool vm_packet_has_ipv6(const struct vm_address *guest, struct ppn_slice packet)
+{
+    return packet.size >= IPV6_HEADER + TARGET + 16 && packet.data[6] == PROTOCOL_ICMPV6 &&
+           packet.data[IPV6_HEADER] == ADVERT &&
+           memcmp(packet.data + IPV6_HEADER + TARGET, guest->ipv6, 16) == 0;
+}

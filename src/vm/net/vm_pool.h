@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Facts about the pool for the network of VMs: which addresses belong to which machines, and which
+ * VMs share a group. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "os/os_net.h"
+#include "vm/net/vm_address.h"
+
+/* A VM of this machine and another VM of its group, here or elsewhere. */
+struct vm_pair {
+    struct vm_block guest, other; /* their addresses; IPv4 zero: none */
+};
+
+/* Each VM here needs one pair for each other VM of its group. Pairs beyond this limit cannot reach
+ * each other. */
+enum { VM_PAIRS_MAX = 4096 };
+enum { VM_DEVICES_MAX = 256 };
+
+struct vm_pool {
+    char mesh[OS_INTERFACE_NAME_MAX + 1]; /* the interface; "": guests reach no other machine */
+    uint8_t range4[16];                   /* all IPv4 addresses of guests: the first one */
+    uint8_t range4_bits;                  /* of its prefix, up to 32 */
+    uint8_t network6[16];                 /* all IPv6 addresses of guests: a /48 */
+    struct vm_block own;                  /* of this machine */
+    bool lent[VM_NUMBER_LAST + 1]; /* numbers of its addresses that a VM took to another machine */
+    bool rented;                   /* this machine is rented: its guests reach nobody in the pool */
+    uint32_t machine_count;
+    const struct vm_block *machines; /* all machines that are not rented, perhaps this one too */
+    /* All devices of the pool. They reach the VMs here unless this machine is rented. */
+    uint32_t device_count;
+    struct vm_block devices[VM_DEVICES_MAX];
+    bool carries_devices; /* the tunnel of a device ends here */
+};

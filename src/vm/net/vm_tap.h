@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The taps of VMs as interfaces of this machine: ppnvm0 for slot 0, and so on. The list comes from
+ * the kernel, so it includes VMs that an earlier ppn-node started.
+ *
+ * A tap that is down passes nothing in either direction, neither to this machine nor through it.
+ * Its VM keeps running. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/limits.h"
+#include "vm/net/vm_address.h"
+
+#define VM_TAP_PREFIX "ppnvm"
+
+/* Makes the tap of a slot, down. It lives as long as the descriptor, or a copy of it, is open. */
+enum ppn_error vm_tap_open(const char *prefix, uint32_t slot, int *fd,
+                           struct ppn_failure *failure) PPN_CHECK;
+
+/* Takes every tap down. Returns how many were up. */
+uint32_t vm_taps_cut(void);
+
+/* Repairs every tap: addresses, routes to its guest, link state and forwarding. A tap with an
+ * unknown guest stays down. Returns the number of taps that needed repair. Failures are logged. */
+uint32_t vm_taps_mend(const struct vm_address guests[PPN_VMS_MAX]);
+
+bool vm_taps_any(void);
+/* The interface index of each slot's tap; 0: it has none. */
+void vm_taps_indexes(uint32_t indexes[static PPN_VMS_MAX]);
+
+/* Removes the machine's preferred default routes if they lead to an interface of a VM. ConnMan adds
+ * such routes. False: there was none. */
+bool vm_taps_drop_default_routes(void);

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Each VM has a control group (version 2), whose limits restrict a QEMU that an attacker controls.
+ * The parent group is that of ppn-vms.service under systemd, else a group at the root. It is not
+ * the group of ppn-node: the kernel lets no process into a group whose children have limits, so
+ * ppn-node could not restart while VMs run. */
+
+#include <stdbool.h>
+
+#include "vm/core/vm.h"
+
+/* Whether the groups of VMs can have limits here. */
+bool vm_cgroup_limits(void);
+
+/* An open cgroup.procs for the child to enter, -1 when there is none. Limits that the machine does
+ * not offer are left out. */
+int vm_cgroup_make(const char *uuid, const struct vm_limits *limits);
+/* After the VM's last process ended. */
+void vm_cgroup_remove(const char *uuid);

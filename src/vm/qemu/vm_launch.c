@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: ISC
+#include "vm/qemu/vm_launch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "os/os_file.h"
+#include "os/os_stream.h"
+#include "vm/core/vm.h"
+#include "vm/net/vm_address.h"
+#include "vm/qemu/vm_argv.h"
+#include "vm/qemu/vm_cgroup.h"
+#include "vm/qemu/vm_uefi.h"
+
+/* Everything that is open only until QEMU has its own copies. */
+struct handles {
+    int directory, lock, qmp, console, channel, agent, base, log, cgroup, vhost[VM_CARDS_MAX];
+};
+
+void vm_socket_path(int directory_fd, const char *name, char path[static VM_SOCKET_PATH])
+{
+    int length = snprintf(path, VM_SOCKET_PATH, "/proc/self/fd/%d/%s", directory_fd, name);
+    PPN_ASSERT(length > 0 && length < VM_SOCKET_PATH);
+}
+
+static void close_all(struct handles *h)
+{
+    int *fds[] = {&h->directory, &h->lock,   &h->qmp,   &h->console,  &h->channel, &h->base,
+                  &h->log,       &h->cgroup, &h->agent, &h->vhost[0], &h->vhost[1]};
+    for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
+        if (*fds[i] >= 0)
+            close(*fds[i]);
+}
+
+static int take_lock(int directory)
+{
+    int fd = openat(directory, "lock", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0) {
+        int error = errno;
+        close(fd);
+        errno = error;
+        return -1;
+    }
+    return fd;
+}
+
+bool vm_process_alive(const char *directory)
+{
+    int at = open(directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (at < 0)
+        return false;
+    int fd = take_lock(at);
+    bool alive = fd < 0 && errno == EWOULDBLOCK;
+    if (fd >= 0)
+        close(fd);
+    close(at);
+    return alive;
+}
+
+/* QEMU's user owns the files that it writes. We own the directory, so QEMU cannot replace a
+ * file. */
+static enum ppn_error give_files(const struct vm_launch *launch, int directory,
+                                 struct ppn_failure *failure)
+{
+    int log = openat(directory, "console.log", O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (log < 0)
+        return ppn_fail(failure, os_errno(errno), "%s/console.log: %s", launch->directory,
+                        strerror(errno));
+    close(log);
+    if (launch->uid == 0)
+        return PPN_OK;
+    /* A folder from another machine or a backup may get a new slot, and so a new user. That user
+     * needs access. */
+    if (chown(launch->directory, 0, launch->uid) < 0)
+        return ppn_fail(failure, os_errno(errno), "%s: %s", launch->directory, strerror(errno));
+    if (fchownat(directory, "seed.img", 0, launch->uid, AT_SYMLINK_NOFOLLOW) < 0 ||
+        fchmodat(directory, "seed.img", 0640, 0) < 0)
+        return ppn_fail(failure, os_errno(errno), "%s/seed.img: %s", launch->directory,
+                        strerror(errno));
+    static const char *const names[] = {"disk.qcow2", "console.log"};
+    for (size_t i = 0; i < 2; i++)
+        if (fchownat(directory, names[i], launch->uid, launch->uid, AT_SYMLINK_NOFOLLOW) < 0)
+            return ppn_fail(failure, os_errno(errno), "%s/%s: %s", launch->directory, names[i],
+                            strerror(errno));
+    /* A person may have put a copy there, with other permissions. */
+    if (launch->record->firmware == PPN_FIRMWARE_UEFI &&
+        (fchownat(directory, VM_UEFI_VARS, launch->uid, launch->uid, AT_SYMLINK_NOFOLLOW) < 0 ||
+         fchmodat(directory, VM_UEFI_VARS, 0600, 0) < 0))
+        return ppn_fail(failure, os_errno(errno), "%s/" VM_UEFI_VARS ": %s", launch->directory,
+                        strerror(errno));
+    return PPN_OK;
+}
+
+static enum ppn_error listen_at(int directory, const char *name, int *fd,
+                                struct ppn_failure *failure)
+{
+    char path[VM_SOCKET_PATH];
+    vm_socket_path(directory, name, path);
+    return os_listen_unix(path, 0600, (gid_t)-1, fd, failure);
+}
+
+static enum ppn_error open_all(const struct vm_launch *launch, struct handles *h,
+                               struct ppn_failure *failure)
+{
+    h->directory = open(launch->directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (h->directory < 0)
+        return ppn_fail(failure, os_errno(errno), "%s: %s", launch->directory, strerror(errno));
+    h->lock = take_lock(h->directory);
+    if (h->lock < 0 && errno == EWOULDBLOCK)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "another process of this VM still runs");
+    if (h->lock < 0)
+        return ppn_fail(failure, os_errno(errno), "%s/lock: %s", launch->directory,
+                        strerror(errno));
+    h->base = open(launch->image->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (h->base < 0)
+        return ppn_fail(failure, os_errno(errno), "the image %s cannot be opened: %s",
+                        launch->image->path, strerror(errno));
+    h->log = openat(h->directory, "qemu.log",
+                    O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (h->log < 0)
+        return ppn_fail(failure, os_errno(errno), "%s/qemu.log: %s", launch->directory,
+                        strerror(errno));
+    enum ppn_error error = give_files(launch, h->directory, failure);
+    if (!error)
+        error = listen_at(h->directory, "qmp.sock", &h->qmp, failure);
+    if (!error)
+        error = listen_at(h->directory, "console.sock", &h->console, failure);
+    if (!error)
+        error = listen_at(h->directory, "channel.sock", &h->channel, failure);
+    if (!error)
+        error = listen_at(h->directory, "agent.sock", &h->agent, failure);
+    return error;
+}
+
+/* With vhost-net the kernel moves a card's packets. -1: QEMU does it, with more CPU time. */
+static int open_vhost(const struct vm_launch *launch, int tap_fd)
+{
+    return launch->record->kvm && tap_fd >= 0 ? open("/dev/vhost-net", O_RDWR | O_CLOEXEC) : -1;
+}
+
+static void pass(struct os_child_config *config, int fd, int child_fd)
+{
+    PPN_ASSERT(config->fd_count < OS_CHILD_FDS_MAX);
+    config->fds[config->fd_count++] = (struct os_child_fd){fd, child_fd};
+}
+
+/* KVM's device belongs to a group; nothing else that QEMU opens does. */
+static void join_kvm_group(struct os_child_config *config)
+{
+    struct stat device;
+    if (stat("/dev/kvm", &device) == 0 && device.st_gid != 0)
+        config->groups[config->group_count++] = device.st_gid;
+}
+
+static enum ppn_error spawn(const struct vm_launch *launch, const struct handles *h,
+                            const struct vm_argv *argv, struct os_child **child,
+                            struct ppn_failure *failure)
+{
+    struct os_child_config config = {
+        .argv = argv->list,
+        .directory = launch->directory,
+        .output = OS_CHILD_FD,
+        .output_fd = h->log,
+        .no_new_privileges = true,
+        .drop_bounding_set = launch->uid != 0,
+        .new_session = true,
+        .set_user = launch->uid != 0,
+        .uid = launch->uid,
+        .gid = (gid_t)launch->uid,
+        .cgroup_fd = h->cgroup > 0 ? h->cgroup : 0,
+        .tasks_max = VM_TASKS_MAX, /* also where there is no control group */
+    };
+    if (launch->record->kvm && config.set_user)
+        join_kvm_group(&config);
+    pass(&config, h->lock, VM_FD_LOCK);
+    pass(&config, h->qmp, VM_FD_QMP);
+    pass(&config, h->console, VM_FD_CONSOLE);
+    pass(&config, h->channel, VM_FD_CHANNEL);
+    pass(&config, h->agent, VM_FD_AGENT);
+    pass(&config, h->base, VM_FD_BASE);
+    if (launch->tap_fd >= 0)
+        pass(&config, launch->tap_fd, VM_FD_TAP);
+    if (launch->lan_fd >= 0)
+        pass(&config, launch->lan_fd, VM_FD_LAN);
+    for (int card = 0; card < VM_CARDS_MAX; card++)
+        if (h->vhost[card] >= 0)
+            pass(&config, h->vhost[card], VM_FD_VHOST + card);
+    return os_child_spawn(launch->loop, &config, launch->on_exit, launch->context, child, failure);
+}
+
+enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child,
+                         struct ppn_failure *failure)
+{
+    const struct vm_record *record = launch->record;
+    struct handles h = {-1, -1, -1, -1, -1, -1, -1, -1, -1, {-1, -1}};
+    h.vhost[0] = open_vhost(launch, launch->tap_fd);
+    h.vhost[1] = open_vhost(launch, launch->lan_fd);
+    struct vm_qemu qemu = {
+        .program = launch->program,
+        .id = record->id,
+        .name = record->name,
+        .memory_bytes = record->memory_bytes,
+        .vcpus = record->vcpus,
+        .kvm = record->kvm,
+        .cpu = launch->cpu,
+        .machine_type = record->hardware.machine_type,
+        .firmware = record->firmware,
+        .base_format = launch->image->format,
+        .network = launch->tap_fd >= 0,
+        .lan = launch->lan_fd >= 0,
+        .vhost = {h.vhost[0] >= 0, h.vhost[1] >= 0},
+    };
+    vm_address_mac(&record->address, qemu.mac);
+    memcpy(qemu.lan_mac, record->address.lan_mac, sizeof(qemu.lan_mac));
+    struct vm_argv argv;
+    enum ppn_error error = vm_argv_build(&argv, &qemu);
+    if (error)
+        (void)ppn_fail(failure, error, "the VM's name or CPU model is not valid");
+    else if (record->firmware == PPN_FIRMWARE_UEFI)
+        error = vm_uefi_check("", launch->directory, failure);
+    if (!error)
+        error = open_all(launch, &h, failure);
+    if (!error) {
+        struct vm_limits limits = vm_limits(record);
+        h.cgroup = vm_cgroup_make(argv.uuid, &limits);
+        error = spawn(launch, &h, &argv, child, failure);
+        if (error)
+            vm_cgroup_remove(argv.uuid);
+    }
+    close_all(&h);
+    return error;
+}
+
+void vm_launch_clean(const struct ppn_request_id *id)
+{
+    char uuid[PPN_UUID_TEXT];
+    ppn_request_id_text(id, uuid);
+    vm_cgroup_remove(uuid);
+}
