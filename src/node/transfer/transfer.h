@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The one path for large files between members (docs/internals/TRANSFER.md). One member offers a
+ * file under a key, and another pulls it. Each pull has its own TCP connection inside the mesh and
+ * a thread on each side, and both sides prove their node keys. tunnel.h gives such a connection to
+ * a program. Both members need PPN_FEATURE_TRANSFER.
+ *
+ * A pull keeps no state but the file at its path. Whatever is there already is compared with the
+ * offered file, chunk by chunk, and only what differs is sent. So "resume" means: offer again, and
+ * pull again to the same path, in any order.
+ *
+ *   what goes wrong                     what happens
+ *   a cut, a restart of the sender      the pull dials again and goes on, until `patience` is over
+ *   the key is not offered (yet)        the same
+ *   a restart of the receiver           its owner starts the pull again; the part is compared
+ *   a chunk is damaged on its way       that chunk is sent again
+ *   the part was damaged on the disk    the chunks that differ are sent again
+ *   the offered file was replaced       the next connection compares everything again
+ *   the offered file changes meanwhile  CONFLICT
+ *   the receiver's disk is full         NO_SPACE; the part stays
+ *   either disk fails                   IO, with the node that has the disk; the part stays
+ *   the sender is revoked               UNAUTHORIZED
+ *   no progress for `patience`          TIMEOUT, with the last cause; the part stays
+ *
+ * Call every function from the loop. No callback comes from inside a call. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/id.h"
+#include "base/time.h"
+
+struct node_link;
+struct node_pool;
+struct node_pull;
+struct node_transfers;
+struct wire_peer_frame;
+
+enum {
+    NODE_PULL_PATIENCE_S = 3600,     /* the default time without progress before a pull gives up */
+    NODE_TRANSFER_OFFERS_MAX = 1024, /* files and tunnels that wait for a member */
+    NODE_TRANSFER_SENDS_MAX = 32     /* files sent at one time; further members are told to wait */
+};
+
+/* A key that both sides can work out: what it is for ("move-disk"), the task, and a number. A key
+ * is no secret: an offer names the member that may pull it. */
+struct ppn_hash node_transfer_key(const char *purpose, const struct ppn_request_id *task,
+                                  uint32_t number);
+
+/* ---- the sender ---- */
+
+/* Lets the member `to` pull the file, any number of times, until it is withdrawn. It replaces an
+ * offer with the same key. The file is opened for each connection, and must not change meanwhile.
+ * Offers are not stored: offer again after a restart. FULL: too many offers. */
+enum ppn_error node_transfer_offer(struct node_transfers *transfers, const struct ppn_hash *key,
+                                   const struct ppn_node_id *to, const char *path,
+                                   struct ppn_failure *failure) PPN_CHECK;
+/* Also ends the connections that send it. An unknown key is allowed. */
+void node_transfer_withdraw(struct node_transfers *transfers, const struct ppn_hash *key);
+
+/* ---- the receiver ---- */
+
+struct node_pull_progress {
+    uint64_t done_bytes, total_bytes; /* of the file, holes included; both 0 until it is known */
+    uint64_t data_bytes;              /* the space that the file takes at the sender */
+    uint64_t received_bytes;          /* over the network, by this pull */
+    bool waiting;                     /* there is no connection now */
+};
+
+enum { NODE_PULL_SOURCES_MAX = 8 };
+
+struct node_pull_config {
+    struct ppn_hash key;
+    struct ppn_node_id from;
+    const char *path; /* copied. Its folder must exist. A new file gets mode 0600 */
+    struct ppn_duration patience; /* 0: NODE_PULL_PATIENCE_S */
+    void *context;
+    /* A few times a second while something changes. May be NULL. It may cancel or forget. */
+    void (*progress)(void *context, const struct node_pull_progress *progress);
+    /* Comes once, when the file is closed. failure NULL: the file is whole and durable, and so is
+     * its name. After a failure the part stays. The pull is freed when this returns. */
+    void (*done)(void *context, const struct ppn_failure *failure);
+
+    /* For a file that is known by its content. Leave them zero otherwise. */
+    struct ppn_hash sha256; /* CORRUPT if no member has a file with this SHA-256 */
+    uint64_t size_bytes;    /* a file of another size is not taken */
+    uint32_t other_count;   /* further members that have it, tried in turn */
+    struct ppn_node_id others[NODE_PULL_SOURCES_MAX - 1];
+};
+
+/* A pull to a path that an earlier one still writes waits for that one to end. */
+enum ppn_error node_pull_start(struct node_transfers *transfers,
+                               const struct node_pull_config *config, struct node_pull **pull,
+                               struct ppn_failure *failure) PPN_CHECK;
+/* Ends it soon: `done` comes with CANCELLED, unless it had ended already. Delete the part only
+ * then (os/os_delete.h). */
+void node_pull_cancel(struct node_pull *pull);
+/* Cancels it, and no callback comes any more. For an owner that closes. NULL is allowed. */
+void node_pull_forget(struct node_pull *pull);
+
+/* ---- for node.c ---- */
+
+/* NULL: out of memory. */
+struct node_transfers *node_transfers_new(const struct node_pool *pool);
+/* Waits for the threads, and calls nobody back. Close the owners of pulls and tunnels first. */
+void node_transfers_free(struct node_transfers *transfers);
+/* A TRANSFER frame: takes over the connection that it came on. */
+void node_transfers_frame(struct node_transfers *transfers, struct node_link *link,
+                          const struct wire_peer_frame *frame);
+/* Ends all transfers and tunnels with a member, at once: it was revoked or left. */
+void node_transfers_drop(struct node_transfers *transfers, const struct ppn_node_id *peer);
+
+/* Files that any member may pull without an offer: the images. `find` gives the path for a key, or
+ * returns false. NULL ends it. */
+typedef bool node_transfer_find_fn(void *context, const struct ppn_hash *key, char *path,
+                                   size_t capacity);
+void node_transfers_share(struct node_transfers *transfers, node_transfer_find_fn *find,
+                          void *context);

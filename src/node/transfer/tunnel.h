@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A tunnel is a TCP connection between two members inside the mesh, on which both have proven their
+ * node keys. It is handed over as a descriptor, for example to QEMU. One member expects it under a
+ * key (node_transfer_key), and the other dials, in any order. No byte of the handshake is left in
+ * it, and either side may speak first. A tunnel does not resume: after a cut, make a new one.
+ *
+ * The tunnel keeps its descriptor until it is closed. With it, it slows the sender down when other
+ * traffic waits, and shuts the connection down when the member is revoked. That also reaches the
+ * copies that other processes hold. So the peer sees the end of the stream only after
+ * node_tunnel_close or shutdown(2), and not when another process closes its copy.
+ *
+ * Call every function from the loop. No callback comes from inside a call. */
+
+#include "node/transfer/transfer.h"
+
+struct node_tunnel;
+
+enum {
+    NODE_TUNNEL_PATIENCE_S = 60, /* the default time to wait for the connection */
+    NODE_TUNNEL_SILENCE_S = 30   /* an idle tunnel breaks when the peer is gone for so long */
+};
+
+struct node_tunnel_config {
+    struct ppn_hash key;
+    struct ppn_node_id peer;
+    struct ppn_duration patience; /* 0: NODE_TUNNEL_PATIENCE_S */
+    void *context;
+    /* Comes once: with a socket (non-blocking, close-on-exec), or with -1 and a failure. The socket
+     * stays the tunnel's: pass it on or dup(2) it, but do not close it. Either way, the tunnel
+     * lives until node_tunnel_close, which may be called from here. */
+    void (*ready)(void *context, int fd, const struct ppn_failure *failure);
+};
+
+/* Waits for one connection from the peer. */
+enum ppn_error node_tunnel_expect(struct node_transfers *transfers,
+                                  const struct node_tunnel_config *config,
+                                  struct node_tunnel **tunnel,
+                                  struct ppn_failure *failure) PPN_CHECK;
+/* Dials until the peer expects it. */
+enum ppn_error node_tunnel_dial(struct node_transfers *transfers,
+                                const struct node_tunnel_config *config,
+                                struct node_tunnel **tunnel, struct ppn_failure *failure) PPN_CHECK;
+
+/* From now on this side sends as fast as TCP does, for example while a guest is paused. */
+void node_tunnel_hurry(struct node_tunnel *tunnel);
+
+/* Shuts the connection down for all who hold it, and frees the tunnel. Bytes that were written are
+ * still delivered. No callback comes after it. NULL is allowed. */
+void node_tunnel_close(struct node_tunnel *tunnel);
