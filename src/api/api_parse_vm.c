@@ -90,9 +90,9 @@ out:
 
 static void read_user(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
-    (void)ppn_text_copy(spec->user, sizeof(spec->user), "ppn");
-    api_field_text(fields, "user", spec->user, sizeof(spec->user));
-    if (!ppn_user_valid(spec->user))
+    (void)ppn_text_copy(spec->config.user, sizeof(spec->config.user), "ppn");
+    api_field_text(fields, "user", spec->config.user, sizeof(spec->config.user));
+    if (!ppn_user_valid(spec->config.user))
         api_fields_fail(fields,
                         "field \"user\": 1 to %d of a-z, 0-9, '_', '.' and '-', beginning with a "
                         "letter",
@@ -134,11 +134,11 @@ static void read_network(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     bool network = true;
     api_field_bool(fields, "network", &network);
-    spec->no_network = !network;
-    api_field_bool(fields, "lan", &spec->demand.lan);
+    spec->config.no_network = !network;
+    api_field_bool(fields, "lan", &spec->config.demand.lan);
     /* A VM on the LAN must never run on a rented machine. */
-    spec->demand.private_only |= spec->demand.lan;
-    if (!network && spec->demand.lan)
+    spec->config.demand.private_only |= spec->config.demand.lan;
+    if (!network && spec->config.demand.lan)
         api_fields_fail(fields, "\"lan\" needs a network");
     if (!network && spec->ssh_key_count > 0)
         api_fields_fail(fields, "\"ssh_keys\" are of no use without a network: leave them out; the "
@@ -149,7 +149,7 @@ static void read_restart(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     char word[16] = "always";
     api_field_text(fields, "restart", word, sizeof(word));
-    if (fields->error == PPN_OK && ppn_restart_parse(word, &spec->restart) != PPN_OK)
+    if (fields->error == PPN_OK && ppn_restart_parse(word, &spec->config.restart) != PPN_OK)
         api_fields_fail(fields, "field \"restart\" must be always or never");
 }
 
@@ -185,7 +185,7 @@ static void default_name(struct ppn_vm_spec *spec)
 {
     static const char alphabet[] = "abcdefghijkmnpqrstuvwxyz23456789";
     char stem[PPN_NAME_MAX - NAME_SUFFIX];
-    (void)ppn_text_copy(stem, sizeof(stem), spec->demand.image);
+    (void)ppn_text_copy(stem, sizeof(stem), spec->config.demand.image);
     for (char *c = stem; *c != '\0'; c++)
         *c = *c == '.' ? '-' : *c;
     size_t size = strlen(stem);
@@ -194,23 +194,23 @@ static void default_name(struct ppn_vm_spec *spec)
     char suffix[NAME_SUFFIX + 1] = "";
     for (size_t i = 0; i < NAME_SUFFIX; i++)
         suffix[i] = alphabet[spec->id.bytes[PPN_REQUEST_ID_SIZE - 1 - i] % 32];
-    (void)snprintf(spec->name, sizeof(spec->name), "%s-%s", stem, suffix);
-    PPN_ASSERT(ppn_name_valid(spec->name));
+    (void)snprintf(spec->config.name, sizeof(spec->config.name), "%s-%s", stem, suffix);
+    PPN_ASSERT(ppn_name_valid(spec->config.name));
 }
 
 /* The name "default" means the same as no group. */
 static void read_group(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
-    api_field_name(fields, "group", false, spec->group, sizeof(spec->group));
-    if (strcmp(spec->group, "default") == 0)
-        spec->group[0] = '\0';
+    api_field_name(fields, "group", false, spec->config.group, sizeof(spec->config.group));
+    if (strcmp(spec->config.group, "default") == 0)
+        spec->config.group[0] = '\0';
 }
 
 static enum ppn_error parse(const struct api_call *call, struct api_run *run, bool question,
                             struct ppn_failure *failure)
 {
     struct ppn_vm_spec *spec = &run->spec;
-    struct ppn_demand *demand = &spec->demand;
+    struct ppn_demand *demand = &spec->config.demand;
     struct api_fields fields = api_fields_open(call->body, failure);
     demand->memory_bytes = memory_bytes_default;
     demand->vcpus = 1;
@@ -218,7 +218,7 @@ static enum ppn_error parse(const struct api_call *call, struct api_run *run, bo
     if (!api_fields_has(&fields, "image"))
         api_fields_fail(&fields, "field \"image\" is missing: name one of GET /v1/images");
     api_field_name(&fields, "image", true, demand->image, sizeof(demand->image));
-    api_field_name(&fields, "name", false, spec->name, sizeof(spec->name));
+    api_field_name(&fields, "name", false, spec->config.name, sizeof(spec->config.name));
     read_group(&fields, spec);
     api_field_u64(&fields, "memory_bytes", memory_bytes_min, memory_bytes_max,
                   &demand->memory_bytes);
@@ -241,7 +241,7 @@ static enum ppn_error parse(const struct api_call *call, struct api_run *run, bo
     api_field_bool(&fields, "fresh", &run->fresh);
     api_field_bool(&fields, "wait_ready", &run->wait_ready);
     enum ppn_error error = api_fields_close(&fields);
-    if (error == PPN_OK && spec->name[0] == '\0')
+    if (error == PPN_OK && spec->config.name[0] == '\0')
         default_name(spec);
     return error;
 }

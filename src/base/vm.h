@@ -11,14 +11,10 @@
 #include "base/facts.h"
 #include "base/firmware.h"
 #include "base/id.h"
+#include "base/ownership.h"
+#include "base/publication.h"
 
-enum {
-    PPN_USER_MAX = 31,
-    PPN_PASSWORD_HASH_MAX = 127,
-    PPN_REASON_MAX = 160,
-    PPN_MODEL_MAX = 23,
-    PPN_ASSIGNMENT_SIGNATURE = 64
-};
+enum { PPN_USER_MAX = 31, PPN_PASSWORD_HASH_MAX = 127, PPN_REASON_MAX = 160, PPN_MODEL_MAX = 23 };
 
 /* Whether a node starts a VM again after a crash or a power cut. */
 enum ppn_restart { PPN_RESTART_ALWAYS, PPN_RESTART_NEVER };
@@ -44,27 +40,27 @@ struct ppn_demand {
     char node[PPN_NAME_MAX + 1]; /* only this node, or "" */
 };
 
-/* The owner of a VM is the member that asked for it. The owner signs the VM's id, name and group,
- * and the node that is to run it. So no other node can claim the VM (node/vms/assignment.h). */
-struct ppn_vm_assignment {
-    struct ppn_node_id owner; /* zero: nobody signed yet */
-    uint32_t attempt;         /* if the owner asked two nodes, the higher number wins */
-    uint8_t signature[PPN_ASSIGNMENT_SIGNATURE];
+/* All that was asked for. It goes wherever the VM goes. */
+struct ppn_vm_config {
+    uint32_t revision; /* counts the changes since the VM was made */
+    char name[PPN_NAME_MAX + 1];
+    char group[PPN_NAME_MAX + 1]; /* VMs of one group reach each other; "": the default group */
+    struct ppn_demand demand;
+    char user[PPN_USER_MAX + 1]; /* who logs in */
+    bool no_network;             /* no network card; only its consoles and its channel reach it */
+    enum ppn_restart restart;
+    uint32_t publication_count;
+    struct ppn_publication publications[PPN_PUBLICATIONS_OF_VM_MAX];
 };
 
 /* A whole request. The struct holds its own copies of texts and keys. */
 struct ppn_vm_spec {
     struct ppn_request_id id;
-    char name[PPN_NAME_MAX + 1];
-    char group[PPN_NAME_MAX + 1]; /* VMs of one group reach each other; "": the default group */
-    struct ppn_demand demand;
-    char user[PPN_USER_MAX + 1];
+    struct ppn_vm_config config;
+    struct ppn_vm_ownership ownership;             /* signed again for each node that is asked */
     char password_hash[PPN_PASSWORD_HASH_MAX + 1]; /* crypt(5), for the console; "": none */
     uint32_t ssh_key_count;
     char ssh_keys[PPN_SSH_KEYS_MAX][PPN_SSH_KEY_TEXT_MAX + 1];
-    bool no_network; /* no network card; only its consoles and its channel reach it */
-    enum ppn_restart restart;
-    struct ppn_vm_assignment assignment; /* signed again for each node that is asked */
     uint32_t user_data_size;
     uint8_t *user_data; /* cloud-init user-data, or NULL; the owner of the spec owns it */
 };
@@ -107,31 +103,34 @@ struct ppn_vm_hardware {
     char cpu_model[PPN_MODEL_MAX + 1];    /* "host", "max" */
 };
 
+/* The permanent addresses of a guest. */
+struct vm_address {
+    uint8_t ipv4[16];   /* ::ffff:a.b.c.d; zero: none */
+    uint8_t ipv4_range; /* length of the prefix of the range that all guests are in */
+    uint8_t ipv6[16];   /* zero: no network */
+    uint8_t lan_mac[6]; /* of its card on the LAN; zero: it has none */
+};
+
+/* What has become of a VM. Only its node knows this first-hand. */
+struct ppn_vm_status {
+    enum ppn_vm_state state;
+    bool ready;         /* first boot finished once */
+    bool no_cloud_init; /* the guest ignored its seed, so it has IPv4 alone, by DHCP */
+    enum ppn_isolation isolation;
+    int64_t created_unix_ms;
+    uint32_t trash_hours;            /* TRASHED: until its files are deleted; not stored */
+    enum ppn_vm_problem problem;     /* not stored */
+    char reason[PPN_REASON_MAX + 1]; /* why it is in a state that nobody asked for */
+    struct vm_address address;
+    struct ppn_vm_hardware hardware;
+};
+
 /* A VM as its own node publishes it. A VM's id is its request's id. */
 struct ppn_vm_info {
     struct ppn_request_id id;
-    char name[PPN_NAME_MAX + 1];
-    char group[PPN_NAME_MAX + 1];
-    enum ppn_vm_state state;
-    bool ready; /* first boot finished */
-    char image[PPN_NAME_MAX + 1];
-    uint64_t memory_bytes;
-    uint64_t disk_bytes;
-    uint32_t vcpus;
-    enum ppn_isolation isolation;
-    int64_t created_unix_ms;
-    enum ppn_restart restart;
-    bool private_only;               /* never on a rented machine */
-    uint32_t trash_hours;            /* TRASHED: until its files are deleted */
-    char reason[PPN_REASON_MAX + 1]; /* why it is in a state that nobody asked for */
-    uint8_t ipv4[16];                /* ::ffff:a.b.c.d; zero: none */
-    uint8_t ipv6[16];                /* zero: it has no network */
-    uint8_t lan_mac[6];              /* of its card on the LAN; zero: it has none */
-    struct ppn_vm_assignment assignment;
-    enum ppn_vm_problem problem;
-    struct ppn_vm_hardware hardware;
-    enum ppn_firmware firmware;
-    bool no_cloud_init; /* the guest ignored its seed, so it has IPv4 alone, by DHCP */
+    struct ppn_vm_config config;
+    struct ppn_vm_ownership ownership;
+    struct ppn_vm_status status;
 };
 
 /* The cause and the next step, at most PPN_REASON_MAX long; "" for NONE. */

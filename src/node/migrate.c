@@ -20,24 +20,24 @@ static void read_fields(struct wire_codec *c, struct vm_record *record)
     uint32_t unused;
     wire_message(c, RECORD_MAJOR, RECORD_FIELDS);
     wire_bytes(c, record->id.bytes, PPN_REQUEST_ID_SIZE);
-    wire_name(c, record->name, false);
-    wire_image_name(c, record->image, false);
-    wire_bytes(c, record->image_hash.bytes, PPN_HASH_SIZE);
-    wire_u64(c, &record->memory_bytes);
-    wire_u64(c, &record->disk_bytes);
-    wire_u32(c, &record->vcpus);
+    wire_name(c, record->config.name, false);
+    wire_image_name(c, record->config.demand.image, false);
+    wire_bytes(c, record->config.demand.image_hash.bytes, PPN_HASH_SIZE);
+    wire_u64(c, &record->config.demand.memory_bytes);
+    wire_u64(c, &record->config.demand.disk_bytes);
+    wire_u32(c, &record->config.demand.vcpus);
     wire_u32(c, &record->slot);
     wire_bool(c, &record->kvm);
     wire_bool(c, &record->want_running);
     wire_bool(c, &record->removing);
-    wire_bool(c, &record->ready);
+    wire_bool(c, &record->status.ready);
     wire_u32(c, &unused); /* whether the disk may be reset */
     wire_u32(c, &unused); /* the state */
-    wire_range(c, &record->isolation, 0, PPN_ISOLATION_TDX);
-    wire_i64(c, &record->created_unix_ms);
-    wire_text(c, record->reason, PPN_REASON_MAX);
+    wire_range(c, &record->status.isolation, 0, PPN_ISOLATION_TDX);
+    wire_i64(c, &record->status.created_unix_ms);
+    wire_text(c, record->status.reason, PPN_REASON_MAX);
     if (wire_more(c))
-        wire_bool(c, &record->no_network);
+        wire_bool(c, &record->config.no_network);
     wire_end(c);
 }
 
@@ -51,8 +51,8 @@ enum ppn_error node_migrate_record(struct ppn_slice bytes, struct vm_record *rec
     /* No request survives the new identity, and the migration deletes nothing. So a VM that was
      * being made or removed is simply stopped. */
     record->removing = false;
-    record->state = record->want_running ? PPN_VM_RUNNING : PPN_VM_STOPPED;
-    bool sound = wire_finish(&c) == PPN_OK && record->created_unix_ms >= 0 &&
+    record->status.state = record->want_running ? PPN_VM_RUNNING : PPN_VM_STOPPED;
+    bool sound = wire_finish(&c) == PPN_OK && record->status.created_unix_ms >= 0 &&
                  vm_record_check(record) == PPN_OK;
     return sound ? PPN_OK : PPN_ERROR_CORRUPT;
 }
@@ -122,7 +122,7 @@ static enum ppn_error write_vm(const char *folder, const struct vm_record *recor
     if (error == PPN_OK)
         error = add_file(folder, VM_FILE_NAME, ppn_slice(text, strlen(text)), failure);
     if (error == PPN_OK)
-        ppn_log(PPN_LOG_INFO, "vm-migrated", "name=%s from=0.1.0", record->name);
+        ppn_log(PPN_LOG_INFO, "vm-migrated", "name=%s from=0.1.0", record->config.name);
     free(text);
     return error;
 }

@@ -55,12 +55,12 @@ static bool show_vm(void *context, const char *id)
     bool sound = vm_file_read(path, VM_FILE_NAME, &record, &failure) == PPN_OK;
     if (!sound && vms->legacy)
         sound = node_migrate_read_vm(vms->state_dir, &parsed, &record, &failure) == PPN_OK;
-    if (sound && record.state == PPN_VM_TRASHED) {
+    if (sound && record.status.state == PPN_VM_TRASHED) {
         vms->trashed++;
         return true;
     }
     if (vms->count++ < NAMES_SHOWN)
-        (void)printf("%s%s", vms->count > 1 ? ", " : "", sound ? record.name : id);
+        (void)printf("%s%s", vms->count > 1 ? ", " : "", sound ? record.config.name : id);
     return true;
 }
 

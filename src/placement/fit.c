@@ -28,8 +28,9 @@ uint64_t placement_memory_need_bytes(const struct ppn_demand *demand, bool emula
 
 void placement_features(const struct ppn_vm_spec *spec, struct placement_request *request)
 {
-    request->features_required = strcmp(spec->user, "root") == 0 ? PPN_FEATURE_ROOT_LOGIN : 0u;
-    if (spec->demand.firmware == PPN_FIRMWARE_UEFI)
+    request->features_required =
+        strcmp(spec->config.user, "root") == 0 ? PPN_FEATURE_ROOT_LOGIN : 0u;
+    if (spec->config.demand.firmware == PPN_FIRMWARE_UEFI)
         request->features_required |= PPN_FEATURE_UEFI;
     /* An older node takes any other request, but serves the guest worse
      * (docs/reference/versions.md). */

@@ -88,19 +88,19 @@ static void spec_fields(struct wire_codec *c, struct ppn_vm_spec *spec)
 {
     wire_message(c, VM_MAJOR, 14);
     wire_bytes(c, spec->id.bytes, PPN_REQUEST_ID_SIZE);
-    wire_name(c, spec->name, false);
-    wire_name(c, spec->group, true);
-    demand_fields(c, &spec->demand);
-    wire_text(c, spec->user, PPN_USER_MAX);
+    wire_name(c, spec->config.name, false);
+    wire_name(c, spec->config.group, true);
+    demand_fields(c, &spec->config.demand);
+    wire_text(c, spec->config.user, PPN_USER_MAX);
     wire_text(c, spec->password_hash, PPN_PASSWORD_HASH_MAX);
     wire_list(c, &spec->ssh_key_count, PPN_SSH_KEYS_MAX);
     for (uint32_t i = 0; i < spec->ssh_key_count; i++)
         wire_text(c, spec->ssh_keys[i], PPN_SSH_KEY_TEXT_MAX);
     wire_end(c);
     user_data(c, spec);
-    wire_bool(c, &spec->no_network);
-    wire_range(c, &spec->restart, 0, PPN_RESTART_NEVER);
-    assignment_fields(c, &spec->assignment);
+    wire_bool(c, &spec->config.no_network);
+    wire_range(c, &spec->config.restart, 0, PPN_RESTART_NEVER);
+    assignment_fields(c, &spec->ownership.assignment);
     wire_end(c);
 }
 
@@ -125,33 +125,34 @@ static void vm_fields(struct wire_codec *c, struct ppn_vm_info *vm)
 {
     wire_array(c, 26);
     wire_bytes(c, vm->id.bytes, PPN_REQUEST_ID_SIZE);
-    wire_name(c, vm->name, false);
-    wire_name(c, vm->group, true);
-    wire_enum(c, &vm->state, PPN_VM_UNKNOWN - 1, PPN_VM_UNKNOWN);
-    wire_bool(c, &vm->ready);
-    wire_image_name(c, vm->image, wire_reads(c) || vm->state == PPN_VM_DAMAGED);
-    wire_u64(c, &vm->memory_bytes);
-    wire_u64(c, &vm->disk_bytes);
-    wire_u32(c, &vm->vcpus);
-    wire_enum(c, &vm->isolation, PPN_ISOLATION_TDX, PPN_ISOLATION_TCG);
-    wire_i64(c, &vm->created_unix_ms);
-    wire_enum(c, &vm->restart, PPN_RESTART_NEVER, PPN_RESTART_ALWAYS);
-    wire_u32(c, &vm->trash_hours);
-    wire_text(c, vm->reason, PPN_REASON_MAX);
-    wire_bool(c, &vm->private_only);
-    wire_bytes(c, vm->ipv4, sizeof(vm->ipv4));
-    wire_bytes(c, vm->ipv6, sizeof(vm->ipv6));
-    assignment_fields(c, &vm->assignment);
+    wire_name(c, vm->config.name, false);
+    wire_name(c, vm->config.group, true);
+    wire_enum(c, &vm->status.state, PPN_VM_UNKNOWN - 1, PPN_VM_UNKNOWN);
+    wire_bool(c, &vm->status.ready);
+    wire_image_name(c, vm->config.demand.image,
+                    wire_reads(c) || vm->status.state == PPN_VM_DAMAGED);
+    wire_u64(c, &vm->config.demand.memory_bytes);
+    wire_u64(c, &vm->config.demand.disk_bytes);
+    wire_u32(c, &vm->config.demand.vcpus);
+    wire_enum(c, &vm->status.isolation, PPN_ISOLATION_TDX, PPN_ISOLATION_TCG);
+    wire_i64(c, &vm->status.created_unix_ms);
+    wire_enum(c, &vm->config.restart, PPN_RESTART_NEVER, PPN_RESTART_ALWAYS);
+    wire_u32(c, &vm->status.trash_hours);
+    wire_text(c, vm->status.reason, PPN_REASON_MAX);
+    wire_bool(c, &vm->config.demand.private_only);
+    wire_bytes(c, vm->status.address.ipv4, sizeof(vm->status.address.ipv4));
+    wire_bytes(c, vm->status.address.ipv6, sizeof(vm->status.address.ipv6));
+    assignment_fields(c, &vm->ownership.assignment);
     if (wire_more(c))
-        wire_bytes(c, vm->lan_mac, sizeof(vm->lan_mac));
+        wire_bytes(c, vm->status.address.lan_mac, sizeof(vm->status.address.lan_mac));
     if (wire_more(c)) {
-        wire_enum(c, &vm->problem, PPN_PROBLEMS - 1, PPN_PROBLEM_NONE);
-        wire_text(c, vm->hardware.machine_type, PPN_MODEL_MAX);
-        wire_text(c, vm->hardware.cpu_model, PPN_MODEL_MAX);
+        wire_enum(c, &vm->status.problem, PPN_PROBLEMS - 1, PPN_PROBLEM_NONE);
+        wire_text(c, vm->status.hardware.machine_type, PPN_MODEL_MAX);
+        wire_text(c, vm->status.hardware.cpu_model, PPN_MODEL_MAX);
     }
     if (wire_more(c)) {
-        wire_enum(c, &vm->firmware, PPN_FIRMWARE_UEFI, PPN_FIRMWARE_BIOS);
-        wire_bool(c, &vm->no_cloud_init);
+        wire_enum(c, &vm->config.demand.firmware, PPN_FIRMWARE_UEFI, PPN_FIRMWARE_BIOS);
+        wire_bool(c, &vm->status.no_cloud_init);
     }
     wire_end(c);
 }

@@ -16,7 +16,8 @@ static enum ppn_error decode_list(struct ppn_slice bytes, struct list *list)
                                                &list->count, &list->published);
     for (uint32_t i = 0; error == PPN_OK && i < list->count; i++) {
         const struct ppn_vm_info *vm = &list->vms[i];
-        if (vm->state == PPN_VM_UNKNOWN || (vm->image[0] == '\0' && vm->state != PPN_VM_DAMAGED))
+        if (vm->status.state == PPN_VM_UNKNOWN ||
+            (vm->config.demand.image[0] == '\0' && vm->status.state != PPN_VM_DAMAGED))
             return PPN_ERROR_UNSUPPORTED;
     }
     return error;

@@ -72,7 +72,7 @@ static bool add_vm(void *context, const struct node_vm *vm)
 {
     struct listing *listing = context;
     struct api_vm_view view;
-    if ((vm->info.state == PPN_VM_TRASHED) != listing->trash)
+    if ((vm->info.status.state == PPN_VM_TRASHED) != listing->trash)
         return true;
     node_view_vm(listing->flows, vm, &view_buffer, &view);
     /* Skip this copy if another node has the VM now. That happens when the machine got a new

@@ -38,7 +38,7 @@ static bool find_guest(const struct node_flows *flows, struct api_request *reque
 {
     if (!node_serve_find(flows, request, ref, vm))
         return false;
-    const char *name = vm->info.name;
+    const char *name = vm->info.config.name;
     if (!vm_host_guest(node_own_vms_host(flows->own_vms), &vm->info.id, guest))
         api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is damaged; see ppn ps", name);
     else if (vm_is_legacy(guest->login_secret))
@@ -49,12 +49,12 @@ static bool find_guest(const struct node_flows *flows, struct api_request *reque
     else if (!vm_address_set(&guest->address))
         api_reply_error(request, PPN_ERROR_CONFLICT,
                         "VM %s has no network card; use: ppn console %s", name, name);
-    else if (vm->info.state == PPN_VM_STOPPED || vm->info.state == PPN_VM_FAILED)
+    else if (vm->info.status.state == PPN_VM_STOPPED || vm->info.status.state == PPN_VM_FAILED)
         api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is %s; start it: ppn start %s", name,
-                        ppn_vm_state_name(vm->info.state), name);
-    else if (vm->info.state != PPN_VM_RUNNING && !comes(vm->info.state))
+                        ppn_vm_state_name(vm->info.status.state), name);
+    else if (vm->info.status.state != PPN_VM_RUNNING && !comes(vm->info.status.state))
         api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is %s; see ppn ps", name,
-                        ppn_vm_state_name(vm->info.state));
+                        ppn_vm_state_name(vm->info.status.state));
     else
         return true;
     return false;
@@ -92,7 +92,7 @@ void node_serve_vm_login(void *context, struct api_request *request, const struc
                                   .user = guest.user,
                                   .host_key = host_key,
                                   .certificate = certificate,
-                                  .no_cloud_init = vm.info.no_cloud_init};
+                                  .no_cloud_init = vm.info.status.no_cloud_init};
     api_reply_login(request, &view);
 }
 
@@ -190,9 +190,9 @@ void node_serve_vm_ssh(void *context, struct api_request *request, const struct 
     struct node_vm vm;
     if (!find_guest(flows, request, ref, &vm, &guest))
         return;
-    if (comes(vm.info.state)) {
-        api_reply_error(request, PPN_ERROR_UNREACHABLE, "VM %s is %s; see ppn ps", vm.info.name,
-                        ppn_vm_state_name(vm.info.state));
+    if (comes(vm.info.status.state)) {
+        api_reply_error(request, PPN_ERROR_UNREACHABLE, "VM %s is %s; see ppn ps",
+                        vm.info.config.name, ppn_vm_state_name(vm.info.status.state));
         return;
     }
     struct session *session = calloc(1, sizeof(*session));
@@ -200,8 +200,8 @@ void node_serve_vm_ssh(void *context, struct api_request *request, const struct 
         api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
         return;
     }
-    *session = (struct session){.request = request, .ready = vm.info.ready};
-    memcpy(session->name, vm.info.name, sizeof(session->name));
+    *session = (struct session){.request = request, .ready = vm.info.status.ready};
+    memcpy(session->name, vm.info.config.name, sizeof(session->name));
     struct os_stream_target target = {.to.port = SSH_PORT};
     memcpy(target.to.address,
            ppn_address_is_ipv4(guest.address.ipv4) ? guest.address.ipv4 : guest.address.ipv6,

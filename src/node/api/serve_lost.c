@@ -35,7 +35,7 @@ static void on_done(void *context, const struct ppn_failure *failure)
     else if (request != NULL && !node_vm_disowned(giving_up->flows->pool, &giving_up->vm))
         api_reply_error(request, PPN_ERROR_CONFLICT,
                         "the log has another entry about %s, which counts: see ppn log",
-                        giving_up->vm.info.name);
+                        giving_up->vm.info.config.name);
     else if (request != NULL)
         api_reply_done(request, "removed");
     free(giving_up);
@@ -53,7 +53,7 @@ static bool is_lost(const struct node_flows *flows, struct api_request *request,
     (void)!node_gossip_member(pool, &vm->node, &member);
     if (here || member.state == GOSSIP_ALIVE || member.state == GOSSIP_SUSPECT) {
         api_reply_error(request, PPN_ERROR_CONFLICT, "%s is on %s, which is online: ppn rm %s",
-                        vm->info.name, on, vm->info.name);
+                        vm->info.config.name, on, vm->info.config.name);
         return false;
     }
     if (member.state == GOSSIP_UNKNOWN && !node_settled(pool)) {
@@ -72,8 +72,8 @@ static enum ppn_error sign(const struct node_flows *flows, const struct node_vm 
     const struct node_pool *pool = flows->pool;
     struct admission_vm said, next = {.id = vm->info.id,
                                       .home = vm->node,
-                                      .attempt = vm->info.assignment.attempt,
-                                      .number = vm->info.ipv6[15]};
+                                      .attempt = vm->info.ownership.assignment.attempt,
+                                      .number = vm->info.status.address.ipv6[15]};
     if (next.number < ADMISSION_VM_FIRST || next.number > ADMISSION_VM_LAST)
         next.number = 0;
     if (admission_vm_find(pool->log, &vm->info.id, &said)) {

@@ -87,7 +87,7 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
                                    .udp = publication->udp,
                                    .signer = publication->signer};
     bool known = node_vm_by_id(flows->directory, &publication->vm, vm) == PPN_OK;
-    view->vm = known ? vm->info.name : "";
+    view->vm = known ? vm->info.config.name : "";
     view->lan_only = ppn_node_id_is_zero(&publication->node);
     if (view->lan_only)
         add_address(view, publication->address);
@@ -108,7 +108,7 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
     else if (node_publish_is_taken(flows->publish, publication))
         view->problem = "another device has this address: give that one another address, or "
                         "unpublish all ports of the VM, then publish them again";
-    else if (known && vm->info.state != PPN_VM_RUNNING)
+    else if (known && vm->info.status.state != PPN_VM_RUNNING)
         view->problem = "the VM does not run: see ppn ps";
     struct rival rival = {pool, publication, &answering->id, false};
     node_publication_each(flows->directory, look_for_rival, &rival);
@@ -225,8 +225,8 @@ void node_serve_vm_publish(void *context, struct api_request *request,
     struct node_vm vm;
     if (!node_serve_which(flows, request, &asked->vm, &vm))
         return;
-    if (ppn_address_is_zero(vm.info.ipv6)) {
-        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s has no network", vm.info.name);
+    if (ppn_address_is_zero(vm.info.status.address.ipv6)) {
+        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s has no network", vm.info.config.name);
         return;
     }
     if (asked->node[0] != '\0' && !node_member_by_name(flows->pool, asked->node, &member)) {
@@ -252,8 +252,8 @@ void node_serve_vm_publish(void *context, struct api_request *request,
     publication->udp = asked->udp;
     memcpy(publication->domain, asked->domain, sizeof(asked->domain));
     publication->node = member.id;
-    memcpy(publication->ipv4, vm.info.ipv4, sizeof(publication->ipv4));
-    memcpy(publication->ipv6, vm.info.ipv6, sizeof(publication->ipv6));
+    memcpy(publication->ipv4, vm.info.status.address.ipv4, sizeof(publication->ipv4));
+    memcpy(publication->ipv6, vm.info.status.address.ipv6, sizeof(publication->ipv6));
     publishing->ask.context = publishing;
     publishing->ask.done = on_answer;
     struct api_watch watch = {.context = publishing, .gone = on_gone};
@@ -275,10 +275,10 @@ void node_serve_vm_unpublish(void *context, struct api_request *request,
     enum ppn_error error = vm_host_unpublish(node_own_vms_host(flows->own_vms), &publication);
     if (error == PPN_ERROR_NOT_FOUND && asked->domain[0] != '\0')
         api_reply_error(request, error, "%s is not published for %s; see ppn publish",
-                        asked->domain, vm.info.name);
+                        asked->domain, vm.info.config.name);
     else if (error == PPN_ERROR_NOT_FOUND)
         api_reply_error(request, error, "%s port %u is not published for %s; see ppn publish",
-                        asked->udp ? "UDP" : "TCP", asked->port, vm.info.name);
+                        asked->udp ? "UDP" : "TCP", asked->port, vm.info.config.name);
     else
         node_serve_outcome(flows, request, &vm, error, "closed");
 }

@@ -45,7 +45,7 @@ static bool may_restore(const struct node_flows *flows, struct api_request *requ
     /* A VM that is renamed, or that the log disowned, has no valid assignment. It would belong to
      * this node and no longer count for its old owner. So this needs `operate`. */
     bool disowned = node_vm_disowned(flows->pool, vm);
-    if ((disowned || strcmp(name, vm->info.name) != 0) && !asker.local &&
+    if ((disowned || strcmp(name, vm->info.config.name) != 0) && !asker.local &&
         !node_member_operates(flows->pool, &asker.member)) {
         api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
                         disowned
@@ -53,7 +53,7 @@ static bool may_restore(const struct node_flows *flows, struct api_request *requ
                               "`operate` restores it"
                             : "only a machine with the right `operate` gives a VM another name; "
                               "restore it as %s",
-                        vm->info.name);
+                        vm->info.config.name);
         return false;
     }
     if (node_vm_by_id(flows->directory, &vm->info.id, &other) != PPN_ERROR_NOT_FOUND &&
@@ -62,8 +62,8 @@ static bool may_restore(const struct node_flows *flows, struct api_request *requ
         api_reply_error(request, PPN_ERROR_CONFLICT,
                         "%s has this VM now, as %s; to go on with the copy here, remove that one "
                         "first: ppn rm %s",
-                        node_member_name(flows->pool, &other.node, scratch), other.info.name,
-                        other.info.name);
+                        node_member_name(flows->pool, &other.node, scratch), other.info.config.name,
+                        other.info.config.name);
         return false;
     }
     return true;
@@ -84,19 +84,19 @@ static void restore(struct restoring *restoring)
     struct node_vm *vm = &restoring->vm;
     struct vm_host *host = node_own_vms_host(flows->own_vms);
     /* It may have been deleted or restored while the members were asked. */
-    if (!vm_host_find(host, &vm->info.id, &vm->info) || vm->info.state != PPN_VM_TRASHED) {
+    if (!vm_host_find(host, &vm->info.id, &vm->info) || vm->info.status.state != PPN_VM_TRASHED) {
         api_reply_error(restoring->request, PPN_ERROR_NOT_FOUND,
-                        "no VM %s in the trash; see ppn trash", vm->info.name);
+                        "no VM %s in the trash; see ppn trash", vm->info.config.name);
         return;
     }
-    if (!may_restore(flows, restoring->request, vm, restoring->spec.name))
+    if (!may_restore(flows, restoring->request, vm, restoring->spec.config.name))
         return;
     bool disowned = node_vm_disowned(flows->pool, vm);
     if (disowned)
         vm_host_assign(host, &vm->info.id, &none);
-    enum ppn_error error = vm_host_untrash(host, &vm->info.id, restoring->spec.name);
+    enum ppn_error error = vm_host_untrash(host, &vm->info.id, restoring->spec.config.name);
     if (disowned && error != PPN_OK)
-        vm_host_assign(host, &vm->info.id, &vm->info.assignment);
+        vm_host_assign(host, &vm->info.id, &vm->info.ownership.assignment);
     node_serve_outcome(flows, restoring->request, vm, error, NULL);
 }
 
@@ -111,7 +111,7 @@ static void on_name(void *context, const struct ppn_failure *failure)
         else if (failure->code == PPN_ERROR_EXISTS)
             api_reply_error(request, PPN_ERROR_EXISTS,
                             "another VM is named %s; give this one a new name: --name NAME",
-                            restoring->spec.name);
+                            restoring->spec.config.name);
         else
             api_reply_failure(request, failure);
     }
@@ -132,7 +132,7 @@ void node_serve_trash_restore(void *context, struct api_request *request,
     struct node_vm vm;
     if (!find_trashed(flows, request, ref, &vm))
         return;
-    const char *name = ref->name[0] != '\0' ? ref->name : vm.info.name;
+    const char *name = ref->name[0] != '\0' ? ref->name : vm.info.config.name;
     if (!may_restore(flows, request, &vm, name))
         return;
     struct restoring *restoring = malloc(sizeof(*restoring));
@@ -142,7 +142,7 @@ void node_serve_trash_restore(void *context, struct api_request *request,
     }
     *restoring =
         (struct restoring){.flows = flows, .request = request, .vm = vm, .spec.id = vm.info.id};
-    (void)ppn_text_copy(restoring->spec.name, sizeof(restoring->spec.name), name);
+    (void)ppn_text_copy(restoring->spec.config.name, sizeof(restoring->spec.config.name), name);
     api_request_watch(request, &(struct api_watch){.context = restoring, .gone = on_gone});
     node_name_claim(node_spawn_origin_names(flows->spawn_origin), &restoring->spec, on_name,
                     restoring);

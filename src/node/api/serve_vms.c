@@ -60,8 +60,9 @@ static void refuse_foreign(const struct node_flows *flows, struct api_request *r
     api_reply_error(request, PPN_ERROR_CONFLICT,
                     "the VM %s was asked for by %s, which may not handle all VMs; if you mean it, "
                     "name it by its id: %s",
-                    vm->info.name,
-                    node_member_name(flows->pool, &vm->info.assignment.owner, scratch), id);
+                    vm->info.config.name,
+                    node_member_name(flows->pool, &vm->info.ownership.assignment.owner, scratch),
+                    id);
 }
 
 bool node_serve_which(const struct node_flows *flows, struct api_request *request,
@@ -136,7 +137,7 @@ static void look_at_outcome(void *context)
     struct api_vm_view view;
     struct ppn_instant now = os_now(flows->pool->loop);
     bool shuts_down = done == removed && vm_host_find(host, &vm.info.id, &vm.info) &&
-                      vm.info.state == PPN_VM_STOPPING;
+                      vm.info.status.state == PPN_VM_STOPPING;
     if (shuts_down && !ppn_due(outcome->shutdown_until, now)) {
         outcome->until = ppn_after(now, ppn_seconds(WRITE_PATIENCE_S));
         os_timer_after(&outcome->timer, ppn_ms(OFF_POLL_MS));
@@ -149,8 +150,8 @@ static void look_at_outcome(void *context)
     }
     end_outcome(outcome);
     if (!written) {
-        api_reply_error(request, PPN_ERROR_IO, "VM %s: it cannot be recorded: %s", vm.info.name,
-                        vm_host_warning(host));
+        api_reply_error(request, PPN_ERROR_IO, "VM %s: it cannot be recorded: %s",
+                        vm.info.config.name, vm_host_warning(host));
         return;
     }
     if (done != NULL) {
@@ -165,17 +166,17 @@ static void look_at_outcome(void *context)
 void node_serve_outcome(const struct node_flows *flows, struct api_request *request,
                         const struct node_vm *vm, enum ppn_error error, const char *done)
 {
-    bool why = vm->info.reason[0] != '\0';
+    bool why = vm->info.status.reason[0] != '\0';
     if (error == PPN_ERROR_CONFLICT) {
         api_reply_error(request, error, "VM %s is %s%s%s%s: this cannot be done to it now",
-                        vm->info.name, ppn_vm_state_name(vm->info.state), why ? " (" : "",
-                        vm->info.reason, why ? ")" : "");
+                        vm->info.config.name, ppn_vm_state_name(vm->info.status.state),
+                        why ? " (" : "", vm->info.status.reason, why ? ")" : "");
         return;
     }
     struct outcome *outcome = error == PPN_OK ? calloc(1, sizeof(*outcome)) : NULL;
     if (outcome == NULL) {
         error = error == PPN_OK ? PPN_ERROR_NO_MEMORY : error;
-        api_reply_error(request, error, "VM %s: %s", vm->info.name, ppn_error_text(error));
+        api_reply_error(request, error, "VM %s: %s", vm->info.config.name, ppn_error_text(error));
         return;
     }
     struct api_watch watch = {.context = outcome, .gone = on_outcome_gone};
@@ -219,7 +220,8 @@ void node_serve_vm_start(void *context, struct api_request *request, const struc
     if (vm_host_room(host, &vm.info.id, why))
         node_serve_outcome(flows, request, &vm, vm_host_start(host, &vm.info.id), NULL);
     else
-        api_reply_error(request, PPN_ERROR_REFUSED, "VM %s cannot start: %s", vm.info.name, why);
+        api_reply_error(request, PPN_ERROR_REFUSED, "VM %s cannot start: %s", vm.info.config.name,
+                        why);
 }
 
 void node_serve_vm_remove(void *context, struct api_request *request, const struct api_vm_ref *ref)

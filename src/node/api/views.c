@@ -147,17 +147,18 @@ void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
     struct gossip_member member;
     *view = (struct api_vm_view){.info = vm->info, .node_id = vm->node};
     view->node = node_member_name(flows->pool, &vm->node, buffer->fingerprint);
-    view->asked_by = node_member_name(flows->pool, &vm->info.assignment.owner, buffer->owner);
+    view->asked_by =
+        node_member_name(flows->pool, &vm->info.ownership.assignment.owner, buffer->owner);
     if (!ppn_node_id_equal(&vm->node, &flows->pool->identity.id) &&
         node_gossip_member(flows->pool, &vm->node, &member) == PPN_OK)
         view->node_down = member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE;
-    if (vm->info.private_only && vm->info.reason[0] == '\0' &&
+    if (vm->info.config.demand.private_only && vm->info.status.reason[0] == '\0' &&
         node_member_by_id(flows->pool, &vm->node, &buffer->member) &&
         (buffer->member.rights & PPN_RIGHT_RENTED) != 0)
-        (void)snprintf(view->info.reason, sizeof(view->info.reason),
+        (void)snprintf(view->info.status.reason, sizeof(view->info.status.reason),
                        "it is private, and the provider of %s can read it", view->node);
-    if (vm->info.state == PPN_VM_UNKNOWN)
-        (void)snprintf(view->info.reason, sizeof(view->info.reason),
+    if (vm->info.status.state == PPN_VM_UNKNOWN)
+        (void)snprintf(view->info.status.reason, sizeof(view->info.status.reason),
                        "%s has a newer version of PPN; upgrade this machine", view->node);
 }
 
@@ -308,7 +309,7 @@ static bool count_vm(void *context, const struct node_vm *vm)
     struct api_status *view = context;
     if (ppn_node_id_equal(&vm->node, &view->id)) {
         view->vms_here++;
-        view->vms_running_here += vm->info.state == PPN_VM_RUNNING;
+        view->vms_running_here += vm->info.status.state == PPN_VM_RUNNING;
     }
     return true;
 }

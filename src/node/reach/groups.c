@@ -28,14 +28,14 @@ struct search {
 
 static bool is_grouped(const struct ppn_vm_info *info)
 {
-    return info->group[0] != '\0' && !ppn_address_is_zero(info->ipv6);
+    return info->config.group[0] != '\0' && !ppn_address_is_zero(info->status.address.ipv6);
 }
 
 static struct vm_block addresses(const struct ppn_vm_info *info)
 {
     struct vm_block block;
-    memcpy(block.ipv4, info->ipv4, sizeof(block.ipv4));
-    memcpy(block.ipv6, info->ipv6, sizeof(block.ipv6));
+    memcpy(block.ipv4, info->status.address.ipv4, sizeof(block.ipv4));
+    memcpy(block.ipv6, info->status.address.ipv6, sizeof(block.ipv6));
     return block;
 }
 
@@ -52,7 +52,7 @@ static bool match_one(void *context, const struct node_vm *vm)
     if (!is_grouped(&vm->info) || is_rented(search->pool, &vm->node))
         return true;
     for (uint32_t i = 0; i < search->own_count; i++) {
-        if (strcmp(search->own[i].group, vm->info.group) != 0 ||
+        if (strcmp(search->own[i].config.group, vm->info.config.group) != 0 ||
             ppn_request_id_equal(&search->own[i].id, &vm->info.id))
             continue;
         search->full = search->count == VM_PAIRS_MAX;

@@ -56,7 +56,7 @@ static bool collect(void *context, const struct node_vm *vm)
 {
     struct collection *all = context;
     struct node_member host;
-    if (vm->info.state == PPN_VM_TRASHED || !node_member_by_id(all->pool, &vm->node, &host))
+    if (vm->info.status.state == PPN_VM_TRASHED || !node_member_by_id(all->pool, &vm->node, &host))
         return true;
     if (all->count == all->capacity) {
         uint32_t capacity = all->capacity > 0 ? 2 * all->capacity : 64;
@@ -68,11 +68,11 @@ static bool collect(void *context, const struct node_vm *vm)
     }
     struct node_named_vm *one = &all->vms[all->count++];
     *one = (struct node_named_vm){.machine = host.name, .word = node_vm_word_of(all->pool, vm)};
-    memcpy(one->name, vm->info.name, sizeof(one->name));
-    if (vm->info.state != PPN_VM_DAMAGED) {
-        memcpy(one->ipv4, vm->info.ipv4, sizeof(one->ipv4));
-        if (!vm->info.no_cloud_init) /* DHCP gives it no IPv6 address */
-            memcpy(one->ipv6, vm->info.ipv6, sizeof(one->ipv6));
+    memcpy(one->name, vm->info.config.name, sizeof(one->name));
+    if (vm->info.status.state != PPN_VM_DAMAGED) {
+        memcpy(one->ipv4, vm->info.status.address.ipv4, sizeof(one->ipv4));
+        if (!vm->info.status.no_cloud_init) /* DHCP gives it no IPv6 address */
+            memcpy(one->ipv6, vm->info.status.address.ipv6, sizeof(one->ipv6));
     }
     return all->count < NODE_NAMES_VMS_MAX;
 }

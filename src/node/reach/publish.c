@@ -116,12 +116,12 @@ static void set_guest(const struct node_pool *pool, const struct ppn_publication
 {
     struct node_member member;
     struct ppn_vm_info vm = {.id = publication->vm};
-    memcpy(vm.ipv4, publication->ipv4, sizeof(vm.ipv4));
-    memcpy(vm.ipv6, publication->ipv6, sizeof(vm.ipv6));
+    memcpy(vm.status.address.ipv4, publication->ipv4, sizeof(vm.status.address.ipv4));
+    memcpy(vm.status.address.ipv6, publication->ipv6, sizeof(vm.status.address.ipv6));
     if (node_member_by_id(pool, host, &member))
         node_vm_own_addresses(pool, &member, &vm);
-    memcpy(published->ipv4, vm.ipv4, sizeof(published->ipv4));
-    memcpy(published->ipv6, vm.ipv6, sizeof(published->ipv6));
+    memcpy(published->ipv4, vm.status.address.ipv4, sizeof(published->ipv4));
+    memcpy(published->ipv6, vm.status.address.ipv6, sizeof(published->ipv6));
 }
 
 static void put(struct node_publish *publish, const struct ppn_publication *publication,
@@ -282,7 +282,7 @@ static enum ppn_error check_vms(const struct node_publish *publish,
         return PPN_OK;
     const struct node_pool *pool = publish->config.pool;
     bool known = node_vm_by_id(publish->config.directory, &search.taken.vm, &vm) == PPN_OK;
-    const char *what = known ? "the VM " : "another VM", *who = known ? vm.info.name : "";
+    const char *what = known ? "the VM " : "another VM", *who = known ? vm.info.config.name : "";
     const char *domain = search.taken.domain;
     char scratch[PPN_FINGERPRINT_TEXT], port[8], end[PPN_NAME_MAX + PPN_DOMAIN_MAX + 64] = "";
     if (publication->domain[0] == '\0')
@@ -362,8 +362,10 @@ static enum ppn_error keep(struct node_publish *publish, const struct ppn_public
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such VM of yours on %s", pool->name);
     node_vm_own_addresses(pool, &self, &info);
     if (!ppn_node_id_equal(&publication->signer, asker) ||
-        memcmp(publication->ipv4, info.ipv4, sizeof(info.ipv4)) != 0 ||
-        memcmp(publication->ipv6, info.ipv6, sizeof(info.ipv6)) != 0 ||
+        memcmp(publication->ipv4, info.status.address.ipv4, sizeof(info.status.address.ipv4)) !=
+            0 ||
+        memcmp(publication->ipv6, info.status.address.ipv6, sizeof(info.status.address.ipv6)) !=
+            0 ||
         !node_publication_sound(publication) ||
         !node_publication_check(&pool->network, publication))
         return ppn_fail(failure, PPN_ERROR_INVALID, "this is not signed for this VM");
@@ -376,10 +378,10 @@ static enum ppn_error keep(struct node_publish *publish, const struct ppn_public
         return ppn_fail(failure, error,
                         "%s has %d published ports already, which is the most; see ppn "
                         "publish",
-                        info.name, PPN_PUBLICATIONS_OF_VM_MAX);
+                        info.config.name, PPN_PUBLICATIONS_OF_VM_MAX);
     return error == PPN_OK
                ? PPN_OK
-               : ppn_fail(failure, error, "VM %s: %s", info.name, ppn_error_text(error));
+               : ppn_fail(failure, error, "VM %s: %s", info.config.name, ppn_error_text(error));
 }
 
 static void on_lan(void *context, const struct ppn_failure *failure)

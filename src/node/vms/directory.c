@@ -88,8 +88,8 @@ static void replace(struct list *list, uint64_t digest, struct ppn_vm_info *info
         struct node_vm vm = heard(list, &before[i]);
         if (find_info(infos, count, &before[i].id) != NULL)
             continue;
-        if (infos != NULL && vm.info.state == PPN_VM_TRASHED)
-            (void)ppn_text_copy(vm.info.reason, sizeof(vm.info.reason),
+        if (infos != NULL && vm.info.status.state == PPN_VM_TRASHED)
+            (void)ppn_text_copy(vm.info.status.reason, sizeof(vm.info.status.reason),
                                 "its disk was deleted from the trash");
         hooks->vm_changed(hooks->context, &vm, true);
     }
@@ -135,13 +135,14 @@ static uint32_t believe(struct list *list, struct ppn_vm_info *infos, uint32_t c
     for (uint32_t i = 0; i < count; i++) {
         const struct ppn_vm_info *old = find_info(list->infos, list->count, &infos[i].id);
         struct node_vm vm = {infos[i], list->id};
-        bool known = old != NULL && strcmp(old->name, infos[i].name) == 0 &&
-                     strcmp(old->group, infos[i].group) == 0 &&
-                     memcmp(&old->assignment, &infos[i].assignment, sizeof(old->assignment)) == 0;
+        bool known = old != NULL && strcmp(old->config.name, infos[i].config.name) == 0 &&
+                     strcmp(old->config.group, infos[i].config.group) == 0 &&
+                     memcmp(&old->ownership.assignment, &infos[i].ownership.assignment,
+                            sizeof(old->ownership.assignment)) == 0;
         bool assigned = known || node_vm_assigned(pool, &vm);
         checked += !known;
         if (!assigned || (!list->unassigned && is_contested(list->directory, &vm)))
-            (void)ppn_text_copy(list->doubted, sizeof(list->doubted), infos[i].name);
+            (void)ppn_text_copy(list->doubted, sizeof(list->doubted), infos[i].config.name);
         list->unassigned = list->unassigned || !assigned;
         if (assigned)
             infos[kept++] = infos[i];
@@ -246,7 +247,7 @@ void node_vm_each(const struct node_directory *directory, node_vm_fn *fn, void *
     for (struct list *list = directory->lists; go_on && list != NULL; list = list->next) {
         for (uint32_t i = 0; go_on && i < list->count; i++) {
             struct node_vm vm = heard(list, &list->infos[i]);
-            if (vm.info.state == PPN_VM_TRASHED || !node_vm_disowned(directory->pool, &vm))
+            if (vm.info.status.state == PPN_VM_TRASHED || !node_vm_disowned(directory->pool, &vm))
                 go_on = fn(context, &vm);
         }
     }
@@ -258,11 +259,13 @@ static bool is_own(const struct node_pool *pool, const struct node_member *membe
                    const struct ppn_publication *publication)
 {
     struct ppn_vm_info info = {.id = publication->vm};
-    memcpy(info.ipv4, publication->ipv4, sizeof(info.ipv4));
-    memcpy(info.ipv6, publication->ipv6, sizeof(info.ipv6));
+    memcpy(info.status.address.ipv4, publication->ipv4, sizeof(info.status.address.ipv4));
+    memcpy(info.status.address.ipv6, publication->ipv6, sizeof(info.status.address.ipv6));
     node_vm_own_addresses(pool, member, &info);
-    return memcmp(info.ipv4, publication->ipv4, sizeof(info.ipv4)) == 0 &&
-           memcmp(info.ipv6, publication->ipv6, sizeof(info.ipv6)) == 0;
+    return memcmp(info.status.address.ipv4, publication->ipv4, sizeof(info.status.address.ipv4)) ==
+               0 &&
+           memcmp(info.status.address.ipv6, publication->ipv6, sizeof(info.status.address.ipv6)) ==
+               0;
 }
 
 void node_publication_each(const struct node_directory *directory, node_publication_fn *fn,
@@ -446,7 +449,7 @@ bool node_directory_lacks(const struct node_directory *directory, const struct p
     if (list == NULL || list->digest != digest || list->wanted != digest)
         return false;
     const struct ppn_vm_info *info = find_info(list->infos, list->count, vm);
-    return info == NULL || info->state == PPN_VM_TRASHED;
+    return info == NULL || info->status.state == PPN_VM_TRASHED;
 }
 
 void node_directory_rights(struct node_directory *directory, const struct ppn_node_id *id)

@@ -18,12 +18,12 @@ static bool is_hit(const struct search *search, const struct node_vm *vm)
 {
     const struct node_pool *pool = search->directory->pool;
     bool here = ppn_node_id_equal(&vm->node, &pool->identity.id);
-    if ((vm->info.state == PPN_VM_TRASHED) != search->trash ||
+    if ((vm->info.status.state == PPN_VM_TRASHED) != search->trash ||
         (search->on != NULL && !ppn_node_id_equal(search->on, &vm->node)) ||
         (search->asker != NULL && (!here || !node_vm_allows(pool, &vm->info, search->asker))))
         return false;
     return search->id != NULL ? ppn_request_id_equal(search->id, &vm->info.id)
-                              : strcmp(search->name, vm->info.name) == 0;
+                              : strcmp(search->name, vm->info.config.name) == 0;
 }
 
 static bool look(void *context, const struct node_vm *vm)

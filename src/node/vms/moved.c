@@ -33,11 +33,11 @@ static struct notice *notice_of(struct node_moved *moved, const struct ppn_vm_in
     for (uint32_t i = 0; i < PPN_VMS_MAX && i < moved->notice_count; i++) {
         notice = &moved->notices[i];
         if (ppn_request_id_equal(&notice->vm, &info->id) &&
-            notice->attempt == info->assignment.attempt)
+            notice->attempt == info->ownership.assignment.attempt)
             return notice;
     }
     notice = &moved->notices[moved->notice_count++ % PPN_VMS_MAX];
-    *notice = (struct notice){.vm = info->id, .attempt = info->assignment.attempt};
+    *notice = (struct notice){.vm = info->id, .attempt = info->ownership.assignment.attempt};
     return notice;
 }
 
@@ -68,16 +68,16 @@ static bool is_unsaid(const struct node_pool *pool, const struct node_member *se
     *said = (struct admission_vm){.id = info->id};
     *next = (struct admission_vm){.id = info->id,
                                   .to = self->id,
-                                  .attempt = info->assignment.attempt,
-                                  .number = info->ipv6[15]};
+                                  .attempt = info->ownership.assignment.attempt,
+                                  .number = info->status.address.ipv6[15]};
     node_vm_own_addresses(pool, self, &own);
     if (next->number < ADMISSION_VM_FIRST || next->number > ADMISSION_VM_LAST ||
-        !ppn_address_is_zero(own.ipv6))
+        !ppn_address_is_zero(own.status.address.ipv6))
         return false;
     if (admission_vm_find(pool->log, &info->id, said) &&
         (next->attempt <= said->attempt || node_member_was(pool, &self->id, &said->to)))
         return false;
-    return admission_guest_home(pool->log, info->ipv6, &next->home);
+    return admission_guest_home(pool->log, info->status.address.ipv6, &next->home);
 }
 
 /* The result of searching all lists for such a VM. */
@@ -96,12 +96,14 @@ static bool compare(void *context, const struct node_vm *vm)
     const struct node_pool *pool = search->pool;
     if (!ppn_request_id_equal(&vm->info.id, &search->info->id)) {
         search->address = search->address ||
-                          memcmp(vm->info.ipv6, search->info->ipv6, sizeof(vm->info.ipv6)) == 0;
+                          memcmp(vm->info.status.address.ipv6, search->info->status.address.ipv6,
+                                 sizeof(vm->info.status.address.ipv6)) == 0;
         return true;
     }
     /* A member without `operate` could list any VM, so not every list counts. */
     bool counts =
-        vm->info.state != PPN_VM_TRASHED && !ppn_node_id_equal(&vm->node, &pool->identity.id) &&
+        vm->info.status.state != PPN_VM_TRASHED &&
+        !ppn_node_id_equal(&vm->node, &pool->identity.id) &&
         (node_vm_trusted(pool, vm) || node_member_was(pool, &vm->node, &search->next->home) ||
          node_member_was(pool, &vm->node, &search->said->to));
     search->listed = search->listed || counts;
@@ -118,8 +120,8 @@ static bool may_say(struct node_moved *moved, const struct ppn_vm_info *info,
     node_vm_each(moved->config.directory, compare, &search);
     notice->copied =
         search.listed && (notice->copied || (search.there && node_settled(moved->config.pool)));
-    bool runs = info->state == PPN_VM_STARTING || info->state == PPN_VM_RUNNING ||
-                info->state == PPN_VM_PAUSED;
+    bool runs = info->status.state == PPN_VM_STARTING || info->status.state == PPN_VM_RUNNING ||
+                info->status.state == PPN_VM_PAUSED;
     return runs && !notice->said && !notice->copied && !search.there && !search.address &&
            !may_have(moved, &next->home, &next->id) && !may_have(moved, &said->to, &next->id);
 }
@@ -137,7 +139,7 @@ static void look(void *context)
         (self.rights & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) != PPN_RIGHT_OPERATE)
         return;
     for (uint32_t i = 0; i < count; i++) {
-        if (infos[i].state == PPN_VM_TRASHED || infos[i].state == PPN_VM_DAMAGED ||
+        if (infos[i].status.state == PPN_VM_TRASHED || infos[i].status.state == PPN_VM_DAMAGED ||
             !is_unsaid(pool, &self, &infos[i], &said, &next))
             continue;
         waits = true;

@@ -48,7 +48,7 @@ void node_own_vms_settle(struct node_own_vms *own)
     uint32_t count = vm_host_list(own->host, infos, PPN_VMS_MAX);
     for (uint32_t i = 0; i < count; i++) {
         struct node_vm vm = {infos[i], own->pool->identity.id};
-        struct ppn_vm_assignment none = {.attempt = infos[i].assignment.attempt};
+        struct ppn_vm_assignment none = {.attempt = infos[i].ownership.assignment.attempt};
         if (!node_vm_assigned(own->pool, &vm))
             vm_host_assign(own->host, &infos[i].id, &none);
     }
@@ -64,13 +64,16 @@ static void forget_lost_address(const struct node_pool *pool, struct ppn_vm_info
         return;
     node_vm_own_addresses(pool, &self, info);
     /* A guest's problem has a field of its own, so it need not hide a lost address. */
-    if (info->state == PPN_VM_TRASHED ||
-        (info->reason[0] != '\0' && strcmp(info->reason, ppn_vm_problem_text(info->problem)) != 0))
+    if (info->status.state == PPN_VM_TRASHED ||
+        (info->status.reason[0] != '\0' &&
+         strcmp(info->status.reason, ppn_vm_problem_text(info->status.problem)) != 0))
         return;
-    if (!ppn_address_is_zero(had.ipv6) && ppn_address_is_zero(info->ipv6))
-        node_vm_explain_addresses(pool, &had, info->reason);
-    else if (!ppn_address_is_zero(had.ipv4) && ppn_address_is_zero(info->ipv4))
-        (void)ppn_text_copy(info->reason, sizeof(info->reason),
+    if (!ppn_address_is_zero(had.status.address.ipv6) &&
+        ppn_address_is_zero(info->status.address.ipv6))
+        node_vm_explain_addresses(pool, &had, info->status.reason);
+    else if (!ppn_address_is_zero(had.status.address.ipv4) &&
+             ppn_address_is_zero(info->status.address.ipv4))
+        (void)ppn_text_copy(info->status.reason, sizeof(info->status.reason),
                             "its IPv4 address belongs to another machine: others reach it by IPv6 "
                             "only");
 }
@@ -81,8 +84,9 @@ void node_own_vms_obey(struct node_own_vms *own)
     uint32_t count = vm_host_list(own->host, infos, PPN_VMS_MAX);
     for (uint32_t i = 0; i < count; i++) {
         struct node_vm vm = {infos[i], own->pool->identity.id};
-        bool here = infos[i].state != PPN_VM_TRASHED && infos[i].state != PPN_VM_DAMAGED &&
-                    !ppn_node_id_is_zero(&infos[i].assignment.owner);
+        bool here = infos[i].status.state != PPN_VM_TRASHED &&
+                    infos[i].status.state != PPN_VM_DAMAGED &&
+                    !ppn_node_id_is_zero(&infos[i].ownership.assignment.owner);
         if (!here || !node_vm_disowned(own->pool, &vm))
             continue;
         struct admission_vm said = {0};
@@ -91,7 +95,7 @@ void node_own_vms_obey(struct node_own_vms *own)
             own->host, &infos[i].id,
             ppn_node_id_is_zero(&said.to) ? "removed with ppn rm --lost while its machine was away"
                                           : "another machine has it now");
-        ppn_log(PPN_LOG_WARN, "vm-disowned", "name=%s result=\"%s\"", infos[i].name,
+        ppn_log(PPN_LOG_WARN, "vm-disowned", "name=%s result=\"%s\"", infos[i].config.name,
                 ppn_error_text(error));
     }
 }
@@ -102,16 +106,17 @@ uint32_t node_own_vms_list(const struct node_own_vms *own, struct ppn_vm_info *i
     uint32_t count = vm_host_list(own->host, infos, PPN_VMS_MAX);
     for (uint32_t i = 0; i < count; i++) {
         forget_lost_address(pool, &infos[i]);
-        struct node_assignment_about about = {&pool->network, &infos[i].id, infos[i].name,
-                                              infos[i].group, &pool->identity.id};
-        if (!ppn_node_id_is_zero(&infos[i].assignment.owner) || ppn_hash_is_zero(&pool->network))
+        struct node_assignment_about about = {&pool->network, &infos[i].id, infos[i].config.name,
+                                              infos[i].config.group, &pool->identity.id};
+        if (!ppn_node_id_is_zero(&infos[i].ownership.assignment.owner) ||
+            ppn_hash_is_zero(&pool->network))
             continue;
         uint32_t attempt = node_vm_next_attempt(pool, &infos[i].id);
-        if (attempt < infos[i].assignment.attempt)
-            attempt = infos[i].assignment.attempt;
+        if (attempt < infos[i].ownership.assignment.attempt)
+            attempt = infos[i].ownership.assignment.attempt;
         node_assignment_sign(&about, &pool->identity.id, attempt, pool->identity.secret_key,
-                             &infos[i].assignment);
-        vm_host_assign(own->host, &infos[i].id, &infos[i].assignment);
+                             &infos[i].ownership.assignment);
+        vm_host_assign(own->host, &infos[i].id, &infos[i].ownership.assignment);
     }
     return count;
 }
@@ -307,8 +312,8 @@ static void on_changed(void *context, const struct ppn_vm_info *info)
 {
     struct node_own_vms *own = context;
     struct node_vm vm = {*info, own->pool->identity.id};
-    ppn_log(PPN_LOG_INFO, "vm", "name=%s state=%s ready=%d reason=\"%s\"", info->name,
-            ppn_vm_state_name(info->state), info->ready, info->reason);
+    ppn_log(PPN_LOG_INFO, "vm", "name=%s state=%s ready=%d reason=\"%s\"", info->config.name,
+            ppn_vm_state_name(info->status.state), info->status.ready, info->status.reason);
     os_defer(own->pool->loop, &own->publish);
     own->hooks.vm_changed(own->hooks.context, &vm, false);
 }

@@ -15,7 +15,7 @@ bool node_vm_allows(const struct node_pool *pool, const struct ppn_vm_info *info
                     const struct ppn_node_id *member)
 {
     return node_member_operates(pool, member) ||
-           node_member_was(pool, member, &info->assignment.owner);
+           node_member_was(pool, member, &info->ownership.assignment.owner);
 }
 
 uint64_t node_vm_list_digest(const struct node_pool *pool, const struct ppn_node_id *member,
@@ -26,7 +26,7 @@ uint64_t node_vm_list_digest(const struct node_pool *pool, const struct ppn_node
 
 bool node_vm_trusted(const struct node_pool *pool, const struct node_vm *vm)
 {
-    const struct ppn_node_id *owner = &vm->info.assignment.owner;
+    const struct ppn_node_id *owner = &vm->info.ownership.assignment.owner;
     struct node_member member;
     return node_member_was(pool, &pool->identity.id, owner) ||
            (node_member_now(pool, owner, &member) && (member.rights & PPN_RIGHT_OPERATE) != 0);
@@ -36,13 +36,13 @@ bool node_vm_assigned(const struct node_pool *pool, const struct node_vm *vm)
 {
     struct node_assignment_about about = {.network = &pool->network,
                                           .vm = &vm->info.id,
-                                          .name = vm->info.name,
-                                          .group = vm->info.group};
+                                          .name = vm->info.config.name,
+                                          .group = vm->info.config.group};
     struct ppn_node_id ids[ADMISSION_IDENTITIES_MAX];
     uint32_t count = admission_identities(pool->log, &vm->node, ids);
     for (uint32_t i = 0; i < count; i++) {
         about.host = &ids[i];
-        if (node_assignment_check(&about, &vm->info.assignment))
+        if (node_assignment_check(&about, &vm->info.ownership.assignment))
             return true;
     }
     return false;
@@ -52,9 +52,9 @@ bool node_vm_disowned(const struct node_pool *pool, const struct node_vm *vm)
 {
     struct admission_vm said;
     /* No attempt can follow PPN_ATTEMPT_MAX, so a node with that attempt keeps the VM. */
-    return vm->info.assignment.attempt < PPN_ATTEMPT_MAX &&
+    return vm->info.ownership.assignment.attempt < PPN_ATTEMPT_MAX &&
            admission_vm_find(pool->log, &vm->info.id, &said) &&
-           vm->info.assignment.attempt <= said.attempt &&
+           vm->info.ownership.assignment.attempt <= said.attempt &&
            !node_member_was(pool, &vm->node, &said.to);
 }
 
@@ -82,8 +82,8 @@ static void keep_own(const struct node_pool *pool, const struct ppn_node_id *hos
 void node_vm_own_addresses(const struct node_pool *pool, const struct node_member *member,
                            struct ppn_vm_info *info)
 {
-    keep_own(pool, &member->id, &info->id, member->guests4, 15, info->ipv4);
-    keep_own(pool, &member->id, &info->id, member->guests6, 12, info->ipv6);
+    keep_own(pool, &member->id, &info->id, member->guests4, 15, info->status.address.ipv4);
+    keep_own(pool, &member->id, &info->id, member->guests6, 12, info->status.address.ipv6);
 }
 
 void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm_info *info,
@@ -95,7 +95,7 @@ void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm
     uint32_t rights = node_rights(pool);
     bool known = admission_vm_find(pool->log, &info->id, &said);
     const char *why = NULL;
-    if (!known && !admission_guest_home(pool->log, info->ipv6, &said.home))
+    if (!known && !admission_guest_home(pool->log, info->status.address.ipv6, &said.home))
         why = "other machines do not reach it: its addresses are not of this pool";
     else if ((rights & PPN_RIGHT_RENTED) != 0 ||
              (node_member_now(pool, &said.home, &home) && (home.rights & PPN_RIGHT_RENTED) != 0))
@@ -123,9 +123,9 @@ struct node_vm_word node_vm_word_of(const struct node_pool *pool, const struct n
 {
     struct node_member host;
     return (struct node_vm_word){.vm = vm->info.id,
-                                 .owner = vm->info.assignment.owner,
-                                 .attempt = vm->info.assignment.attempt,
-                                 .trashed = vm->info.state == PPN_VM_TRASHED,
+                                 .owner = vm->info.ownership.assignment.owner,
+                                 .attempt = vm->info.ownership.assignment.attempt,
+                                 .trashed = vm->info.status.state == PPN_VM_TRASHED,
                                  .trusted = node_vm_trusted(pool, vm),
                                  .here = ppn_node_id_equal(&vm->node, &pool->identity.id),
                                  .alive = node_member_alive(pool, &vm->node),

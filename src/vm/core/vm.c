@@ -31,8 +31,8 @@ void vm_add_update(struct vm_update *update, enum vm_update_kind kind)
 
 void vm_set_reason(struct vm *vm, const char *text)
 {
-    char *reason = vm->record.reason;
-    (void)snprintf(reason, sizeof(vm->record.reason), "%s", text ? text : "");
+    char *reason = vm->record.status.reason;
+    (void)snprintf(reason, sizeof(vm->record.status.reason), "%s", text ? text : "");
     /* QEMU's messages may contain any byte. Only printable ASCII is stored and sent. */
     for (; *reason; reason++)
         if ((unsigned char)*reason < 0x20 || (unsigned char)*reason > 0x7e)
@@ -41,7 +41,7 @@ void vm_set_reason(struct vm *vm, const char *text)
 
 void vm_change(struct vm *vm, enum ppn_vm_state state, struct vm_update *update)
 {
-    vm->record.state = state;
+    vm->record.status.state = state;
     vm_add_update(update, VM_UPDATE_PERSIST);
     vm_add_update(update, VM_UPDATE_PUBLISH);
 }
@@ -94,7 +94,7 @@ static void launch(struct vm *vm, struct vm_update *update)
     vm->start_at = PPN_NEVER;
     /* From here on a crash leaves a disk on which something may have been written. */
     vm->record.disk = VM_DISK_KEPT;
-    if (vm->record.ready)
+    if (vm->record.status.ready)
         vm->record.setup = VM_SETUP_NONE;
     else if (vm->record.setup == VM_SETUP_BEGUN)
         vm->record.setup = VM_SETUP_INTERRUPTED;
@@ -116,13 +116,13 @@ void vm_kill_now(struct vm *vm, struct vm_update *update)
 
 static enum ppn_error on_start(struct vm *vm, struct vm_update *update)
 {
-    if (vm->record.removing || vm->record.state == PPN_VM_TRASHED)
+    if (vm->record.removing || vm->record.status.state == PPN_VM_TRASHED)
         return PPN_ERROR_CONFLICT;
-    if (vm->record.state == PPN_VM_PAUSED) {
+    if (vm->record.status.state == PPN_VM_PAUSED) {
         vm_add_update(update, VM_UPDATE_CONTINUE);
         return PPN_OK;
     }
-    if (vm->record.state == PPN_VM_STARTING || vm->record.state == PPN_VM_RUNNING)
+    if (vm->record.status.state == PPN_VM_STARTING || vm->record.status.state == PPN_VM_RUNNING)
         return PPN_OK; /* as asked already */
     if (vm->process != VM_PROCESS_NONE)
         return PPN_ERROR_CONFLICT; /* still stopping */
@@ -164,14 +164,14 @@ static void give_up_waiting(struct vm *vm, struct vm_update *update)
 static enum ppn_error on_stop(struct vm *vm, struct ppn_instant now, struct ppn_duration timeout,
                               struct vm_update *update)
 {
-    if (vm->record.removing || vm->record.state == PPN_VM_PAUSED)
+    if (vm->record.removing || vm->record.status.state == PPN_VM_PAUSED)
         return PPN_ERROR_CONFLICT; /* a paused guest would lose its unwritten data */
-    if (vm->record.state == PPN_VM_WAITING) {
+    if (vm->record.status.state == PPN_VM_WAITING) {
         give_up_waiting(vm, update);
         return PPN_OK;
     }
     if (vm->process == VM_PROCESS_NONE)
-        return vm->record.state == PPN_VM_STOPPED ? PPN_OK : PPN_ERROR_CONFLICT;
+        return vm->record.status.state == PPN_VM_STOPPED ? PPN_OK : PPN_ERROR_CONFLICT;
     bool asked = vm_ending(vm);
     vm->record.want_running = false;
     if (asked && !vm->host_off)
@@ -193,12 +193,12 @@ static enum ppn_error on_kill(struct vm *vm, struct vm_update *update)
 {
     if (vm->record.removing && vm->process == VM_PROCESS_NONE)
         return PPN_ERROR_CONFLICT;
-    if (vm->record.state == PPN_VM_WAITING) {
+    if (vm->record.status.state == PPN_VM_WAITING) {
         give_up_waiting(vm, update);
         return PPN_OK;
     }
     if (vm->process == VM_PROCESS_NONE)
-        return vm->record.state == PPN_VM_STOPPED ? PPN_OK : PPN_ERROR_CONFLICT;
+        return vm->record.status.state == PPN_VM_STOPPED ? PPN_OK : PPN_ERROR_CONFLICT;
     if (vm->record.want_running) {
         vm->record.want_running = false;
         vm_change(vm, PPN_VM_STOPPING, update);
@@ -212,15 +212,15 @@ static void on_remove(struct vm *vm, struct ppn_instant now, const struct vm_eve
                       struct vm_update *update)
 {
     bool disowned = event->kind == VM_EVENT_DISOWN;
-    bool paused = vm->record.state == PPN_VM_PAUSED; /* it cannot shut down */
+    bool paused = vm->record.status.state == PPN_VM_PAUSED; /* it cannot shut down */
     bool stopping = vm_ending(vm);
-    if (vm->record.state == PPN_VM_TRASHED)
+    if (vm->record.status.state == PPN_VM_TRASHED)
         return;
     if (!vm->record.removing) {
         vm->record.removing = true;
         vm->record.want_running = false;
         vm->start_at = PPN_NEVER;
-        if (disowned || vm->record.state != PPN_VM_STOPPED)
+        if (disowned || vm->record.status.state != PPN_VM_STOPPED)
             vm_set_reason(vm, event->text);
         if (vm->process == VM_PROCESS_NONE)
             vm_removed(vm, update);
@@ -279,7 +279,7 @@ static enum ppn_error on_port(struct vm *vm, const struct vm_event *event, struc
                                ? vm_publish(&vm->record, event->publication)
                                : vm_unpublish(&vm->record, event->publication);
     if (!error)
-        vm_change(vm, vm->record.state, update);
+        vm_change(vm, vm->record.status.state, update);
     return error;
 }
 
@@ -309,7 +309,7 @@ static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct 
 static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                     struct vm_update *update)
 {
-    bool waits = vm->record.state == PPN_VM_WAITING;
+    bool waits = vm->record.status.state == PPN_VM_WAITING;
     switch ((int)event->kind) {
     case VM_EVENT_AUTOSTART:
         if (waits)
@@ -319,7 +319,7 @@ static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event
         if (!waits)
             return;
         vm->start_at = ppn_after(now, ppn_seconds(VM_LOOK_AGAIN_S));
-        if (!strcmp(vm->record.reason, event->text))
+        if (!strcmp(vm->record.status.reason, event->text))
             return;
         vm_set_reason(vm, event->text);
         vm_add_update(update, VM_UPDATE_PUBLISH);

@@ -26,7 +26,7 @@ static void crashed(struct vm *vm, struct ppn_instant now, const char *reason,
     char text[PPN_REASON_MAX + 1];
     bool calm =
         vm->running.ns != PPN_NEVER.ns && ppn_between(vm->running, now).ns >= vm->config.calm.ns;
-    if (!vm->record.served || vm->record.restart == PPN_RESTART_NEVER) {
+    if (!vm->record.served || vm->record.config.restart == PPN_RESTART_NEVER) {
         vm_stopped(vm, PPN_VM_FAILED, reason, update);
         return;
     }
@@ -95,9 +95,10 @@ static void answered(struct vm *vm)
 static void served(struct vm *vm, enum ppn_vm_state state, const char *reason,
                    struct vm_update *update)
 {
-    bool first = vm->record.state != PPN_VM_RUNNING && vm->record.state != PPN_VM_PAUSED;
+    bool first =
+        vm->record.status.state != PPN_VM_RUNNING && vm->record.status.state != PPN_VM_PAUSED;
     vm->record.served = true;
-    vm->record.state = state;
+    vm->record.status.state = state;
     vm_set_reason(vm, reason);
     vm_add_update(update, VM_UPDATE_PUBLISH);
     if (first)
@@ -117,7 +118,7 @@ static void on_running(struct vm *vm, struct ppn_instant now, struct vm_update *
     if (vm_ending(vm)) {
         if (connected)
             vm_press(vm, now, update);
-    } else if (vm->record.state != PPN_VM_RUNNING) {
+    } else if (vm->record.status.state != PPN_VM_RUNNING) {
         served(vm, PPN_VM_RUNNING, vm->note, update);
     }
 }
@@ -138,7 +139,7 @@ static void on_paused(struct vm *vm, struct ppn_instant now, const struct vm_eve
             vm_press(vm, now, update);
         return;
     }
-    if (vm->record.state == PPN_VM_PAUSED && !strcmp(vm->record.reason, event->text))
+    if (vm->record.status.state == PPN_VM_PAUSED && !strcmp(vm->record.status.reason, event->text))
         return;
     served(vm, PPN_VM_PAUSED, event->text, update);
 }
@@ -148,14 +149,14 @@ static void on_begun(struct vm *vm, struct vm_update *update)
     vm->boot.resets = 0;
     vm->boot.seeded = true;
     vm_boot_reach(&vm->boot, VM_BOOT_SYSTEM);
-    if (vm->record.no_cloud_init) { /* it came very late, or was installed afterwards */
-        vm->record.no_cloud_init = vm->record.ready = false;
+    if (vm->record.status.no_cloud_init) { /* it came very late, or was installed afterwards */
+        vm->record.status.no_cloud_init = vm->record.status.ready = false;
         vm->record.setup = VM_SETUP_BEGUN;
         vm->boot.watched = true;
-        vm_change(vm, vm->record.state, update);
+        vm_change(vm, vm->record.status.state, update);
         return;
     }
-    if (vm->record.ready || vm->record.setup != VM_SETUP_NONE)
+    if (vm->record.status.ready || vm->record.setup != VM_SETUP_NONE)
         return;
     vm->record.setup = VM_SETUP_BEGUN;
     vm_add_update(update, VM_UPDATE_PERSIST);
@@ -171,20 +172,20 @@ static void on_ready(struct vm *vm, bool errors, struct vm_update *update)
         return; /* else a guest could keep its machine's disk and the pool busy */
     /* A guest without cloud-init may report by itself. */
     bool no_cloud_init = !vm->boot.seeded && !vm->boot.cloud_init &&
-                         (vm->record.no_cloud_init || (vm->boot.signs & VM_BOOT_LEASE) != 0);
+                         (vm->record.status.no_cloud_init || (vm->boot.signs & VM_BOOT_LEASE) != 0);
     if (errors)
         vm->record.setup = VM_SETUP_FAILED;
     else if (before != VM_SETUP_INTERRUPTED)
         vm->record.setup = VM_SETUP_NONE;
-    if (!vm->record.ready && vm->record.state == PPN_VM_RUNNING)
+    if (!vm->record.status.ready && vm->record.status.state == PPN_VM_RUNNING)
         vm_set_reason(vm, vm->note); /* 0.2.0 stored its note on a slow boot there */
-    if (!vm->record.ready || vm->record.setup != before ||
-        vm->record.no_cloud_init != no_cloud_init)
-        vm_change(vm, vm->record.state, update);
+    if (!vm->record.status.ready || vm->record.setup != before ||
+        vm->record.status.no_cloud_init != no_cloud_init)
+        vm_change(vm, vm->record.status.state, update);
     else if (vm->boot.problem != PPN_PROBLEM_NONE)
         vm_add_update(update, VM_UPDATE_PUBLISH);
-    vm->record.ready = true;
-    vm->record.no_cloud_init = no_cloud_init;
+    vm->record.status.ready = true;
+    vm->record.status.no_cloud_init = no_cloud_init;
     vm->boot = (struct vm_boot){.reported = true, .seeded = !no_cloud_init};
 }
 
@@ -193,7 +194,7 @@ static void on_ready(struct vm *vm, bool errors, struct vm_update *update)
 static bool up_without_cloud_init(const struct vm *vm, struct ppn_instant now)
 {
     const struct vm_record *record = &vm->record;
-    if (record->ready && !record->no_cloud_init)
+    if (record->status.ready && !record->status.no_cloud_init)
         return false;
     return (record->setup == VM_SETUP_NONE || (vm->boot.signs & VM_BOOT_LEASE) != 0) &&
            vm_boot_settled(&vm->boot, now, record->kvm);
@@ -204,21 +205,22 @@ static bool judge_network(struct vm *vm, struct ppn_instant now,
                           const struct vm_boot_sample *sample)
 {
     struct vm_record *record = &vm->record;
-    bool before = record->no_cloud_init;
+    bool before = record->status.no_cloud_init;
     bool booted =
         sample->written_bytes > vm->boot.written_before || vm->boot.stage >= VM_BOOT_LOGIN;
-    vm->boot.silent = booted && !record->ready && ppn_address_is_ipv4(record->address.ipv4) &&
+    vm->boot.silent = booted && !record->status.ready &&
+                      ppn_address_is_ipv4(record->status.address.ipv4) &&
                       vm_boot_silent(&vm->boot, now, record->kvm);
     if (vm->boot.seeded) {
-        record->no_cloud_init = false;
+        record->status.no_cloud_init = false;
     } else if (up_without_cloud_init(vm, now)) {
-        if (!record->ready)
+        if (!record->status.ready)
             vm_set_reason(vm, vm->note);
-        record->no_cloud_init = record->ready = true;
+        record->status.no_cloud_init = record->status.ready = true;
         record->setup = VM_SETUP_NONE;
         vm->boot.watched = false;
     }
-    return record->no_cloud_init != before;
+    return record->status.no_cloud_init != before;
 }
 
 static void on_sample(struct vm *vm, struct ppn_instant now, const struct vm_boot_sample *sample,
@@ -227,14 +229,14 @@ static void on_sample(struct vm *vm, struct ppn_instant now, const struct vm_boo
     struct vm_boot before = vm->boot;
     if (vm_ending(vm) && vm_boot_in_firmware(sample))
         vm_kill_now(vm, update); /* nothing in there hears the power button */
-    bool awaited = !vm->record.ready && vm_boot_unseeded(&vm->boot);
-    if ((!vm->boot.watched && !awaited) || vm->record.state != PPN_VM_RUNNING)
+    bool awaited = !vm->record.status.ready && vm_boot_unseeded(&vm->boot);
+    if ((!vm->boot.watched && !awaited) || vm->record.status.state != PPN_VM_RUNNING)
         return;
     vm_boot_diagnose(&vm->boot, now, sample);
     /* Many guests report only their first boot, or none: silence alone is no fault. */
     vm->boot.watched = !vm->boot.slow || vm->boot.problem != PPN_PROBLEM_NONE;
     if (judge_network(vm, now, sample))
-        vm_change(vm, vm->record.state, update);
+        vm_change(vm, vm->record.status.state, update);
     else if (vm->boot.problem != before.problem || vm->boot.slow != before.slow ||
              vm->boot.silent != before.silent)
         vm_add_update(update, VM_UPDATE_PUBLISH);
@@ -243,12 +245,12 @@ static void on_sample(struct vm *vm, struct ppn_instant now, const struct vm_boo
 static void on_hardware(struct vm *vm, const struct vm_event *event, struct vm_update *update)
 {
     struct vm_record *record = &vm->record;
-    bool same = !strcmp(record->hardware.machine_type, event->hardware.machine_type) &&
-                !strcmp(record->hardware.cpu_model, event->hardware.cpu_model);
+    bool same = !strcmp(record->status.hardware.machine_type, event->hardware.machine_type) &&
+                !strcmp(record->status.hardware.cpu_model, event->hardware.cpu_model);
     if (same || !vm_hardware_valid(&event->hardware))
         return;
-    record->hardware = event->hardware;
-    vm_change(vm, record->state, update);
+    record->status.hardware = event->hardware;
+    vm_change(vm, record->status.state, update);
 }
 
 /* What QMP tells of the guest. It may arrive after the process has ended. */
@@ -274,13 +276,13 @@ static void on_guest(struct vm *vm, struct ppn_instant now, const struct vm_even
 /* The folder came from a machine with a newer QEMU, or an upgrade dropped an old type. */
 static bool lacks_machine_type(const struct vm *vm, const char *last_words)
 {
-    return !vm->ran && vm->record.hardware.machine_type[0] && last_words &&
+    return !vm->ran && vm->record.status.hardware.machine_type[0] && last_words &&
            strstr(last_words, "-machine help");
 }
 
 static void start_with_default_type(struct vm *vm, struct ppn_instant now, struct vm_update *update)
 {
-    vm->record.hardware.machine_type[0] = 0;
+    vm->record.status.hardware.machine_type[0] = 0;
     vm_process_ended(vm);
     wait(vm, now, "this QEMU lacks its machine type; it starts with QEMU's default", update);
 }
@@ -321,13 +323,13 @@ static void on_qmp_lost(struct vm *vm, struct ppn_instant now)
 static void restored_alive(struct vm *vm, struct ppn_instant now, struct vm_update *update)
 {
     vm->process = VM_PROCESS_ALIVE;
-    if (vm->record.state == PPN_VM_TRASHED) {
+    if (vm->record.status.state == PPN_VM_TRASHED) {
         vm_kill_now(vm, update);
         return;
     }
     vm->boot = vm_boot_begin(now);
     vm->boot.adopted = true;
-    if (vm->record.ready)
+    if (vm->record.status.ready)
         vm_boot_reach(&vm->boot, VM_BOOT_UP);
     if (vm->record.want_running)
         vm->start_deadline = ppn_after(now, vm->config.start_timeout);
@@ -340,11 +342,11 @@ static void restored_dead(struct vm *vm, struct ppn_instant now, struct vm_updat
 {
     if (vm->record.removing)
         vm_removed(vm, update);
-    else if (!vm->record.want_running && vm->record.state == PPN_VM_STOPPING)
+    else if (!vm->record.want_running && vm->record.status.state == PPN_VM_STOPPING)
         vm_stopped(vm, PPN_VM_STOPPED, NULL, update);
     else if (!vm->record.want_running)
         vm_add_update(update, VM_UPDATE_PUBLISH);
-    else if (vm->record.served && vm->record.restart == PPN_RESTART_NEVER)
+    else if (vm->record.served && vm->record.config.restart == PPN_RESTART_NEVER)
         vm_stopped(vm, PPN_VM_STOPPED, "its machine went off; it has --restart never", update);
     else
         wait(vm, now, "its machine went off; it starts again", update);

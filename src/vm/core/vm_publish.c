@@ -17,28 +17,29 @@ static bool replaces(const struct ppn_publication *known, const struct ppn_publi
 enum ppn_error vm_publish(struct vm_record *record, const struct ppn_publication *publication)
 {
     uint32_t at = 0;
-    if (record->removing || record->state == PPN_VM_TRASHED)
+    if (record->removing || record->status.state == PPN_VM_TRASHED)
         return PPN_ERROR_CONFLICT;
-    while (at < record->publication_count && !replaces(&record->publications[at], publication))
+    while (at < record->config.publication_count &&
+           !replaces(&record->config.publications[at], publication))
         at++;
     if (at == PPN_PUBLICATIONS_OF_VM_MAX)
         return PPN_ERROR_FULL;
-    record->publications[at] = *publication;
-    record->publication_count += at == record->publication_count;
+    record->config.publications[at] = *publication;
+    record->config.publication_count += at == record->config.publication_count;
     return PPN_OK;
 }
 
 enum ppn_error vm_unpublish(struct vm_record *record, const struct ppn_publication *publication)
 {
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < record->publication_count; i++) {
-        const struct ppn_publication *known = &record->publications[i];
+    for (uint32_t i = 0; i < record->config.publication_count; i++) {
+        const struct ppn_publication *known = &record->config.publications[i];
         if (known->port != publication->port || known->udp != publication->udp ||
             strcmp(known->domain, publication->domain) != 0)
-            record->publications[kept++] = *known;
+            record->config.publications[kept++] = *known;
     }
-    if (kept == record->publication_count)
+    if (kept == record->config.publication_count)
         return PPN_ERROR_NOT_FOUND;
-    record->publication_count = kept;
+    record->config.publication_count = kept;
     return PPN_OK;
 }

@@ -9,9 +9,9 @@
 
 static enum ppn_vm_problem problem_of(const struct vm *vm)
 {
-    if (vm->record.state != PPN_VM_RUNNING)
+    if (vm->record.status.state != PPN_VM_RUNNING)
         return PPN_PROBLEM_NONE;
-    if (vm->boot.problem != PPN_PROBLEM_NONE || !vm->record.ready)
+    if (vm->boot.problem != PPN_PROBLEM_NONE || !vm->record.status.ready)
         return vm->boot.problem;
     if (vm->record.setup == VM_SETUP_FAILED)
         return PPN_PROBLEM_CLOUD_INIT;
@@ -22,12 +22,12 @@ static enum ppn_vm_problem problem_of(const struct vm *vm)
 static const char *reason_of(const struct vm *vm)
 {
     const struct vm_record *record = &vm->record;
-    if (record->reason[0] || record->state != PPN_VM_RUNNING)
-        return record->reason;
-    if (vm->boot.silent && !record->ready && problem_of(vm) == PPN_PROBLEM_NONE)
+    if (record->status.reason[0] || record->status.state != PPN_VM_RUNNING)
+        return record->status.reason;
+    if (vm->boot.silent && !record->status.ready && problem_of(vm) == PPN_PROBLEM_NONE)
         return "the guest asks for no address: its network card is enp0s5 here; set that to DHCP "
                "before the export, see /usr/share/doc/ppn/manual/images.md";
-    if (problem_of(vm) != PPN_PROBLEM_NONE || record->ready || !vm->boot.slow)
+    if (problem_of(vm) != PPN_PROBLEM_NONE || record->status.ready || !vm->boot.slow)
         return ppn_vm_problem_text(problem_of(vm));
     if (record->setup == VM_SETUP_NONE)
         return "the guest has not reported: its image may lack cloud-init; see ppn logs";
@@ -41,30 +41,32 @@ struct ppn_vm_info vm_info(const struct vm *vm)
     const struct vm_record *record = &vm->record;
     struct ppn_vm_info info = {
         .id = record->id,
-        .state = record->state,
-        .ready = record->ready,
-        .memory_bytes = record->memory_bytes,
-        .disk_bytes = record->disk_bytes,
-        .vcpus = record->vcpus,
-        .isolation = record->isolation,
-        .created_unix_ms = record->created_unix_ms,
-        .restart = record->restart,
-        .private_only = record->private_only,
-        .assignment = record->assignment,
-        .problem = problem_of(vm),
-        .hardware = record->hardware,
-        .firmware = record->firmware,
-        .no_cloud_init = record->no_cloud_init,
+        .status.state = record->status.state,
+        .status.ready = record->status.ready,
+        .config.demand.memory_bytes = record->config.demand.memory_bytes,
+        .config.demand.disk_bytes = record->config.demand.disk_bytes,
+        .config.demand.vcpus = record->config.demand.vcpus,
+        .status.isolation = record->status.isolation,
+        .status.created_unix_ms = record->status.created_unix_ms,
+        .config.restart = record->config.restart,
+        .config.demand.private_only = record->config.demand.private_only,
+        .ownership.assignment = record->ownership.assignment,
+        .status.problem = problem_of(vm),
+        .status.hardware = record->status.hardware,
+        .config.demand.firmware = record->config.demand.firmware,
+        .status.no_cloud_init = record->status.no_cloud_init,
     };
-    if (record->state == PPN_VM_TRASHED && record->trash_hours < vm->config.trash_hours)
-        info.trash_hours = vm->config.trash_hours - record->trash_hours;
-    memcpy(info.lan_mac, record->address.lan_mac, sizeof(info.lan_mac));
-    memcpy(info.ipv4, record->address.ipv4, sizeof(info.ipv4));
-    memcpy(info.ipv6, record->address.ipv6, sizeof(info.ipv6));
-    (void)ppn_text_copy(info.name, sizeof(info.name), record->name);
-    (void)ppn_text_copy(info.group, sizeof(info.group), record->group);
-    (void)ppn_text_copy(info.image, sizeof(info.image), record->image);
-    (void)ppn_text_copy(info.reason, sizeof(info.reason), reason_of(vm));
+    if (record->status.state == PPN_VM_TRASHED && record->trash_hours < vm->config.trash_hours)
+        info.status.trash_hours = vm->config.trash_hours - record->trash_hours;
+    memcpy(info.status.address.lan_mac, record->status.address.lan_mac,
+           sizeof(info.status.address.lan_mac));
+    memcpy(info.status.address.ipv4, record->status.address.ipv4, sizeof(info.status.address.ipv4));
+    memcpy(info.status.address.ipv6, record->status.address.ipv6, sizeof(info.status.address.ipv6));
+    (void)ppn_text_copy(info.config.name, sizeof(info.config.name), record->config.name);
+    (void)ppn_text_copy(info.config.group, sizeof(info.config.group), record->config.group);
+    (void)ppn_text_copy(info.config.demand.image, sizeof(info.config.demand.image),
+                        record->config.demand.image);
+    (void)ppn_text_copy(info.status.reason, sizeof(info.status.reason), reason_of(vm));
     return info;
 }
 
@@ -90,27 +92,29 @@ bool vm_hardware_valid(const struct ppn_vm_hardware *hardware)
 
 enum ppn_error vm_record_check(const struct vm_record *record)
 {
-    if (!terminated(record->name, sizeof(record->name)) ||
-        !terminated(record->group, sizeof(record->group)) ||
-        !terminated(record->image, sizeof(record->image)) ||
-        !terminated(record->reason, sizeof(record->reason)))
+    if (!terminated(record->config.name, sizeof(record->config.name)) ||
+        !terminated(record->config.group, sizeof(record->config.group)) ||
+        !terminated(record->config.demand.image, sizeof(record->config.demand.image)) ||
+        !terminated(record->status.reason, sizeof(record->status.reason)))
         return PPN_ERROR_INVALID;
-    if (!ppn_name_valid(record->name) || ppn_hash_is_zero(&record->image_hash))
+    if (!ppn_name_valid(record->config.name) || ppn_hash_is_zero(&record->config.demand.image_hash))
         return PPN_ERROR_INVALID;
-    if ((record->image[0] && !ppn_image_name_valid(record->image)) ||
-        (record->group[0] && !ppn_name_valid(record->group)))
+    if ((record->config.demand.image[0] && !ppn_image_name_valid(record->config.demand.image)) ||
+        (record->config.group[0] && !ppn_name_valid(record->config.group)))
         return PPN_ERROR_INVALID;
-    if (record->memory_bytes < VM_MEMORY_MIN || record->memory_bytes > VM_MEMORY_MAX ||
-        record->vcpus < 1 || record->vcpus > VM_VCPUS_MAX)
+    if (record->config.demand.memory_bytes < VM_MEMORY_MIN ||
+        record->config.demand.memory_bytes > VM_MEMORY_MAX || record->config.demand.vcpus < 1 ||
+        record->config.demand.vcpus > VM_VCPUS_MAX)
         return PPN_ERROR_INVALID;
-    if (record->disk_bytes == 0 || record->disk_bytes > VM_DISK_MAX || record->slot >= PPN_VMS_MAX)
+    if (record->config.demand.disk_bytes == 0 || record->config.demand.disk_bytes > VM_DISK_MAX ||
+        record->slot >= PPN_VMS_MAX)
         return PPN_ERROR_INVALID;
-    if ((unsigned)record->disk > VM_DISK_KEPT || (unsigned)record->state > PPN_VM_TRASHED ||
-        (unsigned)record->isolation > PPN_ISOLATION_TDX)
+    if ((unsigned)record->disk > VM_DISK_KEPT || (unsigned)record->status.state > PPN_VM_TRASHED ||
+        (unsigned)record->status.isolation > PPN_ISOLATION_TDX)
         return PPN_ERROR_INVALID;
-    if ((unsigned)record->setup > VM_SETUP_FAILED || !vm_hardware_valid(&record->hardware))
+    if ((unsigned)record->setup > VM_SETUP_FAILED || !vm_hardware_valid(&record->status.hardware))
         return PPN_ERROR_INVALID;
-    if ((unsigned)record->firmware > PPN_FIRMWARE_UEFI)
+    if ((unsigned)record->config.demand.firmware > PPN_FIRMWARE_UEFI)
         return PPN_ERROR_INVALID;
     if (record->removing && record->want_running)
         return PPN_ERROR_INVALID;
@@ -144,10 +148,10 @@ uint64_t vm_host_memory_bytes(uint64_t guest_bytes, bool kvm)
 
 struct vm_limits vm_limits(const struct vm_record *record)
 {
-    uint64_t memory = vm_host_memory_bytes(record->memory_bytes, record->kvm);
+    uint64_t memory = vm_host_memory_bytes(record->config.demand.memory_bytes, record->kvm);
     return (struct vm_limits){
         .memory_bytes = memory + MEMORY_MARGIN,
-        .cpus = record->vcpus + 1, /* one for the disks and the network */
+        .cpus = record->config.demand.vcpus + 1, /* one for the disks and the network */
         .tasks = VM_TASKS_MAX,
     };
 }

@@ -13,15 +13,15 @@ bool vm_boots(const struct vm *vm, struct ppn_instant now)
 
 static bool waits(const struct vm *vm, bool probed)
 {
-    return vm->record.state == PPN_VM_WAITING && vm->start_at.ns != PPN_NEVER.ns &&
+    return vm->record.status.state == PPN_VM_WAITING && vm->start_at.ns != PPN_NEVER.ns &&
            (probed || !vm->record.kvm);
 }
 
 static bool before(const struct vm *a, const struct vm *b)
 {
-    if (a->record.memory_bytes != b->record.memory_bytes)
-        return a->record.memory_bytes < b->record.memory_bytes;
-    return a->record.created_unix_ms < b->record.created_unix_ms;
+    if (a->record.config.demand.memory_bytes != b->record.config.demand.memory_bytes)
+        return a->record.config.demand.memory_bytes < b->record.config.demand.memory_bytes;
+    return a->record.status.created_unix_ms < b->record.status.created_unix_ms;
 }
 
 uint32_t vm_start_order(struct vm *const *vms, uint32_t count, bool probed, struct ppn_instant now,

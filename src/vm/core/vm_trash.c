@@ -11,7 +11,7 @@
 void vm_removed(struct vm *vm, struct vm_update *update)
 {
     bool never_ran = vm->record.disk == VM_DISK_FRESH && !vm->record.served;
-    if (never_ran || vm->record.state == PPN_VM_TRASHED) {
+    if (never_ran || vm->record.status.state == PPN_VM_TRASHED) {
         vm->record.removing = true;
         vm_add_update(update, VM_UPDATE_PUBLISH);
         vm_add_update(update, VM_UPDATE_REMOVE_FILES);
@@ -25,13 +25,14 @@ void vm_removed(struct vm *vm, struct vm_update *update)
 
 enum ppn_error vm_restore(struct vm *vm, const char *name, struct vm_update *update)
 {
-    if (vm->record.state != PPN_VM_TRASHED || vm->record.removing)
+    if (vm->record.status.state != PPN_VM_TRASHED || vm->record.removing)
         return PPN_ERROR_CONFLICT;
     if (name && !ppn_name_valid(name))
         return PPN_ERROR_INVALID;
-    if (name && strcmp(name, vm->record.name) != 0) {
-        (void)ppn_text_copy(vm->record.name, sizeof(vm->record.name), name);
-        vm->record.assignment = (struct ppn_vm_assignment){0}; /* its owner signed the old name */
+    if (name && strcmp(name, vm->record.config.name) != 0) {
+        (void)ppn_text_copy(vm->record.config.name, sizeof(vm->record.config.name), name);
+        vm->record.ownership.assignment =
+            (struct ppn_vm_assignment){0}; /* its owner signed the old name */
     }
     vm_set_reason(vm, NULL);
     vm_change(vm, PPN_VM_STOPPED, update);
@@ -40,7 +41,7 @@ enum ppn_error vm_restore(struct vm *vm, const char *name, struct vm_update *upd
 
 enum ppn_error vm_purge(struct vm *vm, const char *reason, struct vm_update *update)
 {
-    if (vm->record.state != PPN_VM_TRASHED)
+    if (vm->record.status.state != PPN_VM_TRASHED)
         return PPN_ERROR_CONFLICT;
     if (vm->record.removing)
         return PPN_OK;
@@ -51,7 +52,7 @@ enum ppn_error vm_purge(struct vm *vm, const char *reason, struct vm_update *upd
 
 void vm_trash_hour(struct vm *vm, struct vm_update *update)
 {
-    if (vm->record.state != PPN_VM_TRASHED || vm->record.removing)
+    if (vm->record.status.state != PPN_VM_TRASHED || vm->record.removing)
         return;
     if (++vm->record.trash_hours >= vm->config.trash_hours)
         vm_removed(vm, update);

@@ -43,8 +43,8 @@ bool vm_is_legacy(const uint8_t login_secret[static VM_LOGIN_SECRET])
 
 bool vm_legacy_lacks_address(const struct vm_record *record)
 {
-    return vm_is_legacy(record->login_secret) && !record->no_network &&
-           !vm_address_set(&record->address);
+    return vm_is_legacy(record->login_secret) && !record->config.no_network &&
+           !vm_address_set(&record->status.address);
 }
 
 static size_t little_endian(const uint8_t *bytes, size_t count)
@@ -138,14 +138,14 @@ enum ppn_error vm_legacy_renew_seed(const char *directory, const struct vm_recor
     char path[OS_PATH_MAX];
     uint8_t *old = NULL;
     size_t size = 0;
-    if (!vm_is_legacy(record->login_secret) || !vm_address_set(&record->address))
+    if (!vm_is_legacy(record->login_secret) || !vm_address_set(&record->status.address))
         return PPN_OK;
     enum ppn_error error = os_path_join(path, sizeof(path), directory, VM_LEGACY_SEED);
     if (!error)
         error = os_file_read(path, OLD_BYTES, &old, &size, failure);
     if (error)
         return error;
-    error = vm_legacy_seed(ppn_slice(old, size), &record->address, image);
+    error = vm_legacy_seed(ppn_slice(old, size), &record->status.address, image);
     free(old);
     if (error)
         return ppn_fail(failure, error, "%s: %s; restore it from a backup", VM_LEGACY_SEED,

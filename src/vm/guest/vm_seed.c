@@ -84,10 +84,10 @@ static bool key_valid(const char *key)
 
 enum ppn_error vm_seed_check(const struct ppn_vm_spec *spec, struct ppn_failure *failure)
 {
-    if (!ppn_name_valid(spec->name))
+    if (!ppn_name_valid(spec->config.name))
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "a VM's name is 1 to 63 of a-z, 0-9 and '-', with no '-' at either end");
-    if (spec->user[0] && !ppn_user_valid(spec->user))
+    if (spec->config.user[0] && !ppn_user_valid(spec->config.user))
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "a user name starts with a-z or '_' and continues with a-z, 0-9 and _ . -");
     if (strpbrk(spec->password_hash, ":\n") ||
@@ -115,7 +115,7 @@ static json_t *meta_data(const struct vm_seed *seed, const char *uuid)
     json_array_append_new(keys, json_sprintf("cert-authority %s ppn ssh", authority));
     for (uint32_t i = 0; i < spec->ssh_key_count; i++)
         json_array_append_new(keys, json_string(spec->ssh_keys[i]));
-    return json_pack("{s:s, s:s, s:o}", "instance-id", uuid, "local-hostname", spec->name,
+    return json_pack("{s:s, s:s, s:o}", "instance-id", uuid, "local-hostname", spec->config.name,
                      "public-keys", keys);
 }
 
@@ -143,14 +143,14 @@ static char *config_text(const struct vm_seed *seed)
     json_t *config = json_pack("{s:{s:s, s:s}}", "ssh_keys", "ed25519_private", private,
                                "ed25519_public", public);
     json_t *user = json_object();
-    if (spec->user[0])
-        json_object_set_new(user, "name", json_string(spec->user));
+    if (spec->config.user[0])
+        json_object_set_new(user, "name", json_string(spec->config.user));
     if (spec->password_hash[0]) {
         json_object_set_new(user, "lock_passwd", json_false());
         json_object_set_new(user, "passwd", json_string(spec->password_hash));
     }
     json_object_set_new(config, "user", user);
-    if (strcmp(spec->user, "root") == 0) /* else root's keys only print a refusal */
+    if (strcmp(spec->config.user, "root") == 0) /* else root's keys only print a refusal */
         json_object_set_new(config, "disable_root", json_false());
     return dump(config, "#cloud-config\n");
 }
@@ -205,7 +205,7 @@ static char *vendor_data(const struct vm_seed *seed, const char *uuid)
                                 "content", config, "type", "text/cloud-boothook", "content", begun,
                                 "type", "text/x-shellscript", "content", ready);
     free(config);
-    if (strcmp(seed->spec->user, "root") == 0) {
+    if (strcmp(seed->spec->config.user, "root") == 0) {
         json_array_append_new(archive, root_login(seed, "text/cloud-boothook", "authorized_keys2"));
         json_array_append_new(archive, root_login(seed, "text/x-shellscript", "authorized_keys"));
     }
@@ -309,7 +309,7 @@ enum ppn_error vm_seed_build(const struct vm_seed *seed, uint8_t *image)
             {VM_UEFI_SCRIPT, vm_uefi_script()},
         };
         uint32_t count = sizeof(files) / sizeof(files[0]);
-        if (spec->demand.firmware != PPN_FIRMWARE_UEFI)
+        if (spec->config.demand.firmware != PPN_FIRMWARE_UEFI)
             count--;
         error = vm_fat_build(image, "CIDATA", files, count);
     }

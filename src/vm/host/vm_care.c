@@ -35,7 +35,7 @@ static struct vm *running_in(const struct vm_host *host, uint32_t slot)
 static const char *name_in(void *context, uint32_t slot)
 {
     const struct vm *vm = running_in(context, slot);
-    return vm ? vm->record.name : NULL;
+    return vm ? vm->record.config.name : NULL;
 }
 
 static void on_heard(void *context, uint32_t slot, enum vm_boot_sign sign)
@@ -43,7 +43,7 @@ static void on_heard(void *context, uint32_t slot, enum vm_boot_sign sign)
     const struct vm_host *host = context;
     struct vm *vm = running_in(host, slot);
     if (sign == VM_BOOT_LEASE && (vm->boot.signs & VM_BOOT_LEASE) == 0)
-        ppn_log(PPN_LOG_INFO, "vm-lease", "vm=%s", vm->record.name);
+        ppn_log(PPN_LOG_INFO, "vm-lease", "vm=%s", vm->record.config.name);
     vm_boot_hear(&vm->boot, os_now(host->loop), sign);
 }
 
@@ -53,7 +53,7 @@ static void look_at_guest(struct vm_instance *instance)
 {
     const struct vm *vm = &instance->vm;
     struct vm_nic *nic = instance->host->nic;
-    bool unready = vm->process == VM_PROCESS_ALIVE && !vm->record.ready;
+    bool unready = vm->process == VM_PROCESS_ALIVE && !vm->record.status.ready;
     if (nic && !vm->boot.seeded && (vm->boot.watched || unready))
         vm_nic_probe(nic, vm->record.slot);
     if (instance->qmp && (vm->boot.watched || (unready && vm_boot_unseeded(&vm->boot))))
@@ -98,7 +98,7 @@ void vm_care_look(struct vm_host *host)
     for (uint32_t i = 0; host->nic && i < host->instance_count; i++) {
         const struct vm *vm = &host->instances[i]->vm;
         if (vm->process == VM_PROCESS_ALIVE)
-            vm_nic_ipv4_only(host->nic, vm->record.slot, vm->record.no_cloud_init);
+            vm_nic_ipv4_only(host->nic, vm->record.slot, vm->record.status.no_cloud_init);
     }
     if (!host->may_start || host->off || host->closing)
         return;
@@ -159,7 +159,7 @@ static struct vm_instance *oldest_trash(const struct vm_host *host)
     for (uint32_t i = 0; i < host->instance_count; i++) {
         struct vm_instance *instance = host->instances[i];
         const struct vm_record *record = &instance->vm.record;
-        if (record->state == PPN_VM_TRASHED &&
+        if (record->status.state == PPN_VM_TRASHED &&
             ppn_due(instance->spared_until, os_now(host->loop)) &&
             (!oldest || record->trash_hours > oldest->vm.record.trash_hours))
             oldest = instance;
@@ -172,7 +172,7 @@ static void purge_early(struct vm_host *host, const char *why)
     struct vm_instance *trash = oldest_trash(host);
     if (!trash || trash->vm.record.removing)
         return;
-    ppn_log(PPN_LOG_WARN, "trash-early", "vm=%s cause=\"%s\"", trash->vm.record.name, why);
+    ppn_log(PPN_LOG_WARN, "trash-early", "vm=%s cause=\"%s\"", trash->vm.record.config.name, why);
     vm_instance_event(trash, VM_EVENT_PURGE, why);
 }
 

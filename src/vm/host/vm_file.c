@@ -36,8 +36,8 @@ static void address_text(const uint8_t address[static 16], uint8_t bits,
 static json_t *publications_json(const struct vm_record *record)
 {
     json_t *list = json_array();
-    for (uint32_t i = 0; i < record->publication_count; i++) {
-        const struct ppn_publication *publication = &record->publications[i];
+    for (uint32_t i = 0; i < record->config.publication_count; i++) {
+        const struct ppn_publication *publication = &record->config.publications[i];
         char node[2 * PPN_ID_SIZE + 1], signer[2 * PPN_ID_SIZE + 1];
         char signature[2 * PPN_PUBLICATION_SIGNATURE + 1], address[ADDRESS_TEXT];
         ppn_hex(publication->node.bytes, PPN_ID_SIZE, node);
@@ -57,7 +57,8 @@ static json_t *publications_json(const struct vm_record *record)
 
 static int version_of(const struct vm_record *record)
 {
-    return record->firmware == PPN_FIRMWARE_UEFI ? VM_FILE_UEFI_VERSION : VM_FILE_VERSION;
+    return record->config.demand.firmware == PPN_FIRMWARE_UEFI ? VM_FILE_UEFI_VERSION
+                                                               : VM_FILE_VERSION;
 }
 
 char *vm_file_text(const struct vm_record *record)
@@ -65,36 +66,40 @@ char *vm_file_text(const struct vm_record *record)
     char id[PPN_UUID_TEXT], hash[2 * PPN_HASH_SIZE + 1], owner[2 * PPN_ID_SIZE + 1];
     char signature[2 * PPN_ASSIGNMENT_SIGNATURE + 1];
     char secret[2 * sizeof(record->login_secret) + 1];
-    char ipv4[ADDRESS_TEXT], ipv6[ADDRESS_TEXT], lan_mac[2 * sizeof(record->address.lan_mac) + 1];
+    char ipv4[ADDRESS_TEXT], ipv6[ADDRESS_TEXT],
+        lan_mac[2 * sizeof(record->status.address.lan_mac) + 1];
     ppn_request_id_text(&record->id, id);
-    ppn_hex(record->image_hash.bytes, PPN_HASH_SIZE, hash);
-    ppn_hex(record->assignment.owner.bytes, PPN_ID_SIZE, owner);
-    ppn_hex(record->assignment.signature, PPN_ASSIGNMENT_SIGNATURE, signature);
+    ppn_hex(record->config.demand.image_hash.bytes, PPN_HASH_SIZE, hash);
+    ppn_hex(record->ownership.assignment.owner.bytes, PPN_ID_SIZE, owner);
+    ppn_hex(record->ownership.assignment.signature, PPN_ASSIGNMENT_SIGNATURE, signature);
     ppn_hex(record->login_secret, sizeof(record->login_secret), secret);
-    address_text(record->address.ipv4, record->address.ipv4_range, ipv4);
-    address_text(record->address.ipv6, 0, ipv6);
-    ppn_hex(record->address.lan_mac, sizeof(record->address.lan_mac), lan_mac);
+    address_text(record->status.address.ipv4, record->status.address.ipv4_range, ipv4);
+    address_text(record->status.address.ipv6, 0, ipv6);
+    ppn_hex(record->status.address.lan_mac, sizeof(record->status.address.lan_mac), lan_mac);
     json_t *root = json_pack(
         "{s:i, s:s, s:s, s:s, s:s, s:s, s:I, s:I, s:i, s:i, s:b, s:b, s:s, s:b, s:b, s:b, s:b, "
         "s:s, "
         "s:s, s:i, s:s, s:I, s:s, s:b, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:o}",
-        "version", version_of(record), "id", id, "name", record->name, "group", record->group,
-        "image", record->image, "image_hash", hash, "memory_bytes",
-        (json_int_t)record->memory_bytes, "disk_bytes", (json_int_t)record->disk_bytes, "vcpus",
-        (int)record->vcpus, "slot", (int)record->slot, "kvm", record->kvm, "no_network",
-        record->no_network, "restart", ppn_restart_name(record->restart), "want_running",
-        record->want_running, "removing", record->removing, "served", record->served, "ready",
-        record->ready, "disk", disks[record->disk], "state", ppn_vm_state_name(record->state),
-        "trash_hours", (int)record->trash_hours, "isolation", ppn_isolation_name(record->isolation),
-        "created_unix_ms", (json_int_t)record->created_unix_ms, "reason", record->reason, "private",
-        record->private_only, "owner", owner, "attempt", (json_int_t)record->assignment.attempt,
-        "assignment", signature, "user", record->user, "login_secret", secret, "ipv4", ipv4, "ipv6",
-        ipv6, "lan_mac", lan_mac, "published", publications_json(record));
+        "version", version_of(record), "id", id, "name", record->config.name, "group",
+        record->config.group, "image", record->config.demand.image, "image_hash", hash,
+        "memory_bytes", (json_int_t)record->config.demand.memory_bytes, "disk_bytes",
+        (json_int_t)record->config.demand.disk_bytes, "vcpus", (int)record->config.demand.vcpus,
+        "slot", (int)record->slot, "kvm", record->kvm, "no_network", record->config.no_network,
+        "restart", ppn_restart_name(record->config.restart), "want_running", record->want_running,
+        "removing", record->removing, "served", record->served, "ready", record->status.ready,
+        "disk", disks[record->disk], "state", ppn_vm_state_name(record->status.state),
+        "trash_hours", (int)record->trash_hours, "isolation",
+        ppn_isolation_name(record->status.isolation), "created_unix_ms",
+        (json_int_t)record->status.created_unix_ms, "reason", record->status.reason, "private",
+        record->config.demand.private_only, "owner", owner, "attempt",
+        (json_int_t)record->ownership.assignment.attempt, "assignment", signature, "user",
+        record->config.user, "login_secret", secret, "ipv4", ipv4, "ipv6", ipv6, "lan_mac", lan_mac,
+        "published", publications_json(record));
     json_t *observed =
         json_pack("{s:s, s:s, s:s, s:b}", "setup", setups[record->setup], "machine_type",
-                  record->hardware.machine_type, "cpu_model", record->hardware.cpu_model,
-                  "no_cloud_init", record->no_cloud_init);
-    json_t *firmware = json_string(ppn_firmware_name(record->firmware));
+                  record->status.hardware.machine_type, "cpu_model",
+                  record->status.hardware.cpu_model, "no_cloud_init", record->status.no_cloud_init);
+    json_t *firmware = json_string(ppn_firmware_name(record->config.demand.firmware));
     bool whole = json_object_set_new(root, "firmware", firmware) == 0;
     whole &= json_object_set_new(root, "observed", observed) == 0;
     char *text = whole ? json_dumps(root, JSON_INDENT(2)) : NULL;
@@ -181,10 +186,11 @@ static void read_publications(struct fields *fields, struct vm_record *record)
     word_is(fields, "published", json_is_array(list) && count <= PPN_PUBLICATIONS_OF_VM_MAX);
     for (size_t i = 0; !fields->wrong && i < count; i++) {
         struct fields each = {.root = json_array_get(list, i)};
-        struct ppn_publication *publication = &record->publications[record->publication_count++];
+        struct ppn_publication *publication =
+            &record->config.publications[record->config.publication_count++];
         publication->vm = record->id;
-        memcpy(publication->ipv4, record->address.ipv4, sizeof(publication->ipv4));
-        memcpy(publication->ipv6, record->address.ipv6, sizeof(publication->ipv6));
+        memcpy(publication->ipv4, record->status.address.ipv4, sizeof(publication->ipv4));
+        memcpy(publication->ipv6, record->status.address.ipv6, sizeof(publication->ipv6));
         publication->port = (uint16_t)number(&each, "port", UINT16_MAX);
         publication->vm_port = (uint16_t)number(&each, "vm_port", UINT16_MAX);
         publication->udp = flag(&each, "udp");
@@ -202,14 +208,14 @@ static void read_publications(struct fields *fields, struct vm_record *record)
 static void read_words(struct fields *fields, struct vm_record *record)
 {
     char word[24];
-    hex(fields, "image_hash", record->image_hash.bytes, PPN_HASH_SIZE);
+    hex(fields, "image_hash", record->config.demand.image_hash.bytes, PPN_HASH_SIZE);
     text(fields, "restart", word, sizeof(word));
-    word_is(fields, "restart", !ppn_restart_parse(word, &record->restart));
+    word_is(fields, "restart", !ppn_restart_parse(word, &record->config.restart));
     text(fields, "isolation", word, sizeof(word));
-    word_is(fields, "isolation", !ppn_isolation_parse(word, &record->isolation));
+    word_is(fields, "isolation", !ppn_isolation_parse(word, &record->status.isolation));
     text(fields, "state", word, sizeof(word));
-    record->state = ppn_vm_state_parse(word);
-    word_is(fields, "state", record->state <= PPN_VM_TRASHED);
+    record->status.state = ppn_vm_state_parse(word);
+    word_is(fields, "state", record->status.state <= PPN_VM_TRASHED);
     text(fields, "disk", word, sizeof(word));
     if (strcmp(word, "first-boot") == 0) { /* as 0.2.0 wrote it */
         record->disk = VM_DISK_KEPT;
@@ -227,7 +233,7 @@ static void read_words(struct fields *fields, struct vm_record *record)
 static void read_observed(struct fields *outer, struct vm_record *record)
 {
     struct fields fields = {.root = json_object_get(outer->root, "observed")};
-    struct ppn_vm_hardware *hardware = &record->hardware;
+    struct ppn_vm_hardware *hardware = &record->status.hardware;
     char word[24];
     if (!fields.root)
         return;
@@ -238,7 +244,7 @@ static void read_observed(struct fields *outer, struct vm_record *record)
         if (strcmp(setups[setup], word) == 0)
             record->setup = (enum vm_setup)setup;
     if (json_object_get(fields.root, "no_cloud_init"))
-        record->no_cloud_init = flag(&fields, "no_cloud_init");
+        record->status.no_cloud_init = flag(&fields, "no_cloud_init");
     word_is(outer, "observed", !fields.wrong);
 }
 
@@ -249,35 +255,36 @@ static void read_firmware(struct fields *fields, uint64_t version, struct vm_rec
     if (version < VM_FILE_UEFI_VERSION && !json_object_get(fields->root, "firmware"))
         return;
     text(fields, "firmware", word, sizeof(word));
-    word_is(fields, "firmware", !ppn_firmware_parse(word, &record->firmware));
+    word_is(fields, "firmware", !ppn_firmware_parse(word, &record->config.demand.firmware));
 }
 
 static void read_fields(struct fields *fields, struct vm_record *record)
 {
-    text(fields, "group", record->group, sizeof(record->group));
-    text(fields, "image", record->image, sizeof(record->image));
-    record->memory_bytes = number(fields, "memory_bytes", VM_MEMORY_MAX);
-    record->disk_bytes = number(fields, "disk_bytes", VM_DISK_MAX);
-    record->vcpus = (uint32_t)number(fields, "vcpus", VM_VCPUS_MAX);
+    text(fields, "group", record->config.group, sizeof(record->config.group));
+    text(fields, "image", record->config.demand.image, sizeof(record->config.demand.image));
+    record->config.demand.memory_bytes = number(fields, "memory_bytes", VM_MEMORY_MAX);
+    record->config.demand.disk_bytes = number(fields, "disk_bytes", VM_DISK_MAX);
+    record->config.demand.vcpus = (uint32_t)number(fields, "vcpus", VM_VCPUS_MAX);
     record->slot = (uint32_t)number(fields, "slot", PPN_VMS_MAX - 1);
-    address(fields, "ipv4", record->address.ipv4, &record->address.ipv4_range);
-    address(fields, "ipv6", record->address.ipv6, NULL);
+    address(fields, "ipv4", record->status.address.ipv4, &record->status.address.ipv4_range);
+    address(fields, "ipv6", record->status.address.ipv6, NULL);
     if (json_object_get(fields->root, "lan_mac")) /* older records have none */
-        hex(fields, "lan_mac", record->address.lan_mac, sizeof(record->address.lan_mac));
+        hex(fields, "lan_mac", record->status.address.lan_mac,
+            sizeof(record->status.address.lan_mac));
     record->kvm = flag(fields, "kvm");
-    record->no_network = flag(fields, "no_network");
+    record->config.no_network = flag(fields, "no_network");
     record->want_running = flag(fields, "want_running");
     record->removing = flag(fields, "removing");
     record->served = flag(fields, "served");
-    record->ready = flag(fields, "ready");
+    record->status.ready = flag(fields, "ready");
     record->trash_hours = (uint32_t)number(fields, "trash_hours", INT32_MAX);
-    record->created_unix_ms = (int64_t)number(fields, "created_unix_ms", INT64_MAX);
-    text(fields, "reason", record->reason, sizeof(record->reason));
-    record->private_only = flag(fields, "private");
-    hex(fields, "owner", record->assignment.owner.bytes, PPN_ID_SIZE);
-    record->assignment.attempt = (uint32_t)number(fields, "attempt", PPN_ATTEMPT_MAX);
-    hex(fields, "assignment", record->assignment.signature, PPN_ASSIGNMENT_SIGNATURE);
-    text(fields, "user", record->user, sizeof(record->user));
+    record->status.created_unix_ms = (int64_t)number(fields, "created_unix_ms", INT64_MAX);
+    text(fields, "reason", record->status.reason, sizeof(record->status.reason));
+    record->config.demand.private_only = flag(fields, "private");
+    hex(fields, "owner", record->ownership.assignment.owner.bytes, PPN_ID_SIZE);
+    record->ownership.assignment.attempt = (uint32_t)number(fields, "attempt", PPN_ATTEMPT_MAX);
+    hex(fields, "assignment", record->ownership.assignment.signature, PPN_ASSIGNMENT_SIGNATURE);
+    text(fields, "user", record->config.user, sizeof(record->config.user));
     hex(fields, "login_secret", record->login_secret, sizeof(record->login_secret));
     read_words(fields, record);
     read_observed(fields, record);
@@ -289,7 +296,7 @@ static enum ppn_error read_root(const json_t *root, struct vm_record *record,
 {
     struct fields fields = {.root = root};
     char id[PPN_UUID_TEXT];
-    text(&fields, "name", record->name, sizeof(record->name));
+    text(&fields, "name", record->config.name, sizeof(record->config.name));
     text(&fields, "id", id, sizeof(id));
     word_is(&fields, "id", !ppn_request_id_parse(id, &record->id));
     uint64_t version = number(&fields, "version", INT32_MAX);

@@ -146,7 +146,7 @@ void vm_host_assign(struct vm_host *host, const struct ppn_request_id *id,
 {
     struct vm_instance *instance = vm_instance_find(host, id);
     if (instance)
-        instance->vm.record.assignment = *assignment;
+        instance->vm.record.ownership.assignment = *assignment;
 }
 
 const char *vm_host_warning(const struct vm_host *host)
@@ -213,7 +213,7 @@ static enum ppn_error remove_by(struct vm_host *host, const struct ppn_request_i
     struct vm_instance *instance = vm_instance_find(host, id);
     if (!instance)
         return vm_damaged_find(host, id) ? PPN_ERROR_CONFLICT : PPN_ERROR_NOT_FOUND;
-    if (instance->vm.record.state == PPN_VM_TRASHED)
+    if (instance->vm.record.status.state == PPN_VM_TRASHED)
         return PPN_ERROR_NOT_FOUND; /* removed already */
     if (instance->find_tries > 0) {
         instance->removal = *event;
@@ -263,18 +263,18 @@ uint32_t vm_host_running(const struct vm_host *host)
 
 static struct ppn_vm_info damaged_info(const struct vm_damaged *damaged)
 {
-    struct ppn_vm_info info = {.id = damaged->id, .state = PPN_VM_DAMAGED};
-    (void)ppn_text_copy(info.name, sizeof(info.name), damaged->name);
-    (void)ppn_text_copy(info.reason, sizeof(info.reason), damaged->reason);
+    struct ppn_vm_info info = {.id = damaged->id, .status.state = PPN_VM_DAMAGED};
+    (void)ppn_text_copy(info.config.name, sizeof(info.config.name), damaged->name);
+    (void)ppn_text_copy(info.status.reason, sizeof(info.status.reason), damaged->reason);
     return info;
 }
 
 static struct ppn_vm_info instance_info(const struct vm_instance *instance)
 {
     struct ppn_vm_info info = vm_info(&instance->vm);
-    if (info.state == PPN_VM_RUNNING && instance->host->nic &&
+    if (info.status.state == PPN_VM_RUNNING && instance->host->nic &&
         vm_legacy_lacks_address(&instance->vm.record))
-        (void)ppn_text_copy(info.reason, sizeof(info.reason),
+        (void)ppn_text_copy(info.status.reason, sizeof(info.status.reason),
                             "PPN 0.1.0 started it, so it has no network: stop it and start it");
     return info;
 }
@@ -297,8 +297,8 @@ bool vm_host_guest(const struct vm_host *host, const struct ppn_request_id *id,
     if (!instance)
         return false;
     const struct vm_record *record = &instance->vm.record;
-    *guest = (struct vm_guest){.address = record->address};
-    memcpy(guest->user, record->user, sizeof(guest->user));
+    *guest = (struct vm_guest){.address = record->status.address};
+    memcpy(guest->user, record->config.user, sizeof(guest->user));
     memcpy(guest->login_secret, record->login_secret, sizeof(guest->login_secret));
     return true;
 }
@@ -320,10 +320,10 @@ uint32_t vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos, uin
 bool vm_host_uses_image(const struct vm_host *host, const struct ppn_hash *hash)
 {
     for (uint32_t i = 0; i < host->instance_count; i++)
-        if (ppn_hash_equal(&host->instances[i]->vm.record.image_hash, hash))
+        if (ppn_hash_equal(&host->instances[i]->vm.record.config.demand.image_hash, hash))
             return true;
     for (uint32_t i = 0; i < host->preparation_count; i++)
-        if (ppn_hash_equal(&host->preparations[i]->record.image_hash, hash))
+        if (ppn_hash_equal(&host->preparations[i]->record.config.demand.image_hash, hash))
             return true;
     for (uint32_t i = 0; i < host->damaged_count; i++)
         if (ppn_hash_is_zero(&host->damaged[i].image_hash) ||
@@ -338,18 +338,19 @@ struct vm_host_usage vm_host_usage(const struct vm_host *host)
     for (uint32_t i = 0; i < host->instance_count; i++) {
         const struct vm_instance *instance = host->instances[i];
         const struct vm_record *record = &instance->vm.record;
-        uint64_t memory = vm_host_memory_bytes(record->memory_bytes, record->kvm);
-        if (record->state == PPN_VM_TRASHED)
+        uint64_t memory = vm_host_memory_bytes(record->config.demand.memory_bytes, record->kvm);
+        if (record->status.state == PPN_VM_TRASHED)
             continue;
         usage.vm_count++;
-        if (record->disk_bytes > instance->disk_used_bytes)
-            usage.disk_bytes += record->disk_bytes - instance->disk_used_bytes;
-        bool waits = record->state == PPN_VM_WAITING;
-        if (instance->vm.process == VM_PROCESS_NONE && record->state != PPN_VM_PREPARED && !waits)
+        if (record->config.demand.disk_bytes > instance->disk_used_bytes)
+            usage.disk_bytes += record->config.demand.disk_bytes - instance->disk_used_bytes;
+        bool waits = record->status.state == PPN_VM_WAITING;
+        if (instance->vm.process == VM_PROCESS_NONE && record->status.state != PPN_VM_PREPARED &&
+            !waits)
             continue;
         usage.memory_bytes += memory;
         usage.waiting_bytes += waits ? memory : 0;
-        usage.vcpus += record->vcpus;
+        usage.vcpus += record->config.demand.vcpus;
     }
     for (uint32_t i = 0; i < host->damaged_count; i++)
         usage.memory_bytes += host->damaged[i].memory_bytes;
@@ -384,7 +385,7 @@ static enum ppn_error reach(struct vm_host *host, const struct ppn_request_id *i
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such VM on this node");
     if (!lives(*instance) || (*instance)->directory_fd < 0)
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s does not run; start it first",
-                        (*instance)->vm.record.name);
+                        (*instance)->vm.record.config.name);
     return PPN_OK;
 }
 
@@ -423,6 +424,6 @@ enum ppn_error vm_host_channel_attach(struct vm_host *host, const struct ppn_req
         return error;
     if (vm_console_used(instance->channel))
         return ppn_fail(failure, PPN_ERROR_BUSY, "somebody else is connected to %s at the moment",
-                        instance->vm.record.name);
+                        instance->vm.record.config.name);
     return vm_console_attach(instance->channel, handler, context, viewer, failure);
 }

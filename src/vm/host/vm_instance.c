@@ -89,7 +89,7 @@ static void on_ready(void *context, bool errors)
 {
     struct vm_instance *instance = context;
     if (!instance->vm.boot.reported)
-        ppn_log(PPN_LOG_INFO, "vm-ready", "vm=%s result=%s", instance->vm.record.name,
+        ppn_log(PPN_LOG_INFO, "vm-ready", "vm=%s result=%s", instance->vm.record.config.name,
                 errors ? "errors" : "ok");
     tell(instance, &(struct vm_event){.kind = VM_EVENT_READY, .errors = errors});
 }
@@ -171,7 +171,7 @@ static void connect_qmp(struct vm_instance *instance)
     vm_socket_path(instance->directory_fd, "qmp.sock", path);
     if (vm_qmp_open(instance->host->loop, path, instance->uuid, &handler, instance, &instance->qmp,
                     &failure)) {
-        ppn_log(PPN_LOG_WARN, "vm-qmp", "vm=%s %s", instance->vm.record.name, failure.text);
+        ppn_log(PPN_LOG_WARN, "vm-qmp", "vm=%s %s", instance->vm.record.config.name, failure.text);
         vm_instance_event(instance, VM_EVENT_QMP_LOST, NULL);
     }
 }
@@ -179,13 +179,13 @@ static void connect_qmp(struct vm_instance *instance)
 static bool image_of(struct vm_instance *instance, struct vm_image *image)
 {
     struct vm_host *host = instance->host;
-    return host->hooks.image(host->context, &instance->vm.record.image_hash, image);
+    return host->hooks.image(host->context, &instance->vm.record.config.demand.image_hash, image);
 }
 
 /* The message names the file, because an image with the same name may be another version. */
 static void without_image(struct vm_instance *instance)
 {
-    const uint8_t *hash = instance->vm.record.image_hash.bytes;
+    const uint8_t *hash = instance->vm.record.config.demand.image_hash.bytes;
     char text[PPN_REASON_MAX + 1];
     (void)snprintf(text, sizeof(text),
                    "its base image is missing here: copy images/%02x%02x%02x%02x* from the machine "
@@ -202,18 +202,18 @@ static bool open_cards(struct vm_instance *instance, struct vm_launch *what,
     const struct vm_record *record = &instance->vm.record;
     struct ppn_failure failure = {0};
     const char *lacks = "without a network";
-    if (!nic || !vm_address_set(&record->address))
+    if (!nic || !vm_address_set(&record->status.address))
         return true;
-    vm_nic_guest(nic, record->slot, &record->address);
+    vm_nic_guest(nic, record->slot, &record->status.address);
     enum ppn_error error = vm_nic_attach(nic, record->slot, &what->tap_fd, &failure);
     if (error == PPN_ERROR_BUSY && !failure.text[0])
         return false;
-    if (!error && vm_address_on_lan(&record->address)) {
+    if (!error && vm_address_on_lan(&record->status.address)) {
         error = vm_nic_attach_lan(nic, record->slot, &what->lan_fd, &failure);
         lacks = "when it started";
     }
     if (error) {
-        ppn_log(PPN_LOG_WARN, "vm-no-network", "vm=%s %s", record->name, failure.text);
+        ppn_log(PPN_LOG_WARN, "vm-no-network", "vm=%s %s", record->config.name, failure.text);
         (void)snprintf(text, PPN_REASON_MAX + 1, "%s: %.*s", lacks, PPN_REASON_MAX - 20,
                        failure.text);
     }
@@ -226,7 +226,7 @@ static enum ppn_error prepare_legacy(struct vm_instance *instance, struct ppn_fa
     struct vm_record *record = &instance->vm.record;
     enum ppn_error error = PPN_OK;
     if (instance->host->nic && vm_legacy_lacks_address(record))
-        error = vm_host_choose_address(instance->host, false, &record->address, failure);
+        error = vm_host_choose_address(instance->host, false, &record->status.address, failure);
     return error ? error : vm_legacy_renew_seed(instance->directory, record, failure);
 }
 
@@ -393,9 +393,9 @@ enum ppn_error vm_instance_step(struct vm_instance *instance, const struct vm_ev
 {
     struct vm_update update;
     struct ppn_instant now = os_now(instance->host->loop);
-    bool was_trashed = instance->vm.record.state == PPN_VM_TRASHED;
+    bool was_trashed = instance->vm.record.status.state == PPN_VM_TRASHED;
     enum ppn_error error = vm_step(&instance->vm, now, event, &update);
-    if (!was_trashed && instance->vm.record.state == PPN_VM_TRASHED)
+    if (!was_trashed && instance->vm.record.status.state == PPN_VM_TRASHED)
         instance->spared_until = ppn_after(now, ppn_seconds(VM_TRASH_SPARED_S));
     for (uint32_t i = 0; i < update.count; i++)
         instance->pending |= 1u << update.kinds[i];
@@ -470,7 +470,8 @@ void vm_instance_adopt(struct vm_instance *instance)
                                &instance->process, &failure);
     if (!error) {
         instance->find_tries = 0;
-        ppn_log(PPN_LOG_INFO, "vm-adopted", "vm=%s pid=%d", instance->vm.record.name, (int)pid);
+        ppn_log(PPN_LOG_INFO, "vm-adopted", "vm=%s pid=%d", instance->vm.record.config.name,
+                (int)pid);
         uint64_t end = vm_log_end(instance->directory, instance->log_base);
         instance->log_boot = end > VM_ADOPTED_LOG_BYTES ? end - VM_ADOPTED_LOG_BYTES : 0;
         restored(instance, VM_EVENT_RESTORED_ALIVE);
@@ -478,7 +479,7 @@ void vm_instance_adopt(struct vm_instance *instance)
         os_timer_after(&instance->retry, ppn_ms(VM_FIND_MS));
     } else {
         ppn_log(PPN_LOG_ERROR, "vm-adopt", "vm=%s its lock is held by an unknown process",
-                instance->vm.record.name);
+                instance->vm.record.config.name);
         instance->find_tries = 0;
         restored(instance, VM_EVENT_RESTORED_DEAD);
     }
@@ -501,7 +502,8 @@ void vm_instance_recorded(struct vm_instance *instance, const struct ppn_failure
     if (failure && failure->code == PPN_ERROR_CANCELLED)
         return;
     if (failure && strcmp(problem, failure->text) != 0)
-        ppn_log(PPN_LOG_ERROR, "vm-record", "vm=%s %s", instance->vm.record.name, failure->text);
+        ppn_log(PPN_LOG_ERROR, "vm-record", "vm=%s %s", instance->vm.record.config.name,
+                failure->text);
     (void)ppn_text_copy(problem, PPN_FAILURE_TEXT_MAX, failure ? failure->text : "");
     if (preparation && failure) {
         vm_preparation_recorded(preparation, failure); /* the instance is gone */

@@ -132,7 +132,7 @@ static enum ppn_error write_seed(struct vm_preparation *preparation)
     struct ppn_failure *failure = &preparation->seed_failure;
     struct vm_seed seed = {.spec = &preparation->spec,
                            .login_secret = preparation->record.login_secret,
-                           .address = preparation->record.address};
+                           .address = preparation->record.status.address};
     enum ppn_error error = vm_seed_build(&seed, preparation->image);
     if (error)
         return ppn_fail(failure, error, "the first-boot data cannot be made: %s",
@@ -156,7 +156,8 @@ static enum ppn_error write_seed(struct vm_preparation *preparation)
 static void seed_work(void *context)
 {
     struct vm_preparation *preparation = context;
-    if (write_seed(preparation) == PPN_OK && preparation->record.firmware == PPN_FIRMWARE_UEFI)
+    if (write_seed(preparation) == PPN_OK &&
+        preparation->record.config.demand.firmware == PPN_FIRMWARE_UEFI)
         (void)!vm_uefi_create("", preparation->directory, &preparation->seed_failure);
 }
 
@@ -210,9 +211,9 @@ enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
     static struct vm_address taken[2 * PPN_VMS_MAX + VM_NUMBER_LAST];
     uint32_t count = 0;
     for (uint32_t i = 0; i < host->instance_count; i++)
-        taken[count++] = host->instances[i]->vm.record.address;
+        taken[count++] = host->instances[i]->vm.record.status.address;
     for (uint32_t i = 0; i < host->preparation_count; i++)
-        taken[count++] = host->preparations[i]->record.address;
+        taken[count++] = host->preparations[i]->record.status.address;
     for (uint32_t i = 0; i < host->damaged_count; i++)
         taken[count++] = host->damaged[i].address;
     for (uint8_t number = VM_NUMBER_FIRST; number <= VM_NUMBER_LAST; number++)
@@ -236,34 +237,35 @@ static enum ppn_error fill_record(struct vm_host *host, const struct vm_prepare 
                                   struct ppn_failure *failure)
 {
     const struct ppn_vm_spec *spec = prepare->spec;
-    const struct ppn_demand *demand = &spec->demand;
+    const struct ppn_demand *demand = &spec->config.demand;
     *record = (struct vm_record){
         .id = spec->id,
-        .image_hash = demand->image_hash,
-        .memory_bytes = demand->memory_bytes,
-        .disk_bytes = demand->disk_bytes ? demand->disk_bytes : image->virtual_bytes,
-        .vcpus = demand->vcpus,
+        .config.demand.image_hash = demand->image_hash,
+        .config.demand.memory_bytes = demand->memory_bytes,
+        .config.demand.disk_bytes = demand->disk_bytes ? demand->disk_bytes : image->virtual_bytes,
+        .config.demand.vcpus = demand->vcpus,
         .kvm = prepare->kvm,
-        .firmware = demand->firmware,
-        .no_network = spec->no_network,
-        .restart = spec->restart,
-        .private_only = demand->private_only,
-        .state = PPN_VM_PREPARED,
-        .isolation = prepare->isolation,
-        .created_unix_ms = prepare->created_unix_ms,
-        .assignment = spec->assignment,
+        .config.demand.firmware = demand->firmware,
+        .config.no_network = spec->config.no_network,
+        .config.restart = spec->config.restart,
+        .config.demand.private_only = demand->private_only,
+        .status.state = PPN_VM_PREPARED,
+        .status.isolation = prepare->isolation,
+        .status.created_unix_ms = prepare->created_unix_ms,
+        .ownership.assignment = spec->ownership.assignment,
     };
-    (void)ppn_text_copy(record->name, sizeof(record->name), spec->name);
-    (void)ppn_text_copy(record->group, sizeof(record->group), spec->group);
-    (void)ppn_text_copy(record->user, sizeof(record->user), spec->user);
+    (void)ppn_text_copy(record->config.name, sizeof(record->config.name), spec->config.name);
+    (void)ppn_text_copy(record->config.group, sizeof(record->config.group), spec->config.group);
+    (void)ppn_text_copy(record->config.user, sizeof(record->config.user), spec->config.user);
     randombytes_buf(record->login_secret, sizeof(record->login_secret));
-    (void)ppn_text_copy(record->image, sizeof(record->image), demand->image);
+    (void)ppn_text_copy(record->config.demand.image, sizeof(record->config.demand.image),
+                        demand->image);
     while (record->slot < PPN_VMS_MAX && vm_slot_taken(host, record->slot))
         record->slot++;
     uint32_t count = host->instance_count + host->preparation_count + host->damaged_count;
     if (record->slot == PPN_VMS_MAX || count >= PPN_VMS_MAX)
         return ppn_fail(failure, PPN_ERROR_FULL, "this node has %d VMs already", PPN_VMS_MAX);
-    if (record->disk_bytes < image->virtual_bytes)
+    if (record->config.demand.disk_bytes < image->virtual_bytes)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the image needs a disk of at least %" PRIu64 " MiB",
                         (image->virtual_bytes + (1 << 20) - 1) >> 20);
@@ -272,12 +274,12 @@ static enum ppn_error fill_record(struct vm_host *host, const struct vm_prepare 
                         "memory, CPUs or disk are out of range (memory at least 32 MiB, at most "
                         "%d CPUs)",
                         VM_VCPUS_MAX);
-    if (!host->nic || spec->no_network)
+    if (!host->nic || spec->config.no_network)
         return PPN_OK;
-    enum ppn_error error =
-        vm_host_choose_address(host, record->group[0] != 0, &record->address, failure);
+    enum ppn_error error = vm_host_choose_address(host, record->config.group[0] != 0,
+                                                  &record->status.address, failure);
     if (!error && demand->lan)
-        vm_address_lan_mac(&record->id, record->address.lan_mac);
+        vm_address_lan_mac(&record->id, record->status.address.lan_mac);
     return error;
 }
 
@@ -319,8 +321,9 @@ static enum ppn_error begin(struct vm_preparation *preparation, const struct vm_
     struct vm_host *host = preparation->host;
     enum ppn_error error = make_directory(preparation, failure);
     if (!error)
-        error = vm_disk_create(host, preparation->directory, image, preparation->record.disk_bytes,
-                               on_disk, preparation, &preparation->disk, failure);
+        error = vm_disk_create(host, preparation->directory, image,
+                               preparation->record.config.demand.disk_bytes, on_disk, preparation,
+                               &preparation->disk, failure);
     if (error)
         return error;
     error = os_worker_submit(host->worker, seed_work, seed_done, preparation);
@@ -342,7 +345,7 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
     struct vm_instance *old = vm_instance_find(host, &spec->id);
     if (vm_preparation_find(host, &spec->id))
         return ppn_fail(failure, PPN_ERROR_BUSY, "this VM is being prepared already");
-    if (old && (old->vm.record.removing || old->vm.record.state == PPN_VM_TRASHED))
+    if (old && (old->vm.record.removing || old->vm.record.status.state == PPN_VM_TRASHED))
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "this VM is in the trash here");
     if (vm_damaged_find(host, &spec->id))
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "this VM is here, and its record is damaged");
@@ -353,9 +356,9 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
     enum ppn_error error = vm_seed_check(spec, failure);
     if (error)
         return error;
-    if (!host->hooks.image(host->context, &spec->demand.image_hash, &image))
+    if (!host->hooks.image(host->context, &spec->config.demand.image_hash, &image))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the image %s is not on this node",
-                        spec->demand.image);
+                        spec->config.demand.image);
     struct vm_preparation *preparation = calloc(1, sizeof(*preparation));
     if (!preparation)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");

@@ -35,10 +35,10 @@ void vm_host_publications(const struct vm_host *host, struct ppn_publications *p
     memset(publications, 0, sizeof(*publications));
     for (uint32_t i = 0; i < host->instance_count; i++) {
         const struct vm_record *record = &host->instances[i]->vm.record;
-        bool gone = record->removing || record->state == PPN_VM_TRASHED;
-        for (uint32_t k = 0; !gone && k < record->publication_count; k++)
+        bool gone = record->removing || record->status.state == PPN_VM_TRASHED;
+        for (uint32_t k = 0; !gone && k < record->config.publication_count; k++)
             if (publications->count < PPN_PUBLICATIONS_MAX)
-                publications->list[publications->count++] = record->publications[k];
+                publications->list[publications->count++] = record->config.publications[k];
     }
 }
 

@@ -40,13 +40,14 @@ static void set_damaged(struct vm_host *host, const struct ppn_request_id *id,
     struct vm_damaged *damaged = &host->damaged[host->damaged_count++];
     damaged->id = *id;
     damaged->slot = slot_of_disk(host, directory);
-    damaged->address = record->address;
-    damaged->image_hash = record->image_hash;
+    damaged->address = record->status.address;
+    damaged->image_hash = record->config.demand.image_hash;
     if (vm_process_alive(directory))
-        damaged->memory_bytes = vm_host_memory_bytes(record->memory_bytes, record->kvm);
+        damaged->memory_bytes =
+            vm_host_memory_bytes(record->config.demand.memory_bytes, record->kvm);
     (void)snprintf(damaged->reason, sizeof(damaged->reason), "%s", why);
-    if (ppn_name_valid(record->name))
-        (void)ppn_text_copy(damaged->name, sizeof(damaged->name), record->name);
+    if (ppn_name_valid(record->config.name))
+        (void)ppn_text_copy(damaged->name, sizeof(damaged->name), record->config.name);
     else
         (void)snprintf(damaged->name, sizeof(damaged->name), "damaged-%s",
                        uuid + sizeof(uuid) - 13); /* the id's last, random part */
@@ -62,9 +63,9 @@ static bool take_old(const char *directory, struct vm_record *record)
     *record = old;
     record->want_running = record->removing = false;
     record->disk = VM_DISK_KEPT;
-    record->state = record->state == PPN_VM_TRASHED ? PPN_VM_TRASHED : PPN_VM_STOPPED;
+    record->status.state = record->status.state == PPN_VM_TRASHED ? PPN_VM_TRASHED : PPN_VM_STOPPED;
     (void)snprintf(
-        record->reason, sizeof(record->reason),
+        record->status.reason, sizeof(record->status.reason),
         "its record was damaged and the previous one was restored; check the VM, then start it");
     return true;
 }
@@ -82,7 +83,7 @@ static bool take_first(const char *directory, struct vm_record *record)
 {
     struct vm_record first;
     if (was_started(directory) || vm_file_read(directory, VM_FILE_OLD, &first, NULL) ||
-        first.state != PPN_VM_PREPARED)
+        first.status.state != PPN_VM_PREPARED)
         return false;
     *record = first;
     return true;
@@ -164,7 +165,8 @@ static void separate(struct vm_host *host)
         const struct vm_instance *instance = host->instances[i];
         bool fixed = vm_process_alive(instance->directory);
         slots[count] = (struct vm_slot){.slot = instance->vm.record.slot, .fixed = fixed};
-        holders[count] = (struct vm_holder){.address = instance->vm.record.address, .fixed = fixed};
+        holders[count] =
+            (struct vm_holder){.address = instance->vm.record.status.address, .fixed = fixed};
     }
     for (uint32_t i = 0; i < host->damaged_count; i++, count++) {
         slots[count] = (struct vm_slot){.slot = host->damaged[i].slot, .fixed = true};
@@ -175,10 +177,10 @@ static void separate(struct vm_host *host)
     for (uint32_t i = 0; i < host->instance_count; i++) {
         struct vm_record *record = &host->instances[i]->vm.record;
         record->slot = slots[i].slot;
-        record->address = holders[i].address;
+        record->status.address = holders[i].address;
         if (holders[i].moved)
             (void)snprintf(
-                record->reason, sizeof(record->reason),
+                record->status.reason, sizeof(record->status.reason),
                 "another VM has its address here: set up its network again inside the guest");
     }
     for (uint32_t i = 0; host->nic && i < count; i++)

@@ -89,7 +89,7 @@ static enum ppn_error give_files(const struct vm_launch *launch, int directory,
             return ppn_fail(failure, os_errno(errno), "%s/%s: %s", launch->directory, names[i],
                             strerror(errno));
     /* A person may have put a copy there, with other permissions. */
-    if (launch->record->firmware == PPN_FIRMWARE_UEFI &&
+    if (launch->record->config.demand.firmware == PPN_FIRMWARE_UEFI &&
         (fchownat(directory, VM_UEFI_VARS, launch->uid, launch->uid, AT_SYMLINK_NOFOLLOW) < 0 ||
          fchmodat(directory, VM_UEFI_VARS, 0600, 0) < 0))
         return ppn_fail(failure, os_errno(errno), "%s/" VM_UEFI_VARS ": %s", launch->directory,
@@ -204,25 +204,25 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
     struct vm_qemu qemu = {
         .program = launch->program,
         .id = record->id,
-        .name = record->name,
-        .memory_bytes = record->memory_bytes,
-        .vcpus = record->vcpus,
+        .name = record->config.name,
+        .memory_bytes = record->config.demand.memory_bytes,
+        .vcpus = record->config.demand.vcpus,
         .kvm = record->kvm,
         .cpu = launch->cpu,
-        .machine_type = record->hardware.machine_type,
-        .firmware = record->firmware,
+        .machine_type = record->status.hardware.machine_type,
+        .firmware = record->config.demand.firmware,
         .base_format = launch->image->format,
         .network = launch->tap_fd >= 0,
         .lan = launch->lan_fd >= 0,
         .vhost = {h.vhost[0] >= 0, h.vhost[1] >= 0},
     };
-    vm_address_mac(&record->address, qemu.mac);
-    memcpy(qemu.lan_mac, record->address.lan_mac, sizeof(qemu.lan_mac));
+    vm_address_mac(&record->status.address, qemu.mac);
+    memcpy(qemu.lan_mac, record->status.address.lan_mac, sizeof(qemu.lan_mac));
     struct vm_argv argv;
     enum ppn_error error = vm_argv_build(&argv, &qemu);
     if (error)
         (void)ppn_fail(failure, error, "the VM's name or CPU model is not valid");
-    else if (record->firmware == PPN_FIRMWARE_UEFI)
+    else if (record->config.demand.firmware == PPN_FIRMWARE_UEFI)
         error = vm_uefi_check("", launch->directory, failure);
     if (!error)
         error = open_all(launch, &h, failure);

@@ -295,18 +295,18 @@ Test(body, a_run_is_read_whole)
     const struct ppn_vm_spec *spec = &seen.run.spec;
     cr_assert_eq(seen.calls, 1);
     cr_assert_eq(spec->id.bytes[15], 9);
-    cr_assert_str_eq(spec->demand.image, "debian-12.1");
-    cr_assert_eq(strncmp(spec->name, "debian-12-1-", 12), 0, "%s", spec->name);
-    cr_assert_eq(spec->demand.memory_bytes, 536870912);
-    cr_assert_eq(spec->demand.vcpus, 2);
-    cr_assert_str_eq(spec->demand.node, "n2");
-    cr_assert_str_eq(spec->demand.labels[0].value, "attic");
+    cr_assert_str_eq(spec->config.demand.image, "debian-12.1");
+    cr_assert_eq(strncmp(spec->config.name, "debian-12-1-", 12), 0, "%s", spec->config.name);
+    cr_assert_eq(spec->config.demand.memory_bytes, 536870912);
+    cr_assert_eq(spec->config.demand.vcpus, 2);
+    cr_assert_str_eq(spec->config.demand.node, "n2");
+    cr_assert_str_eq(spec->config.demand.labels[0].value, "attic");
     cr_assert_eq(spec->ssh_key_count, 1);
-    cr_assert_str_eq(spec->user, "ppn");
+    cr_assert_str_eq(spec->config.user, "ppn");
     cr_assert_eq(spec->user_data_size, 1);
     cr_assert_eq(spec->user_data[0], 'x');
-    cr_assert(spec->demand.kvm_required && seen.run.fresh && !seen.run.wait_ready);
-    cr_assert_eq(spec->demand.isolation_min, PPN_ISOLATION_KVM);
+    cr_assert(spec->config.demand.kvm_required && seen.run.fresh && !seen.run.wait_ready);
+    cr_assert_eq(spec->config.demand.isolation_min, PPN_ISOLATION_KVM);
     api_stream_vm(request, fake_vm());
     api_request_release(request);
 }
@@ -317,7 +317,7 @@ Test(body, the_default_group_has_a_name)
     struct api_request *request =
         open_as(API_POST, "/v1/vms", "{" ID ",\"image\":\"a\",\"group\":\"default\"}", true);
     cr_assert_eq(seen.calls, 1);
-    cr_expect_str_eq(seen.run.spec.group, "");
+    cr_expect_str_eq(seen.run.spec.config.group, "");
     api_stream_vm(request, fake_vm());
     api_request_release(request);
 }

@@ -74,15 +74,15 @@ const struct api_vm_view *fake_vm(void)
 {
     static const struct api_vm_view vm = {
         .info = {.id = {{0x01, 0x90, 0, 0, 0, 0, 0x70, 0, 0x80, [15] = 9}},
-                 .name = "web",
-                 .state = PPN_VM_RUNNING,
-                 .ready = true,
-                 .image = "debian-12",
-                 .memory_bytes = 1ULL << 30,
-                 .disk_bytes = 2ULL << 30,
-                 .vcpus = 1,
-                 .isolation = PPN_ISOLATION_KVM_SANDBOX,
-                 .created_unix_ms = 1700000000000},
+                 .config.name = "web",
+                 .status.state = PPN_VM_RUNNING,
+                 .status.ready = true,
+                 .config.demand.image = "debian-12",
+                 .config.demand.memory_bytes = 1ULL << 30,
+                 .config.demand.disk_bytes = 2ULL << 30,
+                 .config.demand.vcpus = 1,
+                 .status.isolation = PPN_ISOLATION_KVM_SANDBOX,
+                 .status.created_unix_ms = 1700000000000},
         .node_id = {{1}},
         .node = "n1"};
     return &vm;
@@ -177,7 +177,7 @@ static void next_step(void *context)
 static void run(void *context, struct api_request *request, const struct api_run *asked)
 {
     (void)context;
-    if (strcmp(asked->spec.name, "stuck") == 0) {
+    if (strcmp(asked->spec.config.name, "stuck") == 0) {
         struct api_progress progress = {
             .stage = "placing", .text = "Choosing a node", .percent = -1};
         api_stream_progress(request, &progress);
@@ -197,7 +197,7 @@ static void placement(void *context, struct api_request *request, const struct a
         .id = {{1}}, .node = "n1", .fits = true, .rank = 1, .reason = "fits"};
     struct api_placement_row bad = {.id = {{2}}, .node = "n2", .reason = "suspect since 3s"};
     api_list_begin(request, API_LIST_PLACEMENT);
-    if (strcmp(asked->spec.name, "stuck") != 0)
+    if (strcmp(asked->spec.config.name, "stuck") != 0)
         api_list_add_row(request, &good);
     api_list_add_row(request, &bad);
     api_list_end(request);

@@ -45,11 +45,14 @@ Test(migrate, a_vm_that_was_being_removed_in_its_first_boot_is_kept)
 {
     static struct vm_record record;
     cr_assert_eq(node_migrate_record(sample(SAMPLES "/record"), &record), PPN_OK);
-    cr_assert_str_eq(record.name, "vault");
-    cr_assert_str_eq(record.image, "debian-12");
-    cr_assert(record.memory_bytes == 1 << 29 && record.disk_bytes == 1 << 30);
-    cr_assert(record.vcpus == 2 && record.slot == 3 && record.kvm && record.no_network);
-    cr_assert(record.state == PPN_VM_STOPPED && !record.removing && record.disk == VM_DISK_KEPT);
+    cr_assert_str_eq(record.config.name, "vault");
+    cr_assert_str_eq(record.config.demand.image, "debian-12");
+    cr_assert(record.config.demand.memory_bytes == 1 << 29 &&
+              record.config.demand.disk_bytes == 1 << 30);
+    cr_assert(record.config.demand.vcpus == 2 && record.slot == 3 && record.kvm &&
+              record.config.no_network);
+    cr_assert(record.status.state == PPN_VM_STOPPED && !record.removing &&
+              record.disk == VM_DISK_KEPT);
     cr_assert(!vm_legacy_lacks_address(&record), "it must stay without a network");
 }
 

@@ -66,7 +66,7 @@ enum ppn_error __wrap_node_vm_by_id(const struct node_directory *directory,
 {
     (void)directory;
     (void)id;
-    *found = (struct node_vm){.info.name = "shop"};
+    *found = (struct node_vm){.info.config.name = "shop"};
     return PPN_OK;
 }
 
@@ -416,7 +416,7 @@ static enum ppn_error keep(struct stage *stage, uint8_t signer, uint8_t address)
     struct node_publish_ask ask = {.context = &error, .done = on_kept};
     struct ppn_publication publication = {
         .node = node_id(OWN), .address = {address}, .signer = node_id(signer), .signature = {1}};
-    vm.assignment.owner = node_id(signer);
+    vm.ownership.assignment.owner = node_id(signer);
     node_publish_ask(stage->publish, &stage->pool.identity.id, &publication, &ask);
     return error;
 }

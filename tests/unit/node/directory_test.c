@@ -164,11 +164,11 @@ static void open_directory(struct node_directory **directory)
     const struct node_directory_config config = {.pool = &ant, .hooks = {NULL, on_vm, on_news}};
     struct ppn_failure failure;
     sent = (struct ppn_vm_info){.id = {{1}},
-                                .name = "web",
-                                .image = "debian-12",
-                                .state = PPN_VM_RUNNING,
-                                .ipv4 = {[10] = 0xff, 0xff, 198, 18, 4, 2},
-                                .ipv6 = {0xfc, [11] = 4, [15] = 2}};
+                                .config.name = "web",
+                                .config.demand.image = "debian-12",
+                                .status.state = PPN_VM_RUNNING,
+                                .status.address.ipv4 = {[10] = 0xff, 0xff, 198, 18, 4, 2},
+                                .status.address.ipv6 = {0xfc, [11] = 4, [15] = 2}};
     member = (struct node_member){
         .name = "bee", .guests4 = {[10] = 0xff, 0xff, 198, 18, 4}, .guests6 = {0xfc, [11] = 4}};
     ant.news = (struct node_news){NULL, on_news, on_news};
@@ -186,7 +186,7 @@ static struct ppn_vm_info read_vm(const struct node_directory *directory)
 {
     struct ppn_vm_info info = {0};
     node_vm_each(directory, take, &info);
-    cr_assert_str_eq(info.name, "web");
+    cr_assert_str_eq(info.config.name, "web");
     return info;
 }
 
@@ -195,19 +195,20 @@ Test(directory, a_vm_has_only_addresses_that_the_log_gives_its_member)
     static const uint8_t none[16];
     struct node_directory *directory;
     open_directory(&directory);
-    cr_expect_arr_eq(read_vm(directory).ipv4, sent.ipv4, 16);
-    cr_expect_arr_eq(read_vm(directory).ipv6, sent.ipv6, 16);
+    cr_expect_arr_eq(read_vm(directory).status.address.ipv4, sent.status.address.ipv4, 16);
+    cr_expect_arr_eq(read_vm(directory).status.address.ipv6, sent.status.address.ipv6, 16);
     member.guests4[14] = 5; /* a partition healed: another member has the block */
-    cr_expect_arr_eq(read_vm(directory).ipv4, none, 16);
-    cr_expect_arr_eq(read_vm(directory).ipv6, sent.ipv6, 16);
+    cr_expect_arr_eq(read_vm(directory).status.address.ipv4, none, 16);
+    cr_expect_arr_eq(read_vm(directory).status.address.ipv6, sent.status.address.ipv6, 16);
     member.guests4[14] = 4;
-    cr_expect_arr_eq(read_vm(directory).ipv4, sent.ipv4, 16, "it needs no new list");
+    cr_expect_arr_eq(read_vm(directory).status.address.ipv4, sent.status.address.ipv4, 16,
+                     "it needs no new list");
     memset(member.guests6, 0, sizeof(member.guests6));
-    cr_expect_arr_eq(read_vm(directory).ipv6, none, 16);
+    cr_expect_arr_eq(read_vm(directory).status.address.ipv6, none, 16);
     struct ppn_vm_info info = {0};
     disowned = true;
     node_vm_each(directory, take, &info);
-    cr_expect_str_eq(info.name, "", "the log says that bee has it no more");
+    cr_expect_str_eq(info.config.name, "", "the log says that bee has it no more");
     node_directory_close(directory);
     os_loop_close(ant.loop);
 }

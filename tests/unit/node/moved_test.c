@@ -115,7 +115,7 @@ REPLACES(void, node_vm_own_addresses, const struct node_pool *of, const struct n
 {
     (void)of;
     (void)member;
-    memset(info->ipv6, 0, sizeof(info->ipv6));
+    memset(info->status.address.ipv6, 0, sizeof(info->status.address.ipv6));
 }
 
 REPLACES(bool, admission_vm_find, const struct admission *log, const struct ppn_request_id *id,
@@ -150,9 +150,10 @@ static struct node_moved *start(void)
     const struct node_moved_config config = {.pool = &pool, .say = say};
     struct node_moved *moved;
     struct ppn_failure failure;
-    own = (struct ppn_vm_info){
-        .id = {{7}}, .state = PPN_VM_RUNNING, .assignment = {.owner = ANT, .attempt = 1}};
-    memcpy(own.ipv6, ADDRESS, sizeof(own.ipv6));
+    own = (struct ppn_vm_info){.id = {{7}},
+                               .status.state = PPN_VM_RUNNING,
+                               .ownership.assignment = {.owner = ANT, .attempt = 1}};
+    memcpy(own.status.address.ipv6, ADDRESS, sizeof(own.status.address.ipv6));
     listed = (struct node_vm){own, BEE};
     bee = GOSSIP_DEAD;
     cr_assert_eq(os_loop_open(&pool.loop, &failure), PPN_OK);
@@ -195,7 +196,7 @@ Test(moved, a_forgotten_copy_does_not_take_a_vm_whose_machine_restarts)
     bee = GOSSIP_LEFT;
     wait(100);
     cr_expect_eq(count, 0, "BEE's VM would be put into the trash");
-    listed.info.state = PPN_VM_TRASHED; /* a person removed it there */
+    listed.info.status.state = PPN_VM_TRASHED; /* a person removed it there */
     wait(1);
     cr_expect_eq(count, 1);
     end(moved);
@@ -204,10 +205,10 @@ Test(moved, a_forgotten_copy_does_not_take_a_vm_whose_machine_restarts)
 Test(moved, a_copy_that_is_off_takes_nothing)
 {
     struct node_moved *moved = start();
-    own.state = PPN_VM_STOPPED;
+    own.status.state = PPN_VM_STOPPED;
     wait(1);
     cr_expect_eq(count, 0);
-    own.state = PPN_VM_STARTING;
+    own.status.state = PPN_VM_STARTING;
     wait(1);
     cr_expect_eq(count, 1);
     end(moved);
@@ -229,7 +230,7 @@ Test(moved, the_address_of_another_vm_stays_with_it)
     listed.info.id.bytes[0]++;
     wait(1);
     cr_expect_eq(count, 0);
-    own.ipv6[15] = 200;
+    own.status.address.ipv6[15] = 200;
     wait(1);
     cr_expect_eq(count, 0, "no VM has this number");
     end(moved);
@@ -241,7 +242,7 @@ Test(moved, what_the_log_gave_to_another_machine_is_not_taken_back)
     log_says = (struct admission_vm){.id = own.id, .home = CAT, .attempt = 1};
     wait(100);
     cr_expect_eq(count, 0, "the copy here is on its way into the trash");
-    own.assignment.attempt = 2; /* a person restored it */
+    own.ownership.assignment.attempt = 2; /* a person restored it */
     wait(1);
     cr_expect_eq(count, 1);
     cr_expect(ppn_node_id_equal(&last.home, &BEE), "else it takes an address of CAT's VMs");

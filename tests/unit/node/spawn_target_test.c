@@ -137,7 +137,8 @@ bool __wrap_vm_host_find(const struct vm_host *host, const struct ppn_request_id
                          struct ppn_vm_info *info)
 {
     (void)host;
-    *info = (struct ppn_vm_info){.id = *id, .state = PPN_VM_RUNNING, .assignment.owner = owner};
+    *info = (struct ppn_vm_info){
+        .id = *id, .status.state = PPN_VM_RUNNING, .ownership.assignment.owner = owner};
     return ppn_request_id_equal(id, &vm);
 }
 
@@ -216,10 +217,12 @@ static enum ppn_error answer_to(const struct ppn_node_id *origin, const struct p
                                 uint32_t attempt, const uint8_t *secret_key)
 {
     static uint8_t bytes[FLEET_SPEC_MAX];
-    struct ppn_vm_spec spec = {.id = {{9}}, .name = "web", .demand.image = "debian-12"};
-    struct node_assignment_about about = {&pool.network, &spec.id, spec.name, spec.group, &self};
+    struct ppn_vm_spec spec = {
+        .id = {{9}}, .config.name = "web", .config.demand.image = "debian-12"};
+    struct node_assignment_about about = {&pool.network, &spec.id, spec.config.name,
+                                          spec.config.group, &self};
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
-    node_assignment_sign(&about, named, attempt, secret_key, &spec.assignment);
+    node_assignment_sign(&about, named, attempt, secret_key, &spec.ownership.assignment);
     cr_assert_eq(wire_spec_encode(&spec, &writer), PPN_OK);
     struct fleet_action action = {.kind = FLEET_DO_CHECK_FIT,
                                   .request = spec.id,
@@ -250,9 +253,10 @@ static uint32_t fetched_for(const struct ppn_node_id *member)
     struct node_spawn_target *target = open_target();
     fetches = 0;
     for (uint8_t i = 1; i <= 2; i++) {
-        struct ppn_vm_spec spec = {.id = {{i}}, .name = "web", .demand.image = "debian-12"};
+        struct ppn_vm_spec spec = {
+            .id = {{i}}, .config.name = "web", .config.demand.image = "debian-12"};
         struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
-        spec.demand.image_hash.bytes[0] = i;
+        spec.config.demand.image_hash.bytes[0] = i;
         cr_assert_eq(wire_spec_encode(&spec, &writer), PPN_OK);
         struct fleet_action action = {.kind = FLEET_DO_PREPARE,
                                       .request = spec.id,

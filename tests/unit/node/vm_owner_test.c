@@ -34,7 +34,7 @@ Test(vm_owner, a_vm_is_for_who_asked_for_it_and_for_operators)
     } cases[] = {{10, 10, true},  {10, 11, false}, {10, 12, true},
                  {12, 10, false}, {13, 10, false}, {10, 13, false}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct ppn_vm_info info = {.assignment.owner = node_id(cases[i].owner)};
+        struct ppn_vm_info info = {.ownership.assignment.owner = node_id(cases[i].owner)};
         struct ppn_node_id member = node_id(cases[i].member);
         cr_expect_eq(node_vm_allows(&pool, &info, &member), cases[i].allowed, "%u of %u",
                      cases[i].member, cases[i].owner);
@@ -49,7 +49,8 @@ Test(vm_owner, only_vms_of_operators_and_of_this_node_hold_a_name)
     pool.identity.id = node_id(10);
     static const bool trusted[] = {true, false, true, false};
     for (uint8_t i = 0; i < 4; i++) {
-        struct node_vm vm = {.info.assignment.owner = node_id(10 + i), .node = node_id(11)};
+        struct node_vm vm = {.info.ownership.assignment.owner = node_id(10 + i),
+                             .node = node_id(11)};
         cr_expect_eq(node_vm_trusted(&pool, &vm), trusted[i], "owner %u", 10 + i);
     }
     fixture_free(&f);
@@ -87,18 +88,21 @@ Test(vm_owner, a_vm_has_addresses_of_its_machine_only)
     static const struct node_member with = {.guests4 = {[10] = 0xff, 0xff, 198, 18, 7, 0},
                                             .guests6 = {0xfd, 0x5b, [7] = 7}};
     static const struct node_member without = {0};
-    static const struct ppn_vm_info good = {.ipv4 = {[10] = 0xff, 0xff, 198, 18, 7, 2},
-                                            .ipv6 = {0xfd, 0x5b, [7] = 7, [15] = 2}};
+    static const struct ppn_vm_info good = {
+        .status.address.ipv4 = {[10] = 0xff, 0xff, 198, 18, 7, 2},
+        .status.address.ipv6 = {0xfd, 0x5b, [7] = 7, [15] = 2}};
     struct ppn_vm_info info = good;
     node_vm_own_addresses(&pool, &with, &info);
     cr_expect_eq(memcmp(&info, &good, sizeof(info)), 0);
-    info.ipv4[14] = info.ipv6[7] = 8;
+    info.status.address.ipv4[14] = info.status.address.ipv6[7] = 8;
     node_vm_own_addresses(&pool, &with, &info);
-    cr_expect(memcmp(info.ipv4, none, 16) == 0 && memcmp(info.ipv6, none, 16) == 0);
-    memcpy(info.ipv4, loopback, sizeof(info.ipv4));
-    memcpy(info.ipv6, loopback, sizeof(info.ipv6));
+    cr_expect(memcmp(info.status.address.ipv4, none, 16) == 0 &&
+              memcmp(info.status.address.ipv6, none, 16) == 0);
+    memcpy(info.status.address.ipv4, loopback, sizeof(info.status.address.ipv4));
+    memcpy(info.status.address.ipv6, loopback, sizeof(info.status.address.ipv6));
     node_vm_own_addresses(&pool, &without, &info);
-    cr_expect(memcmp(info.ipv4, none, 16) == 0 && memcmp(info.ipv6, none, 16) == 0);
+    cr_expect(memcmp(info.status.address.ipv4, none, 16) == 0 &&
+              memcmp(info.status.address.ipv6, none, 16) == 0);
 }
 
 Test(vm_owner, who_lost_a_vm_by_the_log_has_it_again_by_a_later_assignment)
@@ -106,7 +110,8 @@ Test(vm_owner, who_lost_a_vm_by_the_log_has_it_again_by_a_later_assignment)
     static struct node_pool pool;
     struct fixture f = three_members(&pool);
     struct admission_keypair cat = pair(12), *by = &cat;
-    struct node_vm vm = {.info = {.id = {{7}}, .assignment.attempt = 3}, .node = node_id(10)};
+    struct node_vm vm = {.info = {.id = {{7}}, .ownership.assignment.attempt = 3},
+                         .node = node_id(10)};
     struct admission_entry entry = {.kind = ADMISSION_VM,
                                     .as.vm = {.id = vm.info.id, .home = vm.node, .attempt = 3}};
     cr_expect(!node_vm_disowned(&pool, &vm));
@@ -114,13 +119,13 @@ Test(vm_owner, who_lost_a_vm_by_the_log_has_it_again_by_a_later_assignment)
     struct admission_made made = make_by(&f, &by, 1, entry);
     cr_assert_eq(ingest(&f, &made), ADMISSION_ACCEPTED, "%s", f.why.text);
     cr_expect(node_vm_disowned(&pool, &vm));
-    vm.info.assignment.attempt = node_vm_next_attempt(&pool, &vm.info.id);
+    vm.info.ownership.assignment.attempt = node_vm_next_attempt(&pool, &vm.info.id);
     cr_expect(!node_vm_disowned(&pool, &vm));
     entry.as.vm.attempt = PPN_ATTEMPT_MAX;
     made = make_by(&f, &by, 1, entry);
     cr_assert_eq(ingest(&f, &made), ADMISSION_ACCEPTED, "%s", f.why.text);
     cr_expect(node_vm_disowned(&pool, &vm));
-    vm.info.assignment.attempt = node_vm_next_attempt(&pool, &vm.info.id);
+    vm.info.ownership.assignment.attempt = node_vm_next_attempt(&pool, &vm.info.id);
     cr_expect(!node_vm_disowned(&pool, &vm), "a member could keep a VM in the trash for ever");
     fixture_free(&f);
 }
@@ -164,11 +169,12 @@ Test(vm_owner, says_why_a_vm_that_moved_has_no_addresses_yet)
         }
         pool.identity.id = node_id(cases[i].self);
         pool.log_latest = !cases[i].old_log;
-        memcpy(info.ipv6, admission_member_by_id(f.log, &home)->guests6, sizeof(info.ipv6));
-        info.ipv6[7] ^= cases[i].foreign;
-        node_vm_explain_addresses(&pool, &info, info.reason);
-        cr_expect_not_null(strstr(info.reason, cases[i].text), "%s: %s", cases[i].text,
-                           info.reason);
+        memcpy(info.status.address.ipv6, admission_member_by_id(f.log, &home)->guests6,
+               sizeof(info.status.address.ipv6));
+        info.status.address.ipv6[7] ^= cases[i].foreign;
+        node_vm_explain_addresses(&pool, &info, info.status.reason);
+        cr_expect_not_null(strstr(info.status.reason, cases[i].text), "%s: %s", cases[i].text,
+                           info.status.reason);
         fixture_free(&f);
     }
 }

@@ -119,18 +119,18 @@ Test(placement_fit, each_reason_is_given_and_told)
 
 Test(placement_fit, an_older_node_gets_only_requests_that_it_understands)
 {
-    static struct ppn_vm_spec spec = {.user = "ppn"};
-    struct placement_request request = {.demand = &spec.demand, .arch = ""};
+    static struct ppn_vm_spec spec = {.config.user = "ppn"};
+    struct placement_request request = {.demand = &spec.config.demand, .arch = ""};
     char text[PPN_FAILURE_TEXT_MAX];
     setup();
-    spec.demand = demand_of(GIB, 1);
-    spec.demand.disk_default = true;
+    spec.config.demand = demand_of(GIB, 1);
+    spec.config.demand.disk_default = true;
     pool.profiles[0].features = 0;
     placement_features(&spec, &request);
     cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 1);
     cr_assert_eq(rows[0].verdict.class & PLACEMENT_UPGRADED, 0);
 
-    (void)ppn_text_copy(spec.user, sizeof(spec.user), "root");
+    (void)ppn_text_copy(spec.config.user, sizeof(spec.config.user), "root");
     placement_features(&spec, &request);
     cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 0);
     placement_none_text(rows, 1, &request, text, sizeof(text));
@@ -143,16 +143,16 @@ Test(placement_fit, an_older_node_gets_only_requests_that_it_understands)
 
 Test(placement_fit, uefi_needs_a_newer_node_that_has_ovmf)
 {
-    static struct ppn_vm_spec spec = {.user = "ppn"};
-    struct placement_request request = {.demand = &spec.demand, .arch = ""};
+    static struct ppn_vm_spec spec = {.config.user = "ppn"};
+    struct placement_request request = {.demand = &spec.config.demand, .arch = ""};
     char text[PPN_FAILURE_TEXT_MAX];
     setup();
-    spec.demand = demand_of(GIB, 1);
+    spec.config.demand = demand_of(GIB, 1);
     placement_features(&spec, &request);
     cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 1);
     cr_assert_neq(rows[0].verdict.class & PLACEMENT_UPGRADED, 0, "a BIOS VM needs no OVMF");
 
-    spec.demand.firmware = PPN_FIRMWARE_UEFI;
+    spec.config.demand.firmware = PPN_FIRMWARE_UEFI;
     placement_features(&spec, &request);
     cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 0);
     placement_none_text(rows, 1, &request, text, sizeof(text));

@@ -26,7 +26,7 @@ static void kill_and_start(void)
     step(VM_EVENT_LAUNCHED);
 }
 
-#define PROBLEM(wanted) cr_expect_eq(vm_info(&vm).problem, wanted)
+#define PROBLEM(wanted) cr_expect_eq(vm_info(&vm).status.problem, wanted)
 
 Test(boot, likely_causes)
 {
@@ -57,8 +57,8 @@ Test(boot, likely_causes)
         sample(5, table[i].read, table[i].written, table[i].console);
         sample(table[i].quiet_s, table[i].read, table[i].written, table[i].console);
         struct ppn_vm_info info = vm_info(&vm);
-        cr_expect_eq(info.problem, table[i].problem, "row %zu", i);
-        cr_expect_str_eq(info.reason, ppn_vm_problem_text(table[i].problem));
+        cr_expect_eq(info.status.problem, table[i].problem, "row %zu", i);
+        cr_expect_str_eq(info.status.reason, ppn_vm_problem_text(table[i].problem));
         step(VM_EVENT_READY);
         PROBLEM(PPN_PROBLEM_NONE);
     }
@@ -93,7 +93,7 @@ Test(boot, a_slow_guest_gets_a_note_and_is_no_problem)
         sample(60, minute * MIB, 0, "");
     EXPECT("publish");
     struct ppn_vm_info info = vm_info(&vm);
-    cr_expect(strstr(info.reason, "still booting, or PPN 0.2.0 made it"));
+    cr_expect(strstr(info.status.reason, "still booting, or PPN 0.2.0 made it"));
     cr_expect_not(vm.boot.watched);
     PROBLEM(PPN_PROBLEM_NONE);
 }
@@ -143,7 +143,7 @@ Test(boot, a_later_boot_is_watched_too_and_so_is_an_adopted_guest)
     sample(5, MIB, MIB, "grub rescue>");
     PROBLEM(PPN_PROBLEM_HUNG);
     restore(PPN_VM_RUNNING, true, VM_DISK_KEPT);
-    vm.record.ready = true;
+    vm.record.status.ready = true;
     step(VM_EVENT_RESTORED_ALIVE);
     sample(5, MIB, 0, "");
     sample(VM_BOOT_HUNG_S, MIB, 0, "");
@@ -187,10 +187,10 @@ Test(boot, the_console_of_an_adopted_guest_is_no_boot_log_if_it_may_be_up)
     };
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
         restore(PPN_VM_RUNNING, true, VM_DISK_KEPT);
-        vm.record.ready = table[i].ready;
+        vm.record.status.ready = table[i].ready;
         step(VM_EVENT_RESTORED_ALIVE);
         sample(VM_BOOT_SLOW_S, MIB, table[i].written, table[i].console);
-        cr_expect_eq(vm_info(&vm).problem, table[i].problem, "row %zu", i);
+        cr_expect_eq(vm_info(&vm).status.problem, table[i].problem, "row %zu", i);
         cr_expect_eq(vm.boot.watched, table[i].problem != PPN_PROBLEM_NONE, "row %zu", i);
     }
 }
@@ -255,8 +255,8 @@ Test(boot, the_machine_type_is_checked_and_kept_while_qemu_has_it)
     tell((struct vm_event){.kind = VM_EVENT_HARDWARE, .hardware = {"pc-q35-7.2", "max"}});
     EXPECT("persist publish");
     kill_and_start();
-    cr_expect_str_eq(vm.record.hardware.machine_type, "pc-q35-7.2");
+    cr_expect_str_eq(vm.record.status.hardware.machine_type, "pc-q35-7.2");
     tell((struct vm_event){.kind = VM_EVENT_EXITED, .text = "Use -machine help to list them"});
     STATE(PPN_VM_WAITING);
-    cr_expect_str_eq(vm.record.hardware.machine_type, "");
+    cr_expect_str_eq(vm.record.status.hardware.machine_type, "");
 }

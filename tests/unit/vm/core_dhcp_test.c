@@ -11,7 +11,7 @@ static void boot(bool kvm)
 {
     run();
     vm.record.kvm = kvm;
-    vm.record.address = (struct vm_address){
+    vm.record.status.address = (struct vm_address){
         .ipv4 = {[10] = 0xff, 0xff, 10, 2, 7, 2}, .ipv4_range = 15, .ipv6 = {1}};
     read_bytes = MIB;
 }
@@ -34,8 +34,8 @@ static void watch(int seconds, uint64_t reads, const char *console)
     }
 }
 
-#define BOOTING() cr_expect(!vm_info(&vm).ready && !vm_info(&vm).no_cloud_init)
-#define UP()      cr_expect(vm_info(&vm).ready &&vm_info(&vm).no_cloud_init)
+#define BOOTING() cr_expect(!vm_info(&vm).status.ready && !vm_info(&vm).status.no_cloud_init)
+#define UP()      cr_expect(vm_info(&vm).status.ready &&vm_info(&vm).status.no_cloud_init)
 
 Test(without_cloud_init, a_lease_and_a_login_prompt_make_it_ready)
 {
@@ -85,7 +85,7 @@ Test(without_cloud_init, an_early_lease_does_not_end_the_wait_for_cloud_init)
         watch(400, 0, trace == 2 ? "Cloud-init v. 22.4 running\nweb login: " : "web login: ");
         BOOTING();
         step(VM_EVENT_READY);
-        cr_expect(vm_info(&vm).ready && !vm_info(&vm).no_cloud_init);
+        cr_expect(vm_info(&vm).status.ready && !vm_info(&vm).status.no_cloud_init);
     }
 }
 
@@ -100,7 +100,7 @@ Test(without_cloud_init, a_cloud_init_that_comes_after_all_takes_it_back)
     watch(120, 0, "web login: ");
     BOOTING();
     step(VM_EVENT_READY);
-    cr_expect(vm_info(&vm).ready && !vm_info(&vm).no_cloud_init);
+    cr_expect(vm_info(&vm).status.ready && !vm_info(&vm).status.no_cloud_init);
 }
 
 Test(without_cloud_init, an_answer_is_enough_after_a_restart_of_the_daemon)
@@ -123,23 +123,24 @@ Test(without_cloud_init, a_begun_setup_yields_only_to_a_lease)
     hear(VM_BOOT_LEASE);
     watch(STEP_S, 0, "");
     UP();
-    cr_expect_eq(vm_info(&vm).problem, PPN_PROBLEM_NONE);
+    cr_expect_eq(vm_info(&vm).status.problem, PPN_PROBLEM_NONE);
 }
 
 Test(without_cloud_init, one_that_never_asks_gets_a_note_until_it_is_repaired)
 {
     boot(true);
     watch(VM_BOOT_SILENT_S, 0, "box login: ");
-    cr_expect_str_eq(vm_info(&vm).reason, "");
+    cr_expect_str_eq(vm_info(&vm).status.reason, "");
     watch(STEP_S, 0, "box login: ");
     EXPECT("publish");
     watch(2 * VM_BOOT_SLOW_S, 0, "box login: ");
-    cr_expect(strstr(vm_info(&vm).reason, "DHCP") && strstr(vm_info(&vm).reason, "enp0s5"));
+    cr_expect(strstr(vm_info(&vm).status.reason, "DHCP") &&
+              strstr(vm_info(&vm).status.reason, "enp0s5"));
     BOOTING();
     hear(VM_BOOT_LEASE);
     watch(STEP_S, 0, "box login: ");
     UP();
-    cr_expect_str_eq(vm_info(&vm).reason, "");
+    cr_expect_str_eq(vm_info(&vm).status.reason, "");
 }
 
 Test(without_cloud_init, one_that_reports_by_itself_gets_no_ipv6_address)
@@ -155,5 +156,5 @@ Test(without_cloud_init, one_that_reports_by_itself_gets_no_ipv6_address)
     vm.boot = vm_boot_begin(now);
     hear(VM_BOOT_IPV6);
     step(VM_EVENT_READY);
-    cr_expect(vm_info(&vm).ready && !vm_info(&vm).no_cloud_init);
+    cr_expect(vm_info(&vm).status.ready && !vm_info(&vm).status.no_cloud_init);
 }

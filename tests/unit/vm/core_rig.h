@@ -16,15 +16,16 @@ static struct vm_update update;
 static inline struct vm_record new_record(void)
 {
     struct vm_record record = {
-        .memory_bytes = 256 << 20,
-        .disk_bytes = 1 << 30,
-        .vcpus = 1,
-        .state = PPN_VM_PREPARED,
+        .config.demand.memory_bytes = 256 << 20,
+        .config.demand.disk_bytes = 1 << 30,
+        .config.demand.vcpus = 1,
+        .status.state = PPN_VM_PREPARED,
     };
-    record.image_hash.bytes[0] = 1;
+    record.config.demand.image_hash.bytes[0] = 1;
     record.id.bytes[0] = 7;
-    (void)ppn_text_copy(record.name, sizeof(record.name), "web");
-    (void)ppn_text_copy(record.image, sizeof(record.image), "debian-12");
+    (void)ppn_text_copy(record.config.name, sizeof(record.config.name), "web");
+    (void)ppn_text_copy(record.config.demand.image, sizeof(record.config.demand.image),
+                        "debian-12");
     return record;
 }
 
@@ -40,7 +41,7 @@ static inline void restore(enum ppn_vm_state state, bool want_running, enum vm_d
 {
     struct vm_config config = vm_config_default();
     struct vm_record record = new_record();
-    record.state = state;
+    record.status.state = state;
     record.want_running = want_running;
     record.disk = disk;
     now = (struct ppn_instant){0};
@@ -74,7 +75,7 @@ static inline const char *updates(void)
 }
 
 #define EXPECT(text)  cr_expect_str_eq(updates(), text)
-#define STATE(wanted) cr_expect_eq(vm.record.state, wanted)
+#define STATE(wanted) cr_expect_eq(vm.record.status.state, wanted)
 
 static inline void run(void)
 {

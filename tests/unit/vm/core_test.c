@@ -10,7 +10,7 @@ Test(vm, whole_life)
     cr_expect_eq(vm.record.setup, VM_SETUP_BEGUN);
     step(VM_EVENT_READY);
     EXPECT("persist publish");
-    cr_expect(vm_info(&vm).ready);
+    cr_expect(vm_info(&vm).status.ready);
     cr_expect_eq(vm.record.disk, VM_DISK_KEPT);
     cr_expect_eq(vm_deadline(&vm).ns, PPN_NEVER.ns);
     step(VM_EVENT_STOP);
@@ -21,7 +21,7 @@ Test(vm, whole_life)
     step(VM_EVENT_EXITED);
     EXPECT("persist publish");
     STATE(PPN_VM_STOPPED);
-    cr_expect_str_eq(vm.record.reason, "");
+    cr_expect_str_eq(vm.record.status.reason, "");
     step(VM_EVENT_START);
     EXPECT("persist publish launch");
 }
@@ -56,7 +56,7 @@ Test(vm, guest_that_switches_itself_off_is_stopped_with_a_reason)
     step(VM_EVENT_GUEST_OFF);
     step(VM_EVENT_EXITED);
     STATE(PPN_VM_STOPPED);
-    cr_expect_str_eq(vm.record.reason, "the guest switched itself off");
+    cr_expect_str_eq(vm.record.status.reason, "the guest switched itself off");
     cr_expect_not(vm.record.want_running);
     cr_expect_eq(vm.record.disk, VM_DISK_KEPT);
 }
@@ -70,13 +70,13 @@ Test(vm, what_crashes_starts_again_with_growing_pauses)
         EXPECT("persist publish");
         STATE(PPN_VM_WAITING);
         cr_expect(vm.record.want_running, "a crash is not the owner's wish");
-        cr_expect(strstr(vm.record.reason, "QEMU ended: no; started again after"));
+        cr_expect(strstr(vm.record.status.reason, "QEMU ended: no; started again after"));
         cr_expect_eq(ppn_between(now, vm.start_at).ns, ppn_seconds(pauses_s[i]).ns);
         step(VM_EVENT_AUTOSTART);
         EXPECT("persist publish launch");
         step(VM_EVENT_LAUNCHED);
         step(VM_EVENT_RUNNING);
-        cr_expect_str_eq(vm.record.reason, "");
+        cr_expect_str_eq(vm.record.status.reason, "");
     }
     now = ppn_after(now, ppn_seconds(600));
     step(VM_EVENT_EXITED);
@@ -86,12 +86,12 @@ Test(vm, what_crashes_starts_again_with_growing_pauses)
 Test(vm, a_crash_with_restart_never_is_the_end)
 {
     run();
-    vm.record.restart = PPN_RESTART_NEVER;
+    vm.record.config.restart = PPN_RESTART_NEVER;
     cr_assert_eq(step_text(VM_EVENT_EXITED, "QEMU ended: no"), PPN_OK);
     STATE(PPN_VM_FAILED);
-    cr_expect_str_eq(vm.record.reason, "QEMU ended: no");
+    cr_expect_str_eq(vm.record.status.reason, "QEMU ended: no");
     step(VM_EVENT_START);
-    cr_expect_str_eq(vm.record.reason, "");
+    cr_expect_str_eq(vm.record.status.reason, "");
 }
 
 Test(vm, a_waiting_one_can_be_started_stopped_and_refused)
@@ -102,7 +102,7 @@ Test(vm, a_waiting_one_can_be_started_stopped_and_refused)
     EXPECT("publish");
     cr_assert_eq(step_text(VM_EVENT_NO_ROOM, "no memory"), PPN_OK);
     EXPECT("");
-    cr_expect_str_eq(vm.record.reason, "no memory");
+    cr_expect_str_eq(vm.record.status.reason, "no memory");
     step(VM_EVENT_STOP);
     EXPECT("persist publish");
     STATE(PPN_VM_STOPPED);
@@ -139,7 +139,7 @@ Test(vm, a_guest_that_did_not_go_off_with_its_host_has_a_note)
     pass(ppn_seconds(60));
     step(VM_EVENT_EXITED);
     STATE(PPN_VM_WAITING);
-    cr_expect(strstr(vm.record.reason, "by force"));
+    cr_expect(strstr(vm.record.status.reason, "by force"));
 }
 
 Test(vm, a_stop_while_its_host_goes_off_is_a_wish)
@@ -172,7 +172,7 @@ Test(vm, a_full_disk_holds_the_guest_until_there_is_room)
     step(VM_EVENT_RUNNING);
     EXPECT("publish");
     STATE(PPN_VM_RUNNING);
-    cr_expect_str_eq(vm.record.reason, "");
+    cr_expect_str_eq(vm.record.status.reason, "");
 }
 
 Test(vm, a_broken_disk_waits_for_a_person)
@@ -229,7 +229,7 @@ Test(vm, launch_that_fails_is_failed_and_may_be_tried_again_on_the_same_disk)
     cr_assert_eq(step_text(VM_EVENT_LAUNCH_FAILED, "no qemu"), PPN_OK);
     EXPECT("persist publish");
     STATE(PPN_VM_FAILED);
-    cr_expect_str_eq(vm.record.reason, "no qemu");
+    cr_expect_str_eq(vm.record.status.reason, "no qemu");
     cr_expect_eq(vm.record.disk, VM_DISK_FRESH);
     step(VM_EVENT_START);
     EXPECT("persist publish launch");
@@ -244,7 +244,7 @@ Test(vm, qemu_that_does_not_answer_is_ended_and_failed)
     EXPECT("kill");
     step(VM_EVENT_EXITED);
     STATE(PPN_VM_FAILED);
-    cr_expect(strstr(vm.record.reason, "did not answer"));
+    cr_expect(strstr(vm.record.status.reason, "did not answer"));
 }
 
 Test(vm, stop_before_the_launch_is_known)
@@ -308,16 +308,17 @@ Test(vm, what_it_lacks_is_its_note)
     step(VM_EVENT_START);
     cr_assert_eq(step_text(VM_EVENT_LAUNCHED, "without a network: no tap"), PPN_OK);
     step(VM_EVENT_RUNNING);
-    cr_expect_str_eq(vm.record.reason, "without a network: no tap");
+    cr_expect_str_eq(vm.record.status.reason, "without a network: no tap");
     step(VM_EVENT_READY);
-    cr_expect_str_eq(vm.record.reason, "without a network: no tap");
+    cr_expect_str_eq(vm.record.status.reason, "without a network: no tap");
 }
 
 Test(vm, qemus_words_become_printable)
 {
     run();
     cr_assert_eq(step_text(VM_EVENT_EXITED, "caf\xc3\xa9\n\x1b[2J"), PPN_OK);
-    cr_expect(strstr(vm.record.reason, "caf???") == vm.record.reason, "%s", vm.record.reason);
+    cr_expect(strstr(vm.record.status.reason, "caf???") == vm.record.status.reason, "%s",
+              vm.record.status.reason);
 }
 
 Test(vm, lost_qmp_is_connected_again_while_the_process_lives)
@@ -376,7 +377,7 @@ Test(vm, restart_never_holds_after_a_power_cut_too)
 {
     restore(PPN_VM_RUNNING, true, VM_DISK_KEPT);
     vm.record.served = true;
-    vm.record.restart = PPN_RESTART_NEVER;
+    vm.record.config.restart = PPN_RESTART_NEVER;
     step(VM_EVENT_RESTORED_DEAD);
     STATE(PPN_VM_STOPPED);
 }
@@ -430,7 +431,7 @@ Test(vm, any_order)
                 !process)
                 continue;
             now = ppn_after(now, ppn_seconds((int64_t)((random >> 50) % 40)));
-            bool trashed = vm.record.state == PPN_VM_TRASHED;
+            bool trashed = vm.record.status.state == PPN_VM_TRASHED;
             enum ppn_error error = step_text(kind, "x");
             bool port = kind == VM_EVENT_PUBLISH || kind == VM_EVENT_UNPUBLISH;
             cr_assert(error == PPN_OK || error == PPN_ERROR_CONFLICT ||
@@ -443,8 +444,8 @@ Test(vm, any_order)
                     cr_assert(!process && (trashed || !ran), "life %d: a disk is deleted", life);
                 over = over || update.kinds[k] == VM_UPDATE_FORGET;
             }
-            cr_assert(vm.record.state != PPN_VM_WAITING || vm.host_off || vm.record.removing ||
-                          vm.start_at.ns != PPN_NEVER.ns,
+            cr_assert(vm.record.status.state != PPN_VM_WAITING || vm.host_off ||
+                          vm.record.removing || vm.start_at.ns != PPN_NEVER.ns,
                       "it waits for nothing");
             cr_assert_eq(vm_record_check(&vm.record), PPN_OK);
         }
@@ -462,7 +463,8 @@ Test(vm, memory)
 
 Test(vm, limits)
 {
-    struct vm_record record = {.memory_bytes = (uint64_t)1 << 30, .vcpus = 2, .kvm = true};
+    struct vm_record record = {
+        .config.demand.memory_bytes = (uint64_t)1 << 30, .config.demand.vcpus = 2, .kvm = true};
     struct vm_limits limits = vm_limits(&record);
     cr_expect_eq(limits.memory_bytes >> 20, 1024 + 80 + 16 + 256);
     cr_expect_eq(limits.cpus, 3);
@@ -478,12 +480,12 @@ Test(vm, record_check)
     record.slot = PPN_VMS_MAX;
     cr_expect_eq(vm_record_check(&record), PPN_ERROR_INVALID);
     record = new_record();
-    memset(record.name, 'a', sizeof(record.name));
+    memset(record.config.name, 'a', sizeof(record.config.name));
     cr_expect_eq(vm_record_check(&record), PPN_ERROR_INVALID);
     record = new_record();
-    record.state = PPN_VM_DAMAGED;
+    record.status.state = PPN_VM_DAMAGED;
     cr_expect_eq(vm_record_check(&record), PPN_ERROR_INVALID);
     record = new_record();
-    record.image_hash = (struct ppn_hash){0};
+    record.config.demand.image_hash = (struct ppn_hash){0};
     cr_expect_eq(vm_record_check(&record), PPN_ERROR_INVALID);
 }

@@ -15,7 +15,7 @@ Test(vm, a_removed_one_is_in_the_trash_and_comes_back)
     EXPECT("persist publish removed");
     STATE(PPN_VM_TRASHED);
     cr_expect_eq(step_text(VM_EVENT_START, NULL), PPN_ERROR_CONFLICT);
-    cr_expect_eq(vm_info(&vm).trash_hours, 7 * 24);
+    cr_expect_eq(vm_info(&vm).status.trash_hours, 7 * 24);
     step(VM_EVENT_RESTORE);
     EXPECT("persist publish");
     STATE(PPN_VM_STOPPED);
@@ -32,9 +32,9 @@ Test(vm, the_trash_says_why_it_is_there_if_nobody_here_asked)
     EXPECT("persist publish kill");
     step(VM_EVENT_EXITED);
     STATE(PPN_VM_TRASHED);
-    cr_expect_str_eq(vm.record.reason, "given up");
+    cr_expect_str_eq(vm.record.status.reason, "given up");
     step(VM_EVENT_RESTORE);
-    cr_expect_str_eq(vm.record.reason, "");
+    cr_expect_str_eq(vm.record.status.reason, "");
 }
 
 Test(vm, the_trash_is_emptied_by_hand_or_after_seven_days)
@@ -96,7 +96,7 @@ Test(vm, a_removal_waits_for_the_guest_also_under_the_next_daemon)
     EXPECT("kill");
     step(VM_EVENT_EXITED);
     STATE(PPN_VM_TRASHED);
-    cr_expect(strstr(vm.record.reason, "by force"));
+    cr_expect(strstr(vm.record.status.reason, "by force"));
 }
 
 Test(vm, a_copy_that_must_not_run_is_not_waited_for)
@@ -112,5 +112,5 @@ Test(vm, a_restored_one_may_get_a_new_name)
     restore(PPN_VM_TRASHED, false, VM_DISK_KEPT);
     cr_expect_eq(step_text(VM_EVENT_RESTORE, "no name"), PPN_ERROR_INVALID);
     cr_assert_eq(step_text(VM_EVENT_RESTORE, "web-2"), PPN_OK);
-    cr_expect_str_eq(vm.record.name, "web-2");
+    cr_expect_str_eq(vm.record.config.name, "web-2");
 }

@@ -14,39 +14,40 @@
 static struct vm_record sample(void)
 {
     struct vm_record record = {
-        .memory_bytes = 256 << 20,
-        .disk_bytes = VM_DISK_MAX,
-        .vcpus = 2,
+        .config.demand.memory_bytes = 256 << 20,
+        .config.demand.disk_bytes = VM_DISK_MAX,
+        .config.demand.vcpus = 2,
         .slot = PPN_VMS_MAX - 1,
         .kvm = true,
-        .restart = PPN_RESTART_NEVER,
-        .group = "shop",
+        .config.restart = PPN_RESTART_NEVER,
+        .config.group = "shop",
         .want_running = true,
         .served = true,
-        .no_cloud_init = true,
+        .status.no_cloud_init = true,
         .disk = VM_DISK_KEPT,
         .setup = VM_SETUP_INTERRUPTED,
-        .hardware = {"pc-q35-7.2", "host"},
-        .state = PPN_VM_RUNNING,
-        .isolation = PPN_ISOLATION_KVM_SANDBOX,
-        .created_unix_ms = 1790000000000,
+        .status.hardware = {"pc-q35-7.2", "host"},
+        .status.state = PPN_VM_RUNNING,
+        .status.isolation = PPN_ISOLATION_KVM_SANDBOX,
+        .status.created_unix_ms = 1790000000000,
     };
-    record.image_hash.bytes[31] = 1;
-    record.address = (struct vm_address){.ipv4 = {[10] = 0xff, 0xff, 198, 18, 7, 2},
-                                         .ipv4_range = 15,
-                                         .ipv6 = {0xfd, 0x5b, [15] = 2},
-                                         .lan_mac = {2, 3}};
+    record.config.demand.image_hash.bytes[31] = 1;
+    record.status.address = (struct vm_address){.ipv4 = {[10] = 0xff, 0xff, 198, 18, 7, 2},
+                                                .ipv4_range = 15,
+                                                .ipv6 = {0xfd, 0x5b, [15] = 2},
+                                                .lan_mac = {2, 3}};
     record.id.bytes[0] = 7;
-    record.publication_count = 1;
-    record.publications[0] = (struct ppn_publication){
+    record.config.publication_count = 1;
+    record.config.publications[0] = (struct ppn_publication){
         .vm = record.id, .port = 8080, .vm_port = 80, .udp = true, .address_bits = 26};
-    memcpy(record.publications[0].ipv4, record.address.ipv4, 16);
-    memcpy(record.publications[0].ipv6, record.address.ipv6, 16);
-    memcpy(record.publications[0].address, record.address.ipv4, 16);
-    memset(record.publications[0].signature, 5, PPN_PUBLICATION_SIGNATURE);
-    (void)ppn_text_copy(record.name, sizeof(record.name), "web");
-    (void)ppn_text_copy(record.image, sizeof(record.image), "debian-12");
-    (void)ppn_text_copy(record.reason, sizeof(record.reason), "a \"quoted\" reason");
+    memcpy(record.config.publications[0].ipv4, record.status.address.ipv4, 16);
+    memcpy(record.config.publications[0].ipv6, record.status.address.ipv6, 16);
+    memcpy(record.config.publications[0].address, record.status.address.ipv4, 16);
+    memset(record.config.publications[0].signature, 5, PPN_PUBLICATION_SIGNATURE);
+    (void)ppn_text_copy(record.config.name, sizeof(record.config.name), "web");
+    (void)ppn_text_copy(record.config.demand.image, sizeof(record.config.demand.image),
+                        "debian-12");
+    (void)ppn_text_copy(record.status.reason, sizeof(record.status.reason), "a \"quoted\" reason");
     return record;
 }
 
@@ -78,7 +79,7 @@ Test(vm_file, a_first_boot_under_the_last_release_keeps_its_disk)
     cr_assert_eq(parse(text, &record, NULL), PPN_OK);
     cr_expect_eq(record.disk, VM_DISK_KEPT);
     cr_expect_eq(record.setup, VM_SETUP_BEGUN);
-    cr_expect_eq(record.firmware, PPN_FIRMWARE_BIOS);
+    cr_expect_eq(record.config.demand.firmware, PPN_FIRMWARE_BIOS);
     free(text);
     json_decref(root);
 }
@@ -86,10 +87,10 @@ Test(vm_file, a_first_boot_under_the_last_release_keeps_its_disk)
 Test(vm_file, a_uefi_vm_is_never_read_as_a_bios_one)
 {
     struct vm_record record = sample(), back;
-    record.firmware = PPN_FIRMWARE_UEFI;
+    record.config.demand.firmware = PPN_FIRMWARE_UEFI;
     char *text = vm_file_text(&record);
     cr_assert_eq(parse(text, &back, NULL), PPN_OK);
-    cr_expect_eq(back.firmware, PPN_FIRMWARE_UEFI);
+    cr_expect_eq(back.config.demand.firmware, PPN_FIRMWARE_UEFI);
     cr_expect(strstr(text, "\"version\": 2"), "0.2.0 reads version 1 alone");
     strstr(text, "uefi")[0] = 'x';
     cr_expect_eq(parse(text, &back, NULL), PPN_ERROR_INVALID);
@@ -132,15 +133,15 @@ Test(vm_file, of_a_newer_version_names_the_way_out)
     version[11] = '2';
     cr_expect_eq(parse(text, &back, &failure), PPN_ERROR_VERSION);
     cr_expect(strstr(failure.text, "upgrade this machine"));
-    cr_expect_str_eq(back.name, "web");
+    cr_expect_str_eq(back.config.name, "web");
     free(text);
 }
 
 static struct vm waiting(uint64_t mib, int64_t start_s)
 {
     struct vm vm = {.record = sample(), .running = PPN_NEVER};
-    vm.record.state = PPN_VM_WAITING;
-    vm.record.memory_bytes = mib << 20;
+    vm.record.status.state = PPN_VM_WAITING;
+    vm.record.config.demand.memory_bytes = mib << 20;
     vm.start_at = (struct ppn_instant){ppn_seconds(start_s).ns};
     return vm;
 }
@@ -151,7 +152,7 @@ Test(vm_start, the_smallest_that_is_due_comes_first)
                         waiting(256, 0)};
     struct vm *all[5] = {&vms[0], &vms[1], &vms[2], &vms[3], &vms[4]}, *due[5];
     struct ppn_instant now = {ppn_seconds(10).ns};
-    vms[4].record.state = PPN_VM_STOPPED;
+    vms[4].record.status.state = PPN_VM_STOPPED;
     cr_assert_eq(vm_start_order(all, 5, true, now, due), 3);
     cr_expect(due[0] == &vms[1] && due[1] == &vms[3] && due[2] == &vms[0]);
     cr_expect_eq(vm_start_next(all, 5, true).ns, 0);

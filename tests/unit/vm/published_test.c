@@ -121,7 +121,7 @@ Test(published, an_address_of_the_lan_is_for_the_lan)
 
 Test(published, a_vm_keeps_eight_ports_once_each)
 {
-    struct vm_record record = {.state = PPN_VM_STOPPED};
+    struct vm_record record = {.status.state = PPN_VM_STOPPED};
     struct ppn_publication publication = {.vm_port = 80};
     for (uint16_t port = 1; port <= PPN_PUBLICATIONS_OF_VM_MAX; port++) {
         publication.port = port;
@@ -129,7 +129,7 @@ Test(published, a_vm_keeps_eight_ports_once_each)
     }
     publication.vm_port = 81;
     cr_expect_eq(vm_publish(&record, &publication), PPN_OK, "the same again, changed");
-    cr_expect_eq(record.publications[7].vm_port, 81);
+    cr_expect_eq(record.config.publications[7].vm_port, 81);
     publication.address[15] = 7;
     cr_expect_eq(vm_publish(&record, &publication), PPN_OK, "the router has another network");
     publication.udp = true;
@@ -137,8 +137,8 @@ Test(published, a_vm_keeps_eight_ports_once_each)
     cr_expect_eq(vm_unpublish(&record, &publication), PPN_ERROR_NOT_FOUND);
     publication.udp = false;
     cr_expect_eq(vm_unpublish(&record, &publication), PPN_OK);
-    cr_expect_eq(record.publication_count, 7);
-    record.state = PPN_VM_TRASHED;
+    cr_expect_eq(record.config.publication_count, 7);
+    record.status.state = PPN_VM_TRASHED;
     cr_expect_eq(vm_publish(&record, &publication), PPN_ERROR_CONFLICT);
 }
 

@@ -201,8 +201,8 @@ static struct ppn_vm_spec *spec(void)
     static struct ppn_vm_spec value;
     memset(&value, 0, sizeof(value));
     cr_assert_eq(ppn_request_id_parse(UUID, &value.id), PPN_OK);
-    (void)ppn_text_copy(value.name, sizeof(value.name), "web");
-    (void)ppn_text_copy(value.user, sizeof(value.user), "ada");
+    (void)ppn_text_copy(value.config.name, sizeof(value.config.name), "web");
+    (void)ppn_text_copy(value.config.user, sizeof(value.config.user), "ada");
     return &value;
 }
 
@@ -295,7 +295,7 @@ Test(seed, root_gets_a_login_only_if_it_is_the_user)
 {
     for (int root = 0; root < 2; root++) {
         struct ppn_vm_spec *value = spec();
-        (void)ppn_text_copy(value->user, sizeof(value->user), root ? "root" : "ada");
+        (void)ppn_text_copy(value->config.user, sizeof(value->config.user), root ? "root" : "ada");
         json_t *vendor = part(value, VM_SEED_VENDOR);
         cr_expect_eq(has_part(vendor, "text/cloud-config", "\"disable_root\":false"), root);
         cr_expect_eq(has_part(vendor, "text/cloud-boothook", "/root/.ssh/authorized_keys2\n"),
@@ -334,7 +334,7 @@ Test(seed, hostile_fields)
     static const char *const users[] = {"Ada", "-ada", "ada:x", "ada\n", "a b"};
     for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++) {
         struct ppn_vm_spec *value = spec();
-        (void)ppn_text_copy(value->user, sizeof(value->user), users[i]);
+        (void)ppn_text_copy(value->config.user, sizeof(value->config.user), users[i]);
         cr_expect_eq(vm_seed_check(value, &failure), PPN_ERROR_INVALID, "%s", users[i]);
     }
     struct ppn_vm_spec *value = spec();

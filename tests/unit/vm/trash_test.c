@@ -86,7 +86,7 @@ static bool room_hook(void *context, const struct vm_record *record, char why[PP
 static void changed_hook(void *context, const struct ppn_vm_info *info)
 {
     (void)context;
-    t.state = info->state;
+    t.state = info->status.state;
 }
 
 static void removed_hook(void *context, const struct ppn_request_id *id)
@@ -130,16 +130,16 @@ static char *at(const char *name)
 /* A stopped VM that once ran. */
 static void make_vm(void)
 {
-    struct vm_record record = {.memory_bytes = 256 << 20,
-                               .disk_bytes = 1 << 30,
-                               .vcpus = 1,
+    struct vm_record record = {.config.demand.memory_bytes = 256 << 20,
+                               .config.demand.disk_bytes = 1 << 30,
+                               .config.demand.vcpus = 1,
                                .served = true,
                                .disk = VM_DISK_KEPT,
-                               .state = PPN_VM_STOPPED,
-                               .address = {.ipv6 = {0xfd, [15] = 2}}};
-    record.image_hash.bytes[0] = 1;
+                               .status.state = PPN_VM_STOPPED,
+                               .status.address = {.ipv6 = {0xfd, [15] = 2}}};
+    record.config.demand.image_hash.bytes[0] = 1;
     cr_assert_eq(ppn_request_id_parse(VM, &record.id), PPN_OK);
-    (void)ppn_text_copy(record.name, sizeof(record.name), "web");
+    (void)ppn_text_copy(record.config.name, sizeof(record.config.name), "web");
     cr_assert_eq(os_directory_make_all(at(VM), 0700, &failure), PPN_OK);
     cr_assert_eq(
         os_file_replace(at(VM "/disk.qcow2"), ppn_slice(disk, strlen(disk)), 0600, &failure),
@@ -246,15 +246,16 @@ Test(trash, killed_at_each_step)
         bool asked = steps == 4, there = vm_host_list(t.host, &info, 1) == 1;
         if (!asked || there) {
             cr_assert(disk_is_whole(), "cut %d after \"%s\": the disk is lost", (int)cut, told);
-            cr_assert(info.state == PPN_VM_STOPPED || info.state == PPN_VM_TRASHED, "cut %d: %s %s",
-                      (int)cut, ppn_vm_state_name(info.state), info.reason);
+            cr_assert(info.status.state == PPN_VM_STOPPED || info.status.state == PPN_VM_TRASHED,
+                      "cut %d: %s %s", (int)cut, ppn_vm_state_name(info.status.state),
+                      info.status.reason);
         } else {
             cr_assert_not(os_file_exists(at(VM)) || os_file_exists(at(VM ".gone")),
                           "cut %d: half of it is left", (int)cut);
         }
         cr_assert(there || asked);
         if (steps > steps_before) /* killed at the first call after an answer */
-            cr_assert(there && info.state == (steps == 2 ? PPN_VM_STOPPED : PPN_VM_TRASHED),
+            cr_assert(there && info.status.state == (steps == 2 ? PPN_VM_STOPPED : PPN_VM_TRASHED),
                       "cut %d: the answer \"%s\" was not true", (int)cut, told);
         steps_before = steps;
         close_host();
@@ -270,7 +271,7 @@ Test(trash, a_first_record_that_was_not_renamed_is_no_damage)
     struct ppn_vm_info info;
     make_vm();
     cr_assert_eq(vm_file_read(at(VM), VM_FILE_NAME, &record, &failure), PPN_OK);
-    record.state = PPN_VM_PREPARED;
+    record.status.state = PPN_VM_PREPARED;
     record.served = false;
     char *text = vm_file_text(&record);
     cr_assert_eq(os_file_remove(at(VM "/" VM_FILE_NAME), &failure), PPN_OK);
@@ -280,8 +281,8 @@ Test(trash, a_first_record_that_was_not_renamed_is_no_damage)
     free(text);
     open_host();
     cr_assert(vm_host_find(t.host, &record.id, &info));
-    cr_expect_eq(info.state, PPN_VM_PREPARED);
-    cr_expect_str_empty(info.reason);
+    cr_expect_eq(info.status.state, PPN_VM_PREPARED);
+    cr_expect_str_empty(info.status.reason);
     close_host();
 }
 
@@ -353,7 +354,7 @@ static void copy_vm(void)
     struct vm_record record;
     cr_assert_eq(vm_file_read(at(VM), VM_FILE_NAME, &record, &failure), PPN_OK);
     cr_assert_eq(ppn_request_id_parse(COPY, &record.id), PPN_OK);
-    (void)ppn_text_copy(record.name, sizeof(record.name), "copied");
+    (void)ppn_text_copy(record.config.name, sizeof(record.config.name), "copied");
     char *text = vm_file_text(&record);
     cr_assert_eq(os_directory_make_all(at(COPY), 0700, &failure), PPN_OK);
     cr_assert_eq(vm_file_write(at(COPY), text, &failure), PPN_OK);
@@ -369,8 +370,9 @@ Test(trash, a_slot_belongs_to_one)
     copy_vm();
     open_host();
     cr_assert_eq(vm_host_list(t.host, infos, 4), 2);
-    cr_expect(infos[0].state == PPN_VM_STOPPED && infos[1].state == PPN_VM_STOPPED);
-    cr_expect(infos[0].reason[0] != 0 || infos[1].reason[0] != 0, "one lost its address");
+    cr_expect(infos[0].status.state == PPN_VM_STOPPED && infos[1].status.state == PPN_VM_STOPPED);
+    cr_expect(infos[0].status.reason[0] != 0 || infos[1].status.reason[0] != 0,
+              "one lost its address");
     struct ppn_request_id ids[2] = {infos[0].id, infos[1].id};
     for (int i = 0; i < 2; i++) /* so that the records are written */
         cr_assert_eq(vm_host_remove(t.host, &ids[i]), PPN_OK);

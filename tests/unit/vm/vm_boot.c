@@ -44,7 +44,7 @@ static struct {
 static void fail(const char *what)
 {
     fprintf(stderr, "vm_boot: %s: %s (state %d, ready %d, reason \"%s\")\n", t.step, what,
-            (int)t.info.state, t.info.ready, t.info.reason);
+            (int)t.info.status.state, t.info.status.ready, t.info.status.reason);
     exit(1);
 }
 
@@ -184,9 +184,9 @@ static void prepare(const struct ppn_vm_spec *spec)
 
 static void wait_state(enum ppn_vm_state state)
 {
-    while (t.info.state != state) {
+    while (t.info.status.state != state) {
         os_loop_turn(t.loop);
-        if (t.info.state == PPN_VM_FAILED && state != PPN_VM_FAILED)
+        if (t.info.status.state == PPN_VM_FAILED && state != PPN_VM_FAILED)
             fail("the VM failed");
     }
     end();
@@ -283,12 +283,12 @@ static void describe(struct ppn_vm_spec *spec, const char *user_data_path)
                                     "  - echo RUNCMD-$((6*7))\n";
     uint8_t random[10] = {1, 2, 3, 4, 5, 6, 7, 8, 9, (uint8_t)getpid()};
     spec->id = ppn_request_id_make(os_clock_wall().unix_ms, random);
-    (void)ppn_text_copy(spec->name, sizeof(spec->name), "web");
-    (void)ppn_text_copy(spec->user, sizeof(spec->user), "ada");
-    (void)ppn_text_copy(spec->demand.image, sizeof(spec->demand.image), "tiny");
-    spec->demand.image_hash = t.image;
-    spec->demand.memory_bytes = (uint64_t)192 << 20;
-    spec->demand.vcpus = 1;
+    (void)ppn_text_copy(spec->config.name, sizeof(spec->config.name), "web");
+    (void)ppn_text_copy(spec->config.user, sizeof(spec->config.user), "ada");
+    (void)ppn_text_copy(spec->config.demand.image, sizeof(spec->config.demand.image), "tiny");
+    spec->config.demand.image_hash = t.image;
+    spec->config.demand.memory_bytes = (uint64_t)192 << 20;
+    spec->config.demand.vcpus = 1;
     spec->ssh_key_count = 1;
     (void)ppn_text_copy(spec->ssh_keys[0], sizeof(spec->ssh_keys[0]),
                         "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5 \"quoted\" ada@example");
@@ -319,7 +319,7 @@ static void first_life(const char *directory, const struct ppn_vm_spec *spec, ch
     must(vm_host_start(t.host, &spec->id), NULL);
     wait_state(PPN_VM_RUNNING);
     begin("running to ready");
-    while (!t.info.ready)
+    while (!t.info.status.ready)
         os_loop_turn(t.loop);
     end();
     for (uint32_t i = 0; wanted[i]; i++)
@@ -341,7 +341,7 @@ static void first_life(const char *directory, const struct ppn_vm_spec *spec, ch
     end();
     begin("stop by ACPI");
     wait_state(PPN_VM_STOPPED);
-    if (t.info.reason[0] || !t.info.ready)
+    if (t.info.status.reason[0] || !t.info.status.ready)
         fail("a stop that was asked for has no reason, and ready stays");
 }
 

@@ -248,15 +248,15 @@ Test(wire_vm, an_unknown_state_voids_no_list)
     struct ppn_vm_info vms[2] = {sample_vm(false), sample_vm(false)}, back[2];
     uint64_t digest;
     uint32_t count;
-    vms[0].state = PPN_VM_LOST;
+    vms[0].status.state = PPN_VM_LOST;
     cr_assert(wire_vm_list_encode(5, vms, 2, &none, &writer) == PPN_OK);
     uint8_t *state = memchr(bytes, PPN_VM_LOST, writer.size);
     cr_assert_not_null(state);
     *state = PPN_VM_UNKNOWN + 9;
     cr_assert(wire_vm_list_decode(ppn_written(&writer), &digest, back, 2, &count, &published) ==
               PPN_OK);
-    cr_assert_eq(back[0].state, PPN_VM_UNKNOWN);
-    cr_assert_eq(back[1].state, PPN_VM_RUNNING);
+    cr_assert_eq(back[0].status.state, PPN_VM_UNKNOWN);
+    cr_assert_eq(back[1].status.state, PPN_VM_RUNNING);
 }
 
 /* Else no entry of the log could take the VM from whoever has it by that number. */
@@ -269,7 +269,7 @@ Test(wire_vm, the_log_has_room_for_the_number_of_each_assignment)
     struct ppn_vm_info vm = sample_vm(false), back;
     uint64_t digest;
     uint32_t count;
-    vm.assignment.attempt = PPN_ATTEMPT_MAX;
+    vm.ownership.assignment.attempt = PPN_ATTEMPT_MAX;
     cr_assert(wire_vm_list_encode(5, &vm, 1, &none, &writer) == PPN_OK);
     cr_assert(wire_vm_list_decode(ppn_written(&writer), &digest, &back, 1, &count, &published) ==
               PPN_OK);
@@ -291,7 +291,7 @@ Test(wire_vm, digest_follows_every_visible_change)
     published.count = 1;
     cr_assert(wire_vm_list_digest(vms, 2, &published) != before);
     published.count = 0;
-    vms[1].ready = false;
+    vms[1].status.ready = false;
     cr_assert(wire_vm_list_digest(vms, 2, &published) != before);
 }
 
@@ -303,12 +303,12 @@ Test(wire_vm, unprintable_reasons_are_made_printable)
     struct ppn_vm_info vm = sample_vm(false), back;
     uint64_t digest;
     uint32_t count;
-    memcpy(vm.reason, "a\x1b[31m", 7);
+    memcpy(vm.status.reason, "a\x1b[31m", 7);
     cr_assert(wire_vm_list_encode(5, &vm, 1, &none, &writer) == PPN_OK);
     cr_assert(wire_vm_list_decode(ppn_written(&writer), &digest, &back, 1, &count, &published) ==
               PPN_OK);
     cr_assert(digest == 5 && count == 1);
-    cr_assert_str_eq(back.reason, "a?[31m");
+    cr_assert_str_eq(back.status.reason, "a?[31m");
 }
 
 Test(wire_gossip, an_item_keeps_its_bytes_and_its_place)

@@ -13,14 +13,14 @@ Test(wire_firmware, a_request_tells_bios_from_no_choice)
         {.image = "a"},
         {.image = "a", .has_firmware = true, .firmware = PPN_FIRMWARE_BIOS},
         {.image = "a", .has_firmware = true, .firmware = PPN_FIRMWARE_UEFI}};
-    static struct ppn_vm_spec spec = {.name = "web"}, back;
+    static struct ppn_vm_spec spec = {.config.name = "web"}, back;
     for (size_t i = 0; i < sizeof(demands) / sizeof(demands[0]); i++) {
         struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
-        spec.demand = demands[i];
+        spec.config.demand = demands[i];
         cr_assert_eq(wire_spec_encode(&spec, &writer), PPN_OK);
         cr_assert_eq(wire_spec_decode(ppn_written(&writer), &back), PPN_OK);
-        cr_expect_eq(back.demand.has_firmware, demands[i].has_firmware);
-        cr_expect_eq(back.demand.firmware, demands[i].firmware);
+        cr_expect_eq(back.config.demand.has_firmware, demands[i].has_firmware);
+        cr_expect_eq(back.config.demand.firmware, demands[i].firmware);
     }
 }
 

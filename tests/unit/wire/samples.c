@@ -108,24 +108,25 @@ void sample_spec(struct ppn_vm_spec *spec, bool maximal)
 {
     memset(spec, 0, sizeof(*spec));
     memset(spec->id.bytes, 0x17, sizeof(spec->id.bytes));
-    fill_name(spec->name, maximal ? PPN_NAME_MAX : 3, 'w');
-    fill_name(spec->demand.image, maximal ? PPN_NAME_MAX : 6, 'i');
+    fill_name(spec->config.name, maximal ? PPN_NAME_MAX : 3, 'w');
+    fill_name(spec->config.demand.image, maximal ? PPN_NAME_MAX : 6, 'i');
     if (maximal)
-        fill_name(spec->group, PPN_NAME_MAX, 'g');
-    memset(spec->demand.image_hash.bytes, 0x5a, PPN_HASH_SIZE);
-    spec->demand.image_bytes = maximal ? UINT64_MAX : 300 << 20;
-    spec->demand.memory_bytes = maximal ? UINT64_MAX : 1 << 30;
-    spec->demand.disk_bytes = maximal ? UINT64_MAX : 0;
-    spec->demand.vcpus = maximal ? UINT32_MAX : 2;
-    spec->demand.kvm_required = true;
-    spec->demand.isolation_min = PPN_ISOLATION_KVM;
-    fill_labels(spec->demand.labels, &spec->demand.label_count, maximal);
-    spec->demand.lan = spec->demand.disk_default = spec->demand.has_firmware = maximal;
-    spec->demand.firmware = maximal ? PPN_FIRMWARE_UEFI : PPN_FIRMWARE_BIOS;
+        fill_name(spec->config.group, PPN_NAME_MAX, 'g');
+    memset(spec->config.demand.image_hash.bytes, 0x5a, PPN_HASH_SIZE);
+    spec->config.demand.image_bytes = maximal ? UINT64_MAX : 300 << 20;
+    spec->config.demand.memory_bytes = maximal ? UINT64_MAX : 1 << 30;
+    spec->config.demand.disk_bytes = maximal ? UINT64_MAX : 0;
+    spec->config.demand.vcpus = maximal ? UINT32_MAX : 2;
+    spec->config.demand.kvm_required = true;
+    spec->config.demand.isolation_min = PPN_ISOLATION_KVM;
+    fill_labels(spec->config.demand.labels, &spec->config.demand.label_count, maximal);
+    spec->config.demand.lan = spec->config.demand.disk_default = spec->config.demand.has_firmware =
+        maximal;
+    spec->config.demand.firmware = maximal ? PPN_FIRMWARE_UEFI : PPN_FIRMWARE_BIOS;
     if (maximal)
-        fill_name(spec->demand.node, PPN_NAME_MAX, 'n');
-    fill_name(spec->user, maximal ? PPN_USER_MAX : 4, 'u');
-    spec->no_network = maximal;
+        fill_name(spec->config.demand.node, PPN_NAME_MAX, 'n');
+    fill_name(spec->config.user, maximal ? PPN_USER_MAX : 4, 'u');
+    spec->config.no_network = maximal;
     spec->ssh_key_count = maximal ? PPN_SSH_KEYS_MAX : 1;
     for (uint32_t i = 0; i < spec->ssh_key_count; i++)
         fill_name(spec->ssh_keys[i], maximal ? PPN_SSH_KEY_TEXT_MAX : 40, 's');
@@ -153,30 +154,31 @@ static struct ppn_publication sample_publication(bool maximal)
 
 struct ppn_vm_info sample_vm(bool maximal)
 {
-    struct ppn_vm_info vm = {.state = PPN_VM_RUNNING, .ready = true, .vcpus = 2};
+    struct ppn_vm_info vm = {
+        .status.state = PPN_VM_RUNNING, .status.ready = true, .config.demand.vcpus = 2};
     memset(vm.id.bytes, 0x18, sizeof(vm.id.bytes));
-    fill_name(vm.name, maximal ? PPN_NAME_MAX : 3, 'v');
-    fill_name(vm.image, maximal ? PPN_NAME_MAX : 6, 'i');
-    vm.memory_bytes = maximal ? UINT64_MAX : 1 << 30;
-    vm.disk_bytes = maximal ? UINT64_MAX : 1 << 30;
-    vm.isolation = PPN_ISOLATION_KVM_SANDBOX;
-    memset(vm.assignment.owner.bytes, 0x33, sizeof(vm.assignment.owner.bytes));
-    memset(vm.assignment.signature, 0x44, sizeof(vm.assignment.signature));
-    vm.assignment.attempt = maximal ? PPN_ATTEMPT_MAX : 1;
-    vm.created_unix_ms = maximal ? INT64_MIN : 1790000000000;
+    fill_name(vm.config.name, maximal ? PPN_NAME_MAX : 3, 'v');
+    fill_name(vm.config.demand.image, maximal ? PPN_NAME_MAX : 6, 'i');
+    vm.config.demand.memory_bytes = maximal ? UINT64_MAX : 1 << 30;
+    vm.config.demand.disk_bytes = maximal ? UINT64_MAX : 1 << 30;
+    vm.status.isolation = PPN_ISOLATION_KVM_SANDBOX;
+    memset(vm.ownership.assignment.owner.bytes, 0x33, sizeof(vm.ownership.assignment.owner.bytes));
+    memset(vm.ownership.assignment.signature, 0x44, sizeof(vm.ownership.assignment.signature));
+    vm.ownership.assignment.attempt = maximal ? PPN_ATTEMPT_MAX : 1;
+    vm.status.created_unix_ms = maximal ? INT64_MIN : 1790000000000;
     if (maximal) {
-        fill_name(vm.group, PPN_NAME_MAX, 'g');
-        vm.vcpus = UINT32_MAX;
-        vm.state = PPN_VM_LOST;
-        vm.trash_hours = UINT32_MAX;
-        memset(vm.lan_mac, 0x55, sizeof(vm.lan_mac));
-        vm.restart = PPN_RESTART_NEVER;
-        vm.problem = PPN_PROBLEMS - 1;
-        vm.firmware = PPN_FIRMWARE_UEFI;
-        vm.no_cloud_init = true;
-        fill_name(vm.hardware.machine_type, PPN_MODEL_MAX, 'm');
-        fill_name(vm.hardware.cpu_model, PPN_MODEL_MAX, 'c');
-        fill_name(vm.reason, PPN_REASON_MAX, 'r');
+        fill_name(vm.config.group, PPN_NAME_MAX, 'g');
+        vm.config.demand.vcpus = UINT32_MAX;
+        vm.status.state = PPN_VM_LOST;
+        vm.status.trash_hours = UINT32_MAX;
+        memset(vm.status.address.lan_mac, 0x55, sizeof(vm.status.address.lan_mac));
+        vm.config.restart = PPN_RESTART_NEVER;
+        vm.status.problem = PPN_PROBLEMS - 1;
+        vm.config.demand.firmware = PPN_FIRMWARE_UEFI;
+        vm.status.no_cloud_init = true;
+        fill_name(vm.status.hardware.machine_type, PPN_MODEL_MAX, 'm');
+        fill_name(vm.status.hardware.cpu_model, PPN_MODEL_MAX, 'c');
+        fill_name(vm.status.reason, PPN_REASON_MAX, 'r');
     }
     return vm;
 }

@@ -43,18 +43,18 @@ enum ppn_error node_name_check_listed(const struct node_name_claims *claims,
                                       struct ppn_failure *failure)
 {
     char scratch[PPN_FINGERPRINT_TEXT];
-    if (!is_listed(claims, spec->name, &spec->id, vm))
+    if (!is_listed(claims, spec->config.name, &spec->id, vm))
         return PPN_OK;
     const char *where = node_member_name(claims->pool, &vm->node, scratch);
     if (is_self(claims->pool, &vm->node) || node_member_alive(claims->pool, &vm->node))
         return ppn_fail(
             failure, PPN_ERROR_EXISTS,
             "a VM named %s exists on %s; choose another --name, or remove it: ppn rm %s",
-            spec->name, where, spec->name);
+            spec->config.name, where, spec->config.name);
     return ppn_fail(failure, PPN_ERROR_EXISTS,
                     "a VM named %s exists on %s, which is offline; choose another --name. If that "
                     "machine is gone permanently, this frees the name: ppn rm --lost %s",
-                    spec->name, where, spec->name);
+                    spec->config.name, where, spec->config.name);
 }
 
 /* Whether the encoded spec is of another request for the same name. */
@@ -62,7 +62,8 @@ static bool is_rival(struct ppn_slice bytes, const struct wire_name_use *use)
 {
     static struct ppn_vm_spec spec;
     return bytes.size > 0 && wire_spec_decode(bytes, &spec) == PPN_OK &&
-           strcmp(spec.name, use->name) == 0 && !ppn_request_id_equal(&spec.id, &use->request);
+           strcmp(spec.config.name, use->name) == 0 &&
+           !ppn_request_id_equal(&spec.id, &use->request);
 }
 
 /* The accepted request that has the name on this node; use->request if no other has it. */
@@ -208,7 +209,7 @@ void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *
                                       .done = done,
                                       .context = context,
                                       .unanswered = 1};
-    (void)ppn_text_copy(claim->own.name, sizeof(claim->own.name), spec->name);
+    (void)ppn_text_copy(claim->own.name, sizeof(claim->own.name), spec->config.name);
     claim->holder = contend(claims, &claim->own);
     claims->open = claim;
     if (is_leading(claim))

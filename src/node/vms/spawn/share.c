@@ -74,13 +74,13 @@ static struct fleet_reserve room_of(const struct node_pool *pool)
 /* A VM that is off or in the trash uses only its disk. A waiting VM is checked when it starts. */
 static struct fleet_reserve held_by(const struct ppn_vm_info *info)
 {
-    struct fleet_reserve held = {.disk_bytes = info->disk_bytes};
-    if (info->state == PPN_VM_PREPARED || info->state == PPN_VM_STARTING ||
-        info->state == PPN_VM_RUNNING || info->state == PPN_VM_PAUSED ||
-        info->state == PPN_VM_STOPPING) {
-        held.memory_bytes =
-            vm_host_memory_bytes(info->memory_bytes, info->isolation != PPN_ISOLATION_TCG);
-        held.vcpus = info->vcpus;
+    struct fleet_reserve held = {.disk_bytes = info->config.demand.disk_bytes};
+    if (info->status.state == PPN_VM_PREPARED || info->status.state == PPN_VM_STARTING ||
+        info->status.state == PPN_VM_RUNNING || info->status.state == PPN_VM_PAUSED ||
+        info->status.state == PPN_VM_STOPPING) {
+        held.memory_bytes = vm_host_memory_bytes(info->config.demand.memory_bytes,
+                                                 info->status.isolation != PPN_ISOLATION_TCG);
+        held.vcpus = info->config.demand.vcpus;
     }
     return held;
 }
@@ -111,10 +111,10 @@ static void sum_up(const struct node_pool *pool, const struct vm_host *host,
     for (uint32_t i = 0; i < count; i++) {
         struct fleet_reserve held = held_by(&infos[i]);
         if (ppn_request_id_equal(&infos[i].id, ask->vm) ||
-            !is_limited(pool, &infos[i].assignment.owner))
+            !is_limited(pool, &infos[i].ownership.assignment.owner))
             continue;
         add(&share->all, &held);
-        if (!is_one_machine(pool, &infos[i].assignment.owner, ask->member))
+        if (!is_one_machine(pool, &infos[i].ownership.assignment.owner, ask->member))
             continue;
         add(&share->held, &held);
         share->vms += !ask->starts;

@@ -140,10 +140,10 @@ static struct ppn_slice sign_spec(const struct node_pool *pool, const struct fle
     struct ppn_writer writer = ppn_writer(bytes, WIRE_SPEC_MAX);
     enum ppn_error error = wire_spec_decode(action->message->spec, &spec);
     PPN_ASSERT(error == PPN_OK); /* it was encoded here */
-    struct node_assignment_about about = {&pool->network, &spec.id, spec.name, spec.group,
-                                          &action->node};
+    struct node_assignment_about about = {&pool->network, &spec.id, spec.config.name,
+                                          spec.config.group, &action->node};
     node_assignment_sign(&about, &pool->identity.id, action->message->attempt,
-                         pool->identity.secret_key, &spec.assignment);
+                         pool->identity.secret_key, &spec.ownership.assignment);
     error = wire_spec_encode(&spec, &writer);
     PPN_ASSERT(error == PPN_OK);
     return ppn_written(&writer);

@@ -89,7 +89,7 @@ struct ranking {
 static struct ranking rank(const struct node_spawn_origin *origin, const struct ppn_vm_spec *spec)
 {
     struct ranking ranking = {.request = {.seed = origin->seed,
-                                          .demand = &spec->demand,
+                                          .demand = &spec->config.demand,
                                           .arch = "",
                                           .asker_rights = node_rights(origin->pool)}};
     placement_features(spec, &ranking.request);
@@ -201,15 +201,18 @@ static void finish_run(struct run *run)
     struct node_vm vm;
     if (node_vm_by_id(origin->directory, &run->spec.id, &vm) != PPN_OK) {
         vm.node = run->target;
-        vm.info = (struct ppn_vm_info){.id = run->spec.id,
-                                       .state = PPN_VM_RUNNING,
-                                       .memory_bytes = run->spec.demand.memory_bytes,
-                                       .disk_bytes = run->spec.demand.disk_bytes,
-                                       .vcpus = run->spec.demand.vcpus,
-                                       .firmware = run->spec.demand.firmware,
-                                       .created_unix_ms = os_clock_wall().unix_ms};
-        (void)ppn_text_copy(vm.info.name, sizeof(vm.info.name), run->spec.name);
-        (void)ppn_text_copy(vm.info.image, sizeof(vm.info.image), run->spec.demand.image);
+        vm.info =
+            (struct ppn_vm_info){.id = run->spec.id,
+                                 .status.state = PPN_VM_RUNNING,
+                                 .config.demand.memory_bytes = run->spec.config.demand.memory_bytes,
+                                 .config.demand.disk_bytes = run->spec.config.demand.disk_bytes,
+                                 .config.demand.vcpus = run->spec.config.demand.vcpus,
+                                 .config.demand.firmware = run->spec.config.demand.firmware,
+                                 .status.created_unix_ms = os_clock_wall().unix_ms};
+        (void)ppn_text_copy(vm.info.config.name, sizeof(vm.info.config.name),
+                            run->spec.config.name);
+        (void)ppn_text_copy(vm.info.config.demand.image, sizeof(vm.info.config.demand.image),
+                            run->spec.config.demand.image);
     }
     free_run(run);
     if (request != NULL)
@@ -229,9 +232,10 @@ static void look_for_ready(void *context)
             continue;
         struct ppn_failure why;
         bool listed = node_vm_by_id(origin->directory, &run->spec.id, &vm) == PPN_OK;
-        bool shown = listed && vm.info.state != PPN_VM_PREPARED && vm.info.state != PPN_VM_STARTING;
+        bool shown = listed && vm.info.status.state != PPN_VM_PREPARED &&
+                     vm.info.status.state != PPN_VM_STARTING;
         bool late = ppn_due(run->shown_until, os_now(origin->pool->loop));
-        if (run->wait_ready ? (shown && vm.info.ready) : (shown || late))
+        if (run->wait_ready ? (shown && vm.info.status.ready) : (shown || late))
             finish_run(run);
         else if (run->wait_ready &&
                  node_spawn_report_boot(origin->pool, run->request, &run->target,
@@ -365,13 +369,13 @@ static void on_image(void *context, const struct node_image_found *image,
         return;
     }
     if (image != NULL) {
-        run->spec.demand.image_hash = image->hash;
-        run->spec.demand.image_bytes = image->file_bytes;
-        if (run->spec.demand.disk_bytes < image->virtual_bytes)
-            run->spec.demand.disk_bytes = image->virtual_bytes;
-        if (!run->spec.demand.has_firmware)
-            run->spec.demand.firmware = image->firmware;
-        run->spec.demand.has_firmware = true;
+        run->spec.config.demand.image_hash = image->hash;
+        run->spec.config.demand.image_bytes = image->file_bytes;
+        if (run->spec.config.demand.disk_bytes < image->virtual_bytes)
+            run->spec.config.demand.disk_bytes = image->virtual_bytes;
+        if (!run->spec.config.demand.has_firmware)
+            run->spec.config.demand.firmware = image->firmware;
+        run->spec.config.demand.has_firmware = true;
     }
     if (run->placement_only) {
         reply_table(run);
@@ -395,8 +399,8 @@ static struct run *new_run(struct node_spawn_origin *origin, struct api_request 
     run->origin = origin;
     run->request = request;
     run->spec = asked->spec;
-    run->spec.demand.disk_default = asked->spec.demand.disk_bytes == 0;
-    run->named = asked->spec.name[0] != '\0';
+    run->spec.config.demand.disk_default = asked->spec.config.demand.disk_bytes == 0;
+    run->named = asked->spec.config.name[0] != '\0';
     run->fresh = asked->fresh;
     run->wait_ready = asked->wait_ready;
     run->next = origin->runs;
@@ -411,7 +415,7 @@ static struct run *new_run(struct node_spawn_origin *origin, struct api_request 
         memcpy(run->spec.user_data, asked->spec.user_data, asked->spec.user_data_size);
     }
     if (!run->named)
-        (void)snprintf(run->spec.name, sizeof(run->spec.name), "vm-%02x%02x%02x%02x",
+        (void)snprintf(run->spec.config.name, sizeof(run->spec.config.name), "vm-%02x%02x%02x%02x",
                        run->spec.id.bytes[12], run->spec.id.bytes[13], run->spec.id.bytes[14],
                        run->spec.id.bytes[15]);
     api_request_watch(request, &watch);
@@ -421,7 +425,7 @@ static struct run *new_run(struct node_spawn_origin *origin, struct api_request 
 static void resolve(struct run *run)
 {
     run->resolving = true;
-    node_images_resolve(run->origin->images, run->spec.demand.image, on_image, run);
+    node_images_resolve(run->origin->images, run->spec.config.demand.image, on_image, run);
 }
 
 static void on_list(void *context)

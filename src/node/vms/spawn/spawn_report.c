@@ -93,12 +93,13 @@ enum ppn_error node_spawn_report_boot(const struct node_pool *pool, struct api_r
     if (vm == NULL)
         return PPN_OK;
     wait->listed = true;
-    const char *note = vm->info.reason;
-    if (vm->info.state == PPN_VM_FAILED || vm->info.state == PPN_VM_STOPPED)
+    const char *note = vm->info.status.reason;
+    if (vm->info.status.state == PPN_VM_FAILED || vm->info.status.state == PPN_VM_STOPPED)
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s",
                         note[0] != '\0' ? note : "the VM stopped before its first boot finished");
-    if (vm->info.problem != PPN_PROBLEM_NONE)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s", ppn_vm_problem_text(vm->info.problem));
+    if (vm->info.status.problem != PPN_PROBLEM_NONE)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s",
+                        ppn_vm_problem_text(vm->info.status.problem));
     struct api_progress line = {
         .stage = fleet_news_name(FLEET_NEWS_WAITING), .node = where, .text = note, .percent = -1};
     bool is_new = note[0] != '\0' && strcmp(note, wait->note) != 0;

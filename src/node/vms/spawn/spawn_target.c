@@ -162,11 +162,11 @@ static void describe_self(struct node_spawn_target *target, struct placement_nod
 static bool is_assigned_by(const struct node_pool *pool, const struct fleet_action *action,
                            const struct ppn_vm_spec *spec)
 {
-    struct node_assignment_about about = {&pool->network, &spec->id, spec->name, spec->group,
-                                          &pool->identity.id};
-    return ppn_node_id_equal(&spec->assignment.owner, &action->origin) &&
-           spec->assignment.attempt == action->attempt &&
-           node_assignment_check(&about, &spec->assignment);
+    struct node_assignment_about about = {&pool->network, &spec->id, spec->config.name,
+                                          spec->config.group, &pool->identity.id};
+    return ppn_node_id_equal(&spec->ownership.assignment.owner, &action->origin) &&
+           spec->ownership.assignment.attempt == action->attempt &&
+           node_assignment_check(&about, &spec->ownership.assignment);
 }
 
 static struct fleet_reserve need(const struct placement_verdict *verdict,
@@ -187,7 +187,7 @@ static bool is_of_another(const struct node_spawn_target *target, const struct f
             return true;
     }
     return vm_host_find(target->host, &action->request, &info) &&
-           !node_assignment_is_of(&info.assignment, &pool->identity.id, &action->origin);
+           !node_assignment_is_of(&info.ownership.assignment, &pool->identity.id, &action->origin);
 }
 
 static bool fits_share(const struct node_spawn_target *target, const struct node_share_ask *ask,
@@ -269,17 +269,17 @@ static enum ppn_error check_fit(struct node_spawn_target *target, const struct f
         return refuse(PPN_ERROR_REFUSED, NODE_BATTERY_LOW_TEXT, why);
     if (!node_member_by_id(target->pool, &action->origin, &asker))
         return refuse(PPN_ERROR_UNAUTHORIZED, "the node that asks is not a member", why);
-    default_firmware(target, &spec.demand);
+    default_firmware(target, &spec.config.demand);
     struct placement_request request = {
-        .demand = &spec.demand, .arch = "", .asker_rights = asker.rights};
+        .demand = &spec.config.demand, .arch = "", .asker_rights = asker.rights};
     describe_self(target, &self, &profile, &load);
     if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
         placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
         return PPN_ERROR_REFUSED;
     }
-    *reserve = need(&verdict, &spec.demand);
+    *reserve = need(&verdict, &spec.config.demand);
     struct node_share_ask ask = {.member = &action->origin, .vm = &spec.id, .wanted = *reserve};
-    if (spec.demand.disk_default)
+    if (spec.config.demand.disk_default)
         reserve->disk_bytes = default_disk(target, ask);
     return fits_share(target, &ask, why) ? PPN_OK : PPN_ERROR_REFUSED;
 }
@@ -303,14 +303,14 @@ bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_re
     struct placement_node self;
     struct ppn_load load;
     struct placement_verdict verdict;
-    struct ppn_demand demand = {.memory_bytes = record->memory_bytes,
-                                .vcpus = record->vcpus,
+    struct ppn_demand demand = {.memory_bytes = record->config.demand.memory_bytes,
+                                .vcpus = record->config.demand.vcpus,
                                 .kvm_required = record->kvm,
                                 .allow_emulation = !record->kvm,
-                                .private_only = record->private_only};
+                                .private_only = record->config.demand.private_only};
     struct placement_request request = {.demand = &demand, .arch = ""};
     struct node_member owner;
-    if (node_member_now(target->pool, &record->assignment.owner, &owner))
+    if (node_member_now(target->pool, &record->ownership.assignment.owner, &owner))
         request.asker_rights = owner.rights;
     uint64_t waiting = vm_host_usage(target->host).waiting_bytes;
     describe_self(target, &self, &profile, &load);
@@ -320,7 +320,7 @@ bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_re
         (void)snprintf(why, PPN_REASON_MAX + 1, "KVM does not work on its machine at the moment");
     else if (reason != PLACEMENT_FITS)
         placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
-    struct node_share_ask ask = {.member = &record->assignment.owner,
+    struct node_share_ask ask = {.member = &record->ownership.assignment.owner,
                                  .vm = &record->id,
                                  .wanted = need(&verdict, &demand),
                                  .starts = true};
@@ -351,7 +351,7 @@ static void make_disk(struct work *work)
         .done = on_prepared,
         .context = target,
     };
-    struct ppn_demand *demand = &work->spec.demand;
+    struct ppn_demand *demand = &work->spec.config.demand;
     uint64_t granted = demand->disk_default ? ppn_disk_default(reserved_disk(work)) : 0;
     if (granted > demand->disk_bytes)
         demand->disk_bytes = granted;
@@ -405,7 +405,8 @@ static bool fetches_another(const struct work *work)
         return false;
     for (const struct work *other = work->target->works; other != NULL; other = other->next) {
         if (other->kind == WORK_IMAGE && ppn_node_id_equal(&other->origin, &work->origin) &&
-            !ppn_hash_equal(&other->spec.demand.image_hash, &work->spec.demand.image_hash))
+            !ppn_hash_equal(&other->spec.config.demand.image_hash,
+                            &work->spec.config.demand.image_hash))
             return true;
     }
     return false;
@@ -424,7 +425,7 @@ static void prepare(struct node_spawn_target *target, const struct fleet_action 
         end_work(work, PPN_ERROR_INVALID, "the request is malformed");
         return;
     }
-    const struct ppn_demand *demand = &work->spec.demand;
+    const struct ppn_demand *demand = &work->spec.config.demand;
     work->emulated = placement_emulated(&pool->profile, demand);
     if (image_store_by_hash(node_images_store(target->images), &demand->image_hash) != NULL) {
         make_disk(work);
@@ -451,19 +452,19 @@ static void launch(struct node_spawn_target *target, const struct fleet_action *
                "the prepared VM is gone");
         return;
     }
-    if (info.state == PPN_VM_TRASHED || info.state == PPN_VM_DAMAGED) {
+    if (info.status.state == PPN_VM_TRASHED || info.status.state == PPN_VM_DAMAGED) {
         answer(target, FLEET_EVENT_LAUNCHED, action, PPN_ERROR_NOT_FOUND,
                "the VM was removed, or its record is damaged");
         return;
     }
-    if (info.state == PPN_VM_RUNNING || info.state == PPN_VM_PAUSED ||
-        info.state == PPN_VM_STOPPING || info.state == PPN_VM_STOPPED) {
+    if (info.status.state == PPN_VM_RUNNING || info.status.state == PPN_VM_PAUSED ||
+        info.status.state == PPN_VM_STOPPING || info.status.state == PPN_VM_STOPPED) {
         answer(target, FLEET_EVENT_LAUNCHED, action, PPN_OK, NULL);
         return;
     }
     if (find_work(target, &action->request, WORK_LAUNCH) != NULL ||
-        new_work(target, WORK_LAUNCH, action) == NULL || info.state == PPN_VM_STARTING ||
-        info.state == PPN_VM_WAITING)
+        new_work(target, WORK_LAUNCH, action) == NULL || info.status.state == PPN_VM_STARTING ||
+        info.status.state == PPN_VM_WAITING)
         return;
     enum ppn_error error = vm_host_start(host, &action->request);
     if (error == PPN_OK)
@@ -519,11 +520,11 @@ void node_spawn_target_vm(struct node_spawn_target *target, const struct ppn_req
     struct work *launching = find_work(target, id, WORK_LAUNCH);
     if (launching == NULL)
         return;
-    if (info->state == PPN_VM_RUNNING || info->state == PPN_VM_PAUSED)
+    if (info->status.state == PPN_VM_RUNNING || info->status.state == PPN_VM_PAUSED)
         end_work(launching, PPN_OK, NULL);
-    else if (info->state == PPN_VM_FAILED || info->state == PPN_VM_STOPPED)
+    else if (info->status.state == PPN_VM_FAILED || info->status.state == PPN_VM_STOPPED)
         end_work(launching, PPN_ERROR_REFUSED,
-                 info->reason[0] != '\0' ? info->reason : "it did not start");
+                 info->status.reason[0] != '\0' ? info->status.reason : "it did not start");
 }
 
 void node_spawn_target_act(struct node_spawn_target *target, const struct fleet_action *action)
@@ -547,7 +548,7 @@ static void tell_gone(struct node_spawn_target *target)
     while (fleet_hold_next(node_spawn_core(target->spawn), &cursor, &hold)) {
         struct fleet_event removed = {.kind = FLEET_EVENT_VM_REMOVED, .request = hold.id};
         if (hold.state == FLEET_HOLD_IN_SERVICE &&
-            (!vm_host_find(target->host, &hold.id, &info) || info.state == PPN_VM_TRASHED))
+            (!vm_host_find(target->host, &hold.id, &info) || info.status.state == PPN_VM_TRASHED))
             node_spawn_event(target->spawn, &removed);
     }
 }
