@@ -1,0 +1,68 @@
+"""The host's side of counter-guest.sh.
+
+counter.py collect LAB-FOLDER OUT-FOLDER   until ended: appends what each VM acknowledges, on any node, to OUT/ID
+counter.py holds DISK LINES [--snapshots]  fails unless the disk (or one of its snapshots) has each of the lines"""
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import time
+
+LINE = re.compile(rb"COUNT (\d+) [0-9a-f]{8} \d+\.\d\d END")
+FIRST, STRIDE = 128 << 20, 128 << 10
+
+
+def collect(lab, out):
+    """Keeps each log open, so that it also gets the last lines of a folder that is deleted after a move."""
+    logs, seen = {}, set()
+    while lab.exists():
+        with contextlib.suppress(OSError):
+            for path in lab.glob("nodes/*/state/*/*/console.log"):
+                key = (path.stat().st_dev, path.stat().st_ino)
+                if key not in logs:
+                    logs[key] = [path.open("rb"), path.parent.name[:36], b""]
+        for key, log in list(logs.items()):
+            file, vm, rest = log
+            deleted = os.fstat(file.fileno()).st_nlink == 0
+            text = rest + file.read()
+            log[2] = text[-64:]
+            for found in LINE.finditer(text):
+                if (vm, found[0]) not in seen:
+                    seen.add((vm, found[0]))
+                    with (out / vm).open("ab") as lines:
+                        lines.write(found[0] + b"\n")
+            if deleted:
+                logs.pop(key)[0].close()
+        time.sleep(0.1)
+
+
+def lacking(disk, snapshot, lines):
+    image = json.dumps({"driver": "qcow2", "backing": None, "file": {"driver": "file", "filename": disk}})
+    which = ["-l", f"snapshot.id={snapshot}"] if snapshot else []
+    with tempfile.NamedTemporaryFile() as raw:
+        subprocess.run(["qemu-img", "convert", "-U", *which, "-O", "raw", f"json:{image}", raw.name], check=True)
+        return [line for line in lines
+                if os.pread(raw.fileno(), len(line), FIRST + int(line.split()[1]) * STRIDE) != line]
+
+
+def holds(disk, listed, with_snapshots):
+    lines = pathlib.Path(listed).read_bytes().splitlines()
+    if not lines:
+        return "the guest has acknowledged nothing"
+    lost = lacking(disk, None, lines)
+    if lost and with_snapshots:
+        info = json.loads(subprocess.check_output(["qemu-img", "info", "-U", "--output=json", disk]))
+        for snapshot in info.get("snapshots", []):
+            lost = lost and lacking(disk, snapshot["id"], lost)
+    return f"{len(lost)} of {len(lines)} acknowledged writes are lost, first: {lost[0].decode()}" if lost else None
+
+
+if sys.argv[1] == "collect":
+    collect(pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3]))
+else:
+    sys.exit(holds(sys.argv[2], sys.argv[3], "--snapshots" in sys.argv))
