@@ -12,6 +12,9 @@ static const struct words {
     {"graceful-remove", "shut a guest down before it is removed"},
     {"guest-problems", "report a failed boot or cloud-init"},
     {"uefi", "boot a VM by UEFI"},
+    {"transfer", "send or receive a VM's disk"},
+    {"vm-changes", "change, snapshot or copy a VM"},
+    {"move", "take part in moving a VM"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

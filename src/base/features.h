@@ -14,10 +14,13 @@ enum ppn_feature {
     PPN_FEATURE_DEFAULT_DISK = 1 << 1,    /* it chooses the disk size if the request has none */
     PPN_FEATURE_GRACEFUL_REMOVE = 1 << 2, /* it shuts a guest down before it removes the VM */
     PPN_FEATURE_GUEST_PROBLEMS = 1 << 3,  /* it reports a failed boot or cloud-init */
-    PPN_FEATURE_UEFI = 1 << 4 /* it boots a VM by UEFI, if its load says that it has OVMF */
+    PPN_FEATURE_UEFI = 1 << 4,     /* it boots a VM by UEFI, if its load says that it has OVMF */
+    PPN_FEATURE_TRANSFER = 1 << 5, /* it sends and receives large files on their own connections */
+    PPN_FEATURE_VM_CHANGES = 1 << 6, /* tasks; resize, rename, snapshots, clone, export, import */
+    PPN_FEATURE_MOVE = 1 << 7        /* it gives VMs to other nodes, and receives them */
 };
 
-enum { PPN_FEATURE_COUNT = 5, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };
+enum { PPN_FEATURE_COUNT = 8, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };
 
 /* Both describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The name is
  * the word in JSON ("root-login"). The text completes "it cannot ...". */

@@ -4,6 +4,7 @@
 
 #include "base/disk.h"
 #include "base/error.h"
+#include "base/features.h"
 #include "base/hash.h"
 #include "base/id.h"
 #include "base/name.h"
@@ -142,4 +143,17 @@ Test(base_slice, writer_overflow_is_sticky_and_writes_nothing_more)
     ppn_write_u8(&writer, 9);
     cr_assert(writer.overflow && writer.size == 4 && bytes[4] == 0);
     cr_assert(ppn_read_u32(bytes) == 0x01020304);
+}
+
+Test(features, keep_the_bits_and_names_that_other_nodes_read)
+{
+    static const char *const names[] = {"root-login",     "default-disk", "graceful-remove",
+                                        "guest-problems", "uefi",         "transfer",
+                                        "vm-changes",     "move"};
+    cr_assert_eq(sizeof(names) / sizeof(*names), PPN_FEATURE_COUNT);
+    for (unsigned bit = 0; bit < PPN_FEATURE_COUNT; bit++)
+        cr_assert_str_eq(ppn_feature_name(1U << bit), names[bit]);
+    cr_assert_str_eq(ppn_feature_name(PPN_FEATURE_TRANSFER), "transfer");
+    cr_assert_str_eq(ppn_feature_name(PPN_FEATURE_VM_CHANGES), "vm-changes");
+    cr_assert_str_eq(ppn_feature_name(PPN_FEATURE_MOVE), "move");
 }
