@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What all commands share that begin a task on a node and follow it. */
+
+#include "base/id.h"
+#include "cli/common/cli.h"
+
+/* Starts as all zeros. */
+struct cli_task {
+    bool detach; /* --detach: print the id and do not wait */
+    bool yes;    /* --yes: do not ask */
+    bool quiet;  /* the command prints the outcome itself, also with --json; errors are printed */
+};
+
+enum { CLI_OPTION_DETACH = 'D', CLI_OPTION_YES = 'Y' };
+
+/* They end a command's table of options, in place of CLI_COMMON_OPTIONS. */
+#define CLI_TASK_OPTIONS                                                                           \
+    {"detach", no_argument, NULL, CLI_OPTION_DETACH}, {"yes", no_argument, NULL, CLI_OPTION_YES},  \
+        CLI_COMMON_OPTIONS
+#define CLI_DETACH_HELP "  --detach         print the id of the task, and do not wait for it\n"
+#define CLI_YES_HELP    "  --yes            do not ask\n"
+
+/* cli_getopt that also takes --detach and --yes. */
+int cli_task_getopt(struct cli *cli, struct cli_task *task, int argc, char **argv,
+                    const char *letters, const struct option *options);
+
+/* Asks "QUESTION [y/N]" on the terminal, unless `yes`. Returns CLI_OK to go on. Otherwise it has
+ * said that nothing was done, and without a terminal that --yes is needed. */
+int cli_confirm(struct cli *cli, bool yes, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Adds a new "id" to `body` (taken over; may be NULL) unless it has one, posts it to `target`, and
+ * follows the task that the answer names. An answer without a task counts as finished work. Returns
+ * the exit code. `finished` may be NULL; else it gets the task as last seen (or that other answer),
+ * or NULL, and the caller releases it. */
+int cli_task_run(struct cli *cli, const struct cli_task *task, const char *target, json_t *body,
+                 json_t **finished);
+/* The same for /v1/vms/VM/ACTION. */
+int cli_task_run_on(struct cli *cli, const struct cli_task *task, const char *vm,
+                    const char *action, json_t *body, json_t **finished);
+
+/* Shows the steps, notes and progress of `begun` (a task of an answer) until it ends, and then the
+ * "message" of its result, or with --json {"task":...}. Connects again by itself when a daemon
+ * restarts or a link is cut. Ctrl-C ends the program and leaves the task running. */
+int cli_task_follow(struct cli *cli, const struct cli_task *task, const json_t *begun,
+                    json_t **finished);

@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Long work that outlives the terminal that asked for it, and the daemon. A task lives on the node
+ * that does the work. This part stores it, shows it and hands it to its kind; the kind does the work.
+ *
+ *     begin --> RUNNING --(step)*--> RUNNING, no return --(step)*--> DONE or FAILED
+ *                  |--> DONE or FAILED
+ *                  '--(cancel)--> CANCELLING --(step)*--> CANCELLED, FAILED or DONE
+ *
+ * Invariants:
+ * 1. Work begins only after its step is on the disk. So after a crash the kind is resumed at the
+ *    last step that it was told of, or at the one that was being written, and never at an older one.
+ * 2. An id names one task: beginning it again returns the first one, while the history has it.
+ * 3. At most one unfinished task holds a VM, and it holds it until its end is on the disk.
+ * 4. A task that accepted a cancellation never passes its point of no return, and the reverse.
+ *
+ *   what fails                        what follows
+ *   the first write                   the asker gets the error; there is no task, the kind never ran
+ *   the write of a step               the kind gets the error, and the task keeps its earlier step;
+ *                                     with `retry` it is written again each second instead
+ *   the write of a cancellation       the kind cancels all the same, since that may free the disk
+ *   the write of the end              written again each second; the task says why it waits
+ *   the daemon, or the machine        `resume` at the next start; then `cancel`, if it was asked for
+ *   the asker, or its connection      nothing: the task goes on
+ *   the kind or its version is newer  the task is shown and holds its VM, and is never run or erased
+ *   the record is newer or damaged    it is logged, and never run or erased
+ *
+ * No function here calls back before it returns. */
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/id.h"
+
+struct node_pool;
+struct node_task;
+struct node_tasks;
+
+enum {
+    NODE_TASKS_UNFINISHED_MAX = 512, /* one for each VM of a node, and as many without a VM */
+    NODE_TASKS_HISTORY_MAX = 100,    /* finished ones; the oldest is erased first */
+    NODE_TASK_KINDS_MAX = 32
+};
+
+/* ---- for the kinds ---- */
+
+/* `context` is the one given to node_tasks_register. */
+struct node_task_kind {
+    const char *name; /* "move": in JSON and in the log; at most 15 characters */
+    uint32_t version; /* of its state; a task that was stored with a higher one is left alone */
+    /* The task is on the disk, at its first step. */
+    void (*start)(void *context, struct node_task *task);
+    /* The daemon started and found it unfinished. Called before any VM starts by itself, and
+     * perhaps before the mesh is up. The work of the present step may be undone, half or all done. */
+    void (*resume)(void *context, struct node_task *task);
+    /* Undo the work, with further steps if needed, and end with PPN_ERROR_CANCELLED. Called once,
+     * after start or resume and never while a step is being written. NULL: it cannot be cancelled. */
+    void (*cancel)(void *context, struct node_task *task);
+    /* The daemon stops: free what belongs to the task, and leave its work as it is. May be NULL. */
+    void (*close)(void *context, struct node_task *task);
+};
+
+/* Before node_tasks_resume. `kind` must stay valid. */
+void node_tasks_register(struct node_tasks *tasks, const struct node_task_kind *kind,
+                         void *context);
+
+/* failure NULL: it is on the disk. */
+typedef void node_task_fn(void *context, struct node_task *task, const struct ppn_failure *failure);
+
+struct node_task_step {
+    const char *name;   /* "copy": at most 31 characters */
+    const char *text;   /* for people: "Copying the disk to attic"; NULL: the name */
+    json_t *state;      /* replaces the kind's state, up to 256 KiB; taken over. NULL: it stays */
+    bool no_return;     /* from now on it cannot be cancelled. CANCELLED if it already is */
+    bool retry;         /* a write that fails is repeated, and `done` gets no such error */
+    node_task_fn *done; /* with the kind's context; not called once the daemon stops */
+};
+
+struct node_task_request {
+    struct ppn_request_id id; /* chosen by the client */
+    const struct node_task_kind *kind;
+    struct ppn_request_id vm;   /* the VM that it holds; zero: none */
+    const char *subject;        /* the name of that VM, or of the image or node that it is about */
+    struct ppn_node_id asker;   /* may see and cancel it, as may members with `operate` */
+    struct node_task_step step; /* the first; its `retry` and `done` are not used */
+};
+
+/* `done` (may be NULL) is called once if this returns OK, and before the kind's `start`. After a
+ * failure its task is NULL. With a known id it gets that task, and nothing starts.
+ * CONFLICT: another task holds the VM, or the id names other work. FULL, TOO_BIG, NO_MEMORY. */
+enum ppn_error node_task_begin(struct node_tasks *tasks, const struct node_task_request *request,
+                               node_task_fn *done, void *context,
+                               struct ppn_failure *failure) PPN_CHECK;
+
+/* Writes the step, logs it, and calls its `done`. One at a time: wait for `done` before the next
+ * step or the end. A step with the present name only stores the state again. Resets the progress. */
+void node_task_step(struct node_task *task, const struct node_task_step *step);
+/* The last call of the kind, which must not use the task afterwards. failure NULL: it succeeded;
+ * with the code CANCELLED: it was cancelled. `result` is taken over and may be NULL; its "message"
+ * is what `ppn` prints. The state is dropped. */
+void node_task_end(struct node_task *task, const struct ppn_failure *failure, json_t *result);
+
+/* Within the present step; total 0: unknown. Cheap, and not stored. */
+void node_task_progress(struct node_task *task, uint64_t done_bytes, uint64_t total_bytes);
+/* A sentence that the asker sees once, and that stays with the task. It is stored with the next
+ * step. The same sentence is not added twice, and only the last 16 are kept. */
+void node_task_note(struct node_task *task, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Logs "task-step kind=KIND step=STEP id=ID". node_task_step does it by itself; this is for the
+ * side of a task that runs on another node. */
+void node_task_log_step(const char *kind, const char *step, const struct ppn_request_id *id);
+
+const struct ppn_request_id *node_task_id(const struct node_task *task);
+const struct ppn_request_id *node_task_vm(const struct node_task *task);
+const struct ppn_node_id *node_task_asker(const struct node_task *task);
+const char *node_task_kind_name(const struct node_task *task);
+const char *node_task_subject(const struct node_task *task);
+/* The step and the state that are on the disk. The state lives until the next step is. */
+const char *node_task_step_name(const struct node_task *task);
+const json_t *node_task_state(const struct node_task *task);
+/* The kind's version that wrote the state. */
+uint32_t node_task_version(const struct node_task *task);
+bool node_task_cancelling(const struct node_task *task);
+bool node_task_finished(const struct node_task *task);
+/* A pointer of the kind, for what it keeps in memory; NULL at first. */
+void node_task_set_work(struct node_task *task, void *work);
+void *node_task_work(const struct node_task *task);
+
+/* ---- for the daemon ---- */
+
+struct node_tasks_config {
+    const struct node_pool *pool;
+    void *context;
+    /* The task began, ended, or has a new step or note. Not called for progress. */
+    void (*changed)(void *context, const struct node_task *task);
+};
+
+/* Loads the stored tasks, which hold their VMs from now on. */
+enum ppn_error node_tasks_open(const struct node_tasks_config *config, struct node_tasks **tasks,
+                               struct ppn_failure *failure) PPN_CHECK;
+/* Once, when all kinds are registered. This one calls their `resume` before it returns. */
+void node_tasks_resume(struct node_tasks *tasks);
+/* Before the kinds close: it calls their `close`, and `done` of tasks that are beginning. */
+void node_tasks_close(struct node_tasks *tasks);
+
+/* NULL: none. A pointer to a task is valid until the loop's next turn. */
+struct node_task *node_tasks_find(const struct node_tasks *tasks, const struct ppn_request_id *id);
+/* Oldest first; begin with NULL. */
+struct node_task *node_tasks_next(const struct node_tasks *tasks, const struct node_task *task);
+/* The task that holds the VM, or NULL. */
+struct node_task *node_tasks_holder(const struct node_tasks *tasks,
+                                    const struct ppn_request_id *vm);
+/* CONFLICT if a task holds the VM; the text names it, and says how to wait for it or cancel it. */
+enum ppn_error node_tasks_check_free(const struct node_tasks *tasks,
+                                     const struct ppn_request_id *vm,
+                                     struct ppn_failure *failure) PPN_CHECK;
+
+/* OK also if it is being cancelled, or was. CONFLICT: it is finished, or past its point of no
+ * return. VERSION: only a newer ppn-node can run it. */
+enum ppn_error node_task_cancel(struct node_task *task, struct ppn_failure *failure) PPN_CHECK;
+
+/* The task as the API shows it, without the kind's state. NULL: out of memory. */
+json_t *node_task_json(const struct node_task *task);
