@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Runs qemu-img on the disk of a VM. A guest may have taken over the QEMU that wrote that disk. So
+ * qemu-img runs as nobody under ppn-confine.so, with the files as descriptors. Each layer has an
+ * explicit driver and backing, and a header that asks for an external data file is refused.
+ *
+ * It ends with the daemon. Until it has ended it holds the VM's lock, so that neither QEMU nor the
+ * next daemon's qemu-img can start beside it. */
+
+#include "base/error.h"
+#include "base/slice.h"
+#include "base/time.h"
+#include "image/image_format.h"
+#include "os/os_loop.h"
+
+enum { VM_IMG_LAYERS_MAX = 12, VM_IMG_ARGUMENTS_MAX = 24 };
+
+/* Among the arguments, these stand for the layers and for output_fd. */
+#define VM_IMG_DISK   "@disk"
+#define VM_IMG_OUTPUT "@output"
+
+struct vm_img_layer {
+    const char *path; /* no symbolic link */
+    enum image_format format;
+    bool writable;
+};
+
+/* failure NULL: it exited with 0. NO_SPACE; TIMEOUT; else IO with qemu-img's words. exit_code is -1
+ * if a signal ended it. `out` is untrusted, ends with a NUL, and is valid during the call. */
+typedef void vm_img_done_fn(void *context, int exit_code, struct ppn_slice out,
+                            const struct ppn_failure *failure);
+
+struct vm_img_config {
+    struct os_loop *loop;
+    /* After "qemu-img", ended by NULL: {"resize", VM_IMG_DISK, "4096", NULL}. Give no -f. */
+    const char *const *arguments;
+    struct vm_img_layer layers[VM_IMG_LAYERS_MAX]; /* the top first; the last has no backing */
+    uint32_t layer_count;
+    /* The folder whose lock it takes. NULL only for reading a snapshot or a layer that does not
+     * change, with -U, while QEMU may run. */
+    const char *directory;
+    int output_fd;               /* > 0: open for reading and writing; it stays the caller's */
+    struct ppn_duration timeout; /* 0: none */
+    vm_img_done_fn *done;
+    void *context;
+};
+
+struct vm_img;
+
+/* BUSY: another process has the lock; try again. CORRUPT: a header is refused. After an error `done`
+ * is not called; else once, from the loop, and *img is invalid from then on. */
+enum ppn_error vm_img_run(const struct vm_img_config *config, struct vm_img **img,
+                          struct ppn_failure *failure) PPN_CHECK;
+/* Kills it; `done` is not called. NULL is allowed. */
+void vm_img_cancel(struct vm_img *img);

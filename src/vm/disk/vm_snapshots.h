@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The list of a VM's snapshots: snapshots.json in its folder. The snapshots themselves are inside
+ * disk.qcow2, each under a tag made of its id. The UEFI variables of each are in a file of their
+ * own. PPN 0.2.0 ignores all of these, and runs the VM as before. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/id.h"
+#include "base/name.h"
+#include "base/slice.h"
+
+enum {
+    VM_SNAPSHOTS_TAKEN_MAX = 32, /* with this many, people can take no more */
+    VM_SNAPSHOTS_KEPT_MAX = 48,  /* the same for reverts, each of which adds one */
+    VM_SNAPSHOTS_MAX = VM_SNAPSHOTS_KEPT_MAX + 1, /* and a temporary one */
+    VM_SNAPSHOTS_VERSION = 1,
+    VM_SNAPSHOTS_FILE_MAX = 32768,
+    VM_SNAPSHOT_TAG = 64 /* bytes for a tag or the name of a file */
+};
+#define VM_SNAPSHOTS_FILE "snapshots.json"
+#define VM_SNAPSHOTS_OLD  "snapshots.old.json"
+
+enum vm_snapshot_state { VM_SNAPSHOT_TAKING, VM_SNAPSHOT_READY, VM_SNAPSHOT_REMOVING };
+
+/* The state of the guest's file systems in a snapshot. */
+enum vm_snapshot_guest {
+    VM_SNAPSHOT_RUNNING, /* as after a power cut */
+    VM_SNAPSHOT_FROZEN,  /* its agent had flushed them */
+    VM_SNAPSHOT_STOPPED  /* the VM was off */
+};
+
+struct vm_snapshot {
+    struct ppn_request_id id;
+    char name[PPN_NAME_MAX + 1]; /* "": temporary */
+    enum vm_snapshot_state state;
+    enum vm_snapshot_guest guest;
+    int64_t created_unix_ms;
+    /* The VM at that time. A revert changes none of these. */
+    char vm_name[PPN_NAME_MAX + 1];
+    uint64_t memory_bytes, disk_bytes;
+    uint32_t vcpus;
+};
+
+struct vm_snapshots {
+    uint32_t count;
+    struct vm_snapshot all[VM_SNAPSHOTS_MAX]; /* the oldest first */
+    struct ppn_request_id reverting;          /* the task that applies a snapshot; zero: none */
+    struct ppn_request_id reverted;           /* the last one that did */
+    bool unchecked;      /* a change of the disk was cut off: repair it when it is next off */
+    uint64_t held_bytes; /* at most this much of disk.qcow2 belongs to snapshots */
+};
+
+/* The name inside the disk, as in `qemu-img convert -l snapshot.name=TAG`. */
+void vm_snapshot_tag(const struct vm_snapshot *snapshot, char tag[static VM_SNAPSHOT_TAG]);
+/* The file with its UEFI variables, in the VM's folder. */
+void vm_snapshot_uefi_file(const struct vm_snapshot *snapshot, char name[static VM_SNAPSHOT_TAG]);
+/* Whether a file of this name must go along with disk.qcow2 for its snapshots to stay whole. None of
+ * them changes while another task holds the VM. */
+bool vm_snapshots_own_file(const char *name);
+
+const char *vm_snapshot_guest_name(enum vm_snapshot_guest guest);
+
+/* NULL: none. */
+struct vm_snapshot *vm_snapshots_by_id(struct vm_snapshots *list, const struct ppn_request_id *id);
+struct vm_snapshot *vm_snapshots_by_name(struct vm_snapshots *list, const char *name);
+void vm_snapshots_drop(struct vm_snapshots *list, struct vm_snapshot *snapshot);
+/* Whether an operation was cut off. */
+bool vm_snapshots_unfinished(const struct vm_snapshots *list);
+/* PREFIX-N with a number above all that are in use. */
+void vm_snapshots_free_name(const struct vm_snapshots *list, const char *prefix,
+                            char name[static PPN_NAME_MAX + 1]);
+
+/* Makes the list agree with the disk. `found` is the array "snapshots" of QEMU's image information,
+ * of any shape, or NULL. Afterwards every entry is in the disk, and is READY or REMOVING. A snapshot
+ * of ours that the list lacks is added as recovered-N. Temporary ones become REMOVING, except `keep`.
+ * Snapshots that a person made with qemu-img are left alone. Pure. */
+struct json_t;
+void vm_snapshots_reconcile(struct vm_snapshots *list, const struct json_t *found,
+                            const struct ppn_request_id *keep);
+
+/* The caller frees it. NULL: out of memory. */
+char *vm_snapshots_text(const struct vm_snapshots *list);
+/* VERSION: a newer PPN wrote it. INVALID. Pure. */
+enum ppn_error vm_snapshots_parse(struct ppn_slice text, struct vm_snapshots *list,
+                                  struct ppn_failure *failure) PPN_CHECK;
+/* No file is an empty list. For a damaged one the previous version is read; if that is damaged too,
+ * the result is CORRUPT and an empty list. VERSION. */
+enum ppn_error vm_snapshots_read(const char *directory, struct vm_snapshots *list,
+                                 struct ppn_failure *failure) PPN_CHECK;
+/* Durable. It also deletes the UEFI variables of snapshots that are gone. In a worker thread. */
+enum ppn_error vm_snapshots_write(const char *directory, const struct vm_snapshots *list,
+                                  struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A hold lets one task work on the disk of a VM. While it lasts:
+ *
+ *   - no QEMU is launched, unless the holder allows it; one that runs goes on, and may end;
+ *   - vm_host_remove, _purge and _untrash are BUSY, and so is a _start that would launch;
+ *   - the owner may still stop or kill the guest, which changes want_running as always;
+ *   - vm_host_disown still ends the guest and trashes the VM, but no file is deleted.
+ *
+ * The holder can end the guest without changing want_running. The VM is then WAITING, and starts in
+ * the usual way as soon as it may.
+ *
+ * A hold is not stored. It belongs to an id, also to one that is not here yet. A task that resumes
+ * takes it again before the loop runs, best before vm_host_restore; nothing starts earlier. */
+
+#include "base/error.h"
+#include "base/id.h"
+#include "base/time.h"
+#include "vm/core/vm_msg.h"
+#include "vm/qemu/vm_image.h"
+
+struct os_loop;
+struct vm_hold;
+struct vm_host;
+struct vm_qmp;
+
+enum vm_hold_guest {
+    VM_HOLD_GONE,     /* no such VM, or it is damaged, being removed or in the trash */
+    VM_HOLD_CHANGING, /* it starts, stops, or QMP does not answer yet: wait for `changed` */
+    VM_HOLD_RUNS,     /* QMP answers; the guest may be paused */
+    VM_HOLD_OFF       /* no process */
+};
+
+/* why: for people, such as "it is being reverted"; copied. changed (may be NULL) comes from the loop
+ * after vm_hold_guest changed, and once after this call. BUSY: another task holds the VM. */
+enum ppn_error vm_hold_take(struct vm_host *host, const struct ppn_request_id *id, const char *why,
+                            void (*changed)(void *context), void *context, struct vm_hold **hold,
+                            struct ppn_failure *failure) PPN_CHECK;
+/* Before vm_host_close. NULL is allowed. */
+void vm_hold_release(struct vm_hold *hold);
+
+enum vm_hold_guest vm_hold_guest(const struct vm_hold *hold);
+/* Asks the guest to shut down and kills it after the time-out (0: 60 s); OFF follows. Repeatable.
+ * Both forbid launches again. */
+void vm_hold_stop(struct vm_hold *hold, struct ppn_duration timeout);
+void vm_hold_kill(struct vm_hold *hold);
+/* Whether QEMU may be launched, by the owner or because the VM should run. At first it may not. */
+void vm_hold_allow_start(struct vm_hold *hold, bool allowed);
+
+struct os_loop *vm_hold_loop(const struct vm_hold *hold);
+const char *vm_hold_directory(const struct vm_hold *hold);
+/* NULL: GONE. Valid until the caller returns to the loop. */
+const struct vm_record *vm_hold_record(const struct vm_hold *hold);
+/* The base image. False: the VM has none, or it is missing. */
+bool vm_hold_image(const struct vm_hold *hold, struct vm_image *image);
+/* For vm_qmp_call.h. NULL: not connected. Valid until the caller returns to the loop. */
+struct vm_qmp *vm_hold_qmp(const struct vm_hold *hold);
+
+/* The same without a hold. */
+struct vm_qmp *vm_host_qmp(const struct vm_host *host, const struct ppn_request_id *id);
+/* The `why` of the VM's hold. NULL: it is not held. */
+const char *vm_host_held(const struct vm_host *host, const struct ppn_request_id *id);

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Any QMP command, event and job, on the connection of vm_qmp.h.
+ *
+ * Like a timer, each struct here is embedded in its owner, starts as zeros, and must be cancelled
+ * before it is freed. Cancelling is always allowed, also after the connection is gone. Starting
+ * cannot fail: `qmp` may be NULL, and every failure comes by the callback, from the loop, never from
+ * inside the function that started it. A callback may start the same struct again, or free it.
+ *
+ * A guest may have taken QEMU over: JSON given to a callback is at most VM_QMP_LINE_MAX long and may
+ * have any shape. It is borrowed for the call. */
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/time.h"
+#include "os/os_loop.h"
+
+enum {
+    VM_QMP_CALLS_MAX = 32, /* unanswered commands and watches of one connection */
+    VM_QMP_TIMEOUT_S = 30,
+    VM_QMP_JOB_ID_MAX = 63,
+    VM_QMP_JOB_POLL_MS = 500
+};
+
+struct vm_qmp;
+
+/* One of result and failure is NULL. REFUSED, NO_SPACE: QEMU's error, with its words. CLOSED,
+ * TIMEOUT: QEMU may or may not have done it. BUSY: it was not sent. */
+typedef void vm_qmp_reply_fn(void *context, json_t *result, const struct ppn_failure *failure);
+
+struct vm_qmp_command {
+    const char *name;
+    json_t *arguments; /* NULL: none. The reference is taken over: .arguments = json_pack(...) */
+    int fd;            /* > 0: passed along, for getfd and add-fd; it stays the caller's */
+    struct ppn_duration timeout; /* 0: VM_QMP_TIMEOUT_S */
+    vm_qmp_reply_fn *done;
+    void *context;
+};
+
+/* name and data are NULL when the connection has ended; the watch has ended with it. Events of the
+ * time without a connection are lost: ask for the state. */
+typedef void vm_qmp_event_fn(void *context, const char *name, json_t *data);
+
+/* A command or a watch. The fields are private. */
+struct vm_qmp_call {
+    struct vm_qmp_calls *calls;
+    struct os_timer timer;
+    int64_t id;
+    vm_qmp_reply_fn *done;
+    vm_qmp_event_fn *on_event;
+    void *context;
+    enum ppn_error error; /* for the callback that the timer makes */
+};
+
+/* QEMU runs commands in the order of these calls. An earlier use of `call` is cancelled. */
+void vm_qmp_execute(struct vm_qmp_call *call, struct os_loop *loop, struct vm_qmp *qmp,
+                    const struct vm_qmp_command *command);
+/* Reports all events from now on. */
+void vm_qmp_watch(struct vm_qmp_call *call, struct os_loop *loop, struct vm_qmp *qmp,
+                  vm_qmp_event_fn *on_event, void *context);
+/* No callback follows. QEMU still runs a command that was sent. */
+void vm_qmp_cancel(struct vm_qmp_call *call);
+
+/* ---- jobs; start them with "auto-dismiss": false, or their error is lost ---- */
+
+enum vm_qmp_job_goal {
+    VM_QMP_JOB_READY,    /* a mirror or an active commit has caught up */
+    VM_QMP_JOB_CONCLUDED /* it has ended */
+};
+
+struct vm_qmp_job_wait {
+    const char *id; /* copied */
+    enum vm_qmp_job_goal goal;
+    struct ppn_duration stall; /* TIMEOUT after this long without progress; 0: never */
+    void (*on_progress)(void *context, uint64_t done_bytes, uint64_t total_bytes); /* or NULL */
+    /* failure NULL: the goal is reached. NOT_FOUND: no such job. CANCELLED: it ended well before it
+     * was ready. Else as for a command. A job that has ended is dismissed. */
+    void (*done)(void *context, const struct ppn_failure *failure);
+    void *context;
+};
+
+/* The fields are private. */
+struct vm_qmp_job {
+    struct vm_qmp_job_wait wait;
+    struct os_loop *loop;
+    struct vm_qmp *qmp;
+    struct vm_qmp_call query, watch;
+    struct os_timer poll;
+    char id[VM_QMP_JOB_ID_MAX + 1];
+    bool asking, changed;
+    uint64_t done_bytes;
+    struct ppn_instant moved;
+    struct ppn_failure outcome;
+};
+
+/* It asks QEMU, so it also works for a job that an earlier daemon started. */
+void vm_qmp_job_await(struct vm_qmp_job *job, struct os_loop *loop, struct vm_qmp *qmp,
+                      const struct vm_qmp_job_wait *wait);
+/* Ends the waiting, not the job. Allowed inside on_progress. */
+void vm_qmp_job_forget(struct vm_qmp_job *job);
