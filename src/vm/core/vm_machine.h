@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides whether a running guest can go on at another machine. Pure.
+ *
+ * A guest has seen its CPU and its devices, and must find the same ones after a live move. The
+ * source describes them (struct vm_machine); the target compares that with what its own QEMU can
+ * give (struct vm_offer), and later starts QEMU with exactly the guest's CPU. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/slice.h"
+#include "base/vm.h"
+
+enum {
+    VM_FEATURES_TEXT = 6144, /* QEMU 10 knows about 400 features, with names of 12 bytes */
+    VM_TYPES_TEXT = 1024,
+    VM_CPU_TEXT = 8192,
+    VM_MACHINE_BYTES_MAX = VM_FEATURES_TEXT + 512 /* encoded */
+};
+
+/* Raise it with any change to vm_argv.c that a running guest would notice. */
+enum { VM_DEVICES_GENERATION = 1 };
+
+struct vm_cpu {
+    char vendor[13];
+    uint32_t family, model, stepping;
+    uint32_t address_bits;           /* of physical addresses */
+    uint32_t tsc_khz;                /* 0: not known */
+    char features[VM_FEATURES_TEXT]; /* QEMU's names, each followed by a space */
+};
+
+/* What QEMU was started with. The record may have newer sizes, which wait for a restart. */
+struct vm_machine {
+    uint32_t generation; /* 0: PPN 0.2.0 or older started it */
+    bool kvm, uefi;
+    bool network, lan; /* it has these cards */
+    char type[PPN_MODEL_MAX + 1];
+    uint64_t memory_bytes;
+    uint32_t vcpus;
+    struct vm_cpu cpu;
+};
+
+/* What a machine can give to guests with one accelerator. */
+struct vm_offer {
+    bool kvm, uefi, network;
+    bool tsc_scaling;
+    char types[VM_TYPES_TEXT]; /* machine types, each followed by a space */
+    struct vm_cpu cpu;
+};
+
+/* If not, `why` completes the sentence "It cannot move live: ...". */
+bool vm_machine_fits(const struct vm_machine *guest, const struct vm_offer *offer,
+                     char why[static PPN_REASON_MAX + 1]);
+
+/* The argument of -cpu that gives the guest its CPU at a machine where it fits. `model` is what
+ * that machine uses for new guests. */
+void vm_machine_cpu(const struct vm_machine *guest, const struct vm_offer *offer, const char *model,
+                    char text[static VM_CPU_TEXT]);
+
+/* Lists of words, as in `features` and `types`. False: no room, or the word is not safe on QEMU's
+ * command line. */
+bool vm_words_add(char *words, size_t capacity, const char *word);
+bool vm_words_have(const char *words, const char *word);
+/* Copies the word at *at and moves on. False at the end. */
+bool vm_words_next(const char **at, char word[static PPN_MODEL_MAX + 1]);
+
+/* Returns the size. */
+size_t vm_machine_encode(const struct vm_machine *machine,
+                         uint8_t bytes[static VM_MACHINE_BYTES_MAX]);
+/* The bytes are not trusted. VERSION: a newer PPN wrote them; INVALID. */
+enum ppn_error vm_machine_decode(struct ppn_slice bytes, struct vm_machine *machine) PPN_CHECK;

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The source's side of a move: all that it does to the VM on this machine. The caller talks to the
+ * target and decides by the ownership record; nothing here guesses.
+ *
+ *            freeze, up to VM_OVERLAYS_MAX times
+ *              +--+
+ *              v  |    seal, or send                 leave              vm_host_forget
+ *   open ---> COPYING ---------------> SEALED -----------------> GONE -----------------> deleted
+ *              |  ^                      |          STATE/outgoing/ID
+ *        merge |  +------- resume -------+
+ *              v
+ *        one file again
+ *
+ * Invariants:
+ * - The record names an overlay before the guest writes into it, and until disk.qcow2 has all of
+ *   it. PPN 0.2.0 refuses such a record.
+ * - Layers below the top do not change, and are on the disk, from `freeze` until a merge begins.
+ * - A sealed VM is not started, continued or merged, also after a restart, until `resume`.
+ * - Before the guest stands for the switch, it never waits for the target. It stands for at most
+ *   VM_SWITCH_MS until `send` ends.
+ *
+ *   what dies               then
+ *   ppn-node, COPYING       the guest runs on; open again, and go on with status.overlays
+ *   QEMU or host, COPYING   the VM starts again on its overlays; frozen layers stay as they are
+ *   ppn-node, SEALED        QEMU stays as it is (mirroring, standing, done): `resume` or `leave`
+ *   QEMU or host, SEALED    the VM stays off: `resume` or `leave`
+ *   the target, in `send`   `send` fails and the guest runs on, still sealed
+ *   anything, in a merge    the merge goes on by itself
+ *
+ * A `send` that failed has written parts of the top layer into the target's disk. Sending or
+ * committing that layer again mends this, unless the source's QEMU died in between and lost writes
+ * that the guest had not flushed: then discard the arrival (status.mirror_lost).
+ *
+ * Steps run one at a time. `done` comes once, from the loop, never from inside the call and never
+ * after vm_departure_close; failure is NULL at success. A step may be repeated after a crash. */
+
+#include "vm/core/vm_machine.h"
+#include "vm/disk/vm_layer.h"
+#include "vm/host/vm_host.h"
+
+enum {
+    VM_SWITCH_MS = 3000, /* the guest stands this long at most, then `send` fails */
+    VM_SILENCE_MS = 5000 /* without progress, `send` fails */
+};
+
+struct vm_departure;
+
+typedef void vm_done_fn(void *context, const struct ppn_failure *failure);
+
+/* NOT_FOUND; BUSY: it is open already; CONFLICT: the VM is in the trash or damaged. After a restart
+ * open it before the loop runs: overlays of an unsealed VM that nobody has open are merged. */
+enum ppn_error vm_departure_open(struct vm_host *host, const struct ppn_request_id *id,
+                                 struct vm_departure **departure,
+                                 struct ppn_failure *failure) PPN_CHECK;
+/* At any time, also inside `done`, and before vm_host_close. A `send` that runs is cut; a seal
+ * stays. NULL is allowed. */
+void vm_departure_close(struct vm_departure *departure);
+
+struct vm_departure_status {
+    uint32_t overlays;  /* the number of the top layer */
+    uint64_t top_bytes; /* that it takes on the disk */
+    bool running;       /* it has a process */
+    bool sealed;
+    bool merging;     /* frozen layers change: what the target has of them is of no use */
+    bool mirror_lost; /* see above */
+    uint64_t sent_bytes, total_bytes; /* of `send`: disk and memory; the total may grow */
+    uint32_t paused_ms;               /* how long the guest stood until `send` ended */
+};
+struct vm_departure_status vm_departure_status(const struct vm_departure *departure);
+
+/* The record for vm_arrival_open, at most VM_FILE_MAX bytes; the caller frees it. It holds the
+ * login secret. NULL: out of memory. */
+char *vm_departure_record(const struct vm_departure *departure);
+
+/* What the running guest sees, for vm_host_fits at the target. It changes nothing. *machine must
+ * stay until `done` or the close. CONFLICT: the guest does not run. */
+void vm_departure_describe(struct vm_departure *departure, struct vm_machine *machine,
+                           vm_done_fn *done, void *context);
+
+/* Freezes the layers up to `layer`, by an overlay on top of it, whether the VM runs or not. Call it
+ * with 0, 1, 2 ...; after a restart again for the highest, before that one is offered. */
+void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done_fn *done,
+                         void *context);
+/* Writes one file with all but the disk: record, seed, UEFI variables, snapshot list and console
+ * log. Call it after `seal`, or just before `send`. */
+void vm_departure_pack(struct vm_departure *departure, vm_done_fn *done, void *context);
+/* The files that the target pulls. */
+enum { VM_LAYER_PACK = VM_OVERLAYS_MAX + 1 };
+void vm_departure_path(const struct vm_departure *departure, uint32_t layer,
+                       char path[static VM_PATH_MAX + 1]);
+
+/* For a move that is not live. A guest that runs shuts down, and stays wanted. Afterwards the top
+ * layer is frozen too. It needs no overlay. */
+void vm_departure_seal(struct vm_departure *departure, vm_done_fn *done, void *context);
+
+/* For a live move, after vm_arrival_listen: seals the VM, mirrors the top layer, which must be an
+ * overlay, and sends the memory. It takes both connected sockets. At success the guest stands, the
+ * target's disk is complete and durable, and its QEMU has the guest. TIMEOUT: not within `limit`. */
+void vm_departure_send(struct vm_departure *departure, int disk_fd, int memory_fd,
+                       struct ppn_duration limit, vm_done_fn *done, void *context);
+
+/* Only while no release is signed. Lifts the seal: the guest goes on, or starts again if it is
+ * wanted. It may interrupt any step, whose `done` then does not come. */
+void vm_departure_resume(struct vm_departure *departure, vm_done_fn *done, void *context);
+/* Ends a move early: `resume`, and then all overlays go back into disk.qcow2. After a failure the
+ * VM runs on its overlays, and the merge is tried again by itself. */
+void vm_departure_merge(struct vm_departure *departure, vm_done_fn *done, void *context);
+
+/* Once the release is durable. Ends QEMU and takes the folder out of the VMs of this host, for
+ * ever. Afterwards only close it. After a restart, NOT_FOUND from `open` means that it has left. */
+void vm_departure_leave(struct vm_departure *departure, vm_done_fn *done, void *context);
+/* The target has confirmed that it has everything durably: deletes the files that `leave` kept. The
+ * deletion goes on in the background, also after a restart. OK also if there are none. */
+enum ppn_error vm_host_forget(struct vm_host *host, const struct ppn_request_id *id,
+                              struct ppn_failure *failure) PPN_CHECK;
+
+/* The sealed VMs, for the caller to decide about after a restart. Returns how many. */
+uint32_t vm_host_sealed(const struct vm_host *host, struct ppn_request_id ids[static PPN_VMS_MAX]);
