@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* THE LIFE OF A MOVE
+ *
+ * The source has the VM, the target is to get it. The source gives orders and repeats each until
+ * the target's status shows that it is done. The disk goes in layers: layer 0 is the disk itself,
+ * layer n+1 is the overlay that takes the guest's writes once layer n is frozen.
+ *
+ *   source                                        target
+ *   ------                                        ------
+ *   OFFER =disk=            -- OFFER ---------->  =disk= room is reserved
+ *   COPY(n) =disk=  freeze  -- PULL(n) -------->  pulls layer n, commits it; =disk= has n+1
+ *     again while the overlay is large, at most MOVE_COPY_ROUNDS times. Then either live:
+ *   SWITCH(n) =disk=        -- LISTEN(n) ------>  =disk= promised; starts a paused QEMU
+ *     mirrors layer n, sends the memory; the guest stands
+ *   or with a guest that is off:
+ *   HALT(n) =disk=  shuts it down, and no longer starts it
+ *   LAST(n) =disk=          -- PULL(n, last) -->  pulls, commits; =disk= has n+1, promised
+ *   and then:
+ *   the release =disk=      -- RELEASE -------->  =disk= owns the VM; continues or boots it
+ *   RELEASED: retires its copy  <-- ARRIVED ----
+ *
+ * `=disk=`: durable before anything after it begins. The release is the ownership record that names
+ * the target. A move that ends earlier goes through UNDO =disk=, which merges the layers and lets
+ * the guest run, and says ABORT.
+ *
+ * INVARIANTS
+ *   1. Until the release is durable, only the source runs the VM; after it, only the target.
+ *   2. The source releases only while its guest cannot write, and only when the target has promised
+ *      and has every write on its disk. So the target can boot from that disk alone.
+ *   3. A layer never changes between its first PULL and a durable UNDO. Nothing is released after
+ *      UNDO.
+ *   4. A target that has promised drops its copy only on ABORT, or when an ownership record shows
+ *      that the release can no longer name it. A source never says ABORT after the release.
+ *   5. The target's record never claims a layer that its disk lacks: it is written after the layer,
+ *      and says DROPPING before a file is deleted.
+ *   6. The target writes into its disk from one side at a time: it ends its QEMU before it pulls.
+ *   7. A guest that runs is shut down only with the user's consent (may_restart).
+ *
+ * WHAT CAN FAIL, AND WHAT HAPPENS THEN
+ *   a message is lost, late or doubled   Orders are repeated. Each names its move and its layer, and
+ *                                        the target obeys only an order for the layer that it lacks.
+ *   the link is cut during the copy      The guest runs on, and the copy resumes. After
+ *                                        MOVE_PATIENCE_S without progress: UNDO.
+ *   ... while the guest is shut down     After MOVE_HALTED_SILENCE_S: UNDO, and it starts here.
+ *   ... during the live switch           The guest continues here. The overlay is frozen and pulled,
+ *                                        which overwrites whatever was mirrored; then another try.
+ *   ... after the release                The guest stands until the target hears of the release,
+ *                                        from the source or from any other member.
+ *   MOVE_LIVE_TRIES switches fail        With may_restart: HALT. Without: UNDO.
+ *   the source restarts or loses power   It goes on from its record. SWITCH counts as failed,
+ *                                        because the guest may have run since.
+ *   the target restarts or loses power   It goes on from its record. If its QEMU is gone after the
+ *                                        release, the VM boots, and the result says so.
+ *   the target's disk is full            It says FAILED: UNDO. After the release it tries again.
+ *   the source's disk is full            UNDO, as soon as that can be written.
+ *   the user cancels                     Before the release: UNDO. After it: refused.
+ *   ABORT is lost                        The target reports by itself, and a source that has no such
+ *                                        move answers ABORT.
+ *   the source is silent for long        Before its promise the target drops its copy after
+ *                                        MOVE_TARGET_PATIENCE_S. After it, it waits.
+ *
+ * Both sides are one object for each move, with at most one piece of work in progress. */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/error.h"
+
+enum {
+    MOVE_COPY_ROUNDS = 4,
+    MOVE_LIVE_TRIES = 3,
+    MOVE_OVERLAYS_MAX = MOVE_COPY_ROUNDS + MOVE_LIVE_TRIES - 1,
+    MOVE_SMALL_BYTES = 16 << 20, /* an overlay of this size needs no round of its own */
+    MOVE_REPEAT_S = 1,
+    MOVE_REPORT_S = 10,
+    MOVE_OFFER_SILENCE_S = 30,
+    MOVE_HALTED_SILENCE_S = 30,
+    MOVE_HALTED_PATIENCE_S = 300,
+    MOVE_PATIENCE_S = 1800,
+    MOVE_TARGET_PATIENCE_S = 3600,
+    MOVE_REMEMBER_S = 120 /* a target still tells how a move ended */
+};
+_Static_assert(MOVE_PATIENCE_S < MOVE_TARGET_PATIENCE_S, "the source gives up first");
+
+/* The numbers are sent. */
+enum move_order_kind {
+    MOVE_ORDER_OFFER,
+    MOVE_ORDER_PULL,
+    MOVE_ORDER_LISTEN,
+    MOVE_ORDER_RELEASE,
+    MOVE_ORDER_ABORT
+};
+
+struct move_order {
+    enum move_order_kind kind;
+    uint32_t layer; /* PULL, LISTEN */
+    bool last;      /* PULL */
+};
+
+/* The numbers are sent. */
+enum move_state {
+    MOVE_STATE_ACCEPTED,
+    MOVE_STATE_LISTENING,     /* its QEMU waits for layer `layers` and the memory */
+    MOVE_STATE_CANNOT_LISTEN, /* that QEMU did not start */
+    MOVE_STATE_FAILED,
+    MOVE_STATE_ARRIVED,
+    MOVE_STATE_LOST /* the answer to RELEASE of a target that has neither the move nor the VM */
+};
+
+/* How the guest came to run at the target. The numbers are sent. */
+enum move_arrival { MOVE_ARRIVAL_UNKNOWN, MOVE_ARRIVAL_CONTINUED, MOVE_ARRIVAL_FROM_DISK };
+
+struct move_status {
+    enum move_state state;
+    uint32_t layers; /* that are durable */
+    bool promised;
+    uint64_t done_bytes, total_bytes; /* of the pull in progress */
+    enum move_arrival arrival;
+    struct ppn_failure failure; /* CANNOT_LISTEN, FAILED */
+};
