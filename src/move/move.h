@@ -48,6 +48,7 @@
  *                                        which overwrites whatever was mirrored; then another try.
  *   ... after the release                The guest stands until the target hears of the release,
  *                                        from the source or from any other member.
+ *   the source's QEMU dies in the switch UNDO: the target may have writes that the source has lost.
  *   MOVE_LIVE_TRIES switches fail        With may_restart: HALT. Without: UNDO.
  *   the source restarts or loses power   It goes on from its record. SWITCH counts as failed,
  *                                        because the guest may have run since.

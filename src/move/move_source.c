@@ -199,6 +199,8 @@ static void advance(struct move_source *source, const struct move_guest *guest,
     if (record->step == MOVE_STEP_UNDO || record->step == MOVE_STEP_RELEASED ||
         source->release_unsure)
         return;
+    if (guest->diverged && !source->migrated)
+        end(source, PPN_ERROR_CONFLICT, "the VM crashed during the switch; ask for the move again");
     if (source->ending.code == PPN_OK && source->saved) {
         if (record->step == MOVE_STEP_OFFER && source->heard) {
             choose_way(source, guest, now);
@@ -225,7 +227,7 @@ static bool wanted_work(const struct move_source *source, enum move_source_do *w
     static const enum move_source_do first[] = {
         [MOVE_STEP_COPY] = MOVE_SOURCE_FREEZE,     [MOVE_STEP_HALT] = MOVE_SOURCE_HALT,
         [MOVE_STEP_LAST] = MOVE_SOURCE_HALT,       [MOVE_STEP_UNDO] = MOVE_SOURCE_STAY,
-        [MOVE_STEP_RELEASED] = MOVE_SOURCE_RETIRE,
+        [MOVE_STEP_RELEASED] = MOVE_SOURCE_RETIRE, [MOVE_STEP_SWITCH] = MOVE_SOURCE_PACK,
     };
     enum move_step step = source->record.step;
     bool complete = source->migrated || (step == MOVE_STEP_LAST && has_layer(source));
@@ -233,10 +235,10 @@ static bool wanted_work(const struct move_source *source, enum move_source_do *w
         *work = MOVE_SOURCE_SAVE;
     else if (source->release_unsure || (complete && source->status.promised))
         *work = MOVE_SOURCE_RELEASE;
-    else if (step == MOVE_STEP_SWITCH && !source->migrated && source->status.promised &&
-             target_says(source, MOVE_STATE_LISTENING))
+    else if (step == MOVE_STEP_SWITCH && source->prepared && !source->migrated &&
+             source->status.promised && target_says(source, MOVE_STATE_LISTENING))
         *work = MOVE_SOURCE_MIGRATE;
-    else if (step != MOVE_STEP_OFFER && step != MOVE_STEP_SWITCH && !source->prepared)
+    else if (step != MOVE_STEP_OFFER && !source->prepared)
         *work = first[step];
     else
         return false;
@@ -257,7 +259,7 @@ static bool wanted_order(const struct move_source *source, struct move_order *or
         return source->prepared;
     case MOVE_STEP_SWITCH:
         order->kind = MOVE_ORDER_LISTEN;
-        return source->saved && !source->working && !source->migrated;
+        return source->prepared && !source->working && !source->migrated;
     case MOVE_STEP_HALT:
         return false;
     case MOVE_STEP_UNDO:
@@ -279,7 +281,7 @@ static bool finish(struct move_source *source)
     if (step == MOVE_STEP_RELEASED && source->status.state == MOVE_STATE_LOST)
         (void)ppn_fail(&source->record.failure, PPN_ERROR_NOT_FOUND,
                        "the VM was handed over, and the target is gone or has lost it. Its last "
-                       "copy is in the trash of the source: see ppn trash");
+                       "copy is in the folder outgoing of the source's state directory");
     source->finished = true;
     return true;
 }

@@ -18,9 +18,12 @@ static void fail(struct move_target *target, enum ppn_error code, const char *te
         (void)ppn_fail(&target->failure, code, "%s", text);
 }
 
-static bool is_pulling(const struct move_target *target)
+static bool is_work_useless(const struct move_target *target)
 {
-    return target->working && target->work == MOVE_TARGET_PULL;
+    bool failed = target->failure.code != PPN_OK;
+    if (target->work == MOVE_TARGET_LISTEN)
+        return failed || target->owned || target->order.kind == MOVE_ORDER_PULL;
+    return target->work == MOVE_TARGET_PULL && failed;
 }
 
 void move_target_order(struct move_target *target, const struct move_order *order,
@@ -187,7 +190,7 @@ bool move_target_next(struct move_target *target, struct ppn_instant now,
     if (ppn_due(target->send_at, now) && has_news(target)) {
         target->send_at = ppn_after(now, ppn_seconds(MOVE_REPORT_S));
         *action = MOVE_TARGET_SEND;
-    } else if (is_pulling(target) && target->failure.code != PPN_OK && !target->interrupted) {
+    } else if (target->working && !target->interrupted && is_work_useless(target)) {
         target->interrupted = true;
         *action = MOVE_TARGET_INTERRUPT;
     } else if (!target->working && ppn_due(target->work_at, now) &&

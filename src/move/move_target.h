@@ -21,7 +21,7 @@ enum move_target_do {
     MOVE_TARGET_ARRIVE,    /* the copy becomes a VM of this node, durably; then set `arrival` */
     MOVE_TARGET_DROP,      /* end its QEMU, delete the copy */
     MOVE_TARGET_FORGET,    /* delete the record */
-    MOVE_TARGET_INTERRUPT, /* let PULL fail soon */
+    MOVE_TARGET_INTERRUPT, /* let PULL or LISTEN fail soon */
     MOVE_TARGET_SEND,      /* move_target_status */
     MOVE_TARGET_FINISH
 };
