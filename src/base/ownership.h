@@ -1,22 +1,88 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Which node has a VM, and who says so. */
+/* Which node has a VM, and who says so: plain data. ownership/ownership.h has the rules, and
+ * docs/internals/protocol-ownership.md the format. */
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/id.h"
 
-enum { PPN_ASSIGNMENT_SIGNATURE = 64 };
+enum {
+    PPN_ASSIGNMENT_SIGNATURE = 64,
+    PPN_OWNERSHIP_EXTENSION_MAX = 128 /* room for the ids of three keepers, and their terms */
+};
 
-/* The owner of a VM is the member that asked for it. The owner signs the VM's id, name and group,
- * and the node that is to run it. So no other node can claim the VM (node/vms/assignment.h). */
+/* A member signs the VM's id, name and group, and the node that is to run it. So no other node can
+ * list the VM as its own (node/vms/assignment.h). It is all that release 0.2.0 reads. */
 struct ppn_vm_assignment {
-    struct ppn_node_id owner; /* zero: nobody signed yet */
+    struct ppn_node_id owner; /* the signer; zero: nobody signed yet */
     uint32_t attempt;         /* if the owner asked two nodes, the higher number wins */
     uint8_t signature[PPN_ASSIGNMENT_SIGNATURE];
 };
 
+/* Why a copy is in the trash. The numbers are stored. */
+enum ppn_vm_standing {
+    PPN_STANDING_HELD,      /* it is not, or a person removed it */
+    PPN_STANDING_RELEASED,  /* the VM moved away with all its data */
+    PPN_STANDING_SUPERSEDED /* it was taken by force, so this copy may hold the only newest data */
+};
+
+/* What one copy of a VM says about itself. All zeros but the assignment is valid, and is what
+ * 0.2.0 stored: read `epoch` and `requester` with the functions below. */
 struct ppn_vm_ownership {
+    uint64_t epoch;               /* rises whenever the VM changes hands */
+    struct ppn_node_id node;      /* that has it at this epoch; zero: as the assignment says */
+    struct ppn_node_id requester; /* the member that asked for the VM; zero: the signer */
+    enum ppn_vm_standing standing;
+    struct ppn_vm_assignment assignment;
+};
+
+static inline uint64_t ppn_vm_epoch(const struct ppn_vm_ownership *ownership)
+{
+    return ownership->epoch > 1 ? ownership->epoch : 1;
+}
+
+static inline const struct ppn_node_id *ppn_vm_requester(const struct ppn_vm_ownership *ownership)
+{
+    return ppn_node_id_is_zero(&ownership->requester) ? &ownership->assignment.owner
+                                                      : &ownership->requester;
+}
+
+/* Of two records with one epoch the higher kind wins. The numbers are sent and signed. */
+enum ppn_ownership_kind {
+    PPN_OWNERSHIP_MOVE,  /* `from` gave the VM to `node` */
+    PPN_OWNERSHIP_CLAIM, /* `node` took it: a copied folder, or one from the trash */
+    PPN_OWNERSHIP_LOST   /* ppn rm --lost: nobody has it */
+};
+
+/* Who has a VM from an epoch above 1 on. Every member keeps the highest record of each VM. */
+struct ppn_ownership_record {
+    struct ppn_request_id vm;
+    uint64_t epoch;
+    enum ppn_ownership_kind kind;
+    struct ppn_node_id node; /* zero for LOST */
+    struct ppn_node_id from; /* MOVE; else zero */
+    struct ppn_node_id requester;
+    struct ppn_node_id home;    /* the member in whose blocks its addresses are */
+    uint32_t number;            /* their last byte; 0: it has none */
+    uint32_t attempt;           /* of its assignment, to compare with entries of the log */
+    struct ppn_request_id task; /* MOVE: tells two tries of one move apart */
+    /* Signed, kept and passed on, but not understood: a later version names keepers here. */
+    uint32_t extension_size;
+    uint8_t extension[PPN_OWNERSHIP_EXTENSION_MAX];
+    struct ppn_node_id issuer;
+    uint8_t grant[PPN_ASSIGNMENT_SIGNATURE];   /* the issuer's signature of all above */
+    uint8_t release[PPN_ASSIGNMENT_SIGNATURE]; /* MOVE: that of `from`; zero until then */
+    /* Not 0: the VM exists no more, so its addresses are free. For LOST the issuer signs it with
+     * the grant. Else `node` does, when it has deleted the VM. */
+    int64_t ended_unix_ms;
+    uint8_t end[PPN_ASSIGNMENT_SIGNATURE];
+};
+
+/* Permission for one move: a record that lacks its release, and the target's assignment. */
+struct ppn_vm_grant {
+    struct ppn_ownership_record record;
     struct ppn_vm_assignment assignment;
 };

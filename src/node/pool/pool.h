@@ -25,6 +25,7 @@
 
 struct admission;
 struct admission_loan;
+struct ownership_table;
 
 enum node_phase {
     NODE_STARTING,
@@ -70,6 +71,7 @@ struct node_pool {
     bool log_latest;              /* node_log_latest */
     struct admission_loan *loans; /* loans.h */
     uint32_t loan_count;
+    const struct ownership_table *owners;       /* owners.h; by node/vms/ownership.c */
     const struct gossip *gossip;                /* who is alive; NULL while there is no mesh */
     struct ppn_profile profile;                 /* of this machine, as measured: by host_facts.c */
     struct ppn_load load;                       /* likewise */

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The highest ownership record of each VM. Pure; it checks no signature.
+ *
+ * Its size follows the number of VMs, never the number of moves. The record of an ended VM stays,
+ * so that a machine that was off cannot bring an older record back, until OWNERSHIP_ENDED_MAX
+ * others have ended later. Two tables that have seen the same records are equal, in whatever order
+ * they saw them, unless one was full.
+ *
+ * To compare tables, the VMs are divided into buckets by the first bits of their ids, and each
+ * bucket has a digest. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/ownership.h"
+
+enum {
+    OWNERSHIP_BUCKETS = 64,
+    OWNERSHIP_LIVE_MAX = 65536,
+    OWNERSHIP_LIVE_PER_ISSUER_MAX = 16384,
+    OWNERSHIP_ENDED_MAX = 4096
+};
+
+struct ownership_row {
+    struct ppn_ownership_record record;
+    bool unwritten; /* for the user of the table; false after each change */
+};
+
+/* Zero is an empty table. */
+struct ownership_table {
+    struct ownership_row **rows; /* by ascending id */
+    uint32_t count, capacity, ended;
+    uint64_t digests[OWNERSHIP_BUCKETS];
+};
+
+void ownership_table_free(struct ownership_table *table);
+
+uint32_t ownership_bucket(const struct ppn_request_id *vm);
+/* The index of the first row whose id is not below `vm`. */
+uint32_t ownership_table_seek(const struct ownership_table *table, const struct ppn_request_id *vm);
+struct ownership_row *ownership_table_row(const struct ownership_table *table,
+                                          const struct ppn_request_id *vm);
+const struct ppn_ownership_record *ownership_table_find(const struct ownership_table *table,
+                                                        const struct ppn_request_id *vm);
+
+enum ownership_news {
+    OWNERSHIP_NEW,
+    OWNERSHIP_KNOWN,
+    OWNERSHIP_OLD, /* the table has a higher one, or has forgotten VMs that ended later */
+    OWNERSHIP_FULL
+};
+enum ownership_news ownership_table_news(const struct ownership_table *table,
+                                         const struct ppn_ownership_record *record);
+
+/* Keeps the record if it is higher than the table's. The limits for living VMs are the caller's to
+ * check, with ownership_table_news. Returns true if the row of `*dropped` had to go. */
+bool ownership_table_put(struct ownership_table *table, const struct ppn_ownership_record *record,
+                         struct ppn_request_id *dropped);
