@@ -499,6 +499,32 @@ enum ppn_error os_stream_write(struct os_stream *stream, struct ppn_slice bytes)
     return os_stream_write_two(stream, bytes, ppn_slice(NULL, 0));
 }
 
+enum ppn_error os_stream_write_fd(struct os_stream *stream, struct ppn_slice bytes, int fd)
+{
+    PPN_ASSERT(!stream->closed && bytes.size > 0);
+    if (stream->failed || stream->finish)
+        return PPN_ERROR_CLOSED;
+    if (bytes.size > stream->write_max)
+        return PPN_ERROR_FULL;
+    if (stream->connecting || stream->out.size > 0)
+        return PPN_ERROR_BUSY;
+    _Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(fd))] = {0};
+    struct iovec part = {(void *)(uintptr_t)bytes.data, bytes.size};
+    struct msghdr message = {.msg_iov = &part,
+                             .msg_iovlen = 1,
+                             .msg_control = control,
+                             .msg_controllen = sizeof(control)};
+    struct cmsghdr *rights = CMSG_FIRSTHDR(&message);
+    rights->cmsg_level = SOL_SOCKET;
+    rights->cmsg_type = SCM_RIGHTS;
+    rights->cmsg_len = CMSG_LEN(sizeof(fd));
+    memcpy(CMSG_DATA(rights), &fd, sizeof(fd));
+    ssize_t sent = sendmsg(stream->fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (sent < 0)
+        return errno == EAGAIN || errno == EINTR ? PPN_ERROR_BUSY : os_errno(errno);
+    return os_stream_write(stream, ppn_slice(bytes.data + sent, bytes.size - (size_t)sent));
+}
+
 size_t os_stream_queued(const struct os_stream *stream)
 {
     return stream->out.size;

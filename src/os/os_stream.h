@@ -87,6 +87,9 @@ void os_stream_finish(struct os_stream *stream);
 /* Copies the bytes and sends them as the socket takes them. All or nothing: PPN_ERROR_FULL when the
  * queue would grow over its limit, PPN_ERROR_CLOSED once finished or failed. */
 enum ppn_error os_stream_write(struct os_stream *stream, struct ppn_slice bytes) PPN_CHECK;
+/* The same on a UNIX socket, with a copy of a descriptor. BUSY: earlier bytes are still queued. */
+enum ppn_error os_stream_write_fd(struct os_stream *stream, struct ppn_slice bytes,
+                                  int fd) PPN_CHECK;
 size_t os_stream_queued(const struct os_stream *stream);
 /* True while the queue is over half its limit: stop producing until on_drain. */
 bool os_stream_congested(const struct os_stream *stream);

@@ -51,10 +51,13 @@ static bool allow_some_uses(scmp_filter_ctx filter)
             !allow_if(filter, SCMP_SYS(fcntl64), SCMP_A1(SCMP_CMP_EQ, commands[i], 0)))
             return false;
     }
-    /* The C library makes fstat() from newfstatat or statx, and abort() from tgkill. */
+    /* The C library makes fstat() from newfstatat or statx, and abort() from tgkill. Holes give
+     * the room of a removed snapshot back. */
     return allow_if(filter, SCMP_SYS(newfstatat), SCMP_A3(SCMP_CMP_EQ, AT_EMPTY_PATH, 0)) &&
            allow_if(filter, SCMP_SYS(statx),
                     SCMP_A2(SCMP_CMP_MASKED_EQ, AT_EMPTY_PATH, AT_EMPTY_PATH)) &&
+           allow_if(filter, SCMP_SYS(fallocate),
+                    SCMP_A1(SCMP_CMP_EQ, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0)) &&
            allow_if(filter, SCMP_SYS(tgkill), SCMP_A0(SCMP_CMP_EQ, (scmp_datum_t)getpid(), 0)) &&
            allow_if(filter, SCMP_SYS(clone),
                     SCMP_A0(SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD));

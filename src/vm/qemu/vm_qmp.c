@@ -11,6 +11,7 @@
 #include "os/os_loop.h"
 #include "os/os_stream.h"
 #include "vm/qemu/vm_argv.h"
+#include "vm/qemu/vm_qmp_internal.h"
 
 enum {
     ID_CAPABILITIES = 1,
@@ -24,21 +25,6 @@ enum {
     ID_CPU_MODEL
 };
 enum { LOOKS_MAX = 20, LOOK_MS = 50 }; /* polls for the line after the guest opened the port */
-
-struct vm_qmp {
-    struct os_loop *loop;
-    struct os_stream *stream;
-    const struct vm_qmp_handler *handler;
-    void *context;
-    struct os_timer look;
-    uint32_t looks_left;
-    bool running, hardware_told;
-    struct ppn_vm_hardware hardware;
-    bool reading; /* in on_read, which frees a client that was closed meanwhile */
-    bool closed;
-    char uuid[PPN_UUID_TEXT];
-    struct vm_qmp_message message;
-};
 
 static void send_text(struct vm_qmp *qmp, const char *text)
 {
@@ -149,6 +135,7 @@ static void on_return(struct vm_qmp *qmp)
 {
     switch (qmp->message.id) {
     case ID_CAPABILITIES:
+        qmp->negotiated = true;
         ask_hardware(qmp);
         send_command(qmp, "query-status", ID_STATUS);
         look_for_ready(qmp);
@@ -202,6 +189,9 @@ static void on_event(struct vm_qmp *qmp)
 static void on_line(struct vm_qmp *qmp, struct ppn_slice line)
 {
     vm_qmp_parse(line, &qmp->message);
+    vm_qmp_calls_hear(qmp, line);
+    if (qmp->closed)
+        return;
     switch (qmp->message.kind) {
     case VM_QMP_GREETING:
         send_command(qmp, "qmp_capabilities", ID_CAPABILITIES);
@@ -250,6 +240,7 @@ static void on_close(void *context, enum ppn_error reason, const char *text)
     const struct vm_qmp_handler *handler = qmp->handler;
     void *owner = qmp->context;
     os_timer_stop(&qmp->look);
+    vm_qmp_calls_end(qmp);
     free(qmp);
     handler->on_lost(owner);
 }
@@ -284,10 +275,16 @@ void vm_qmp_close(struct vm_qmp *qmp)
     if (!qmp)
         return;
     os_timer_stop(&qmp->look);
+    vm_qmp_calls_end(qmp);
     os_stream_close(qmp->stream);
     qmp->closed = true;
     if (!qmp->reading)
         free(qmp);
+}
+
+bool vm_qmp_negotiated(const struct vm_qmp *qmp)
+{
+    return qmp && qmp->negotiated;
 }
 
 void vm_qmp_disk_counters(struct vm_qmp *qmp)

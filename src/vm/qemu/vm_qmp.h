@@ -74,6 +74,8 @@ enum ppn_error vm_qmp_open(struct os_loop *loop, const char *path, const char *u
                            struct ppn_failure *failure) PPN_CHECK;
 /* NULL is allowed. */
 void vm_qmp_close(struct vm_qmp *qmp);
+/* Whether it takes the commands of vm_qmp_call.h. NULL is allowed. */
+bool vm_qmp_negotiated(const struct vm_qmp *qmp);
 /* Asks for on_disk_counters. */
 void vm_qmp_disk_counters(struct vm_qmp *qmp);
 /* The ACPI power button. on_disk_counters follows. */

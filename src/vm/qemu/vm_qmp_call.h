@@ -47,7 +47,7 @@ typedef void vm_qmp_event_fn(void *context, const char *name, json_t *data);
 
 /* A command or a watch. The fields are private. */
 struct vm_qmp_call {
-    struct vm_qmp_calls *calls;
+    struct vm_qmp *qmp;
     struct os_timer timer;
     int64_t id;
     vm_qmp_reply_fn *done;
@@ -87,7 +87,6 @@ struct vm_qmp_job_wait {
 struct vm_qmp_job {
     struct vm_qmp_job_wait wait;
     struct os_loop *loop;
-    struct vm_qmp *qmp;
     struct vm_qmp_call query, watch;
     struct os_timer poll;
     char id[VM_QMP_JOB_ID_MAX + 1];

@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: ISC
+#include "vm/disk/vm_img.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "os/os_child.h"
+#include "os/os_file.h"
+#include "os/os_process.h"
+#include "unpack/protocol.h"
+#include "vm/qemu/vm_words.h"
+
+enum { NOBODY = 65534 };
+enum { FD_CONFINE = 3, FD_LOCK, FD_OUTPUT, FD_FIRST_LAYER };
+_Static_assert(FD_FIRST_LAYER - FD_CONFINE + VM_IMG_LAYERS_MAX <= OS_CHILD_FDS_MAX, "all fit");
+
+/* A qemu-img that was taken over could ignore SIGTERM, so the daemon's end sends SIGKILL. The PATH
+ * prefers the real program to a wrapper, which could start nothing. */
+static const char *const prefix[] = {"setpriv",
+                                     "--pdeathsig=KILL",
+                                     "prlimit",
+                                     "--as=4294967296",
+                                     "--core=0",
+                                     "--",
+                                     "env",
+                                     "PATH=/usr/bin:/usr/local/bin",
+                                     "MALLOC_ARENA_MAX=1",
+                                     "LD_PRELOAD=/proc/self/fd/3",
+                                     "qemu-img"};
+static const char output_name[] = UNPACK_FD_PREFIX "5";
+enum { PREFIX_COUNT = sizeof(prefix) / sizeof(prefix[0]) };
+_Static_assert(FD_CONFINE == 3 && FD_OUTPUT == 5, "as in the texts above");
+
+struct vm_img {
+    struct os_child *child;
+    vm_img_done_fn *done;
+    void *context;
+};
+
+static enum ppn_error add_file(struct os_child_config *child, const char *path, int flags,
+                               int child_fd, struct ppn_failure *failure)
+{
+    int fd = open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+    child->fds[child->fd_count++] = (struct os_child_fd){fd, child_fd};
+    return PPN_OK;
+}
+
+static int last_file(const struct os_child_config *child)
+{
+    return child->fds[child->fd_count - 1].fd;
+}
+
+static enum ppn_error add_lock(struct os_child_config *child, const char *directory,
+                               struct ppn_failure *failure)
+{
+    char path[OS_PATH_MAX];
+    if (os_path_join(path, sizeof(path), directory, "lock"))
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the VM's folder is too long");
+    enum ppn_error error = add_file(child, path, O_RDONLY | O_CREAT, FD_LOCK, failure);
+    if (error || flock(last_file(child), LOCK_EX | LOCK_NB) == 0)
+        return error;
+    if (errno == EWOULDBLOCK)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "another process of this VM still runs");
+    return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+}
+
+/* No option of qemu-img overrules a header's wish for a data file, and the header could name one of
+ * the other descriptors. */
+static enum ppn_error check_header(int fd, const char *path, struct ppn_failure *failure)
+{
+    enum { VERSION_AT = 7, INCOMPATIBLE_AT = 79, DATA_FILE = 1 << 2 }; /* the lowest bytes */
+    uint8_t header[INCOMPATIBLE_AT + 1];
+    ssize_t size = pread(fd, header, sizeof(header), 0);
+    if (size < 0)
+        return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+    if (size < (ssize_t)sizeof(header) ||
+        (header[VERSION_AT] != 2 && (header[INCOMPATIBLE_AT] & DATA_FILE) != 0))
+        return ppn_fail(failure, PPN_ERROR_CORRUPT,
+                        "%s is cut off, or names an external data file, which PPN never writes",
+                        path);
+    return PPN_OK;
+}
+
+static enum ppn_error add_files(struct os_child_config *child, const struct vm_img_config *config,
+                                struct ppn_failure *failure)
+{
+    char confine[OS_PROGRAM_MAX];
+    os_process_helper("ppn-confine.so", PPN_HELPERS_FROM_SBIN, confine);
+    if (add_file(child, confine, O_RDONLY, FD_CONFINE, NULL))
+        return ppn_fail(failure, PPN_ERROR_IO, "ppn-confine.so is missing; install PPN again");
+    enum ppn_error error = config->directory ? add_lock(child, config->directory, failure) : PPN_OK;
+    for (uint32_t i = 0; !error && i < config->layer_count; i++) {
+        const struct vm_img_layer *layer = &config->layers[i];
+        error = add_file(child, layer->path, layer->writable ? O_RDWR : O_RDONLY,
+                         FD_FIRST_LAYER + (int)i, failure);
+        if (!error && layer->format == IMAGE_QCOW2)
+            error = check_header(last_file(child), layer->path, failure);
+    }
+    return error;
+}
+
+/* The layers as one file name of QEMU. The caller frees it. NULL: out of memory. */
+static char *disk_name(const struct vm_img_config *config)
+{
+    json_t *node = json_null();
+    for (uint32_t i = config->layer_count; node && i-- > 0;) {
+        char file[sizeof(UNPACK_FD_PREFIX) + 10];
+        json_t *below = node;
+        enum image_format format = config->layers[i].format;
+        (void)snprintf(file, sizeof(file), UNPACK_FD_PREFIX "%u", FD_FIRST_LAYER + i);
+        node = json_pack("{s:s, s:{s:s, s:s}, s:O*}", "driver", image_format_name(format), "file",
+                         "driver", "file", "filename", file, "backing",
+                         format == IMAGE_QCOW2 ? below : NULL);
+        json_decref(below);
+    }
+    char *text = node ? json_dumps(node, JSON_COMPACT) : NULL, *name = NULL;
+    if (text && asprintf(&name, "json:%s", text) < 0)
+        name = NULL;
+    free(text);
+    json_decref(node);
+    return name;
+}
+
+/* qemu-img names the file before the cause, and that name is long and says nothing. */
+static const char *cause_in(const char *words)
+{
+    const char *after_name = strstr(words, "}': ");
+    return after_name ? after_name + strlen("}': ") : words;
+}
+
+static void on_end(void *context, const struct os_child_result *result)
+{
+    struct vm_img img = *(struct vm_img *)context;
+    struct ppn_failure failure = {0};
+    const char *words = result->err.size > 0 ? (const char *)result->err.data : result->text;
+    free(context);
+    if (strncmp(words, "qemu-img: ", strlen("qemu-img: ")) == 0)
+        words += strlen("qemu-img: ");
+    if (!os_child_ok(result))
+        (void)vm_words_fail(&failure, result->error == PPN_ERROR_TIMEOUT ? result->error : PPN_ERROR_IO,
+                            "qemu-img", cause_in(words));
+    img.done(img.context, result->exit_code, result->out.data ? result->out : ppn_slice("", 0),
+             failure.code ? &failure : NULL);
+}
+
+static void fill_argv(const char **argv, const char *const *arguments, const char *disk)
+{
+    memcpy((void *)argv, (const void *)prefix, sizeof(prefix));
+    for (size_t i = 0; arguments[i]; i++) {
+        PPN_ASSERT(i < VM_IMG_ARGUMENTS_MAX);
+        const char *argument = arguments[i];
+        if (strcmp(argument, VM_IMG_DISK) == 0)
+            argument = disk;
+        else if (strcmp(argument, VM_IMG_OUTPUT) == 0)
+            argument = output_name;
+        argv[PREFIX_COUNT + i] = argument;
+    }
+}
+
+enum ppn_error vm_img_run(const struct vm_img_config *config, struct vm_img **out,
+                          struct ppn_failure *failure)
+{
+    PPN_ASSERT(config->layer_count <= VM_IMG_LAYERS_MAX && config->done);
+    const char *argv[PREFIX_COUNT + VM_IMG_ARGUMENTS_MAX + 1] = {0};
+    bool root = os_process_is_root();
+    struct os_child_config child = {.argv = argv,
+                                    .set_user = root,
+                                    .uid = NOBODY,
+                                    .gid = NOBODY,
+                                    .no_new_privileges = true,
+                                    .ends_with_us = true,
+                                    .drop_bounding_set = root,
+                                    .timeout = config->timeout};
+    struct vm_img *img = calloc(1, sizeof(*img));
+    char *disk = config->layer_count > 0 ? disk_name(config) : strdup("");
+    if (!img || !disk) {
+        free(img);
+        free(disk);
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    *img = (struct vm_img){.done = config->done, .context = config->context};
+    fill_argv(argv, config->arguments, disk);
+    enum ppn_error error = add_files(&child, config, failure);
+    uint32_t own = child.fd_count;
+    if (config->output_fd > 0)
+        child.fds[child.fd_count++] = (struct os_child_fd){config->output_fd, FD_OUTPUT};
+    if (!error)
+        error = os_child_spawn(config->loop, &child, on_end, img, &img->child, failure);
+    for (uint32_t i = 0; i < own; i++)
+        close(child.fds[i].fd);
+    free(disk);
+    if (error)
+        free(img);
+    else
+        *out = img;
+    return error;
+}
+
+void vm_img_cancel(struct vm_img *img)
+{
+    if (!img)
+        return;
+    os_child_kill(img->child);
+    free(img);
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Shared by vm_qmp.c, which has the connection, and vm_qmp_call.c. */
+
+#include "base/id.h"
+#include "os/os_loop.h"
+#include "vm/qemu/vm_qmp.h"
+#include "vm/qemu/vm_qmp_call.h"
+
+struct vm_qmp {
+    struct os_loop *loop;
+    struct os_stream *stream;
+    const struct vm_qmp_handler *handler;
+    void *context;
+    struct os_timer look;
+    uint32_t looks_left;
+    bool negotiated, running, hardware_told;
+    struct ppn_vm_hardware hardware;
+    bool reading; /* in on_read, which frees a client that was closed meanwhile */
+    bool closed;
+    char uuid[PPN_UUID_TEXT];
+    struct vm_qmp_message message;
+    int64_t last_id;
+    struct vm_qmp_call *calls[VM_QMP_CALLS_MAX];
+};
+
+/* Gives a line, which is parsed in qmp->message, to the calls that wait for it. */
+void vm_qmp_calls_hear(struct vm_qmp *qmp, struct ppn_slice line);
+/* The connection ends. The calls learn it later, from the loop. */
+void vm_qmp_calls_end(struct vm_qmp *qmp);

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: ISC
+/* Waits for a job of QEMU. Events only say when to ask, so a lost one costs time and no more. */
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/name.h"
+#include "vm/qemu/vm_qmp_call.h"
+#include "vm/qemu/vm_words.h"
+
+void vm_qmp_job_forget(struct vm_qmp_job *job)
+{
+    vm_qmp_cancel(&job->query);
+    vm_qmp_cancel(&job->watch);
+    if (job->poll.loop)
+        os_timer_stop(&job->poll);
+}
+
+static void finish(struct vm_qmp_job *job)
+{
+    struct ppn_failure outcome = job->outcome;
+    vm_qmp_job_forget(job);
+    job->wait.done(job->wait.context, outcome.code ? &outcome : NULL);
+}
+
+static void on_dismissed(void *context, json_t *result, const struct ppn_failure *failure)
+{
+    (void)result;
+    (void)failure; /* the job's own outcome is what counts */
+    finish(context);
+}
+
+static bool is(const json_t *object, const char *key, const char *text)
+{
+    const char *value = json_string_value(json_object_get(object, key));
+    return value && strcmp(value, text) == 0;
+}
+
+static uint64_t number(const json_t *object, const char *key)
+{
+    json_int_t value = json_integer_value(json_object_get(object, key));
+    return value > 0 ? (uint64_t)value : 0;
+}
+
+static void concluded(struct vm_qmp_job *job, const json_t *state)
+{
+    const char *error = json_string_value(json_object_get(state, "error"));
+    if (error)
+        (void)vm_words_fail(&job->outcome, PPN_ERROR_REFUSED, "QEMU", error);
+    else if (job->wait.goal == VM_QMP_JOB_READY)
+        (void)ppn_fail(&job->outcome, PPN_ERROR_CANCELLED, "QEMU's job ended before it was ready");
+    job->asking = true;
+    vm_qmp_execute(&job->query, job->loop, job->watch.qmp,
+                   &(struct vm_qmp_command){.name = "job-dismiss",
+                                            .arguments = json_pack("{s:s}", "id", job->id),
+                                            .done = on_dismissed,
+                                            .context = job});
+}
+
+static void go_on(struct vm_qmp_job *job, const json_t *state)
+{
+    struct ppn_instant now = os_now(job->loop);
+    uint64_t done_bytes = number(state, "current-progress");
+    if (done_bytes != job->done_bytes)
+        job->moved = now;
+    job->done_bytes = done_bytes;
+    if (job->wait.stall.ns > 0 && ppn_due(ppn_after(job->moved, job->wait.stall), now)) {
+        (void)ppn_fail(&job->outcome, PPN_ERROR_TIMEOUT, "QEMU's job makes no progress");
+        finish(job);
+        return;
+    }
+    os_timer_after(&job->poll, ppn_ms(job->changed ? 0 : VM_QMP_JOB_POLL_MS));
+    if (job->wait.on_progress)
+        job->wait.on_progress(job->wait.context, done_bytes, number(state, "total-progress"));
+}
+
+static void on_jobs(void *context, json_t *result, const struct ppn_failure *failure)
+{
+    struct vm_qmp_job *job = context;
+    const json_t *state = NULL;
+    job->asking = false;
+    for (size_t i = 0; i < json_array_size(result); i++)
+        if (is(json_array_get(result, i), "id", job->id))
+            state = json_array_get(result, i);
+    if (failure) {
+        job->outcome = *failure;
+        finish(job);
+    } else if (!state) {
+        (void)ppn_fail(&job->outcome, PPN_ERROR_NOT_FOUND, "QEMU has no job %s", job->id);
+        finish(job);
+    } else if (is(state, "status", "concluded")) {
+        concluded(job, state);
+    } else if (job->wait.goal == VM_QMP_JOB_READY &&
+               (is(state, "status", "ready") || is(state, "status", "standby"))) {
+        finish(job);
+    } else {
+        go_on(job, state);
+    }
+}
+
+/* The watch knows whether the connection is still there. */
+static void ask(void *context)
+{
+    struct vm_qmp_job *job = context;
+    job->changed = job->asking;
+    if (job->asking)
+        return;
+    job->asking = true;
+    os_timer_stop(&job->poll);
+    vm_qmp_execute(&job->query, job->loop, job->watch.qmp,
+                   &(struct vm_qmp_command){.name = "query-jobs", .done = on_jobs, .context = job});
+}
+
+static void on_event(void *context, const char *name, json_t *data)
+{
+    struct vm_qmp_job *job = context;
+    if (!name || (strcmp(name, "JOB_STATUS_CHANGE") == 0 && is(data, "id", job->id)))
+        ask(job);
+}
+
+void vm_qmp_job_await(struct vm_qmp_job *job, struct os_loop *loop, struct vm_qmp *qmp,
+                      const struct vm_qmp_job_wait *wait)
+{
+    vm_qmp_job_forget(job);
+    *job = (struct vm_qmp_job){.wait = *wait, .loop = loop, .moved = os_now(loop)};
+    bool whole = ppn_text_copy(job->id, sizeof(job->id), wait->id);
+    PPN_ASSERT(whole && wait->done);
+    os_timer_init(&job->poll, loop, ask, job);
+    vm_qmp_watch(&job->watch, loop, qmp, on_event, job);
+    ask(job);
+}
