@@ -5,3 +5,6 @@ file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c guest/*.c disk/*.c host/*.c)
 list(REMOVE_ITEM shell ${pure_net})
 ppn_library(vm_shell SOURCES ${shell}
     LINK ppn_vm ppn_image ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
+file(RELATIVE_PATH helpers ${CMAKE_INSTALL_FULL_SBINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/ppn)
+set_source_files_properties(disk/vm_img.c guest/vm_freeze.c
+    PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")

@@ -81,6 +81,7 @@ void vm_process_ended(struct vm *vm)
     vm->guest_off = false;
     vm->pause = VM_PAUSE_NONE;
     vm->host_off = false;
+    vm->halted = false;
     vm->forced = false;
     vm->boot = (struct vm_boot){0};
     vm->running = PPN_NEVER;
@@ -126,6 +127,8 @@ static enum ppn_error on_start(struct vm *vm, struct vm_update *update)
         return PPN_OK; /* as asked already */
     if (vm->process != VM_PROCESS_NONE)
         return PPN_ERROR_CONFLICT; /* still stopping */
+    if (vm->kept_off)
+        return PPN_ERROR_BUSY;
     vm->record.want_running = true;
     vm->crashes = 0;
     launch(vm, update);
@@ -187,6 +190,28 @@ static void on_host_off(struct vm *vm, struct ppn_instant now, struct vm_update 
         return;
     vm->host_off = true;
     ask_to_end(vm, now, (struct ppn_duration){0}, update);
+}
+
+static void on_halt(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
+                    struct vm_update *update)
+{
+    if (vm->process == VM_PROCESS_NONE)
+        return;
+    if (!vm_ending(vm)) {
+        vm->host_off = vm->halted = true;
+        if (event->force)
+            vm_change(vm, PPN_VM_STOPPING, update);
+        else
+            ask_to_end(vm, now, event->stop_timeout, update);
+    }
+    if (event->force && vm->process == VM_PROCESS_ALIVE)
+        vm_kill_now(vm, update);
+}
+
+static void on_hold(struct vm *vm, const struct vm_event *event)
+{
+    (void)snprintf(vm->hold, sizeof(vm->hold), "%s", event->text ? event->text : "");
+    vm->kept_off = vm->hold[0] && event->keep_off;
 }
 
 static enum ppn_error on_kill(struct vm *vm, struct vm_update *update)
@@ -255,7 +280,10 @@ static void on_time(struct vm *vm, struct ppn_instant now, struct vm_update *upd
 {
     if (ppn_due(vm->start_deadline, now)) {
         vm->start_deadline = PPN_NEVER;
-        if (vm->process == VM_PROCESS_ALIVE && !vm->answers)
+        /* The last command of a task may keep QEMU busy for longer than the daemon was away. */
+        if (vm->hold[0] && vm->boot.adopted && !vm->answers)
+            vm->start_deadline = ppn_after(now, vm->config.start_timeout);
+        else if (vm->process == VM_PROCESS_ALIVE && !vm->answers)
             vm_kill_now(vm, update);
     }
     if (ppn_due(vm->stop_deadline, now) && vm->process == VM_PROCESS_ALIVE) {
@@ -286,6 +314,9 @@ static enum ppn_error on_port(struct vm *vm, const struct vm_event *event, struc
 static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                             struct vm_update *update)
 {
+    if (vm->hold[0] && (event->kind == VM_EVENT_REMOVE || event->kind == VM_EVENT_RESTORE ||
+                        event->kind == VM_EVENT_PURGE))
+        return PPN_ERROR_BUSY;
     switch ((int)event->kind) {
     case VM_EVENT_START:
         return on_start(vm, update);
@@ -312,7 +343,7 @@ static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event
     bool waits = vm->record.status.state == PPN_VM_WAITING;
     switch ((int)event->kind) {
     case VM_EVENT_AUTOSTART:
-        if (waits)
+        if (waits && !vm->kept_off)
             launch(vm, update);
         return;
     case VM_EVENT_NO_ROOM:
@@ -328,8 +359,15 @@ static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event
         if (vm->pause == VM_PAUSE_FULL && vm->answers)
             vm_add_update(update, VM_UPDATE_CONTINUE);
         return;
+    case VM_EVENT_HOLD:
+        on_hold(vm, event);
+        return;
+    case VM_EVENT_HALT:
+        on_halt(vm, now, event, update);
+        return;
     case VM_EVENT_HOUR:
-        vm_trash_hour(vm, update);
+        if (!vm->hold[0])
+            vm_trash_hour(vm, update);
         return;
     default:
         on_host_off(vm, now, update);

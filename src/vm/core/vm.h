@@ -64,6 +64,8 @@ enum vm_event_kind {
     VM_EVENT_NO_ROOM,   /* it may not: text */
     VM_EVENT_HOST_OFF,  /* the machine shuts down: power-down; want_running stays */
     VM_EVENT_ROOM,      /* there is free space on the disk again */
+    VM_EVENT_HOLD,      /* a task holds it: text: why, or NULL for no more; keep_off */
+    VM_EVENT_HALT,      /* for that task, as HOST_OFF: stop_timeout; force */
     VM_EVENT_HOUR,      /* TRASHED: one more hour */
     /* Observed. */
     VM_EVENT_RESTORED_ALIVE, /* first event of a record read back from the disk: a process ... */
@@ -90,6 +92,8 @@ struct vm_event {
     const struct ppn_publication *publication;
     struct ppn_duration stop_timeout; /* STOP: 0 is the configured one */
     bool disk_full;                   /* PAUSED: goes on by itself once there is room */
+    bool keep_off;                    /* HOLD: no launch */
+    bool force;                       /* HALT: without asking the guest */
     bool errors;
     struct vm_boot_sample sample;
     struct ppn_vm_hardware hardware;
@@ -140,6 +144,9 @@ struct vm {
     bool guest_off;     /* the guest switched itself off, the exit is due */
     bool host_off;      /* it ends because the machine shuts down */
     bool first_process; /* nothing ran on this disk before */
+    bool halted;        /* it ends for the task that holds it; host_off is set too */
+    bool kept_off;      /* that task allows no launch */
+    char hold[PPN_REASON_MAX + 1]; /* why a task holds it; "": none does */
     enum vm_pause pause;
     char note[PPN_REASON_MAX + 1]; /* a feature that this process lacks */
     struct vm_boot boot;           /* of this process */
@@ -154,7 +161,7 @@ struct vm {
 void vm_init(struct vm *vm, const struct vm_config *config, const struct vm_record *record);
 
 /* Fills *update. A late observation is ignored and never causes INVALID. CONFLICT: the request does
- * not fit the state, and the update is empty. */
+ * not fit the state, or BUSY: a task holds the VM; the update is empty then. */
 enum ppn_error vm_step(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                        struct vm_update *update) PPN_CHECK;
 

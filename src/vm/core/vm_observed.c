@@ -45,6 +45,8 @@ static void host_went_off(struct vm *vm, struct ppn_instant now, struct vm_updat
 {
     const char *reason =
         vm->forced ? FORCED_TEXT : "its machine shuts down; it starts again with ppn-node";
+    if (vm->halted)
+        reason = vm->hold;
     vm_process_ended(vm);
     wait(vm, now, reason, update);
 }

@@ -10,7 +10,7 @@
 
 void vm_removed(struct vm *vm, struct vm_update *update)
 {
-    bool never_ran = vm->record.disk == VM_DISK_FRESH && !vm->record.served;
+    bool never_ran = vm->record.disk == VM_DISK_FRESH && !vm->record.served && !vm->hold[0];
     if (never_ran || vm->record.status.state == PPN_VM_TRASHED) {
         vm->record.removing = true;
         vm_add_update(update, VM_UPDATE_PUBLISH);

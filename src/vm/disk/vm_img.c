@@ -146,7 +146,8 @@ static void on_end(void *context, const struct os_child_result *result)
     if (strncmp(words, "qemu-img: ", strlen("qemu-img: ")) == 0)
         words += strlen("qemu-img: ");
     if (!os_child_ok(result))
-        (void)vm_words_fail(&failure, result->error == PPN_ERROR_TIMEOUT ? result->error : PPN_ERROR_IO,
+        (void)vm_words_fail(&failure,
+                            result->error == PPN_ERROR_TIMEOUT ? result->error : PPN_ERROR_IO,
                             "qemu-img", cause_in(words));
     img.done(img.context, result->exit_code, result->out.data ? result->out : ppn_slice("", 0),
              failure.code ? &failure : NULL);

@@ -14,8 +14,8 @@
 #include "base/slice.h"
 
 enum {
-    VM_SNAPSHOTS_TAKEN_MAX = 32, /* with this many, people can take no more */
-    VM_SNAPSHOTS_KEPT_MAX = 48,  /* the same for reverts, each of which adds one */
+    VM_SNAPSHOTS_TAKEN_MAX = 32,                  /* with this many, people can take no more */
+    VM_SNAPSHOTS_KEPT_MAX = 48,                   /* the same for reverts, each of which adds one */
     VM_SNAPSHOTS_MAX = VM_SNAPSHOTS_KEPT_MAX + 1, /* and a temporary one */
     VM_SNAPSHOTS_VERSION = 1,
     VM_SNAPSHOTS_FILE_MAX = 32768,

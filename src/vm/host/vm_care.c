@@ -159,7 +159,7 @@ static struct vm_instance *oldest_trash(const struct vm_host *host)
     for (uint32_t i = 0; i < host->instance_count; i++) {
         struct vm_instance *instance = host->instances[i];
         const struct vm_record *record = &instance->vm.record;
-        if (record->status.state == PPN_VM_TRASHED &&
+        if (record->status.state == PPN_VM_TRASHED && !instance->vm.hold[0] &&
             ppn_due(instance->spared_until, os_now(host->loop)) &&
             (!oldest || record->trash_hours > oldest->vm.record.trash_hours))
             oldest = instance;

@@ -389,6 +389,12 @@ bool vm_instance_written(const struct vm_instance *instance)
     return !instance->job && !pends(instance, VM_UPDATE_PERSIST);
 }
 
+static void tell_hold(struct vm_instance *instance)
+{
+    if (instance->host->tell_hold)
+        instance->host->tell_hold(instance);
+}
+
 enum ppn_error vm_instance_step(struct vm_instance *instance, const struct vm_event *event)
 {
     struct vm_update update;
@@ -401,6 +407,7 @@ enum ppn_error vm_instance_step(struct vm_instance *instance, const struct vm_ev
         instance->pending |= 1u << update.kinds[i];
     os_timer_at(&instance->timer, vm_deadline(&instance->vm));
     vm_care_look(instance->host);
+    tell_hold(instance);
     vm_instance_continue(instance);
     return error;
 }
@@ -533,6 +540,7 @@ struct vm_instance *vm_instance_add(struct vm_host *host, const struct vm_record
     os_timer_init(&instance->write_again, host->loop, on_write_again, instance);
     os_closure_init(&instance->drop, drop_later, instance);
     host->instances[host->instance_count++] = instance;
+    tell_hold(instance);
     return instance;
 }
 
@@ -554,6 +562,7 @@ void vm_instance_drop(struct vm_instance *instance)
     os_defer_cancel(host->loop, &instance->drop);
     if (instance->process)
         os_child_abandon(instance->process);
+    tell_hold(instance);
     free(instance);
 }
 

@@ -117,6 +117,9 @@ struct vm_host {
     struct vm_instance *instances[PPN_VMS_MAX];
     struct vm_preparation *preparations[PPN_VMS_MAX];
     struct vm_damaged damaged[PPN_VMS_MAX];
+    struct vm_hold *holds; /* a list; at most one for each task */
+    /* NULL before the first hold. The instance is new, has made a step, or is being dropped. */
+    void (*tell_hold)(struct vm_instance *instance);
 };
 
 struct vm_instance *vm_instance_find(const struct vm_host *host, const struct ppn_request_id *id);
@@ -155,6 +158,9 @@ void vm_job_orphan(struct vm_files_job *job);
 enum ppn_error vm_files_remove(const char *root, const char *name,
                                struct ppn_failure *failure) PPN_CHECK;
 #define VM_GONE_SUFFIX ".gone"
+
+/* NULL: VM_HOLD_GONE. */
+struct vm_instance *vm_hold_instance(const struct vm_hold *hold);
 
 /* Periodic work (vm_care.c). */
 void vm_care_open(struct vm_host *host);

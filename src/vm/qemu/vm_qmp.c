@@ -135,7 +135,6 @@ static void on_return(struct vm_qmp *qmp)
 {
     switch (qmp->message.id) {
     case ID_CAPABILITIES:
-        qmp->negotiated = true;
         ask_hardware(qmp);
         send_command(qmp, "query-status", ID_STATUS);
         look_for_ready(qmp);
@@ -190,7 +189,13 @@ static void on_line(struct vm_qmp *qmp, struct ppn_slice line)
 {
     vm_qmp_parse(line, &qmp->message);
     vm_qmp_calls_hear(qmp, line);
-    if (qmp->closed)
+    if (!qmp->negotiated && qmp->message.kind == VM_QMP_RETURN &&
+        qmp->message.id == ID_CAPABILITIES) {
+        qmp->negotiated = true;
+        if (qmp->handler->on_negotiated)
+            qmp->handler->on_negotiated(qmp->context);
+    }
+    if (qmp->closed || (!qmp->handler->on_running && qmp->message.kind != VM_QMP_GREETING))
         return;
     switch (qmp->message.kind) {
     case VM_QMP_GREETING:

@@ -16,7 +16,7 @@
 #include "base/slice.h"
 #include "base/vm.h"
 
-enum { VM_QMP_LINE_MAX = 64 * 1024, VM_QMP_WORD_MAX = 63, VM_QMP_TEXT_MAX = 8191 };
+enum { VM_QMP_LINE_MAX = 256 * 1024, VM_QMP_WORD_MAX = 63, VM_QMP_TEXT_MAX = 8191 };
 
 enum vm_qmp_kind {
     VM_QMP_OTHER, /* understood and of no interest, or not understood */
@@ -53,8 +53,12 @@ struct os_loop;
 struct vm_qmp;
 
 /* All from the loop. on_lost comes once, and the client is gone then; it never comes from inside
- * vm_qmp_open, nor after vm_qmp_close. Closing inside a callback is allowed. */
+ * vm_qmp_open, nor after vm_qmp_close. Closing inside a callback is allowed.
+ *
+ * Without on_running the client is bare: it asks nothing by itself, and calls only on_negotiated and
+ * on_lost. */
 struct vm_qmp_handler {
+    void (*on_negotiated)(void *context); /* may be NULL */
     void (*on_running)(void *context);
     /* QEMU paused the guest. disk_full: because a write found no space. */
     void (*on_paused)(void *context, const char *why, bool disk_full);

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: ISC
+#include "vm/host/vm_hold.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/name.h"
+#include "vm/host/vm_instance.h"
+
+struct vm_hold {
+    struct vm_hold *next;
+    struct vm_host *host;
+    struct ppn_request_id id;
+    char why[PPN_REASON_MAX + 1];
+    char directory[VM_PATH_MAX + 1];
+    bool may_start;
+    bool told;
+    enum vm_hold_guest guest; /* as last told */
+    struct os_closure look;
+    void (*changed)(void *context);
+    void *context;
+};
+
+static struct vm_hold *find(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    struct vm_hold *hold = host->holds;
+    while (hold && !ppn_request_id_equal(&hold->id, id))
+        hold = hold->next;
+    return hold;
+}
+
+struct vm_instance *vm_hold_instance(const struct vm_hold *hold)
+{
+    struct vm_instance *instance = vm_instance_find(hold->host, &hold->id);
+    if (!instance || instance->vm.record.removing ||
+        instance->vm.record.status.state == PPN_VM_TRASHED)
+        return NULL;
+    return instance;
+}
+
+static void step(struct vm_instance *instance, const struct vm_event *event)
+{
+    enum ppn_error error = instance ? vm_instance_step(instance, event) : PPN_OK;
+    PPN_ASSERT(error == PPN_OK);
+}
+
+static void tell_core(const struct vm_hold *hold)
+{
+    struct vm_event event = {
+        .kind = VM_EVENT_HOLD, .text = hold->why, .keep_off = !hold->may_start};
+    step(vm_instance_find(hold->host, &hold->id), &event);
+}
+
+static void on_instance(struct vm_instance *instance)
+{
+    struct vm_host *host = instance->host;
+    struct vm_hold *hold = find(host, &instance->vm.record.id);
+    if (!hold)
+        return;
+    if (!instance->vm.hold[0]) /* it is newer than its hold */
+        tell_core(hold);
+    /* The holder may see a state that has passed again when on_look runs. */
+    if (vm_hold_guest(hold) != hold->guest)
+        hold->told = false;
+    os_defer(host->loop, &hold->look);
+}
+
+static void on_look(void *context)
+{
+    struct vm_hold *hold = context;
+    enum vm_hold_guest guest = vm_hold_guest(hold);
+    if (hold->told && guest == hold->guest)
+        return;
+    hold->told = true;
+    hold->guest = guest;
+    if (hold->changed)
+        hold->changed(hold->context);
+}
+
+enum ppn_error vm_hold_take(struct vm_host *host, const struct ppn_request_id *id, const char *why,
+                            void (*changed)(void *context), void *context, struct vm_hold **out,
+                            struct ppn_failure *failure)
+{
+    PPN_ASSERT(why[0]);
+    const struct vm_hold *other = find(host, id);
+    if (other)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "%s; see ppn tasks", other->why);
+    struct vm_hold *hold = calloc(1, sizeof(*hold));
+    if (!hold)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    *hold = (struct vm_hold){
+        .next = host->holds, .host = host, .id = *id, .changed = changed, .context = context};
+    (void)ppn_text_copy(hold->why, sizeof(hold->why), why);
+    vm_host_directory(host, id, hold->directory);
+    os_closure_init(&hold->look, on_look, hold);
+    os_defer(host->loop, &hold->look);
+    host->holds = hold;
+    host->tell_hold = on_instance;
+    tell_core(hold);
+    *out = hold;
+    return PPN_OK;
+}
+
+void vm_hold_release(struct vm_hold *hold)
+{
+    if (!hold)
+        return;
+    struct vm_hold **link = &hold->host->holds;
+    while (*link != hold)
+        link = &(*link)->next;
+    *link = hold->next;
+    os_defer_cancel(hold->host->loop, &hold->look);
+    step(vm_instance_find(hold->host, &hold->id), &(struct vm_event){.kind = VM_EVENT_HOLD});
+    free(hold);
+}
+
+enum vm_hold_guest vm_hold_guest(const struct vm_hold *hold)
+{
+    const struct vm_instance *instance = vm_hold_instance(hold);
+    if (!instance)
+        return VM_HOLD_GONE;
+    const struct vm *vm = &instance->vm;
+    if (instance->find_tries > 0)
+        return VM_HOLD_CHANGING;
+    if (vm->process == VM_PROCESS_NONE)
+        return VM_HOLD_OFF;
+    bool ends =
+        !vm->record.want_running || vm->host_off || vm->killed || vm->guest_off || instance->exited;
+    return !ends && vm_qmp_negotiated(instance->qmp) ? VM_HOLD_RUNS : VM_HOLD_CHANGING;
+}
+
+void vm_hold_allow_start(struct vm_hold *hold, bool allowed)
+{
+    hold->may_start = allowed;
+    tell_core(hold);
+}
+
+void vm_hold_stop(struct vm_hold *hold, struct ppn_duration timeout)
+{
+    vm_hold_allow_start(hold, false);
+    step(vm_hold_instance(hold),
+         &(struct vm_event){.kind = VM_EVENT_HALT, .stop_timeout = timeout});
+}
+
+void vm_hold_kill(struct vm_hold *hold)
+{
+    vm_hold_allow_start(hold, false);
+    step(vm_hold_instance(hold), &(struct vm_event){.kind = VM_EVENT_HALT, .force = true});
+}
+
+struct os_loop *vm_hold_loop(const struct vm_hold *hold)
+{
+    return hold->host->loop;
+}
+
+const char *vm_hold_directory(const struct vm_hold *hold)
+{
+    return hold->directory;
+}
+
+const struct vm_record *vm_hold_record(const struct vm_hold *hold)
+{
+    const struct vm_instance *instance = vm_hold_instance(hold);
+    return instance ? &instance->vm.record : NULL;
+}
+
+bool vm_hold_image(const struct vm_hold *hold, struct vm_image *image)
+{
+    const struct vm_record *record = vm_hold_record(hold);
+    const struct vm_host *host = hold->host;
+    return record && host->hooks.image(host->context, &record->config.demand.image_hash, image);
+}
+
+struct vm_qmp *vm_host_qmp(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    return instance && vm_qmp_negotiated(instance->qmp) ? instance->qmp : NULL;
+}
+
+struct vm_qmp *vm_hold_qmp(const struct vm_hold *hold)
+{
+    return vm_host_qmp(hold->host, &hold->id);
+}
+
+const char *vm_host_held(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    const struct vm_hold *hold = find(host, id);
+    return hold ? hold->why : NULL;
+}
