@@ -82,7 +82,9 @@ bool os_net_holds(const char *interface, const uint8_t address[static 16],
  * change is complete when the call returns, and replaces an earlier entry for this address. There
  * is no duplicate address detection. */
 enum ppn_error os_net_put_address(const char *interface, const uint8_t address[static 16]);
-enum ppn_error os_net_put_route(const char *interface, const uint8_t address[static 16]);
+/* Connections of this machine that take the route come from `source`; NULL: the kernel chooses. */
+enum ppn_error os_net_put_route(const char *interface, const uint8_t address[static 16],
+                                const uint8_t *source);
 enum ppn_error os_net_put_neighbour(const char *interface, const uint8_t address[static 16],
                                     const uint8_t mac[static 6]);
 

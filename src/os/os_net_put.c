@@ -37,7 +37,8 @@ enum ppn_error os_net_put_address(const char *interface, const uint8_t address[s
     return os_net_message_send(&message);
 }
 
-enum ppn_error os_net_put_route(const char *interface, const uint8_t address[static 16])
+enum ppn_error os_net_put_route(const char *interface, const uint8_t address[static 16],
+                                const uint8_t *source)
 {
     struct os_net_message message = os_net_message(RTM_NEWROUTE, sizeof(struct rtmsg));
     uint32_t index = if_nametoindex(interface);
@@ -49,6 +50,8 @@ enum ppn_error os_net_put_route(const char *interface, const uint8_t address[sta
         .rtm_scope = ppn_address_is_ipv4(address) ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE,
         .rtm_type = RTN_UNICAST};
     add_address(&message, RTA_DST, address);
+    if (source)
+        add_address(&message, RTA_PREFSRC, source);
     os_net_message_add(&message, RTA_OIF, &index, sizeof(index));
     return os_net_message_send(&message);
 }

@@ -7,7 +7,9 @@
 
 #include "base/log.h"
 #include "base/name.h"
+#include "os/os_link.h"
 #include "os/os_net.h"
+#include "vm/net/vm_packet.h"
 #include "vm/net/vm_sysctl.h"
 
 #define OWN_PREFIX "ppnlan"
@@ -116,9 +118,35 @@ void vm_lan_mend(struct vm_lan *lan, const struct vm_address guests[PPN_VMS_MAX]
     os_net_lan_interface(cable);
     if (os_net_link(cable) != PPN_LINK_CABLE)
         cable[0] = 0;
-    for (uint32_t slot = 0; slot < PPN_VMS_MAX; slot++)
+    for (uint32_t slot = 0; slot < PPN_VMS_MAX; slot++) {
+        if (!vm_address_on_lan(&guests[slot]))
+            found.taps[slot] = 0;
         if (found.taps[slot] != 0 || found.owns[slot] != 0)
             mend_one(lan, slot, &found, cable, guests[slot].lan_mac);
+    }
     if (lan->problem[0] && strcmp(before, lan->problem) != 0)
         ppn_log(PPN_LOG_WARN, "vm-lan", "%s", lan->problem);
+}
+
+static void ignore(void *context, uint16_t protocol, const uint8_t from[static 6],
+                   struct ppn_slice packet)
+{
+    (void)context;
+    (void)protocol;
+    (void)from;
+    (void)packet;
+}
+
+void vm_lan_announce(const struct vm_lan *lan, struct os_loop *loop, uint32_t slot,
+                     const struct vm_address *guest)
+{
+    static const uint8_t everybody[6] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
+    uint8_t packet[VM_PACKET_ARP_SIZE];
+    struct os_link *link = NULL;
+    uint32_t interface = lan->joints[slot].own;
+    if (interface == 0 || os_link_open(loop, interface, ignore, NULL, &link) != PPN_OK)
+        return;
+    vm_packet_announcement(guest->lan_mac, packet);
+    os_link_send(link, VM_PACKET_RARP, everybody, ppn_slice(packet, sizeof(packet)));
+    os_link_close(link);
 }

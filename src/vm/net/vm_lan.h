@@ -13,6 +13,7 @@
 
 #include "base/error.h"
 #include "base/limits.h"
+#include "os/os_loop.h"
 #include "vm/net/vm_address.h"
 
 #define VM_LAN_TAP_PREFIX "ppncard"
@@ -26,5 +27,10 @@ struct vm_lan {
 };
 
 /* Connects each unconnected tap to the LAN, moves taps to the interface of the default route, and
- * removes the interfaces of ended VMs. `guests` is indexed by slot. */
+ * removes the interfaces of ended VMs. `guests` is indexed by slot. The tap of a slot without a
+ * guest is not connected. */
 void vm_lan_mend(struct vm_lan *lan, const struct vm_address guests[PPN_VMS_MAX]);
+
+/* Sends a broadcast from the guest's MAC address, so that switches learn where it is now. */
+void vm_lan_announce(const struct vm_lan *lan, struct os_loop *loop, uint32_t slot,
+                     const struct vm_address *guest);

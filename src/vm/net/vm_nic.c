@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/endpoint.h"
 #include "base/log.h"
 #include "base/name.h"
 #include "base/retry.h"
@@ -45,6 +46,9 @@ struct vm_nic {
     struct ppn_mends looks;
     struct os_net_watch *watch;
     struct vm_address guests[PPN_VMS_MAX]; /* by slot */
+    bool away[PPN_VMS_MAX];
+    struct vm_address present[PPN_VMS_MAX]; /* the guests that are not away */
+    uint8_t own4[16];                       /* this machine among the guests; zero: none */
     bool ipv4_only[PPN_VMS_MAX];
     struct vm_links links;
     bool member;
@@ -149,7 +153,7 @@ static void rules_stand(struct vm_nic *nic)
 {
     bool before = nic->standing;
     nic->standing = true;
-    uint32_t count = vm_taps_mend(nic->guests);
+    uint32_t count = vm_taps_mend(nic->present, nic->own4);
     forward_uplinks(nic);
     if (!before && nic->told && count > 0)
         ppn_log(PPN_LOG_INFO, "vm-network-back", "vms=%u after_ms=%lld", count,
@@ -249,7 +253,7 @@ static void look_soon(void *context)
 static void mend_taps(void *context)
 {
     struct vm_nic *nic = context;
-    uint32_t count = nic->standing ? vm_taps_mend(nic->guests) : 0;
+    uint32_t count = nic->standing ? vm_taps_mend(nic->present, nic->own4) : 0;
     if (!vm_taps_drop_default_routes() && count == 0)
         return;
     if (count > 0)
@@ -270,7 +274,7 @@ static void on_net_change(void *context)
         forward_uplinks(nic);
     update(nic);
     vm_links_update(&nic->links);
-    vm_lan_mend(&nic->lan, nic->guests);
+    vm_lan_mend(&nic->lan, nic->present);
     if (!os_timer_armed(&nic->mend))
         mend_taps(nic);
 }
@@ -302,7 +306,7 @@ static void begin(void *context)
         (void)vm_taps_drop_default_routes();
         look_soon(nic);
         vm_links_update(&nic->links);
-        vm_lan_mend(&nic->lan, nic->guests);
+        vm_lan_mend(&nic->lan, nic->present);
         return;
     }
     if (nic->usable)
@@ -373,6 +377,11 @@ enum ppn_error vm_nic_pool(struct vm_nic *nic, const struct vm_pool *pool)
     nic->member = pool != NULL;
     nic->pool = pool ? *pool : (struct vm_pool){0};
     nic->pool.machines = machines;
+    memset(nic->own4, 0, sizeof(nic->own4));
+    if (nic->pool.mesh[0] && ppn_address_is_ipv4(nic->pool.own.ipv4)) {
+        memcpy(nic->own4, nic->pool.own.ipv4, sizeof(nic->own4));
+        nic->own4[15] = 1;
+    }
     update(nic);
     return PPN_OK;
 }
@@ -420,7 +429,46 @@ void vm_nic_guest(struct vm_nic *nic, uint32_t slot, const struct vm_address *ad
     if (memcmp(&nic->guests[slot], address, sizeof(*address)) == 0)
         return;
     nic->guests[slot] = *address;
+    if (!nic->away[slot])
+        nic->present[slot] = *address;
     update(nic);
+}
+
+static bool has_tap(const struct vm_nic *nic, uint32_t slot)
+{
+    PPN_ASSERT(slot < PPN_VMS_MAX);
+    uint32_t indexes[PPN_VMS_MAX];
+    vm_taps_indexes(indexes);
+    return nic->usable && indexes[slot] != 0;
+}
+
+void vm_nic_away(struct vm_nic *nic, uint32_t slot, bool away)
+{
+    PPN_ASSERT(slot < PPN_VMS_MAX);
+    if (nic->away[slot] == away)
+        return;
+    nic->away[slot] = away;
+    nic->present[slot] = away ? (struct vm_address){0} : nic->guests[slot];
+    if (!has_tap(nic, slot))
+        return;
+    if (away)
+        vm_tap_cut(slot);
+    else if (nic->standing)
+        vm_tap_mend(slot, nic->present, nic->own4);
+    if (!nic->told || !vm_address_on_lan(&nic->guests[slot]))
+        return;
+    vm_lan_mend(&nic->lan, nic->present);
+    vm_lan_announce(&nic->lan, nic->loop, slot, &nic->guests[slot]);
+}
+
+bool vm_nic_gateway_mac(const struct vm_nic *nic, uint32_t slot, uint8_t mac[static 6])
+{
+    return has_tap(nic, slot) && vm_tap_mac(slot, mac);
+}
+
+bool vm_nic_set_gateway_mac(struct vm_nic *nic, uint32_t slot, const uint8_t mac[static 6])
+{
+    return has_tap(nic, slot) && vm_tap_set_mac(slot, mac);
 }
 
 void vm_nic_ipv4_only(struct vm_nic *nic, uint32_t slot, bool ipv4_only)
@@ -451,9 +499,11 @@ enum ppn_error vm_nic_attach(struct vm_nic *nic, uint32_t slot, int *tap_fd,
     if (!nic->told)
         return PPN_ERROR_BUSY;
     enum ppn_error error = vm_tap_open(VM_TAP_PREFIX, slot, tap_fd, failure);
+    if (error == PPN_OK)
+        (void)vm_tap_set_mac(slot, VM_TAP_MAC);
     vm_links_update(&nic->links);
     if (error == PPN_OK && nic->standing) {
-        (void)vm_taps_mend(nic->guests);
+        (void)vm_taps_mend(nic->present, nic->own4);
         forward_uplinks(nic);
     }
     return error;
@@ -466,8 +516,8 @@ enum ppn_error vm_nic_attach_lan(struct vm_nic *nic, uint32_t slot, int *tap_fd,
     enum ppn_error error = vm_tap_open(VM_LAN_TAP_PREFIX, slot, tap_fd, failure);
     if (error)
         return error;
-    vm_lan_mend(&nic->lan, nic->guests);
-    return nic->lan.joints[slot].own != 0
+    vm_lan_mend(&nic->lan, nic->present);
+    return nic->lan.joints[slot].own != 0 || nic->away[slot]
                ? PPN_OK
                : ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "%s", nic->lan.problem);
 }

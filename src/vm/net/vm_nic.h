@@ -105,6 +105,16 @@ enum ppn_error vm_nic_pairs(struct vm_nic *nic, const struct vm_pair *pairs,
 /* The guest that runs, or is about to, in this slot. */
 void vm_nic_guest(struct vm_nic *nic, uint32_t slot, const struct vm_address *address);
 
+/* The QEMU of this slot holds a guest that runs on another machine: it is still arriving, or it has
+ * left. Its rules are loaded, but its cards are down, so that this machine sends its packets into
+ * the mesh. Set it before vm_nic_attach. When the call returns with false, the cards work. */
+void vm_nic_away(struct vm_nic *nic, uint32_t slot, bool away);
+
+/* The MAC address that the guest knows for its gateway. A guest that moves while it runs must find
+ * the same one on its new tap; on taps of release 0.2.0 it is random. False: there is no tap. */
+bool vm_nic_gateway_mac(const struct vm_nic *nic, uint32_t slot, uint8_t mac[static 6]);
+bool vm_nic_set_gateway_mac(struct vm_nic *nic, uint32_t slot, const uint8_t mac[static 6]);
+
 /* Connections to the IPv6 address of such a guest are refused, so that clients turn to IPv4 at
  * once. */
 void vm_nic_ipv4_only(struct vm_nic *nic, uint32_t slot, bool ipv4_only);

@@ -5,7 +5,7 @@
 
 #include "base/endpoint.h"
 
-enum { ARP_REQUEST = 1, ARP_REPLY = 2 };
+enum { ARP_REQUEST = 1, ARP_REPLY = 2, RARP_REQUEST = 3 };
 enum { IPV6_HEADER = 40, PROTOCOL_ICMPV6 = 58, SOLICIT = 135, ADVERT = 136, TARGET = 8 };
 
 /* For Ethernet and IPv4, up to the low byte of the operation. */
@@ -31,6 +31,15 @@ void vm_packet_arp(const struct vm_address *guest, const uint8_t host_mac[static
     memcpy(packet + 8, host_mac, 6);
     memcpy(packet + 14, gateway + 12, 4);
     memcpy(packet + 24, guest->ipv4 + 12, 4);
+}
+
+void vm_packet_announcement(const uint8_t mac[static 6], uint8_t packet[static VM_PACKET_ARP_SIZE])
+{
+    memset(packet, 0, VM_PACKET_ARP_SIZE);
+    memcpy(packet, arp_header, sizeof(arp_header));
+    packet[7] = RARP_REQUEST;
+    memcpy(packet + 8, mac, 6);
+    memcpy(packet + 18, mac, 6);
 }
 
 void vm_packet_solicit(const struct vm_address *guest, const uint8_t host_mac[static 6],

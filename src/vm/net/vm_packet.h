@@ -18,6 +18,11 @@ void vm_packet_arp(const struct vm_address *guest, const uint8_t host_mac[static
 void vm_packet_solicit(const struct vm_address *guest, const uint8_t host_mac[static 6],
                        uint8_t packet[static VM_PACKET_SOLICIT_SIZE]);
 
+/* A reverse ARP question, which needs no IP address. Nobody answers it, but switches see its
+ * sender. */
+enum { VM_PACKET_RARP = 0x8035 };
+void vm_packet_announcement(const uint8_t mac[static 6], uint8_t packet[static VM_PACKET_ARP_SIZE]);
+
 /* Whether an ARP packet, or an IPv6 packet, says that the guest has its address. */
 bool vm_packet_has_ipv4(const struct vm_address *guest, struct ppn_slice packet);
 bool vm_packet_has_ipv6(const struct vm_address *guest, struct ppn_slice packet);

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <linux/if_tun.h>
 #include <net/if.h>
+#include <net/if_arp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -83,6 +84,42 @@ static void cut_tap(void *context, int s, uint32_t slot, const char *name)
         ++*(uint32_t *)context;
 }
 
+static void name_tap(uint32_t slot, char name[static IFNAMSIZ])
+{
+    (void)snprintf(name, IFNAMSIZ, VM_TAP_PREFIX "%u", slot);
+}
+
+static bool ask_tap(uint32_t slot, unsigned long question, struct ifreq *request)
+{
+    int s = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (s < 0)
+        return false;
+    name_tap(slot, request->ifr_name);
+    bool done = ioctl(s, question, request) == 0;
+    close(s);
+    return done;
+}
+
+bool vm_tap_mac(uint32_t slot, uint8_t mac[static 6])
+{
+    struct ifreq request = {0};
+    bool done = ask_tap(slot, SIOCGIFHWADDR, &request);
+    memcpy(mac, request.ifr_hwaddr.sa_data, 6);
+    return done;
+}
+
+bool vm_tap_set_mac(uint32_t slot, const uint8_t mac[static 6])
+{
+    struct ifreq request = {.ifr_hwaddr.sa_family = ARPHRD_ETHER};
+    memcpy(request.ifr_hwaddr.sa_data, mac, 6);
+    return ask_tap(slot, SIOCSIFHWADDR, &request);
+}
+
+void vm_tap_cut(uint32_t slot)
+{
+    (void)ask_tap(slot, SIOCSIFFLAGS, &(struct ifreq){0});
+}
+
 uint32_t vm_taps_cut(void)
 {
     uint32_t cut = 0;
@@ -106,22 +143,31 @@ static bool set(const char *kind, const char *interface, const char *name, int v
 /* The link-local gateway of all guests. */
 static const uint8_t gateway6[16] = {0xfe, 0x80, [15] = 1};
 
-/* Sets the gateway address of a tap and the route to its guest, for one address family. */
-static enum ppn_error lead(const char *name, const uint8_t gateway[static 16],
+/* Sets the gateway address of a tap and the route to its guest, for one address family.
+ *
+ * The gateway's address is the same on every machine, so a connection from it would end when the
+ * guest moves. This machine connects from its `own` address instead (NULL: the kernel's choice).
+ * The tap has that one too, so that it answers ARP for it. */
+static enum ppn_error lead(const char *name, const uint8_t gateway[static 16], const uint8_t *own,
                            const uint8_t address[static 16], const uint8_t mac[static 6],
                            bool *wrong)
 {
-    if (!*wrong && os_net_holds(name, gateway, address, ppn_address_is_ipv4(address) ? 32 : 128))
+    uint8_t bits = ppn_address_is_ipv4(address) ? 32 : 128;
+    if (!*wrong && os_net_holds(name, gateway, address, bits) &&
+        (!own || os_net_holds(name, own, address, bits)))
         return PPN_OK;
     *wrong = true;
     enum ppn_error error = os_net_put_address(name, gateway);
+    if (!error && own)
+        error = os_net_put_address(name, own);
     if (!error)
-        error = os_net_put_route(name, address);
-    return error ? error : os_net_put_neighbour(name, address, mac);
+        error = os_net_put_neighbour(name, address, mac);
+    return error ? error : os_net_put_route(name, address, own);
 }
 
 struct mending {
     const struct vm_address *guests;
+    const uint8_t *own4;
     uint32_t count;
 };
 
@@ -137,11 +183,12 @@ static void mend_tap(void *context, int s, uint32_t slot, const char *name)
     bool wrong = !is_up(s, name);
     enum ppn_error error = !wrong || set_flags(s, name, IFF_UP) ? PPN_OK : os_errno(errno);
     if (!error && ppn_address_is_ipv4(guest->ipv4))
-        error = lead(name, gateway4, guest->ipv4, mac, &wrong);
+        error = lead(name, gateway4, ppn_address_is_ipv4(mending->own4) ? mending->own4 : NULL,
+                     guest->ipv4, mac, &wrong);
     if (vm_sysctl_get("ipv6/conf", name, "disable_ipv6") > 0)
         vm_sysctl_set("ipv6/conf", name, "disable_ipv6", 0);
     if (!error && vm_sysctl_get("ipv6/conf", name, "disable_ipv6") == 0)
-        error = lead(name, gateway6, guest->ipv6, mac, &wrong);
+        error = lead(name, gateway6, NULL, guest->ipv6, mac, &wrong);
     if (error)
         ppn_log(PPN_LOG_WARN, "vm-network", "%s cannot be set up: %s", name, ppn_error_text(error));
     wrong |= set("ipv4/conf", name, "forwarding", 1);
@@ -152,9 +199,21 @@ static void mend_tap(void *context, int s, uint32_t slot, const char *name)
     mending->count += wrong;
 }
 
-uint32_t vm_taps_mend(const struct vm_address guests[PPN_VMS_MAX])
+void vm_tap_mend(uint32_t slot, const struct vm_address guests[PPN_VMS_MAX],
+                 const uint8_t own4[static 16])
 {
-    struct mending mending = {.guests = guests};
+    char name[IFNAMSIZ];
+    int s = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (s < 0)
+        return;
+    name_tap(slot, name);
+    mend_tap(&(struct mending){.guests = guests, .own4 = own4}, s, slot, name);
+    close(s);
+}
+
+uint32_t vm_taps_mend(const struct vm_address guests[PPN_VMS_MAX], const uint8_t own4[static 16])
+{
+    struct mending mending = {.guests = guests, .own4 = own4};
     int s = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (s < 0)
         return 0;

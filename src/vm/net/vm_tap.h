@@ -20,12 +20,24 @@
 enum ppn_error vm_tap_open(const char *prefix, uint32_t slot, int *fd,
                            struct ppn_failure *failure) PPN_CHECK;
 
+/* The MAC address of the host's end. Guests remember it for their gateway and for all other guests,
+ * so it is the same on every new tap. False: there is no such tap. */
+bool vm_tap_mac(uint32_t slot, uint8_t mac[static 6]);
+bool vm_tap_set_mac(uint32_t slot, const uint8_t mac[static 6]);
+#define VM_TAP_MAC ((const uint8_t[6]){0x02, 'P', 'P', 'N', 0, 1})
+
+/* Takes one tap down, which also removes the routes to its guest. */
+void vm_tap_cut(uint32_t slot);
 /* Takes every tap down. Returns how many were up. */
 uint32_t vm_taps_cut(void);
 
 /* Repairs every tap: addresses, routes to its guest, link state and forwarding. A tap with an
- * unknown guest stays down. Returns the number of taps that needed repair. Failures are logged. */
-uint32_t vm_taps_mend(const struct vm_address guests[PPN_VMS_MAX]);
+ * unknown guest stays down. Returns the number of taps that needed repair. Failures are logged.
+ * `own4` is this machine's address among those of the guests; zero: it has none. */
+uint32_t vm_taps_mend(const struct vm_address guests[PPN_VMS_MAX], const uint8_t own4[static 16]);
+/* The same for one tap. */
+void vm_tap_mend(uint32_t slot, const struct vm_address guests[PPN_VMS_MAX],
+                 const uint8_t own4[static 16]);
 
 bool vm_taps_any(void);
 /* The interface index of each slot's tap; 0: it has none. */
