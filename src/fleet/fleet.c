@@ -53,6 +53,8 @@
  *   a message comes twice or late        The receiver answers from its records. Attempt numbers and
  *                                        tombstones show that a message is old.
  *   the target refuses                   It says REFUSED. The origin tries the next candidate.
+ *   the origin asks for too many at once The target says WORKING and keeps nothing. A repeated
+ *                                        PREPARE gets the next free place.
  *   the target does not answer PREPARE   After prepare_silence the origin abandons the attempt,
  *                                        with a durable record. It sends CANCEL until it gets
  *                                        CANCELLED. Meanwhile it tries the next candidate.

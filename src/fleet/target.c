@@ -274,9 +274,11 @@ static struct hold *new_hold(struct fleet *fleet, const struct ppn_node_id *orig
     return hold;
 }
 
+enum place { PLACE_FREE, PLACE_AFTER_OWN, PLACE_TAKEN };
+
 /* Whether the origin may have one more open hold. Each other node has its own limit, and some
  * places are kept for this node's own requests. */
-static bool has_place(const struct fleet *fleet, const struct ppn_node_id *origin)
+static enum place place_for(const struct fleet *fleet, const struct ppn_node_id *origin)
 {
     const struct ppn_node_id *self = &fleet->config.self;
     uint32_t open = 0, of_origin = 0, of_others = 0;
@@ -287,10 +289,12 @@ static bool has_place(const struct fleet *fleet, const struct ppn_node_id *origi
         of_origin += ppn_node_id_equal(&fleet->holds[i]->origin, origin);
         of_others += !ppn_node_id_equal(&fleet->holds[i]->origin, self);
     }
-    if (ppn_node_id_equal(origin, self))
-        return open < FLEET_HOLDS_OPEN_MAX;
-    return open < FLEET_HOLDS_OPEN_MAX && of_origin < FLEET_HOLDS_OPEN_PER_ORIGIN_MAX &&
-           of_others < FLEET_HOLDS_OPEN_MAX - FLEET_HOLDS_OPEN_OWN;
+    bool has_share = of_origin >= FLEET_HOLDS_OPEN_PER_ORIGIN_MAX;
+    if (open < FLEET_HOLDS_OPEN_MAX &&
+        (ppn_node_id_equal(origin, self) ||
+         (!has_share && of_others < FLEET_HOLDS_OPEN_MAX - FLEET_HOLDS_OPEN_OWN)))
+        return PLACE_FREE;
+    return has_share ? PLACE_AFTER_OWN : PLACE_TAKEN;
 }
 
 /* Begins a new attempt, with a new hold or with one that holds the tombstone of an earlier
@@ -304,8 +308,18 @@ static void begin(struct fleet *fleet, struct hold *hold, const struct ppn_node_
                "this node has reserved that VM for another node");
         return;
     }
+    enum place place = place_for(fleet, origin);
+    if (place == PLACE_AFTER_OWN) {
+        /* The origin repeats PREPARE while it hears WORKING, so the queue needs no memory here. */
+        struct fleet_msg wait = {.kind = FLEET_MSG_WORKING,
+                                 .request = message->request,
+                                 .attempt = message->attempt,
+                                 .step = FLEET_STEP_RESERVE};
+        fleet_send(fleet, origin, &wait);
+        return;
+    }
     struct blob *spec = NULL;
-    if (has_place(fleet, origin))
+    if (place == PLACE_FREE)
         spec = fleet_blob(message->spec);
     if (spec != NULL && hold == NULL)
         hold = new_hold(fleet, origin, message);

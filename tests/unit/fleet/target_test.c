@@ -238,7 +238,9 @@ Test(fleet_target, preparations_are_bounded)
     for (uint8_t r = 0; r < FLEET_HOLDS_OPEN_MAX; r++)
         hold_to_preparing(request_now(r), 1, 1);
     give_message(1, prepare_message(request_now(200), 1));
-    cr_assert_eq(sent(FLEET_MSG_REFUSED, 1)->code, PPN_ERROR_BUSY);
+    cr_assert_eq(sent(FLEET_MSG_WORKING, 1)->step, FLEET_STEP_RESERVE);
+    give_message(2, prepare_message(request_now(201), 1));
+    cr_assert_eq(sent(FLEET_MSG_REFUSED, 2)->code, PPN_ERROR_BUSY);
 }
 
 Test(fleet_target, another_node_has_a_quarter_of_the_places)
@@ -246,7 +248,7 @@ Test(fleet_target, another_node_has_a_quarter_of_the_places)
     for (uint8_t r = 0; r < FLEET_HOLDS_OPEN_MAX / 4; r++)
         hold_to_preparing(request_now(r), 2, 1);
     give_message(2, prepare_message(request_now(200), 1));
-    cr_assert_eq(sent(FLEET_MSG_REFUSED, 2)->code, PPN_ERROR_BUSY);
+    cr_assert_eq(sent(FLEET_MSG_WORKING, 2)->step, FLEET_STEP_RESERVE);
     hold_to_preparing(request_now(201), 3, 1);
 }
 
