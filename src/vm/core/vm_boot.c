@@ -111,6 +111,7 @@ void vm_boot_diagnose(struct vm_boot *boot, struct ppn_instant now,
     if (progress != boot->progress)
         boot->progressed = now;
     boot->progress = progress;
+    boot->quiet = passed(boot->progressed, now, VM_BOOT_QUIET_S);
     if (passed(boot->began, now, VM_BOOT_CALM_S))
         boot->resets = 0;
     boot->slow = passed(boot->began, now, VM_BOOT_SLOW_S);

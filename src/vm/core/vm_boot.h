@@ -23,6 +23,7 @@ enum {
     VM_BOOT_NO_LOADER_S = 20,          /* without progress after the boot sector */
     VM_BOOT_HUNG_S = 180,              /* without progress before the first write */
     VM_BOOT_CALM_S = 120,              /* without a reset: earlier ones no longer count */
+    VM_BOOT_QUIET_S = 3,               /* without progress: the next guest may start */
     VM_BOOT_SLOW_S = 600,
     VM_BOOT_RESETS_MAX = 3 /* in a row, without cloud-init in between */
 };
@@ -65,6 +66,7 @@ struct vm_boot {
     bool reported;                        /* the guest said that this boot is finished */
     bool adopted;                         /* this boot began under an earlier daemon */
     bool slow;                            /* VM_BOOT_SLOW_S have passed */
+    bool quiet;                           /* at the last sample, for VM_BOOT_QUIET_S */
     uint32_t resets;                      /* since cloud-init last spoke */
     bool rebase;                          /* the next sample is the one taken at a reset */
     uint64_t read_before, written_before; /* by earlier boots */

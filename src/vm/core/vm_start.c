@@ -7,7 +7,9 @@ bool vm_boots(const struct vm *vm, struct ppn_instant now)
 {
     if (vm->process == VM_PROCESS_NONE || vm->pause != VM_PAUSE_NONE)
         return false;
-    return vm->running.ns == PPN_NEVER.ns ||
+    if (vm->running.ns == PPN_NEVER.ns)
+        return true;
+    return !vm->boot.reported && !vm->boot.quiet &&
            ppn_between(vm->running, now).ns < ppn_seconds(BOOT_S).ns;
 }
 

@@ -13,7 +13,8 @@
 
 enum { VM_STARTS_MAX = 2 }; /* guests that boot at the same time */
 
-/* Whether the VM counts as booting, which keeps the disk busy: for 20 s after its start. */
+/* Whether the VM counts as booting, which keeps the disk busy: until it is ready or quiet, and for
+ * 20 s at most. */
 bool vm_boots(const struct vm *vm, struct ppn_instant now);
 
 /* The VMs that are due, the one to start first at [0]. `due` has room for `count`; returns how many

@@ -76,8 +76,13 @@ static void on_start(void *context)
     struct ppn_instant now = os_now(host->loop);
     uint32_t count = collect(host, vms), booting = 0;
     host->looked = now;
-    for (uint32_t i = 0; i < count; i++)
-        booting += vm_boots(vms[i], now);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!vm_boots(vms[i], now))
+            continue;
+        booting++;
+        if (host->instances[i]->qmp) /* to see soon that it has become quiet */
+            vm_qmp_disk_counters(host->instances[i]->qmp);
+    }
     uint32_t due_count = vm_start_order(vms, count, host->probed, now, due);
     for (uint32_t i = 0; i < due_count && booting < VM_STARTS_MAX; i++) {
         struct vm_instance *instance = vm_instance_find(host, &due[i]->record.id);

@@ -24,10 +24,12 @@ static enum ppn_error vm_disk_create(struct vm_host *host, const char *directory
     char size[24];
     (void)snprintf(size, sizeof(size), "%" PRIu64, bytes);
     /* -u: the base is not opened, its facts are known; QEMU itself is given the base as an open
-     * descriptor and never follows the name in the header. */
-    const char *const argv[] = {"qemu-img", "create",    "-q", "-u",
-                                "-f",       "qcow2",     "-F", image_format_name(image->format),
-                                "-b",       image->path, "--", "disk.qcow2",
+     * descriptor and never follows the name in the header. With subclusters a write of 4 KiB takes
+     * 4 KiB of the host's disk, and not a whole cluster. */
+    static const char layout[] = "-oextended_l2=on,cluster_size=128k";
+    const char *const argv[] = {"qemu-img", "create",    "-qu", layout,
+                                "-f",       "qcow2",     "-F",  image_format_name(image->format),
+                                "-b",       image->path, "--",  "disk.qcow2",
                                 size,       NULL};
     struct os_child_config config = {
         .argv = argv,

@@ -185,6 +185,15 @@ Test(vm_start, a_guest_boots_for_a_while)
     vm.running = now;
     cr_expect(vm_boots(&vm, ppn_after(now, ppn_seconds(19))));
     cr_expect_not(vm_boots(&vm, ppn_after(now, ppn_seconds(20))));
+    struct vm_boot_sample sample = {.read_bytes = 512};
+    vm.boot = vm_boot_begin(now);
+    vm_boot_diagnose(&vm.boot, ppn_after(now, ppn_seconds(4)), &sample);
+    cr_expect(vm_boots(&vm, now), "it has just read its disk");
+    vm_boot_diagnose(&vm.boot, ppn_after(now, ppn_seconds(4 + VM_BOOT_QUIET_S)), &sample);
+    cr_expect_not(vm_boots(&vm, now));
+    vm.boot = (struct vm_boot){.reported = true};
+    cr_expect_not(vm_boots(&vm, now));
+    vm.boot = vm_boot_begin(now);
     vm.pause = VM_PAUSE_FULL;
     cr_expect_not(vm_boots(&vm, now), "a held guest would keep the others from starting");
 }
