@@ -828,6 +828,7 @@ components:
         relayed_over_rate_packets: { type: integer, description: its packets that the relay dropped because it sent too much }
         arch: { type: string }
         version: { type: string }
+        vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
         features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         cpus: { type: integer }

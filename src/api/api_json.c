@@ -51,6 +51,7 @@ static void add_profile(struct maker *m, const struct ppn_profile *profile)
     add_text(m, "arch", profile->arch);
     add_text(m, "version", profile->version);
     add_u64(m, "cpus", profile->cpus);
+    add_u64(m, "vcpus_per_cpu", ppn_vcpus_per_cpu(profile));
     add_u64(m, "memory_total_bytes", profile->memory_total_bytes);
     add_u64(m, "disk_total_bytes", profile->disk_total_bytes);
     add_text(m, "kvm", api_kvm_name(profile->kvm));

@@ -87,7 +87,15 @@ struct ppn_profile {
     uint16_t log_version;          /* the highest version of log entries that it can read */
     char cloud[PPN_CLOUD_MAX + 1]; /* short name of the detected cloud provider; "": none */
     uint32_t features;             /* PPN_FEATURE_*; a newer node sets further bits */
+    uint8_t vcpus_per_cpu;         /* that VMs may have together; 0: PPN_VCPUS_PER_CPU */
 };
+
+enum { PPN_VCPUS_PER_CPU = 4, PPN_VCPUS_PER_CPU_MAX = 128 }; /* most VMs are idle */
+
+static inline uint32_t ppn_vcpus_per_cpu(const struct ppn_profile *profile)
+{
+    return profile->vcpus_per_cpu != 0 ? profile->vcpus_per_cpu : PPN_VCPUS_PER_CPU;
+}
 
 struct ppn_load {
     uint64_t memory_available_bytes; /* MemAvailable; only used to exclude a node */

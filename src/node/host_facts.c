@@ -160,6 +160,7 @@ enum ppn_error node_host_facts_open(const struct node_host_facts_config *config,
     host_fill_profile("", config->pool->options.state_dir, &facts->pool->profile);
     facts->pool->profile.log_version = ADMISSION_VERSION;
     facts->pool->profile.features = PPN_FEATURES_ALL;
+    facts->pool->profile.vcpus_per_cpu = config->pool->options.vcpus_per_cpu;
     os_timer_init(&facts->timer, config->pool->loop, on_timer, facts);
     os_closure_init(&facts->collect, collect, facts);
     os_timer_after(&facts->timer, ppn_seconds(COLLECT_PERIOD_S));

@@ -66,7 +66,7 @@ static void measure(const struct placement_node *node, const struct ppn_demand *
 {
     const struct ppn_profile *profile = node->profile;
     const struct ppn_load *load = node->load;
-    uint64_t vcpus = (uint64_t)profile->cpus * PLACEMENT_VCPUS_PER_CPU;
+    uint64_t vcpus = (uint64_t)profile->cpus * ppn_vcpus_per_cpu(profile);
     uint64_t vcpus_free = subtract(vcpus, load->vcpus_reserved);
 
     verdict->emulated = placement_emulated(profile, demand);

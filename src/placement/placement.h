@@ -24,8 +24,7 @@
 
 /* Constants of the rules. */
 enum {
-    PLACEMENT_VCPUS_PER_CPU = 4, /* vcpus that may be reserved per CPU; most VMs are idle */
-    PLACEMENT_ROOMY_SHARE = 5,   /* a node with less than 1/5 of its memory left is nearly full */
+    PLACEMENT_ROOMY_SHARE = 5,      /* a node with less than 1/5 of its memory left is nearly full */
     PLACEMENT_BUSY_PER_MILLE = 1000 /* load of a node whose CPUs are all busy */
 };
 

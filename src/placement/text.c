@@ -155,8 +155,10 @@ static void text_of_room(const struct placement_node *node, const struct placeme
             node->name);
         return;
     case PLACEMENT_VCPUS:
-        snprintf(text, capacity, "it has room for %u more vcpus (%d per CPU), %u are wanted",
-                 verdict->vcpus_free, PLACEMENT_VCPUS_PER_CPU, request->demand->vcpus);
+        snprintf(text, capacity,
+                 "it has room for %u more vcpus (%u per CPU), %u are wanted; its setting "
+                 "vcpus-per-cpu allows more",
+                 verdict->vcpus_free, ppn_vcpus_per_cpu(node->profile), request->demand->vcpus);
         return;
     case PLACEMENT_MEMORY:
         snprintf(text, capacity, "it needs %s of memory including QEMU, %s is not yet reserved",

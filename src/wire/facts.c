@@ -14,7 +14,7 @@ enum {
     FLAG_OVMF = 8,
     CANDIDATE_SIZE = 1 + WIRE_SIZE_ENDPOINT + 1,
     /* The fields after the image tags. */
-    TAIL_SIZE = 3 * WIRE_SIZE_U16 + 1 + PPN_CLOUD_MAX + WIRE_SIZE_U32,
+    TAIL_SIZE = 3 * WIRE_SIZE_U16 + 1 + PPN_CLOUD_MAX + WIRE_SIZE_U32 + WIRE_SIZE_U8,
     /* A label's own array header and its two string headers at their longest. */
     LABEL_OVERHEAD = 5,
     /* Everything but labels and image tags, at its largest. The array header takes 3 bytes. */
@@ -78,7 +78,7 @@ static void candidates(struct wire_codec *c, struct ppn_profile *profile)
 static void profile_fields(struct wire_codec *c, struct ppn_profile *profile)
 {
     size_t start = c->writer ? c->writer->size : 0;
-    wire_message(c, FACTS_MAJOR, 18);
+    wire_message(c, FACTS_MAJOR, 19);
     wire_text(c, profile->arch, PPN_ARCH_MAX);
     wire_text(c, profile->version, PPN_VERSION_MAX);
     wire_u32(c, &profile->cpus);
@@ -101,6 +101,8 @@ static void profile_fields(struct wire_codec *c, struct ppn_profile *profile)
         wire_text(c, profile->cloud, PPN_CLOUD_MAX);
     if (wire_more(c))
         wire_u32(c, &profile->features);
+    if (wire_more(c))
+        wire_u8(c, &profile->vcpus_per_cpu, UINT8_MAX);
     wire_end(c);
 }
 

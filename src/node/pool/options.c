@@ -56,6 +56,7 @@ static const char usage_text[] =
     "  --relay-rate SIZE       bytes a second that one node may send through (default: 32M; 0: no "
     "limit)\n"
     "  --memory-reserve SIZE   memory never given to VMs, e.g. 512M\n"
+    "  --vcpus-per-cpu N       vCPUs that all VMs together may have for each CPU (default: 4)\n"
     "  --log-level LEVEL       debug, info, warn or error\n"
     "  --config FILE           flat KEY = VALUE lines, the same keys without the dashes\n"
     "                          (default: /etc/ppn/ppn-node.conf if it exists)\n"
@@ -116,6 +117,19 @@ static enum ppn_error parse_size(const char *key, const char *value, uint64_t *b
     struct ppn_failure cause;
     enum ppn_error error = input_size(value, bytes, &cause);
     return error == PPN_OK ? PPN_OK : ppn_fail(failure, error, "%s: %s", key, cause.text);
+}
+
+static enum ppn_error parse_vcpus_per_cpu(const char *value, struct node_options *options,
+                                          struct ppn_failure *failure)
+{
+    size_t digits = strspn(value, "0123456789");
+    unsigned long count = digits <= 3 && value[digits] == '\0' ? strtoul(value, NULL, 10) : 0;
+    if (count == 0 || count > PPN_VCPUS_PER_CPU_MAX)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "vcpus-per-cpu: '%s' is not a whole number from 1 to %d", value,
+                        PPN_VCPUS_PER_CPU_MAX);
+    options->vcpus_per_cpu = (uint8_t)count;
+    return PPN_OK;
 }
 
 static enum ppn_error add_open(const char *value, struct node_options *options,
@@ -293,6 +307,8 @@ enum ppn_error node_options_set(struct node_options *o, const char *key, const c
         return parse_size(key, value, &o->relay_rate_bytes, failure);
     if (strcmp(key, "memory-reserve") == 0)
         return parse_size(key, value, &o->memory_reserve_bytes, failure);
+    if (strcmp(key, "vcpus-per-cpu") == 0)
+        return parse_vcpus_per_cpu(value, o, failure);
     if (strcmp(key, "mesh") == 0) {
         error = parse_choice(key, value, mesh_words, &choice, failure);
         o->mesh = (enum node_mesh_mode)choice;
@@ -471,6 +487,7 @@ static const struct option long_options[] = {
     {"relay-tcp", required_argument, NULL, OPTION_KEYED},
     {"relay-rate", required_argument, NULL, OPTION_KEYED},
     {"memory-reserve", required_argument, NULL, OPTION_KEYED},
+    {"vcpus-per-cpu", required_argument, NULL, OPTION_KEYED},
     {"log-level", required_argument, NULL, OPTION_KEYED},
     {"config", required_argument, NULL, OPTION_CONFIG},
     {"rejoin", no_argument, NULL, OPTION_REJOIN},

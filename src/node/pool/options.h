@@ -55,6 +55,7 @@ struct node_options {
     uint16_t relay_tcp_port;       /* of the bridge beside it; 0: none */
     uint64_t relay_rate_bytes;     /* bytes per second that one node may send; 0: no limit */
     uint64_t memory_reserve_bytes; /* kept for the machine itself; 0: the default rule of host */
+    uint8_t vcpus_per_cpu;         /* 0: the default */
     enum ppn_log_level log_level;
     char config[NODE_PATH_MAX + 1]; /* the file that was read; "": none, or a pipe or device */
     bool found_in_file; /* `found` comes from the file: it works only once (founded.h) */

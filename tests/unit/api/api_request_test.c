@@ -533,7 +533,7 @@ Test(golden, nodes)
         "\"0100000000000000000000000000000000000000000000000000000000000000\",\"name\":\"n1\","
         "\"fingerprint\":\"0100-0000-0000-0000\",\"address\":\"fd01:203:405::1\",\"state\":"
         "\"alive\",\"epoch\":0,\"incarnation\":7,\"self\":true,\"rights\":\"host,operate,relay\","
-        "\"relay\":true,\"arch\":\"x86_64\",\"version\":\"0.1.0\",\"cpus\":4,\"memory_total_"
+        "\"relay\":true,\"arch\":\"x86_64\",\"version\":\"0.1.0\",\"cpus\":4,\"vcpus_per_cpu\":4,\"memory_total_"
         "bytes\":8589934592,\"disk_total_bytes\":107374182400,\"kvm\":\"boots\",\"isolation_max\":"
         "\"kvm+sandbox\",\"link\":\"cable\",\"cloud\":\"hetzner\",\"cordoned\":false,\"features\":["
         "],\"memory_free_bytes\":5368709120,\"memory_available_bytes\":6442450944,\"memory_"
@@ -544,7 +544,7 @@ Test(golden, nodes)
         "\"fingerprint\":\"0200-0000-0000-0000\",\"state\":\"suspect\",\"state_detail\":\"daemon "
         "gone, machine "
         "reachable\",\"epoch\":0,\"incarnation\":3,\"self\":false,\"rights\":\"host,rented\","
-        "\"relay\":false,\"cpus\":0,\"memory_total_bytes\":0,\"disk_total_bytes\":0,\"kvm\":"
+        "\"relay\":false,\"cpus\":0,\"vcpus_per_cpu\":4,\"memory_total_bytes\":0,\"disk_total_bytes\":0,\"kvm\":"
         "\"none\",\"isolation_max\":\"tcg\",\"link\":\"unknown\",\"cordoned\":false,\"features\":[]"
         ",\"memory_free_bytes\":0,\"labels\":{},\"seen_ms_ago\":2500,\"round_trip_us\":900,"
         "\"path\":\"direct\"}]}\n");

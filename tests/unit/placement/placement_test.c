@@ -51,7 +51,7 @@ static void spoil_machine(enum placement_reason reason)
         load->lid_closed = true;
     }
     if (reason == PLACEMENT_VCPUS)
-        load->vcpus_reserved = 8 * PLACEMENT_VCPUS_PER_CPU;
+        load->vcpus_reserved = 8 * PPN_VCPUS_PER_CPU;
     if (reason == PLACEMENT_MEMORY)
         load->memory_reserved_bytes = 15 * GIB;
     if (reason == PLACEMENT_MEMORY_AVAILABLE)

@@ -59,6 +59,7 @@ struct ppn_profile sample_profile(bool maximal)
     profile.relay_tcp_port = maximal ? UINT16_MAX - 1 : 0;
     profile.log_version = maximal ? UINT16_MAX : 1;
     profile.features = maximal ? UINT32_MAX : PPN_FEATURES_ALL;
+    profile.vcpus_per_cpu = maximal ? UINT8_MAX : 0;
     profile.candidate_count = maximal ? PPN_ENDPOINTS_MAX : 1;
     for (uint32_t i = 0; i < profile.candidate_count; i++) {
         profile.candidates[i].endpoint = endpoint(maximal, (uint8_t)i);

@@ -68,7 +68,7 @@ static struct fleet_reserve room_of(const struct node_pool *pool)
     uint64_t kept = PLACEMENT_HOST_RESERVE_BYTES + pool->options.memory_reserve_bytes;
     return (struct fleet_reserve){.memory_bytes = total > kept ? total - kept : 0,
                                   .disk_bytes = ppn_disk_spare(disk, disk),
-                                  .vcpus = pool->profile.cpus * PLACEMENT_VCPUS_PER_CPU};
+                                  .vcpus = pool->profile.cpus * ppn_vcpus_per_cpu(&pool->profile)};
 }
 
 /* A VM that is off or in the trash uses only its disk. A waiting VM is checked when it starts. */
