@@ -43,5 +43,8 @@ void api_field_name(struct api_fields *fields, const char *key, bool image, char
 /* {"key":"value"}, at most PPN_LABELS_MAX. */
 void api_field_labels(struct api_fields *fields, const char *key, struct ppn_label *labels,
                       uint32_t *count);
+/* The fields of a VM's config that can be changed. */
+struct ppn_vm_change;
+void api_field_vm_change(struct api_fields *fields, struct ppn_vm_change *change);
 /* The value itself, taken out of the object (caller releases), or NULL. */
 json_t *api_field_take(struct api_fields *fields, const char *key);

@@ -4,6 +4,7 @@
 
 #include "api/api_json.h"
 #include "api/api_json_maker.h"
+#include "vm/json/vm_json.h"
 
 static void add_mac(struct maker *m, const char *key, const uint8_t mac[static 6])
 {
@@ -16,45 +17,72 @@ static void add_mac(struct maker *m, const char *key, const uint8_t mac[static 6
     add_text(m, key, text);
 }
 
+static void add_fields(struct maker *m, const struct ppn_fields *fields, const void *owner,
+                       bool partial)
+{
+    for (uint32_t i = 0; i < fields->count; i++) {
+        const struct ppn_field *field = &fields->rows[i];
+        if ((field->flags & PPN_FIELD_SHOWN) == 0 || (partial && field->tag != 0))
+            continue;
+        if (field->type == PPN_FIELD_TEXT)
+            add_text(m, field->key, ppn_field_at(field, owner));
+        else
+            add(m, field->key, vm_json_value(field, owner));
+    }
+}
+
+/* What the guest still has of the sizes before a resize. */
+static void add_pending(struct maker *m, const struct ppn_vm_info *info)
+{
+    const struct ppn_vm_sizes *old = &info->status.outdated;
+    const struct ppn_demand *demand = &info->config.demand;
+    const struct {
+        const char *key;
+        uint64_t now, next;
+    } sizes[] = {{"memory_bytes", old->memory_bytes, demand->memory_bytes},
+                 {"vcpus", old->vcpus, demand->vcpus},
+                 {"disk_bytes", old->disk_bytes, demand->disk_bytes}};
+    struct maker pending = maker();
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++)
+        if (sizes[i].now != 0)
+            add(&pending, sizes[i].key,
+                json_pack("{s:I, s:I}", "now", (json_int_t)sizes[i].now, "next",
+                          (json_int_t)sizes[i].next));
+    if (json_object_size(pending.object) > 0 || pending.failed)
+        add(m, "pending", made(&pending));
+    else
+        json_decref(pending.object);
+}
+
 json_t *api_json_vm(const struct api_vm_view *vm)
 {
+    const struct ppn_vm_status *status = &vm->info.status;
     char id[PPN_UUID_TEXT];
     struct maker m = maker();
     if (m.failed)
         return NULL;
     ppn_request_id_text(&vm->info.id, id);
     add_text(&m, "id", id);
-    add_text(&m, "name", vm->info.config.name);
-    add_text(&m, "group", vm->info.config.group);
+    add_fields(&m, &ppn_vm_config_fields, &vm->info.config,
+               vm->info.partial || status->state == PPN_VM_DAMAGED);
     add(&m, "node", json_string(vm->node != NULL ? vm->node : ""));
     add_node_id(&m, "node_id", &vm->node_id);
     add(&m, "asked_by", json_string(vm->asked_by != NULL ? vm->asked_by : ""));
-    add_text(&m, "state",
-             vm->node_down ? ppn_vm_state_name(PPN_VM_LOST)
-                           : ppn_vm_state_name(vm->info.status.state));
-    if (vm->node_down)
-        add_text(&m, "last_state", ppn_vm_state_name(vm->info.status.state));
-    add_bool(&m, "ready", vm->info.status.ready);
     add_text(&m, "request_id", id);
-    add_text(&m, "image", vm->info.config.demand.image);
-    add_u64(&m, "memory_bytes", vm->info.config.demand.memory_bytes);
-    add_u64(&m, "disk_bytes", vm->info.config.demand.disk_bytes);
-    add_u64(&m, "vcpus", vm->info.config.demand.vcpus);
-    add_text(&m, "isolation", ppn_isolation_name(vm->info.status.isolation));
-    add_i64(&m, "created_unix_ms", vm->info.status.created_unix_ms);
-    add_address(&m, "ipv4", vm->info.status.address.ipv4);
-    add_address(&m, "ipv6", vm->info.status.address.ipv6);
-    add_address(&m, "address", vm->info.status.address.ipv6); /* its name in 0.1.0 */
-    add_mac(&m, "lan_mac", vm->info.status.address.lan_mac);
-    add_text(&m, "restart", ppn_restart_name(vm->info.config.restart));
-    if (vm->info.status.state == PPN_VM_TRASHED)
-        add_u64(&m, "trash_hours", vm->info.status.trash_hours);
-    add_text(&m, "reason", vm->info.status.reason);
-    add_text(&m, "problem", ppn_vm_problem_text(vm->info.status.problem));
-    add_text(&m, "machine_type", vm->info.status.hardware.machine_type);
-    add_text(&m, "cpu_model", vm->info.status.hardware.cpu_model);
-    if (vm->info.status.state != PPN_VM_DAMAGED)
-        add_text(&m, "firmware", ppn_firmware_name(vm->info.config.demand.firmware));
-    add_bool(&m, "no_cloud_init", vm->info.status.no_cloud_init);
+    add_fields(&m, &ppn_vm_status_fields, status, vm->info.partial);
+    if (vm->node_down) {
+        add_text(&m, "state", ppn_vm_state_name(PPN_VM_LOST));
+        add_text(&m, "last_state", ppn_vm_state_name(status->state));
+    }
+    add_address(&m, "ipv4", status->address.ipv4);
+    add_address(&m, "ipv6", status->address.ipv6);
+    add_address(&m, "address", status->address.ipv6); /* its name in 0.1.0 */
+    add_mac(&m, "lan_mac", status->address.lan_mac);
+    if (status->state == PPN_VM_TRASHED)
+        add_u64(&m, "trash_hours", status->trash_hours);
+    add_text(&m, "problem", ppn_vm_problem_text(status->problem));
+    if (status->state == PPN_VM_DAMAGED)
+        (void)json_object_del(m.object, "firmware");
+    add_pending(&m, &vm->info);
     return made(&m);
 }

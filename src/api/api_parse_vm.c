@@ -10,12 +10,11 @@
 #include "base/assert.h"
 #include "input/ssh_key.h"
 #include "input/text.h"
+#include "vm/json/vm_json.h"
 
-enum { VCPUS_MAX = 256, NAME_SUFFIX = 5 };
+enum { NAME_SUFFIX = 5 };
 
-static const uint64_t memory_bytes_min = 16ULL << 20, memory_bytes_max = 16ULL << 40;
-static const uint64_t memory_bytes_default = 1ULL << 30;
-static const uint64_t disk_bytes_min = 1ULL << 20, disk_bytes_max = 64ULL << 40;
+static const uint64_t memory_bytes_default = 1ULL << 30, disk_bytes_min = 1ULL << 20;
 
 void api_run_release(void *run)
 {
@@ -88,17 +87,6 @@ out:
     json_decref(coded);
 }
 
-static void read_user(struct api_fields *fields, struct ppn_vm_spec *spec)
-{
-    (void)ppn_text_copy(spec->config.user, sizeof(spec->config.user), "ppn");
-    api_field_text(fields, "user", spec->config.user, sizeof(spec->config.user));
-    if (!ppn_user_valid(spec->config.user))
-        api_fields_fail(fields,
-                        "field \"user\": 1 to %d of a-z, 0-9, '_', '.' and '-', beginning with a "
-                        "letter",
-                        PPN_USER_MAX);
-}
-
 static void read_password(struct api_fields *fields, struct ppn_vm_spec *spec)
 {
     api_field_text(fields, "password_hash", spec->password_hash, sizeof(spec->password_hash));
@@ -107,27 +95,45 @@ static void read_password(struct api_fields *fields, struct ppn_vm_spec *spec)
         api_fields_fail(fields, "field \"password_hash\": as crypt(5) writes it");
 }
 
-static void read_isolation(struct api_fields *fields, struct ppn_demand *demand)
+/* Returns the bit of the field if the body has it. */
+static uint64_t read_field(struct api_fields *fields, uint32_t row, struct ppn_vm_config *config)
 {
-    char word[16] = "";
-    api_field_bool(fields, "private", &demand->private_only);
-    api_field_bool(fields, "allow_emulation", &demand->allow_emulation);
-    demand->kvm_required = !demand->allow_emulation;
-    demand->isolation_min = demand->allow_emulation ? PPN_ISOLATION_TCG : PPN_ISOLATION_KVM;
-    bool there = api_fields_has(fields, "isolation_min");
-    api_field_text(fields, "isolation_min", word, sizeof(word));
-    if (!there || fields->error != PPN_OK)
-        return;
-    if (ppn_isolation_parse(word, &demand->isolation_min) != PPN_OK)
-        api_fields_fail(fields,
-                        "field \"isolation_min\" must be tcg, kvm, kvm+sandbox, sev-snp or tdx");
-    else if (demand->allow_emulation && demand->isolation_min > PPN_ISOLATION_TCG)
-        api_fields_fail(fields,
-                        "\"allow_emulation\" and \"isolation_min\" %s contradict each other: "
-                        "emulation isolates nothing",
-                        word);
-    else if (!demand->allow_emulation && demand->isolation_min == PPN_ISOLATION_TCG)
-        api_fields_fail(fields, "\"isolation_min\" tcg needs \"allow_emulation\" true");
+    const struct ppn_field *field = &ppn_vm_config_fields.rows[row];
+    struct ppn_failure cause;
+    json_t *value = api_field_take(fields, field->key);
+    if (value == NULL)
+        return 0;
+    if (vm_json_read_value(field, value, config, &cause) != PPN_OK)
+        api_fields_fail(fields, "%s", cause.text);
+    json_decref(value);
+    return 1ULL << row;
+}
+
+void api_field_vm_change(struct api_fields *fields, struct ppn_vm_change *change)
+{
+    for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++) {
+        const struct ppn_field *field = &ppn_vm_config_fields.rows[i];
+        if (field->change != PPN_CHANGE_NEVER)
+            change->fields |= read_field(fields, i, &change->to);
+        else if (api_fields_has(fields, field->key))
+            api_fields_fail(fields, "field \"%s\" cannot be changed", field->key);
+    }
+    if (strcmp(change->to.group, "default") == 0)
+        memset(change->to.group, 0, sizeof(change->to.group));
+}
+
+/* A request leaves a text out instead of making it empty. */
+static uint64_t read_config(struct api_fields *fields, struct ppn_vm_config *config)
+{
+    uint64_t given = 0;
+    for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++) {
+        const struct ppn_field *field = &ppn_vm_config_fields.rows[i];
+        uint64_t bit = field->flags & PPN_FIELD_ASKED ? read_field(fields, i, config) : 0;
+        if (bit != 0 && field->valid != NULL && !field->valid(ppn_field_at(field, config)))
+            api_fields_fail(fields, "field \"%s\": %s", field->key, field->rule);
+        given |= bit;
+    }
+    return given;
 }
 
 static void read_network(struct api_fields *fields, struct ppn_vm_spec *spec)
@@ -135,31 +141,9 @@ static void read_network(struct api_fields *fields, struct ppn_vm_spec *spec)
     bool network = true;
     api_field_bool(fields, "network", &network);
     spec->config.no_network = !network;
-    api_field_bool(fields, "lan", &spec->config.demand.lan);
-    /* A VM on the LAN must never run on a rented machine. */
-    spec->config.demand.private_only |= spec->config.demand.lan;
-    if (!network && spec->config.demand.lan)
-        api_fields_fail(fields, "\"lan\" needs a network");
-    if (!network && spec->ssh_key_count > 0)
+    if (!network && spec->ssh_key_count > 0 && !spec->config.demand.lan)
         api_fields_fail(fields, "\"ssh_keys\" are of no use without a network: leave them out; the "
                                 "VM's console is its way in");
-}
-
-static void read_restart(struct api_fields *fields, struct ppn_vm_spec *spec)
-{
-    char word[16] = "always";
-    api_field_text(fields, "restart", word, sizeof(word));
-    if (fields->error == PPN_OK && ppn_restart_parse(word, &spec->config.restart) != PPN_OK)
-        api_fields_fail(fields, "field \"restart\" must be always or never");
-}
-
-static void read_firmware(struct api_fields *fields, struct ppn_demand *demand)
-{
-    char word[16] = "bios";
-    demand->has_firmware = api_fields_has(fields, "firmware");
-    api_field_text(fields, "firmware", word, sizeof(word));
-    if (fields->error == PPN_OK && ppn_firmware_parse(word, &demand->firmware) != PPN_OK)
-        api_fields_fail(fields, "field \"firmware\" must be bios or uefi");
 }
 
 static void read_id(struct api_fields *fields, struct ppn_request_id *id, bool needed)
@@ -198,46 +182,31 @@ static void default_name(struct ppn_vm_spec *spec)
     PPN_ASSERT(ppn_name_valid(spec->config.name));
 }
 
-/* The name "default" means the same as no group. */
-static void read_group(struct api_fields *fields, struct ppn_vm_spec *spec)
-{
-    api_field_name(fields, "group", false, spec->config.group, sizeof(spec->config.group));
-    if (strcmp(spec->config.group, "default") == 0)
-        spec->config.group[0] = '\0';
-}
-
 static enum ppn_error parse(const struct api_call *call, struct api_run *run, bool question,
                             struct ppn_failure *failure)
 {
     struct ppn_vm_spec *spec = &run->spec;
     struct ppn_demand *demand = &spec->config.demand;
     struct api_fields fields = api_fields_open(call->body, failure);
+    struct ppn_failure cause;
     demand->memory_bytes = memory_bytes_default;
     demand->vcpus = 1;
+    (void)ppn_text_copy(spec->config.user, sizeof(spec->config.user), "ppn");
     read_id(&fields, &spec->id, !question);
     if (!api_fields_has(&fields, "image"))
         api_fields_fail(&fields, "field \"image\" is missing: name one of GET /v1/images");
-    api_field_name(&fields, "image", true, demand->image, sizeof(demand->image));
-    api_field_name(&fields, "name", false, spec->config.name, sizeof(spec->config.name));
-    read_group(&fields, spec);
-    api_field_u64(&fields, "memory_bytes", memory_bytes_min, memory_bytes_max,
-                  &demand->memory_bytes);
-    bool disk = api_fields_has(&fields, "disk_bytes");
-    api_field_u64(&fields, "disk_bytes", 0, disk_bytes_max, &demand->disk_bytes);
-    if (disk && demand->disk_bytes != 0 && demand->disk_bytes < disk_bytes_min)
+    uint64_t given = read_config(&fields, &spec->config);
+    demand->has_firmware = (given & ppn_vm_field_bit("firmware")) != 0;
+    if (demand->disk_bytes != 0 && demand->disk_bytes < disk_bytes_min)
         api_fields_fail(&fields, "field \"disk_bytes\" must be 0 (the image's own size) or at "
                                  "least 1 MiB");
-    api_field_u32(&fields, "vcpus", 1, VCPUS_MAX, &demand->vcpus);
     api_field_name(&fields, "node", false, demand->node, sizeof(demand->node));
-    api_field_labels(&fields, "labels", demand->labels, &demand->label_count);
-    read_isolation(&fields, demand);
-    read_user(&fields, spec);
     read_password(&fields, spec);
     read_keys(&fields, spec);
     read_user_data(&fields, spec);
     read_network(&fields, spec);
-    read_restart(&fields, spec);
-    read_firmware(&fields, demand);
+    if (ppn_vm_config_settle(&spec->config, given, &cause) != PPN_OK)
+        api_fields_fail(&fields, "%s", cause.text);
     api_field_bool(&fields, "fresh", &run->fresh);
     api_field_bool(&fields, "wait_ready", &run->wait_ready);
     enum ppn_error error = api_fields_close(&fields);

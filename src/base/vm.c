@@ -3,23 +3,24 @@
 
 #include <string.h>
 
-static const char *const states[] = {"prepared", "starting", "running", "paused",
-                                     "stopping", "stopped",  "waiting", "failed",
-                                     "trashed",  "damaged",  "lost",    "unknown"};
-static const char *const restarts[] = {"always", "never"};
-static const char *const isolations[] = {"tcg", "kvm", "kvm+sandbox", "sev-snp", "tdx"};
+const char *const ppn_vm_state_words[] = {"prepared", "starting", "running", "paused",
+                                          "stopping", "stopped",  "waiting", "failed",
+                                          "trashed",  "damaged",  "lost",    "unknown"};
+const char *const ppn_restart_words[] = {"always", "never"};
+const char *const ppn_isolation_words[] = {"tcg", "kvm", "kvm+sandbox", "sev-snp", "tdx"};
 
-_Static_assert(sizeof(states) / sizeof(states[0]) == PPN_VM_UNKNOWN + 1, "a word for each state");
+_Static_assert(sizeof(ppn_vm_state_words) / sizeof(ppn_vm_state_words[0]) == PPN_VM_UNKNOWN + 1,
+               "a word for each state");
 
 const char *ppn_vm_state_name(enum ppn_vm_state state)
 {
-    return states[state < PPN_VM_UNKNOWN ? state : PPN_VM_UNKNOWN];
+    return ppn_vm_state_words[state < PPN_VM_UNKNOWN ? state : PPN_VM_UNKNOWN];
 }
 
 enum ppn_vm_state ppn_vm_state_parse(const char *name)
 {
     uint32_t state = 0;
-    while (state < PPN_VM_UNKNOWN && strcmp(states[state], name) != 0)
+    while (state < PPN_VM_UNKNOWN && strcmp(ppn_vm_state_words[state], name) != 0)
         state++;
     return (enum ppn_vm_state)state;
 }
@@ -55,14 +56,15 @@ const char *ppn_vm_problem_text(enum ppn_vm_problem problem)
 
 const char *ppn_restart_name(enum ppn_restart restart)
 {
-    return restarts[restart == PPN_RESTART_NEVER];
+    return ppn_restart_words[restart == PPN_RESTART_NEVER];
 }
 
 enum ppn_error ppn_restart_parse(const char *name, enum ppn_restart *restart)
 {
-    bool never = strcmp(name, restarts[PPN_RESTART_NEVER]) == 0;
+    bool never = strcmp(name, ppn_restart_words[PPN_RESTART_NEVER]) == 0;
     *restart = never ? PPN_RESTART_NEVER : PPN_RESTART_ALWAYS;
-    return never || strcmp(name, restarts[PPN_RESTART_ALWAYS]) == 0 ? PPN_OK : PPN_ERROR_INVALID;
+    return never || strcmp(name, ppn_restart_words[PPN_RESTART_ALWAYS]) == 0 ? PPN_OK
+                                                                             : PPN_ERROR_INVALID;
 }
 
 enum ppn_error ppn_firmware_parse(const char *name, enum ppn_firmware *firmware)
@@ -74,13 +76,13 @@ enum ppn_error ppn_firmware_parse(const char *name, enum ppn_firmware *firmware)
 
 const char *ppn_isolation_name(enum ppn_isolation isolation)
 {
-    return isolation <= PPN_ISOLATION_TDX ? isolations[isolation] : "unknown";
+    return isolation <= PPN_ISOLATION_TDX ? ppn_isolation_words[isolation] : "unknown";
 }
 
 enum ppn_error ppn_isolation_parse(const char *name, enum ppn_isolation *isolation)
 {
     uint32_t level = 0;
-    while (level <= PPN_ISOLATION_TDX && strcmp(isolations[level], name) != 0)
+    while (level <= PPN_ISOLATION_TDX && strcmp(ppn_isolation_words[level], name) != 0)
         level++;
     *isolation = (enum ppn_isolation)level;
     return level <= PPN_ISOLATION_TDX ? PPN_OK : PPN_ERROR_INVALID;

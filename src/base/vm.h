@@ -111,6 +111,11 @@ struct vm_address {
     uint8_t lan_mac[6]; /* of its card on the LAN; zero: it has none */
 };
 
+struct ppn_vm_sizes {
+    uint64_t memory_bytes, disk_bytes;
+    uint32_t vcpus;
+};
+
 /* What has become of a VM. Only its node knows this first-hand. */
 struct ppn_vm_status {
     enum ppn_vm_state state;
@@ -123,6 +128,8 @@ struct ppn_vm_status {
     char reason[PPN_REASON_MAX + 1]; /* why it is in a state that nobody asked for */
     struct vm_address address;
     struct ppn_vm_hardware hardware;
+    /* What the guest still has after a resize; 0: as in the config. See ppn_vm_sizes_now. */
+    struct ppn_vm_sizes outdated;
 };
 
 /* A VM as its own node publishes it. A VM's id is its request's id. */
@@ -131,10 +138,16 @@ struct ppn_vm_info {
     struct ppn_vm_config config;
     struct ppn_vm_ownership ownership;
     struct ppn_vm_status status;
+    /* Its node runs 0.2.0, or its list had no room: the fields that have a tag (base/vm_fields.c)
+     * are zero or inferred. A list also has config.publications in a section of its own. */
+    bool partial;
 };
 
 /* The cause and the next step, at most PPN_REASON_MAX long; "" for NONE. */
 const char *ppn_vm_problem_text(enum ppn_vm_problem problem);
+
+extern const char *const ppn_vm_state_words[], *const ppn_restart_words[],
+                                                   *const ppn_isolation_words[];
 
 /* "running", "always": the words in JSON and in stored records. Never NULL. */
 const char *ppn_vm_state_name(enum ppn_vm_state state);

@@ -1,10 +1,11 @@
 file(GLOB core CONFIGURE_DEPENDS core/*.c)
 file(GLOB pure_net CONFIGURE_DEPENDS net/vm_address.c net/vm_dhcp.c net/vm_packet.c)
 ppn_core(vm SOURCES ${core} ${pure_net} LINK ppn_base)
+ppn_library(vm_json SOURCES json/vm_json.c json/vm_json_fields.c LINK ppn_os ppn_base PkgConfig::JANSSON)
 file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c guest/*.c disk/*.c host/*.c)
 list(REMOVE_ITEM shell ${pure_net})
 ppn_library(vm_shell SOURCES ${shell}
-    LINK ppn_vm ppn_image ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
+    LINK ppn_vm ppn_vm_json ppn_image ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
 file(RELATIVE_PATH helpers ${CMAKE_INSTALL_FULL_SBINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/ppn)
 set_source_files_properties(disk/vm_img.c guest/vm_freeze.c
     PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")

@@ -11,7 +11,7 @@
 enum {
     WIRE_DEMAND_MAX = 3072,
     WIRE_SPEC_MAX = 80 * 1024, /* 64 KiB of user data, 8 keys, the demand */
-    WIRE_VM_INFO_MAX = 680,
+    WIRE_VM_INFO_MAX = 680,    /* without its tagged fields */
     WIRE_VM_LIST_MAX = 240 * 1024
 };
 
@@ -25,7 +25,8 @@ enum ppn_error wire_spec_decode(struct ppn_slice bytes, struct ppn_vm_spec *spec
 
 /* All VMs of one node and their publications: [1, digest, [vm...], [publication...]]. `digest` is
  * the vm_digest in the node's load. A reader skips fields of a newer version, and reads a new state
- * as PPN_VM_UNKNOWN. A full list fits one peer frame and one stored value. */
+ * as PPN_VM_UNKNOWN. A full list fits one peer frame and one stored value: a VM whose tagged
+ * fields find no room arrives as `partial`. */
 enum ppn_error wire_vm_list_encode(uint64_t digest, const struct ppn_vm_info *vms, uint32_t count,
                                    const struct ppn_publications *publications,
                                    struct ppn_writer *writer) PPN_CHECK;

@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 #include "base/name.h"
+#include "base/vm_fields.h"
 #include "vm/core/vm_internal.h"
 
 #define MIB ((uint64_t)1 << 20)
@@ -39,33 +40,13 @@ static const char *reason_of(const struct vm *vm)
 struct ppn_vm_info vm_info(const struct vm *vm)
 {
     const struct vm_record *record = &vm->record;
-    struct ppn_vm_info info = {
-        .id = record->id,
-        .status.state = record->status.state,
-        .status.ready = record->status.ready,
-        .config.demand.memory_bytes = record->config.demand.memory_bytes,
-        .config.demand.disk_bytes = record->config.demand.disk_bytes,
-        .config.demand.vcpus = record->config.demand.vcpus,
-        .status.isolation = record->status.isolation,
-        .status.created_unix_ms = record->status.created_unix_ms,
-        .config.restart = record->config.restart,
-        .config.demand.private_only = record->config.demand.private_only,
-        .ownership.assignment = record->ownership.assignment,
-        .status.problem = problem_of(vm),
-        .status.hardware = record->status.hardware,
-        .config.demand.firmware = record->config.demand.firmware,
-        .status.no_cloud_init = record->status.no_cloud_init,
-    };
+    struct ppn_vm_info info = {.id = record->id,
+                               .config = record->config,
+                               .ownership = record->ownership,
+                               .status = record->status};
+    info.status.problem = problem_of(vm);
     if (record->status.state == PPN_VM_TRASHED && record->trash_hours < vm->config.trash_hours)
         info.status.trash_hours = vm->config.trash_hours - record->trash_hours;
-    memcpy(info.status.address.lan_mac, record->status.address.lan_mac,
-           sizeof(info.status.address.lan_mac));
-    memcpy(info.status.address.ipv4, record->status.address.ipv4, sizeof(info.status.address.ipv4));
-    memcpy(info.status.address.ipv6, record->status.address.ipv6, sizeof(info.status.address.ipv6));
-    (void)ppn_text_copy(info.config.name, sizeof(info.config.name), record->config.name);
-    (void)ppn_text_copy(info.config.group, sizeof(info.config.group), record->config.group);
-    (void)ppn_text_copy(info.config.demand.image, sizeof(info.config.demand.image),
-                        record->config.demand.image);
     (void)ppn_text_copy(info.status.reason, sizeof(info.status.reason), reason_of(vm));
     return info;
 }
@@ -92,15 +73,10 @@ bool vm_hardware_valid(const struct ppn_vm_hardware *hardware)
 
 enum ppn_error vm_record_check(const struct vm_record *record)
 {
-    if (!terminated(record->config.name, sizeof(record->config.name)) ||
-        !terminated(record->config.group, sizeof(record->config.group)) ||
-        !terminated(record->config.demand.image, sizeof(record->config.demand.image)) ||
-        !terminated(record->status.reason, sizeof(record->status.reason)))
+    if (ppn_fields_check(&ppn_vm_config_fields, &record->config) ||
+        ppn_fields_check(&ppn_vm_status_fields, &record->status))
         return PPN_ERROR_INVALID;
-    if (!ppn_name_valid(record->config.name) || ppn_hash_is_zero(&record->config.demand.image_hash))
-        return PPN_ERROR_INVALID;
-    if ((record->config.demand.image[0] && !ppn_image_name_valid(record->config.demand.image)) ||
-        (record->config.group[0] && !ppn_name_valid(record->config.group)))
+    if (ppn_hash_is_zero(&record->config.demand.image_hash))
         return PPN_ERROR_INVALID;
     if (record->config.demand.memory_bytes < VM_MEMORY_MIN ||
         record->config.demand.memory_bytes > VM_MEMORY_MAX || record->config.demand.vcpus < 1 ||
@@ -109,12 +85,9 @@ enum ppn_error vm_record_check(const struct vm_record *record)
     if (record->config.demand.disk_bytes == 0 || record->config.demand.disk_bytes > VM_DISK_MAX ||
         record->slot >= PPN_VMS_MAX)
         return PPN_ERROR_INVALID;
-    if ((unsigned)record->disk > VM_DISK_KEPT || (unsigned)record->status.state > PPN_VM_TRASHED ||
-        (unsigned)record->status.isolation > PPN_ISOLATION_TDX)
+    if ((unsigned)record->disk > VM_DISK_KEPT || (unsigned)record->status.state > PPN_VM_TRASHED)
         return PPN_ERROR_INVALID;
     if ((unsigned)record->setup > VM_SETUP_FAILED || !vm_hardware_valid(&record->status.hardware))
-        return PPN_ERROR_INVALID;
-    if ((unsigned)record->config.demand.firmware > PPN_FIRMWARE_UEFI)
         return PPN_ERROR_INVALID;
     if (record->removing && record->want_running)
         return PPN_ERROR_INVALID;
@@ -148,10 +121,11 @@ uint64_t vm_host_memory_bytes(uint64_t guest_bytes, bool kvm)
 
 struct vm_limits vm_limits(const struct vm_record *record)
 {
-    uint64_t memory = vm_host_memory_bytes(record->config.demand.memory_bytes, record->kvm);
+    struct ppn_vm_sizes sizes = ppn_vm_sizes_now(&record->config, &record->status);
+    uint64_t memory = vm_host_memory_bytes(sizes.memory_bytes, record->kvm);
     return (struct vm_limits){
         .memory_bytes = memory + MEMORY_MARGIN,
-        .cpus = record->config.demand.vcpus + 1, /* one for the disks and the network */
+        .cpus = sizes.vcpus + 1, /* one for the disks and the network */
         .tasks = VM_TASKS_MAX,
     };
 }

@@ -9,11 +9,18 @@
 #include "base/slice.h"
 #include "vm/core/vm_msg.h"
 
-/* Only the record of a UEFI VM has the higher version. PPN 0.2.0 leaves such a VM alone, instead of
- * starting it with a BIOS, and still runs all others. */
-enum { VM_FILE_VERSION = 1, VM_FILE_UEFI_VERSION = 2, VM_FILE_MAX = 16384 };
+/* A record has the lowest version whose readers can run the VM safely. PPN 0.2.0 reads version 1,
+ * and leaves the other VMs alone. */
+enum {
+    VM_FILE_VERSION = 1,
+    VM_FILE_UEFI_VERSION = 2,
+    VM_FILE_MOVED_VERSION = 3, /* it changed hands, or its disk is not one overlay on an image */
+    VM_FILE_MAX = 16384
+};
 #define VM_FILE_NAME "record.json"
 #define VM_FILE_OLD  "record.old.json"
+
+uint32_t vm_file_version(const struct vm_record *record);
 
 /* The record as text; the caller frees it. NULL: out of memory. */
 char *vm_file_text(const struct vm_record *record);

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "base/name.h"
+#include "base/vm_fields.h"
 #include "os/os_file.h"
 #include "vm/guest/vm_seed.h"
 #include "vm/host/vm_instance.h"
@@ -242,26 +243,17 @@ static enum ppn_error fill_record(struct vm_host *host, const struct vm_prepare 
     const struct ppn_demand *demand = &spec->config.demand;
     *record = (struct vm_record){
         .id = spec->id,
-        .config.demand.image_hash = demand->image_hash,
-        .config.demand.memory_bytes = demand->memory_bytes,
-        .config.demand.disk_bytes = demand->disk_bytes ? demand->disk_bytes : image->virtual_bytes,
-        .config.demand.vcpus = demand->vcpus,
-        .kvm = prepare->kvm,
-        .config.demand.firmware = demand->firmware,
-        .config.no_network = spec->config.no_network,
-        .config.restart = spec->config.restart,
-        .config.demand.private_only = demand->private_only,
+        .config = spec->config,
+        .ownership = spec->ownership,
         .status.state = PPN_VM_PREPARED,
         .status.isolation = prepare->isolation,
         .status.created_unix_ms = prepare->created_unix_ms,
-        .ownership.assignment = spec->ownership.assignment,
+        .kvm = prepare->kvm,
     };
-    (void)ppn_text_copy(record->config.name, sizeof(record->config.name), spec->config.name);
-    (void)ppn_text_copy(record->config.group, sizeof(record->config.group), spec->config.group);
-    (void)ppn_text_copy(record->config.user, sizeof(record->config.user), spec->config.user);
+    if (demand->disk_bytes == 0)
+        record->config.demand.disk_bytes = image->virtual_bytes;
+    ppn_vm_config_resolved(&record->config);
     randombytes_buf(record->login_secret, sizeof(record->login_secret));
-    (void)ppn_text_copy(record->config.demand.image, sizeof(record->config.demand.image),
-                        demand->image);
     while (record->slot < PPN_VMS_MAX && vm_slot_taken(host, record->slot))
         record->slot++;
     uint32_t count = host->instance_count + host->preparation_count + host->damaged_count;

@@ -558,13 +558,14 @@ Test(golden, vms)
     fake_vms(request);
     cr_assert_str_eq(
         answer_text(request, &status),
-        "{\"schema\":1,\"vms\":[{\"id\":\"01900000-0000-7000-8000-000000000009\",\"name\":"
-        "\"web\",\"node\":\"n1\",\"node_id\":\"01000000000000000000000000000000000000000000000000"
-        "00000000000000\",\"asked_by\":\"\",\"state\":\"running\",\"ready\":true,\"request_id\":"
-        "\"01900000-0000-7000-8000-000000000009\",\"image\":\"debian-12\",\"memory_bytes\":"
-        "1073741824,\"disk_bytes\":2147483648,\"vcpus\":1,\"isolation\":\"kvm+sandbox\","
-        "\"created_unix_ms\":1700000000000,\"restart\":\"always\",\"firmware\":\"bios\",\"no_cloud_"
-        "init\":false}]}\n");
+        "{\"schema\":1,\"vms\":[{\"id\":\"01900000-0000-7000-8000-000000000009\",\"name\":\"web\","
+        "\"revision\":0,\"image\":\"debian-12\",\"memory_bytes\":1073741824,\"disk_bytes\":"
+        "2147483648,\"vcpus\":1,\"firmware\":\"bios\",\"labels\":{},\"private\":false,\"allow_"
+        "emulation\":false,\"isolation_min\":\"tcg\",\"lan\":false,\"restart\":\"always\",\"node\":"
+        "\"n1\",\"node_id\":\"0100000000000000000000000000000000000000000000000000000000000000\","
+        "\"asked_by\":\"\",\"request_id\":\"01900000-0000-7000-8000-000000000009\",\"state\":"
+        "\"running\",\"ready\":true,\"isolation\":\"kvm+sandbox\",\"created_unix_ms\":"
+        "1700000000000,\"no_cloud_init\":false}]}\n");
     api_request_release(request);
 }
 

@@ -17,6 +17,8 @@ static struct vm_record sample(void)
         .config.demand.memory_bytes = 256 << 20,
         .config.demand.disk_bytes = VM_DISK_MAX,
         .config.demand.vcpus = 2,
+        .config.demand.has_firmware = true,
+        .config.demand.kvm_required = true,
         .slot = PPN_VMS_MAX - 1,
         .kvm = true,
         .config.restart = PPN_RESTART_NEVER,

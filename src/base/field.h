@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Describes the fields of a struct, so that one table serves every encoding and every check.
+ * base/vm_fields.c has the tables of a VM; vm/json and wire/fields.c encode by them. */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/facts.h"
+
+enum ppn_field_type {
+    PPN_FIELD_BOOL,
+    PPN_FIELD_NUMBER, /* an integer of 2, 4 or 8 bytes, from min to max */
+    PPN_FIELD_SIZE,   /* a number of bytes; people write 4G */
+    PPN_FIELD_WORD,   /* an enum from 0 to max; JSON has its word */
+    PPN_FIELD_TEXT,   /* a char array */
+    PPN_FIELD_BYTES,  /* a byte array; JSON has hex digits */
+    PPN_FIELD_LABELS  /* the array of labels; their number is at count_offset */
+};
+
+enum ppn_field_flag {
+    PPN_FIELD_STORED = 1 << 0,   /* in record.json */
+    PPN_FIELD_OPTIONAL = 1 << 1, /* an older record may lack it */
+    PPN_FIELD_OBSERVED = 1 << 2, /* stored in the object "observed" */
+    PPN_FIELD_ASKED = 1 << 3,    /* in the request for a VM */
+    PPN_FIELD_SHOWN = 1 << 4,    /* in the API's answers */
+    PPN_FIELD_EMPTY = 1 << 5,    /* a text that may be "" */
+    PPN_FIELD_LAX = 1 << 6,      /* only a request must keep to `valid`: older ones did not */
+    PPN_FIELD_IN_SPEC = 1 << 7   /* the fixed layout of a spec has it; its tag is for the list */
+};
+
+/* Whether a field of an existing VM can be changed, and when the guest notices. */
+enum ppn_field_change {
+    PPN_CHANGE_NEVER,
+    PPN_CHANGE_NOW,
+    PPN_CHANGE_AT_START,
+    PPN_CHANGE_GROWS /* now, and only upwards */
+};
+
+struct ppn_field {
+    const char *key; /* in JSON */
+    enum ppn_field_type type;
+    uint32_t offset, size, count_offset;
+    uint32_t flags;
+    enum ppn_field_change change;
+    /* Its number in the appended part of a list or a spec. 0: a fixed layout has it, or it is not
+     * sent. A tag is never used again. */
+    uint32_t tag;
+    uint64_t min, max;
+    const char *const *words;
+    bool (*valid)(const char *text); /* NULL: any text */
+    const char *rule;                /* what `valid` wants, for people */
+    const char *option;  /* of `ppn run` and `ppn change`; NULL: none, or its own code */
+    const char *heading; /* in `ppn show`, unless it is zero; NULL: likewise */
+};
+
+/* The start of a row. */
+#define PPN_FIELD(owner, member, name, kind)                                                       \
+    .key = (name), .type = PPN_FIELD_##kind, .offset = offsetof(owner, member),                    \
+    .size = sizeof(((owner *)0)->member)
+
+enum { PPN_FIELDS_MAX = 64 }; /* rows of one table: a set of fields is a uint64_t */
+
+struct ppn_fields {
+    const struct ppn_field *rows;
+    uint32_t count;
+};
+
+/* NULL: there is none. */
+const struct ppn_field *ppn_field_by_key(const struct ppn_fields *fields, const char *key);
+
+/* `owner` is the struct that the field's table describes. */
+static inline void *ppn_field_at(const struct ppn_field *field, const void *owner)
+{
+    return (char *)owner + field->offset;
+}
+
+static inline uint32_t *ppn_field_label_count(const struct ppn_field *field, const void *owner)
+{
+    return (uint32_t *)(void *)((char *)owner + field->count_offset);
+}
+
+/* Of a BOOL, NUMBER, SIZE or WORD. */
+uint64_t ppn_field_number(const struct ppn_field *field, const void *owner);
+void ppn_field_set_number(const struct ppn_field *field, void *owner, uint64_t value);
+
+bool ppn_field_is_zero(const struct ppn_field *field, const void *owner);
+bool ppn_field_equal(const struct ppn_field *field, const void *a, const void *b);
+void ppn_field_copy(const struct ppn_field *field, void *to, const void *from);
+
+/* Whether the value may be stored and sent. */
+bool ppn_field_valid(const struct ppn_field *field, const void *owner);
+/* The first field that is not valid, or NULL. */
+const struct ppn_field *ppn_fields_check(const struct ppn_fields *fields, const void *owner);

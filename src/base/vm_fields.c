@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: ISC
+#include "base/vm_fields.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/assert.h"
+
+#define CONFIG(member, key, type) PPN_FIELD(struct ppn_vm_config, member, key, type)
+#define STATUS(member, key, type) PPN_FIELD(struct ppn_vm_status, member, key, type)
+
+enum {
+    STORED = PPN_FIELD_STORED,
+    ADDED = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL, /* to the record, after 0.2.0 */
+    OBSERVED = ADDED | PPN_FIELD_OBSERVED,
+    ASKED = PPN_FIELD_ASKED,
+    SHOWN = PPN_FIELD_SHOWN,
+    EMPTY = PPN_FIELD_EMPTY,
+    IN_SPEC = PPN_FIELD_IN_SPEC
+};
+
+static const char name_rule[] =
+    "a name is 1 to 63 of a-z, 0-9 and '-', and does not begin or end with '-'";
+static const char image_rule[] =
+    "a name is 1 to 63 of a-z, 0-9 and '-' (or '.'), and does not begin or end with '-'";
+static const char user_rule[] = "1 to 31 of a-z, 0-9, '_', '.' and '-', beginning with a letter";
+static const char *const firmwares[] = {"bios", "uefi"};
+
+/* Numbers have the bounds of a request. What a node can run is less (vm_record_check). */
+static const struct ppn_field config_rows[] = {
+    {CONFIG(name, "name", TEXT), .flags = STORED | ASKED | SHOWN, .change = PPN_CHANGE_NOW,
+     .valid = ppn_name_valid, .rule = name_rule, .option = "name"},
+    {CONFIG(group, "group", TEXT), .flags = STORED | ASKED | SHOWN | EMPTY,
+     .change = PPN_CHANGE_NOW, .valid = ppn_name_valid, .rule = name_rule, .option = "group"},
+    {CONFIG(revision, "revision", NUMBER), .flags = ADDED | SHOWN, .tag = 1, .max = UINT32_MAX},
+    {CONFIG(demand.image, "image", TEXT), .flags = STORED | ASKED | SHOWN | EMPTY,
+     .valid = ppn_image_name_valid, .rule = image_rule},
+    {CONFIG(demand.image_hash, "image_hash", BYTES), .flags = STORED | IN_SPEC, .tag = 2},
+    {CONFIG(demand.image_bytes, "image_bytes", SIZE), .flags = ADDED | IN_SPEC, .tag = 3,
+     .max = INT64_MAX},
+    {CONFIG(demand.memory_bytes, "memory_bytes", SIZE), .flags = STORED | ASKED | SHOWN,
+     .change = PPN_CHANGE_AT_START, .min = 16ULL << 20, .max = 16ULL << 40, .option = "memory"},
+    {CONFIG(demand.disk_bytes, "disk_bytes", SIZE), .flags = STORED | ASKED | SHOWN,
+     .change = PPN_CHANGE_GROWS, .max = 64ULL << 40, .option = "disk"},
+    {CONFIG(demand.vcpus, "vcpus", NUMBER), .flags = STORED | ASKED | SHOWN,
+     .change = PPN_CHANGE_AT_START, .min = 1, .max = 256, .option = "cpus"},
+    {CONFIG(demand.firmware, "firmware", WORD), .flags = ADDED | ASKED | SHOWN,
+     .max = PPN_FIRMWARE_UEFI, .words = firmwares},
+    {CONFIG(demand.node, "required_node", TEXT), .flags = ADDED | SHOWN | EMPTY | IN_SPEC,
+     .change = PPN_CHANGE_NOW, .tag = 4, .valid = ppn_name_valid, .rule = name_rule,
+     .heading = "only on"},
+    {CONFIG(demand.labels, "labels", LABELS), .flags = ADDED | ASKED | SHOWN | IN_SPEC,
+     .count_offset = offsetof(struct ppn_vm_config, demand.label_count), .change = PPN_CHANGE_NOW,
+     .tag = 5, .option = "label", .heading = "needs"},
+    {CONFIG(demand.private_only, "private", BOOL), .flags = STORED | ASKED | SHOWN,
+     .change = PPN_CHANGE_NOW, .option = "private", .heading = "private"},
+    {CONFIG(demand.allow_emulation, "allow_emulation", BOOL),
+     .flags = ADDED | ASKED | SHOWN | IN_SPEC, .change = PPN_CHANGE_NOW, .tag = 6,
+     .option = "allow-emulation"},
+    {CONFIG(demand.isolation_min, "isolation_min", WORD), .flags = ADDED | ASKED | SHOWN | IN_SPEC,
+     .change = PPN_CHANGE_NOW, .tag = 7, .max = PPN_ISOLATION_TDX, .words = ppn_isolation_words,
+     .option = "isolation"},
+    {CONFIG(demand.lan, "lan", BOOL), .flags = ADDED | ASKED | SHOWN | IN_SPEC, .tag = 8,
+     .option = "lan"},
+    {CONFIG(no_network, "no_network", BOOL), .flags = STORED | IN_SPEC, .tag = 9},
+    {CONFIG(user, "user", TEXT), .flags = STORED | ASKED | SHOWN | EMPTY | IN_SPEC | PPN_FIELD_LAX,
+     .tag = 10, .valid = ppn_user_valid, .rule = user_rule, .option = "user"},
+    {CONFIG(restart, "restart", WORD), .flags = STORED | ASKED | SHOWN, .change = PPN_CHANGE_NOW,
+     .max = PPN_RESTART_NEVER, .words = ppn_restart_words, .option = "restart",
+     .heading = "restart"},
+};
+
+/* The address has a form of its own in each encoding, and so has no row. */
+static const struct ppn_field status_rows[] = {
+    {STATUS(state, "state", WORD), .flags = STORED | SHOWN, .max = PPN_VM_UNKNOWN,
+     .words = ppn_vm_state_words},
+    {STATUS(ready, "ready", BOOL), .flags = STORED | SHOWN},
+    {STATUS(isolation, "isolation", WORD), .flags = STORED | SHOWN, .max = PPN_ISOLATION_TDX,
+     .words = ppn_isolation_words},
+    {STATUS(created_unix_ms, "created_unix_ms", NUMBER), .flags = STORED | SHOWN, .max = INT64_MAX},
+    {STATUS(reason, "reason", TEXT), .flags = STORED | SHOWN | EMPTY},
+    {STATUS(hardware.machine_type, "machine_type", TEXT), .flags = OBSERVED | SHOWN | EMPTY},
+    {STATUS(hardware.cpu_model, "cpu_model", TEXT), .flags = OBSERVED | SHOWN | EMPTY},
+    {STATUS(no_cloud_init, "no_cloud_init", BOOL), .flags = OBSERVED | SHOWN},
+    {STATUS(outdated.memory_bytes, "outdated_memory_bytes", SIZE), .flags = ADDED, .tag = 1,
+     .max = 1ULL << 40},
+    {STATUS(outdated.disk_bytes, "outdated_disk_bytes", SIZE), .flags = ADDED, .tag = 2,
+     .max = 64ULL << 40},
+    {STATUS(outdated.vcpus, "outdated_vcpus", NUMBER), .flags = ADDED, .tag = 3, .max = 256},
+};
+
+const struct ppn_fields ppn_vm_config_fields = {config_rows,
+                                                sizeof(config_rows) / sizeof(config_rows[0])};
+const struct ppn_fields ppn_vm_status_fields = {status_rows,
+                                                sizeof(status_rows) / sizeof(status_rows[0])};
+
+_Static_assert(sizeof(config_rows) / sizeof(config_rows[0]) <= PPN_FIELDS_MAX, "a bit for each");
+
+uint64_t ppn_vm_field_bit(const char *key)
+{
+    const struct ppn_field *field = ppn_field_by_key(&ppn_vm_config_fields, key);
+    PPN_ASSERT(field != NULL);
+    return 1ULL << (field - config_rows);
+}
+
+static enum ppn_error settle_isolation(struct ppn_demand *demand, uint64_t given,
+                                       struct ppn_failure *failure)
+{
+    bool emulated = demand->isolation_min == PPN_ISOLATION_TCG;
+    demand->kvm_required = !demand->allow_emulation;
+    if (demand->allow_emulation == emulated)
+        return PPN_OK;
+    if ((given & ppn_vm_field_bit("isolation_min")) == 0) {
+        demand->isolation_min = emulated ? PPN_ISOLATION_KVM : PPN_ISOLATION_TCG;
+        return PPN_OK;
+    }
+    if (emulated)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "\"isolation_min\" tcg needs \"allow_emulation\" true");
+    return ppn_fail(failure, PPN_ERROR_INVALID,
+                    "\"allow_emulation\" and \"isolation_min\" %s contradict each other: "
+                    "emulation isolates nothing",
+                    ppn_isolation_name(demand->isolation_min));
+}
+
+enum ppn_error ppn_vm_config_settle(struct ppn_vm_config *config, uint64_t given,
+                                    struct ppn_failure *failure)
+{
+    if (strcmp(config->group, "default") == 0)
+        memset(config->group, 0, sizeof(config->group));
+    if (config->demand.lan && config->no_network)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "\"lan\" needs a network");
+    /* A VM on the LAN must never run on a rented machine. */
+    config->demand.private_only |= config->demand.lan;
+    return settle_isolation(&config->demand, given, failure);
+}
+
+static enum ppn_error may_change(const struct ppn_field *field, const struct ppn_vm_config *from,
+                                 const struct ppn_vm_config *to, struct ppn_failure *failure)
+{
+    if (!ppn_field_valid(field, to))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "field \"%s\" is out of range", field->key);
+    if (ppn_field_equal(field, from, to))
+        return PPN_OK;
+    if (field->change == PPN_CHANGE_NEVER)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "field \"%s\" is fixed for the life of a VM",
+                        field->key);
+    if (field->change == PPN_CHANGE_GROWS &&
+        ppn_field_number(field, to) < ppn_field_number(field, from))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "its %s has %" PRIu64 " MiB and never shrinks, because that would cut off "
+                        "the guest's data; give a larger size",
+                        field->option, ppn_field_number(field, from) >> 20);
+    return PPN_OK;
+}
+
+enum ppn_error ppn_vm_config_change(struct ppn_vm_config *config,
+                                    const struct ppn_vm_change *change, struct ppn_failure *failure)
+{
+    struct ppn_vm_config next = *config;
+    bool differs = false;
+    for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++) {
+        if ((change->fields >> i & 1) == 0)
+            continue;
+        enum ppn_error error = may_change(&config_rows[i], config, &change->to, failure);
+        if (error)
+            return error;
+        ppn_field_copy(&config_rows[i], &next, &change->to);
+    }
+    if (next.demand.lan && !next.demand.private_only)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "it has a card on the LAN, so it stays private");
+    enum ppn_error error = ppn_vm_config_settle(&next, change->fields, failure);
+    if (error)
+        return error;
+    for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++)
+        differs = differs || !ppn_field_equal(&config_rows[i], config, &next);
+    next.revision += differs;
+    *config = next;
+    return PPN_OK;
+}
+
+void ppn_vm_config_resolved(struct ppn_vm_config *config)
+{
+    config->demand.disk_default = false;
+    config->demand.has_firmware = true;
+    config->demand.kvm_required = !config->demand.allow_emulation;
+}
+
+void ppn_vm_config_infer(struct ppn_vm_config *config, const struct ppn_vm_status *status)
+{
+    static const uint8_t no_mac[sizeof(status->address.lan_mac)];
+    config->demand.isolation_min = status->isolation;
+    config->demand.allow_emulation = status->isolation == PPN_ISOLATION_TCG;
+    config->demand.lan = memcmp(status->address.lan_mac, no_mac, sizeof(no_mac)) != 0;
+    ppn_vm_config_resolved(config);
+}
+
+struct ppn_vm_sizes ppn_vm_sizes_now(const struct ppn_vm_config *config,
+                                     const struct ppn_vm_status *status)
+{
+    const struct ppn_vm_sizes *old = &status->outdated;
+    return (struct ppn_vm_sizes){
+        .memory_bytes = old->memory_bytes ? old->memory_bytes : config->demand.memory_bytes,
+        .disk_bytes = old->disk_bytes ? old->disk_bytes : config->demand.disk_bytes,
+        .vcpus = old->vcpus ? old->vcpus : config->demand.vcpus,
+    };
+}
+
+struct ppn_vm_sizes ppn_vm_sizes_held(const struct ppn_vm_config *config,
+                                      const struct ppn_vm_status *status)
+{
+    const struct ppn_vm_sizes *old = &status->outdated;
+    const struct ppn_demand *demand = &config->demand;
+    return (struct ppn_vm_sizes){
+        .memory_bytes =
+            old->memory_bytes > demand->memory_bytes ? old->memory_bytes : demand->memory_bytes,
+        .disk_bytes = demand->disk_bytes,
+        .vcpus = old->vcpus > demand->vcpus ? old->vcpus : demand->vcpus,
+    };
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The table of a VM's fields, and the rules between them. A row puts its field into record.json,
+ * the request, the list that members exchange, the API and the command line, as its flags say
+ * (base/field.h). docs/internals/vm-model.md has the steps for a new one. */
+
+#include "base/error.h"
+#include "base/field.h"
+#include "base/vm.h"
+
+extern const struct ppn_fields ppn_vm_config_fields; /* of struct ppn_vm_config */
+extern const struct ppn_fields ppn_vm_status_fields; /* of struct ppn_vm_status */
+
+/* New values for some fields of a config. */
+struct ppn_vm_change {
+    uint64_t fields; /* a bit for each row of ppn_vm_config_fields that `to` has */
+    struct ppn_vm_config to;
+};
+
+uint64_t ppn_vm_field_bit(const char *key);
+
+/* Sets the fields that follow from those in `given` (bits as above). INVALID: two fields
+ * contradict each other. */
+enum ppn_error ppn_vm_config_settle(struct ppn_vm_config *config, uint64_t given,
+                                    struct ppn_failure *failure) PPN_CHECK;
+
+/* Applies the change, and raises the revision if any value differs. INVALID: a field is fixed for
+ * life, would shrink, or contradicts another; *config is then as it was. */
+enum ppn_error ppn_vm_config_change(struct ppn_vm_config *config,
+                                    const struct ppn_vm_change *change,
+                                    struct ppn_failure *failure) PPN_CHECK;
+
+/* The config of a VM that exists has no open choices: its disk size and its firmware are set. */
+void ppn_vm_config_resolved(struct ppn_vm_config *config);
+
+/* 0.2.0 neither stores nor lists the placement constraints. This sets the strictest ones that the
+ * VM is known to meet, so that it never moves to a place with less isolation. */
+void ppn_vm_config_infer(struct ppn_vm_config *config, const struct ppn_vm_status *status);
+
+/* The sizes that the guest has at this moment. */
+struct ppn_vm_sizes ppn_vm_sizes_now(const struct ppn_vm_config *config,
+                                     const struct ppn_vm_status *status);
+/* The larger of those and of the config's: what its node keeps free for it. */
+struct ppn_vm_sizes ppn_vm_sizes_held(const struct ppn_vm_config *config,
+                                      const struct ppn_vm_status *status);

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A VM's fields as JSON, by their tables (base/vm_fields.h): for record.json, the API, and whatever
+ * keeps a config of its own, such as a snapshot or an export. No I/O. */
+
+#include <jansson.h>
+
+#include "base/error.h"
+#include "base/vm_fields.h"
+
+/* The whole config, with the keys of record.json. NULL: out of memory. */
+json_t *vm_config_to_json(const struct ppn_vm_config *config);
+
+/* Unknown keys are skipped. INVALID names the key that is missing or wrong. The publications lack
+ * the VM's id and addresses until vm_config_bind. */
+enum ppn_error vm_config_from_json(const json_t *object, struct ppn_vm_config *config,
+                                   struct ppn_failure *failure) PPN_CHECK;
+void vm_config_bind(struct ppn_vm_config *config, const struct ppn_request_id *id,
+                    const struct vm_address *address);
+
+/* NULL: out of memory. */
+json_t *vm_json_value(const struct ppn_field *field, const void *owner);
+/* INVALID: the failure says what the field must be. */
+enum ppn_error vm_json_read_value(const struct ppn_field *field, const json_t *value, void *owner,
+                                  struct ppn_failure *failure) PPN_CHECK;
+
+/* Adds the stored fields to `object`. False: out of memory. */
+bool vm_json_store(const struct ppn_fields *fields, const void *owner, json_t *object);
+/* Reads as many stored fields as it can. Returns the first key that is missing or wrong, or NULL.
+ */
+const char *vm_json_load(const struct ppn_fields *fields, const json_t *object, void *owner);
+
+/* The same for "ipv4", "ipv6" and "lan_mac". */
+bool vm_json_store_address(const struct vm_address *address, json_t *object);
+const char *vm_json_load_address(const json_t *object, struct vm_address *address);
