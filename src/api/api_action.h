@@ -28,6 +28,9 @@ const char *api_request_segment(const struct api_request *request, unsigned star
 /* The value of a parameter of the query, decoded; or NULL. */
 const char *api_request_parameter(const struct api_request *request, const char *key);
 
+/* Replaces the body, before the request is forwarded. False: out of memory. */
+bool api_request_set_body(struct api_request *request, const json_t *body);
+
 /* A name or id of a VM, as people write it. */
 enum ppn_error api_vm_ref_parse(const char *text, struct api_vm_ref *vm,
                                 struct ppn_failure *failure) PPN_CHECK;

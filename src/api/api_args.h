@@ -57,11 +57,6 @@ struct api_run {
     bool wait_ready; /* answer when the first boot has finished, not when the VM is in service */
 };
 
-struct api_stop {
-    struct api_vm_ref vm;
-    uint32_t grace_seconds; /* 0: the default; after it the guest is ended */
-};
-
 /* A port of a VM at which a machine answers, or a domain. */
 struct api_publish {
     struct api_vm_ref vm;

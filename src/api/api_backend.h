@@ -6,6 +6,7 @@
  *
  * Each function answers now or later through api_request.h. Nothing here blocks. */
 
+#include "api/api_action.h"
 #include "api/api_args.h"
 #include "api/api_request.h"
 
@@ -23,12 +24,10 @@ struct api_backend {
     /* API_LIST_PLACEMENT, best first, then those that do not fit. */
     void (*placement)(void *context, struct api_request *request, const struct api_run *run);
 
-    /* Each of these belongs to the VM's node; elsewhere the request is forwarded there. They answer
-     * with api_reply_vm() (remove: api_reply_done()). */
-    void (*vm_stop)(void *context, struct api_request *request, const struct api_stop *stop);
-    void (*vm_kill)(void *context, struct api_request *request, const struct api_vm_ref *vm);
-    void (*vm_start)(void *context, struct api_request *request, const struct api_vm_ref *vm);
-    void (*vm_remove)(void *context, struct api_request *request, const struct api_vm_ref *vm);
+    /* Routes of the backend itself, by index until NULL, and the function that serves them all. */
+    const struct api_action *(*action_route)(size_t index);
+    void (*action)(void *context, struct api_request *request, const struct api_action *route);
+
     /* Its machine is gone: the VM belongs to nobody from now on. api_reply_done(). */
     void (*vm_lost)(void *context, struct api_request *request, const struct api_vm_ref *vm);
     /* API_LIST_VMS of those that were removed. */

@@ -12,7 +12,7 @@
 #include "api/api_internal.h"
 #include "base/assert.h"
 
-enum { LINE_MAX_BYTES = 1024 * 1024, TIMEOUT_SECONDS = 30, HEAD_MAX = 8192, URL_MAX = 2048 };
+enum { LINE_MAX_BYTES = 1024 * 1024, HEAD_MAX = 8192, URL_MAX = 2048 };
 
 struct api_client {
     char *socket_path;
@@ -40,7 +40,7 @@ struct api_client *api_client_open(const char *socket_path)
         return NULL;
     }
     client->socket_path = path;
-    client->timeout_seconds = TIMEOUT_SECONDS;
+    client->timeout_seconds = API_CLIENT_TIMEOUT_S;
     return client;
 }
 

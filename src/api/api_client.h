@@ -26,7 +26,9 @@ struct api_client_failure {
 struct api_client *api_client_open(const char *socket_path);
 void api_client_close(struct api_client *client);
 
-/* How long a whole answer may take; 0: for ever (streams). Default: 30 s. */
+enum { API_CLIENT_TIMEOUT_S = 30 };
+
+/* How long a whole answer may take; 0: for ever (streams). Default: API_CLIENT_TIMEOUT_S. */
 void api_client_timeout(struct api_client *client, unsigned seconds);
 
 struct api_client_call {

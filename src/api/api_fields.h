@@ -3,7 +3,7 @@
 
 /* Reading the fields of a JSON body, strictly: each function checks one field and removes it. A
  * field that is left at the end is unknown, which is an error. Absent fields leave the value as it
- * was. Errors name the field and what it should be. Inside src/api only. */
+ * was. Errors name the field and what it should be. */
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -19,13 +19,6 @@ bool api_queue_add(struct api_queue *queue, const void *bytes, size_t size);
 size_t api_queue_take(struct api_queue *queue, uint8_t *bytes, size_t capacity);
 void api_queue_free(struct api_queue *queue);
 
-/* How a route takes its body and may answer. */
-enum api_route_shape {
-    API_SHAPE_PLAIN,   /* small body, any answer */
-    API_SHAPE_UPLOAD,  /* the body is streamed to the backend */
-    API_SHAPE_CONSOLE, /* may become two raw streams */
-};
-
 /* Who may use a route. Routes that need the key or the files of this machine are local, because
  * another member may be broken or hostile. */
 enum api_scope { API_SCOPE_LOCAL, API_SCOPE_MEMBERS };
@@ -71,6 +64,11 @@ const struct api_route *api_route_find(const struct api_question *question,
                                        char argument[static API_SEGMENT_MAX + 1],
                                        struct api_query *query, struct ppn_failure *failure);
 
+/* Sets the request's route, arguments and query: from the backend's actions, or else from the routes
+ * above. */
+enum ppn_error api_route_request(struct api_request *request,
+                                 struct ppn_failure *failure) PPN_CHECK;
+
 /* All routes, for tests and documentation. */
 const struct api_route *api_routes(size_t *count);
 
@@ -78,7 +76,6 @@ const struct api_route *api_routes(size_t *count);
 enum ppn_error api_parse_vm(const struct api_call *, void *, struct ppn_failure *);
 enum ppn_error api_parse_login(const struct api_call *, void *, struct ppn_failure *);
 enum ppn_error api_parse_trash(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_stop(const struct api_call *, void *, struct ppn_failure *);
 enum ppn_error api_parse_publish(const struct api_call *, void *, struct ppn_failure *);
 enum ppn_error api_parse_unpublish(const struct api_call *, void *, struct ppn_failure *);
 enum ppn_error api_parse_logs(const struct api_call *, void *, struct ppn_failure *);
@@ -107,8 +104,11 @@ struct api_request {
     struct api_question question; /* its target points to `target` */
     char target[API_TARGET_MAX + 1];
     char argument[API_SEGMENT_MAX + 1];
+    char second_argument[API_SEGMENT_MAX + 1];
     struct api_query query;
-    const struct api_route *route; /* NULL: the request was invalid */
+    const struct api_route *route;   /* NULL: the request was invalid */
+    const struct api_action *action; /* NULL: one of api_routes */
+    struct api_route action_route;
     void *arguments;
     uint8_t *body;
     size_t body_size, body_capacity;

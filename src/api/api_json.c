@@ -427,6 +427,11 @@ json_t *api_json_event(const struct api_event *event)
         add_node_id(&m, "node_id", &event->join->id);
         add(&m, "join", api_json_join(event->join));
     }
+    if (event->task != NULL) {
+        add(&m, "node", json_incref(json_object_get(event->task, "node")));
+        add(&m, "node_id", json_incref(json_object_get(event->task, "node_id")));
+        add(&m, "task", json_incref(event->task));
+    }
     if (event->alarm != NULL)
         add(&m, "alarm", api_json_alarm(event->alarm));
     if (event->entry != NULL) {

@@ -19,6 +19,11 @@ static const char *api_query_get(const struct api_query *query, const char *key)
     return NULL;
 }
 
+const char *api_request_parameter(const struct api_request *request, const char *key)
+{
+    return api_query_get(&request->query, key);
+}
+
 static enum ppn_error no_body(const struct api_call *call, struct ppn_failure *failure)
 {
     struct api_fields fields = api_fields_open(call->body, failure);
@@ -57,8 +62,8 @@ static enum ppn_error query_u64(const struct api_call *call, const char *key, ui
     return PPN_OK;
 }
 
-static enum ppn_error parse_vm_ref(const char *text, struct api_vm_ref *vm,
-                                   struct ppn_failure *failure)
+enum ppn_error api_vm_ref_parse(const char *text, struct api_vm_ref *vm,
+                                struct ppn_failure *failure)
 {
     vm->is_id = ppn_request_id_parse(text, &vm->id) == PPN_OK;
     if (vm->is_id ? !ppn_text_copy(vm->text, sizeof(vm->text), text)
@@ -81,8 +86,7 @@ static bool fingerprint_valid(const char *text)
 }
 
 /* Capitals mean the same as small letters. */
-static enum ppn_error parse_who_text(const char *text, struct api_who *who,
-                                     struct ppn_failure *failure)
+enum ppn_error api_who_parse(const char *text, struct api_who *who, struct ppn_failure *failure)
 {
     bool fits = ppn_text_copy(who->text, sizeof(who->text), text);
     for (char *c = who->text; *c != '\0'; c++)
@@ -101,7 +105,7 @@ enum ppn_error api_parse_vm(const struct api_call *call, void *arguments,
                             struct ppn_failure *failure)
 {
     enum ppn_error error = no_body(call, failure);
-    return error != PPN_OK ? error : parse_vm_ref(call->argument, arguments, failure);
+    return error != PPN_OK ? error : api_vm_ref_parse(call->argument, arguments, failure);
 }
 
 enum ppn_error api_parse_login(const struct api_call *call, void *arguments,
@@ -111,7 +115,7 @@ enum ppn_error api_parse_login(const struct api_call *call, void *arguments,
     struct api_fields fields = api_fields_open(call->body, failure);
     api_field_text(&fields, "public_key", login->public_key, sizeof(login->public_key));
     enum ppn_error error = api_fields_close(&fields);
-    return error != PPN_OK ? error : parse_vm_ref(call->argument, &login->vm, failure);
+    return error != PPN_OK ? error : api_vm_ref_parse(call->argument, &login->vm, failure);
 }
 
 enum ppn_error api_parse_trash(const struct api_call *call, void *arguments,
@@ -127,17 +131,7 @@ enum ppn_error api_parse_trash(const struct api_call *call, void *arguments,
     if (fields.error == PPN_OK && ref->name[0] != '\0' && !ppn_name_valid(ref->name))
         api_fields_fail(&fields, "field \"name\": 1 to 63 of a-z, 0-9 and '-'");
     enum ppn_error error = api_fields_close(&fields);
-    return error != PPN_OK ? error : parse_vm_ref(call->argument, &ref->vm, failure);
-}
-
-enum ppn_error api_parse_stop(const struct api_call *call, void *arguments,
-                              struct ppn_failure *failure)
-{
-    struct api_stop *stop = arguments;
-    struct api_fields fields = api_fields_open(call->body, failure);
-    api_field_u32(&fields, "grace_seconds", 0, API_GRACE_SECONDS_MAX, &stop->grace_seconds);
-    enum ppn_error error = api_fields_close(&fields);
-    return error != PPN_OK ? error : parse_vm_ref(call->argument, &stop->vm, failure);
+    return error != PPN_OK ? error : api_vm_ref_parse(call->argument, &ref->vm, failure);
 }
 
 static enum ppn_error parse_protocol(const char *word, bool *udp, struct ppn_failure *failure)
@@ -182,7 +176,7 @@ enum ppn_error api_parse_publish(const struct api_call *call, void *arguments,
     if (error == PPN_OK)
         error = domain ? parse_domain(publish, failure)
                        : parse_protocol(protocol, &publish->udp, failure);
-    return error != PPN_OK ? error : parse_vm_ref(call->argument, &publish->vm, failure);
+    return error != PPN_OK ? error : api_vm_ref_parse(call->argument, &publish->vm, failure);
 }
 
 enum ppn_error api_parse_unpublish(const struct api_call *call, void *arguments,
@@ -200,7 +194,7 @@ enum ppn_error api_parse_unpublish(const struct api_call *call, void *arguments,
         (void)ppn_text_copy(publish->domain, sizeof(publish->domain), domain);
         error = parse_domain(publish, failure);
     }
-    return error != PPN_OK ? error : parse_vm_ref(call->argument, &publish->vm, failure);
+    return error != PPN_OK ? error : api_vm_ref_parse(call->argument, &publish->vm, failure);
 }
 
 enum ppn_error api_parse_logs(const struct api_call *call, void *arguments,
@@ -212,14 +206,14 @@ enum ppn_error api_parse_logs(const struct api_call *call, void *arguments,
     if (error == PPN_OK)
         error = query_u64(call, "tail", API_TAIL_LINES_MAX, &tail, failure);
     logs->tail_lines = (uint32_t)tail;
-    return error != PPN_OK ? error : parse_vm_ref(call->argument, &logs->vm, failure);
+    return error != PPN_OK ? error : api_vm_ref_parse(call->argument, &logs->vm, failure);
 }
 
 enum ppn_error api_parse_who(const struct api_call *call, void *arguments,
                              struct ppn_failure *failure)
 {
     enum ppn_error error = no_body(call, failure);
-    return error != PPN_OK ? error : parse_who_text(call->argument, arguments, failure);
+    return error != PPN_OK ? error : api_who_parse(call->argument, arguments, failure);
 }
 
 /* Absent: *rights stays. */
@@ -257,7 +251,7 @@ enum ppn_error api_parse_admit(const struct api_call *call, void *arguments,
     api_field_u32(&fields, "lease_seconds", 1, API_LEASE_SECONDS_MAX, &admit->lease_seconds);
     api_field_labels(&fields, "labels", admit->labels, &admit->label_count);
     enum ppn_error error = api_fields_close(&fields);
-    return error != PPN_OK ? error : parse_who_text(call->argument, &admit->who, failure);
+    return error != PPN_OK ? error : api_who_parse(call->argument, &admit->who, failure);
 }
 
 enum ppn_error api_parse_rights(const struct api_call *call, void *arguments,
@@ -269,7 +263,7 @@ enum ppn_error api_parse_rights(const struct api_call *call, void *arguments,
         api_fields_fail(&fields, "field \"rights\" is missing");
     read_rights(&fields, &rights->rights);
     enum ppn_error error = api_fields_close(&fields);
-    return error != PPN_OK ? error : parse_who_text(call->argument, &rights->who, failure);
+    return error != PPN_OK ? error : api_who_parse(call->argument, &rights->who, failure);
 }
 
 enum ppn_error api_parse_revoke(const struct api_call *call, void *arguments,
@@ -284,7 +278,7 @@ enum ppn_error api_parse_revoke(const struct api_call *call, void *arguments,
             api_fields_fail(&fields, "field \"reason\" must be one line of text");
     }
     enum ppn_error error = api_fields_close(&fields);
-    return error != PPN_OK ? error : parse_who_text(call->argument, &revoke->who, failure);
+    return error != PPN_OK ? error : api_who_parse(call->argument, &revoke->who, failure);
 }
 
 enum ppn_error api_parse_invite(const struct api_call *call, void *arguments,

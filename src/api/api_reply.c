@@ -154,6 +154,17 @@ void api_reply_done(struct api_request *request, const char *text)
     reply_object(request, object);
 }
 
+void api_reply_json(struct api_request *request, json_t *object)
+{
+    json_t *whole = json_pack("{s:i}", "schema", API_SCHEMA);
+    if (json_object_update(whole, object) != 0) {
+        json_decref(whole);
+        whole = NULL;
+    }
+    json_decref(object);
+    reply_object(request, whole);
+}
+
 void api_reply_status(struct api_request *request, const struct api_status *status)
 {
     reply_object(request, api_json_status(status));
@@ -318,6 +329,13 @@ static enum ppn_error stream_line(struct api_request *request, char *text)
     enum ppn_error error = api_stream_bytes(request, ppn_slice(text, size + 1));
     free(text);
     return error;
+}
+
+enum ppn_error api_stream_json(struct api_request *request, json_t *object)
+{
+    char *text = object != NULL ? json_dumps(object, JSON_COMPACT) : NULL;
+    json_decref(object);
+    return stream_line(request, text);
 }
 
 void api_stream_progress(struct api_request *request, const struct api_progress *progress)

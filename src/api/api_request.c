@@ -25,6 +25,22 @@ struct ppn_slice api_request_body_bytes(const struct api_request *request)
     return ppn_slice(request->body, request->body_size);
 }
 
+bool api_request_set_body(struct api_request *request, const json_t *body)
+{
+    char *text = json_dumps(body, JSON_COMPACT);
+    if (text == NULL)
+        return false;
+    free(request->body);
+    request->body = (uint8_t *)text;
+    request->body_size = request->body_capacity = json_object_size(body) > 0 ? strlen(text) : 0;
+    return true;
+}
+
+const char *api_request_segment(const struct api_request *request, unsigned star)
+{
+    return star == 0 ? request->argument : request->second_argument;
+}
+
 bool api_request_is_stream(const struct api_request *request)
 {
     return request->route->shape == API_SHAPE_CONSOLE;
@@ -141,8 +157,7 @@ _Static_assert(API_BODY_MAX == 256 * 1024, "said in a text below");
 static enum ppn_error check_question(struct api_request *request, struct ppn_failure *failure)
 {
     const struct api_question *question = &request->question;
-    request->route = api_route_find(question, request->argument, &request->query, failure);
-    if (request->route == NULL)
+    if (api_route_request(request, failure) != PPN_OK)
         return failure->code;
     request->queue_max = request->route->queue_max;
     if (!question->asker.local && request->route->scope == API_SCOPE_LOCAL)

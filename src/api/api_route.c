@@ -44,10 +44,6 @@ BARE(log_export)
 BARE(images)
 TYPED(run)
 TYPED(placement)
-TYPED(vm_stop)
-TYPED(vm_kill)
-TYPED(vm_start)
-TYPED(vm_remove)
 TYPED(vm_lost)
 TYPED(trash_restore)
 TYPED(trash_purge)
@@ -91,14 +87,6 @@ static const struct api_route routes[] = {
      api_run_release, CALLS(run)},
     {API_POST, "placement", LOCAL, PLAIN, "", true, sizeof(struct api_run), api_parse_placement,
      api_run_release, CALLS(placement)},
-    {API_POST, "vms/*/stop", MEMBERS, PLAIN, "", true, ARGS(api_stop, api_parse_stop),
-     CALLS(vm_stop)},
-    {API_POST, "vms/*/kill", MEMBERS, PLAIN, "", true, ARGS(api_vm_ref, api_parse_vm),
-     CALLS(vm_kill)},
-    {API_POST, "vms/*/start", MEMBERS, PLAIN, "", true, ARGS(api_vm_ref, api_parse_vm),
-     CALLS(vm_start)},
-    {API_DELETE, "vms/*", MEMBERS, PLAIN, "", false, ARGS(api_vm_ref, api_parse_vm),
-     CALLS(vm_remove)},
     {API_POST, "vms/*/lost", LOCAL, PLAIN, "", true, ARGS(api_vm_ref, api_parse_vm),
      CALLS(vm_lost)},
     {API_GET, "vms/*/logs", MEMBERS, PLAIN, "follow tail", false, ARGS(api_logs, api_parse_logs),
@@ -230,6 +218,8 @@ static enum ppn_error parse_query(const struct api_route *route, const char *tex
     return PPN_OK;
 }
 
+enum { STARS_MAX = 2 };
+
 struct path {
     size_t count;
     const char *segments[API_SEGMENTS_MAX];
@@ -257,15 +247,12 @@ static bool split(const char *target, size_t size, struct path *path)
     return true;
 }
 
-/* On a match *star is the index of the segment that stood for '*', or count. */
-static bool matches(const char *pattern, const struct path *path, size_t *star)
+static bool matches(const char *pattern, const struct path *path)
 {
-    *star = path->count;
     for (size_t i = 0; i < path->count; i++) {
         size_t size = strcspn(pattern, "/");
-        if (size == 1 && pattern[0] == '*')
-            *star = i;
-        else if (size != path->sizes[i] || memcmp(pattern, path->segments[i], size) != 0)
+        bool star = size == 1 && pattern[0] == '*';
+        if (!star && (size != path->sizes[i] || memcmp(pattern, path->segments[i], size) != 0))
             return false;
         pattern += size;
         if ((*pattern == '/') != (i + 1 < path->count))
@@ -275,37 +262,119 @@ static bool matches(const char *pattern, const struct path *path, size_t *star)
     return *pattern == '\0';
 }
 
-const struct api_route *api_route_find(const struct api_question *question,
-                                       char argument[static API_SEGMENT_MAX + 1],
-                                       struct api_query *query, struct ppn_failure *failure)
-{
+/* The search for the route of a question. */
+struct search {
+    const struct api_question *question;
     struct path path;
-    size_t star = 0;
+    const char *query; /* after the '?' */
+    bool is_path;
+    bool other_method; /* a route has its path, but not its method */
+};
+
+static struct search search_for(const struct api_question *question)
+{
     size_t size = strcspn(question->target, "?");
-    const char *rest = question->target + size + (question->target[size] == '?');
-    bool other_method = false;
-    argument[0] = '\0';
-    bool is_path = split(question->target, size, &path);
-    for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]) && is_path; i++) {
-        const struct api_route *route = &routes[i];
-        if (!matches(route->pattern, &path, &star))
+    struct search search = {.question = question,
+                            .query = question->target + size + (question->target[size] == '?')};
+    search.is_path = split(question->target, size, &search.path);
+    return search;
+}
+
+static bool is_meant(struct search *search, enum api_method method, const char *pattern)
+{
+    if (!search->is_path || !matches(pattern, &search->path))
+        return false;
+    search->other_method = search->other_method || method != search->question->method;
+    return method == search->question->method;
+}
+
+/* Decodes the segments that stand for the pattern's stars, and the query. */
+static enum ppn_error read_target(const struct search *search, const struct api_route *route,
+                                  char *const arguments[static STARS_MAX], struct api_query *query,
+                                  struct ppn_failure *failure)
+{
+    const struct path *path = &search->path;
+    size_t segment = 0, star = 0;
+    for (const char *c = route->pattern; *c != '\0'; c++) {
+        segment += *c == '/';
+        if (*c != '*')
             continue;
-        if (route->method != question->method) {
-            other_method = true;
-            continue;
-        }
-        if (star < path.count && !decode(path.segments[star], path.sizes[star], argument)) {
-            (void)ppn_fail(failure, PPN_ERROR_INVALID, "the name in the path is malformed");
-            return NULL;
-        }
-        return parse_query(route, rest, query, failure) == PPN_OK ? route : NULL;
+        PPN_ASSERT(star < STARS_MAX);
+        if (!decode(path->segments[segment], path->sizes[segment], arguments[star++]))
+            return ppn_fail(failure, PPN_ERROR_INVALID, "the name in the path is malformed");
     }
-    if (other_method)
+    return parse_query(route, search->query, query, failure);
+}
+
+static const struct api_route *find(struct search *search,
+                                    char argument[static API_SEGMENT_MAX + 1],
+                                    struct api_query *query, struct ppn_failure *failure)
+{
+    char second[API_SEGMENT_MAX + 1], *arguments[STARS_MAX] = {argument, second};
+    argument[0] = '\0';
+    for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++) {
+        const struct api_route *route = &routes[i];
+        if (is_meant(search, route->method, route->pattern))
+            return read_target(search, route, arguments, query, failure) == PPN_OK ? route : NULL;
+    }
+    if (search->other_method)
         (void)ppn_fail(failure, PPN_ERROR_INVALID, "this path does not take %s",
-                       api_method_name(question->method));
+                       api_method_name(search->question->method));
     else
         (void)ppn_fail(failure, PPN_ERROR_NOT_FOUND,
                        "no such path; "
                        "/usr/share/doc/ppn/reference/openapi.yaml lists them, all below /v1/");
     return NULL;
+}
+
+const struct api_route *api_route_find(const struct api_question *question,
+                                       char argument[static API_SEGMENT_MAX + 1],
+                                       struct api_query *query, struct ppn_failure *failure)
+{
+    struct search search = search_for(question);
+    return find(&search, argument, query, failure);
+}
+
+static bool has_action(const struct api_backend *backend)
+{
+    return backend->action != NULL;
+}
+
+static void call_action(const struct api_backend *backend, struct api_request *request,
+                        const void *arguments)
+{
+    (void)arguments;
+    backend->action(backend->context, request, request->action);
+}
+
+static struct api_route route_of(const struct api_action *action)
+{
+    return (struct api_route){.method = action->method,
+                              .pattern = action->path,
+                              .scope = action->local ? LOCAL : MEMBERS,
+                              .shape = action->shape,
+                              .queue_max = API_STREAM_QUEUE_MAX,
+                              .query = action->query != NULL ? action->query : "",
+                              .takes_body = action->method == API_POST || action->method == API_PUT,
+                              .present = has_action,
+                              .call = call_action};
+}
+
+enum ppn_error api_route_request(struct api_request *request, struct ppn_failure *failure)
+{
+    const struct api_backend *backend = request->backend;
+    struct search search = search_for(&request->question);
+    char *arguments[STARS_MAX] = {request->argument, request->second_argument};
+    const struct api_action *action;
+    for (size_t i = 0; backend->action_route != NULL && (action = backend->action_route(i)) != NULL;
+         i++) {
+        if (!is_meant(&search, action->method, action->path))
+            continue;
+        request->action = action;
+        request->action_route = route_of(action);
+        request->route = &request->action_route;
+        return read_target(&search, request->route, arguments, &request->query, failure);
+    }
+    request->route = find(&search, request->argument, &request->query, failure);
+    return request->route != NULL ? PPN_OK : failure->code;
 }

@@ -244,7 +244,8 @@ enum api_event_type {
     API_EVENT_VM_UPDATED, /* a new VM, or any change people see */
     API_EVENT_VM_REMOVED,
     API_EVENT_ALARM,
-    API_EVENT_SYNCED, /* the present state was sent; changes follow */
+    API_EVENT_TASK_UPDATED, /* it began, has a new step, or ended */
+    API_EVENT_SYNCED,       /* the present state was sent; changes follow */
     API_EVENT_COUNT
 };
 
@@ -259,6 +260,7 @@ struct api_event {
     const struct api_join_view *join;
     const struct api_log_entry_view *entry;
     const struct api_alarm_view *alarm;
+    struct json_t *task;
 };
 
 /* "alive", "node-suspect", ...: the words used in JSON. Never NULL. */

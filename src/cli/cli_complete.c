@@ -65,6 +65,7 @@ struct line {
     const struct cli_command *command;
     const char *name;   /* of the command; NULL: none yet */
     const char *first;  /* argument; NULL: none yet */
+    size_t count;       /* of its arguments so far */
     const char *option; /* whose value is being typed */
     const char *typed;
     int kept;           /* bytes of `typed` before the part to complete: "USER@", "--node=" */
@@ -163,8 +164,8 @@ static bool offer_at(const struct line *line, const struct rule *rules, const ch
 
 static void offer_commands(const struct line *line)
 {
-    for (const struct cli_command *command = cli_commands; command->name != NULL; command++)
-        offer(line, command->name, strlen(command->name), "");
+    for (size_t at = 0; cli_commands[at] != NULL; at++)
+        offer(line, cli_commands[at]->name, strlen(cli_commands[at]->name), "");
 }
 
 static void offer_options(const struct line *line)
@@ -211,9 +212,26 @@ static void read_word(struct line *line, const char *word)
     } else if (line->name == NULL) {
         line->name = word;
         line->command = cli_find(word);
-    } else if (line->first == NULL) {
+    } else if (line->count++ == 0) {
         line->first = word;
     }
+}
+
+/* Offers the part of the command's `complete` that belongs to this argument. */
+static void offer_own(const struct line *line)
+{
+    char choices[KEY_MAX];
+    const char *part = line->command->complete;
+    for (size_t i = 0; i < line->count; i++) {
+        const char *bar = strchr(part, '|');
+        if (bar == NULL)
+            return;
+        if (strcmp(bar, "|...") == 0)
+            break;
+        part = bar + 1;
+    }
+    (void)snprintf(choices, sizeof(choices), "%.*s", (int)strcspn(part, "|"), part);
+    offer_choices(line, choices);
 }
 
 static void offer_arguments(struct line *line)
@@ -221,7 +239,9 @@ static void offer_arguments(struct line *line)
     const char *at = strchr(line->typed, '@');
     line->kept = at != NULL ? (int)(at + 1 - line->typed) : 0;
     line->ending = strcmp(line->name, "cp") == 0 ? ":" : "";
-    if (!offer_at(line, arguments, line->name, line->first != NULL ? line->first : "1"))
+    if (line->command->complete != NULL)
+        offer_own(line);
+    else if (!offer_at(line, arguments, line->name, line->first != NULL ? line->first : "1"))
         (void)offer_at(line, arguments, line->name, "*");
 }
 

@@ -46,7 +46,8 @@ void cli_help_commands(FILE *out)
                 out);
     for (enum cli_group group = 0; group < CLI_GROUP_COUNT; group++) {
         (void)fprintf(out, "\n%s:\n", headings[group]);
-        for (const struct cli_command *command = cli_commands; command->name != NULL; command++) {
+        for (size_t at = 0; cli_commands[at] != NULL; at++) {
+            const struct cli_command *command = cli_commands[at];
             if (command->group == group)
                 (void)fprintf(out, "  %-10s %s\n", command->name, command->summary);
         }
@@ -109,7 +110,8 @@ static size_t guess(const char *word, const char *guesses[static GUESSES_MAX])
         }
     }
     size_t count = 0, best = strlen(word) > 5 ? 2 : 1;
-    for (const struct cli_command *command = cli_commands; command->name != NULL; command++) {
+    for (size_t at = 0; cli_commands[at] != NULL; at++) {
+        const struct cli_command *command = cli_commands[at];
         size_t slips = distance(word, command->name);
         if (slips < best) {
             best = slips;

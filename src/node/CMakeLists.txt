@@ -12,6 +12,9 @@ ppn_library(node_membership SOURCES ${sources}
 file(GLOB sources CONFIGURE_DEPENDS mesh/*.c)
 ppn_library(node_mesh SOURCES ${sources}
     LINK ppn_node_peers ppn_wg_shell ppn_wg ppn_relay_control ppn_bridge ppn_bridge_control ppn_vm_shell)
+file(GLOB sources CONFIGURE_DEPENDS tasks/*.c)
+ppn_library(node_tasks SOURCES ${sources}
+    LINK ppn_node_pool PkgConfig::JANSSON)
 file(GLOB sources CONFIGURE_DEPENDS images/*.c)
 ppn_library(node_images SOURCES ${sources}
     LINK ppn_node_peers ppn_image ppn_api)
@@ -19,16 +22,23 @@ file(RELATIVE_PATH helpers ${CMAKE_INSTALL_FULL_SBINDIR} ${CMAKE_INSTALL_FULL_LI
 set_source_files_properties(images/images.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
 file(GLOB sources CONFIGURE_DEPENDS vms/*.c)
 ppn_library(node_vms SOURCES ${sources}
-    LINK ppn_node_images ppn_vm ppn_vm_shell)
+    LINK ppn_node_images ppn_node_tasks ppn_vm ppn_vm_shell)
 file(GLOB sources CONFIGURE_DEPENDS vms/spawn/*.c)
 ppn_library(node_spawn SOURCES ${sources}
     LINK ppn_node_vms ppn_placement ppn_fleet)
 file(GLOB sources CONFIGURE_DEPENDS reach/*.c)
 ppn_library(node_reach SOURCES ${sources}
     LINK ppn_node_vms)
+file(GLOB sources CONFIGURE_DEPENDS vms/copies/*.c)
+if(sources)
+    ppn_library(node_copies SOURCES ${sources}
+        LINK ppn_node_spawn ppn_node_reach ppn_node_tasks)
+else()
+    add_library(ppn_node_copies INTERFACE)
+endif()
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(node_api SOURCES ${sources}
-    LINK ppn_node_membership ppn_node_mesh ppn_node_spawn ppn_node_reach ppn_api)
+    LINK ppn_node_membership ppn_node_mesh ppn_node_spawn ppn_node_reach ppn_node_copies ppn_api)
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(node SOURCES ${sources}

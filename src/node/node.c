@@ -155,9 +155,13 @@ static enum ppn_error open_flows(struct node *node, struct ppn_failure *failure)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     enum ppn_error error = node_open_membership(node, &membership, failure);
     if (error == PPN_OK)
+        error = node_open_tasks(node, failure);
+    if (error == PPN_OK)
         error = node_open_vms(node, failure);
     if (error == PPN_OK)
         error = node_open_host_facts(node, failure);
+    if (error == PPN_OK)
+        error = node_open_copies(node, failure);
     if (error != PPN_OK)
         return error;
     node->flows.events = node_events_open(&node->flows);
@@ -563,6 +567,7 @@ void node_stop(struct node *node)
     node_join_server_shut(node->flows.join_server);
     if (node->flows.peers != NULL)
         node_peers_shut(node->flows.peers);
+    node_close_copies(node);
     node_close_vms(node);
     node_host_facts_close(node->host_facts);
     node->host_facts = NULL; /* flows that close later still call node_tell_self */

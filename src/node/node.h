@@ -72,6 +72,15 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure) PPN
 /* Leaves the VMs running. */
 void node_close_vms(struct node *node);
 
+/* ---- open_copies.c: opens the tasks, and the flows in node/vms/copies that work for them ---- */
+
+/* Before the flows that register kinds of tasks. */
+enum ppn_error node_open_tasks(struct node *node, struct ppn_failure *failure) PPN_CHECK;
+/* After node_open_vms. Resumes the unfinished tasks. */
+enum ppn_error node_open_copies(struct node *node, struct ppn_failure *failure) PPN_CHECK;
+/* Before node_close_vms. Also closes the tasks. */
+void node_close_copies(struct node *node);
+
 /* ---- open_host_facts.c: opens host_facts.c and implements its hooks ---- */
 
 /* Call it after node_open_vms. */

@@ -64,10 +64,13 @@ struct cli_command {
     int (*run)(struct cli *cli, int argc, char **argv);
     enum cli_group group;
     const char *examples; /* whole command lines, each with its newline; at least one */
+    /* What the shell offers for each argument, with bars between them: "/v1/vms|/v1/nodes". A last
+     * "..." repeats the one before it. cli_complete.c has the words. May be NULL. */
+    const char *complete;
 };
 
-/* The table of commands, ended by a NULL name, and the lookup by name. */
-extern const struct cli_command cli_commands[];
+/* The table of commands, ended by NULL, and the lookup by name. */
+extern const struct cli_command *const cli_commands[];
 const struct cli_command *cli_find(const char *name);
 
 /* The whole program; argv as of main(). */
@@ -81,7 +84,10 @@ enum { CLI_LONG = 256 };
 
 #define CLI_COMMON_OPTIONS                                                                         \
     {"socket", required_argument, NULL, 'S'}, {"json", no_argument, NULL, 'J'},                    \
-        {"help", no_argument, NULL, 'h'}, {NULL, 0, NULL, 0}
+        {"help", no_argument, NULL, 'h'},                                                          \
+    {                                                                                              \
+        NULL, 0, NULL, 0                                                                           \
+    }
 
 /* Options of commands that may sign with the key of the node. */
 #define CLI_SIGNING_OPTIONS {"force", no_argument, NULL, 'F'}, CLI_COMMON_OPTIONS

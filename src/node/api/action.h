@@ -38,6 +38,10 @@ struct node_action {
     bool while_held; /* also while a task holds the VM */
     bool no_vm;      /* not about an existing VM: `run` is called at the node that is asked */
 
+    /* May be NULL. A kind of task that needs no flow of its own: it is registered with the struct
+     * node_flows as its context. */
+    const struct node_task_kind *kind;
+
     /* Takes its fields from the body, into `arguments_size` zeroed bytes. A field that is left is
      * an error. NULL: it has none. */
     size_t arguments_size;
@@ -59,6 +63,9 @@ void node_call_begin_task(const struct node_call *call, const struct node_task_k
 /* The same for a task about something else than call->vm. */
 void node_serve_begin_task(const struct node_flows *flows, struct api_request *request,
                            const struct node_task_request *task);
+
+/* Answers {"task":...}. */
+void node_serve_task(struct api_request *request, const struct node_task *task);
 
 /* UNSUPPORTED unless the member announces the features; the text names it and says to upgrade. */
 enum ppn_error node_check_features(const struct node_pool *pool, const struct ppn_node_id *member,

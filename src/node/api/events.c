@@ -8,6 +8,7 @@
 #include "node/membership/gossip.h"
 #include "node/membership/joins.h"
 #include "node/membership/log.h"
+#include "node/tasks/tasks.h"
 #include "node/vms/directory.h"
 #include "os/os_clock.h"
 
@@ -87,6 +88,16 @@ void node_events_vm(struct node_events *events, const struct node_vm *vm, bool r
     event.type = removed ? API_EVENT_VM_REMOVED : API_EVENT_VM_UPDATED;
     node_view_vm(events->flows, vm, &events->buffer, &view);
     tell_all(events, &event);
+}
+
+void node_events_task(struct node_events *events, const struct node_task *task)
+{
+    if (events == NULL || events->count == 0)
+        return;
+    struct api_event event = {.type = API_EVENT_TASK_UPDATED, .task = node_task_json(task)};
+    if (event.task != NULL)
+        tell_all(events, &event);
+    json_decref(event.task);
 }
 
 void node_events_join(struct node_events *events, const struct node_join *join, bool ended)

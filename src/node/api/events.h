@@ -13,6 +13,7 @@ struct node_flows;
 struct node_change;
 struct node_events;
 struct node_join;
+struct node_task;
 struct node_vm;
 
 struct node_events *node_events_open(const struct node_flows *flows);
@@ -23,6 +24,7 @@ void node_events_subscribe(struct node_events *events, struct api_request *reque
 
 void node_events_gossip(struct node_events *events, const struct node_change *change);
 void node_events_vm(struct node_events *events, const struct node_vm *vm, bool removed);
+void node_events_task(struct node_events *events, const struct node_task *task);
 void node_events_join(struct node_events *events, const struct node_join *join, bool ended);
 /* Sends the alarms that are new since the last call. */
 void node_events_alarms(struct node_events *events);

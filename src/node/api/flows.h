@@ -25,6 +25,7 @@ struct node_flows {
     struct node_relay *relay;
     struct node_filter *filter;
 
+    struct node_tasks *tasks;
     struct node_images *images;
     struct node_own_vms *own_vms;
     struct node_directory *directory;

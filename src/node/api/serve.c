@@ -9,6 +9,8 @@
 #include "admission/admission.h"
 #include "api/api_server.h"
 #include "base/log.h"
+#include "node/api/action.h"
+#include "node/api/action_table.h"
 #include "node/api/events.h"
 #include "node/api/remote.h"
 #include "node/api/serve_internal.h"
@@ -256,10 +258,8 @@ static void fill_backend(struct api_backend *backend, struct node_flows *flows)
         .events = serve_events,
         .run = serve_run,
         .placement = serve_placement,
-        .vm_stop = node_serve_vm_stop,
-        .vm_kill = node_serve_vm_kill,
-        .vm_start = node_serve_vm_start,
-        .vm_remove = node_serve_vm_remove,
+        .action_route = node_action_route,
+        .action = node_serve_action,
         .vm_lost = node_serve_vm_lost,
         .trash = serve_trash,
         .trash_restore = node_serve_trash_restore,
@@ -304,6 +304,7 @@ static void fill_admin_backend(struct api_backend *backend, struct node_flows *f
         .context = flows,
         .closed =
             "an admin from outside can only read, and send signed entries; do this on a member",
+        .action_route = node_action_route,
         .status = serve_status,
         .nodes = serve_nodes,
         .vms = serve_vms,

@@ -28,6 +28,8 @@ bool node_serve_which(const struct node_flows *flows, struct api_request *reques
  * `done` is NULL. */
 void node_serve_outcome(const struct node_flows *flows, struct api_request *request,
                         const struct node_vm *vm, enum ppn_error error, const char *done);
+/* As `done`, it also waits a while for the guest to shut down. */
+extern const char node_serve_removed[];
 
 void node_serve_ports(void *context, struct api_request *request);
 void node_serve_vm_publish(void *context, struct api_request *request,
@@ -35,10 +37,6 @@ void node_serve_vm_publish(void *context, struct api_request *request,
 void node_serve_vm_unpublish(void *context, struct api_request *request,
                              const struct api_publish *publish);
 
-void node_serve_vm_stop(void *context, struct api_request *request, const struct api_stop *stop);
-void node_serve_vm_kill(void *context, struct api_request *request, const struct api_vm_ref *vm);
-void node_serve_vm_start(void *context, struct api_request *request, const struct api_vm_ref *vm);
-void node_serve_vm_remove(void *context, struct api_request *request, const struct api_vm_ref *vm);
 void node_serve_vm_lost(void *context, struct api_request *request, const struct api_vm_ref *vm);
 void node_serve_trash_restore(void *context, struct api_request *request,
                               const struct api_trash_ref *ref);

@@ -100,7 +100,7 @@ bool node_serve_find(const struct node_flows *flows, struct api_request *request
     return false;
 }
 
-static const char removed[] = "removed";
+const char node_serve_removed[] = "removed";
 
 /* An answer that waits until the change of the VM is on the disk. */
 struct outcome {
@@ -136,7 +136,7 @@ static void look_at_outcome(void *context)
     const char *done = outcome->done;
     struct api_vm_view view;
     struct ppn_instant now = os_now(flows->pool->loop);
-    bool shuts_down = done == removed && vm_host_find(host, &vm.info.id, &vm.info) &&
+    bool shuts_down = done == node_serve_removed && vm_host_find(host, &vm.info.id, &vm.info) &&
                       vm.info.status.state == PPN_VM_STOPPING;
     if (shuts_down && !ppn_due(outcome->shutdown_until, now)) {
         outcome->until = ppn_after(now, ppn_seconds(WRITE_PATIENCE_S));
@@ -187,50 +187,6 @@ void node_serve_outcome(const struct node_flows *flows, struct api_request *requ
     os_timer_init(&outcome->timer, flows->pool->loop, look_at_outcome, outcome);
     api_request_watch(request, &watch);
     look_at_outcome(outcome);
-}
-
-void node_serve_vm_stop(void *context, struct api_request *request, const struct api_stop *stop)
-{
-    const struct node_flows *flows = context;
-    struct node_vm vm;
-    if (node_serve_find(flows, request, &stop->vm, &vm))
-        node_serve_outcome(flows, request, &vm,
-                           vm_host_stop(node_own_vms_host(flows->own_vms), &vm.info.id,
-                                        ppn_seconds(stop->grace_seconds)),
-                           NULL);
-}
-
-void node_serve_vm_kill(void *context, struct api_request *request, const struct api_vm_ref *ref)
-{
-    const struct node_flows *flows = context;
-    struct node_vm vm;
-    if (node_serve_find(flows, request, ref, &vm))
-        node_serve_outcome(flows, request, &vm,
-                           vm_host_kill(node_own_vms_host(flows->own_vms), &vm.info.id), NULL);
-}
-
-void node_serve_vm_start(void *context, struct api_request *request, const struct api_vm_ref *ref)
-{
-    const struct node_flows *flows = context;
-    struct node_vm vm;
-    char why[PPN_REASON_MAX + 1] = "";
-    if (!node_serve_find(flows, request, ref, &vm))
-        return;
-    struct vm_host *host = node_own_vms_host(flows->own_vms);
-    if (vm_host_room(host, &vm.info.id, why))
-        node_serve_outcome(flows, request, &vm, vm_host_start(host, &vm.info.id), NULL);
-    else
-        api_reply_error(request, PPN_ERROR_REFUSED, "VM %s cannot start: %s", vm.info.config.name,
-                        why);
-}
-
-void node_serve_vm_remove(void *context, struct api_request *request, const struct api_vm_ref *ref)
-{
-    const struct node_flows *flows = context;
-    struct node_vm vm;
-    if (node_serve_find(flows, request, ref, &vm))
-        node_serve_outcome(flows, request, &vm,
-                           vm_host_remove(node_own_vms_host(flows->own_vms), &vm.info.id), removed);
 }
 
 /* ---- the machine shuts down ---- */

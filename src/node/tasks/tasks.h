@@ -26,7 +26,7 @@
  *   the kind or its version is newer  the task is shown and holds its VM, and is never run or erased
  *   the record is newer or damaged    it is logged, and never run or erased
  *
- * No function here calls back before it returns. */
+ * No function here calls a kind, or a `done`, before it returns. */
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -44,6 +44,8 @@ enum {
     NODE_TASKS_HISTORY_MAX = 100,    /* finished ones; the oldest is erased first */
     NODE_TASK_KINDS_MAX = 32
 };
+
+#define NODE_TASK_ID_TAKEN "another task has this id; choose a new UUID for each request"
 
 /* ---- for the kinds ---- */
 
@@ -71,10 +73,12 @@ void node_tasks_register(struct node_tasks *tasks, const struct node_task_kind *
 typedef void node_task_fn(void *context, struct node_task *task, const struct ppn_failure *failure);
 
 struct node_task_step {
-    const char *name;   /* "copy": at most 31 characters */
-    const char *text;   /* for people: "Copying the disk to attic"; NULL: the name */
-    json_t *state;      /* replaces the kind's state, up to 256 KiB; taken over. NULL: it stays */
-    bool no_return;     /* from now on it cannot be cancelled. CANCELLED if it already is */
+    const char *name; /* "copy": at most 31 characters */
+    const char *text; /* for people: "Copying the disk to attic"; NULL: the name */
+    json_t *state;    /* replaces the kind's state, up to 256 KiB; taken over. NULL: it stays */
+    /* From now on it cannot be cancelled. If it is being cancelled already, `done` gets CANCELLED,
+     * and `cancel` is not called after that. */
+    bool no_return;
     bool retry;         /* a write that fails is repeated, and `done` gets no such error */
     node_task_fn *done; /* with the kind's context; not called once the daemon stops */
 };
@@ -90,13 +94,13 @@ struct node_task_request {
 
 /* `done` (may be NULL) is called once if this returns OK, and before the kind's `start`. After a
  * failure its task is NULL. With a known id it gets that task, and nothing starts.
- * CONFLICT: another task holds the VM, or the id names other work. FULL, TOO_BIG, NO_MEMORY. */
+ * CONFLICT: another task holds the VM, or the id names other work. FULL, BUSY, NO_MEMORY. */
 enum ppn_error node_task_begin(struct node_tasks *tasks, const struct node_task_request *request,
                                node_task_fn *done, void *context,
                                struct ppn_failure *failure) PPN_CHECK;
 
 /* Writes the step, logs it, and calls its `done`. One at a time: wait for `done` before the next
- * step or the end. A step with the present name only stores the state again. Resets the progress. */
+ * step or the end. A step with the present name only stores the state again. A new one resets the progress. */
 void node_task_step(struct node_task *task, const struct node_task_step *step);
 /* The last call of the kind, which must not use the task afterwards. failure NULL: it succeeded;
  * with the code CANCELLED: it was cancelled. `result` is taken over and may be NULL; its "message"
@@ -126,6 +130,8 @@ const json_t *node_task_state(const struct node_task *task);
 uint32_t node_task_version(const struct node_task *task);
 bool node_task_cancelling(const struct node_task *task);
 bool node_task_finished(const struct node_task *task);
+/* Rises whenever node_task_json would differ, while this daemon runs. */
+uint64_t node_task_revision(const struct node_task *task);
 /* A pointer of the kind, for what it keeps in memory; NULL at first. */
 void node_task_set_work(struct node_task *task, void *work);
 void *node_task_work(const struct node_task *task);
@@ -135,7 +141,7 @@ void *node_task_work(const struct node_task *task);
 struct node_tasks_config {
     const struct node_pool *pool;
     void *context;
-    /* The task began, ended, or has a new step or note. Not called for progress. */
+    /* The task began, ended, or has a new step or state. Not called for progress or notes. */
     void (*changed)(void *context, const struct node_task *task);
 };
 

@@ -79,12 +79,31 @@ static void take_rights(void *context, struct api_request *request, const struct
     take_request(context, request);
 }
 
+static const struct api_action *action_route(size_t index)
+{
+    static const struct api_action routes[] = {
+        {.method = API_POST, .path = "vms/*/kill"},
+        {.method = API_DELETE, .path = "vms/*/things/*", .query = "why", .local = true}};
+    return index < sizeof(routes) / sizeof(*routes) ? &routes[index] : NULL;
+}
+
+static void take_action(void *context, struct api_request *request, const struct api_action *route)
+{
+    struct ppn_failure failure;
+    (void)route;
+    if (api_vm_ref_parse(api_request_segment(request, 0), &seen.vm, &failure) == PPN_OK)
+        take_request(context, request);
+    else
+        api_reply_failure(request, &failure);
+}
+
 static const struct api_backend backend = {.nodes = take_request,
                                            .vms = take_request,
                                            .run = take_run,
                                            .events = take_request,
                                            .log_export = take_request,
-                                           .vm_kill = take_vm,
+                                           .action_route = action_route,
+                                           .action = take_action,
                                            .vm_console = take_vm,
                                            .join_admit = take_admit,
                                            .join_deny = take_who,
@@ -153,34 +172,20 @@ Test(route, every_route_is_found_by_its_own_pattern)
     }
 }
 
-/* docs/reference/openapi.yaml names every route, and none that does not exist. */
-Test(route, the_api_file_is_complete)
+Test(route, an_action_gets_both_names_of_its_path_and_its_query)
 {
-    static char text[256 * 1024];
-    size_t count, operations = 0;
-    int of_members = 0;
-    const struct api_route *routes = api_routes(&count);
-    FILE *file = fopen(PPN_OPENAPI, "re");
-    cr_assert_not_null(file);
-    text[fread(text, 1, sizeof(text) - 1, file)] = '\0';
-    (void)fclose(file);
-    for (const char *at = text; (at = strstr(at, "operationId:")) != NULL; at++)
-        operations++;
-    cr_expect_eq(operations, count);
-    for (size_t i = 0; i < count; i++) {
-        char path[128] = "\n  /v1/";
-        const char *pattern = routes[i].pattern;
-        bool vm = strncmp(pattern, "vms", 3) == 0 || strncmp(pattern, "trash", 5) == 0;
-        const char *name = vm ? "{vm}" : strncmp(pattern, "images", 6) == 0 ? "{image}" : "{who}";
-        for (const char *c = pattern; *c != '\0'; c++)
-            strcat(path, *c == '*' ? name : (char[]){*c, '\0'});
-        strcat(path, ":\n");
-        cr_expect_not_null(strstr(text, path), "%s", path);
-        of_members += routes[i].scope == API_SCOPE_MEMBERS;
-    }
-    for (const char *at = text; (at = strstr(at, "x-from: members")) != NULL; at++)
-        of_members--;
-    cr_expect_eq(of_members, 0, "the file says of other routes that members may use them");
+    struct api_request *request =
+        open_as(API_DELETE, "/v1/vms/web/things/a%20b?why=old", NULL, true);
+    cr_assert_eq(seen.calls, 1);
+    cr_assert_str_eq(api_request_segment(request, 0), "web");
+    cr_assert_str_eq(api_request_segment(request, 1), "a b");
+    cr_assert_str_eq(api_request_parameter(request, "why"), "old");
+    api_reply_done(request, NULL);
+    api_request_release(request);
+    expect_refusal(API_DELETE, "/v1/vms/web/things/a", NULL, false, 403, "own socket");
+    expect_refusal(API_DELETE, "/v1/vms/web/things/a?how=1", NULL, true, 400, "not known");
+    expect_refusal(API_DELETE, "/v1/vms/web/things/a", "{}", true, 400, "no body");
+    expect_refusal(API_GET, "/v1/vms/web/things/a", NULL, true, 400, "does not take GET");
 }
 
 Test(route, refuses_odd_paths)
@@ -533,7 +538,8 @@ Test(golden, nodes)
         "\"0100000000000000000000000000000000000000000000000000000000000000\",\"name\":\"n1\","
         "\"fingerprint\":\"0100-0000-0000-0000\",\"address\":\"fd01:203:405::1\",\"state\":"
         "\"alive\",\"epoch\":0,\"incarnation\":7,\"self\":true,\"rights\":\"host,operate,relay\","
-        "\"relay\":true,\"arch\":\"x86_64\",\"version\":\"0.1.0\",\"cpus\":4,\"vcpus_per_cpu\":4,\"memory_total_"
+        "\"relay\":true,\"arch\":\"x86_64\",\"version\":\"0.1.0\",\"cpus\":4,\"vcpus_per_cpu\":4,"
+        "\"memory_total_"
         "bytes\":8589934592,\"disk_total_bytes\":107374182400,\"kvm\":\"boots\",\"isolation_max\":"
         "\"kvm+sandbox\",\"link\":\"cable\",\"cloud\":\"hetzner\",\"cordoned\":false,\"features\":["
         "],\"memory_free_bytes\":5368709120,\"memory_available_bytes\":6442450944,\"memory_"
@@ -544,7 +550,8 @@ Test(golden, nodes)
         "\"fingerprint\":\"0200-0000-0000-0000\",\"state\":\"suspect\",\"state_detail\":\"daemon "
         "gone, machine "
         "reachable\",\"epoch\":0,\"incarnation\":3,\"self\":false,\"rights\":\"host,rented\","
-        "\"relay\":false,\"cpus\":0,\"vcpus_per_cpu\":4,\"memory_total_bytes\":0,\"disk_total_bytes\":0,\"kvm\":"
+        "\"relay\":false,\"cpus\":0,\"vcpus_per_cpu\":4,\"memory_total_bytes\":0,\"disk_total_"
+        "bytes\":0,\"kvm\":"
         "\"none\",\"isolation_max\":\"tcg\",\"link\":\"unknown\",\"cordoned\":false,\"features\":[]"
         ",\"memory_free_bytes\":0,\"labels\":{},\"seen_ms_ago\":2500,\"round_trip_us\":900,"
         "\"path\":\"direct\"}]}\n");

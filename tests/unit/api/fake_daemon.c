@@ -211,17 +211,30 @@ static bool known(struct api_request *request, const struct api_vm_ref *vm)
     return false;
 }
 
-static void stop(void *context, struct api_request *request, const struct api_stop *asked)
+static const struct api_action *action_route(size_t index)
 {
-    (void)context;
-    if (known(request, &asked->vm))
-        api_reply_vm(request, fake_vm());
+    static const struct api_action routes[] = {{.method = API_POST, .path = "vms/*/stop"},
+                                               {.method = API_DELETE, .path = "vms/*"},
+                                               {.method = API_POST, .path = "vms/*/kill"},
+                                               {.method = API_POST, .path = "vms/*/start"}};
+    return index < sizeof(routes) / sizeof(*routes) ? &routes[index] : NULL;
 }
 
-static void remove_vm(void *context, struct api_request *request, const struct api_vm_ref *vm)
+static void action(void *context, struct api_request *request, const struct api_action *route)
 {
+    struct ppn_failure failure;
+    struct api_vm_ref vm;
     (void)context;
-    if (known(request, vm))
+    if (route > action_route(1))
+        api_reply_error(request, PPN_ERROR_UNSUPPORTED,
+                        "not supported by this version of ppn-node");
+    else if (api_vm_ref_parse(api_request_segment(request, 0), &vm, &failure) != PPN_OK)
+        api_reply_failure(request, &failure);
+    else if (!known(request, &vm))
+        return;
+    else if (route->method == API_POST)
+        api_reply_vm(request, fake_vm());
+    else
         api_reply_done(request, NULL);
 }
 
@@ -427,8 +440,8 @@ static const struct api_backend backend = {.status = status,
                                            .events = events,
                                            .run = run,
                                            .placement = placement,
-                                           .vm_stop = stop,
-                                           .vm_remove = remove_vm,
+                                           .action_route = action_route,
+                                           .action = action,
                                            .vm_logs = logs,
                                            .vm_console = console,
                                            .images = images,

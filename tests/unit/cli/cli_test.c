@@ -228,7 +228,8 @@ Test(command, invite_does_not_advise_a_token_on_a_command_line)
 
 Test(command, every_command_has_help)
 {
-    for (const struct cli_command *command = cli_commands; command->name != NULL; command++) {
+    for (size_t at = 0; cli_commands[at] != NULL; at++) {
+        const struct cli_command *command = cli_commands[at];
         cr_expect_eq(PPN(command->name, "--help"), CLI_OK, "%s", command->name);
         cr_expect_not_null(strstr(out_text, command->summary), "%s", command->name);
     }
@@ -242,7 +243,8 @@ Test(man, page_is_complete)
     cr_assert_not_null(file);
     text[fread(text, 1, sizeof(text) - 1, file)] = '\0';
     (void)fclose(file);
-    for (const struct cli_command *command = cli_commands; command->name != NULL; command++) {
+    for (size_t at = 0; cli_commands[at] != NULL; at++) {
+        const struct cli_command *command = cli_commands[at];
         char words[64];
         (void)snprintf(words, sizeof(words), "Ic %s", command->name);
         cr_expect_not_null(strstr(text, words), "ppn.1 lacks %s", command->name);

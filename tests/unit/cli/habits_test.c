@@ -14,7 +14,8 @@ Test(habits, help_begins_with_the_everyday_commands_and_lists_all)
 {
     cr_assert_eq(PPN("--help"), CLI_OK);
     cr_expect_eq(strstr(out_text, "\n\n"), strstr(out_text, "\n\nEvery day:\n  run "));
-    for (const struct cli_command *command = cli_commands; command->name != NULL; command++) {
+    for (size_t at = 0; cli_commands[at] != NULL; at++) {
+        const struct cli_command *command = cli_commands[at];
         char line[64];
         (void)snprintf(line, sizeof(line), "\n  %s ", command->name);
         cr_expect_not_null(strstr(out_text, line), "%s", command->name);
@@ -23,7 +24,8 @@ Test(habits, help_begins_with_the_everyday_commands_and_lists_all)
 
 Test(habits, every_command_shows_an_example_whose_options_exist)
 {
-    for (const struct cli_command *command = cli_commands; command->name != NULL; command++) {
+    for (size_t at = 0; cli_commands[at] != NULL; at++) {
+        const struct cli_command *command = cli_commands[at];
         char text[512], *lines, *rest;
         cr_assert(command->examples != NULL && command->examples[0] != '\0', "%s", command->name);
         (void)snprintf(text, sizeof(text), "%s", command->examples);

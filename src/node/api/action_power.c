@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: ISC
+#include "node/api/action.h"
+#include "node/api/serve_internal.h"
+#include "node/vms/own_vms.h"
+
+/* Starting, stopping and removing a VM. Each answers when the VM's record is on the disk. */
+
+static struct vm_host *host_of(const struct node_call *call)
+{
+    return node_own_vms_host(call->flows->own_vms);
+}
+
+static void answer(const struct node_call *call, enum ppn_error error)
+{
+    node_serve_outcome(call->flows, call->request, &call->vm, error, NULL);
+}
+
+static void read_grace(struct api_fields *fields, void *seconds)
+{
+    api_field_u32(fields, "grace_seconds", 0, API_GRACE_SECONDS_MAX, seconds);
+}
+
+static void run_stop(const struct node_call *call)
+{
+    const uint32_t *seconds = call->arguments;
+    answer(call, vm_host_stop(host_of(call), &call->vm.info.id, ppn_seconds(*seconds)));
+}
+
+const struct node_action node_action_stop = {.route = {.method = API_POST, .path = "vms/*/stop"},
+                                             .arguments_size = sizeof(uint32_t),
+                                             .read = read_grace,
+                                             .run = run_stop};
+
+static void run_kill(const struct node_call *call)
+{
+    answer(call, vm_host_kill(host_of(call), &call->vm.info.id));
+}
+
+/* A task must survive a power cut anyway, so it need not stand in the way of this one. */
+const struct node_action node_action_kill = {
+    .route = {.method = API_POST, .path = "vms/*/kill"}, .while_held = true, .run = run_kill};
+
+static void run_start(const struct node_call *call)
+{
+    char why[PPN_REASON_MAX + 1] = "";
+    if (vm_host_room(host_of(call), &call->vm.info.id, why))
+        answer(call, vm_host_start(host_of(call), &call->vm.info.id));
+    else
+        api_reply_error(call->request, PPN_ERROR_REFUSED, "VM %s cannot start: %s",
+                        call->vm.info.config.name, why);
+}
+
+const struct node_action node_action_start = {.route = {.method = API_POST, .path = "vms/*/start"},
+                                              .run = run_start};
+
+static void run_remove(const struct node_call *call)
+{
+    node_serve_outcome(call->flows, call->request, &call->vm,
+                       vm_host_remove(host_of(call), &call->vm.info.id), node_serve_removed);
+}
+
+const struct node_action node_action_remove = {.route = {.method = API_DELETE, .path = "vms/*"},
+                                               .run = run_remove};

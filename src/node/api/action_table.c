@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: ISC
+#include "node/api/action_table.h"
+
+#include "node/api/action.h"
+
+/* One line for each action: `const struct node_action node_action_NAME`, defined in any file of
+ * this folder. The first route that matches wins. */
+#define ACTIONS(X)                                                                                 \
+    X(stop)                                                                                        \
+    X(kill)                                                                                        \
+    X(start)                                                                                       \
+    X(remove)                                                                                      \
+    X(tasks)                                                                                       \
+    X(task)                                                                                        \
+    X(task_cancel)
+
+#define DECLARE(name) extern const struct node_action node_action_##name;
+#define LIST(name)    &node_action_##name,
+
+ACTIONS(DECLARE)
+
+static const struct node_action *const actions[] = {ACTIONS(LIST) NULL};
+
+const struct api_action *node_action_route(size_t index)
+{
+    return actions[index] != NULL ? &actions[index]->route : NULL;
+}
+
+void node_actions_register(struct node_flows *flows)
+{
+    for (size_t i = 0; actions[i] != NULL; i++) {
+        if (actions[i]->kind != NULL)
+            node_tasks_register(flows->tasks, actions[i]->kind, flows);
+    }
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Sends one GET request of the API to every other member, in this node's name, and gathers the
+ * answers. */
+
+#include <jansson.h>
+
+#include "base/id.h"
+
+struct node_flows;
+struct node_survey;
+
+struct node_survey_config {
+    const struct node_flows *flows;
+    const char *path;  /* "/v1/tasks"; copied */
+    const char *query; /* or ""; copied */
+    uint32_t features; /* members that are known to lack one are left out */
+    void *context;
+    /* `answer` may hold an "error"; NULL: the member is down or gave none in time. False ends the
+     * survey early. */
+    bool (*answered)(void *context, const struct ppn_node_id *member, json_t *answer);
+    /* The survey is freed before this call. */
+    void (*done)(void *context);
+};
+
+/* Calls back from the loop only. NULL: out of memory. */
+struct node_survey *node_survey_begin(const struct node_survey_config *config);
+/* Frees it, and calls nothing. */
+void node_survey_cancel(struct node_survey *survey);

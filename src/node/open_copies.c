@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: ISC
+#include "node/api/action_table.h"
+#include "node/api/events.h"
+#include "node/node.h"
+#include "node/tasks/tasks.h"
+
+static void on_task(void *context, const struct node_task *task)
+{
+    const struct node *node = context;
+    node_events_task(node->flows.events, task);
+}
+
+enum ppn_error node_open_tasks(struct node *node, struct ppn_failure *failure)
+{
+    struct node_tasks_config config = {.pool = &node->pool, .context = node, .changed = on_task};
+    return node_tasks_open(&config, &node->flows.tasks, failure);
+}
+
+typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
+
+/* Each flow of node/vms/copies, in the order of opening. It registers its kinds of tasks. */
+static open_fn *const openers[] = {
+    NULL,
+};
+
+enum ppn_error node_open_copies(struct node *node, struct ppn_failure *failure)
+{
+    for (size_t i = 0; openers[i] != NULL; i++) {
+        enum ppn_error error = openers[i](node, failure);
+        if (error != PPN_OK)
+            return error;
+    }
+    node_actions_register(&node->flows);
+    node_tasks_resume(node->flows.tasks);
+    return PPN_OK;
+}
+
+/* A flow that was never opened is NULL. */
+void node_close_copies(struct node *node)
+{
+    node_tasks_close(node->flows.tasks);
+    node->flows.tasks = NULL;
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Shared by tasks.c, which changes tasks, and task_view.c, which only reads them. */
+
+#include "node/tasks/task_record.h"
+#include "node/tasks/tasks.h"
+#include "os/os_loop.h"
+
+enum { TASK_ASKERS_MAX = 4 /* the same request, repeated during its first write */ };
+
+struct task_kind {
+    const struct node_task_kind *kind;
+    void *context;
+};
+
+struct task_asker {
+    node_task_fn *done;
+    void *context;
+};
+
+/* A step or the end that is not on the disk yet. */
+struct task_change {
+    bool wanted;
+    bool written; /* the last write that was begun has it */
+    bool end, no_return, retry;
+    char step[TASK_STEP_MAX + 1];
+    char text[TASK_TEXT_MAX + 1];
+    struct ppn_failure failure;
+    json_t *data;
+    node_task_fn *done;
+};
+
+struct node_task {
+    struct node_tasks *tasks;
+    struct node_task *next;
+    const struct task_kind *kind; /* NULL: this daemon does not run it */
+    void *work;
+    struct task_record record; /* as on the disk; its notes and a cancellation may be ahead */
+    bool stored;               /* false until the first write is done */
+    struct task_change change;
+    struct task_write *write;
+    bool cancel_unwritten, cancel_told;
+    uint64_t done_bytes, total_bytes;
+    uint64_t revision;
+    uint32_t asker_count;
+    struct task_asker askers[TASK_ASKERS_MAX];
+    struct os_timer timer;
+};
+
+struct node_tasks {
+    struct node_tasks_config config;
+    struct node_task *first;
+    int64_t sequence;
+    uint32_t kind_count;
+    struct task_kind kinds[NODE_TASK_KINDS_MAX];
+};
+
+/* What node_task_cancel returns. */
+enum ppn_error task_check_cancel(const struct node_task *task,
+                                 struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "base/task_id.h"
+#include "node/pool/pool.h"
+#include "node/tasks/task_internal.h"
+
+const struct ppn_request_id *node_task_id(const struct node_task *task)
+{
+    return &task->record.id;
+}
+
+const struct ppn_request_id *node_task_vm(const struct node_task *task)
+{
+    return &task->record.vm;
+}
+
+const struct ppn_node_id *node_task_asker(const struct node_task *task)
+{
+    return &task->record.asker;
+}
+
+const char *node_task_kind_name(const struct node_task *task)
+{
+    return task->record.kind;
+}
+
+const char *node_task_subject(const struct node_task *task)
+{
+    return task->record.subject;
+}
+
+const char *node_task_step_name(const struct node_task *task)
+{
+    return task->record.step;
+}
+
+const json_t *node_task_state(const struct node_task *task)
+{
+    return node_task_finished(task) ? NULL : task->record.data;
+}
+
+uint32_t node_task_version(const struct node_task *task)
+{
+    return task->record.kind_version;
+}
+
+bool node_task_cancelling(const struct node_task *task)
+{
+    return task->record.state == TASK_CANCELLING;
+}
+
+bool node_task_finished(const struct node_task *task)
+{
+    return task_state_is_end(task->record.state);
+}
+
+uint64_t node_task_revision(const struct node_task *task)
+{
+    return task->revision;
+}
+
+void node_task_set_work(struct node_task *task, void *work)
+{
+    task->work = work;
+}
+
+void *node_task_work(const struct node_task *task)
+{
+    return task->work;
+}
+
+struct node_task *node_tasks_next(const struct node_tasks *tasks, const struct node_task *task)
+{
+    struct node_task *next = task != NULL ? task->next : tasks->first;
+    while (next != NULL && !next->stored)
+        next = next->next;
+    return next;
+}
+
+struct node_task *node_tasks_find(const struct node_tasks *tasks, const struct ppn_request_id *id)
+{
+    struct node_task *task = node_tasks_next(tasks, NULL);
+    while (task != NULL && !ppn_request_id_equal(&task->record.id, id))
+        task = node_tasks_next(tasks, task);
+    return task;
+}
+
+struct node_task *node_tasks_holder(const struct node_tasks *tasks, const struct ppn_request_id *vm)
+{
+    static const struct ppn_request_id none;
+    if (tasks == NULL || ppn_request_id_equal(vm, &none))
+        return NULL;
+    struct node_task *task = tasks->first;
+    while (task != NULL &&
+           (node_task_finished(task) || !ppn_request_id_equal(&task->record.vm, vm)))
+        task = task->next;
+    return task;
+}
+
+enum ppn_error task_check_cancel(const struct node_task *task, struct ppn_failure *failure)
+{
+    const struct task_record *record = &task->record;
+    if (record->state == TASK_CANCELLED)
+        return PPN_OK;
+    if (node_task_finished(task) || task->change.end)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "the %s of %s has ended already", record->kind,
+                        record->subject);
+    if (task->kind == NULL)
+        return ppn_fail(failure, PPN_ERROR_VERSION,
+                        "only a newer ppn-node can end the %s of %s: upgrade %s", record->kind,
+                        record->subject, task->tasks->config.pool->name);
+    if (record->state == TASK_RUNNING &&
+        (record->no_return || task->change.no_return || task->kind->kind->cancel == NULL))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "the %s of %s has gone too far to be cancelled, and ends by itself",
+                        record->kind, record->subject);
+    return PPN_OK;
+}
+
+static bool is_cancellable(const struct node_task *task)
+{
+    return task->record.state == TASK_RUNNING && task_check_cancel(task, NULL) == PPN_OK;
+}
+
+enum ppn_error node_tasks_check_free(const struct node_tasks *tasks,
+                                     const struct ppn_request_id *vm, struct ppn_failure *failure)
+{
+    const struct node_task *task = node_tasks_holder(tasks, vm);
+    char id[PPN_UUID_TEXT];
+    if (task == NULL)
+        return PPN_OK;
+    ppn_request_id_text(&task->record.id, id);
+    const char *shown = ppn_task_short_id(id);
+    bool cancellable = is_cancellable(task);
+    return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                    "VM %s is busy with a task (%s); wait for it: ppn tasks wait %s%s%s",
+                    task->record.subject, task->record.kind, shown,
+                    cancellable ? ", or end it: ppn tasks cancel " : "", cancellable ? shown : "");
+}
+
+static bool put(json_t *object, const char *key, json_t *value)
+{
+    return json_object_set_new(object, key, value) == 0;
+}
+
+static json_t *bytes_json(uint64_t bytes)
+{
+    return json_integer(bytes > INT64_MAX ? INT64_MAX : (json_int_t)bytes);
+}
+
+json_t *node_task_json(const struct node_task *task)
+{
+    const struct node_pool *pool = task->tasks->config.pool;
+    char node_id[PPN_HEX_MAX], scratch[PPN_FINGERPRINT_TEXT];
+    bool own = ppn_node_id_equal(&task->record.asker, &pool->identity.id);
+    const char *asker = own ? pool->name : node_member_name(pool, &task->record.asker, scratch);
+    ppn_hex(pool->identity.id.bytes, sizeof(pool->identity.id.bytes), node_id);
+    json_t *json = task_record_json(&task->record);
+    bool made = put(json, "node", json_string(pool->name)) &&
+                put(json, "node_id", json_string(node_id)) &&
+                put(json, "asked_by", json_string(asker)) &&
+                put(json, "finished", json_boolean(node_task_finished(task))) &&
+                put(json, "cancellable", json_boolean(is_cancellable(task)));
+    if (made && (task->done_bytes > 0 || task->total_bytes > 0))
+        made = put(json, "done_bytes", bytes_json(task->done_bytes)) &&
+               put(json, "total_bytes", bytes_json(task->total_bytes));
+    if (made && node_task_finished(task) && task->record.data != NULL)
+        made = put(json, "result", json_incref(task->record.data));
+    if (made)
+        return json;
+    json_decref(json);
+    return NULL;
+}
