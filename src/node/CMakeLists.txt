@@ -15,9 +15,12 @@ ppn_library(node_mesh SOURCES ${sources}
 file(GLOB sources CONFIGURE_DEPENDS tasks/*.c)
 ppn_library(node_tasks SOURCES ${sources}
     LINK ppn_node_pool PkgConfig::JANSSON)
+file(GLOB sources CONFIGURE_DEPENDS transfer/*.c)
+ppn_library(node_transfer SOURCES ${sources}
+    LINK ppn_node_peers ppn_transfer ppn_os_sha256)
 file(GLOB sources CONFIGURE_DEPENDS images/*.c)
 ppn_library(node_images SOURCES ${sources}
-    LINK ppn_node_peers ppn_image ppn_api)
+    LINK ppn_node_transfer ppn_image ppn_api)
 file(RELATIVE_PATH helpers ${CMAKE_INSTALL_FULL_SBINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/ppn)
 set_source_files_properties(images/images.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
 file(GLOB sources CONFIGURE_DEPENDS vms/*.c)

@@ -28,6 +28,7 @@
 #include "node/reach/names.h"
 #include "node/reach/publish.h"
 #include "node/rejoin.h"
+#include "node/transfer/transfer.h"
 #include "node/vms/own_vms.h"
 #include "os/os_file.h"
 #include "os/os_notify.h"
@@ -147,11 +148,12 @@ static enum ppn_error open_flows(struct node *node, struct ppn_failure *failure)
     const struct node_mesh_hooks mesh = {node, on_mesh_ready, on_mesh_reset};
     const struct node_filter_hooks filter = {node, open_mesh};
     node->flows.peers = node_peers_new(&node->pool, &peers);
+    node->flows.transfers = node_transfers_new(&node->pool);
     node->flows.mesh = node_mesh_new(&node->pool, &mesh);
     node->flows.relay = node_relay_new(&node->pool);
     node->flows.filter = node_filter_new(&node->pool, &filter);
     if (node->flows.peers == NULL || node->flows.mesh == NULL || node->flows.relay == NULL ||
-        node->flows.filter == NULL)
+        node->flows.filter == NULL || node->flows.transfers == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     enum ppn_error error = node_open_membership(node, &membership, failure);
     if (error == PPN_OK)
@@ -505,6 +507,7 @@ static void take_no_part(void *context)
     os_timer_stop(&node->port_timer);
     node_gossip_shut(node->flows.gossip);
     node_peers_shut(node->flows.peers);
+    node_transfers_drop(node->flows.transfers, &node->pool.identity.id);
     node_join_server_shut(node->flows.join_server);
     node_mesh_shut(node->flows.mesh, true);
     node_relay_shut(node->flows.relay);
@@ -569,6 +572,7 @@ void node_stop(struct node *node)
         node_peers_shut(node->flows.peers);
     node_close_copies(node);
     node_close_vms(node);
+    node_transfers_free(node->flows.transfers);
     node_host_facts_close(node->host_facts);
     node->host_facts = NULL; /* flows that close later still call node_tell_self */
     node_gossip_shut(node->flows.gossip);

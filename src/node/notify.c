@@ -20,6 +20,7 @@
 #include "node/reach/groups.h"
 #include "node/reach/names.h"
 #include "node/reach/publish.h"
+#include "node/transfer/transfer.h"
 #include "node/vms/directory.h"
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
@@ -120,6 +121,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     node_relay_members(node->flows.relay);
     for (uint32_t i = 0; i < removed_count; i++) {
         node_peers_drop(node->flows.peers, &removed[i]);
+        node_transfers_drop(node->flows.transfers, &removed[i]);
         node_spawn_member(node->flows.spawn, &removed[i], FLEET_NODE_REMOVED);
         node_directory_forget(node->flows.directory, &removed[i]);
     }
@@ -164,6 +166,9 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_IMAGE_LIST_WANT:
     case WIRE_PEER_IMAGE_WANT:
         node_images_frame(node->flows.images, link, frame);
+        return PPN_OK;
+    case WIRE_PEER_TRANSFER:
+        node_transfers_frame(node->flows.transfers, link, frame);
         return PPN_OK;
     case WIRE_PEER_PUBLISH:
         node_publish_frame(node->flows.publish, link, frame);

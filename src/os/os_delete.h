@@ -10,20 +10,25 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "os/os_file.h"
 
 enum {
+    OS_DELETE_SMALL_BYTES = 1024 * 1024,     /* up to this size a file is freed at once */
     OS_DELETE_STEP_BYTES = 32 * 1024 * 1024, /* freed at one time */
     OS_DELETE_WAITING_MAX = 256              /* files in the background; more are freed at once */
 };
 
-/* Deletes a file, or a folder with all in it (as os_directory_remove). A missing one is no error.
- * It only removes names, so it is quick and any thread may call it. The space comes back later, by
- * a thread in the background, or when the process ends. */
-enum ppn_error os_delete(const char *path, struct ppn_failure *failure) PPN_CHECK;
+/* unlinkat(2) of a file that only removes the name, so it is quick and any thread may call it. The
+ * space comes back later, by a thread in the background, or when the process ends. os_delete,
+ * os_file_remove and os_directory_remove (os_file.h) all delete in this way. */
+int os_unlink_gently(int directory, const char *name);
+
+/* close(2) of a file that may have been deleted while it was open. */
+void os_close_gently(int fd);
 
 /* The space that deleted files still take, in bytes. */
 uint64_t os_delete_pending_bytes(void);
 
-/* Shortens an open file step by step. It blocks for long: call it in a thread of its own. Returns 0
- * or an errno. */
+/* ftruncate(2) that shortens a file step by step. That blocks for long: call it in a thread of its
+ * own. Returns 0 or an errno. */
 int os_truncate_gently(int fd, uint64_t size_bytes) PPN_CHECK;

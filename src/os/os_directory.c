@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "os/os_delete.h"
 #include "os/os_file.h"
 
 /* PPN never nests directories deeper than this, so it refuses to remove deeper ones. */
@@ -114,7 +115,7 @@ static bool empty(int fd, dev_t device, int depth)
 static bool remove_entry(int parent, const char *name, dev_t device, int depth)
 {
     struct stat info;
-    if (unlinkat(parent, name, 0) == 0 || errno == ENOENT)
+    if (os_unlink_gently(parent, name) == 0 || errno == ENOENT)
         return true;
     if (errno != EISDIR && errno != EPERM)
         return false;
@@ -146,4 +147,16 @@ enum ppn_error os_directory_remove(const char *directory, const char *name,
                          strerror(errno));
     close(parent);
     return error;
+}
+
+enum ppn_error os_delete(const char *path, struct ppn_failure *failure)
+{
+    char parent[OS_PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    if (!slash)
+        return os_directory_remove(".", path, failure);
+    /* With its slash, the parent may be a symlink, as the state directory may be. */
+    if (snprintf(parent, sizeof parent, "%.*s", (int)(slash + 1 - path), path) >= (int)sizeof parent)
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path %.100s... is too long", path);
+    return os_directory_remove(parent, slash + 1, failure);
 }

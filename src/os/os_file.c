@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "os/os_delete.h"
 #include "os/os_random.h"
 
 enum ppn_error os_errno(int number)
@@ -286,7 +287,7 @@ bool os_file_exists(const char *path)
 
 enum ppn_error os_file_remove(const char *path, struct ppn_failure *failure)
 {
-    if (unlink(path) == 0 || errno == ENOENT)
+    if (os_unlink_gently(AT_FDCWD, path) == 0 || errno == ENOENT)
         return PPN_OK;
     return fail_path(failure, "remove", path);
 }

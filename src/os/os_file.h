@@ -62,6 +62,9 @@ enum ppn_error os_directory_each(const char *path, os_directory_fn *fn, void *co
 enum ppn_error os_directory_remove(const char *directory, const char *name,
                                    struct ppn_failure *failure) PPN_CHECK;
 
+/* The same for a whole path: a file, or a folder with all in it. Quick, see os_delete.h. */
+enum ppn_error os_delete(const char *path, struct ppn_failure *failure) PPN_CHECK;
+
 /* Opens a relative path inside a directory. The path may not contain a symlink or leave the
  * directory. Use it for untrusted names (openat2 RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS). flags as
  * open(2); O_CLOEXEC is added. */

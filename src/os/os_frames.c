@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "os/os_frames.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -147,6 +148,11 @@ enum ppn_error os_frames_adopt(struct os_loop *loop, int fd, const struct os_fra
     }
     *out = frames;
     return PPN_OK;
+}
+
+int os_frames_duplicate(const struct os_frames *frames)
+{
+    return fcntl(frames->stream->fd, F_DUPFD_CLOEXEC, 0);
 }
 
 static void end(struct os_frames *frames)

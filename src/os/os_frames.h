@@ -35,6 +35,9 @@ enum ppn_error os_frames_connect(struct os_loop *loop, const struct os_stream_ta
 enum ppn_error os_frames_adopt(struct os_loop *loop, int fd, const struct os_frames_config *config,
                                struct os_frames **frames, struct ppn_failure *failure) PPN_CHECK;
 
+/* A second descriptor of the socket, which outlives os_frames_close; -1: none is left. */
+int os_frames_duplicate(const struct os_frames *frames);
+
 void os_frames_close(struct os_frames *frames);
 void os_frames_close_after_write(struct os_frames *frames);
 

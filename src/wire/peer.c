@@ -194,6 +194,10 @@ static void payload(struct wire_codec *c, struct wire_peer_frame *frame)
     case WIRE_PEER_VM_CHANGED:
         wire_u64(c, &frame->known_digest);
         return;
+    case WIRE_PEER_TRANSFER:
+        wire_bytes(c, frame->transfer.key.bytes, PPN_HASH_SIZE);
+        wire_bool(c, &frame->transfer.tunnel);
+        return;
     case WIRE_PEER_JOIN:
         wire_bin(c, &frame->join.request, 1, WIRE_JOIN_NOTE_MAX);
         wire_endpoint(c, &frame->join.from);

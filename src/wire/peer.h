@@ -55,6 +55,7 @@ enum wire_peer_rule {
     X(FLEET, 8, CONNECTION, 1)       /* one fleet message */                                       \
     X(VM_CHANGED, 9, CONNECTION, 1)  /* digest of the sender's VM list, which has just changed */  \
     X(JOIN, 10, CONNECTION, 2)       /* a join request that the sender received */                 \
+    X(TRANSFER, 45, CONNECTION, 2)   /* key, tunnel; the connection then belongs to a transfer */  \
     X(VM_LIST_WANT, 16, OPENER, 1)   /* known digest */                                            \
     X(VM_LIST, 17, ANSWERER, 1)      /* ends the stream */                                         \
     X(IMAGE_LIST_WANT, 18, OPENER, 0)                                                              \
@@ -163,6 +164,12 @@ struct wire_image_none {
     enum ppn_error reason; /* NOT_FOUND, BUSY */
 };
 
+/* docs/internals/TRANSFER.md */
+struct wire_transfer {
+    struct ppn_hash key;
+    bool tunnel; /* false: the dialler pulls a file */
+};
+
 struct wire_name_use {
     char name[PPN_NAME_MAX + 1];
     struct ppn_request_id request;
@@ -202,6 +209,7 @@ struct wire_peer_frame {
         struct ppn_slice batch; /* LOG_ENTRIES, LOG_PUSH: wire/log.h */
         struct ppn_slice fleet; /* wire/fleet.h */
         struct wire_join_note join;
+        struct wire_transfer transfer;
         uint64_t known_digest;    /* VM_LIST_WANT, VM_CHANGED: digest of a VM list */
         struct ppn_slice vm_list; /* wire/vm.h; empty: known_digest is still current */
         struct ppn_slice images;  /* wire_image_list_* */

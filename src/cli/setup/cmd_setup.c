@@ -34,7 +34,8 @@ static const char *const keys[] = {"found",      "admin-key",      "recovery-key
                                    "seed",       "token",          "name",         "state-dir",
                                    "listen",     "advertise",      "interface",    "mesh",
                                    "open",       "label",          "relay-ports",  "relay-tcp",
-                                   "relay-rate", "memory-reserve", "log-level",    "vcpus-per-cpu"};
+                                   "relay-rate", "memory-reserve", "log-level",    "vcpus-per-cpu",
+                                   "transfer-rate"};
 enum { KEY_COUNT = sizeof(keys) / sizeof(keys[0]) };
 
 struct setup {

@@ -11,6 +11,7 @@ struct api_backend;
 struct node_flows {
     struct node_pool *pool;
     struct node_peers *peers;
+    struct node_transfers *transfers;
 
     struct node_time *time;
     struct node_log *log;

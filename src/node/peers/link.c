@@ -51,6 +51,12 @@ const struct ppn_node_id *node_link_peer(const struct node_link *link)
     return &link->peer;
 }
 
+int node_link_take(struct node_link *link)
+{
+    link->taken = true;
+    return link->dialled || link->last_peer_stream != 0 ? -1 : os_frames_duplicate(link->frames);
+}
+
 static enum ppn_error send_held(struct node_link *link)
 {
     enum ppn_error error = PPN_OK;

@@ -338,6 +338,10 @@ static bool handle_frame(struct node_link *link, struct wire_peer_frame *frame)
         link->last_peer_stream = frame->stream;
     }
     enum ppn_error error = link->peers->hooks.frame(link->peers->hooks.context, link, frame);
+    if (link->taken) {
+        close_link(link, PPN_ERROR_CLOSED, "it became a transfer");
+        return false;
+    }
     if (error != PPN_OK && error != PPN_ERROR_UNSUPPORTED) {
         break_link(link, error);
         return false;

@@ -86,6 +86,9 @@ void node_peers_epoch(struct node_peers *peers, const struct ppn_node_id *peer, 
 enum ppn_error node_link_send(struct node_link *link,
                               const struct wire_peer_frame *frame) PPN_CHECK;
 const struct ppn_node_id *node_link_peer(const struct node_link *link);
+/* From the `frame` hook only: gives the socket away, and the link ends when the hook returns. -1:
+ * this node dialled it, it has carried streams, or no descriptor is left. */
+int node_link_take(struct node_link *link);
 
 /* Opens a stream to a member with its first frame (the stream number is filled in). The exchange's
  * callbacks are set by the caller before. patience: longest silence before on_end(TIMEOUT); 0:

@@ -55,6 +55,7 @@ static const char usage_text[] =
     "443)\n"
     "  --relay-rate SIZE       bytes a second that one node may send through (default: 32M; 0: no "
     "limit)\n"
+    "  --transfer-rate SIZE    bytes a second for all images and disks sent (default: 0, no limit)\n"
     "  --memory-reserve SIZE   memory never given to VMs, e.g. 512M\n"
     "  --vcpus-per-cpu N       vCPUs that all VMs together may have for each CPU (default: 4)\n"
     "  --log-level LEVEL       debug, info, warn or error\n"
@@ -303,6 +304,8 @@ enum ppn_error node_options_set(struct node_options *o, const char *key, const c
         return parse_relay_ports(value, o, failure);
     if (strcmp(key, "relay-tcp") == 0)
         return parse_relay_tcp(value, o, failure);
+    if (strcmp(key, "transfer-rate") == 0)
+        return parse_size(key, value, &o->transfer_rate_bytes, failure);
     if (strcmp(key, "relay-rate") == 0)
         return parse_size(key, value, &o->relay_rate_bytes, failure);
     if (strcmp(key, "memory-reserve") == 0)
@@ -346,6 +349,8 @@ static enum ppn_error review(const struct node_options *o, const char *key, cons
         return input_address_plausible(o->listen.host, doubt);
     if (strcmp(key, "memory-reserve") == 0)
         return input_size_plausible(value, o->memory_reserve_bytes, INPUT_SIZE_MEMORY, doubt);
+    if (strcmp(key, "transfer-rate") == 0 && o->transfer_rate_bytes < PPN_DATAGRAM_MAX)
+        return input_size_plausible(value, o->transfer_rate_bytes, INPUT_SIZE_MEMORY, doubt);
     if (strcmp(key, "relay-rate") == 0 && o->relay_rate_bytes < PPN_DATAGRAM_MAX)
         return input_size_plausible(value, o->relay_rate_bytes, INPUT_SIZE_MEMORY, doubt);
     if (strcmp(key, "token") != 0 || value[0] == '@')
@@ -486,6 +491,7 @@ static const struct option long_options[] = {
     {"relay-ports", required_argument, NULL, OPTION_KEYED},
     {"relay-tcp", required_argument, NULL, OPTION_KEYED},
     {"relay-rate", required_argument, NULL, OPTION_KEYED},
+    {"transfer-rate", required_argument, NULL, OPTION_KEYED},
     {"memory-reserve", required_argument, NULL, OPTION_KEYED},
     {"vcpus-per-cpu", required_argument, NULL, OPTION_KEYED},
     {"log-level", required_argument, NULL, OPTION_KEYED},

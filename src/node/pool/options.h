@@ -54,6 +54,7 @@ struct node_options {
     uint16_t relay_port_last;      /* of its mailboxes */
     uint16_t relay_tcp_port;       /* of the bridge beside it; 0: none */
     uint64_t relay_rate_bytes;     /* bytes per second that one node may send; 0: no limit */
+    uint64_t transfer_rate_bytes;  /* bytes per second for all large files sent; 0: no limit */
     uint64_t memory_reserve_bytes; /* kept for the machine itself; 0: the default rule of host */
     uint8_t vcpus_per_cpu;         /* 0: the default */
     enum ppn_log_level log_level;

@@ -18,6 +18,7 @@
  *   the part was damaged on the disk    the chunks that differ are sent again
  *   the offered file was replaced       the next connection compares everything again
  *   the offered file changes meanwhile  CONFLICT
+ *   the offered file does not exist     NOT_FOUND
  *   the receiver's disk is full         NO_SPACE; the part stays
  *   either disk fails                   IO, with the node that has the disk; the part stays
  *   the sender is revoked               UNAUTHORIZED
@@ -39,9 +40,8 @@ struct node_transfers;
 struct wire_peer_frame;
 
 enum {
-    NODE_PULL_PATIENCE_S = 3600,     /* the default time without progress before a pull gives up */
-    NODE_TRANSFER_OFFERS_MAX = 1024, /* files and tunnels that wait for a member */
-    NODE_TRANSFER_SENDS_MAX = 32     /* files sent at one time; further members are told to wait */
+    NODE_PULL_PATIENCE_S = 3600,    /* the default time without progress before a pull gives up */
+    NODE_TRANSFER_OFFERS_MAX = 4096 /* files that wait for a member */
 };
 
 /* A key that both sides can work out: what it is for ("move-disk"), the task, and a number. A key
@@ -74,7 +74,7 @@ enum { NODE_PULL_SOURCES_MAX = 8 };
 struct node_pull_config {
     struct ppn_hash key;
     struct ppn_node_id from;
-    const char *path; /* copied. Its folder must exist. A new file gets mode 0600 */
+    const char *path;             /* copied. Its folder must exist. A new file gets mode 0600 */
     struct ppn_duration patience; /* 0: NODE_PULL_PATIENCE_S */
     void *context;
     /* A few times a second while something changes. May be NULL. It may cancel or forget. */

@@ -473,6 +473,7 @@ static void add_plain_frames(struct samples *samples, bool maximal)
          .images = ppn_slice(filler, maximal ? WIRE_IMAGE_LIST_MAX : small)},
         {.kind = WIRE_PEER_PUBLISH, .stream = 3, .publication = sample_publication(maximal)},
         {.kind = WIRE_PEER_PUBLISHED, .stream = 3, .publication = sample_publication(maximal)},
+        {.kind = WIRE_PEER_TRANSFER, .transfer = {{{1, 2}}, true}},
         {.kind = WIRE_PEER_NAME_CLAIM, .stream = 3, .name_use = {"web", {{1, 2}}}},
         {.kind = WIRE_PEER_NAME_HOLDER, .stream = 3, .name_use = {"web", {{3, 4}}}},
         {.kind = WIRE_PEER_API_DATA,

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Opens a transfer connection from a thread. It begins as any connection to the peer port does
+ * (wire/peer.h): HELLO and PROOF in both directions. Then a TRANSFER frame names the key, and from
+ * there on the frames are those of transfer/transfer_frame.h. */
+
+#include <sodium.h>
+
+#include "base/facts.h"
+#include "base/name.h"
+#include "node/pool/pool.h"
+#include "os/os_tcp.h"
+#include "transfer/transfer_frame.h"
+
+/* A connection on which nothing arrives for so long is replaced. TCP would recover from a cut too,
+ * but only after as long again as the cut took. */
+enum { NODE_TRANSFER_SILENCE_S = 8 };
+
+/* Copies of what the thread needs, because the loop may change the pool. Wipe it after use. */
+struct node_dialler {
+    struct ppn_node_id id;
+    uint8_t secret_key[crypto_sign_SECRETKEYBYTES];
+    struct ppn_hash network;
+    struct ppn_endpoint from;
+    uint64_t boot;
+};
+
+struct node_dial_target {
+    struct ppn_node_id id;
+    struct ppn_endpoint to;
+    char name[PPN_NAME_MAX + 1];
+};
+
+void node_dialler_init(struct node_dialler *dialler, const struct node_pool *pool);
+/* Fails unless it is another member. */
+enum ppn_error node_dial_target(const struct node_pool *pool, const struct ppn_node_id *id,
+                                struct node_dial_target *target,
+                                struct ppn_failure *failure) PPN_CHECK;
+
+/* Connects, and reads the first frame, which may be REFUSED. Close `tcp` after an error too. */
+enum ppn_error node_dial(const struct node_dialler *dialler, const struct node_dial_target *target,
+                         const struct ppn_hash *key, bool tunnel, struct os_tcp *tcp,
+                         struct transfer_frame *answer) PPN_CHECK;
+
+enum ppn_error node_transfer_read(struct os_tcp *tcp, struct transfer_frame *frame) PPN_CHECK;
+enum ppn_error node_transfer_write(struct os_tcp *tcp,
+                                   const struct transfer_frame *frame) PPN_CHECK;
+/* The first frame, from the loop. */
+enum ppn_error node_transfer_answer(int fd, const struct transfer_frame *frame) PPN_CHECK;

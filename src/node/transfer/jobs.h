@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the files of this folder share: the list of running sends, pulls and tunnels. */
+
+#include <stdatomic.h>
+#include <stdbool.h>
+
+#include "base/id.h"
+#include "node/pool/pool.h"
+#include "os/os_worker.h"
+
+struct node_transfer_job;
+
+struct node_transfer_jobs {
+    const struct node_pool *pool;
+    struct node_transfer_job *first;
+    atomic_uint sending; /* connections that share the limit of the setting transfer-rate */
+};
+
+struct node_transfer_kind {
+    /* This member is gone; NULL: all are. It must not free any job. */
+    void (*drop)(struct node_transfer_job *job, const struct ppn_node_id *peer);
+    /* The daemon stops: frees the job, and calls nobody back. */
+    void (*close)(struct node_transfer_job *job);
+    /* The peer dialled a tunnel with the job's key. True: the job took `fd`. May be NULL. */
+    bool (*accept)(struct node_transfer_job *job, int fd);
+};
+
+/* The first member of each job's struct. */
+struct node_transfer_job {
+    const struct node_transfer_kind *kind;
+    struct ppn_hash key;
+    struct ppn_node_id peer;
+    struct node_transfer_jobs *jobs;
+    struct node_transfer_job *next;
+    struct os_worker *thread;
+    atomic_bool stop; /* the loop sets it, and the thread looks at it between its steps */
+};
+
+/* The jobs of a struct node_transfers, which begins with them. */
+struct node_transfers;
+static inline struct node_transfer_jobs *node_transfer_jobs(struct node_transfers *transfers)
+{
+    return (struct node_transfer_jobs *)transfers;
+}
+
+void node_transfer_job_add(struct node_transfer_jobs *jobs, struct node_transfer_job *job);
+void node_transfer_job_remove(struct node_transfer_job *job);
+/* Runs `work` in a new thread, and then `done` in the loop. Both get the job. */
+enum ppn_error node_transfer_job_run(struct node_transfer_job *job, os_work_fn *work,
+                                     os_work_done_fn *done, struct ppn_failure *failure) PPN_CHECK;
+/* Stops the thread and waits for it. If `done` has not come yet, it comes from inside. */
+void node_transfer_job_join(struct node_transfer_job *job);

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Applies transfer/transfer_pace.h and the setting transfer-rate to one connection. It belongs to
+ * one thread, and never waits. */
+
+#include "node/transfer/jobs.h"
+#include "transfer/transfer_pace.h"
+
+/* Zero is the start. */
+struct node_pacer {
+    struct transfer_pace pace;
+    struct ppn_instant next;
+    uint64_t acked_bytes;
+    bool sending; /* it is counted in jobs->sending */
+};
+
+/* Call it at least each TRANSFER_PACE_TICK_MS while it sends. False: the connection has ended. */
+bool node_pacer_tick(struct node_pacer *pacer, struct node_transfer_jobs *jobs, int fd);
+void node_pacer_end(struct node_pacer *pacer, struct node_transfer_jobs *jobs);

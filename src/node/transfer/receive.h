@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The thread of a pull. It dials the members in turn, until the file is whole or it gives up. */
+
+#include <stdatomic.h>
+
+#include "node/transfer/dial.h"
+#include "node/transfer/part.h"
+#include "node/transfer/transfer.h"
+#include "os/os_file.h"
+#include "transfer/transfer_retry.h"
+
+struct node_receive {
+    /* Set before the thread starts. */
+    struct node_dialler dialler;
+    struct ppn_hash key, sha256;
+    uint64_t size_bytes;
+    struct ppn_duration patience;
+    char path[OS_PATH_MAX];
+    uint32_t source_count;
+    struct node_dial_target sources[NODE_PULL_SOURCES_MAX];
+
+    /* From the loop. */
+    const atomic_bool *stop;
+    atomic_uint revoked; /* bit N: source N is no member any more */
+
+    /* To the loop: struct node_pull_progress. */
+    _Atomic uint64_t done_bytes, total_bytes, data_bytes, received_bytes;
+    atomic_bool waiting;
+
+    /* The thread's own. Afterwards the loop reads `failure`. */
+    struct ppn_failure failure;
+    struct transfer_retry retry;
+    uint32_t source;
+    struct os_tcp tcp;
+    struct node_part part;
+};
+
+void node_receive_run(struct node_receive *receive);

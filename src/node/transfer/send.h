@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The sending side of one connection: a thread that answers the requests of a pull. */
+
+#include "node/transfer/jobs.h"
+
+enum {
+    NODE_TRANSFER_SENDS_MAX = 32, /* files sent at one time; further members are told to wait */
+    NODE_SEND_PATIENCE_S = 600    /* for a receiver that is there, but busy with its disk */
+};
+
+/* Takes `fd` if it succeeds. BUSY: too many are running. */
+enum ppn_error node_send_start(struct node_transfer_jobs *jobs, const struct ppn_hash *key,
+                               const struct ppn_node_id *peer, const char *path, int fd) PPN_CHECK;
+/* Ends the sends of this key to a member; `peer` NULL: to all members. */
+void node_send_stop(struct node_transfer_jobs *jobs, const struct ppn_hash *key,
+                    const struct ppn_node_id *peer);

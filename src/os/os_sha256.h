@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* SHA-256 of large data. libmicrohttpd usually brings GnuTLS into the process, which uses the CPU's
+ * SHA instructions and is then six times as fast as libsodium. Any thread may use it. */
+
+#include <sodium.h>
+#include <stdint.h>
+
+#include "base/id.h"
+#include "base/slice.h"
+
+/* Zero before the first begin. */
+struct os_sha256 {
+    void *fast; /* GnuTLS's state; NULL: `plain` is used */
+    crypto_hash_sha256_state plain;
+    uint64_t size_bytes; /* added so far */
+};
+
+/* May be called again, to start anew. */
+void os_sha256_begin(struct os_sha256 *sha);
+void os_sha256_add(struct os_sha256 *sha, struct ppn_slice bytes);
+void os_sha256_add_zeros(struct os_sha256 *sha, uint64_t size);
+/* Frees the state. `hash` may be NULL; it is then allowed at any time. */
+void os_sha256_end(struct os_sha256 *sha, struct ppn_hash *hash);

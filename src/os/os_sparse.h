@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Reads and writes large files with holes. These calls block: use them in a thread of their own.
+ * Those that return an int return 0 or an errno. */
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/slice.h"
+
+enum {
+    OS_SPARSE_BLOCK = 4096,                  /* zeros of this size become a hole */
+    OS_SPARSE_FLUSH_BYTES = 4 * 1024 * 1024, /* at most twice this is not on the disk yet */
+};
+
+/* Where the next data may be, at or after `offset`. UINT64_MAX: only a hole follows. */
+uint64_t os_sparse_next_data(int fd, uint64_t offset);
+/* What lies beyond the end of the file reads as zeros. */
+int os_sparse_read(int fd, uint64_t offset, uint8_t *bytes, size_t size) PPN_CHECK;
+
+/* A file that is written to the disk as it grows. Gigabytes in the cache would make the next fsync
+ * of a guest wait for all of them. */
+struct os_sparse {
+    int fd;
+    uint64_t unflushed_bytes;
+};
+
+/* Skips blocks of zeros, so the file must read as zeros there. Set the size at the end. ENOSPC
+ * comes when only the disk's reserve is left (base/disk.h). */
+int os_sparse_write(struct os_sparse *file, uint64_t offset, struct ppn_slice bytes) PPN_CHECK;
+/* Makes a range read as zeros. */
+int os_sparse_clear(struct os_sparse *file, uint64_t offset, uint64_t size) PPN_CHECK;
+/* Sets the size, and makes the content durable. */
+int os_sparse_finish(struct os_sparse *file, uint64_t size_bytes) PPN_CHECK;

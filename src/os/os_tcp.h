@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A TCP connection for a thread of its own: the calls wait, and can be interrupted. Errors are
+ * TIMEOUT after too much silence, CLOSED at the end of the stream, CANCELLED when the owner says
+ * so, and those of os_errno. */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/facts.h"
+#include "base/slice.h"
+#include "base/time.h"
+
+enum { OS_TCP_TICK_MS = 20 };
+
+struct os_tcp {
+    int fd;                      /* non-blocking; -1: none */
+    struct ppn_duration silence; /* the longest wait for one byte to move */
+    /* Asked before each step, and each OS_TCP_TICK_MS during a wait. False cancels the call. */
+    bool (*go_on)(void *context);
+    void *context;
+};
+
+enum ppn_error os_tcp_connect(struct os_tcp *tcp, const struct ppn_endpoint *from,
+                              const struct ppn_endpoint *to) PPN_CHECK;
+/* Reads exactly `size` bytes, and none beyond them. */
+enum ppn_error os_tcp_read(struct os_tcp *tcp, void *bytes, size_t size) PPN_CHECK;
+/* `more`: another write follows at once. */
+enum ppn_error os_tcp_write(struct os_tcp *tcp, struct ppn_slice bytes, bool more) PPN_CHECK;
+/* Only waits. */
+enum ppn_error os_tcp_pause(const struct os_tcp *tcp, struct ppn_duration pause) PPN_CHECK;
+/* Closes it, and drops what is not sent yet. */
+void os_tcp_abort(struct os_tcp *tcp);
+
+/* ---- these never wait, so the loop may call them ---- */
+
+struct os_tcp_state {
+    struct ppn_duration round_trip; /* smoothed */
+    uint64_t acked_bytes;
+    bool sending; /* bytes wait to be sent or acknowledged */
+};
+
+/* False: the connection has ended. */
+bool os_tcp_state(int fd, struct os_tcp_state *state);
+/* The kernel spaces the packets. 0: no limit. */
+void os_tcp_limit_rate(int fd, uint64_t bytes_per_s);
+/* An idle connection breaks when the peer is gone for `silence`. One whose peer is there but does
+ * not read stays. */
+void os_tcp_keep_alive(int fd, struct ppn_duration silence);
+/* Sends a few bytes on a connection whose buffer is empty. */
+enum ppn_error os_tcp_send_now(int fd, struct ppn_slice bytes) PPN_CHECK;
+/* Ends it for all processes that hold it. `reset`: also drop what is not sent yet. */
+void os_tcp_shut(int fd, bool reset);

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the receiver of a file asks for, and what it does with each answer. Pure.
+ *
+ * It walks through its own part once. It WANTs the chunks that are holes there, and CHECKs the
+ * others. A request stays in the queue until it is answered, so a new connection only repeats the
+ * queue.
+ *
+ * Invariant: each chunk below `asked` is either equal to the sender's, or in exactly one request of
+ * the queue.
+ *
+ *   what goes wrong                       what happens
+ *   a new connection to the same file     the queue is sent again
+ *   a new connection to another version   the walk begins again
+ *   a chunk does not match its hash       it goes to the end of the queue
+ *   that, and the queue is full           an error; the chunk stays first in the queue
+ *   an answer that nobody asked for       an error; nothing changes */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "transfer/transfer_frame.h"
+
+enum {
+    TRANSFER_WINDOW = 128,   /* open requests; 32 MiB are compared in each round trip */
+    TRANSFER_QUEUE_MAX = 192 /* with those for damaged chunks; it fits any socket's buffer */
+};
+
+struct transfer_request {
+    struct transfer_frame frame; /* WANT or CHECK, of what is not answered yet */
+    bool has_data;               /* the part may have bytes there */
+};
+
+struct transfer_pull {
+    uint64_t file_bytes, chunks;
+    struct ppn_hash version;
+    uint64_t asked; /* the walk is at this chunk */
+    uint64_t done;  /* chunks that are known to be equal */
+    uint32_t first, count;
+    uint32_t sent; /* requests that this connection has carried */
+    struct transfer_request queue[TRANSFER_QUEUE_MAX];
+};
+
+/* A connection began with this FILE frame. True: it is another version, and the walk begins. */
+bool transfer_pull_connect(struct transfer_pull *pull, const struct transfer_frame *file);
+
+/* Whether the walk can go on. Then look at chunk `asked` of the part, and call one of the two. */
+bool transfer_pull_may_ask(const struct transfer_pull *pull);
+/* The part has no data in the next `count` chunks. More than the file has are allowed. */
+void transfer_pull_lacks(struct transfer_pull *pull, uint64_t count);
+void transfer_pull_has(struct transfer_pull *pull, const struct ppn_hash *hash);
+
+/* The next request to send; NULL: none. */
+const struct transfer_frame *transfer_pull_next(struct transfer_pull *pull);
+
+/* What to do with the chunks of an answer. */
+struct transfer_action {
+    uint64_t count; /* chunks that are done after it; 0: the chunk was damaged */
+    bool clear;     /* first make them zero */
+    bool write;     /* write the blocks that came */
+};
+
+/* `intact`: whether the body of a DATA matches its hash. After an error, connect again. */
+enum ppn_error transfer_pull_answer(struct transfer_pull *pull, const struct transfer_frame *answer,
+                                    bool intact, struct transfer_action *action) PPN_CHECK;
+
+bool transfer_pull_whole(const struct transfer_pull *pull);
