@@ -224,6 +224,20 @@ paths:
             application/json:
               schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/restart:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_restart
+      x-from: members
+      summary: Begins a task that shuts the guest down and starts it again; its result has "vm"
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [id], properties: { id: { $ref: '#/components/schemas/TaskId' } } }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/logs:
     parameters:
       - { $ref: '#/components/parameters/vm' }
@@ -647,6 +661,46 @@ paths:
             application/x-ndjson:
               schema: { $ref: '#/components/schemas/Line' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/tasks:
+    get:
+      operationId: tasks
+      x-from: members
+      summary: The tasks of the pool that this node may see; each node remembers its last 100 finished ones
+      parameters:
+        - { name: node, in: query, schema: { type: string }, description: "ask only this node (name, fingerprint or id)" }
+        - { name: unfinished, in: query, schema: { type: boolean }, description: leave out those that have ended }
+      responses:
+        "200":
+          description: The tasks, and the names of the nodes that did not answer
+          content:
+            application/json:
+              schema: { type: object, required: [schema, tasks, silent], properties: { schema: { type: integer, enum: [1] }, tasks: { type: array, items: { $ref: '#/components/schemas/Task' } }, silent: { type: array, items: { type: string } } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/tasks/{task}:
+    parameters:
+      - { name: task, in: path, required: true, schema: { $ref: '#/components/schemas/TaskId' } }
+    get:
+      operationId: task
+      x-from: members
+      summary: One task, on whichever node it is
+      parameters:
+        - { name: node, in: query, schema: { type: string }, description: "ask only this node (name, fingerprint or id)" }
+        - { name: follow, in: query, schema: { type: boolean }, description: "answer with lines (application/x-ndjson), each with \"task\": now, after changes, and at its end" }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/tasks/{task}/cancel:
+    parameters:
+      - { name: task, in: path, required: true, schema: { $ref: '#/components/schemas/TaskId' } }
+    post:
+      operationId: task_cancel
+      x-from: members
+      summary: Asks the task to undo its work, and does not wait; 409 if it has ended or gone too far
+      parameters:
+        - { name: node, in: query, schema: { type: string }, description: "ask only this node (name, fingerprint or id)" }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/events:
     get:
       operationId: events
@@ -667,6 +721,11 @@ components:
     vm: { name: vm, in: path, required: true, schema: { type: string }, description: name or id }
     image: { name: image, in: path, required: true, schema: { type: string }, description: name }
   responses:
+    Task:
+      description: The task, once it is on the disk of its node
+      content:
+        application/json:
+          schema: { type: object, required: [schema, task], properties: { schema: { type: integer, enum: [1] }, task: { $ref: '#/components/schemas/Task' } } }
     Failure:
       description: |
         400 invalid; 403 unauthorized, signature, permission; 404 not_found; 409 exists, conflict,
@@ -886,6 +945,7 @@ components:
         address: { type: string, deprecated: true, description: the same as ipv6 }
         ipv4: { type: string, description: "missing: it has none" }
         ipv6: { type: string, description: "missing: it has no network" }
+        task: { type: string, description: the kind of the task that holds it }
         reason: { type: string }
         problem: { type: string, description: "while it runs: cloud-init failed or was interrupted, or the guest does not boot, with the likely cause" }
         machine_type: { type: string, description: "QEMU's, such as pc-q35-7.2; missing until it has run" }
@@ -893,6 +953,32 @@ components:
         firmware: { type: string, enum: [bios, uefi], description: missing for a damaged VM }
         no_cloud_init: { type: boolean, description: "the guest runs without cloud-init: it has no IPv6 address, and none of PPN's keys" }
         lan_mac: { type: string, description: of its card in the LAN }
+    TaskId: { type: string, format: uuid, description: "chosen by the client; a request that is repeated with the same id gets the first one's task" }
+    Task:
+      type: object
+      description: Long work. While it holds a VM, other actions on that VM get 409; kill does not.
+      required: [id, kind, subject, node, node_id, asked_by, asked_by_id, created_unix_ms, updated_unix_ms, state, finished, cancellable, step, text, notes]
+      properties:
+        id: { $ref: '#/components/schemas/TaskId' }
+        kind: { type: string, example: restart }
+        subject: { type: string, description: "the name of its VM, image or node, when it began" }
+        vm_id: { type: string, description: the VM that it holds }
+        node: { type: string, description: the node that does the work }
+        node_id: { type: string }
+        asked_by: { type: string }
+        asked_by_id: { type: string }
+        created_unix_ms: { type: integer }
+        updated_unix_ms: { type: integer }
+        state: { type: string, enum: [running, cancelling, done, failed, cancelled] }
+        finished: { type: boolean }
+        cancellable: { type: boolean }
+        step: { type: string, description: a word of its kind }
+        text: { type: string, description: the step for people }
+        done_bytes: { type: integer, description: of this step }
+        total_bytes: { type: integer, description: "0: unknown" }
+        notes: { type: array, items: { type: string }, description: sentences for people }
+        result: { type: object, description: depends on the kind, properties: { message: { type: string } } }
+        error: { $ref: '#/components/schemas/Error' }
     Join:
       type: object
       properties:
@@ -983,7 +1069,7 @@ components:
       type: object
       required: [type, time_monotonic_ns, time_unix_ms]
       properties:
-        type: { type: string, enum: [node-alive, node-suspect, node-dead, node-left, node-updated, join-requested, join-ended, log-entry, vm-updated, vm-removed, alarm, synced, overrun] }
+        type: { type: string, enum: [node-alive, node-suspect, node-dead, node-left, node-updated, join-requested, join-ended, log-entry, vm-updated, vm-removed, alarm, task-updated, synced, overrun] }
         time_monotonic_ns: { type: integer }
         time_unix_ms: { type: integer }
         node: { type: string, description: name }
@@ -993,3 +1079,4 @@ components:
         join: { $ref: '#/components/schemas/Join' }
         alarm: { $ref: '#/components/schemas/Alarm' }
         entry: { $ref: '#/components/schemas/Entry' }
+        task: { $ref: '#/components/schemas/Task' }

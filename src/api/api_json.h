@@ -2,7 +2,7 @@
 #pragma once
 
 /* Views as JSON objects (jansson). Each returns a new reference, or NULL when out of memory. Text
- * that is no UTF-8 (a broken peer's) is replaced by "?". Inside src/api only. */
+ * that is no UTF-8 (a broken peer's) is replaced by "?". */
 
 #include <jansson.h>
 

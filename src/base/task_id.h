@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-enum { PPN_TASK_SHORT_ID = 8 };
+enum { PPN_TASK_SHORT_ID = 8, PPN_TASK_KIND_MAX = 15 };
 
 static inline const char *ppn_task_short_id(const char *id)
 {

@@ -13,6 +13,7 @@
 #include "base/id.h"
 #include "base/ownership.h"
 #include "base/publication.h"
+#include "base/task_id.h"
 
 enum { PPN_USER_MAX = 31, PPN_PASSWORD_HASH_MAX = 127, PPN_REASON_MAX = 160, PPN_MODEL_MAX = 23 };
 
@@ -130,6 +131,7 @@ struct ppn_vm_status {
     struct ppn_vm_hardware hardware;
     /* What the guest still has after a resize; 0: as in the config. See ppn_vm_sizes_now. */
     struct ppn_vm_sizes outdated;
+    char task[PPN_TASK_KIND_MAX + 1]; /* the kind of the task that holds it, or ""; not stored */
 };
 
 /* A VM as its own node publishes it. A VM's id is its request's id. */

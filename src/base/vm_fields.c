@@ -87,6 +87,7 @@ static const struct ppn_field status_rows[] = {
     {STATUS(outdated.disk_bytes, "outdated_disk_bytes", SIZE), .flags = ADDED, .tag = 2,
      .max = 64ULL << 40},
     {STATUS(outdated.vcpus, "outdated_vcpus", NUMBER), .flags = ADDED, .tag = 3, .max = 256},
+    {STATUS(task, "task", TEXT), .flags = SHOWN | EMPTY, .tag = 4},
 };
 
 const struct ppn_fields ppn_vm_config_fields = {config_rows,

@@ -35,6 +35,13 @@
     "  --key FILE       sign with this admin key; repeat it if several keys must sign;\n"          \
     "                   at:KEY names a key on another machine (ppn sign)\n" FORCE_OPTION
 
+/* Commands that are defined beside their options. */
+extern const struct cli_command cli_kill;
+extern const struct cli_command cli_restart;
+extern const struct cli_command cli_start;
+extern const struct cli_command cli_stop;
+extern const struct cli_command cli_tasks;
+
 /* A command that is written out here, with its completion in cli_complete.c. */
 #define COMMAND(...)                                                                               \
     &(const struct cli_command)                                                                    \
@@ -60,13 +67,9 @@ const struct cli_command *const cli_commands[] = {
             "  -r               whole folders\n", cmd_cp, CLI_GROUP_EVERYDAY,
             "ppn cp report.pdf web:\n"
             "ppn cp -r web:/var/www .\n"),
-    COMMAND("stop", "VM... [--grace TIME]", "Asks VMs to shut down",
-            "  --grace TIME     switch them off by force after this time (default 60s)\n", cmd_stop,
-            CLI_GROUP_EVERYDAY, "ppn stop web\n"),
-    COMMAND("start", "VM...", "Starts stopped VMs again", "", cmd_start, CLI_GROUP_EVERYDAY,
-            "ppn start web\n"),
-    COMMAND("restart", "VM...", "Shuts VMs down and starts them again", "", cmd_restart,
-            CLI_GROUP_EVERYDAY, "ppn restart web\n"),
+    &cli_stop,
+    &cli_start,
+    &cli_restart,
     COMMAND("rm", "VM... [--lost] [--yes]",
             "Puts VMs and their disks into the trash; a running VM is shut down first",
             "  --yes            do not ask\n"
@@ -99,8 +102,8 @@ const struct cli_command *const cli_commands[] = {
             cmd_logs, CLI_GROUP_VMS, "ppn logs web -f\n"),
     COMMAND("console", "VM", "Opens a VM's serial console; Ctrl-] leaves it", "", cmd_console,
             CLI_GROUP_VMS, "ppn console web\n"),
-    COMMAND("kill", "VM...", "Switches VMs off at once, like a power cut", "", cmd_kill,
-            CLI_GROUP_VMS, "ppn kill web\n"),
+    &cli_kill,
+    &cli_tasks,
     COMMAND("trash", "[restore VM... | empty [VM...]]",
             "Shows removed VMs, brings them back, or deletes their disks permanently",
             "  --name NAME      restore: under this name\n"

@@ -22,11 +22,11 @@ struct rule {
     const char *choices;
 };
 
-/* A place is a command and a position: "ssh 1" is the first argument, "stop *" any argument, and
+/* A place is a command and a position: "ssh 1" is the first argument, "rm *" any argument, and
  * "image rm" any argument after that first one. */
 static const struct rule arguments[] = {
     {"|show 1|ssh 1|shell 1|exec 1|logs 1|console 1|publish 1|unpublish 1|authority show|"
-     "stop *|start *|restart *|kill *|rm *|",
+     "rm *|",
      "/v1/vms"},
     {"|cp *|", "/v1/vms :files"},
     {"|why 1|cordon 1|uncordon 1|revoke 1|rights 1|log audit|", "/v1/nodes"},

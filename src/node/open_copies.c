@@ -3,11 +3,13 @@
 #include "node/api/events.h"
 #include "node/node.h"
 #include "node/tasks/tasks.h"
+#include "node/vms/own_vms.h"
 
 static void on_task(void *context, const struct node_task *task)
 {
     const struct node *node = context;
     node_events_task(node->flows.events, task);
+    node_own_vms_task_changed(node->flows.own_vms, node_task_vm(task));
 }
 
 enum ppn_error node_open_tasks(struct node *node, struct ppn_failure *failure)

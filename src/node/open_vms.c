@@ -67,6 +67,7 @@ static enum ppn_error open_own_vms(struct node *node, struct ppn_failure *failur
         .pool = &node->pool,
         .peers = node->flows.peers,
         .images = node->flows.images,
+        .tasks = &node->flows.tasks,
         .hooks = {node, has_room, on_own_vm, on_own_list},
     };
     return node_own_vms_open(&config, &node->flows.own_vms, failure);

@@ -203,6 +203,14 @@ static int print_end(struct cli *cli, const struct cli_task *options, json_t *ta
     const json_t *error = json_object_get(task, "error");
     const char *message = cli_text(json_object_get(task, "result"), "message");
     struct api_client_failure failure = {0};
+    if (options->cancels && strcmp(cli_text(task, "state"), "cancelled") == 0) {
+        message = cli_text(error, "message");
+        error = NULL;
+    } else if (options->cancels && error == NULL) {
+        (void)ppn_fail(&failure.failure, PPN_ERROR_CONFLICT, "too late: the %s of %s is done",
+                       cli_text(task, "kind"), cli_text(task, "subject"));
+        return cli_failed(cli, &failure);
+    }
     if (cli->json && !options->quiet)
         cli_print_json(json_pack("{s:i, s:O}", "schema", API_SCHEMA, "task", task));
     else if (error == NULL && !options->quiet && message[0] != '\0')

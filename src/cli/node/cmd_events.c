@@ -11,7 +11,7 @@ static void tell(const struct cli *cli, const json_t *event)
     const char *type = cli_text(event, "type");
     const json_t *detail = json_object_get(event, "detail"), *vm = json_object_get(event, "vm");
     const json_t *entry = json_object_get(event, "entry"), *join = json_object_get(event, "join");
-    const json_t *alarm = json_object_get(event, "alarm");
+    const json_t *alarm = json_object_get(event, "alarm"), *task = json_object_get(event, "task");
     time_t seconds = (time_t)(cli_number(event, "time_unix_ms", 0) / 1000);
     bool removed = strcmp(type, "vm-removed") == 0; /* then it has no state any more */
     struct tm parts;
@@ -22,6 +22,10 @@ static void tell(const struct cli *cli, const json_t *event)
                        removed ? "" : " ", removed ? "" : cli_text(vm, "state"),
                        cli_text(vm, "node"), cli_text(vm, "reason")[0] != '\0' ? ": " : "",
                        cli_text(vm, "reason"));
+    else if (task != NULL)
+        (void)snprintf(what, sizeof(what), "%s %s on %s: %s", cli_text(task, "kind"),
+                       cli_text(task, "subject"), cli_text(task, "node"),
+                       cli_text(task, cli_flag(task, "finished") ? "state" : "text"));
     else if (alarm != NULL)
         (void)snprintf(what, sizeof(what), "%s", cli_text(alarm, "text"));
     else if (entry != NULL)

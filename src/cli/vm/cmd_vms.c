@@ -8,10 +8,9 @@
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/vm/cli_publish.h"
-#include "cli/vm/cli_shutdown.h"
 #include "input/name.h"
 
-enum { TARGET_MAX = 512, VMS_OFF_TIMEOUT_S = 90, OPTION_GRACE = CLI_LONG, OPTION_RAW };
+enum { TARGET_MAX = 512, VMS_OFF_TIMEOUT_S = 90, OPTION_RAW = CLI_LONG };
 
 static const struct option plain_options[] = {CLI_COMMON_OPTIONS};
 
@@ -19,6 +18,15 @@ static const char *shown_state(const json_t *vm)
 {
     const char *state = cli_text(vm, "state");
     return strcmp(state, "running") == 0 && !cli_flag(vm, "ready") ? "booting" : state;
+}
+
+static void note_cell(struct cli_table *table, const json_t *vm)
+{
+    const char *task = cli_text(vm, "task"), *reason = cli_text(vm, "reason");
+    if (task[0] == '\0')
+        cli_cell(table, CLI_DIM, "%s", reason);
+    else
+        cli_cell(table, CLI_YELLOW, "task: %s%s%s", task, reason[0] != '\0' ? "; " : "", reason);
 }
 
 int cmd_ps(struct cli *cli, int argc, char **argv)
@@ -54,7 +62,7 @@ int cmd_ps(struct cli *cli, int argc, char **argv)
         bool emulated = strcmp(cli_text(vm, "isolation"), "tcg") == 0;
         cli_cell(&table, emulated ? CLI_YELLOW : CLI_PLAIN, "%s",
                  emulated ? "emulated" : cli_text(vm, "isolation"));
-        cli_cell(&table, CLI_DIM, "%s", cli_text(vm, "reason"));
+        note_cell(&table, vm);
     }
     if (!cli->json && json_array_size(vms) > 0)
         cli_table_print(cli, &table, stdout);
@@ -159,6 +167,9 @@ static void show(const struct cli *cli, const struct all *all, const json_t *vm)
     cli_age_text(cli_now_ms() - cli_number(vm, "created_unix_ms", cli_now_ms()), age);
     cli_fact(cli, "name", CLI_BOLD, "%s", cli_text(vm, "name"));
     cli_fact(cli, "state", cli_state_colour(shown_state(vm)), "%s", shown_state(vm));
+    if (cli_text(vm, "task")[0] != '\0')
+        cli_fact(cli, "task", CLI_YELLOW, "%s; see ppn tasks %s", cli_text(vm, "task"),
+                 cli_text(vm, "name"));
     cli_fact(cli, "node", CLI_PLAIN, "%s", cli_text(vm, "node"));
     cli_fact(cli, "image", CLI_PLAIN, "%s", cli_text(vm, "image"));
     cli_fact(cli, "memory", CLI_PLAIN, "%s", memory);
@@ -212,88 +223,7 @@ int cmd_show(struct cli *cli, int argc, char **argv)
     return right ? cli_finish(code) : cli->exit;
 }
 
-/* ---- actions on VMs ---- */
-
-struct verb {
-    enum api_method method;
-    const char *rest;
-    const char *done; /* printed after the name */
-    bool stops_first;
-};
-
-/* One or more VMs, each by itself; the first failure gives the exit code, the rest go on. */
-static int each(struct cli *cli, int argc, char **argv, const struct verb *verb, json_t *body)
-{
-    int code = CLI_OK;
-    for (int i = optind; i < argc; i++) {
-        char target[TARGET_MAX];
-        json_t *answer = NULL;
-        int one = CLI_USAGE;
-        int stopped = verb->stops_first ? cli_ask_to_stop(cli, argv[i]) : CLI_OK;
-        if (stopped != CLI_OK) {
-            code = code == CLI_OK ? stopped : code;
-            continue;
-        }
-        if (strcmp(verb->rest, "/start") == 0)
-            cli_start_when_off(cli, argv[i]);
-        if (cli_target(target, sizeof(target), "vms", argv[i], verb->rest))
-            one = cli_simple(cli, verb->method, target, json_incref(body), &answer);
-        else
-            (void)cli_usage(cli, "\"%.40s...\" is too long for a name", argv[i]);
-        const char *state = cli_text(json_object_get(answer, "vm"), "state");
-        if (one == CLI_OK && !cli->json)
-            (void)printf("%s %s\n", argv[i], state[0] != '\0' ? state : verb->done);
-        json_decref(answer);
-        if (code == CLI_OK)
-            code = one;
-    }
-    json_decref(body);
-    return cli_finish(code);
-}
-
-static int simple_verb(struct cli *cli, int argc, char **argv, const struct verb *verb)
-{
-    while (cli_getopt(cli, argc, argv, "h", plain_options) != -1)
-        ;
-    if (!cli_arguments(cli, argc, 1, INT16_MAX))
-        return cli->exit;
-    return each(cli, argc, argv, verb, NULL);
-}
-
-int cmd_stop(struct cli *cli, int argc, char **argv)
-{
-    static const struct verb verb = {API_POST, "/stop", "stopping", false};
-    static const struct option options[] = {{"grace", required_argument, NULL, OPTION_GRACE},
-                                            CLI_COMMON_OPTIONS};
-    json_t *body = NULL;
-    uint32_t seconds;
-    while (cli_getopt(cli, argc, argv, "h", options) == OPTION_GRACE) {
-        if (!cli_parse_seconds(optarg, &seconds))
-            return cli_usage(cli, "--grace: \"%s\" is not a time; write 90s or 5m", optarg);
-        json_decref(body);
-        body = json_pack("{s:I}", "grace_seconds", (json_int_t)seconds);
-    }
-    if (!cli_arguments(cli, argc, 1, INT16_MAX)) {
-        json_decref(body);
-        return cli->exit;
-    }
-    return each(cli, argc, argv, &verb, body);
-}
-
-int cmd_kill(struct cli *cli, int argc, char **argv)
-{
-    return simple_verb(cli, argc, argv, &(struct verb){API_POST, "/kill", "killed", false});
-}
-
-int cmd_start(struct cli *cli, int argc, char **argv)
-{
-    return simple_verb(cli, argc, argv, &(struct verb){API_POST, "/start", "starting", false});
-}
-
-int cmd_restart(struct cli *cli, int argc, char **argv)
-{
-    return simple_verb(cli, argc, argv, &(struct verb){API_POST, "/start", "starting", true});
-}
+/* ---- all VMs of this machine ---- */
 
 int cmd_vms_off(struct cli *cli, int argc, char **argv)
 {

@@ -9,6 +9,7 @@
     X(stop)                                                                                        \
     X(kill)                                                                                        \
     X(start)                                                                                       \
+    X(restart)                                                                                     \
     X(remove)                                                                                      \
     X(tasks)                                                                                       \
     X(task)                                                                                        \

@@ -14,6 +14,7 @@
 #include "node/mesh/mesh.h"
 #include "node/mesh/relay.h"
 #include "node/pool/labels.h"
+#include "node/tasks/tasks.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "os/os_address.h"
@@ -147,6 +148,8 @@ void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
     struct gossip_member member;
     *view = (struct api_vm_view){.info = vm->info, .node_id = vm->node};
     view->node = node_member_name(flows->pool, &vm->node, buffer->fingerprint);
+    if (ppn_node_id_equal(&vm->node, &flows->pool->identity.id))
+        node_tasks_mark(flows->tasks, &view->info);
     view->asked_by =
         node_member_name(flows->pool, &vm->info.ownership.assignment.owner, buffer->owner);
     if (!ppn_node_id_equal(&vm->node, &flows->pool->identity.id) &&

@@ -12,10 +12,10 @@
 #include "base/id.h"
 #include "base/name.h"
 #include "base/slice.h"
+#include "base/task_id.h"
 
 enum {
     TASK_RECORD_VERSION = 1,
-    TASK_KIND_MAX = 15,
     TASK_STEP_MAX = 31,
     TASK_TEXT_MAX = 255,
     TASK_NOTES_MAX = 16,
@@ -27,7 +27,7 @@ enum task_state { TASK_RUNNING, TASK_CANCELLING, TASK_DONE, TASK_FAILED, TASK_CA
 
 struct task_record {
     struct ppn_request_id id, vm;
-    char kind[TASK_KIND_MAX + 1];
+    char kind[PPN_TASK_KIND_MAX + 1];
     uint32_t kind_version;
     char subject[PPN_NAME_MAX + 1];
     struct ppn_node_id asker;

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/task_id.h"
+#include "base/vm.h"
 #include "node/pool/pool.h"
 #include "node/tasks/task_internal.h"
 
@@ -96,6 +97,13 @@ struct node_task *node_tasks_holder(const struct node_tasks *tasks, const struct
            (node_task_finished(task) || !ppn_request_id_equal(&task->record.vm, vm)))
         task = task->next;
     return task;
+}
+
+void node_tasks_mark(const struct node_tasks *tasks, struct ppn_vm_info *info)
+{
+    const struct node_task *task = node_tasks_holder(tasks, &info->id);
+    (void)ppn_text_copy(info->status.task, sizeof(info->status.task),
+                        task != NULL && task->stored ? task->record.kind : "");
 }
 
 enum ppn_error task_check_cancel(const struct node_task *task, struct ppn_failure *failure)

@@ -374,7 +374,8 @@ static const struct task_kind *find_kind(const struct node_tasks *tasks, const c
 void node_tasks_register(struct node_tasks *tasks, const struct node_task_kind *kind, void *context)
 {
     PPN_ASSERT(tasks->kind_count < NODE_TASK_KINDS_MAX && find_kind(tasks, kind->name) == NULL);
-    PPN_ASSERT(strlen(kind->name) <= TASK_KIND_MAX && kind->start != NULL && kind->resume != NULL);
+    PPN_ASSERT(strlen(kind->name) <= PPN_TASK_KIND_MAX && kind->start != NULL &&
+               kind->resume != NULL);
     tasks->kinds[tasks->kind_count++] = (struct task_kind){kind, context};
 }
 

@@ -38,6 +38,7 @@
 struct node_pool;
 struct node_task;
 struct node_tasks;
+struct ppn_vm_info;
 
 enum {
     NODE_TASKS_UNFINISHED_MAX = 512, /* one for each VM of a node, and as many without a VM */
@@ -160,6 +161,8 @@ struct node_task *node_tasks_next(const struct node_tasks *tasks, const struct n
 /* The task that holds the VM, or NULL. */
 struct node_task *node_tasks_holder(const struct node_tasks *tasks,
                                     const struct ppn_request_id *vm);
+/* Sets status.task of a VM of this node. */
+void node_tasks_mark(const struct node_tasks *tasks, struct ppn_vm_info *info);
 /* CONFLICT if a task holds the VM; the text names it, and says how to wait for it or cancel it. */
 enum ppn_error node_tasks_check_free(const struct node_tasks *tasks,
                                      const struct ppn_request_id *vm,

@@ -11,6 +11,7 @@
 #include "node/peers/peers.h"
 #include "node/pool/loans.h"
 #include "node/pool/pool.h"
+#include "node/tasks/tasks.h"
 #include "node/vms/assignment.h"
 #include "node/vms/vm_owner.h"
 #include "vm/guest/vm_legacy.h"
@@ -22,6 +23,7 @@ struct node_own_vms {
     const struct node_pool *pool;
     struct node_peers *peers;
     struct node_images *images;
+    struct node_tasks *const *tasks;
     struct node_own_vms_hooks hooks;
     struct vm_host *host;
     uint64_t digest;
@@ -106,6 +108,7 @@ uint32_t node_own_vms_list(const struct node_own_vms *own, struct ppn_vm_info *i
     uint32_t count = vm_host_list(own->host, infos, PPN_VMS_MAX);
     for (uint32_t i = 0; i < count; i++) {
         forget_lost_address(pool, &infos[i]);
+        node_tasks_mark(*own->tasks, &infos[i]);
         struct node_assignment_about about = {&pool->network, &infos[i].id, infos[i].config.name,
                                               infos[i].config.group, &pool->identity.id};
         if (!ppn_node_id_is_zero(&infos[i].ownership.assignment.owner) ||
@@ -318,6 +321,15 @@ static void on_changed(void *context, const struct ppn_vm_info *info)
     own->hooks.vm_changed(own->hooks.context, &vm, false);
 }
 
+void node_own_vms_task_changed(struct node_own_vms *own, const struct ppn_request_id *id)
+{
+    struct node_vm vm = {.node = own->pool->identity.id};
+    if (!vm_host_find(own->host, id, &vm.info) || vm.info.status.state == PPN_VM_TRASHED)
+        return;
+    os_defer(own->pool->loop, &own->publish);
+    own->hooks.vm_changed(own->hooks.context, &vm, false);
+}
+
 static void on_removed(void *context, const struct ppn_request_id *id)
 {
     struct node_own_vms *own = context;
@@ -352,6 +364,7 @@ enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
     own->pool = config->pool;
     own->peers = config->peers;
     own->images = config->images;
+    own->tasks = config->tasks;
     own->hooks = config->hooks;
     os_closure_init(&own->publish, refresh, own);
     *out = own;

@@ -12,6 +12,7 @@ struct node_images;
 struct node_link;
 struct node_own_vms;
 struct node_peers;
+struct node_tasks;
 struct wire_peer_frame;
 
 struct node_own_vms_hooks {
@@ -29,6 +30,7 @@ struct node_own_vms_config {
     const struct node_pool *pool;
     struct node_peers *peers;
     struct node_images *images;
+    struct node_tasks *const *tasks; /* they close first, and are NULL from then on */
     struct node_own_vms_hooks hooks;
 };
 
@@ -41,6 +43,8 @@ void node_own_vms_settle(struct node_own_vms *own);
 void node_own_vms_obey(struct node_own_vms *own);
 /* The members changed, or this node gained or lost its membership. */
 void node_own_vms_members(struct node_own_vms *own);
+/* A task of this VM changed. Its entry in the list says whether one holds it. */
+void node_own_vms_task_changed(struct node_own_vms *own, const struct ppn_request_id *id);
 /* Leaves the VMs running. The hooks may still be called from inside. */
 void node_own_vms_close(struct node_own_vms *own);
 

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "base/features.h"
+#include "cli/common/cli_print.h"
+#include "cli/common/cli_task.h"
+#include "cli/vm/cli_shutdown.h"
+#include "input/name.h"
+
+/* Stopping and starting VMs. */
+
+enum { TARGET_MAX = 512, OPTION_GRACE = CLI_LONG };
+
+static const struct option plain_options[] = {CLI_COMMON_OPTIONS};
+
+/* Returns an exit code. */
+typedef int action_fn(struct cli *cli, const char *vm, void *context);
+
+/* One or more VMs, each by itself; the first failure gives the exit code, the rest go on. */
+static int each(struct cli *cli, int argc, char **argv, action_fn *action, void *context)
+{
+    int code = CLI_OK;
+    if (!cli_arguments(cli, argc, 1, INT16_MAX))
+        return cli->exit;
+    for (int i = optind; i < argc; i++) {
+        int one = action(cli, argv[i], context);
+        code = code == CLI_OK ? one : code;
+    }
+    return cli_finish(code);
+}
+
+static int each_without_options(struct cli *cli, int argc, char **argv, action_fn *action)
+{
+    while (cli_getopt(cli, argc, argv, "h", plain_options) != -1)
+        ;
+    return each(cli, argc, argv, action, NULL);
+}
+
+/* Prints the state in which that leaves the VM. */
+static int post(struct cli *cli, const char *vm, const char *rest, json_t *body)
+{
+    char target[TARGET_MAX];
+    json_t *answer = NULL;
+    if (!cli_target(target, sizeof(target), "vms", vm, rest))
+        return cli_usage(cli, "\"%.40s...\" is too long for a name", vm);
+    int code = cli_simple(cli, API_POST, target, json_incref(body), &answer);
+    if (code == CLI_OK && !cli->json)
+        (void)printf("%s %s\n", vm, cli_text(json_object_get(answer, "vm"), "state"));
+    json_decref(answer);
+    return code;
+}
+
+static int stop_one(struct cli *cli, const char *vm, void *body)
+{
+    return post(cli, vm, "/stop", body);
+}
+
+static int run_stop(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"grace", required_argument, NULL, OPTION_GRACE},
+                                            CLI_COMMON_OPTIONS};
+    uint32_t seconds = 0;
+    while (cli_getopt(cli, argc, argv, "h", options) == OPTION_GRACE) {
+        if (!cli_parse_seconds(optarg, &seconds))
+            return cli_usage(cli, "--grace: \"%s\" is not a time; write 90s or 5m", optarg);
+    }
+    json_t *body = seconds > 0 ? json_pack("{s:I}", "grace_seconds", (json_int_t)seconds) : NULL;
+    int code = each(cli, argc, argv, stop_one, body);
+    json_decref(body);
+    return code;
+}
+
+const struct cli_command cli_stop = {
+    .name = "stop",
+    .synopsis = "VM... [--grace TIME]",
+    .summary = "Asks VMs to shut down",
+    .options = "  --grace TIME     switch them off by force after this time (default 60s)\n",
+    .run = run_stop,
+    .group = CLI_GROUP_EVERYDAY,
+    .examples = "ppn stop web\n",
+    .complete = "/v1/vms|..."};
+
+static int kill_one(struct cli *cli, const char *vm, void *context)
+{
+    (void)context;
+    return post(cli, vm, "/kill", NULL);
+}
+
+static int run_kill(struct cli *cli, int argc, char **argv)
+{
+    return each_without_options(cli, argc, argv, kill_one);
+}
+
+const struct cli_command cli_kill = {.name = "kill",
+                                     .synopsis = "VM...",
+                                     .summary = "Switches VMs off at once, like a power cut",
+                                     .options = "",
+                                     .run = run_kill,
+                                     .group = CLI_GROUP_VMS,
+                                     .examples = "ppn kill web\n",
+                                     .complete = "/v1/vms|..."};
+
+static int start_one(struct cli *cli, const char *vm, void *context)
+{
+    (void)context;
+    cli_start_when_off(cli, vm);
+    return post(cli, vm, "/start", NULL);
+}
+
+static int run_start(struct cli *cli, int argc, char **argv)
+{
+    return each_without_options(cli, argc, argv, start_one);
+}
+
+const struct cli_command cli_start = {.name = "start",
+                                      .synopsis = "VM...",
+                                      .summary = "Starts stopped VMs again",
+                                      .options = "",
+                                      .run = run_start,
+                                      .group = CLI_GROUP_EVERYDAY,
+                                      .examples = "ppn start web\n",
+                                      .complete = "/v1/vms|..."};
+
+static bool host_has_tasks(struct cli *cli, const char *name)
+{
+    json_t *vms = cli_fetch_list(cli, "/v1/vms");
+    bool has = false;
+    for (size_t i = 0; i < json_array_size(vms) && !has; i++) {
+        const json_t *vm = json_array_get(vms, i);
+        has = (input_name_means(name, cli_text(vm, "name")) ||
+               input_name_means(name, cli_text(vm, "id"))) &&
+              cli_host_has(cli, vm, PPN_FEATURE_VM_CHANGES);
+    }
+    json_decref(vms);
+    return has;
+}
+
+/* For a node without tasks this program takes both steps itself. The output is the same. */
+static int restart_one(struct cli *cli, const char *vm, void *context)
+{
+    const struct cli_task *options = context;
+    json_t *task = NULL;
+    if (!options->detach && !host_has_tasks(cli, vm)) {
+        int code = cli_ask_to_stop(cli, vm);
+        return code != CLI_OK ? code : start_one(cli, vm, NULL);
+    }
+    int code = cli_task_run_on(cli, options, vm, "restart", NULL, &task);
+    json_t *started = json_object_get(json_object_get(task, "result"), "vm");
+    if (started != NULL && cli->json)
+        cli_print_json(json_pack("{s:i, s:O}", "schema", API_SCHEMA, "vm", started));
+    else if (started != NULL)
+        (void)printf("%s %s\n", vm, cli_text(started, "state"));
+    json_decref(task);
+    return code;
+}
+
+static int run_restart(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {CLI_TASK_OPTIONS};
+    struct cli_task task = {.quiet = true};
+    while (cli_task_getopt(cli, &task, argc, argv, "h", options) != -1)
+        ;
+    return each(cli, argc, argv, restart_one, &task);
+}
+
+const struct cli_command cli_restart = {.name = "restart",
+                                        .synopsis = "VM... [--detach]",
+                                        .summary = "Shuts VMs down and starts them again",
+                                        .options = CLI_DETACH_HELP,
+                                        .run = run_restart,
+                                        .group = CLI_GROUP_EVERYDAY,
+                                        .examples = "ppn restart web\n",
+                                        .complete = "/v1/vms|..."};
