@@ -289,13 +289,24 @@ struct admission_loan {
     uint8_t ipv4[16], ipv6[16];  /* guest addresses of `home`; ipv4 is zero if it has none */
 };
 
-/* Lists all loans by ascending IPv6 address, each address once. There are no loans to or from a
- * rented machine, because firewall rules recognise rented machines by their addresses. The caller
- * frees the list. */
-uint32_t admission_loans(const struct admission *log, struct admission_loan **loans);
+/* Where VMs are by their ownership records, which are outside the log. The log's entry about a VM
+ * with a record does not count. */
+struct admission_records {
+    const struct admission_vm *vms; /* those that exist */
+    uint32_t count;
+    const void *context;
+    bool (*has)(const void *context, const struct ppn_request_id *vm); /* also a removed one */
+};
+
+/* Lists all loans by ascending IPv6 address, each address once. The caller frees the list. Entries
+ * of the log lend nothing to or from a rented machine, because release 0.2.0 reads them too, and
+ * recognises rented machines by their addresses. records NULL: there are none. */
+uint32_t admission_loans(const struct admission *log, const struct admission_records *records,
+                         struct admission_loan **loans);
 /* Marks the address numbers of `home` that moved with VMs to other nodes. This includes numbers
  * that have no loan now: the loan returns when the other node gets its rights or its lease back. */
-void admission_numbers_lent(const struct admission *log, const struct ppn_node_id *home,
+void admission_numbers_lent(const struct admission *log, const struct admission_records *records,
+                            const struct ppn_node_id *home,
                             bool lent[static ADMISSION_VM_LAST + 1]);
 /* Finds the node that owns this IPv6 guest address, even if it is revoked. False: no node owns
  * it. */

@@ -6,8 +6,8 @@
 #include "base/endpoint.h"
 #include "base/rights.h"
 
-/* Computes the loans: the addresses that move with a VM to another member. Only the winning VM
- * entry of each VM counts. */
+/* Computes the loans: the addresses that move with a VM to another member. For each VM its
+ * ownership record counts, or else its winning VM entry. */
 
 /* The node itself if it is a member, or the member that replaced it. NULL: neither exists. */
 static const struct admission_member *successor(const struct admission *log,
@@ -26,7 +26,7 @@ static const struct admission_member *successor(const struct admission *log,
     return member;
 }
 
-/* The addresses of `home`, also after somebody revoked it. False: it has none, or is rented. */
+/* The addresses of `home`, also after somebody revoked it. False: it has none. */
 static bool home_blocks(const struct admission *log, const struct ppn_node_id *home,
                         struct admission_member *blocks)
 {
@@ -35,11 +35,12 @@ static bool home_blocks(const struct admission *log, const struct ppn_node_id *h
     uint32_t identity;
     if (member != NULL) {
         *blocks = *member;
-        return (member->rights & PPN_RIGHT_RENTED) == 0 && !ppn_address_is_zero(member->guests6);
+        return !ppn_address_is_zero(member->guests6);
     }
     *blocks = (struct admission_member){.id = *home};
-    if (!admission_identity_find(log, &key, &identity) || admission_was_rented(log, identity))
+    if (!admission_identity_find(log, &key, &identity))
         return false;
+    blocks->rights = admission_was_rented(log, identity) ? PPN_RIGHT_RENTED : 0;
     admission_guests_of(log, identity, blocks);
     return !ppn_address_is_zero(blocks->guests6);
 }
@@ -47,26 +48,34 @@ static bool home_blocks(const struct admission *log, const struct ppn_node_id *h
 /* Decodes a VM entry. True: it is the winning entry, and the VM moved with its addresses. The VM's
  * new node must be the author. So when a lying member is revoked, all addresses that it took are
  * free again. */
-static bool read_move(const struct admission *log, uint32_t index, struct admission_entry *entry)
+static bool read_move(const struct admission *log, const struct admission_records *records,
+                      uint32_t index, struct admission_vm *vm)
 {
+    struct admission_entry entry;
     const struct admission_item *item = &log->items[index];
     if (log->identities[item->subject].vm != index + 1)
         return false;
-    admission_decode(log, index, entry);
+    admission_decode(log, index, &entry);
+    *vm = entry.as.vm;
     struct ppn_node_id author = admission_key_node(&log->identities[item->author].key);
-    return entry->as.vm.number != 0 && ppn_node_id_equal(&entry->as.vm.to, &author);
+    return ppn_node_id_equal(&vm->to, &author) &&
+           (records == NULL || !records->has(records->context, &vm->id));
 }
 
-static bool read_loan(const struct admission *log, uint32_t index, struct admission_loan *loan)
+/* The numbers below and above are those of the machine and of its devices. */
+static bool has_number(const struct admission_vm *vm)
 {
-    struct admission_entry entry;
+    return vm->number > 1 && vm->number <= ADMISSION_VM_LAST;
+}
+
+static bool make_loan(const struct admission *log, const struct admission_vm *vm, bool rented_too,
+                      struct admission_loan *loan)
+{
     struct admission_member blocks;
-    if (!read_move(log, index, &entry))
-        return false;
-    const struct admission_vm *vm = &entry.as.vm;
-    const struct admission_member *to = successor(log, &vm->to);
-    if (to == NULL || (to->rights & PPN_RIGHT_RENTED) != 0 ||
-        !home_blocks(log, &vm->home, &blocks) || ppn_node_id_equal(&blocks.id, &to->id))
+    const struct admission_member *to = has_number(vm) ? successor(log, &vm->to) : NULL;
+    if (to == NULL || !home_blocks(log, &vm->home, &blocks) ||
+        ppn_node_id_equal(&blocks.id, &to->id) ||
+        (!rented_too && ((to->rights | blocks.rights) & PPN_RIGHT_RENTED) != 0))
         return false;
     *loan = (struct admission_loan){.vm = vm->id, .home = blocks.id, .to = to->id};
     memcpy(loan->ipv4, blocks.guests4, sizeof(loan->ipv4));
@@ -86,12 +95,18 @@ static int compare(const void *one, const void *two)
     return order != 0 ? order : memcmp(a->vm.bytes, b->vm.bytes, sizeof(a->vm.bytes));
 }
 
-uint32_t admission_loans(const struct admission *log, struct admission_loan **loans)
+uint32_t admission_loans(const struct admission *log, const struct admission_records *records,
+                         struct admission_loan **loans)
 {
-    uint32_t count = 0, kept = 0;
-    struct admission_loan *list = admission_take(log->vm_count, sizeof(*list));
+    uint32_t count = 0, kept = 0, recorded = records != NULL ? records->count : 0;
+    struct admission_loan *list = admission_take(log->vm_count + recorded, sizeof(*list));
+    struct admission_vm vm;
     for (uint32_t i = 0; i < log->vm_count; i++)
-        count += read_loan(log, log->vms[i], &list[count]);
+        if (read_move(log, records, log->vms[i], &vm) && make_loan(log, &vm, false, &list[count]))
+            count++;
+    for (uint32_t i = 0; i < recorded; i++)
+        if (make_loan(log, &records->vms[i], true, &list[count]))
+            count++;
     qsort(list, count, sizeof(*list), compare);
     for (uint32_t i = 0; i < count; i++) {
         if (kept == 0 || memcmp(list[kept - 1].ipv6, list[i].ipv6, sizeof(list->ipv6)) != 0)
@@ -101,20 +116,27 @@ uint32_t admission_loans(const struct admission *log, struct admission_loan **lo
     return kept;
 }
 
-void admission_numbers_lent(const struct admission *log, const struct ppn_node_id *home,
-                            bool lent[static ADMISSION_VM_LAST + 1])
+static void mark_lent(const struct admission *log, const struct admission_vm *vm,
+                      const struct ppn_node_id *home, bool lent[static ADMISSION_VM_LAST + 1])
 {
-    for (uint32_t i = 0; i < log->vm_count; i++) {
-        struct admission_entry entry;
-        if (!read_move(log, log->vms[i], &entry))
-            continue;
-        const struct admission_vm *vm = &entry.as.vm;
-        const struct admission_member *member = successor(log, &vm->home);
-        const struct admission_member *to = successor(log, &vm->to);
-        bool gone = to == NULL && admission_membership(log, &vm->to) == ADMISSION_REVOKED;
-        if (member != NULL && ppn_node_id_equal(&member->id, home) && to != member && !gone)
-            lent[vm->number] = true;
-    }
+    const struct admission_member *member = successor(log, &vm->home);
+    if (!has_number(vm) || member == NULL || !ppn_node_id_equal(&member->id, home))
+        return;
+    const struct admission_member *to = successor(log, &vm->to);
+    bool gone = to == NULL && admission_membership(log, &vm->to) == ADMISSION_REVOKED;
+    if (to != member && !gone)
+        lent[vm->number] = true;
+}
+
+void admission_numbers_lent(const struct admission *log, const struct admission_records *records,
+                            const struct ppn_node_id *home, bool lent[static ADMISSION_VM_LAST + 1])
+{
+    struct admission_vm vm;
+    for (uint32_t i = 0; i < log->vm_count; i++)
+        if (read_move(log, records, log->vms[i], &vm))
+            mark_lent(log, &vm, home, lent);
+    for (uint32_t i = 0; records != NULL && i < records->count; i++)
+        mark_lent(log, &records->vms[i], home, lent);
 }
 
 bool admission_guest_home(const struct admission *log, const uint8_t ipv6[static 16],

@@ -27,6 +27,7 @@
 #include "node/reach/groups.h"
 #include "node/reach/names.h"
 #include "node/reach/publish.h"
+#include "node/reach/routing.h"
 #include "node/rejoin.h"
 #include "node/transfer/transfer.h"
 #include "node/vms/own_vms.h"
@@ -47,6 +48,12 @@ enum {
 
 static void on_mesh_ready(void *context, const struct ppn_failure *failure);
 static void on_mesh_reset(void *context);
+
+static void on_mesh_routed(void *context)
+{
+    const struct node *node = context;
+    node_routing_routed(node->flows.routing);
+}
 
 static void on_exit_timer(void *context)
 {
@@ -145,7 +152,7 @@ static enum ppn_error open_flows(struct node *node, struct ppn_failure *failure)
 {
     const struct node_membership_hooks membership = {on_self, learn_path, open_mesh};
     const struct node_peers_hooks peers = {node, node_dispatch};
-    const struct node_mesh_hooks mesh = {node, on_mesh_ready, on_mesh_reset};
+    const struct node_mesh_hooks mesh = {node, on_mesh_ready, on_mesh_reset, on_mesh_routed};
     const struct node_filter_hooks filter = {node, open_mesh};
     node->flows.peers = node_peers_new(&node->pool, &peers);
     node->flows.transfers = node_transfers_new(&node->pool);
@@ -408,6 +415,7 @@ static void become_member(struct node *node)
     node->pool.problem[0] = '\0';
     remember_network(node);
     node_loans_read(&node->pool);
+    node_routing_changed(node->flows.routing);
     node_own_vms_members(node->flows.own_vms);
     node_own_vms_settle(node->flows.own_vms);
     node_own_vms_obey(node->flows.own_vms);

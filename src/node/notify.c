@@ -20,6 +20,7 @@
 #include "node/reach/groups.h"
 #include "node/reach/names.h"
 #include "node/reach/publish.h"
+#include "node/reach/routing.h"
 #include "node/transfer/transfer.h"
 #include "node/vms/directory.h"
 #include "node/vms/moved.h"
@@ -112,6 +113,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     node_loans_read(&node->pool);
     /* Removals come first, so their sessions end before new members are added. */
     node_mesh_members(node->flows.mesh);
+    node_routing_changed(node->flows.routing);
     node_filter_members(node->flows.filter);
     node_own_vms_members(node->flows.own_vms);
     node_own_vms_obey(node->flows.own_vms);

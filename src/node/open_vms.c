@@ -11,6 +11,7 @@
 #include "node/reach/groups.h"
 #include "node/reach/names.h"
 #include "node/reach/publish.h"
+#include "node/reach/routing.h"
 #include "node/vms/autostart.h"
 #include "node/vms/directory.h"
 #include "node/vms/moved.h"
@@ -134,6 +135,35 @@ static enum ppn_error open_directory(struct node *node, struct ppn_failure *fail
     return node_directory_open(&config, &node->flows.directory, failure);
 }
 
+static bool has_mesh(void *context)
+{
+    const struct node *node = context;
+    return node_mesh_backend(node->flows.mesh) != WG_BACKEND_NONE;
+}
+
+static void route(void *context, struct wg_single *singles, size_t count)
+{
+    const struct node *node = context;
+    node_mesh_route(node->flows.mesh, singles, count);
+}
+
+static bool is_routed(void *context)
+{
+    const struct node *node = context;
+    return node_mesh_is_routed(node->flows.mesh);
+}
+
+static enum ppn_error open_routing(struct node *node, struct ppn_failure *failure)
+{
+    struct node_routing_config config = {.pool = &node->pool,
+                                         .own_vms = node->flows.own_vms,
+                                         .context = node,
+                                         .has_mesh = has_mesh,
+                                         .route = route,
+                                         .is_routed = is_routed};
+    return node_routing_open(&config, &node->flows.routing, failure);
+}
+
 static enum ppn_error open_groups(struct node *node, struct ppn_failure *failure)
 {
     struct node_groups_config config = {
@@ -252,6 +282,8 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
     if (error == PPN_OK)
         error = open_groups(node, failure);
     if (error == PPN_OK)
+        error = open_routing(node, failure);
+    if (error == PPN_OK)
         error = open_moved(node, failure);
     if (error == PPN_OK)
         error = open_names(node, failure);
@@ -276,6 +308,8 @@ void node_close_vms(struct node *node)
     node->flows.publish = NULL; /* own_vms still reports changes while it closes */
     node_domains_close(node->flows.domains);
     node->flows.domains = NULL;
+    node_routing_close(node->flows.routing);
+    node->flows.routing = NULL;
     node_own_vms_close(node->flows.own_vms);
     node_spawn_target_close(node->flows.spawn_target);
     node_spawn_origin_close(node->flows.spawn_origin);

@@ -21,7 +21,7 @@ enum {
     OS_CHILD_FDS_MAX = 16,
     OS_CHILD_FD_NUMBER_MAX = 64, /* child_fd is below it */
     OS_CHILD_GROUPS_MAX = 8,
-    OS_CHILD_STDIN_MAX = 1536 * 1024
+    OS_CHILD_STDIN_MAX = 2048 * 1024
 };
 
 enum os_child_output {

@@ -482,6 +482,17 @@ struct ppn_instant wg_deadline(const struct wg *wg)
     return wg->observe_at;
 }
 
+bool wg_settled(const struct wg *wg)
+{
+    if (wg->config.plain)
+        return true;
+    /* With a known device and nothing outstanding, the last step found no difference. */
+    return wg->has_members && wg->device_known &&
+           (wg->outstanding == WG_UPDATE_NONE ||
+            (wg->outstanding == WG_UPDATE_APPLY && wg->in_flight.changes[0].kind == WG_ROUTE &&
+             wg->in_flight.log_version == wg->log_version));
+}
+
 enum ppn_error wg_peer_status(const struct wg *wg, struct ppn_instant now,
                               const struct ppn_node_id *node, struct wg_peer_status *status)
 {

@@ -210,6 +210,9 @@ enum ppn_error wg_step(struct wg *wg, struct ppn_instant now, const struct wg_ev
 /* When a TICK is due; PPN_NEVER while an operation is outstanding. */
 struct ppn_instant wg_deadline(const struct wg *wg);
 
+/* Whether the peers of the device are those of the last member list. Routes may still follow. */
+bool wg_settled(const struct wg *wg);
+
 enum wg_peer_state {
     WG_PEER_CONNECTED,   /* recent handshake, and packets get answers */
     WG_PEER_IDLE,        /* nothing was sent recently, so nothing is known */

@@ -31,6 +31,7 @@ struct node_flows {
     struct node_own_vms *own_vms;
     struct node_directory *directory;
     struct node_groups *groups;
+    struct node_routing *routing;
     struct node_moved *moved;
     struct node_names *names;
     struct node_domains *domains;

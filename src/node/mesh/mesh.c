@@ -13,7 +13,6 @@
 #include "node/mesh/networks.h"
 #include "node/mesh/paths.h"
 #include "node/mesh/paths_members.h"
-#include "node/pool/loans.h"
 #include "node/pool/pool.h"
 #include "os/os_net.h"
 #include "os/os_random.h"
@@ -31,6 +30,9 @@ struct node_mesh {
     struct wg_device *device; /* NULL: not started */
     enum wg_backend backend;  /* NONE: not ready */
     uint64_t version;         /* counts the member lists that the core got */
+    struct wg_single *singles; /* the addresses of VMs that moved */
+    size_t single_count;
+    bool routing; /* the device may not have them yet */
     bool leaves;
     struct os_timer timer;
     struct os_net_watch *watch;
@@ -63,6 +65,10 @@ static void step(struct node_mesh *mesh, const struct wg_event *event)
     if (error == PPN_OK && mesh->update.kind != WG_UPDATE_NONE)
         wg_device_run(mesh->device, &mesh->update);
     os_timer_at(&mesh->timer, ready(mesh) ? wg_deadline(&mesh->core) : PPN_NEVER);
+    if (mesh->routing && wg_settled(&mesh->core)) {
+        mesh->routing = false;
+        mesh->hooks.routed(mesh->hooks.context);
+    }
 }
 
 static void on_timer(void *context)
@@ -210,23 +216,6 @@ static uint32_t add_devices(const struct node_mesh *mesh, struct wg_member *memb
     return count;
 }
 
-/* The addresses of VMs that moved, each with the machine where its VM is. */
-static struct wg_single *moved_addresses(const struct node_pool *pool, size_t *count)
-{
-    struct wg_single *singles = calloc(2 * (size_t)pool->loan_count + 1, sizeof(*singles));
-    *count = 0;
-    for (uint32_t i = 0; singles != NULL && i < pool->loan_count; i++) {
-        const struct admission_loan *loan = &pool->loans[i];
-        singles[*count].node = loan->to;
-        memcpy(singles[(*count)++].address, loan->ipv6, sizeof(loan->ipv6));
-        if (ppn_address_is_zero(loan->ipv4))
-            continue;
-        singles[*count].node = loan->to;
-        memcpy(singles[(*count)++].address, loan->ipv4, sizeof(loan->ipv4));
-    }
-    return singles;
-}
-
 void node_mesh_members(struct node_mesh *mesh)
 {
     const struct admission *log = mesh->pool->log;
@@ -234,11 +223,7 @@ void node_mesh_members(struct node_mesh *mesh)
     if (!ready(mesh) || count == 0)
         return;
     struct wg_member *members = calloc(count + WG_DEVICES_MAX, sizeof(*members));
-    size_t single_count;
-    struct wg_single *singles = moved_addresses(mesh->pool, &single_count);
-    if (members == NULL || singles == NULL) {
-        free(members);
-        free(singles);
+    if (members == NULL) {
         node_fatal(mesh->pool, "mesh", "out of memory");
         return;
     }
@@ -258,13 +243,26 @@ void node_mesh_members(struct node_mesh *mesh)
     event.members.log_version = ++mesh->version;
     event.members.count = count;
     event.members.members = members;
-    event.members.single_count = single_count;
-    event.members.singles = singles;
+    event.members.single_count = mesh->single_count;
+    event.members.singles = mesh->singles;
     step(mesh, &event);
     free(members);
-    free(singles);
     look_at_guests(mesh);
     node_paths_members(mesh->paths);
+}
+
+void node_mesh_route(struct node_mesh *mesh, struct wg_single *singles, size_t count)
+{
+    free(mesh->singles);
+    mesh->singles = singles;
+    mesh->single_count = count;
+    mesh->routing = true;
+    node_mesh_members(mesh);
+}
+
+bool node_mesh_is_routed(const struct node_mesh *mesh)
+{
+    return !mesh->routing;
 }
 
 void node_mesh_candidates(struct node_mesh *mesh, const struct ppn_node_id *id,
@@ -433,5 +431,6 @@ void node_mesh_free(struct node_mesh *mesh)
     if (mesh == NULL)
         return;
     node_mesh_shut(mesh, mesh->leaves);
+    free(mesh->singles);
     free(mesh);
 }

@@ -22,6 +22,8 @@ struct node_mesh_hooks {
     void (*ready)(void *context, const struct ppn_failure *failure);
     /* There is a new interface with the same name. Sockets on the old one receive nothing. */
     void (*reset)(void *context);
+    /* The interface has the addresses of the last node_mesh_route. */
+    void (*routed)(void *context);
 };
 
 /* NULL: out of memory. There is an interface from node_mesh_start to node_mesh_shut. At other times
@@ -36,6 +38,10 @@ bool node_mesh_started(const struct node_mesh *mesh);
 /* remove: also deletes the interface, because this node left or was revoked. node_mesh_start may
  * follow. */
 void node_mesh_shut(struct node_mesh *mesh, bool remove);
+/* Sets the addresses of VMs that moved, each with the machine where its VM is. Takes over the list,
+ * which came from malloc. */
+void node_mesh_route(struct node_mesh *mesh, struct wg_single *singles, size_t count);
+bool node_mesh_is_routed(const struct node_mesh *mesh);
 /* This node leaves the pool: the interface is to end with the daemon. */
 void node_mesh_leave(struct node_mesh *mesh);
 /* Deletes the interface only after node_mesh_leave. NULL is allowed. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/endpoint.h"
+#include "node/pool/owners.h"
 #include "node/pool/pool.h"
 #include "node/vms/vm_owner.h"
 
@@ -58,6 +59,38 @@ static bool can_answer(const struct node_pool *pool, const struct ppn_publicatio
            node_profile_by_id(pool, &member->id, &profile) && node_lan_in(&lan, &profile, host);
 }
 
+static bool is_own_in(const struct node_pool *pool, const struct node_lan *lan,
+                      const struct ppn_node_id *id, struct ppn_profile *profile)
+{
+    struct node_member member;
+    return node_member_by_id(pool, id, &member) && (member.rights & PPN_RIGHT_RENTED) == 0 &&
+           node_profile_by_id(pool, id, profile) && node_lan_in(lan, profile, profile);
+}
+
+/* Many homes have the same prefix. So if the owner's machines have it in several places, only the
+ * signer can tell which one was meant. */
+bool node_publication_place(const struct node_pool *pool, const struct ppn_publication *publication,
+                            const struct ppn_node_id *host, struct ppn_profile *place)
+{
+    struct node_lan lan = node_publication_lan(publication);
+    struct ppn_profile profile;
+    struct node_member member;
+    uint32_t cursor = 0;
+    bool found = false;
+    if (is_own_in(pool, &lan, host, place) || is_own_in(pool, &lan, &publication->signer, place))
+        return true;
+    while (node_member_next(pool, &cursor, &member)) {
+        if (!is_own_in(pool, &lan, &member.id, &profile))
+            continue;
+        if (found && !node_lan_in(&lan, &profile, place))
+            return false;
+        if (!found || node_lan_is_placed(&lan, &profile))
+            *place = profile;
+        found = true;
+    }
+    return found;
+}
+
 bool node_publication_answering(const struct node_pool *pool,
                                 const struct ppn_publication *publication,
                                 const struct ppn_node_id *host, struct node_member *found)
@@ -73,7 +106,9 @@ bool node_publication_answering(const struct node_pool *pool,
     if (ppn_address_is_zero(publication->address))
         return node_member_now(pool, &publication->node, found) &&
                node_publication_counts(pool, publication, &found->id);
-    if (!node_profile_by_id(pool, host, &profile))
+    bool moved = node_owner_of(pool, &publication->vm) != NULL;
+    if (moved ? !node_publication_place(pool, publication, host, &profile)
+              : !node_profile_by_id(pool, host, &profile))
         return false;
     while (node_member_next(pool, &cursor, &member)) {
         uint64_t rank = node_lan_rank(&lan, &member.id);

@@ -21,6 +21,12 @@ bool node_publication_counts(const struct node_pool *pool,
                              const struct ppn_publication *publication,
                              const struct ppn_node_id *node);
 
+/* Finds the LAN of a publication with an address, for a VM that has moved to `host`: the profile of
+ * a machine there. It is the host's LAN if that has the prefix. Else the address stays where it
+ * was. False: no machine of the owner is there, or it is not clear which LAN was meant. */
+bool node_publication_place(const struct node_pool *pool, const struct ppn_publication *publication,
+                            const struct ppn_node_id *host, struct ppn_profile *place);
+
 /* Who answers now, for a VM of `host`. False: nobody can. */
 bool node_publication_answering(const struct node_pool *pool,
                                 const struct ppn_publication *publication,

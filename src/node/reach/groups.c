@@ -9,7 +9,7 @@
 #include "base/rights.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
-#include "vm/net/vm_pool.h"
+#include "vm/net/vm_nic.h"
 
 struct node_groups {
     struct node_groups_config config;
@@ -24,6 +24,8 @@ struct search {
     struct vm_pair *pairs;
     uint32_t count;
     bool full;
+    struct vm_block *regrouped;
+    uint32_t regrouped_count;
 };
 
 static bool is_grouped(const struct ppn_vm_info *info)
@@ -46,10 +48,24 @@ static bool is_rented(const struct node_pool *pool, const struct ppn_node_id *id
     return !node_member_by_id(pool, id, &member) || (member.rights & PPN_RIGHT_RENTED) != 0;
 }
 
+/* Notes a VM whose number is for another kind of group than it is in. */
+static void note_regrouped(struct search *search, const struct ppn_vm_info *info)
+{
+    const uint8_t *ipv6 = info->status.address.ipv6;
+    if (info->status.state != PPN_VM_TRASHED && !ppn_address_is_zero(ipv6) &&
+        (ipv6[15] >= VM_NUMBER_GROUPED) != is_grouped(info) &&
+        search->regrouped_count < VM_REGROUPED_MAX)
+        search->regrouped[search->regrouped_count++] = addresses(info);
+}
+
 static bool match_one(void *context, const struct node_vm *vm)
 {
     struct search *search = context;
-    if (!is_grouped(&vm->info) || is_rented(search->pool, &vm->node))
+    if (is_rented(search->pool, &vm->node))
+        return true;
+    if (!ppn_node_id_equal(&vm->node, &search->pool->identity.id))
+        note_regrouped(search, &vm->info);
+    if (!is_grouped(&vm->info))
         return true;
     for (uint32_t i = 0; i < search->own_count; i++) {
         if (strcmp(search->own[i].config.group, vm->info.config.group) != 0 ||
@@ -57,7 +73,7 @@ static bool match_one(void *context, const struct node_vm *vm)
             continue;
         search->full = search->count == VM_PAIRS_MAX;
         if (search->full)
-            return false;
+            break;
         search->pairs[search->count++] =
             (struct vm_pair){addresses(&search->own[i]), addresses(&vm->info)};
     }
@@ -68,19 +84,29 @@ void node_groups_match(struct node_groups *groups)
 {
     static struct ppn_vm_info own[PPN_VMS_MAX];
     static struct vm_pair pairs[VM_PAIRS_MAX];
-    struct search search = {.pool = groups->config.pool, .own = own, .pairs = pairs};
-    uint32_t count = node_own_vms_list(groups->config.own_vms, own);
+    static struct vm_block regrouped[VM_REGROUPED_MAX];
+    struct vm_host *host = node_own_vms_host(groups->config.own_vms);
+    struct vm_nic *nic = vm_host_nic(host);
+    struct search search = {
+        .pool = groups->config.pool, .own = own, .pairs = pairs, .regrouped = regrouped};
+    /* The VMs here come first, with the addresses that their guests use: one that is arriving must
+     * be kept from the default group before the addresses are its own. */
+    uint32_t count = vm_host_list(host, own, PPN_VMS_MAX);
+    for (uint32_t i = 0; i < count; i++)
+        note_regrouped(&search, &own[i]);
+    count = node_own_vms_list(groups->config.own_vms, own);
     for (uint32_t i = 0; i < count; i++) {
         if (is_grouped(&own[i]))
             own[search.own_count++] = own[i];
     }
-    if (search.own_count > 0)
+    if (count > 0)
         node_vm_each(groups->config.directory, match_one, &search);
     if (search.full && !groups->full)
         ppn_log(PPN_LOG_WARN, "vm-groups",
                 "text=\"the groups of VMs here are too large: some VMs do not reach each other\"");
     groups->full = search.full;
-    if (vm_host_pairs(node_own_vms_host(groups->config.own_vms), pairs, search.count) != PPN_OK)
+    if (vm_host_pairs(host, pairs, search.count) != PPN_OK ||
+        (nic != NULL && vm_nic_regrouped(nic, regrouped, search.regrouped_count) != PPN_OK))
         ppn_log(PPN_LOG_ERROR, "vm-groups", "text=\"out of memory: the groups are as before\"");
 }
 

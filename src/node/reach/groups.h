@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Finds, for each VM of this node in a named group, the other VMs of that group. Addresses and
- * groups come from the VM lists of all members. vm_nic.h makes the firewall rules. */
+/* Finds, for each VM of this node in a named group, the other VMs of that group. It also finds
+ * the VMs whose group was changed, so that their number misleads. Addresses and groups come from
+ * the VM lists of all members. vm_group_rules.h makes the firewall rules. */
 
 #include "base/error.h"
 #include "node/pool/pool.h"

@@ -31,6 +31,11 @@ static const uint8_t *outside(const struct node_lan *lan, const struct ppn_profi
     return NULL;
 }
 
+bool node_lan_is_placed(const struct node_lan *lan, const struct ppn_profile *machine)
+{
+    return outside(lan, machine) != NULL;
+}
+
 bool node_lan_in(const struct node_lan *lan, const struct ppn_profile *machine,
                  const struct ppn_profile *host)
 {

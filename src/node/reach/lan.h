@@ -21,6 +21,8 @@ bool node_lan_has(const struct node_lan *lan, const uint8_t address[static 16]);
  * machines with different public addresses count as being in different LANs. */
 bool node_lan_in(const struct node_lan *lan, const struct ppn_profile *machine,
                  const struct ppn_profile *host);
+/* Whether the public address of the machine's router is known. */
+bool node_lan_is_placed(const struct node_lan *lan, const struct ppn_profile *machine);
 /* Among the machines that can answer, the one with the lowest rank answers. */
 uint64_t node_lan_rank(const struct node_lan *lan, const struct ppn_node_id *machine);
 /* The address for a VM at try number `tries`. It is in the last quarter of the prefix, which DHCP

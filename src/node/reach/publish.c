@@ -11,6 +11,7 @@
 #include "node/reach/answering.h"
 #include "node/reach/domains.h"
 #include "node/reach/lan_address.h"
+#include "node/reach/transit.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/publication.h"
@@ -41,6 +42,8 @@ struct node_publish {
     uint32_t count;
     struct node_domain domains[VM_PUBLISHED_MAX];
     struct node_lan_addresses lans;
+    struct node_transit transit;
+    struct os_timer transit_ends;
 };
 
 /* ---- ports that this node answers ---- */
@@ -133,7 +136,7 @@ static void put(struct node_publish *publish, const struct ppn_publication *publ
     publish->answered[publish->count++] = *published;
 }
 
-static void add(void *context, const struct ppn_publication *publication,
+static bool add(void *context, const struct ppn_publication *publication,
                 const struct ppn_node_id *host)
 {
     struct node_publish *publish = context;
@@ -147,23 +150,26 @@ static void add(void *context, const struct ppn_publication *publication,
                                      .address_bits = publication->address_bits};
     memcpy(published.address, publication->address, sizeof(published.address));
     set_guest(pool, publication, host, &published);
-    if (!node_publication_answering(pool, publication, host, &answering))
-        return;
+    /* Without an address it is a copy that is arriving or has left, and must not take the port. */
+    if ((ppn_address_is_zero(published.ipv4) && ppn_address_is_zero(published.ipv6)) ||
+        !node_publication_answering(pool, publication, host, &answering))
+        return false;
     if (ppn_node_id_equal(&answering.id, self)) {
         if (!can_answer(publish, publication) || !take_place(publish, publication))
-            return;
+            return false;
     } else if (ppn_address_is_zero(publication->address) && ppn_node_id_equal(host, self) &&
                !ppn_address_is_zero(answering.guests6)) {
         memcpy(published.from.ipv4, answering.guests4, sizeof(published.from.ipv4));
         memcpy(published.from.ipv6, answering.guests6, sizeof(published.from.ipv6));
     } else {
-        return;
+        return false;
     }
     put(publish, publication, &published);
     if (published.proxied) {
         published.port = published.vm_port = PPN_PORT_HTTP;
         put(publish, publication, &published);
     }
+    return true;
 }
 
 /* Connects by IPv6 only if one of the two machines has no IPv4 block. */
@@ -190,13 +196,14 @@ static void serve_domains(struct node_publish *publish)
 static void update(void *context)
 {
     struct node_publish *publish = context;
+    const struct node_publish_config *config = &publish->config;
     publish->count = 0;
     node_lan_begin(&publish->lans);
-    if (publish->config.pool->phase == NODE_MEMBER)
-        node_publication_each(publish->config.directory, add, publish);
+    if (config->pool->phase == NODE_MEMBER)
+        os_timer_at(&publish->transit_ends, node_transit_each(&publish->transit, config->pool,
+                                                              config->directory, add, publish));
     node_lan_end(&publish->lans);
-    if (vm_host_answer(node_own_vms_host(publish->config.own_vms), publish->answered,
-                       publish->count) != PPN_OK)
+    if (vm_host_answer(node_own_vms_host(config->own_vms), publish->answered, publish->count))
         ppn_log(PPN_LOG_ERROR, "publish",
                 "text=\"out of memory: published ports stay as they were\"");
     serve_domains(publish);
@@ -571,6 +578,7 @@ enum ppn_error node_publish_open(const struct node_publish_config *config,
     publish->config = *config;
     publish->lans.pool = config->pool;
     os_closure_init(&publish->update, update, publish);
+    os_timer_init(&publish->transit_ends, config->pool->loop, update, publish);
     *out = publish;
     node_publish_changed(publish);
     return PPN_OK;
@@ -585,6 +593,7 @@ void node_publish_close(struct node_publish *publish)
         finish(publish->judgings, NULL);
     }
     os_defer_cancel(publish->config.pool->loop, &publish->update);
+    os_timer_stop(&publish->transit_ends);
     node_lan_begin(&publish->lans);
     node_lan_end(&publish->lans);
     free(publish);

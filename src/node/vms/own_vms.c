@@ -237,25 +237,6 @@ static void add_devices(const struct node_pool *pool, struct vm_pool *known)
     }
 }
 
-/* A VM that moved may have addresses of a machine that was revoked since. The firewall must still
- * treat it as a VM on one of the owner's machines. */
-static void add_loans(const struct node_pool *pool, struct vm_block *machines,
-                      struct vm_pool *known)
-{
-    for (uint32_t i = 0; i < pool->loan_count; i++) {
-        const struct admission_loan *loan = &pool->loans[i];
-        struct node_member home;
-        if (node_member_by_id(pool, &loan->home, &home) || known->machine_count == PPN_MEMBERS_MAX)
-            continue;
-        struct vm_block *block = &machines[known->machine_count++];
-        memcpy(block->ipv4, loan->ipv4, sizeof(block->ipv4));
-        memcpy(block->ipv6, loan->ipv6, sizeof(block->ipv6));
-        block->ipv6[15] = 0;
-        if (!ppn_address_is_zero(block->ipv4))
-            block->ipv4[15] = 0;
-    }
-}
-
 void node_own_vms_members(struct node_own_vms *own)
 {
     static struct vm_block machines[PPN_MEMBERS_MAX];
@@ -278,8 +259,7 @@ void node_own_vms_members(struct node_own_vms *own)
             machines[known.machine_count++] = block_of(&member);
     }
     if (is_member)
-        admission_numbers_lent(pool->log, &pool->identity.id, known.lent);
-    add_loans(pool, machines, &known);
+        node_loans_lent(pool, known.lent);
     if (vm_host_pool(own->host, is_member ? &known : NULL) != PPN_OK)
         ppn_log(PPN_LOG_ERROR, "vm-network", "text=\"out of memory: VMs reach old members\"");
     os_defer(pool->loop, &own->publish); /* addresses of a VM may have come or gone */

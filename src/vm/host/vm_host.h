@@ -73,6 +73,8 @@ enum ppn_error vm_host_restore(struct vm_host *host, struct ppn_failure *failure
 /* The members of the pool, or their addresses, changed. NULL: this machine is no member. Copied. */
 enum ppn_error vm_host_pool(struct vm_host *host, const struct vm_pool *pool) PPN_CHECK;
 
+/* The network of the VMs; NULL: they have none. */
+struct vm_nic *vm_host_nic(const struct vm_host *host);
 /* Sets the VMs that share a group with VMs here (vm_nic_pairs). */
 enum ppn_error vm_host_pairs(struct vm_host *host, const struct vm_pair *pairs,
                              uint32_t count) PPN_CHECK;

@@ -47,3 +47,8 @@ enum ppn_error vm_host_answer(struct vm_host *host, const struct vm_published *p
 {
     return host->nic ? vm_nic_publish(host->nic, published, count) : PPN_OK;
 }
+
+struct vm_nic *vm_host_nic(const struct vm_host *host)
+{
+    return host->nic;
+}

@@ -11,7 +11,7 @@
 
 /* 0 is the block itself, 1 the machine. VMs of the default group have the numbers below
  * VM_NUMBER_GROUPED, and other VMs have the rest. So firewall rules distinguish them without a list
- * that could be out of date. Numbers from 191 on are for people's devices. */
+ * that could be out of date; only a VM whose group was changed needs one. Numbers from 191 on are for people's devices. */
 enum { VM_NUMBER_FIRST = 2, VM_NUMBER_GROUPED = 128, VM_NUMBER_LAST = 190 };
 
 /* The guests of a machine have a /96 that differs from the machine's own in one bit. */

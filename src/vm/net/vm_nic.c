@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/endpoint.h"
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/name.h"
 #include "base/retry.h"
@@ -14,6 +15,7 @@
 #include "os/os_net.h"
 #include "os/os_nft_table.h"
 #include "os/os_process.h"
+#include "os/os_random.h"
 #include "vm/net/vm_forward6.h"
 #include "vm/net/vm_lan.h"
 #include "vm/net/vm_tap.h"
@@ -56,6 +58,14 @@ struct vm_nic {
     struct vm_block *machines; /* of the pool */
     struct vm_pair *pairs;
     uint32_t pair_count;
+    struct vm_block *regrouped;
+    uint32_t regrouped_count;
+    struct vm_crossings crossings;
+    /* Hashes of the crossings: as set, in the rules written last, in the active rules. */
+    uint64_t crossings_set, crossings_given, crossings_held;
+    struct ppn_hash_key crossings_key;
+    os_fn *on_loaded;
+    void *loaded_context;
     struct vm_published *published;
     uint32_t published_count;
     struct vm_lan lan;
@@ -115,12 +125,16 @@ static size_t write_rules(void *context, char *text, size_t capacity)
     vm_uplinks_read(nic->uplink, nic->pool.mesh, &nic->given);
     vm_uplinks_add(&nic->given, lan);
     add_clients(nic);
+    nic->crossings_given = nic->crossings_set;
     nic->given6 = !vm_forward6_others();
     struct vm_rules rules = {.forwards6 = nic->given6,
                              .guests = nic->guests,
                              .pool = nic->member ? &nic->pool : NULL,
                              .pairs = nic->pairs,
                              .pair_count = nic->pair_count,
+                             .regrouped = nic->regrouped,
+                             .regrouped_count = nic->regrouped_count,
+                             .crossings = &nic->crossings,
                              .uplinks = nic->given,
                              .published = nic->published,
                              .published_count = nic->published_count};
@@ -174,12 +188,15 @@ static void on_rules(void *context)
     if (stand && !why[0]) {
         nic->held = nic->given;
         nic->held6 = nic->given6;
+        nic->crossings_held = nic->crossings_given;
     }
     if (stand)
         rules_stand(nic);
     else
         cut(nic);
     nic->told = true;
+    if (nic->on_loaded)
+        nic->on_loaded(nic->loaded_context);
     nic->on_settled(nic->context);
 }
 
@@ -325,6 +342,7 @@ enum ppn_error vm_nic_open(struct os_loop *loop, os_fn *on_settled, void *contex
     nic->on_settled = on_settled;
     nic->context = context;
     nic->cut_at = os_now(loop);
+    nic->crossings_key = (struct ppn_hash_key){os_random_u64(), os_random_u64()};
     nic->links.loop = loop;
     nic->links.guests = nic->guests;
     nic->usable = os_process_is_root();
@@ -352,6 +370,7 @@ void vm_nic_close(struct vm_nic *nic)
     os_child_kill(nic->look);
     free(nic->machines);
     free(nic->pairs);
+    free(nic->regrouped);
     free(nic->published);
     free(nic);
 }
@@ -404,6 +423,48 @@ enum ppn_error vm_nic_pairs(struct vm_nic *nic, const struct vm_pair *pairs, uin
     nic->pair_count = count;
     update(nic);
     return PPN_OK;
+}
+
+enum ppn_error vm_nic_regrouped(struct vm_nic *nic, const struct vm_block *guests, uint32_t count)
+{
+    size_t size = count * sizeof(*guests);
+    PPN_ASSERT(count <= VM_REGROUPED_MAX);
+    if (count == nic->regrouped_count && (count == 0 || memcmp(guests, nic->regrouped, size) == 0))
+        return PPN_OK;
+    struct vm_block *copy = malloc(size + 1);
+    if (!copy)
+        return PPN_ERROR_NO_MEMORY;
+    memcpy(copy, guests, size);
+    free(nic->regrouped);
+    nic->regrouped = copy;
+    nic->regrouped_count = count;
+    update(nic);
+    return PPN_OK;
+}
+
+void vm_nic_crossings(struct vm_nic *nic, const struct vm_crossings *crossings, os_fn *on_loaded,
+                      void *context)
+{
+    size_t size = crossings->count * sizeof(*crossings->list);
+    uint64_t hash = size > 0 ? ppn_hash64(nic->crossings_key, ppn_slice(crossings->list, size)) : 0;
+    hash += crossings->overflow;
+    nic->on_loaded = on_loaded;
+    nic->loaded_context = context;
+    if (hash == nic->crossings_set)
+        return;
+    nic->crossings_set = hash;
+    nic->crossings.overflow = crossings->overflow;
+    nic->crossings.count = crossings->count;
+    memcpy(nic->crossings.list, crossings->list, size);
+    update(nic);
+}
+
+bool vm_nic_crossings_loaded(const struct vm_nic *nic)
+{
+    if (!nic->usable || (nic->told && !nic->standing && nic->problem[0]))
+        return true;
+    return nic->told && nic->crossings_held == nic->crossings_set &&
+           nic->crossings_given == nic->crossings_set;
 }
 
 enum ppn_error vm_nic_publish(struct vm_nic *nic, const struct vm_published *published,

@@ -42,6 +42,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "os/os_loop.h"
+#include "vm/net/vm_group_rules.h"
 #include "vm/net/vm_link.h"
 #include "vm/net/vm_pool.h"
 #include "vm/net/vm_published.h"
@@ -54,7 +55,7 @@ struct vm_nic;
 enum {
     /* Enough for the longest addresses. */
     VM_NIC_TEXT_MAX = PPN_MEMBERS_MAX * 52 + PPN_VMS_MAX * 48 + VM_PAIRS_MAX * 120 + 120 * 1024 +
-                      VM_PUBLISHED_TEXT,
+                      VM_PUBLISHED_TEXT + VM_GROUP_RULES_TEXT,
     /* The TCP and UDP port of PPN's DNS server. Rules redirect port 53 to it, because another DNS
      * server may use 53 on all addresses. Only root can bind ports below 1024. */
     VM_NIC_DNS_PORT = 253
@@ -66,6 +67,9 @@ struct vm_rules {
     const struct vm_pool *pool;      /* NULL: this machine is no member */
     const struct vm_pair *pairs;
     uint32_t pair_count;
+    const struct vm_block *regrouped;
+    uint32_t regrouped_count;
+    const struct vm_crossings *crossings; /* NULL: none */
     struct vm_uplinks uplinks;
     bool forwards6; /* nobody but PPN forwards IPv6 */
     const struct vm_published *published;
@@ -101,6 +105,18 @@ enum ppn_error vm_nic_pool(struct vm_nic *nic, const struct vm_pool *pool) PPN_C
  * Copied. */
 enum ppn_error vm_nic_pairs(struct vm_nic *nic, const struct vm_pair *pairs,
                             uint32_t count) PPN_CHECK;
+
+/* Sets the guests whose number does not fit their group (vm_address.h); at most VM_REGROUPED_MAX.
+ * Copied. */
+enum ppn_error vm_nic_regrouped(struct vm_nic *nic, const struct vm_block *guests,
+                                uint32_t count) PPN_CHECK;
+
+/* Sets the guests whose block misleads about their place. Copied. `on_loaded` comes from the loop
+ * after each load of the rules; NULL: nobody waits. */
+void vm_nic_crossings(struct vm_nic *nic, const struct vm_crossings *crossings, os_fn *on_loaded,
+                      void *context);
+/* Whether the kernel has those of the last call, or has no rules for VMs that could trust anybody. */
+bool vm_nic_crossings_loaded(const struct vm_nic *nic);
 
 /* The guest that runs, or is about to, in this slot. */
 void vm_nic_guest(struct vm_nic *nic, uint32_t slot, const struct vm_address *address);

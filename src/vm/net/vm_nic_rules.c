@@ -7,9 +7,7 @@
 #include "base/endpoint.h"
 #include "os/os_address.h"
 #include "vm/net/vm_nic.h"
-#include "vm/net/vm_tap.h"
-
-#define TAPS "\"" VM_TAP_PREFIX "*\""
+#include "vm/net/vm_rules_text.h"
 
 struct text {
     char *at;
@@ -93,10 +91,6 @@ static void add_gateways(struct text *text, const struct vm_address *guests)
 
 #define TO_GATEWAY4 "iifname . ip daddr @gateways4"
 #define TO_GATEWAY6 "iifname " TAPS " ip6 daddr fe80::1"
-
-/* The mask clears the guest bit, so one element matches a machine and its guests. */
-#define MACHINE6 "& fffe:ffff:ffff:ffff:ffff:ffff::"
-#define MACHINE4 "& 255.255.255.0"
 
 static void add_machines(struct text *text, const struct vm_pool *pool, bool ipv4)
 {
@@ -300,27 +294,20 @@ static void add_nat(struct text *text, const struct vm_pool *pool)
         mesh_too(pool, mesh));
 }
 
-_Static_assert(VM_NUMBER_GROUPED == 0x80, "one bit tells the default group");
-
-/* Accepts packets between guests of one group. The destination may be here or elsewhere. */
-static void add_group(struct text *text)
+static void add_part(struct text *text, const struct vm_rules *rules,
+                     void (*write)(const struct vm_rules *, struct ppn_writer *))
 {
-    add(text, "  chain group {\n"
-              "    ip saddr & 0.0.0.128 == 0.0.0.0 ip daddr & 0.0.0.128 == 0.0.0.0 accept\n"
-              "    ip6 saddr & ::80 == :: ip6 daddr & ::80 == :: accept\n"
-              "    ip saddr . ip daddr @group4 accept\n"
-              "    ip daddr . ip saddr @group4 accept\n"
-              "    ip6 saddr . ip6 daddr @group6 accept\n"
-              "    ip6 daddr . ip6 saddr @group6 accept\n"
-              "  }\n");
+    struct ppn_writer writer = ppn_writer(text->at + text->size, text->capacity - text->size);
+    write(rules, &writer);
+    text->size += writer.size;
+    text->overflow = text->overflow || writer.overflow;
 }
 
 /* Rules for devices. They must come after the rules that accept replies. */
-static void add_device_rules(struct text *text, const struct vm_pool *pool)
+static void add_device_rules(struct text *text, const struct vm_rules *rules)
 {
-    char guests6[OS_ENDPOINT_TEXT];
+    const struct vm_pool *pool = rules->pool;
     const char *mesh = pool->mesh;
-    os_address_text(pool->network6, guests6);
     add(text,
         "    oifname \"%s\" ip daddr @devices4 drop\n"
         "    oifname \"%s\" ip6 daddr @devices6 drop\n",
@@ -331,49 +318,8 @@ static void add_device_rules(struct text *text, const struct vm_pool *pool)
             "    iifname \"%s\" oifname " TAPS " ip6 saddr @devices6 accept\n",
             mesh, mesh);
     if (pool->carries_devices)
-        add(text,
-            "    iifname \"%s\" oifname \"%s\" ip saddr @devices4 ip daddr & 0.0.0.255 != 0.0.0.1 "
-            "ip daddr " MACHINE4 " @machines4 accept\n"
-            "    iifname \"%s\" oifname \"%s\" ip6 saddr @devices6 ip6 daddr %s/48 ip6 "
-            "daddr " MACHINE6 " @machines6 accept\n",
-            mesh, mesh, mesh, mesh, guests6);
+        add_part(text, rules, vm_group_devices);
     add(text, "    iifname \"%s\" oifname \"%s\" drop\n", mesh, mesh);
-}
-
-static void add_published(struct text *text, const struct vm_rules *rules,
-                          void (*write)(const struct vm_rules *, struct ppn_writer *))
-{
-    struct ppn_writer writer = ppn_writer(text->at + text->size, text->capacity - text->size);
-    write(rules, &writer);
-    text->size += writer.size;
-    text->overflow = text->overflow || writer.overflow;
-}
-
-/* Most packets are between a guest here and another machine. These rules come first, because each
- * rule that a packet meets costs speed (tools/bench network). */
-static void add_between(struct text *text, const struct vm_pool *pool)
-{
-    char guests6[OS_ENDPOINT_TEXT];
-    const char *mesh = pool->mesh;
-    add(text,
-        "    iifname \"%s\" oifname " TAPS
-        " ct state established,related ct direction reply accept\n"
-        "    iifname " TAPS
-        " oifname \"%s\" ct state established,related ct direction reply accept\n",
-        mesh, mesh);
-    /* VMs on a rented machine are in no group. The owner's machines reach them, but other VMs do
-     * not. */
-    if (pool->rented)
-        return;
-    os_address_text(pool->network6, guests6);
-    add(text,
-        "    iifname \"%s\" oifname " TAPS " ip saddr " MACHINE4 " @machines4 jump group\n"
-        "    iifname \"%s\" oifname " TAPS " ip6 saddr " MACHINE6 " @machines6 jump group\n"
-        "    iifname " TAPS " oifname \"%s\" ip daddr & 0.0.0.255 != 0.0.0.1 ip daddr " MACHINE4
-        " @machines4 jump group\n"
-        "    iifname " TAPS " oifname \"%s\" ip6 daddr %s/48 ip6 daddr " MACHINE6
-        " @machines6 jump group\n",
-        mesh, mesh, mesh, mesh, guests6);
 }
 
 /* Rules for packets to guests. */
@@ -390,7 +336,7 @@ static void add_inwards(struct text *text, const struct vm_rules *rules)
             "    oifname " TAPS " iifname != { " TAPS ", \"%s\" } ip saddr %s/%u drop\n"
             "    oifname " TAPS " iifname != { " TAPS ", \"%s\" } ip6 saddr %s/48 drop\n",
             mesh, guests4, pool->range4_bits, mesh, guests6);
-        add_published(text, rules, vm_published_through);
+        add_part(text, rules, vm_published_through);
         add(text,
             "    oifname \"%s\" iifname != { " TAPS ", \"%s\" } drop\n"
             "    iifname \"%s\" oifname != { " TAPS ", \"%s\" } drop\n",
@@ -399,7 +345,7 @@ static void add_inwards(struct text *text, const struct vm_rules *rules)
             "    oifname { " TAPS ", \"%s\" } ct state established,related ct direction reply "
             "accept\n",
             mesh);
-        add_device_rules(text, pool);
+        add_device_rules(text, rules);
         add(text,
             "    iifname \"%s\" oifname " TAPS " ip saddr & 0.0.0.255 == 0.0.0.1 ip saddr " MACHINE4
             " @machines4 accept\n"
@@ -407,7 +353,7 @@ static void add_inwards(struct text *text, const struct vm_rules *rules)
             " @machines6 accept\n",
             mesh, mesh, guests6);
     } else {
-        add_published(text, rules, vm_published_through);
+        add_part(text, rules, vm_published_through);
         add(text, "    oifname " TAPS " ct state established,related ct direction reply accept\n");
     }
     if (pool && !pool->rented)
@@ -478,7 +424,7 @@ size_t vm_nic_rules(const struct vm_rules *rules, char *buffer, size_t capacity)
     add_guards(&text, rules->pool);
     add_dns(&text, rules->pool);
     add_nat(&text, rules->pool);
-    add_published(&text, rules, vm_published_maps);
+    add_part(&text, rules, vm_published_maps);
     /* On the owner's machines, every user may connect to VMs. On a rented machine only root
      * (ppn-node) may, except for published ports. Replies pass, because the DNS server does not run
      * as root. */
@@ -492,11 +438,11 @@ size_t vm_nic_rules(const struct vm_rules *rules, char *buffer, size_t capacity)
         add(&text, "    oifname " TAPS " meta skuid != 0 drop\n  }\n");
     }
     add_ipv4_only(&text, rules);
-    add_group(&text);
+    add_part(&text, rules, vm_group_chains);
     add(&text, "  chain through {\n"
                "    type filter hook forward priority filter - 5; policy accept;\n");
     if (rules->pool && rules->pool->mesh[0])
-        add_between(&text, rules->pool);
+        add_part(&text, rules, vm_group_between);
     add_inwards(&text, rules);
     add_uplinks(&text, rules);
     add_outwards(&text, rules);

@@ -20,6 +20,23 @@ struct vm_pair {
 enum { VM_PAIRS_MAX = 4096 };
 enum { VM_DEVICES_MAX = 256 };
 
+/* Guests of the whole pool whose number does not fit their group. Of more, some in the default
+ * group are not reached. */
+enum { VM_REGROUPED_MAX = 2048 };
+
+enum { VM_CROSSINGS_MAX = 4096 };
+
+/* The guests whose block misleads about their place: they moved between a rented machine and one of
+ * the owner's, or the machine of their block is revoked. */
+struct vm_crossings {
+    bool overflow; /* there are more: no guest of another machine is trusted */
+    uint32_t count;
+    struct vm_crossing {
+        struct vm_block guest;
+        bool trusted; /* it is on one of the owner's machines */
+    } list[VM_CROSSINGS_MAX];
+};
+
 struct vm_pool {
     char mesh[OS_INTERFACE_NAME_MAX + 1]; /* the interface; "": guests reach no other machine */
     uint8_t range4[16];                   /* all IPv4 addresses of guests: the first one */

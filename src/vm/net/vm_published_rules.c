@@ -1,31 +1,13 @@
 // SPDX-License-Identifier: ISC
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/endpoint.h"
 #include "os/os_address.h"
 #include "vm/net/vm_nic.h"
-#include "vm/net/vm_tap.h"
-
-#define TAPS "\"" VM_TAP_PREFIX "*\""
+#include "vm/net/vm_rules_text.h"
 
 enum { LINE_MAX_BYTES = 256 };
-
-static void add(struct ppn_writer *text, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-static void add(struct ppn_writer *text, const char *format, ...)
-{
-    char line[LINE_MAX_BYTES];
-    va_list arguments;
-    va_start(arguments, format);
-    int length = vsnprintf(line, sizeof(line), format, arguments);
-    va_end(arguments);
-    PPN_ASSERT(length >= 0 && length < (int)sizeof(line));
-    ppn_write(text, ppn_slice(line, (size_t)length));
-}
 
 static bool is_elsewhere(const struct vm_published *published)
 {
@@ -100,10 +82,10 @@ static void add_part(struct ppn_writer *text, const struct vm_rules *rules, enum
         }
         if (line[0] == '\0' || twice)
             continue;
-        add(text, "%s%s", any ? ",\n" : "    elements = {\n", line);
+        vm_rules_add(text, "%s%s", any ? ",\n" : "    elements = {\n", line);
         any = true;
     }
-    add(text, "%s  }\n", any ? "\n    }\n" : "");
+    vm_rules_add(text, "%s  }\n", any ? "\n    }\n" : "");
 }
 
 /* A guest on the LAN would reply through its LAN card to addresses outside the pool. So clients of
@@ -116,12 +98,12 @@ static void add_lan_guests(struct ppn_writer *text, const struct vm_rules *rules
         if (!vm_address_set(guest) || !vm_address_on_lan(guest))
             continue;
         os_address_text(guest->ipv6, address);
-        add(text, "    ct status dnat oifname " TAPS " ip6 daddr %s snat ip6 to %s\n", address,
-            own6);
+        vm_rules_add(text, "    ct status dnat oifname " TAPS " ip6 daddr %s snat ip6 to %s\n",
+                     address, own6);
         if (ppn_address_is_zero(guest->ipv4))
             continue;
         os_address_text(guest->ipv4, address);
-        add(text, "    ct status dnat oifname " TAPS " ip daddr %s masquerade\n", address);
+        vm_rules_add(text, "    ct status dnat oifname " TAPS " ip daddr %s masquerade\n", address);
     }
 }
 
@@ -132,23 +114,27 @@ static void add_chains(struct ppn_writer *text, const struct vm_rules *rules)
         "    fib daddr type local dnat ip6 to meta l4proto . th dport map @ports6\n  }\n";
     bool mesh = rules->pool && rules->pool->mesh[0];
     const char *name = mesh ? rules->pool->mesh : "lo";
-    add(text,
+    vm_rules_add(
+        text,
         "  chain published {\n    type nat hook prerouting priority dstnat; policy accept;\n"
         "    iifname { " TAPS ", \"%s\" } accept\n",
         name);
-    add(text, "    ip daddr . ip saddr @near dnat ip to ip daddr . meta l4proto . th dport map "
-              "@held4\n    ip daddr @held accept\n");
+    vm_rules_add(text,
+                 "    ip daddr . ip saddr @near dnat ip to ip daddr . meta l4proto . th dport map "
+                 "@held4\n    ip daddr @held accept\n");
     /* Only root listens below 1024, for example SSH. Such a program keeps its port, whoever
      * publishes it. */
-    add(text, "    meta l4proto { tcp, udp } th dport < 1024 socket wildcard { 0, 1 } accept\n%s",
+    vm_rules_add(
+        text, "    meta l4proto { tcp, udp } th dport < 1024 socket wildcard { 0, 1 } accept\n%s",
         at_own_addresses);
     /* For clients on this machine. The kernel does not route packets from 127.0.0.1 to other
      * machines. */
-    add(text, "  chain published_here {\n    type nat hook output priority -100; policy accept;\n"
+    vm_rules_add(
+        text, "  chain published_here {\n    type nat hook output priority -100; policy accept;\n"
               "    ip daddr 127.0.0.0/8 accept\n    ip6 daddr ::1 accept\n");
-    add(text, "    dnat ip to ip daddr . meta l4proto . th dport map @held4\n"
-              "    ip daddr @held accept\n");
-    add(text, "%s", at_own_addresses);
+    vm_rules_add(text, "    dnat ip to ip daddr . meta l4proto . th dport map @held4\n"
+                       "    ip daddr @held accept\n");
+    vm_rules_add(text, "%s", at_own_addresses);
     if (!mesh)
         return;
     uint8_t own[16];
@@ -159,15 +145,17 @@ static void add_chains(struct ppn_writer *text, const struct vm_rules *rules)
     machine_address(&rules->pool->own, false, own);
     os_address_text(own, own6);
     /* Source NAT, so that replies return through this machine. */
-    add(text, "  chain published_from {\n"
-              "    type nat hook postrouting priority srcnat - 5; policy accept;\n");
+    vm_rules_add(text, "  chain published_from {\n"
+                       "    type nat hook postrouting priority srcnat - 5; policy accept;\n");
     add_lan_guests(text, rules, own6);
     if (has4)
-        add(text,
+        vm_rules_add(
+            text,
             "    ct status dnat oifname \"%s\" ip daddr . meta l4proto . th dport @open4 snat ip "
             "to %s\n",
             name, own4);
-    add(text,
+    vm_rules_add(
+        text,
         "    ct status dnat oifname \"%s\" ip6 daddr . meta l4proto . th dport @open6 snat ip6 to "
         "%s\n  }\n",
         name, own6);
@@ -180,32 +168,36 @@ void vm_published_maps(const struct vm_rules *rules, struct ppn_writer *text)
     for (uint32_t i = 0; i < 2; i++) {
         bool ipv4 = i == 0;
         unsigned v = ipv4 ? 4 : 6;
-        add(text,
+        vm_rules_add(
+            text,
             "  map ports%u {\n    type inet_proto . inet_service : ipv%u_addr . inet_service\n", v,
             v);
         add_part(text, rules, PORTS, ipv4);
-        add(text, "  set open%u {\n    type ipv%u_addr . inet_proto . inet_service\n", v, v);
+        vm_rules_add(text, "  set open%u {\n    type ipv%u_addr . inet_proto . inet_service\n", v,
+                     v);
         add_part(text, rules, OPEN, ipv4);
-        add(text, "  set doors%u {\n    type ipv%u_addr . ipv%u_addr . inet_proto . inet_service\n",
+        vm_rules_add(
+            text, "  set doors%u {\n    type ipv%u_addr . ipv%u_addr . inet_proto . inet_service\n",
             v, v, v);
         add_part(text, rules, DOORS, ipv4);
     }
-    add(text, "  map held4 {\n    type ipv4_addr . inet_proto . inet_service : ipv4_addr . "
-              "inet_service\n");
+    vm_rules_add(text,
+                 "  map held4 {\n    type ipv4_addr . inet_proto . inet_service : ipv4_addr . "
+                 "inet_service\n");
     add_part(text, rules, HELD, true);
-    add(text, "  set near {\n    type ipv4_addr . ipv4_addr\n    flags interval\n");
+    vm_rules_add(text, "  set near {\n    type ipv4_addr . ipv4_addr\n    flags interval\n");
     add_part(text, rules, NEAR, true);
-    add(text, "  set held {\n    type ipv4_addr\n");
+    vm_rules_add(text, "  set held {\n    type ipv4_addr\n");
     bool any = false;
     for (uint32_t i = 0; i < rules->published_count; i++) {
         char at[OS_ENDPOINT_TEXT];
         if (ppn_address_is_zero(rules->published[i].address) || is_elsewhere(&rules->published[i]))
             continue;
         os_address_text(rules->published[i].address, at);
-        add(text, "%s%s", any ? ",\n" : "    elements = {\n", at);
+        vm_rules_add(text, "%s%s", any ? ",\n" : "    elements = {\n", at);
         any = true;
     }
-    add(text, "%s  }\n", any ? "\n    }\n" : "");
+    vm_rules_add(text, "%s  }\n", any ? "\n    }\n" : "");
     add_chains(text, rules);
 }
 
@@ -215,26 +207,29 @@ void vm_published_through(const struct vm_rules *rules, struct ppn_writer *text)
     if (rules->published_count == 0)
         return;
     /* Drop all other packets to a VM's LAN address: other ports, and clients outside the LAN. */
-    add(text, "    ip daddr @held drop\n");
+    vm_rules_add(text, "    ip daddr @held drop\n");
     for (uint32_t i = 0; i < 2; i++) {
         const char *v = i == 0 ? "" : "6";
         unsigned number = i == 0 ? 4 : 6;
-        add(text,
-            "    ct status dnat ct direction original oifname { " TAPS ", \"%s\" } ip%s daddr . "
-            "meta l4proto . th dport @open%u accept\n",
-            mesh, v, number);
-        add(text,
-            "    ct status dnat ct direction reply iifname { " TAPS ", \"%s\" } ip%s saddr . meta "
-            "l4proto . th sport @open%u accept\n",
-            mesh, v, number);
-        add(text,
-            "    iifname \"%s\" oifname " TAPS " ip%s saddr . ip%s daddr . meta l4proto . th dport "
-            "@doors%u accept\n",
-            mesh, v, v, number);
+        vm_rules_add(text,
+                     "    ct status dnat ct direction original oifname { " TAPS
+                     ", \"%s\" } ip%s daddr . "
+                     "meta l4proto . th dport @open%u accept\n",
+                     mesh, v, number);
+        vm_rules_add(text,
+                     "    ct status dnat ct direction reply iifname { " TAPS
+                     ", \"%s\" } ip%s saddr . meta "
+                     "l4proto . th sport @open%u accept\n",
+                     mesh, v, number);
+        vm_rules_add(text,
+                     "    iifname \"%s\" oifname " TAPS
+                     " ip%s saddr . ip%s daddr . meta l4proto . th dport "
+                     "@doors%u accept\n",
+                     mesh, v, v, number);
     }
     /* Related ICMP errors, such as "packet too big". */
-    add(text,
-        "    ct status dnat ct state related iifname { " TAPS ", \"%s\" } meta l4proto { "
-        "icmp, icmpv6 } accept\n",
-        mesh);
+    vm_rules_add(text,
+                 "    ct status dnat ct state related iifname { " TAPS ", \"%s\" } meta l4proto { "
+                 "icmp, icmpv6 } accept\n",
+                 mesh);
 }

@@ -145,7 +145,7 @@ static uint8_t borrower(const struct fixture *f, const struct admission_member *
 {
     struct admission_loan *loans;
     uint8_t who = 0;
-    uint32_t count = admission_loans(f->log, &loans);
+    uint32_t count = admission_loans(f->log, NULL, &loans);
     cr_assert_leq(count, 1);
     for (uint8_t i = 10; i < 20 && count == 1; i++) {
         struct ppn_node_id id = node_id(i);
@@ -213,10 +213,10 @@ Test(vms, a_number_stays_lent_while_there_is_no_loan)
     struct admission_made moved = give(&a, 12, 1, 12), back = give(&b, 12, 2, 10);
     accept(&a, &moved);
     set_rights(&a, 12, PPN_RIGHTS_RENTED);
-    admission_numbers_lent(a.log, &id, lent);
+    admission_numbers_lent(a.log, NULL, &id, lent);
     cr_expect(lent[5] && !lent[4]);
     accept(&b, &back);
-    admission_numbers_lent(b.log, &id, again);
+    admission_numbers_lent(b.log, NULL, &id, again);
     cr_expect_not(again[5]);
     free_both(&a, &b);
 }
@@ -236,7 +236,7 @@ Test(vms, nobody_gives_addresses_to_another_member)
     struct admission_key key = pair(11).key;
     revoke(&b, &b.founder, &key);
     cr_expect_eq(borrower(&b, &home), 0);
-    admission_numbers_lent(b.log, &id, lent);
+    admission_numbers_lent(b.log, NULL, &id, lent);
     cr_expect_not(lent[5]);
     free_both(&a, &b);
 }

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: ISC
+#include "node/reach/movable.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "base/endpoint.h"
+#include "base/features.h"
+#include "node/pool/pool.h"
+#include "node/reach/answering.h"
+#include "node/vms/vm_owner.h"
+#include "os/os_address.h"
+
+struct move {
+    const struct node_pool *pool;
+    const struct ppn_vm_config *config;
+    struct node_member source, target;
+    struct node_reach_notes *notes;
+    struct ppn_failure *failure;
+};
+
+static void note(const struct move *move, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+static void note(const struct move *move, const char *format, ...)
+{
+    va_list arguments;
+    PPN_ASSERT(move->notes->count < NODE_REACH_NOTES_MAX);
+    va_start(arguments, format);
+    (void)vsnprintf(move->notes->list[move->notes->count++], NODE_REACH_NOTE_TEXT, format,
+                    arguments);
+    va_end(arguments);
+}
+
+static bool is_rented(const struct node_member *member)
+{
+    return (member->rights & PPN_RIGHT_RENTED) != 0;
+}
+
+/* Release 0.2.0 does not read ownership records, so it would go on sending to the old machine. A
+ * rented one matters only if it answers for the VM, since it reaches no VM of another machine. */
+static bool must_follow(const struct move *move, const struct node_member *member)
+{
+    bool answers = false;
+    for (uint32_t i = 0; i < move->config->publication_count; i++)
+        answers |= node_member_was(move->pool, &member->id, &move->config->publications[i].node);
+    return answers || !is_rented(member);
+}
+
+static enum ppn_error check_members(const struct move *move)
+{
+    const struct node_pool *pool = move->pool;
+    const char *absent = NULL;
+    struct node_member member;
+    uint32_t cursor = 0;
+    while (node_member_next(pool, &cursor, &member)) {
+        struct ppn_profile profile;
+        if (!node_profile_by_id(pool, &member.id, &profile) ||
+            (profile.features & PPN_FEATURE_MOVE) != 0 || !must_follow(move, &member))
+            continue;
+        if (node_member_alive(pool, &member.id))
+            return ppn_fail(move->failure, PPN_ERROR_VERSION,
+                            "%s runs an older version of PPN, and would not reach %s after a move; "
+                            "upgrade PPN on %s first",
+                            member.name, move->config->name, member.name);
+        absent = member.name;
+    }
+    if (absent != NULL)
+        note(move,
+             "%s is away and runs an older version of PPN: it reaches %s again when it is upgraded",
+             absent, move->config->name);
+    return PPN_OK;
+}
+
+static void note_place(const struct move *move)
+{
+    const char *name = move->config->name, *target = move->target.name;
+    if (is_rented(&move->target) && !is_rented(&move->source))
+        note(move,
+             "%s is rented: there %s reaches no other VM and no name in .ppn, and other VMs and "
+             "phones do not reach it. Your machines and its published ports still do",
+             target, name);
+    else if (!is_rented(&move->target) && is_rented(&move->source))
+        note(move,
+             "on %s, %s reaches the VMs of its group. The provider of %s could have changed it",
+             target, name, move->source.name);
+}
+
+/* Such a publication can only be replaced: the port may be taken on the other machine. */
+static void note_stays(const struct move *move, const struct ppn_publication *publication)
+{
+    const char *name = move->config->name, *source = move->source.name;
+    const char *domain = publication->domain, *udp = publication->udp ? "/udp" : "";
+    if (domain[0] != '\0')
+        note(move,
+             "%s stays on %s, which must stay on. To change that: ppn unpublish %s %s, ppn publish "
+             "%s --domain %s --on NODE, and give the domain the address of NODE",
+             domain, source, name, domain, name, domain);
+    else
+        note(
+            move,
+            "port %u%s stays on %s, which must stay on; its open connections break once. To change "
+            "that: ppn unpublish %s %u%s, then ppn publish %s %u:%u%s --on %s",
+            publication->port, udp, source, name, publication->port, udp, name, publication->port,
+            publication->vm_port, udp, move->target.name);
+}
+
+/* Whether another machine than the source can answer in that place. */
+static bool has_successor(const struct move *move, const struct ppn_publication *publication,
+                          const struct ppn_profile *place)
+{
+    struct node_lan lan = node_publication_lan(publication);
+    struct node_member member;
+    struct ppn_profile profile;
+    uint32_t cursor = 0;
+    while (node_member_next(move->pool, &cursor, &member))
+        if (!ppn_node_id_equal(&member.id, &move->source.id) && !is_rented(&member) &&
+            node_profile_by_id(move->pool, &member.id, &profile) &&
+            node_lan_in(&lan, &profile, place))
+            return true;
+    return false;
+}
+
+static enum ppn_error check_lan_port(const struct move *move,
+                                     const struct ppn_publication *publication)
+{
+    const char *name = move->config->name, *udp = publication->udp ? "/udp" : "";
+    struct node_lan lan = node_publication_lan(publication);
+    struct ppn_profile before, after;
+    char address[OS_ENDPOINT_TEXT];
+    os_address_text(publication->address, address);
+    if (!node_publication_place(move->pool, publication, &move->source.id, &before))
+        return PPN_OK; /* nobody answers there now either */
+    if (!node_publication_place(move->pool, publication, &move->target.id, &after))
+        return ppn_fail(move->failure, PPN_ERROR_CONFLICT,
+                        "port %u%s of %s would be lost: several of your networks have addresses "
+                        "like %s, and %s is in none. First: ppn unpublish %s %u%s",
+                        publication->port, udp, name, address, move->target.name, name,
+                        publication->port, udp);
+    if (!node_lan_in(&lan, &before, &after))
+        note(move,
+             "port %u%s at %s goes to another network with the same addresses; see ppn publish",
+             publication->port, udp, address);
+    else if (!has_successor(move, publication, &after))
+        note(
+            move,
+            "port %u%s stays at %s, and needs %s: no other machine of yours is in that network. To "
+            "change that: ppn unpublish %s %u%s, then ppn publish %s %u:%u%s --on NODE",
+            publication->port, udp, address, move->source.name, name, publication->port, udp, name,
+            publication->port, publication->vm_port, udp);
+    return PPN_OK;
+}
+
+static enum ppn_error check_ports(const struct move *move)
+{
+    for (uint32_t i = 0; i < move->config->publication_count; i++) {
+        const struct ppn_publication *publication = &move->config->publications[i];
+        enum ppn_error error = PPN_OK;
+        if (ppn_node_id_is_zero(&publication->node))
+            error = check_lan_port(move, publication);
+        else if (node_member_was(move->pool, &move->source.id, &publication->node))
+            note_stays(move, publication);
+        if (error != PPN_OK)
+            return error;
+    }
+    return PPN_OK;
+}
+
+enum ppn_error node_reach_movable(const struct node_pool *pool, const struct node_vm *vm,
+                                  const struct ppn_node_id *target, struct node_reach_notes *notes,
+                                  struct ppn_failure *failure)
+{
+    const struct ppn_vm_config *config = &vm->info.config;
+    struct move move = {.pool = pool, .config = config, .notes = notes, .failure = failure};
+    notes->count = 0;
+    if (!node_member_by_id(pool, &vm->node, &move.source) ||
+        !node_member_by_id(pool, target, &move.target))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "that machine is no member; see ppn nodes");
+    if (config->no_network)
+        return PPN_OK;
+    if (config->demand.lan && is_rented(&move.target))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "%s has a card in your LAN, and %s is rented; choose a machine of your own",
+                        config->name, move.target.name);
+    if (!ppn_address_is_zero(vm->info.status.address.ipv4) &&
+        ppn_address_is_zero(move.target.guests4))
+        note(&move, "%s has no IPv4 addresses for VMs: other machines reach %s by IPv6 only",
+             move.target.name, config->name);
+    note_place(&move);
+    enum ppn_error error = check_members(&move);
+    return error != PPN_OK ? error : check_ports(&move);
+}

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: ISC
+#include "node/reach/routing.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "admission/admission.h"
+#include "base/assert.h"
+#include "base/log.h"
+#include "node/pool/pool.h"
+#include "node/reach/handover.h"
+#include "node/vms/own_vms.h"
+#include "vm/net/vm_nic.h"
+#include "wg/wg.h"
+
+struct node_routing {
+    struct node_routing_config config;
+    struct node_handover handover;
+    struct os_closure go_on;
+    struct vm_crossings crossings;
+};
+
+static struct vm_nic *nic_of(const struct node_routing *routing)
+{
+    return vm_host_nic(node_own_vms_host(routing->config.own_vms));
+}
+
+static bool is_trusted(const struct node_pool *pool, const struct ppn_node_id *id)
+{
+    struct node_member member;
+    return node_member_by_id(pool, id, &member) && (member.rights & PPN_RIGHT_RENTED) == 0;
+}
+
+/* Like the log, this cannot go on without memory. */
+static struct node_routes read_routes(const struct node_pool *pool)
+{
+    struct node_route *list = calloc(pool->loan_count + 1, sizeof(*list));
+    PPN_ASSERT(list != NULL);
+    for (uint32_t i = 0; i < pool->loan_count; i++) {
+        const struct admission_loan *loan = &pool->loans[i];
+        list[i] = (struct node_route){.to = loan->to,
+                                      .trusted = is_trusted(pool, &loan->to),
+                                      .home_trusted = is_trusted(pool, &loan->home)};
+        memcpy(list[i].guest.ipv4, loan->ipv4, sizeof(loan->ipv4));
+        memcpy(list[i].guest.ipv6, loan->ipv6, sizeof(loan->ipv6));
+    }
+    return (struct node_routes){list, pool->loan_count};
+}
+
+static void route(const struct node_routing *routing)
+{
+    const struct node_routes *routed = &routing->handover.routed;
+    size_t count = 2 * (size_t)routed->count;
+    struct wg_single *singles = calloc(count + 1, sizeof(*singles));
+    PPN_ASSERT(singles != NULL);
+    for (size_t i = 0; i < count; i++) {
+        const struct node_route *one = &routed->list[i / 2];
+        singles[i].node = one->to;
+        memcpy(singles[i].address, i % 2 == 0 ? one->guest.ipv6 : one->guest.ipv4, 16);
+    }
+    routing->config.route(routing->config.context, singles, count);
+}
+
+static void go_on_soon(void *context)
+{
+    struct node_routing *routing = context;
+    os_defer(routing->config.pool->loop, &routing->go_on);
+}
+
+static void go_on(void *context)
+{
+    struct node_routing *routing = context;
+    struct vm_nic *nic = nic_of(routing);
+    bool overflowed = routing->crossings.overflow;
+    if (routing->config.is_routed(routing->config.context))
+        node_handover_routed(&routing->handover);
+    node_handover_crossings(&routing->handover, &routing->crossings);
+    if (routing->crossings.overflow && !overflowed)
+        ppn_log(PPN_LOG_ERROR, "vm-network",
+                "text=\"more than %d VMs have moved to or from rented machines, or from revoked "
+                "ones: VMs here do not reach those of other machines\"",
+                VM_CROSSINGS_MAX);
+    if (nic != NULL)
+        vm_nic_crossings(nic, &routing->crossings, go_on_soon, routing);
+    if ((nic == NULL || vm_nic_crossings_loaded(nic)) && node_handover_guarded(&routing->handover))
+        route(routing);
+}
+
+void node_routing_changed(struct node_routing *routing)
+{
+    if (routing == NULL)
+        return;
+    bool at_once = !routing->config.has_mesh(routing->config.context);
+    node_handover_want(&routing->handover, read_routes(routing->config.pool), at_once);
+    if (at_once)
+        route(routing);
+    go_on(routing);
+}
+
+void node_routing_routed(struct node_routing *routing)
+{
+    if (routing != NULL)
+        go_on_soon(routing);
+}
+
+enum ppn_error node_routing_open(const struct node_routing_config *config,
+                                 struct node_routing **out, struct ppn_failure *failure)
+{
+    struct node_routing *routing = calloc(1, sizeof(*routing));
+    if (routing == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    routing->config = *config;
+    os_closure_init(&routing->go_on, go_on, routing);
+    *out = routing;
+    return PPN_OK;
+}
+
+void node_routing_close(struct node_routing *routing)
+{
+    if (routing == NULL)
+        return;
+    if (nic_of(routing) != NULL)
+        vm_nic_crossings(nic_of(routing), &routing->crossings, NULL, NULL);
+    os_defer_cancel(routing->config.pool->loop, &routing->go_on);
+    node_handover_free(&routing->handover);
+    free(routing);
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the files that write the firewall rules of VMs share. Pure. */
+
+#include "base/slice.h"
+#include "vm/net/vm_tap.h"
+
+#define TAPS "\"" VM_TAP_PREFIX "*\""
+
+/* The mask clears the guest bit, so one element matches a machine and its guests. */
+#define MACHINE6 "& fffe:ffff:ffff:ffff:ffff:ffff::"
+#define MACHINE4 "& 255.255.255.0"
+
+enum { VM_RULES_PIECE_MAX = 512 }; /* of one call, with the final zero */
+
+void vm_rules_add(struct ppn_writer *text, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
