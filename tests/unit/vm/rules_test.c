@@ -116,7 +116,9 @@ Test(rules, of_a_rented_machine)
     cr_assert_gt(vm_nic_rules(&rules, text, sizeof(text)), 0);
     cr_expect(has("ppnvm*\" ip saddr & 0.0.0.255 == 0.0.0.1 ip saddr & 255.255.255.0 @machines4"));
     cr_expect(has("ppnvm*\" ip6 saddr != fd5b:1:2::/48 ip6 saddr & fffe:"));
-    cr_expect_not(has("daddr & 255.255.255.0 @machines4"), "its guests reach nobody");
+    const char *through = strstr(text, "chain through");
+    cr_expect_null(strstr(through, "daddr & 255.255.255.0 @machines4"), "its guests reach nobody");
+    cr_expect(has(" tcp flags & syn == 0 jump resumed\n"), "but go on in connections from before");
     cr_expect_not(has("jump group"), "and no guest reaches them");
     cr_expect(has("    ct state established,related ct direction reply accept\n"
                   "    oifname \"ppnvm*\" meta skuid != 0 drop\n"),
@@ -145,6 +147,26 @@ Test(rules, of_devices)
     cr_expect(has("    iifname \"ppn0\" oifname \"ppn0\" drop\n"), "no member passes through");
 }
 
+Test(rules, of_guests_that_moved_from_or_to_a_rented_machine)
+{
+    static struct vm_crossings crossings = {
+        .count = 2,
+        .list = {{.guest = {{[10] = 0xff, 0xff, 198, 18, 7, 5}, {0xfd, 0x5b, [7] = 7, [15] = 5}}},
+                 {.guest.ipv6 = {0xfd, 0x5b, [7] = 9, [15] = 6}, .trusted = true}}};
+    struct vm_pool known = pool();
+    const struct vm_rules rules = {.guests = guests, .pool = &known, .crossings = &crossings};
+    known.carries_devices = true;
+    cr_assert_gt(vm_nic_rules(&rules, text, sizeof(text)), 0);
+    cr_expect(has("set distrusted4 {\n    type ipv4_addr\n    elements = {\n198.18.7.5\n"));
+    cr_expect(has("set trusted4 {\n    type ipv4_addr\n  }\n"));
+    cr_expect(has("set trusted6 {\n    type ipv6_addr\n    elements = {\nfd5b:0:0:9::6\n"));
+    cr_expect_not(has("@machines4 jump group") || has("@machines6 jump group"));
+    cr_expect(has("@machines4 ip daddr != @distrusted4 accept\n"), "devices do not reach it");
+    crossings.overflow = true;
+    cr_assert_gt(vm_nic_rules(&rules, text, sizeof(text)), 0);
+    cr_expect_not(has("@trusted") || has("@distrusted") || has("@machines4 jump group"));
+}
+
 Test(rules, of_no_member)
 {
     const struct vm_rules rules = {.guests = guests};
@@ -159,13 +181,22 @@ Test(rules, of_the_largest_pool_fit)
     static struct vm_block all[PPN_MEMBERS_MAX];
     struct vm_pool known = pool();
     static struct vm_pair pairs[VM_PAIRS_MAX];
-    const struct vm_rules rules = {
-        .guests = guests, .pool = &known, .pairs = pairs, .pair_count = VM_PAIRS_MAX};
+    static struct vm_block regrouped[VM_REGROUPED_MAX];
+    static struct vm_crossings crossings = {.count = VM_CROSSINGS_MAX};
+    const struct vm_rules rules = {.guests = guests,
+                                   .pool = &known,
+                                   .pairs = pairs,
+                                   .pair_count = VM_PAIRS_MAX,
+                                   .regrouped = regrouped,
+                                   .regrouped_count = VM_REGROUPED_MAX,
+                                   .crossings = &crossings};
     for (uint32_t i = 0; i < VM_PAIRS_MAX; i++) {
         memset(pairs[i].guest.ipv6, 0xfd, 16);
         memcpy(pairs[i].guest.ipv4, (uint8_t[16]){[10] = 0xff, 0xff, 172, 116, 118, 254}, 16);
         pairs[i].other = pairs[i].guest;
     }
+    for (uint32_t i = 0; i < VM_CROSSINGS_MAX; i++)
+        regrouped[i % VM_REGROUPED_MAX] = crossings.list[i].guest = pairs[0].guest;
     known.machines = all;
     known.machine_count = PPN_MEMBERS_MAX;
     known.device_count = VM_DEVICES_MAX;
