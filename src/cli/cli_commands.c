@@ -49,6 +49,8 @@ extern const struct cli_command cli_tasks;
         __VA_ARGS__, NULL                                                                          \
     }
 
+extern const struct cli_command cli_snapshot, cli_snapshots, cli_revert;
+
 const struct cli_command *const cli_commands[] = {
     COMMAND("run", "IMAGE [OPTION]...", "Runs a new VM on the node that suits it best",
             MACHINE_OPTIONS
@@ -104,6 +106,9 @@ const struct cli_command *const cli_commands[] = {
             CLI_GROUP_VMS, "ppn console web\n"),
     &cli_kill,
     &cli_tasks,
+    &cli_snapshot,
+    &cli_snapshots,
+    &cli_revert,
     COMMAND("trash", "[restore VM... | empty [VM...]]",
             "Shows removed VMs, brings them back, or deletes their disks permanently",
             "  --name NAME      restore: under this name\n"

@@ -11,6 +11,10 @@
     X(start)                                                                                       \
     X(restart)                                                                                     \
     X(remove)                                                                                      \
+    X(snapshots)                                                                                   \
+    X(snapshot)                                                                                    \
+    X(snapshot_remove)                                                                             \
+    X(revert)                                                                                      \
     X(tasks)                                                                                       \
     X(task)                                                                                        \
     X(task_cancel)

@@ -58,6 +58,8 @@ struct vm_snapshots {
 void vm_snapshot_tag(const struct vm_snapshot *snapshot, char tag[static VM_SNAPSHOT_TAG]);
 /* The file with its UEFI variables, in the VM's folder. */
 void vm_snapshot_uefi_file(const struct vm_snapshot *snapshot, char name[static VM_SNAPSHOT_TAG]);
+/* The reverse. False: another file. */
+bool vm_snapshots_uefi_id(const char *name, struct ppn_request_id *id);
 /* Whether a file of this name must go along with disk.qcow2 for its snapshots to stay whole. None of
  * them changes while another task holds the VM. */
 bool vm_snapshots_own_file(const char *name);
@@ -91,6 +93,14 @@ enum ppn_error vm_snapshots_parse(struct ppn_slice text, struct vm_snapshots *li
  * the result is CORRUPT and an empty list. VERSION. */
 enum ppn_error vm_snapshots_read(const char *directory, struct vm_snapshots *list,
                                  struct ppn_failure *failure) PPN_CHECK;
+/* held_bytes of the list; all of the disk if the list cannot be read. */
+uint64_t vm_snapshots_held_bytes(const char *directory);
 /* Durable. It also deletes the UEFI variables of snapshots that are gone. In a worker thread. */
 enum ppn_error vm_snapshots_write(const char *directory, const struct vm_snapshots *list,
                                   struct ppn_failure *failure) PPN_CHECK;
+/* Copies the VM's UEFI variables for the snapshot, or back. Without the source, as for a BIOS, it
+ * does nothing. Durable with the next vm_snapshots_write. In a worker thread. */
+enum ppn_error vm_snapshot_copy_uefi(const char *directory, const struct vm_snapshot *snapshot,
+                                     bool back, struct ppn_failure *failure) PPN_CHECK;
+/* What disk.qcow2 takes of the node's disk; 0 if it is missing. */
+uint64_t vm_snapshots_disk_used(const char *directory);

@@ -342,8 +342,11 @@ struct vm_host_usage vm_host_usage(const struct vm_host *host)
         if (record->status.state == PPN_VM_TRASHED)
             continue;
         usage.vm_count++;
-        if (record->config.demand.disk_bytes > instance->disk_used_bytes)
-            usage.disk_bytes += record->config.demand.disk_bytes - instance->disk_used_bytes;
+        /* A guest cannot write over what a snapshot keeps, so that room does not count as used. */
+        uint64_t kept = instance->snapshot_bytes;
+        uint64_t used = instance->disk_used_bytes > kept ? instance->disk_used_bytes - kept : 0;
+        if (record->config.demand.disk_bytes > used)
+            usage.disk_bytes += record->config.demand.disk_bytes - used;
         bool waits = record->status.state == PPN_VM_WAITING;
         if (instance->vm.process == VM_PROCESS_NONE && record->status.state != PPN_VM_PREPARED &&
             !waits)

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/name.h"
 #include "os/os_file.h"
+#include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/qemu/vm_log.h"
 
@@ -535,6 +536,7 @@ struct vm_instance *vm_instance_add(struct vm_host *host, const struct vm_record
     vm_init(&instance->vm, &config, record);
     ppn_request_id_text(&record->id, instance->uuid);
     vm_host_directory(host, &record->id, instance->directory);
+    instance->snapshot_bytes = vm_snapshots_held_bytes(instance->directory);
     os_timer_init(&instance->timer, host->loop, on_deadline, instance);
     os_timer_init(&instance->retry, host->loop, on_retry, instance);
     os_timer_init(&instance->write_again, host->loop, on_write_again, instance);

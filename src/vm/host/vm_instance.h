@@ -55,6 +55,7 @@ struct vm_instance {
     uint64_t log_base;
     uint64_t log_boot;                  /* the offset in the log at which the present boot began */
     uint64_t disk_used_bytes;           /* of the host's disk, by the overlay */
+    uint64_t snapshot_bytes;            /* the most of that which snapshots may keep */
     struct vm_preparation *preparation; /* it ends when the first record is written */
 };
 

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides the steps of taking, removing and reverting to a snapshot. Pure. The shell
+ * (vm/host/vm_snapshot.h) asks for the next action, does it, and reports the result.
+ *
+ * The list says what is intended before the disk changes. Every operation first compares the list
+ * with the disk, and finishes what an earlier one left. So after a crash the same operation is run
+ * again with the same id, and has its effect once.
+ *
+ *   take     TAKING in the list, with the UEFI variables -> freeze -> create -> thaw -> READY
+ *   remove   REMOVING in the list -> delete -> out of the list
+ *   revert   stop the guest -> take the present state -> "reverting" in the list -> apply -> grow
+ *            to the present size -> the UEFI variables, and "reverted" in the list
+ *
+ * Invariants: a READY snapshot is in the disk. No state of the disk is given up that is not in a
+ * snapshot. No guest runs between "reverting" and its end. A snapshot is called frozen only if it
+ * was made between a freeze and a thaw that both succeeded.
+ *
+ *   what fails                   then
+ *   the daemon, guest frozen     ppn-freeze thaws by itself; the next run thaws once more
+ *   the daemon, any time         qemu-img ends with it; the next run goes on
+ *   QEMU, qemu-img or the power  reference counts are repaired, and the work goes on without QEMU
+ *   no space, take or remove     it fails, and the list says what is in the disk
+ *   no space while reverting     it waits for room, with the guest off
+ *   the snapshot does not apply  back to the state that was kept, and it fails */
+
+#include "vm/disk/vm_snapshots.h"
+
+enum vm_snapshot_verb {
+    VM_SNAPSHOT_TAKE,
+    VM_SNAPSHOT_REMOVE, /* succeeds if there is none of that name */
+    VM_SNAPSHOT_REVERT,
+    /* A snapshot that people do not see, for a copy of the disk. Any other operation removes it. */
+    VM_SNAPSHOT_TAKE_TEMPORARY,
+    VM_SNAPSHOT_TIDY /* only finishes what was left, and removes temporary snapshots */
+};
+
+enum vm_snapshot_action {
+    VM_SNAPSHOT_DO_END,     /* with `outcome` */
+    VM_SNAPSHOT_DO_STOP,    /* stop the guest; no result, ask again when it is off */
+    VM_SNAPSHOT_DO_WAIT,    /* for room or for the lock, a few seconds; no result */
+    VM_SNAPSHOT_DO_WRITE,   /* `list`, after the copy that `uefi` asks for */
+    VM_SNAPSHOT_DO_LOOK,    /* at the disk; report with vm_snapshot_plan_saw */
+    VM_SNAPSHOT_DO_REPAIR,  /* qemu-img check -r all */
+    VM_SNAPSHOT_DO_RECOVER, /* thaw, in case an earlier run left the guest frozen */
+    VM_SNAPSHOT_DO_FREEZE,  /* a failure: the guest is not frozen. THAW follows either way */
+    VM_SNAPSHOT_DO_THAW,    /* a failure: it was not frozen all the time */
+    VM_SNAPSHOT_DO_CREATE,  /* these three with `subject` */
+    VM_SNAPSHOT_DO_DELETE,
+    VM_SNAPSHOT_DO_APPLY,
+    VM_SNAPSHOT_DO_GROW /* to the size that the VM has now */
+};
+
+enum vm_snapshot_uefi { VM_SNAPSHOT_UEFI_STAYS, VM_SNAPSHOT_UEFI_SAVE, VM_SNAPSHOT_UEFI_RESTORE };
+
+/* As they are when the next action is asked for. The guest runs or is off, nothing between. */
+struct vm_snapshot_facts {
+    bool runs;
+    bool paused;
+    bool room;               /* the node's disk is not nearly full */
+    struct vm_snapshot here; /* the time and the VM, for a new snapshot */
+};
+
+struct vm_snapshot_plan {
+    enum vm_snapshot_verb verb;
+    struct ppn_request_id id;
+    char name[PPN_NAME_MAX + 1];
+    bool cancelled; /* the shell may set it. It counts until the disk begins to change */
+
+    struct vm_snapshots list;
+    struct vm_snapshot subject;
+    enum vm_snapshot_uefi uefi; /* of `subject` */
+    const char *step;           /* reached by the last result; NULL: none */
+    struct ppn_failure outcome;
+
+    /* The rest is private. */
+    enum vm_snapshot_action action;
+    const char *step_written; /* reached when the list is written */
+    bool dirty, committed;    /* the list must be written; the disk has changed for the request */
+    bool known, repaired;     /* since the last change that was cut off */
+    bool may_be_frozen, freezing, created, applied, grown, undoing, waits, given_up;
+    uint32_t interruptions;
+    uint64_t disk_bytes;
+};
+
+/* Whether the request can work on this list; if not, why, for people. */
+enum ppn_error vm_snapshot_check(struct vm_snapshots *list, enum vm_snapshot_verb verb,
+                                 const char *name, const struct vm_snapshot_facts *facts,
+                                 struct ppn_failure *failure) PPN_CHECK;
+
+/* The caller has zeroed the plan, and filled verb, id, name and list. */
+void vm_snapshot_plan_begin(struct vm_snapshot_plan *plan);
+enum vm_snapshot_action vm_snapshot_plan_next(struct vm_snapshot_plan *plan,
+                                              const struct vm_snapshot_facts *facts);
+/* The result of the last action. CLOSED: the process ended in the middle. BUSY: it did not begin. */
+void vm_snapshot_plan_done(struct vm_snapshot_plan *plan, const struct ppn_failure *failure);
+/* A LOOK that succeeded. `image` is QEMU's image information, of any shape. */
+void vm_snapshot_plan_saw(struct vm_snapshot_plan *plan, const struct json_t *image);

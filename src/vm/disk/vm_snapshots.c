@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: ISC
+#include "vm/disk/vm_snapshots.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+
+#define TAG_PREFIX       "ppn-"
+#define TEMPORARY_PREFIX "ppn-temporary-"
+#define UEFI_PREFIX      "snapshot-"
+#define UEFI_SUFFIX      ".uefi"
+
+void vm_snapshot_tag(const struct vm_snapshot *snapshot, char tag[static VM_SNAPSHOT_TAG])
+{
+    char uuid[PPN_UUID_TEXT];
+    ppn_request_id_text(&snapshot->id, uuid);
+    (void)snprintf(tag, VM_SNAPSHOT_TAG, "%s%s", snapshot->name[0] ? TAG_PREFIX : TEMPORARY_PREFIX,
+                   uuid);
+}
+
+void vm_snapshot_uefi_file(const struct vm_snapshot *snapshot, char name[static VM_SNAPSHOT_TAG])
+{
+    char uuid[PPN_UUID_TEXT];
+    ppn_request_id_text(&snapshot->id, uuid);
+    (void)snprintf(name, VM_SNAPSHOT_TAG, UEFI_PREFIX "%s" UEFI_SUFFIX, uuid);
+}
+
+/* Whether the text is exactly the prefix, an id as we write it, and the suffix. */
+static bool id_between(const char *text, const char *prefix, const char *suffix,
+                       struct ppn_request_id *id)
+{
+    char uuid[PPN_UUID_TEXT], again[PPN_UUID_TEXT];
+    size_t at = strlen(prefix);
+    if (strncmp(text, prefix, at) != 0)
+        return false;
+    (void)ppn_text_copy(uuid, sizeof(uuid), text + at);
+    if (ppn_request_id_parse(uuid, id))
+        return false;
+    ppn_request_id_text(id, again);
+    return strcmp(uuid, again) == 0 && strcmp(text + at + strlen(uuid), suffix) == 0;
+}
+
+bool vm_snapshots_uefi_id(const char *name, struct ppn_request_id *id)
+{
+    return id_between(name, UEFI_PREFIX, UEFI_SUFFIX, id);
+}
+
+bool vm_snapshots_own_file(const char *name)
+{
+    struct ppn_request_id id;
+    return strcmp(name, VM_SNAPSHOTS_FILE) == 0 || vm_snapshots_uefi_id(name, &id);
+}
+
+const char *vm_snapshot_guest_name(enum vm_snapshot_guest guest)
+{
+    static const char *const names[] = {"running", "frozen", "stopped"};
+    PPN_ASSERT(guest <= VM_SNAPSHOT_STOPPED);
+    return names[guest];
+}
+
+struct vm_snapshot *vm_snapshots_by_id(struct vm_snapshots *list, const struct ppn_request_id *id)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (ppn_request_id_equal(&list->all[i].id, id))
+            return &list->all[i];
+    return NULL;
+}
+
+struct vm_snapshot *vm_snapshots_by_name(struct vm_snapshots *list, const char *name)
+{
+    for (uint32_t i = 0; name[0] && i < list->count; i++)
+        if (strcmp(list->all[i].name, name) == 0)
+            return &list->all[i];
+    return NULL;
+}
+
+void vm_snapshots_drop(struct vm_snapshots *list, struct vm_snapshot *snapshot)
+{
+    PPN_ASSERT(snapshot >= list->all && snapshot < list->all + list->count);
+    list->count--;
+    memmove(snapshot, snapshot + 1,
+            (size_t)(list->all + list->count - snapshot) * sizeof(*snapshot));
+}
+
+bool vm_snapshots_unfinished(const struct vm_snapshots *list)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (list->all[i].state != VM_SNAPSHOT_READY)
+            return true;
+    return !ppn_request_id_equal(&list->reverting, &(struct ppn_request_id){0});
+}
+
+void vm_snapshots_free_name(const struct vm_snapshots *list, const char *prefix,
+                            char name[static PPN_NAME_MAX + 1])
+{
+    enum { DIGITS_MAX = 18 };
+    uint64_t number = 1;
+    size_t at = strlen(prefix);
+    PPN_ASSERT(at + 1 + DIGITS_MAX + 1 <= PPN_NAME_MAX);
+    for (uint32_t i = 0; i < list->count; i++) {
+        const char *used = list->all[i].name;
+        if (strncmp(used, prefix, at) != 0 || used[at] != '-' || strlen(used + at + 1) > DIGITS_MAX)
+            continue;
+        uint64_t next = strtoull(used + at + 1, NULL, 10) + 1;
+        if (used[at + 1] != '-' && next > number)
+            number = next;
+    }
+    /* A person may have chosen a name with more digits. */
+    for (bool taken = true; taken; number++) {
+        (void)snprintf(name, PPN_NAME_MAX + 1, "%s-%" PRIu64, prefix, number);
+        taken = false;
+        for (uint32_t i = 0; i < list->count; i++)
+            taken |= strcmp(list->all[i].name, name) == 0;
+    }
+}
+
+static const char *tag_of(const json_t *found)
+{
+    const char *tag = json_string_value(json_object_get(found, "name"));
+    return tag ? tag : "";
+}
+
+static bool in_disk(const struct vm_snapshot *snapshot, const json_t *found)
+{
+    char tag[VM_SNAPSHOT_TAG];
+    vm_snapshot_tag(snapshot, tag);
+    for (size_t i = 0; i < json_array_size(found); i++)
+        if (strcmp(tag_of(json_array_get(found, i)), tag) == 0)
+            return true;
+    return false;
+}
+
+static void recover(struct vm_snapshots *list, const json_t *found)
+{
+    struct vm_snapshot snapshot = {.state = VM_SNAPSHOT_READY, .guest = VM_SNAPSHOT_RUNNING};
+    bool temporary = id_between(tag_of(found), TEMPORARY_PREFIX, "", &snapshot.id);
+    if (!temporary && !id_between(tag_of(found), TAG_PREFIX, "", &snapshot.id))
+        return;
+    if (vm_snapshots_by_id(list, &snapshot.id) || list->count == VM_SNAPSHOTS_MAX)
+        return;
+    if (!temporary)
+        vm_snapshots_free_name(list, "recovered", snapshot.name);
+    json_int_t seconds = json_integer_value(json_object_get(found, "date-sec"));
+    snapshot.created_unix_ms = seconds > 0 && seconds <= UINT32_MAX ? seconds * 1000 : 0;
+    list->all[list->count++] = snapshot;
+}
+
+void vm_snapshots_reconcile(struct vm_snapshots *list, const json_t *found,
+                            const struct ppn_request_id *keep)
+{
+    for (uint32_t i = list->count; i-- > 0;)
+        if (!in_disk(&list->all[i], found))
+            vm_snapshots_drop(list, &list->all[i]);
+    for (size_t i = 0; i < json_array_size(found); i++)
+        recover(list, json_array_get(found, i));
+    for (uint32_t i = 0; i < list->count; i++) {
+        struct vm_snapshot *snapshot = &list->all[i];
+        if (!snapshot->name[0] && !(keep && ppn_request_id_equal(&snapshot->id, keep)))
+            snapshot->state = VM_SNAPSHOT_REMOVING;
+        else if (snapshot->state == VM_SNAPSHOT_TAKING)
+            snapshot->state = VM_SNAPSHOT_READY;
+    }
+}

@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: ISC
+/* The list of snapshots as text, and as a file. */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "os/os_file.h"
+#include "vm/disk/vm_snapshots.h"
+#include "vm/qemu/vm_uefi.h"
+
+static const char *const state_names[] = {"taking", "ready", "removing"};
+
+static json_t *id_json(const struct ppn_request_id *id)
+{
+    char uuid[PPN_UUID_TEXT];
+    ppn_request_id_text(id, uuid);
+    return json_string(uuid);
+}
+
+static json_t *snapshot_json(const struct vm_snapshot *snapshot)
+{
+    return json_pack("{s:o, s:s, s:s, s:s, s:I, s:s, s:I, s:I, s:I}", "id", id_json(&snapshot->id),
+                     "name", snapshot->name, "state", state_names[snapshot->state], "guest",
+                     vm_snapshot_guest_name(snapshot->guest), "created_unix_ms",
+                     (json_int_t)snapshot->created_unix_ms, "vm_name", snapshot->vm_name,
+                     "memory_bytes", (json_int_t)snapshot->memory_bytes, "disk_bytes",
+                     (json_int_t)snapshot->disk_bytes, "vcpus", (json_int_t)snapshot->vcpus);
+}
+
+char *vm_snapshots_text(const struct vm_snapshots *list)
+{
+    json_t *all = json_array();
+    bool whole = true;
+    for (uint32_t i = 0; i < list->count; i++)
+        whole &= json_array_append_new(all, snapshot_json(&list->all[i])) == 0;
+    json_t *root =
+        json_pack("{s:i, s:o, s:o, s:b, s:I, s:o}", "version", VM_SNAPSHOTS_VERSION, "reverting",
+                  id_json(&list->reverting), "reverted", id_json(&list->reverted), "unchecked",
+                  list->unchecked, "held_bytes", (json_int_t)list->held_bytes, "snapshots", all);
+    char *text = root && whole ? json_dumps(root, JSON_INDENT(1)) : NULL;
+    json_decref(root);
+    return text;
+}
+
+static bool take_name(char to[static PPN_NAME_MAX + 1], const char *name)
+{
+    return (!name[0] || ppn_name_valid(name)) && ppn_text_copy(to, PPN_NAME_MAX + 1, name);
+}
+
+static bool take_words(struct vm_snapshot *snapshot, const char *state, const char *guest)
+{
+    for (snapshot->state = 0; strcmp(state, state_names[snapshot->state]) != 0; snapshot->state++)
+        if (snapshot->state == VM_SNAPSHOT_REMOVING)
+            return false;
+    for (snapshot->guest = 0; strcmp(guest, vm_snapshot_guest_name(snapshot->guest)) != 0;
+         snapshot->guest++)
+        if (snapshot->guest == VM_SNAPSHOT_STOPPED)
+            return false;
+    return true;
+}
+
+static bool add_snapshot(struct vm_snapshots *list, json_t *object)
+{
+    struct vm_snapshot snapshot = {0};
+    const char *id = "", *name = "", *state = "", *guest = "", *vm_name = "";
+    json_int_t created = 0, memory = 0, disk = 0, vcpus = 0;
+    if (json_unpack(object, "{s:s, s:s, s:s, s:s, s:I, s:s, s:I, s:I, s:I}", "id", &id, "name",
+                    &name, "state", &state, "guest", &guest, "created_unix_ms", &created, "vm_name",
+                    &vm_name, "memory_bytes", &memory, "disk_bytes", &disk, "vcpus", &vcpus) != 0 ||
+        ppn_request_id_parse(id, &snapshot.id) || !take_name(snapshot.name, name) ||
+        !take_name(snapshot.vm_name, vm_name) || !take_words(&snapshot, state, guest) ||
+        memory < 0 || disk < 0 || vcpus < 0 || vcpus > UINT32_MAX)
+        return false;
+    if (list->count == VM_SNAPSHOTS_MAX || vm_snapshots_by_id(list, &snapshot.id) ||
+        vm_snapshots_by_name(list, snapshot.name))
+        return false;
+    snapshot.created_unix_ms = created;
+    snapshot.memory_bytes = (uint64_t)memory;
+    snapshot.disk_bytes = (uint64_t)disk;
+    snapshot.vcpus = (uint32_t)vcpus;
+    list->all[list->count++] = snapshot;
+    return true;
+}
+
+static bool take_list(struct vm_snapshots *list, json_t *root)
+{
+    const char *reverting = "", *reverted = "";
+    int unchecked = 0;
+    json_int_t held = 0;
+    json_t *all = NULL;
+    if (json_unpack(root, "{s:s, s:s, s:b, s:I, s:o}", "reverting", &reverting, "reverted",
+                    &reverted, "unchecked", &unchecked, "held_bytes", &held, "snapshots",
+                    &all) != 0 ||
+        ppn_request_id_parse(reverting, &list->reverting) ||
+        ppn_request_id_parse(reverted, &list->reverted) || held < 0 || !json_is_array(all))
+        return false;
+    list->unchecked = unchecked != 0;
+    list->held_bytes = (uint64_t)held;
+    for (size_t i = 0; i < json_array_size(all); i++)
+        if (!add_snapshot(list, json_array_get(all, i)))
+            return false;
+    return true;
+}
+
+enum ppn_error vm_snapshots_parse(struct ppn_slice text, struct vm_snapshots *list,
+                                  struct ppn_failure *failure)
+{
+    enum ppn_error error = PPN_OK;
+    memset(list, 0, sizeof(*list));
+    json_t *root =
+        text.size <= VM_SNAPSHOTS_FILE_MAX
+            ? json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, NULL)
+            : NULL;
+    json_int_t version = json_integer_value(json_object_get(root, "version"));
+    if (version > VM_SNAPSHOTS_VERSION)
+        error = ppn_fail(failure, PPN_ERROR_VERSION,
+                         "a newer PPN wrote the VM's " VM_SNAPSHOTS_FILE "; upgrade its node");
+    else if (version < 1 || !take_list(list, root))
+        error = ppn_fail(failure, PPN_ERROR_INVALID, "the VM's " VM_SNAPSHOTS_FILE " is damaged");
+    json_decref(root);
+    if (error)
+        memset(list, 0, sizeof(*list));
+    return error;
+}
+
+static enum ppn_error read_one(const char *directory, const char *name, struct vm_snapshots *list,
+                               struct ppn_failure *failure)
+{
+    char path[OS_PATH_MAX];
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    enum ppn_error error = os_path_join(path, sizeof(path), directory, name);
+    if (!error)
+        error = os_file_read(path, VM_SNAPSHOTS_FILE_MAX, &bytes, &size, failure);
+    if (!error)
+        error = vm_snapshots_parse(ppn_slice(bytes, size), list, failure);
+    free(bytes);
+    return error == PPN_ERROR_TOO_BIG ? PPN_ERROR_INVALID : error;
+}
+
+enum ppn_error vm_snapshots_read(const char *directory, struct vm_snapshots *list,
+                                 struct ppn_failure *failure)
+{
+    memset(list, 0, sizeof(*list));
+    enum ppn_error error = read_one(directory, VM_SNAPSHOTS_FILE, list, failure);
+    if (error != PPN_ERROR_INVALID)
+        return error == PPN_ERROR_NOT_FOUND ? PPN_OK : error;
+    if (read_one(directory, VM_SNAPSHOTS_OLD, list, NULL))
+        return ppn_fail(failure, PPN_ERROR_CORRUPT,
+                        "the VM's list of snapshots is damaged. Take a snapshot: that lists the "
+                        "others again, as recovered-N");
+    /* The previous version says what was about to be done. Only the disk knows what was. */
+    for (uint32_t i = 0; i < list->count; i++)
+        list->all[i].state = VM_SNAPSHOT_READY;
+    return PPN_OK;
+}
+
+uint64_t vm_snapshots_held_bytes(const char *directory)
+{
+    struct vm_snapshots list;
+    return vm_snapshots_read(directory, &list, NULL) ? vm_snapshots_disk_used(directory)
+                                                     : list.held_bytes;
+}
+
+struct sweep {
+    const char *directory;
+    const struct vm_snapshots *list;
+};
+
+static bool sweep_one(void *context, const char *name)
+{
+    const struct sweep *sweep = context;
+    struct ppn_request_id id;
+    char path[OS_PATH_MAX];
+    if (!vm_snapshots_uefi_id(name, &id))
+        return true;
+    for (uint32_t i = 0; i < sweep->list->count; i++)
+        if (ppn_request_id_equal(&sweep->list->all[i].id, &id))
+            return true;
+    if (os_path_join(path, sizeof(path), sweep->directory, name) == PPN_OK)
+        (void)!os_file_remove(path, NULL); /* else with the next write */
+    return true;
+}
+
+enum ppn_error vm_snapshots_write(const char *directory, const struct vm_snapshots *list,
+                                  struct ppn_failure *failure)
+{
+    char path[OS_PATH_MAX], old[OS_PATH_MAX];
+    if (os_path_join(path, sizeof(path), directory, VM_SNAPSHOTS_FILE) ||
+        os_path_join(old, sizeof(old), directory, VM_SNAPSHOTS_OLD))
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the VM's folder is too long");
+    char *text = vm_snapshots_text(list);
+    if (!text)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    enum ppn_error error =
+        os_file_exchange(path, old, ppn_slice(text, strlen(text)), 0600, failure);
+    free(text);
+    if (!error)
+        (void)!os_directory_each(directory, sweep_one, &(struct sweep){directory, list}, NULL);
+    return error;
+}
+
+uint64_t vm_snapshots_disk_used(const char *directory)
+{
+    char path[OS_PATH_MAX];
+    struct stat about;
+    if (os_path_join(path, sizeof(path), directory, "disk.qcow2") || stat(path, &about) != 0)
+        return 0;
+    return (uint64_t)about.st_blocks * 512;
+}
+
+/* In place, which needs no room on a full disk. A copy that was cut off is made again. */
+static enum ppn_error write_in_place(const char *path, struct ppn_slice bytes,
+                                     struct ppn_failure *failure)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    errno = fd < 0 ? errno : ENOSPC; /* the cause of a short write */
+    bool whole = fd >= 0 && write(fd, bytes.data, bytes.size) == (ssize_t)bytes.size &&
+                 ftruncate(fd, (off_t)bytes.size) == 0 && fsync(fd) == 0;
+    int number = errno;
+    if (fd >= 0)
+        close(fd);
+    return whole ? PPN_OK : ppn_fail(failure, os_errno(number), "%s: %s", path, strerror(number));
+}
+
+enum ppn_error vm_snapshot_copy_uefi(const char *directory, const struct vm_snapshot *snapshot,
+                                     bool back, struct ppn_failure *failure)
+{
+    char name[VM_SNAPSHOT_TAG], kept[OS_PATH_MAX], used[OS_PATH_MAX];
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    vm_snapshot_uefi_file(snapshot, name);
+    if (os_path_join(kept, sizeof(kept), directory, name) ||
+        os_path_join(used, sizeof(used), directory, VM_UEFI_VARS))
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the VM's folder is too long");
+    if (!os_file_exists(back ? kept : used))
+        return PPN_OK;
+    enum ppn_error error =
+        os_file_read(back ? kept : used, VM_UEFI_FLASH_BYTES, &bytes, &size, failure);
+    if (!error)
+        error = write_in_place(back ? used : kept, ppn_slice(bytes, size), failure);
+    free(bytes);
+    return error;
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: ISC
+/* ppn-freeze [thaw]: freezes a guest's file systems through its agent, and thaws them. It is a
+ * process of its own so that it thaws also when the daemon dies or hangs. It exits with 0 only if
+ * they stayed frozen until its parent was done. See vm_agent.h. */
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "os/os_clock.h"
+#include "vm/guest/vm_agent.h"
+
+static struct vm_agent_reader reader;
+static int64_t token; /* of our guest-sync; far above any number of file systems */
+
+static struct ppn_instant in_seconds(int64_t seconds)
+{
+    return ppn_after(os_clock_monotonic(), ppn_seconds(seconds));
+}
+
+/* False: the deadline has passed. */
+static bool readable(int fd, struct ppn_instant deadline)
+{
+    while (!ppn_due(deadline, os_clock_monotonic())) {
+        int64_t left_ms = ppn_between(os_clock_monotonic(), deadline).ns / 1000000;
+        if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, left_ms > 0 ? (int)left_ms : 1) >
+            0)
+            return true;
+    }
+    return false;
+}
+
+/* If the socket is full, the guest does not read, and the wait for the answer shows it. */
+static void say(const char *text)
+{
+    (void)send(VM_AGENT_FD_GUEST, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+/* NOTHING: not before the deadline. */
+static enum vm_agent_answer hear(struct ppn_instant deadline, int64_t *number)
+{
+    while (readable(VM_AGENT_FD_GUEST, deadline)) {
+        uint8_t byte = 0;
+        ssize_t got = recv(VM_AGENT_FD_GUEST, &byte, 1, MSG_DONTWAIT);
+        if (got < 0 && (errno == EAGAIN || errno == EINTR))
+            continue;
+        if (got <= 0)
+            _exit(EXIT_FAILURE); /* QEMU has ended, and the freeze with it */
+        enum vm_agent_answer answer = vm_agent_read(&reader, byte, number);
+        if (answer != VM_AGENT_NOTHING)
+            return answer;
+    }
+    return VM_AGENT_NOTHING;
+}
+
+/* Discards what earlier clients left in the port, in both directions. */
+static bool synchronize(struct ppn_instant deadline)
+{
+    char line[128];
+    int64_t number = 0;
+    (void)snprintf(
+        line, sizeof(line),
+        "\xff{\"execute\":\"guest-sync-delimited\",\"arguments\":{\"id\":%" PRId64 "}}\n", token);
+    say(line);
+    while (number != token)
+        if (hear(deadline, &number) == VM_AGENT_NOTHING)
+            return false;
+    return true;
+}
+
+static enum vm_agent_answer command(const char *line, struct ppn_instant deadline, int64_t *count)
+{
+    say(line);
+    for (;;) {
+        *count = 0;
+        enum vm_agent_answer answer = hear(deadline, count);
+        if (answer != VM_AGENT_NUMBER || *count != token)
+            return answer;
+    }
+}
+
+/* It never gives up: a guest that a full disk has paused answers when it runs again. Returns how
+ * many file systems were frozen. */
+static int64_t thaw(void)
+{
+    for (;;) {
+        int64_t count = 0;
+        struct ppn_instant deadline = in_seconds(VM_AGENT_THAW_S);
+        if (synchronize(deadline) && command("{\"execute\":\"guest-fsfreeze-thaw\"}\n", deadline,
+                                             &count) != VM_AGENT_NOTHING)
+            return count;
+    }
+}
+
+int main(int argc, char **argv)
+{
+    (void)signal(SIGTERM, SIG_IGN);
+    token = INT32_MAX + os_clock_monotonic().ns / 1000;
+    if (argc > 1 && strcmp(argv[1], "thaw") == 0)
+        return thaw() > 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    if (!synchronize(in_seconds(VM_AGENT_SYNC_S)))
+        return EXIT_FAILURE;
+    int64_t count = 0;
+    /* An agent that refuses has frozen nothing. A freeze by somebody else is theirs to end. */
+    if (command("{\"execute\":\"guest-fsfreeze-freeze\"}\n", in_seconds(VM_AGENT_FREEZE_S),
+                &count) == VM_AGENT_ERROR)
+        return EXIT_FAILURE;
+    char word = count > 0 ? VM_AGENT_FROZEN : VM_AGENT_NOT_FROZEN;
+    (void)send(VM_AGENT_FD_PARENT, &word, 1, MSG_NOSIGNAL);
+    bool in_time = count > 0 && readable(VM_AGENT_FD_PARENT, in_seconds(VM_AGENT_FROZEN_S));
+    return thaw() > 0 && in_time ? EXIT_SUCCESS : EXIT_FAILURE;
+}

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The answers of qemu-guest-agent, and what ppn-freeze (freeze_main.c) and its parent agree on. */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum {
+    VM_AGENT_LINE_MAX = 1024,
+    VM_AGENT_SYNC_S = 10,   /* for the agent to answer at all */
+    VM_AGENT_FREEZE_S = 30, /* for the guest to flush its file systems */
+    VM_AGENT_FROZEN_S = 60, /* then they are thawed, whatever the daemon does */
+    VM_AGENT_THAW_S = 30    /* for each try to thaw */
+};
+
+/* ppn-freeze has the agent's socket and one to its parent. On the latter it sends one byte: whether
+ * the guest is frozen. It thaws when the parent closes it, or dies. */
+enum { VM_AGENT_FD_GUEST = 3, VM_AGENT_FD_PARENT = 4 };
+enum { VM_AGENT_FROZEN = 'F', VM_AGENT_NOT_FROZEN = 'N' };
+
+enum vm_agent_answer {
+    VM_AGENT_NOTHING, /* the line has not ended, or is none of these */
+    VM_AGENT_NUMBER,
+    VM_AGENT_ERROR
+};
+
+/* Starts as zeros. */
+struct vm_agent_reader {
+    size_t size;
+    bool too_long;
+    char line[VM_AGENT_LINE_MAX];
+};
+
+/* Takes the next byte from the guest, which may send anything. Sets *number for NUMBER. Pure. */
+enum vm_agent_answer vm_agent_read(struct vm_agent_reader *reader, uint8_t byte, int64_t *number);

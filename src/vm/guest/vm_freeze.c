@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: ISC
+#include "vm/guest/vm_freeze.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "os/os_child.h"
+#include "os/os_file.h"
+#include "os/os_process.h"
+#include "os/os_stream.h"
+#include "vm/guest/vm_agent.h"
+#include "vm/qemu/vm_launch.h"
+
+enum { NOBODY = 65534 };
+
+static void hang_up(struct vm_freeze *freeze)
+{
+    if (freeze->fd == 0)
+        return;
+    os_io_stop(&freeze->io);
+    close(freeze->fd);
+    freeze->fd = 0;
+}
+
+void vm_freeze_forget(struct vm_freeze *freeze)
+{
+    hang_up(freeze);
+    if (freeze->timer.loop)
+        os_timer_stop(&freeze->timer);
+    if (freeze->child)
+        os_child_abandon(freeze->child);
+    freeze->child = NULL;
+}
+
+static void on_ended(void *context)
+{
+    struct vm_freeze *freeze = context;
+    vm_freeze_forget(freeze);
+    freeze->done(freeze->context, freeze->stayed_frozen);
+}
+
+static void on_child_end(void *context, const struct os_child_result *result)
+{
+    struct vm_freeze *freeze = context;
+    freeze->child = NULL;
+    if (!os_timer_armed(&freeze->timer))
+        return;
+    freeze->stayed_frozen = os_child_ok(result);
+    on_ended(freeze);
+}
+
+static void on_word(void *context, unsigned ready)
+{
+    struct vm_freeze *freeze = context;
+    char word = VM_AGENT_NOT_FROZEN;
+    (void)ready;
+    if (recv(freeze->fd, &word, 1, MSG_DONTWAIT) < 0 && (errno == EAGAIN || errno == EINTR))
+        return;
+    os_io_stop(&freeze->io);
+    freeze->done(freeze->context, word == VM_AGENT_FROZEN);
+}
+
+static enum ppn_error connect_agent(const char *directory, int *fd, struct ppn_failure *failure)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    int at = open(directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (at < 0)
+        return ppn_fail(failure, os_errno(errno), "%s: %s", directory, strerror(errno));
+    vm_socket_path(at, "agent.sock", address.sun_path);
+    *fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    enum ppn_error error = PPN_OK;
+    if (*fd < 0 || connect(*fd, (const struct sockaddr *)&address, sizeof(address)) != 0)
+        error = ppn_fail(failure, os_errno(errno), "%s/agent.sock: %s", directory, strerror(errno));
+    close(at);
+    return error;
+}
+
+/* parent_fd -1: it only thaws. */
+static enum ppn_error spawn(struct vm_freeze *freeze, const char *directory, int parent_fd,
+                            struct ppn_failure *failure)
+{
+    char program[OS_PROGRAM_MAX];
+    int agent = -1;
+    os_process_helper("ppn-freeze", PPN_HELPERS_FROM_SBIN, program);
+    if (!program[0])
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "ppn-freeze is missing; install PPN again");
+    enum ppn_error error = connect_agent(directory, &agent, failure);
+    bool root = os_process_is_root();
+    const char *const argv[] = {program, parent_fd < 0 ? "thaw" : NULL, NULL};
+    struct os_child_config config = {
+        .argv = argv,
+        .output = OS_CHILD_NULL,
+        .fds = {{agent, VM_AGENT_FD_GUEST}, {parent_fd, VM_AGENT_FD_PARENT}},
+        .fd_count = parent_fd < 0 ? 1 : 2,
+        .set_user = root,
+        .uid = NOBODY,
+        .gid = NOBODY,
+        .no_new_privileges = true,
+        .drop_bounding_set = root,
+        .new_session = true,
+    };
+    if (!error)
+        error = os_child_spawn(freeze->timer.loop, &config, on_child_end, freeze, &freeze->child,
+                               failure);
+    if (agent >= 0)
+        close(agent);
+    return error;
+}
+
+static void reset(struct vm_freeze *freeze, struct os_loop *loop, vm_freeze_fn *done, void *context)
+{
+    vm_freeze_forget(freeze);
+    *freeze = (struct vm_freeze){.done = done, .context = context};
+    os_timer_init(&freeze->timer, loop, on_ended, freeze);
+}
+
+enum ppn_error vm_freeze_begin(struct vm_freeze *freeze, struct os_loop *loop,
+                               const char *directory, vm_freeze_fn *done, void *context,
+                               struct ppn_failure *failure)
+{
+    int pair[2];
+    reset(freeze, loop, done, context);
+    enum ppn_error error = os_stream_pair(pair, failure);
+    if (error)
+        return error;
+    error = spawn(freeze, directory, pair[1], failure);
+    close(pair[1]);
+    if (error) {
+        close(pair[0]);
+        return error;
+    }
+    freeze->fd = pair[0];
+    os_io_init(&freeze->io, loop, freeze->fd, on_word, freeze);
+    os_io_want(&freeze->io, OS_READABLE);
+    return PPN_OK;
+}
+
+void vm_freeze_end(struct vm_freeze *freeze, vm_freeze_fn *done)
+{
+    freeze->done = done;
+    hang_up(freeze);
+    os_timer_after(&freeze->timer, ppn_seconds(freeze->child ? VM_AGENT_THAW_S : 0));
+}
+
+enum ppn_error vm_freeze_recover(struct vm_freeze *freeze, struct os_loop *loop,
+                                 const char *directory, vm_freeze_fn *done, void *context,
+                                 struct ppn_failure *failure)
+{
+    reset(freeze, loop, done, context);
+    enum ppn_error error = spawn(freeze, directory, -1, failure);
+    if (!error)
+        vm_freeze_end(freeze, done);
+    return error;
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Freezes and thaws the file systems of a guest that runs qemu-guest-agent. The program ppn-freeze
+ * talks to the guest, as nobody. The struct is embedded in its owner and starts as zeros. Each
+ * callback comes once, from the loop. */
+
+#include <stdbool.h>
+
+#include "base/error.h"
+#include "os/os_loop.h"
+
+typedef void vm_freeze_fn(void *context, bool frozen);
+
+/* The fields are private. */
+struct vm_freeze {
+    struct os_child *child;
+    struct os_io io;
+    struct os_timer timer;
+    int fd; /* to the child; 0: none */
+    bool stayed_frozen;
+    vm_freeze_fn *done;
+    void *context;
+};
+
+/* directory: the VM's. `done` says whether the guest is frozen; vm_freeze_end follows either way. */
+enum ppn_error vm_freeze_begin(struct vm_freeze *freeze, struct os_loop *loop,
+                               const char *directory, vm_freeze_fn *done, void *context,
+                               struct ppn_failure *failure) PPN_CHECK;
+/* Thaws. `done` says whether the guest was frozen all the time. If the guest does not answer, `done`
+ * comes after VM_AGENT_THAW_S, and ppn-freeze goes on trying. */
+void vm_freeze_end(struct vm_freeze *freeze, vm_freeze_fn *done);
+/* Thaws a guest whose ppn-freeze may have been killed. `done` comes as for vm_freeze_end. */
+enum ppn_error vm_freeze_recover(struct vm_freeze *freeze, struct os_loop *loop,
+                                 const char *directory, vm_freeze_fn *done, void *context,
+                                 struct ppn_failure *failure) PPN_CHECK;
+/* No callback follows. The guest is thawed all the same. */
+void vm_freeze_forget(struct vm_freeze *freeze);
