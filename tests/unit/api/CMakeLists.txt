@@ -6,4 +6,3 @@ target_link_libraries(ppn_api_fake PRIVATE criterion)
 ppn_test(unit_api
     SOURCES api_request_test.c api_server_test.c
     LINK ppn_api_fake ppn_api ppn_api_client ppn_os ppn_base)
-target_compile_definitions(unit_api PRIVATE PPN_OPENAPI="${PROJECT_SOURCE_DIR}/docs/reference/openapi.yaml")

@@ -243,8 +243,8 @@ Test(man, page_is_complete)
     cr_assert_not_null(file);
     text[fread(text, 1, sizeof(text) - 1, file)] = '\0';
     (void)fclose(file);
-    for (size_t at = 0; cli_commands[at] != NULL; at++) {
-        const struct cli_command *command = cli_commands[at];
+    for (size_t i = 0; cli_commands[i] != NULL; i++) {
+        const struct cli_command *command = cli_commands[i];
         char words[64];
         (void)snprintf(words, sizeof(words), "Ic %s", command->name);
         cr_expect_not_null(strstr(text, words), "ppn.1 lacks %s", command->name);

@@ -1,0 +1,1 @@
+ppn_fuzz(task_record SOURCES task_record.c LINK ppn_node_tasks)
