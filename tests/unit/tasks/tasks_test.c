@@ -178,7 +178,7 @@ TestSuite(tasks, .init = set_up, .fini = tear_down, .timeout = 300);
 static const struct ppn_request_id *id(unsigned number)
 {
     static struct ppn_request_id made;
-    made = (struct ppn_request_id){{[14] = number >> 8, [15] = number & 255}};
+    made = (struct ppn_request_id){{[14] = (uint8_t)(number >> 8), [15] = (uint8_t)number}};
     return &made;
 }
 
