@@ -154,12 +154,12 @@ static void on_tick(void *context)
     cli_progress_tick(&following->progress);
 }
 
-/* Whether the request may have been lost on its way, or its answer. */
-static bool is_cut(const struct api_client_failure *failure)
+/* Whether a question about a task has failed for good. Other errors come from the way to its node. */
+static bool is_final(const struct api_client_failure *failure)
 {
     enum ppn_error code = failure->failure.code;
-    return failure->no_daemon || failure->status == 0 || code == PPN_ERROR_CLOSED ||
-           code == PPN_ERROR_UNREACHABLE || code == PPN_ERROR_TIMEOUT || code == PPN_ERROR_BUSY;
+    return code == PPN_ERROR_NOT_FOUND || code == PPN_ERROR_INVALID ||
+           code == PPN_ERROR_UNAUTHORIZED || code == PPN_ERROR_UNSUPPORTED;
 }
 
 static void pause_briefly(void)
@@ -187,7 +187,7 @@ static enum ppn_error wait_for_end(struct following *following, struct api_clien
         enum ppn_error error = api_client_do(cli_api(following->cli), &call, NULL, failure);
         if (!following->cut)
             continue;
-        if (error != PPN_OK && !is_cut(failure))
+        if (error != PPN_OK && is_final(failure))
             return error;
         if (!following->cli->json)
             cli_progress_show(&following->progress, -1,
@@ -279,8 +279,8 @@ static json_t *ask(struct cli *cli, enum api_method method, const char *target, 
 static bool may_have_begun(const struct api_client_failure *failure)
 {
     enum ppn_error code = failure->failure.code;
-    return !failure->no_daemon &&
-           (failure->status == 0 || code == PPN_ERROR_CLOSED || code == PPN_ERROR_TIMEOUT);
+    return !failure->no_daemon && (failure->status == 0 || code == PPN_ERROR_CLOSED ||
+                                   code == PPN_ERROR_TIMEOUT || code == PPN_ERROR_IO);
 }
 
 /* After a lost answer it looks for the task first, since its VM may have a new name or node. */
@@ -296,9 +296,11 @@ static json_t *post(struct cli *cli, const char *target, json_t *body,
     for (int tries = 0; tries < POST_TRIES && cli_now_ms() < until_ms; tries++) {
         pause_briefly();
         answer = ask(cli, API_GET, lookup, NULL, failure);
-        if (answer == NULL)
-            answer = ask(cli, API_POST, target, body, failure);
-        if (answer != NULL || !is_cut(failure))
+        if (answer != NULL)
+            return answer;
+        bool never_begun = is_final(failure);
+        answer = ask(cli, API_POST, target, body, failure);
+        if (answer != NULL || (never_begun && !may_have_begun(failure)))
             return answer;
     }
     (void)fprintf(stderr, "The task may have begun. Look for it later: ppn tasks %s\n",
