@@ -69,14 +69,19 @@ struct ppn_ownership_record {
     uint32_t number;            /* their last byte; 0: it has none */
     uint32_t attempt;           /* of its assignment, to compare with entries of the log */
     struct ppn_request_id task; /* MOVE: tells two tries of one move apart */
+    struct ppn_hash naming;     /* MOVE: of the VM's name and group */
+    int64_t granted_unix_ms;
     /* Signed, kept and passed on, but not understood: a later version names keepers here. */
     uint32_t extension_size;
     uint8_t extension[PPN_OWNERSHIP_EXTENSION_MAX];
     struct ppn_node_id issuer;
-    uint8_t grant[PPN_ASSIGNMENT_SIGNATURE];   /* the issuer's signature of all above */
-    uint8_t release[PPN_ASSIGNMENT_SIGNATURE]; /* MOVE: that of `from`; zero until then */
-    /* Not 0: the VM exists no more, so its addresses are free. For LOST the issuer signs it with
-     * the grant. Else `node` does, when it has deleted the VM. */
+    uint8_t grant[PPN_ASSIGNMENT_SIGNATURE]; /* the issuer's signature of all above */
+    /* MOVE; both are zero until the release. The first is the issuer's assignment to `node`. With
+     * it `node` could list the VM, so it does not get it earlier. `from` signs the second. */
+    uint8_t assignment[PPN_ASSIGNMENT_SIGNATURE];
+    uint8_t release[PPN_ASSIGNMENT_SIGNATURE];
+    /* Not 0: the VM exists no more, so its addresses are free. For LOST it is the time of the
+     * grant. Else `node` signs it, when it has deleted the VM. */
     int64_t ended_unix_ms;
     uint8_t end[PPN_ASSIGNMENT_SIGNATURE];
 };

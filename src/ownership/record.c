@@ -29,7 +29,6 @@ static struct ppn_slice transcript(const struct ppn_hash *network,
     const struct ppn_node_id *nodes[] = {&record->node, &record->from, &record->requester,
                                          &record->home, &record->issuer};
     struct ppn_writer writer = ppn_writer(to, TRANSCRIPT_MAX);
-    bool ends = which == OWNERSHIP_END || record->kind == PPN_OWNERSHIP_LOST;
     ppn_write(&writer, ppn_slice(domain, sizeof(domain)));
     ppn_write_u32(&writer, which);
     ppn_write(&writer, ppn_slice(network->bytes, PPN_HASH_SIZE));
@@ -41,7 +40,12 @@ static struct ppn_slice transcript(const struct ppn_hash *network,
     ppn_write_u32(&writer, record->number);
     ppn_write_u32(&writer, record->attempt);
     ppn_write(&writer, ppn_slice(record->task.bytes, PPN_REQUEST_ID_SIZE));
-    write_u64(&writer, ends ? (uint64_t)record->ended_unix_ms : 0);
+    ppn_write(&writer, ppn_slice(record->naming.bytes, PPN_HASH_SIZE));
+    write_u64(&writer, (uint64_t)record->granted_unix_ms);
+    if (which == OWNERSHIP_RELEASE)
+        ppn_write(&writer, ppn_slice(record->assignment, sizeof(record->assignment)));
+    if (which == OWNERSHIP_END)
+        write_u64(&writer, (uint64_t)record->ended_unix_ms);
     ppn_write(&writer, ppn_slice(record->extension, record->extension_size));
     PPN_ASSERT(!writer.overflow);
     return ppn_written(&writer);
@@ -66,12 +70,24 @@ bool ownership_signed(const struct ppn_hash *network, const struct ppn_ownership
            0;
 }
 
+struct ppn_hash ownership_naming(const char *name, const char *group)
+{
+    struct ppn_hash hash;
+    crypto_hash_sha256_state state;
+    crypto_hash_sha256_init(&state);
+    crypto_hash_sha256_update(&state, (const uint8_t *)name, strlen(name) + 1);
+    crypto_hash_sha256_update(&state, (const uint8_t *)group, strlen(group));
+    crypto_hash_sha256_final(&state, hash.bytes);
+    return hash;
+}
+
 bool ownership_well_formed(const struct ppn_ownership_record *record)
 {
     bool has_node = !ppn_node_id_is_zero(&record->node);
     bool has_from = !ppn_node_id_is_zero(&record->from);
     if (record->epoch < 2 || record->number > UINT8_MAX || record->attempt > PPN_ATTEMPT_MAX ||
-        record->extension_size > PPN_OWNERSHIP_EXTENSION_MAX || record->ended_unix_ms < 0)
+        record->extension_size > PPN_OWNERSHIP_EXTENSION_MAX || record->granted_unix_ms <= 0 ||
+        (record->ended_unix_ms != 0 && record->ended_unix_ms < record->granted_unix_ms))
         return false;
     switch (record->kind) {
     case PPN_OWNERSHIP_MOVE:
@@ -79,7 +95,7 @@ bool ownership_well_formed(const struct ppn_ownership_record *record)
     case PPN_OWNERSHIP_CLAIM:
         return has_node && !has_from && ppn_node_id_equal(&record->node, &record->issuer);
     case PPN_OWNERSHIP_LOST:
-        return !has_node && !has_from && record->ended_unix_ms != 0;
+        return !has_node && !has_from && record->ended_unix_ms == record->granted_unix_ms;
     }
     return false;
 }

@@ -11,14 +11,16 @@
 
 enum ownership_signature {
     OWNERSHIP_GRANT,   /* by `issuer` */
-    OWNERSHIP_RELEASE, /* by `from`, or by the identity that replaced it: see ownership_signed */
-    OWNERSHIP_END      /* by `node`, likewise */
+    OWNERSHIP_RELEASE, /* by `from` */
+    OWNERSHIP_END      /* by `node`, or by the identity that replaced it */
 };
 
 void ownership_sign(const struct ppn_hash *network, struct ppn_ownership_record *record,
                     enum ownership_signature which, const uint8_t *secret_key);
 bool ownership_signed(const struct ppn_hash *network, const struct ppn_ownership_record *record,
                       enum ownership_signature which, const struct ppn_node_id *signer);
+
+struct ppn_hash ownership_naming(const char *name, const char *group);
 
 /* Whether its fields fit its kind. */
 bool ownership_well_formed(const struct ppn_ownership_record *record);

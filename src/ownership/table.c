@@ -82,6 +82,24 @@ static bool is_full(const struct ownership_table *table, const struct ppn_node_i
     return live >= OWNERSHIP_LIVE_MAX || issued >= OWNERSHIP_LIVE_PER_ISSUER_MAX;
 }
 
+bool ownership_table_may_have_ended(const struct ownership_table *table,
+                                    const struct ppn_ownership_record *record)
+{
+    return table->ended >= OWNERSHIP_ENDED_MAX && ownership_table_row(table, &record->vm) == NULL &&
+           record->granted_unix_ms <= table->rows[first_ended(table)]->record.ended_unix_ms;
+}
+
+uint32_t ownership_table_differing(const struct ownership_table *table,
+                                   const uint64_t digests[static OWNERSHIP_BUCKETS], uint32_t at)
+{
+    for (; at < table->count; at++) {
+        uint32_t bucket = ownership_bucket(&table->rows[at]->record.vm);
+        if (table->digests[bucket] != digests[bucket])
+            break;
+    }
+    return at;
+}
+
 enum ownership_news ownership_table_news(const struct ownership_table *table,
                                          const struct ppn_ownership_record *record)
 {

@@ -45,6 +45,14 @@ struct ownership_row *ownership_table_row(const struct ownership_table *table,
 const struct ppn_ownership_record *ownership_table_find(const struct ownership_table *table,
                                                         const struct ppn_request_id *vm);
 
+/* The index of the first row from `at` on whose bucket has another digest; `count` if none has. */
+uint32_t ownership_table_differing(const struct ownership_table *table,
+                                   const uint64_t digests[static OWNERSHIP_BUCKETS], uint32_t at);
+
+/* Whether the record is so old that the table may have forgotten the end of its VM. */
+bool ownership_table_may_have_ended(const struct ownership_table *table,
+                                    const struct ppn_ownership_record *record);
+
 enum ownership_news {
     OWNERSHIP_NEW,
     OWNERSHIP_KNOWN,

@@ -7,9 +7,9 @@
 
 enum {
     OWNERSHIP_MAJOR = 1,
-    RECORD_SIZE_MAX = 3 + 1 + 2 * WIRE_SIZE_BIN16 + 2 * WIRE_SIZE_UINT + 1 + 5 * WIRE_SIZE_BIN32 +
+    RECORD_SIZE_MAX = 3 + 1 + 2 * WIRE_SIZE_BIN16 + 3 * WIRE_SIZE_UINT + 1 + 6 * WIRE_SIZE_BIN32 +
                       WIRE_SIZE_U8 + WIRE_SIZE_U16 + 2 + PPN_OWNERSHIP_EXTENSION_MAX +
-                      3 * WIRE_SIZE_SIGNATURE
+                      4 * WIRE_SIZE_SIGNATURE
 };
 
 _Static_assert(RECORD_SIZE_MAX + 0 <= WIRE_OWNERSHIP_RECORD_MAX, "a record always fits");
@@ -32,9 +32,10 @@ static void node_id(struct wire_codec *c, struct ppn_node_id *id)
 
 void wire_vm_ownership(struct wire_codec *c, struct ppn_vm_ownership *ownership)
 {
-    wire_array(c, 2);
+    wire_array(c, 3);
     wire_u64(c, &ownership->epoch);
     node_id(c, &ownership->requester);
+    wire_enum(c, &ownership->standing, PPN_STANDING_SUPERSEDED, PPN_STANDING_SUPERSEDED);
     wire_end(c);
 }
 
@@ -52,7 +53,7 @@ void wire_ownership_record(struct wire_codec *c, struct ppn_ownership_record *re
 {
     if (wire_reads(c))
         memset(record, 0, sizeof(*record));
-    wire_message(c, OWNERSHIP_MAJOR, 17);
+    wire_message(c, OWNERSHIP_MAJOR, 20);
     wire_bytes(c, record->vm.bytes, PPN_REQUEST_ID_SIZE);
     wire_u64(c, &record->epoch);
     wire_range(c, &record->kind, 0, PPN_OWNERSHIP_LOST);
@@ -63,9 +64,12 @@ void wire_ownership_record(struct wire_codec *c, struct ppn_ownership_record *re
     wire_range(c, &record->number, 0, UINT8_MAX);
     wire_range(c, &record->attempt, 0, PPN_ATTEMPT_MAX);
     wire_bytes(c, record->task.bytes, PPN_REQUEST_ID_SIZE);
+    wire_bytes(c, record->naming.bytes, PPN_HASH_SIZE);
+    wire_i64(c, &record->granted_unix_ms);
     extension(c, record);
     node_id(c, &record->issuer);
     wire_bytes(c, record->grant, sizeof(record->grant));
+    wire_bytes(c, record->assignment, sizeof(record->assignment));
     wire_bytes(c, record->release, sizeof(record->release));
     wire_i64(c, &record->ended_unix_ms);
     wire_bytes(c, record->end, sizeof(record->end));
@@ -116,12 +120,13 @@ enum ppn_error wire_vm_grant_decode(struct ppn_slice bytes, struct ppn_vm_grant 
 
 static void want_fields(struct wire_codec *c, struct wire_owners_want *want)
 {
-    wire_message(c, OWNERSHIP_MAJOR, 3);
+    wire_message(c, OWNERSHIP_MAJOR, 4);
     wire_tuple(c, WIRE_OWNERSHIP_DIGESTS);
     for (uint32_t i = 0; i < WIRE_OWNERSHIP_DIGESTS; i++)
         wire_u64(c, &want->digests[i]);
     wire_end(c);
     wire_bytes(c, want->first.bytes, PPN_REQUEST_ID_SIZE);
+    wire_bool(c, &want->ask_back);
     wire_end(c);
 }
 

@@ -7,10 +7,10 @@
 #include "wire/codec.h"
 
 enum {
-    WIRE_VM_OWNERSHIP_MAX = 1 + WIRE_SIZE_UINT + WIRE_SIZE_BIN32,
-    WIRE_VM_OWNERSHIP_ITEMS = 3,
-    WIRE_OWNERSHIP_RECORD_MAX = 640,
-    WIRE_OWNERSHIP_RECORD_ITEMS = 18,
+    WIRE_VM_OWNERSHIP_MAX = 1 + WIRE_SIZE_UINT + WIRE_SIZE_BIN32 + 1,
+    WIRE_VM_OWNERSHIP_ITEMS = 4,
+    WIRE_OWNERSHIP_RECORD_MAX = 704,
+    WIRE_OWNERSHIP_RECORD_ITEMS = 21,
     WIRE_VM_GRANT_MAX = WIRE_OWNERSHIP_RECORD_MAX + 128,
     WIRE_VM_GRANT_ITEMS = WIRE_OWNERSHIP_RECORD_ITEMS + 4,
     WIRE_OWNERSHIP_BATCH_RECORDS = 32, /* their signatures take some milliseconds to check */
@@ -20,7 +20,7 @@ enum {
 
 /* Each of these is one field of the enclosing array. */
 
-/* The epoch and the requester of a listed VM. Its assignment has fields of its own. */
+/* The epoch, requester and standing of a listed VM. Its assignment has fields of its own. */
 void wire_vm_ownership(struct wire_codec *c, struct ppn_vm_ownership *ownership);
 void wire_ownership_record(struct wire_codec *c, struct ppn_ownership_record *record);
 void wire_vm_grant(struct wire_codec *c, struct ppn_vm_grant *grant);
@@ -38,6 +38,7 @@ enum ppn_error wire_vm_grant_decode(struct ppn_slice bytes, struct ppn_vm_grant 
 struct wire_owners_want {
     uint64_t digests[WIRE_OWNERSHIP_DIGESTS];
     struct ppn_request_id first; /* no VM with a lower id */
+    bool ask_back;               /* if the digests differ, the receiver should ask, too */
 };
 enum ppn_error wire_owners_want_encode(const struct wire_owners_want *want,
                                        struct ppn_writer *writer) PPN_CHECK;

@@ -26,10 +26,10 @@ static int compare_vms(const void *a, const void *b)
 /* Chooses among VMs with the same name. NULL: the choice is not clear. */
 static const struct node_named_vm *choose(const struct node_named_vm *vms, uint32_t count)
 {
-    struct node_vm_choice choice = {.by_name = true};
+    struct ownership_choice choice = {.by_name = true};
     const struct node_named_vm *best = NULL;
     for (uint32_t i = 0; i < count; i++) {
-        if (node_vm_choose(&choice, &vms[i].word))
+        if (ownership_choose(&choice, &vms[i].word))
             best = &vms[i];
     }
     return choice.count == 1 ? best : NULL;

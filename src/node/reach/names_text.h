@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "base/name.h"
-#include "node/vms/vm_word.h"
+#include "ownership/listing.h"
 
 struct node_named_machine {
     const char *name;
@@ -20,7 +20,7 @@ struct node_named_vm {
     char name[PPN_NAME_MAX + 1];
     const char *machine;        /* the name of the machine that runs it */
     uint8_t ipv4[16], ipv6[16]; /* zero: none. A VM without addresses still reserves its name */
-    struct node_vm_word word;
+    struct ownership_listing word;
 };
 
 /* Sorts both arrays. The text is the caller's to free, size does not count its NUL; NULL: out of

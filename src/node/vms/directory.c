@@ -97,12 +97,12 @@ static void replace(struct list *list, uint64_t digest, struct ppn_vm_info *info
 }
 
 /* Compares `vm` with `info`, which `node` lists. */
-static enum node_vm_witness hear(const struct node_pool *pool, const struct node_vm *vm,
+static enum ownership_witness hear(const struct node_pool *pool, const struct node_vm *vm,
                                  const struct ppn_vm_info *info, const struct ppn_node_id *node)
 {
     struct node_vm listed = {*info, *node};
-    struct node_vm_word word = node_vm_word_of(pool, vm), other = node_vm_word_of(pool, &listed);
-    return node_vm_witness(&word, &other);
+    struct ownership_listing word = node_vm_word_of(pool, vm), other = node_vm_word_of(pool, &listed);
+    return ownership_witness(&word, &other);
 }
 
 /* Whether another node has this VM for another owner. Of several the first one counts. */
@@ -110,16 +110,16 @@ static bool is_contested(const struct node_directory *directory, const struct no
 {
     struct ppn_vm_info own;
     const struct node_pool *pool = directory->pool;
-    enum node_vm_witness witness = NODE_VM_SILENT;
+    enum ownership_witness witness = OWNERSHIP_SILENT;
     if (vm_host_find(node_own_vms_host(directory->own_vms), &vm->info.id, &own))
         witness = hear(pool, vm, &own, &pool->identity.id);
-    for (const struct list *list = directory->lists; list != NULL && witness == NODE_VM_SILENT;
+    for (const struct list *list = directory->lists; list != NULL && witness == OWNERSHIP_SILENT;
          list = list->next) {
         const struct ppn_vm_info *info = find_info(list->infos, list->count, &vm->info.id);
         if (info != NULL && !ppn_node_id_equal(&list->id, &vm->node))
             witness = hear(pool, vm, info, &list->id);
     }
-    return witness == NODE_VM_CONTRADICTS;
+    return witness == OWNERSHIP_CONTRADICTS;
 }
 
 /* Keeps the VMs with a valid assignment for this member. Known assignments are not checked

@@ -11,7 +11,7 @@ struct search {
     const struct ppn_node_id *on;    /* this node alone; NULL: any */
     const struct ppn_node_id *asker; /* only VMs that this member may handle here; NULL: all */
     struct node_vm *found;
-    struct node_vm_choice choice;
+    struct ownership_choice choice;
 };
 
 static bool is_hit(const struct search *search, const struct node_vm *vm)
@@ -30,8 +30,8 @@ static bool look(void *context, const struct node_vm *vm)
 {
     struct search *search = context;
     if (is_hit(search, vm)) {
-        struct node_vm_word word = node_vm_word_of(search->directory->pool, vm);
-        if (node_vm_choose(&search->choice, &word))
+        struct ownership_listing word = node_vm_word_of(search->directory->pool, vm);
+        if (ownership_choose(&search->choice, &word))
             *search->found = *vm;
     }
     return true;

@@ -119,10 +119,10 @@ void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm
             node_member_name(pool, before, scratch));
 }
 
-struct node_vm_word node_vm_word_of(const struct node_pool *pool, const struct node_vm *vm)
+struct ownership_listing node_vm_word_of(const struct node_pool *pool, const struct node_vm *vm)
 {
     struct node_member host;
-    return (struct node_vm_word){.vm = vm->info.id,
+    return (struct ownership_listing){.vm = vm->info.id,
                                  .owner = vm->info.ownership.assignment.owner,
                                  .attempt = vm->info.ownership.assignment.attempt,
                                  .trashed = vm->info.status.state == PPN_VM_TRASHED,

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Decides by the owner of a VM who may handle it, and which member is believed about it
- * (vm_word.h). Members may lie about their VMs. */
+ * (ownership/listing.h). Members may lie about their VMs. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -10,7 +10,7 @@
 #include "base/id.h"
 #include "base/publication.h"
 #include "base/vm.h"
-#include "node/vms/vm_word.h"
+#include "ownership/listing.h"
 
 struct node_member;
 struct node_pool;
@@ -52,7 +52,7 @@ void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm
                                char text[static PPN_REASON_MAX + 1]);
 
 /* The statement of the node that lists this VM. */
-struct node_vm_word node_vm_word_of(const struct node_pool *pool, const struct node_vm *vm);
+struct ownership_listing node_vm_word_of(const struct node_pool *pool, const struct node_vm *vm);
 
 /* Whether this member may have to answer there, so that it must know of it. */
 bool node_publication_concerns(const struct node_pool *pool,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "node/vms/vm_word.h"
+#include "ownership/listing.h"
 
 #include <criterion/criterion.h>
 
@@ -16,7 +16,7 @@ static const struct {
     bool by_name;
     int meant;
     uint32_t count;
-    struct node_vm_word words[WORDS_MAX];
+    struct ownership_listing words[WORDS_MAX];
 } choices[] = {
     {"nobody has it", false, NONE, 0, {{.alive = false}}},
     {"one has it, be it off", false, 0, 1, {{WEB, ANT}}},
@@ -94,47 +94,47 @@ static const struct {
       {WEB, ANT, .trusted = true, .trashed = true}}},
 };
 
-Test(vm_word, the_vm_that_a_person_means)
+Test(listing, the_vm_that_a_person_means)
 {
     for (size_t i = 0; i < sizeof(choices) / sizeof(choices[0]); i++) {
-        struct node_vm_choice choice = {.by_name = choices[i].by_name};
+        struct ownership_choice choice = {.by_name = choices[i].by_name};
         int best = NONE;
         for (uint32_t k = 0; k < choices[i].count; k++) {
-            if (node_vm_choose(&choice, &choices[i].words[k]))
+            if (ownership_choose(&choice, &choices[i].words[k]))
                 best = (int)k;
         }
         cr_expect_eq(choice.count > 1 ? UNCLEAR : best, choices[i].meant, "%s", choices[i].why);
     }
 }
 
-Test(vm_word, who_contradicts_whom)
+Test(listing, who_contradicts_whom)
 {
     static const struct {
         const char *why;
-        struct node_vm_word word, other;
-        enum node_vm_witness witness;
+        struct ownership_listing word, other;
+        enum ownership_witness witness;
     } cases[] = {
-        {"another VM", {WEB, ANT}, {SHOP, BEE, .alive = true}, NODE_VM_SILENT},
-        {"another owner", {WEB, ANT}, {WEB, BEE, .alive = true}, NODE_VM_CONTRADICTS},
+        {"another VM", {WEB, ANT}, {SHOP, BEE, .alive = true}, OWNERSHIP_SILENT},
+        {"another owner", {WEB, ANT}, {WEB, BEE, .alive = true}, OWNERSHIP_CONTRADICTS},
         {"this node, which is no member yet",
          {WEB, ANT},
          {WEB, BEE, .here = true},
-         NODE_VM_CONTRADICTS},
+         OWNERSHIP_CONTRADICTS},
         {"a later attempt of its owner",
          {WEB, ANT, .attempt = 1},
          {WEB, ANT, .attempt = 2, .alive = true},
-         NODE_VM_AGREES},
-        {"a node that is dead", {WEB, ANT}, {WEB, BEE}, NODE_VM_SILENT},
+         OWNERSHIP_AGREES},
+        {"a node that is dead", {WEB, ANT}, {WEB, BEE}, OWNERSHIP_SILENT},
         {"one in the trash",
          {WEB, ANT},
          {WEB, BEE, .alive = true, .trashed = true},
-         NODE_VM_SILENT},
+         OWNERSHIP_SILENT},
         {"one that is in the trash itself",
          {WEB, ANT, .trashed = true},
          {WEB, BEE, .alive = true},
-         NODE_VM_SILENT},
+         OWNERSHIP_SILENT},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
-        cr_expect_eq(node_vm_witness(&cases[i].word, &cases[i].other), cases[i].witness, "%s",
+        cr_expect_eq(ownership_witness(&cases[i].word, &cases[i].other), cases[i].witness, "%s",
                      cases[i].why);
 }

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: ISC
+#include "ownership/ownership.h"
+
+#include <stddef.h>
+#include <string.h>
+
+#include "base/limits.h"
+#include "base/rights.h"
+#include "ownership/record.h"
+
+enum { EPOCHS_PER_LOG_ENTRY = 1 << 20 };
+
+/* Release 0.2.0 knows no epochs. It takes a VM back from its trash with a higher attempt. */
+static bool is_restored_by_old_node(const struct ownership_copy *copy)
+{
+    return ppn_vm_epoch(copy->says) == 1 && copy->record->kind != PPN_OWNERSHIP_MOVE &&
+           copy->says->assignment.attempt > copy->record->attempt;
+}
+
+static enum ownership_verdict judge_by_record(const struct ownership_copy *copy)
+{
+    const struct ppn_ownership_record *record = copy->record;
+    uint64_t epoch = ppn_vm_epoch(copy->says);
+    if (record == NULL || record->epoch < epoch || is_restored_by_old_node(copy))
+        return OWNERSHIP_MAY_RUN;
+    if (record->kind == PPN_OWNERSHIP_LOST)
+        return OWNERSHIP_LOST;
+    if (record->epoch == epoch + 1 && copy->record_from_here)
+        return OWNERSHIP_MOVED;
+    if (!copy->record_here)
+        return OWNERSHIP_TAKEN;
+    if (record->epoch > epoch)
+        return OWNERSHIP_TAKEN; /* the VM has come back, in a newer copy than this one */
+    if (record->ended_unix_ms != 0)
+        return OWNERSHIP_UNCLAIMED; /* a backup of a deleted VM: its addresses were given up */
+    if (record->extension_size != 0)
+        return OWNERSHIP_TOO_NEW;
+    return OWNERSHIP_MAY_RUN;
+}
+
+enum ownership_verdict ownership_judge(const struct ownership_copy *copy)
+{
+    if (copy->says->standing == PPN_STANDING_RELEASED)
+        return OWNERSHIP_MOVED;
+    if (copy->says->standing == PPN_STANDING_SUPERSEDED)
+        return OWNERSHIP_TAKEN;
+    if (copy->writing)
+        return OWNERSHIP_WRITING;
+    if (!copy->signed_here)
+        return copy->in_pool ? OWNERSHIP_UNCLAIMED : OWNERSHIP_MAY_RUN;
+    if (copy->log != OWNERSHIP_LOG_SILENT)
+        return copy->log == OWNERSHIP_LOG_LOST ? OWNERSHIP_LOST : OWNERSHIP_TAKEN;
+    return judge_by_record(copy);
+}
+
+const char *ownership_verdict_text(enum ownership_verdict verdict)
+{
+    static const char *const texts[] = {
+        [OWNERSHIP_MAY_RUN] = "",
+        [OWNERSHIP_WRITING] = "it is changing hands at this moment",
+        [OWNERSHIP_UNCLAIMED] = "it came from another machine, and this one has not claimed it yet",
+        [OWNERSHIP_TOO_NEW] = "a newer PPN has set terms for it: upgrade this machine",
+        [OWNERSHIP_MOVED] = "it moved to another machine",
+        [OWNERSHIP_TAKEN] = "another machine has it now, or had it after this copy",
+        [OWNERSHIP_LOST] = "removed with ppn rm --lost while its machine was away",
+    };
+    return texts[verdict];
+}
+
+enum ppn_vm_standing ownership_standing(enum ownership_verdict verdict)
+{
+    if (verdict == OWNERSHIP_MOVED)
+        return PPN_STANDING_RELEASED;
+    return verdict == OWNERSHIP_TAKEN || verdict == OWNERSHIP_LOST ? PPN_STANDING_SUPERSEDED
+                                                                   : PPN_STANDING_HELD;
+}
+
+enum ownership_claim ownership_may_claim(const struct ownership_claimant *claimant)
+{
+    if (claimant->holder == OWNERSHIP_HOLDER_NONE)
+        return OWNERSHIP_CLAIM;
+    if (claimant->holder == OWNERSHIP_HOLDER_ON)
+        return OWNERSHIP_HOLDER_HAS_IT;
+    /* A copy that lies around must not take the VM whenever its machine is off for a moment. */
+    if (!claimant->wanted || claimant->forgotten)
+        return OWNERSHIP_NOT_ASKED;
+    return OWNERSHIP_CLAIM;
+}
+
+uint64_t ownership_epoch_limit(uint32_t log_entries)
+{
+    return (uint64_t)EPOCHS_PER_LOG_ENTRY * log_entries;
+}
+
+static bool has_right(const struct ppn_ownership_record *record,
+                      const struct ownership_signers *signers)
+{
+    if (record->kind == PPN_OWNERSHIP_MOVE)
+        return ((signers->issuer_rights | signers->from_rights) & PPN_RIGHT_OPERATE) != 0;
+    return (signers->issuer_rights & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) == PPN_RIGHT_OPERATE;
+}
+
+enum ownership_fault ownership_check(const struct ppn_ownership_record *record,
+                                     const struct ownership_signers *signers)
+{
+    if (!ownership_well_formed(record))
+        return OWNERSHIP_MALFORMED;
+    if (record->epoch > ownership_epoch_limit(signers->log_entries))
+        return OWNERSHIP_EPOCH_TOO_HIGH;
+    if (signers->vouched)
+        return OWNERSHIP_SOUND;
+    if (!has_right(record, signers))
+        return OWNERSHIP_NO_RIGHT;
+    if (signers->may_have_ended)
+        return OWNERSHIP_TOO_OLD;
+    return OWNERSHIP_SOUND;
+}
+
+enum ownership_fault ownership_check_release(const struct ownership_copy *copy,
+                                             const struct ppn_ownership_record *highest,
+                                             const struct ppn_ownership_record *grant)
+{
+    if (ownership_judge(copy) != OWNERSHIP_MAY_RUN)
+        return OWNERSHIP_NOT_HOLDER;
+    if (grant->epoch != ownership_next_epoch(copy->says, highest))
+        return OWNERSHIP_STALE;
+    if (grant->attempt < ownership_move_attempt(copy->says, highest))
+        return OWNERSHIP_STALE;
+    return OWNERSHIP_SOUND;
+}
+
+const char *ownership_fault_text(enum ownership_fault fault)
+{
+    static const char *const texts[] = {
+        [OWNERSHIP_SOUND] = "",
+        [OWNERSHIP_MALFORMED] = "its ownership record is malformed",
+        [OWNERSHIP_EPOCH_TOO_HIGH] = "its epoch is too high; see who signed it, and revoke them",
+        [OWNERSHIP_NO_RIGHT] = "that needs the right operate; ask on a machine that has it",
+        [OWNERSHIP_TOO_OLD] = "the clock of the asking machine is far behind; set it",
+        [OWNERSHIP_NOT_HOLDER] = "that machine does not have the VM any more; see ppn ps",
+        [OWNERSHIP_STALE] = "the VM has changed since the command was given; try again",
+    };
+    return texts[fault];
+}
+
+uint64_t ownership_next_epoch(const struct ppn_vm_ownership *copy,
+                              const struct ppn_ownership_record *highest)
+{
+    uint64_t epoch = ppn_vm_epoch(copy);
+    return (highest != NULL && highest->epoch > epoch ? highest->epoch : epoch) + 1;
+}
+
+/* After a claim the log has an entry with the copy's attempt, or will get one. It must not cancel
+ * the assignment of the target. */
+uint32_t ownership_move_attempt(const struct ppn_vm_ownership *copy,
+                                const struct ppn_ownership_record *highest)
+{
+    uint32_t attempt = copy->assignment.attempt;
+    bool moved_last = highest != NULL && highest->kind == PPN_OWNERSHIP_MOVE &&
+                      highest->epoch == ppn_vm_epoch(copy) && highest->attempt == attempt;
+    return moved_last || attempt == PPN_ATTEMPT_MAX ? attempt : attempt + 1;
+}
+
+enum ownership_grant_state ownership_grant_state(const struct ppn_ownership_record *grant,
+                                                 const struct ppn_ownership_record *highest)
+{
+    if (highest == NULL || highest->epoch < grant->epoch)
+        return OWNERSHIP_GRANT_OPEN;
+    return ownership_same_grant(grant, highest) ? OWNERSHIP_GRANT_RELEASED
+                                                : OWNERSHIP_GRANT_OVERTAKEN;
+}
+
+struct ppn_vm_ownership ownership_of_record(const struct ppn_ownership_record *record)
+{
+    struct ppn_vm_ownership copy = {
+        .epoch = record->epoch,
+        .node = record->node,
+        .requester = record->requester,
+        .assignment = {.owner = record->issuer, .attempt = record->attempt}};
+    memcpy(copy.assignment.signature, record->assignment, sizeof(record->assignment));
+    return copy;
+}

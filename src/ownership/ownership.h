@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* WHO HAS A VM
+ *
+ * A VM may have copies on several machines: after a move, in the trash, from a backup. One of them
+ * is the VM, and only that one may run. Each copy knows its epoch and its node. Fleet makes epoch 1;
+ * each later epoch has a signed record, and every member keeps the highest (table.h).
+ *
+ *                   move: a grant, and the holder's release
+ *                  +---------------------------------------+
+ *                  v                                       |
+ *   fleet --> A HAS IT, epoch e --------------------> B HAS IT, e+1 --- B deletes it --> ENDED
+ *                  |        |        claim (force)         ^                               |
+ *                  |        +------------------------------+                               |
+ *                  +-- rm --lost (force) --> LOST, e+1 -- claim --> ... <------ claim -----+
+ *
+ * INVARIANTS
+ *   1. A copy starts only if ownership_judge allows it, at that moment.
+ *   2. A release or a claim is on the signer's disk before anybody sees it, and before a copy
+ *      starts on its account. While it is being written the signer's copy does not start.
+ *   3. A node's highest record of a VM never falls, and a copy that gave way says so itself.
+ *   4. So without force, two copies never run, and never an older one after a newer one.
+ *   5. A record needs the right `operate`: at its issuer, or for a move at its source. So a rented
+ *      machine gives and receives VMs, and never takes one.
+ *
+ * FORCE cannot keep invariant 4, because the old holder is not asked. If that machine is not off but
+ * cut off, or starts again without a network, its copy runs until it hears of the record. It then
+ * ends at once, and stays in the trash for a week. When all members can talk, at most one copy runs.
+ *
+ * WHAT CAN FAIL
+ *   power fails while a release is written   The record is there or not; the source reads which.
+ *   ... between a claim and its copy's file  The copy is still foreign, and is claimed again.
+ *   a record is lost, late or doubled        Tables are compared; the order does not matter.
+ *   two records have one epoch               Only after force: ownership_compare picks the same one
+ *                                            everywhere. The loser's copy is superseded.
+ *   a machine gets a new identity            It is the same node in every rule here.
+ *   a signer is revoked or loses its right   What members have accepted stays, and a member with
+ *                                            `operate` passes it on. Nothing new is accepted.
+ *   a thief signs the highest epoch          The limit rises with the log, so his revocation makes
+ *                                            room for a record above his.
+ *   a node of 0.2.0 forces                   It writes the log, which is an input here.
+ *
+ * Pure. The caller looks up identities, rights and signatures, and passes the results. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/ownership.h"
+
+/* ---- may this copy run? ---- */
+
+enum ownership_log { OWNERSHIP_LOG_SILENT, OWNERSHIP_LOG_TAKEN, OWNERSHIP_LOG_LOST };
+
+/* "Here" is the machine of the copy, with any of its identities. */
+struct ownership_copy {
+    const struct ppn_vm_ownership *says;
+    bool signed_here; /* its assignment is for this machine */
+    bool in_pool;     /* false: the machine has not joined a pool, so nobody can object */
+    bool writing;     /* a release or a claim of this VM is on its way to the disk */
+    const struct ppn_ownership_record *record; /* the highest; NULL: none */
+    bool record_here, record_from_here;        /* its `node`; its `from` */
+    enum ownership_log log; /* whether an entry of the log cancels its assignment */
+};
+
+enum ownership_verdict {
+    OWNERSHIP_MAY_RUN,
+    OWNERSHIP_WRITING,
+    OWNERSHIP_UNCLAIMED, /* it may run after a claim */
+    OWNERSHIP_TOO_NEW,   /* its record has terms that this version cannot keep */
+    OWNERSHIP_MOVED,     /* these three belong in the trash */
+    OWNERSHIP_TAKEN,
+    OWNERSHIP_LOST
+};
+
+enum ownership_verdict ownership_judge(const struct ownership_copy *copy);
+/* For people; at most PPN_REASON_MAX long. */
+const char *ownership_verdict_text(enum ownership_verdict verdict);
+/* HELD, unless the copy belongs in the trash. */
+enum ppn_vm_standing ownership_standing(enum ownership_verdict verdict);
+
+/* ---- may this foreign copy be claimed? ---- */
+
+enum ownership_holder {
+    OWNERSHIP_HOLDER_NONE, /* the VM was removed or lost, or its machine is no member any more */
+    OWNERSHIP_HOLDER_OFF,
+    OWNERSHIP_HOLDER_ON /* or not known to be off */
+};
+
+struct ownership_claimant {
+    enum ownership_holder holder; /* another machine */
+    bool wanted;                  /* the copy should run */
+    bool forgotten; /* it was here while the holder was on, and nobody has started it since */
+};
+
+enum ownership_claim { OWNERSHIP_CLAIM, OWNERSHIP_HOLDER_HAS_IT, OWNERSHIP_NOT_ASKED };
+
+enum ownership_claim ownership_may_claim(const struct ownership_claimant *claimant);
+
+/* ---- does this record count? ---- */
+
+/* The rights are those of today, by the log of the node that decides. */
+struct ownership_signers {
+    uint32_t issuer_rights, from_rights;
+    bool vouched;        /* a member with `operate` has accepted it, or this node its grant */
+    bool may_have_ended; /* ownership_table_may_have_ended */
+    uint32_t log_entries;
+};
+
+enum ownership_fault {
+    OWNERSHIP_SOUND,
+    OWNERSHIP_MALFORMED,
+    OWNERSHIP_EPOCH_TOO_HIGH,
+    OWNERSHIP_NO_RIGHT,
+    OWNERSHIP_TOO_OLD,
+    OWNERSHIP_NOT_HOLDER, /* these two: only ownership_check_release */
+    OWNERSHIP_STALE
+};
+
+uint64_t ownership_epoch_limit(uint32_t log_entries);
+/* All but the signatures. It also fits a grant. */
+enum ownership_fault ownership_check(const struct ppn_ownership_record *record,
+                                     const struct ownership_signers *signers);
+/* Whether the holder may release this copy on this grant. `highest` is its table's record, also if
+ * the log overrules it. */
+enum ownership_fault ownership_check_release(const struct ownership_copy *copy,
+                                             const struct ppn_ownership_record *highest,
+                                             const struct ppn_ownership_record *grant);
+const char *ownership_fault_text(enum ownership_fault fault);
+
+/* ---- the next record ---- */
+
+uint64_t ownership_next_epoch(const struct ppn_vm_ownership *copy,
+                              const struct ppn_ownership_record *highest);
+/* The attempt of the assignment after a move. Moves in a row keep it, because it has 16 bits. */
+uint32_t ownership_move_attempt(const struct ppn_vm_ownership *copy,
+                                const struct ppn_ownership_record *highest);
+
+enum ownership_grant_state {
+    OWNERSHIP_GRANT_OPEN,
+    OWNERSHIP_GRANT_RELEASED,
+    OWNERSHIP_GRANT_OVERTAKEN
+};
+enum ownership_grant_state ownership_grant_state(const struct ppn_ownership_record *grant,
+                                                 const struct ppn_ownership_record *highest);
+
+/* What the copy at the record's node says about itself. */
+struct ppn_vm_ownership ownership_of_record(const struct ppn_ownership_record *record);
