@@ -30,6 +30,7 @@
 #include "node/reach/routing.h"
 #include "node/rejoin.h"
 #include "node/transfer/transfer.h"
+#include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
 #include "os/os_file.h"
 #include "os/os_notify.h"
@@ -419,6 +420,7 @@ static void become_member(struct node *node)
     node_own_vms_members(node->flows.own_vms);
     node_own_vms_settle(node->flows.own_vms);
     node_own_vms_obey(node->flows.own_vms);
+    node_moved_touch(node->flows.moved);
     node_groups_match(node->flows.groups);
     node_publish_changed(node->flows.publish);
     ppn_fingerprint(&node->pool.identity.id, fingerprint);

@@ -41,6 +41,8 @@ void node_stop(struct node *node);
 /* Hooks (node_gossip_hooks, node_log_hooks); context: struct node. */
 void node_notify_gossip(void *context, const struct node_change *change);
 void node_notify_resumed(void *context);
+/* The highest ownership record of some VMs changed. */
+void node_notify_owners(void *context);
 void node_notify_members(void *context, const struct ppn_node_id *added, uint32_t added_count,
                          const struct ppn_node_id *removed, uint32_t removed_count);
 

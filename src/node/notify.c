@@ -25,6 +25,7 @@
 #include "node/vms/directory.h"
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
+#include "node/vms/ownership.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_origin.h"
 
@@ -67,6 +68,7 @@ static void state_changed(struct node *node, const struct node_change *change)
             change->cause == GOSSIP_CAUSE_REFUSED ? " text=\"its machine answers\"" : "");
     if (change->state == GOSSIP_ALIVE) {
         node_log_sync_meet(node->flows.log_sync, &change->node);
+        node_ownership_meet(node->flows.ownership, &change->node);
         remember_path(node, &change->node);
     }
     node_spawn_member(node->flows.spawn, &change->node, fleet_state(change->state));
@@ -106,6 +108,20 @@ void node_notify_resumed(void *context)
     node_tell_self(&node->pool);
 }
 
+void node_notify_owners(void *context)
+{
+    struct node *node = context;
+    node_loans_read(&node->pool);
+    node_mesh_members(node->flows.mesh);
+    node_own_vms_members(node->flows.own_vms);
+    node_own_vms_obey(node->flows.own_vms);
+    node_groups_changed(node->flows.groups);
+    node_moved_touch(node->flows.moved);
+    node_publish_changed(node->flows.publish);
+    node_names_touch(node->flows.names);
+    node_directory_judge_again(node->flows.directory);
+}
+
 void node_notify_members(void *context, const struct ppn_node_id *added, uint32_t added_count,
                          const struct ppn_node_id *removed, uint32_t removed_count)
 {
@@ -120,6 +136,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     node_groups_changed(node->flows.groups);
     node_moved_touch(node->flows.moved);
     node_publish_changed(node->flows.publish);
+    node_ownership_members(node->flows.ownership);
     node_relay_members(node->flows.relay);
     for (uint32_t i = 0; i < removed_count; i++) {
         node_peers_drop(node->flows.peers, &removed[i]);
@@ -162,6 +179,9 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_VM_CHANGED:
         node_directory_changed(node->flows.directory, node_link_peer(link), frame->known_digest);
         return PPN_OK;
+    case WIRE_PEER_OWNERS_PUSH:
+    case WIRE_PEER_OWNERS_WANT:
+        return node_ownership_frame(node->flows.ownership, link, frame);
     case WIRE_PEER_VM_LIST_WANT:
         node_own_vms_frame(node->flows.own_vms, link, frame);
         return PPN_OK;
@@ -188,6 +208,7 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_HELLO:
     case WIRE_PEER_PROOF:
     case WIRE_PEER_VM_LIST:
+    case WIRE_PEER_OWNERS:
     case WIRE_PEER_IMAGE_LIST:
     case WIRE_PEER_IMAGE_DATA:
     case WIRE_PEER_IMAGE_NONE:

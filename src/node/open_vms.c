@@ -6,6 +6,7 @@
 #include "node/mesh/mesh.h"
 #include "node/mesh/relay.h"
 #include "node/node.h"
+#include "node/pool/owners.h"
 #include "node/power.h"
 #include "node/reach/domains.h"
 #include "node/reach/groups.h"
@@ -16,6 +17,7 @@
 #include "node/vms/directory.h"
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
+#include "node/vms/ownership.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_origin.h"
 #include "node/vms/spawn/spawn_target.h"
@@ -33,9 +35,23 @@ static enum ppn_error open_images(struct node *node, struct ppn_failure *failure
     return node_images_open(&config, &node->flows.images, failure);
 }
 
+static enum ppn_error open_ownership(struct node *node, struct ppn_failure *failure)
+{
+    struct node_ownership_config config = {.pool = &node->pool,
+                                           .peers = node->flows.peers,
+                                           .context = node,
+                                           .changed = node_notify_owners};
+    return node_ownership_open(&config, &node->flows.ownership, failure);
+}
+
 static bool has_room(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
 {
     const struct node *node = context;
+    if (!node_ownership_may_run(node->flows.ownership, &record->id, &record->config,
+                                &record->ownership, why)) {
+        node_moved_explain(node->flows.moved, &record->id, why);
+        return false;
+    }
     if (node->pool.battery_low) {
         (void)ppn_text_copy(why, PPN_REASON_MAX + 1, NODE_BATTERY_LOW_TEXT);
         return false;
@@ -69,15 +85,16 @@ static enum ppn_error open_own_vms(struct node *node, struct ppn_failure *failur
         .peers = node->flows.peers,
         .images = node->flows.images,
         .tasks = &node->flows.tasks,
+        .ownership = node->flows.ownership,
         .hooks = {node, has_room, on_own_vm, on_own_list},
     };
     return node_own_vms_open(&config, &node->flows.own_vms, failure);
 }
 
-static bool is_log_latest(void *context)
+static bool is_informed(void *context)
 {
     const struct node *node = context;
-    return node_log_latest(node->flows.log);
+    return node_log_latest(node->flows.log) && node_ownership_synced(node->flows.ownership);
 }
 
 static enum ppn_error open_autostart(struct node *node, struct ppn_failure *failure)
@@ -85,13 +102,16 @@ static enum ppn_error open_autostart(struct node *node, struct ppn_failure *fail
     struct node_autostart_config config = {.pool = &node->pool,
                                            .own_vms = node->flows.own_vms,
                                            .context = node,
-                                           .is_log_latest = is_log_latest};
+                                           .is_informed = is_informed};
     return node_autostart_open(&config, &node->autostart, failure);
 }
 
 static void on_others_vm(void *context, const struct node_vm *vm, bool removed)
 {
     const struct node *node = context;
+    const struct ppn_ownership_record *record = node_owner_highest(&node->pool, &vm->info.id);
+    if (!removed && ppn_vm_epoch(&vm->info.ownership) > (record != NULL ? record->epoch : 1))
+        node_ownership_meet(node->flows.ownership, &vm->node);
     node_events_vm(node->flows.events, vm, removed);
     node_groups_changed(node->flows.groups);
     node_names_touch(node->flows.names);
@@ -184,7 +204,7 @@ static bool say_moved(void *context, const struct admission_vm *vm)
     const struct node *node = context;
     struct ppn_failure failure = {0};
     char text[PPN_UUID_TEXT];
-    if (!node_log_latest(node->flows.log)) /* ppn ps shows this: node_vm_explain_addresses */
+    if (!node_log_latest(node->flows.log))
         return false;
     if (node_log_make_vm(node->flows.log, vm, &made, &failure) != PPN_OK) {
         on_said(NULL, &failure);
@@ -201,6 +221,7 @@ static enum ppn_error open_moved(struct node *node, struct ppn_failure *failure)
     struct node_moved_config config = {.pool = &node->pool,
                                        .own_vms = node->flows.own_vms,
                                        .directory = node->flows.directory,
+                                       .ownership = node->flows.ownership,
                                        .context = node,
                                        .say = say_moved};
     return node_moved_open(&config, &node->flows.moved, failure);
@@ -271,6 +292,8 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
 {
     enum ppn_error error = open_images(node, failure);
     if (error == PPN_OK)
+        error = open_ownership(node, failure);
+    if (error == PPN_OK)
         error = open_own_vms(node, failure);
     if (error == PPN_OK)
         error = open_autostart(node, failure);
@@ -316,5 +339,7 @@ void node_close_vms(struct node *node)
     node_spawn_close(node->flows.spawn);
     node_groups_close(node->flows.groups);
     node_directory_close(node->flows.directory);
+    node_ownership_close(node->flows.ownership);
+    node->flows.ownership = NULL;
     node_images_close(node->flows.images);
 }

@@ -18,11 +18,11 @@ _Static_assert(8 + WIRE_OWNERSHIP_BATCH_RECORDS * WIRE_OWNERSHIP_RECORD_MAX <=
                "a full batch fits");
 
 /* Twice the items of today, for fields that later versions append. */
-static const struct wire_scan_limits limits = {
-    .bytes_max = WIRE_OWNERSHIP_BATCH_MAX,
-    .items_max = 2 * WIRE_OWNERSHIP_BATCH_RECORDS * WIRE_OWNERSHIP_RECORD_ITEMS,
-    .depth_max = WIRE_DEPTH_MAX,
-    .minimal = true};
+static const struct wire_scan_limits limits = {.bytes_max = WIRE_OWNERSHIP_BATCH_MAX,
+                                               .items_max = 2 * WIRE_OWNERSHIP_BATCH_RECORDS *
+                                                            WIRE_OWNERSHIP_RECORD_ITEMS,
+                                               .depth_max = WIRE_DEPTH_MAX,
+                                               .minimal = true};
 
 static void node_id(struct wire_codec *c, struct ppn_node_id *id)
 {

@@ -191,6 +191,11 @@ static void payload(struct wire_codec *c, struct wire_peer_frame *frame)
     case WIRE_PEER_FLEET:
         wire_bin(c, &frame->fleet, 1, WIRE_OPAQUE_MAX);
         return;
+    case WIRE_PEER_OWNERS_PUSH:
+    case WIRE_PEER_OWNERS_WANT:
+    case WIRE_PEER_OWNERS:
+        wire_bin(c, &frame->owners, 1, WIRE_OPAQUE_MAX);
+        return;
     case WIRE_PEER_VM_CHANGED:
         wire_u64(c, &frame->known_digest);
         return;

@@ -59,20 +59,23 @@ enum wire_peer_rule {
     X(VM_LIST_WANT, 16, OPENER, 1)   /* known digest */                                            \
     X(VM_LIST, 17, ANSWERER, 1)      /* ends the stream */                                         \
     X(IMAGE_LIST_WANT, 18, OPENER, 0)                                                              \
-    X(IMAGE_LIST, 19, ANSWERER, 1)  /* ends the stream */                                          \
-    X(IMAGE_WANT, 20, OPENER, 3)    /* hash, offset, length */                                     \
-    X(IMAGE_DATA, 21, ANSWERER, 4)  /* ends the stream */                                          \
-    X(IMAGE_NONE, 22, ANSWERER, 2)  /* ends the stream */                                          \
-    X(PUBLISH, 23, OPENER, 1)       /* asks to check a publication; if signed, to store it */      \
-    X(PUBLISHED, 24, ANSWERER, 1)   /* the same with its address; ends the stream */               \
-    X(NAME_CLAIM, 25, OPENER, 2)    /* a VM name, and the request that wants it */                 \
-    X(NAME_HOLDER, 26, ANSWERER, 2) /* the name, and the request that has it; ends the stream */   \
-    X(API_REQUEST, 32, OPENER, 6)   /* method, path, query, body, flags */                         \
-    X(API_HEAD, 33, ANSWERER, 2)    /* status, content type */                                     \
-    X(API_DATA, 34, EITHER, 1)      /* body bytes; from the opener only if it set `streaming` */   \
-    X(API_END, 35, EITHER, 0)       /* no more body from this side */                              \
-    X(API_WINDOW, 36, EITHER, 1)    /* credit */                                                   \
-    X(CLOSE, 37, EITHER, 2)         /* error and text; on stream 0 the whole connection */
+    X(IMAGE_LIST, 19, ANSWERER, 1)    /* ends the stream */                                        \
+    X(IMAGE_WANT, 20, OPENER, 3)      /* hash, offset, length */                                   \
+    X(IMAGE_DATA, 21, ANSWERER, 4)    /* ends the stream */                                        \
+    X(IMAGE_NONE, 22, ANSWERER, 2)    /* ends the stream */                                        \
+    X(PUBLISH, 23, OPENER, 1)         /* asks to check a publication; if signed, to store it */    \
+    X(PUBLISHED, 24, ANSWERER, 1)     /* the same with its address; ends the stream */             \
+    X(NAME_CLAIM, 25, OPENER, 2)      /* a VM name, and the request that wants it */               \
+    X(NAME_HOLDER, 26, ANSWERER, 2)   /* the name, and the request that has it; ends the stream */ \
+    X(OWNERS_PUSH, 40, CONNECTION, 1) /* new ownership records */                                  \
+    X(OWNERS_WANT, 41, OPENER, 1)     /* digests of the sender's ownership records */              \
+    X(OWNERS, 42, ANSWERER, 1)        /* records that differ; ends the stream */                   \
+    X(API_REQUEST, 32, OPENER, 6)     /* method, path, query, body, flags */                       \
+    X(API_HEAD, 33, ANSWERER, 2)      /* status, content type */                                   \
+    X(API_DATA, 34, EITHER, 1)        /* body bytes; from the opener only if it set `streaming` */ \
+    X(API_END, 35, EITHER, 0)         /* no more body from this side */                            \
+    X(API_WINDOW, 36, EITHER, 1)      /* credit */                                                 \
+    X(CLOSE, 37, EITHER, 2)           /* error and text; on stream 0 the whole connection */
 
 enum wire_peer_kind {
 #define X(name, number, rule, fields) WIRE_PEER_##name = (number),
@@ -206,8 +209,9 @@ struct wire_peer_frame {
         struct wire_pong pong;
         struct wire_hashes heads; /* LOG_HEADS */
         struct wire_log_want want;
-        struct ppn_slice batch; /* LOG_ENTRIES, LOG_PUSH: wire/log.h */
-        struct ppn_slice fleet; /* wire/fleet.h */
+        struct ppn_slice batch;  /* LOG_ENTRIES, LOG_PUSH: wire/log.h */
+        struct ppn_slice fleet;  /* wire/fleet.h */
+        struct ppn_slice owners; /* OWNERS*: wire/ownership.h */
         struct wire_join_note join;
         struct wire_transfer transfer;
         uint64_t known_digest;    /* VM_LIST_WANT, VM_CHANGED: digest of a VM list */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/api/action.h"
 #include "node/api/serve_internal.h"
+#include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
 
 /* Starting, stopping and removing a VM. Each answers when the VM's record is on the disk. */
@@ -43,7 +44,9 @@ const struct node_action node_action_kill = {
 static void run_start(const struct node_call *call)
 {
     char why[PPN_REASON_MAX + 1] = "";
-    if (vm_host_room(host_of(call), &call->vm.info.id, why))
+    if (node_moved_start(call->flows->moved, &call->vm.info))
+        answer(call, vm_host_want(host_of(call), &call->vm.info.id));
+    else if (vm_host_room(host_of(call), &call->vm.info.id, why))
         answer(call, vm_host_start(host_of(call), &call->vm.info.id));
     else
         api_reply_error(call->request, PPN_ERROR_REFUSED, "VM %s cannot start: %s",

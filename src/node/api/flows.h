@@ -28,6 +28,7 @@ struct node_flows {
 
     struct node_tasks *tasks;
     struct node_images *images;
+    struct node_ownership *ownership;
     struct node_own_vms *own_vms;
     struct node_directory *directory;
     struct node_groups *groups;

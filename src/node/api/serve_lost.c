@@ -4,14 +4,17 @@
 
 #include "admission/author.h"
 #include "api/api_request.h"
+#include "base/log.h"
 #include "base/name.h"
 #include "node/api/flows.h"
 #include "node/api/serve_internal.h"
 #include "node/membership/log.h"
 #include "node/vms/directory.h"
+#include "node/vms/ownership.h"
 
-/* A VM whose machine is gone. This node signs into the log that the VM belongs to nobody. So every
- * machine knows it, even the lost one if it returns. */
+/* A VM whose machine is gone. This node signs that the VM belongs to nobody: into the log, which
+ * every release reads, and then as a record with the next epoch. So every machine knows it, even the
+ * lost one if it returns. */
 
 struct giving_up {
     const struct node_flows *flows;
@@ -26,18 +29,38 @@ static void on_gone(void *context, struct api_request *request)
     giving_up->request = NULL;
 }
 
+/* The entry in the log is enough to keep the VM off, so a record that fails is only logged. */
+static void on_recorded(void *context, const struct ppn_ownership_record *record,
+                        const struct ppn_failure *failure)
+{
+    struct giving_up *giving_up = context;
+    (void)record;
+    if (failure != NULL)
+        ppn_log(PPN_LOG_WARN, "owner-unwritten", "text=\"%s\"", failure->text);
+    if (giving_up->request != NULL)
+        api_reply_done(giving_up->request, "removed");
+    free(giving_up);
+}
+
 static void on_done(void *context, const struct ppn_failure *failure)
 {
     struct giving_up *giving_up = context;
+    const struct node_flows *flows = giving_up->flows;
     struct api_request *request = giving_up->request;
+    struct ppn_failure why = {0};
+    if (failure == NULL && flows->ownership != NULL &&
+        node_vm_disowned(flows->pool, &giving_up->vm)) {
+        if (node_ownership_lose(flows->ownership, &giving_up->vm, on_recorded, giving_up, &why) !=
+            PPN_OK)
+            on_recorded(giving_up, NULL, &why);
+        return;
+    }
     if (request != NULL && failure != NULL)
         api_reply_failure(request, failure);
-    else if (request != NULL && !node_vm_disowned(giving_up->flows->pool, &giving_up->vm))
+    else if (request != NULL)
         api_reply_error(request, PPN_ERROR_CONFLICT,
                         "the log has another entry about %s, which counts: see ppn log",
                         giving_up->vm.info.config.name);
-    else if (request != NULL)
-        api_reply_done(request, "removed");
     free(giving_up);
 }
 

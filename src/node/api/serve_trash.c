@@ -6,6 +6,7 @@
 #include "node/api/flows.h"
 #include "node/api/serve_internal.h"
 #include "node/vms/directory.h"
+#include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/name_claims.h"
 #include "node/vms/spawn/spawn_origin.h"
@@ -42,9 +43,9 @@ static bool may_restore(const struct node_flows *flows, struct api_request *requ
 {
     struct node_vm other;
     struct api_asker asker = api_request_asker(request);
-    /* A VM that is renamed, or that the log disowned, has no valid assignment. It would belong to
+    /* A VM that is renamed, or that is not this node's, has no valid assignment. It would belong to
      * this node and no longer count for its old owner. So this needs `operate`. */
-    bool disowned = node_vm_disowned(flows->pool, vm);
+    bool disowned = node_moved_needs_claim(flows->moved, &vm->info);
     if ((disowned || strcmp(name, vm->info.config.name) != 0) && !asker.local &&
         !node_member_operates(flows->pool, &asker.member)) {
         api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
@@ -66,6 +67,14 @@ static bool may_restore(const struct node_flows *flows, struct api_request *requ
                         other.info.config.name);
         return false;
     }
+    if (node_moved_holder(flows->moved, &vm->info, &other.node)) {
+        char scratch[PPN_FINGERPRINT_TEXT];
+        api_reply_error(request, PPN_ERROR_CONFLICT,
+                        "%s has this VM now; to go on with the copy here, delete that one first: "
+                        "ppn rm, and ppn trash empty",
+                        node_member_name(flows->pool, &other.node, scratch));
+        return false;
+    }
     return true;
 }
 
@@ -77,44 +86,16 @@ struct restoring {
     struct ppn_vm_spec spec; /* only its id and name */
 };
 
-static void restore(struct restoring *restoring)
-{
-    static const struct ppn_vm_assignment none;
-    const struct node_flows *flows = restoring->flows;
-    struct node_vm *vm = &restoring->vm;
-    struct vm_host *host = node_own_vms_host(flows->own_vms);
-    /* It may have been deleted or restored while the members were asked. */
-    if (!vm_host_find(host, &vm->info.id, &vm->info) || vm->info.status.state != PPN_VM_TRASHED) {
-        api_reply_error(restoring->request, PPN_ERROR_NOT_FOUND,
-                        "no VM %s in the trash; see ppn trash", vm->info.config.name);
-        return;
-    }
-    if (!may_restore(flows, restoring->request, vm, restoring->spec.config.name))
-        return;
-    bool disowned = node_vm_disowned(flows->pool, vm);
-    if (disowned)
-        vm_host_assign(host, &vm->info.id, &none);
-    enum ppn_error error = vm_host_untrash(host, &vm->info.id, restoring->spec.config.name);
-    if (disowned && error != PPN_OK)
-        vm_host_assign(host, &vm->info.id, &vm->info.ownership.assignment);
-    node_serve_outcome(flows, restoring->request, vm, error, NULL);
-}
-
-static void on_name(void *context, const struct ppn_failure *failure)
+static void on_restored(void *context, enum ppn_error error, const struct ppn_failure *failure)
 {
     struct restoring *restoring = context;
     struct api_request *request = restoring->request;
-    if (request != NULL) {
+    if (request != NULL)
         api_request_watch(request, &(struct api_watch){0});
-        if (failure == NULL)
-            restore(restoring);
-        else if (failure->code == PPN_ERROR_EXISTS)
-            api_reply_error(request, PPN_ERROR_EXISTS,
-                            "another VM is named %s; give this one a new name: --name NAME",
-                            restoring->spec.config.name);
-        else
-            api_reply_failure(request, failure);
-    }
+    if (request != NULL && failure != NULL)
+        api_reply_failure(request, failure);
+    else if (request != NULL)
+        node_serve_outcome(restoring->flows, request, &restoring->vm, error, NULL);
     free(restoring);
 }
 
@@ -123,6 +104,45 @@ static void on_gone(void *context, struct api_request *request)
     struct restoring *restoring = context;
     (void)request;
     restoring->request = NULL;
+}
+
+/* False: the request got an error. */
+static bool restore(struct restoring *restoring)
+{
+    const struct node_flows *flows = restoring->flows;
+    struct node_vm *vm = &restoring->vm;
+    struct vm_host *host = node_own_vms_host(flows->own_vms);
+    /* It may have been deleted or restored while the members were asked. */
+    if (!vm_host_find(host, &vm->info.id, &vm->info) || vm->info.status.state != PPN_VM_TRASHED) {
+        api_reply_error(restoring->request, PPN_ERROR_NOT_FOUND,
+                        "no VM %s in the trash; see ppn trash", vm->info.config.name);
+        return false;
+    }
+    if (!may_restore(flows, restoring->request, vm, restoring->spec.config.name))
+        return false;
+    api_request_watch(restoring->request,
+                      &(struct api_watch){.context = restoring, .gone = on_gone});
+    node_moved_restore(flows->moved, &vm->info, restoring->spec.config.name, on_restored,
+                       restoring);
+    return true;
+}
+
+static void on_name(void *context, const struct ppn_failure *failure)
+{
+    struct restoring *restoring = context;
+    struct api_request *request = restoring->request;
+    if (request != NULL) {
+        api_request_watch(request, &(struct api_watch){0});
+        if (failure == NULL && restore(restoring))
+            return;
+        if (failure != NULL && failure->code == PPN_ERROR_EXISTS)
+            api_reply_error(request, PPN_ERROR_EXISTS,
+                            "another VM is named %s; give this one a new name: --name NAME",
+                            restoring->spec.config.name);
+        else if (failure != NULL)
+            api_reply_failure(request, failure);
+    }
+    free(restoring);
 }
 
 void node_serve_trash_restore(void *context, struct api_request *request,

@@ -61,7 +61,7 @@ static void refuse_foreign(const struct node_flows *flows, struct api_request *r
                     "the VM %s was asked for by %s, which may not handle all VMs; if you mean it, "
                     "name it by its id: %s",
                     vm->info.config.name,
-                    node_member_name(flows->pool, &vm->info.ownership.assignment.owner, scratch),
+                    node_member_name(flows->pool, ppn_vm_requester(&vm->info.ownership), scratch),
                     id);
 }
 

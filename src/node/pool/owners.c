@@ -13,11 +13,16 @@ static bool is_overruled(const struct node_pool *pool, const struct ppn_ownershi
            !node_member_was(pool, &record->node, &said.to);
 }
 
+const struct ppn_ownership_record *node_owner_highest(const struct node_pool *pool,
+                                                      const struct ppn_request_id *vm)
+{
+    return pool->owners != NULL ? ownership_table_find(pool->owners, vm) : NULL;
+}
+
 const struct ppn_ownership_record *node_owner_of(const struct node_pool *pool,
                                                  const struct ppn_request_id *vm)
 {
-    const struct ppn_ownership_record *record =
-        pool->owners != NULL ? ownership_table_find(pool->owners, vm) : NULL;
+    const struct ppn_ownership_record *record = node_owner_highest(pool, vm);
     return record != NULL && !is_overruled(pool, record) ? record : NULL;
 }
 

@@ -20,3 +20,7 @@ const struct ppn_ownership_record *node_owner_of(const struct node_pool *pool,
                                                  const struct ppn_request_id *vm);
 /* The same for all VMs that exist, by ascending id: start with *cursor = 0; NULL at the end. */
 const struct ppn_ownership_record *node_owner_next(const struct node_pool *pool, uint32_t *cursor);
+
+/* The highest record whatever the log says. A new record must be above it. */
+const struct ppn_ownership_record *node_owner_highest(const struct node_pool *pool,
+                                                      const struct ppn_request_id *vm);

@@ -56,9 +56,9 @@ bool node_assignment_check(const struct node_assignment_about *about,
                                        assignment->owner.bytes) == 0;
 }
 
-bool node_assignment_is_of(const struct ppn_vm_assignment *assignment,
-                           const struct ppn_node_id *node, const struct ppn_node_id *member)
+bool node_assignment_is_of(const struct ppn_vm_ownership *ownership, const struct ppn_node_id *node,
+                           const struct ppn_node_id *member)
 {
-    return ppn_node_id_equal(ppn_node_id_is_zero(&assignment->owner) ? node : &assignment->owner,
-                             member);
+    const struct ppn_node_id *requester = ppn_vm_requester(ownership);
+    return ppn_node_id_equal(ppn_node_id_is_zero(requester) ? node : requester, member);
 }

@@ -27,5 +27,5 @@ bool node_assignment_check(const struct node_assignment_about *about,
                            const struct ppn_vm_assignment *assignment);
 
 /* Whether `member` asked for the VM. A VM without an owner is the node's own. */
-bool node_assignment_is_of(const struct ppn_vm_assignment *assignment,
-                           const struct ppn_node_id *node, const struct ppn_node_id *member);
+bool node_assignment_is_of(const struct ppn_vm_ownership *ownership, const struct ppn_node_id *node,
+                           const struct ppn_node_id *member);

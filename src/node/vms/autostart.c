@@ -21,7 +21,7 @@ static void start_or_wait(void *context)
     struct node_autostart *autostart = context;
     const struct node_autostart_config *config = &autostart->config;
     struct ppn_instant until = ppn_after(config->pool->started, ppn_ms(LOG_WAIT_MS));
-    if (!config->is_log_latest(config->context) && !ppn_due(until, os_now(config->pool->loop))) {
+    if (!config->is_informed(config->context) && !ppn_due(until, os_now(config->pool->loop))) {
         os_timer_after(&autostart->timer, ppn_ms(LOG_POLL_MS));
         return;
     }

@@ -2,8 +2,8 @@
 #pragma once
 
 /* Decides when the waiting VMs of this machine may start after the daemon has started. They wait
- * a few seconds at most for the log of another member. That log may say that another machine took
- * over a VM, or that a person freed its name. VMs with KVM also wait for the KVM probe. */
+ * a few seconds at most for the log and the ownership records of another member. They may say that
+ * a VM was taken by force. A move needs no wait: its release is on this disk. VMs with KVM also wait for the KVM probe. */
 
 #include <stdbool.h>
 
@@ -17,7 +17,7 @@ struct node_autostart_config {
     const struct node_pool *pool;
     struct node_own_vms *own_vms;
     void *context;
-    bool (*is_log_latest)(void *context); /* as node_log_latest */
+    bool (*is_informed)(void *context); /* node_log_latest and node_ownership_synced */
 };
 
 enum ppn_error node_autostart_open(const struct node_autostart_config *config,

@@ -98,10 +98,11 @@ static void replace(struct list *list, uint64_t digest, struct ppn_vm_info *info
 
 /* Compares `vm` with `info`, which `node` lists. */
 static enum ownership_witness hear(const struct node_pool *pool, const struct node_vm *vm,
-                                 const struct ppn_vm_info *info, const struct ppn_node_id *node)
+                                   const struct ppn_vm_info *info, const struct ppn_node_id *node)
 {
     struct node_vm listed = {*info, *node};
-    struct ownership_listing word = node_vm_word_of(pool, vm), other = node_vm_word_of(pool, &listed);
+    struct ownership_listing word = node_vm_word_of(pool, vm),
+                             other = node_vm_word_of(pool, &listed);
     return ownership_witness(&word, &other);
 }
 

@@ -40,6 +40,7 @@ static bool look(void *context, const struct node_vm *vm)
 static enum ppn_error find_vm(struct search *search)
 {
     search->choice.by_name = search->id == NULL;
+    search->choice.for_person = true;
     node_vm_each(search->directory, look, search);
     if (search->choice.count == 0)
         return PPN_ERROR_NOT_FOUND;

@@ -1,129 +1,334 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/moved.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "admission/admission.h"
 #include "base/endpoint.h"
+#include "base/log.h"
+#include "node/pool/owners.h"
 #include "node/pool/pool.h"
+#include "node/vms/assignment.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
+#include "node/vms/ownership.h"
+#include "vm/host/vm_hold.h"
 
-enum { AGAIN_S = 5 };
+enum {
+    AGAIN_MS = 1000,
+    /* A holder that does not list a VM may have moved it. That is the time to hear of the record. */
+    MISSING_MS = 2000
+};
 
-/* Notes about a local VM that has addresses of another machine. */
+/* Notes about a copy that is, or was, to be claimed. */
 struct notice {
     struct ppn_request_id vm;
-    uint32_t attempt;
-    bool copied; /* another machine had it while this copy was here, too */
-    bool said;   /* the entry was signed; a second try would not help */
+    bool forgotten;      /* as in struct ownership_claimant */
+    uint64_t said_epoch; /* its claim was signed into the log; a second try would not help */
+    struct ppn_instant missing_since;
+};
+
+struct claim {
+    struct node_moved *moved;
+    struct claim *next;
+    struct ppn_request_id vm;
+    struct ppn_vm_ownership ownership;
+    char name[PPN_NAME_MAX + 1];
+    node_moved_fn *done; /* NULL: the copy is not in the trash */
+    void *context;
 };
 
 struct node_moved {
     struct node_moved_config config;
+    struct vm_host *host;
     struct os_timer again;
+    struct claim *claims;
     uint32_t notice_count; /* total so far; new notices overwrite the oldest */
     struct notice notices[PPN_VMS_MAX];
 };
 
-static struct notice *notice_of(struct node_moved *moved, const struct ppn_vm_info *info)
+static struct notice *notice_of(struct node_moved *moved, const struct ppn_request_id *vm)
 {
-    struct notice *notice;
     for (uint32_t i = 0; i < PPN_VMS_MAX && i < moved->notice_count; i++) {
-        notice = &moved->notices[i];
-        if (ppn_request_id_equal(&notice->vm, &info->id) &&
-            notice->attempt == info->ownership.assignment.attempt)
-            return notice;
+        if (ppn_request_id_equal(&moved->notices[i].vm, vm))
+            return &moved->notices[i];
     }
-    notice = &moved->notices[moved->notice_count++ % PPN_VMS_MAX];
-    *notice = (struct notice){.vm = info->id, .attempt = info->ownership.assignment.attempt};
+    struct notice *notice = &moved->notices[moved->notice_count++ % PPN_VMS_MAX];
+    *notice = (struct notice){.vm = *vm, .missing_since = PPN_NEVER};
     return notice;
 }
 
-/* Whether that machine may be alive and may have the VM. */
-static bool may_have(const struct node_moved *moved, const struct ppn_node_id *node,
-                     const struct ppn_request_id *vm)
+static bool may_force(const struct node_pool *pool)
 {
-    const struct node_pool *pool = moved->config.pool;
+    return (node_rights(pool) & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) == PPN_RIGHT_OPERATE;
+}
+
+static enum ownership_verdict judge(const struct node_moved *moved, const struct ppn_vm_info *info)
+{
+    return node_ownership_judge(moved->config.ownership, &info->id, &info->config,
+                                &info->ownership);
+}
+
+/* ---- who else has it ---- */
+
+struct search {
+    const struct node_moved *moved;
+    const struct ppn_vm_info *info;
+    const struct ppn_ownership_record *record;
+    struct ppn_node_id named; /* by the record, the log, or else the VM's addresses; zero: nobody */
+    bool removed;             /* `named` has it in its trash */
+    bool address_taken;       /* by another VM */
+    bool there;               /* a living machine lists it */
+    bool missing;             /* `named` lives and does not list it */
+    enum ownership_holder holder;
+    struct ppn_node_id node; /* the holder */
+};
+
+static void suspect(struct search *search, const struct ppn_node_id *node, bool may_lack)
+{
+    const struct node_pool *pool = search->moved->config.pool;
     struct gossip_member member = {.state = GOSSIP_UNKNOWN};
     struct node_member host;
     if (ppn_node_id_is_zero(node) || !node_member_now(pool, node, &host) ||
         ppn_node_id_equal(&host.id, &pool->identity.id))
-        return false;
+        return;
     (void)!node_gossip_member(pool, &host.id, &member);
-    if (member.state == GOSSIP_UNKNOWN)
-        return !node_settled(pool);
-    return member.state != GOSSIP_DEAD && member.state != GOSSIP_LEFT &&
-           !node_directory_lacks(moved->config.directory, &host.id, vm);
+    bool off = member.state == GOSSIP_DEAD || member.state == GOSSIP_LEFT ||
+               (member.state == GOSSIP_UNKNOWN && node_settled(pool));
+    bool lacks = !off && may_lack &&
+                 node_directory_lacks(search->moved->config.directory, &host.id, &search->info->id);
+    enum ownership_holder holder = off ? OWNERSHIP_HOLDER_OFF : OWNERSHIP_HOLDER_ON;
+    search->missing = search->missing || lacks;
+    if (search->holder == OWNERSHIP_HOLDER_NONE || (!lacks && holder > search->holder))
+        search->node = host.id;
+    if (!lacks && holder > search->holder)
+        search->holder = holder;
 }
-
-/* Fills `next` with the entry that the log lacks. False: the log is already right, or it denies
- * this node the VM, or the home of the addresses is unknown. */
-static bool is_unsaid(const struct node_pool *pool, const struct node_member *self,
-                      const struct ppn_vm_info *info, struct admission_vm *said,
-                      struct admission_vm *next)
-{
-    struct ppn_vm_info own = *info;
-    *said = (struct admission_vm){.id = info->id};
-    *next = (struct admission_vm){.id = info->id,
-                                  .to = self->id,
-                                  .attempt = info->ownership.assignment.attempt,
-                                  .number = info->status.address.ipv6[15]};
-    node_vm_own_addresses(pool, self, &own);
-    if (next->number < ADMISSION_VM_FIRST || next->number > ADMISSION_VM_LAST ||
-        !ppn_address_is_zero(own.status.address.ipv6))
-        return false;
-    if (admission_vm_find(pool->log, &info->id, said) &&
-        (next->attempt <= said->attempt || node_member_was(pool, &self->id, &said->to)))
-        return false;
-    return admission_guest_home(pool->log, info->status.address.ipv6, &next->home);
-}
-
-/* The result of searching all lists for such a VM. */
-struct search {
-    const struct node_pool *pool;
-    const struct ppn_vm_info *info;
-    const struct admission_vm *said, *next;
-    bool listed;  /* another machine has it, or had it when it was last heard */
-    bool there;   /* that machine is alive */
-    bool address; /* another VM has its address */
-};
 
 static bool compare(void *context, const struct node_vm *vm)
 {
     struct search *search = context;
-    const struct node_pool *pool = search->pool;
+    const struct node_pool *pool = search->moved->config.pool;
     if (!ppn_request_id_equal(&vm->info.id, &search->info->id)) {
-        search->address = search->address ||
-                          memcmp(vm->info.status.address.ipv6, search->info->status.address.ipv6,
-                                 sizeof(vm->info.status.address.ipv6)) == 0;
+        search->address_taken |=
+            memcmp(vm->info.status.address.ipv6, search->info->status.address.ipv6, 16) == 0;
+        return true;
+    }
+    bool named = node_member_was(pool, &vm->node, &search->named);
+    if (vm->info.status.state == PPN_VM_TRASHED) {
+        search->removed |= named && search->record != NULL &&
+                           ppn_vm_epoch(&vm->info.ownership) >= search->record->epoch;
         return true;
     }
     /* A member without `operate` could list any VM, so not every list counts. */
-    bool counts =
-        vm->info.status.state != PPN_VM_TRASHED &&
-        !ppn_node_id_equal(&vm->node, &pool->identity.id) &&
-        (node_vm_trusted(pool, vm) || node_member_was(pool, &vm->node, &search->next->home) ||
-         node_member_was(pool, &vm->node, &search->said->to));
-    search->listed = search->listed || counts;
-    search->there = search->there || (counts && node_member_alive(pool, &vm->node));
+    if (ppn_node_id_equal(&vm->node, &pool->identity.id) || !(named || node_vm_trusted(pool, vm)))
+        return true;
+    search->there |= node_member_alive(pool, &vm->node);
+    suspect(search, &vm->node, false);
     return true;
 }
 
-/* A forgotten copy must not take over a running VM when the VM's machine is off for a moment. */
-static bool may_say(struct node_moved *moved, const struct ppn_vm_info *info,
-                    const struct admission_vm *said, const struct admission_vm *next)
+static struct search search_for(const struct node_moved *moved, const struct ppn_vm_info *info)
 {
-    struct notice *notice = notice_of(moved, info);
-    struct search search = {moved->config.pool, info, said, next, false, false, false};
+    const struct node_pool *pool = moved->config.pool;
+    struct search search = {.moved = moved, .info = info, .record = node_owner_of(pool, &info->id)};
+    struct admission_vm said;
+    if (search.record != NULL && search.record->ended_unix_ms == 0)
+        search.named = search.record->node;
+    else if (search.record == NULL && admission_vm_find(pool->log, &info->id, &said))
+        search.named = said.to;
+    else if (search.record == NULL && !ppn_node_id_is_zero(&info->ownership.node))
+        search.named = info->ownership.node;
+    else if (search.record == NULL)
+        (void)admission_guest_home(pool->log, info->status.address.ipv6, &search.named);
     node_vm_each(moved->config.directory, compare, &search);
-    notice->copied =
-        search.listed && (notice->copied || (search.there && node_settled(moved->config.pool)));
-    bool runs = info->status.state == PPN_VM_STARTING || info->status.state == PPN_VM_RUNNING ||
-                info->status.state == PPN_VM_PAUSED;
-    return runs && !notice->said && !notice->copied && !search.there && !search.address &&
-           !may_have(moved, &next->home, &next->id) && !may_have(moved, &said->to, &next->id);
+    /* The node of a record may not list the VM yet, while it arrives. A member without `operate`
+     * does not see the trash of others. */
+    if (!search.removed)
+        suspect(&search, &search.named,
+                search.record == NULL || !node_member_operates(pool, &pool->identity.id));
+    return search;
+}
+
+/* ---- claims ---- */
+
+static void end_claim(struct claim *claim, const struct ppn_failure *failure)
+{
+    struct node_moved *moved = claim->moved;
+    struct claim **at = &moved->claims;
+    enum ppn_error error = failure != NULL ? failure->code : PPN_OK;
+    while (*at != claim)
+        at = &(*at)->next;
+    *at = claim->next;
+    if (error == PPN_OK && claim->done != NULL)
+        error = vm_host_untrash(moved->host, &claim->vm, claim->name);
+    if (error == PPN_OK)
+        error = vm_host_own(moved->host, &claim->vm, &claim->ownership);
+    ppn_log(error == PPN_OK ? PPN_LOG_INFO : PPN_LOG_WARN, "vm-claimed",
+            "name=%s epoch=%llu result=\"%s\"", claim->name,
+            (unsigned long long)claim->ownership.epoch,
+            failure != NULL ? failure->text : ppn_error_text(error));
+    if (claim->done != NULL)
+        claim->done(claim->context, error, failure);
+    free(claim);
+}
+
+static void on_claimed(void *context, const struct ppn_ownership_record *record,
+                       const struct ppn_failure *failure)
+{
+    (void)record;
+    end_claim(context, failure);
+}
+
+/* The copy as this node signs it for itself. contested: its epoch must be above all others. */
+static struct ppn_vm_ownership sign_for_self(const struct node_pool *pool,
+                                             const struct ppn_vm_info *info, const char *name,
+                                             bool contested)
+{
+    const struct ppn_ownership_record *highest = node_owner_highest(pool, &info->id);
+    const struct ppn_node_id *self = &pool->identity.id;
+    struct ppn_vm_ownership next = {.epoch = info->ownership.epoch, .node = *self};
+    struct node_assignment_about about = {&pool->network, &info->id, name, info->config.group,
+                                          self};
+    uint32_t attempt = info->ownership.assignment.attempt;
+    if (next.epoch >= ownership_epoch_limit(admission_entry_count(pool->log)))
+        next.epoch = 1; /* of another pool */
+    if (contested)
+        next.epoch = ownership_next_epoch(&next, highest);
+    if (attempt < node_vm_next_attempt(pool, &info->id))
+        attempt = node_vm_next_attempt(pool, &info->id);
+    if (contested && highest != NULL && attempt <= highest->attempt)
+        attempt = highest->attempt + (highest->attempt < PPN_ATTEMPT_MAX);
+    node_assignment_sign(&about, self, attempt, pool->identity.secret_key, &next.assignment);
+    return next;
+}
+
+/* Whether any other machine of this pool may have had the VM. */
+static bool is_known(const struct node_pool *pool, const struct search *search)
+{
+    return node_owner_highest(pool, &search->info->id) != NULL ||
+           node_vm_next_attempt(pool, &search->info->id) > 0 ||
+           search->holder != OWNERSHIP_HOLDER_NONE ||
+           (admission_membership(pool->log, &search->named) != ADMISSION_STRANGER &&
+            !node_member_was(pool, &pool->identity.id, &search->named));
+}
+
+/* `search` is NULL if the VM is this node's already, and only gets a new name. */
+static void begin_claim(struct node_moved *moved, const struct ppn_vm_info *info,
+                        const struct search *search, const struct claim *wish)
+{
+    const struct node_pool *pool = moved->config.pool;
+    struct ppn_failure failure = {0};
+    struct claim *claim = malloc(sizeof(*claim));
+    if (claim == NULL) {
+        if (wish->done != NULL)
+            wish->done(wish->context, PPN_ERROR_NO_MEMORY, NULL);
+        return;
+    }
+    bool recorded = search != NULL && may_force(pool) && is_known(pool, search);
+    bool contested = recorded || (search != NULL && node_owner_highest(pool, &info->id) != NULL);
+    *claim = *wish;
+    claim->moved = moved;
+    claim->vm = info->id;
+    claim->ownership = sign_for_self(pool, info, claim->name, contested);
+    claim->next = moved->claims;
+    moved->claims = claim;
+    if (!recorded) {
+        end_claim(claim, NULL);
+        return;
+    }
+    struct ppn_vm_info copy = *info;
+    if (search->address_taken)
+        copy.status.address = (struct vm_address){0};
+    if (node_ownership_claim(moved->config.ownership, &copy, &claim->ownership, on_claimed, claim,
+                             &failure) != PPN_OK)
+        end_claim(claim, &failure);
+}
+
+/* A VM of this node has addresses of another one, and no record has asked for them: 0.2.0 ran it
+ * before it claimed it, or this node lacked the right, or another VM had them. */
+static bool lacks_addresses(const struct node_pool *pool, const struct node_member *self,
+                            const struct ppn_vm_info *info)
+{
+    const struct ppn_ownership_record *record = node_owner_of(pool, &info->id);
+    const uint8_t *ipv6 = info->status.address.ipv6;
+    struct ppn_vm_info own = *info;
+    struct ppn_node_id home;
+    node_vm_own_addresses(pool, self, &own);
+    return may_force(pool) && ppn_address_is_zero(own.status.address.ipv6) &&
+           ipv6[15] >= ADMISSION_VM_FIRST && ipv6[15] <= ADMISSION_VM_LAST &&
+           (record == NULL || record->number == 0 || record->ended_unix_ms != 0) &&
+           admission_guest_home(pool->log, ipv6, &home);
+}
+
+static enum ownership_claim decide(struct node_moved *moved, struct search *search)
+{
+    const struct node_pool *pool = moved->config.pool;
+    struct notice *notice = notice_of(moved, &search->info->id);
+    enum ppn_vm_state state = search->info->status.state;
+    struct ppn_instant now = os_now(pool->loop);
+    if (!search->missing) {
+        notice->missing_since = PPN_NEVER;
+    } else if (notice->missing_since.ns == PPN_NEVER.ns) {
+        notice->missing_since = now;
+        node_ownership_meet(moved->config.ownership, &search->node);
+    }
+    if (search->missing && !ppn_due(ppn_after(notice->missing_since, ppn_ms(MISSING_MS)), now))
+        search->holder = OWNERSHIP_HOLDER_ON;
+    notice->forgotten = notice->forgotten || (search->there && node_settled(pool));
+    struct ownership_claimant claimant = {.holder = search->holder,
+                                          .wanted =
+                                              state == PPN_VM_WAITING || state == PPN_VM_STARTING ||
+                                              state == PPN_VM_RUNNING || state == PPN_VM_PAUSED,
+                                          .forgotten = notice->forgotten};
+    return ownership_may_claim(&claimant);
+}
+
+/* Nodes of 0.2.0 learn of a claim from the log. False: try again later. */
+static bool say(struct node_moved *moved, const struct ppn_vm_info *info)
+{
+    const struct node_pool *pool = moved->config.pool;
+    const struct ppn_node_id *self = &pool->identity.id;
+    const struct ppn_ownership_record *record = node_owner_of(pool, &info->id);
+    struct admission_vm said = {0};
+    if (record == NULL || record->kind != PPN_OWNERSHIP_CLAIM || record->number == 0 ||
+        record->epoch != info->ownership.epoch || !may_force(pool))
+        return true;
+    bool known = admission_vm_find(pool->log, &info->id, &said);
+    bool at_home = node_member_was(pool, self, &record->home) && ppn_node_id_is_zero(&said.to);
+    if (at_home ||
+        (known && (record->attempt <= said.attempt || node_member_was(pool, self, &said.to))))
+        return true;
+    struct notice *notice = notice_of(moved, &info->id);
+    struct admission_vm entry = {.id = info->id,
+                                 .home = record->home,
+                                 .attempt = record->attempt,
+                                 .to = *self,
+                                 .number = record->number};
+    if (notice->said_epoch != record->epoch && moved->config.say(moved->config.context, &entry))
+        notice->said_epoch = info->ownership.epoch;
+    return notice->said_epoch == info->ownership.epoch;
+}
+
+/* False: look again later. */
+static bool look_at(struct node_moved *moved, const struct node_member *self,
+                    const struct ppn_vm_info *info)
+{
+    enum ownership_verdict verdict = judge(moved, info);
+    bool unclaimed = verdict == OWNERSHIP_UNCLAIMED;
+    if (verdict == OWNERSHIP_MAY_RUN && !lacks_addresses(moved->config.pool, self, info))
+        return say(moved, info);
+    if (!unclaimed && verdict != OWNERSHIP_MAY_RUN)
+        return verdict != OWNERSHIP_WRITING;
+    struct search search = search_for(moved, info);
+    if (decide(moved, &search) != OWNERSHIP_CLAIM || (!unclaimed && search.address_taken))
+        return false;
+    struct claim wish = {0};
+    memcpy(wish.name, info->config.name, sizeof(wish.name));
+    begin_claim(moved, info, &search, &wish);
+    return false;
 }
 
 static void look(void *context)
@@ -131,29 +336,93 @@ static void look(void *context)
     static struct ppn_vm_info infos[PPN_VMS_MAX];
     struct node_moved *moved = context;
     const struct node_pool *pool = moved->config.pool;
-    struct node_member self;
-    struct admission_vm said, next;
-    uint32_t count = vm_host_list(node_own_vms_host(moved->config.own_vms), infos, PPN_VMS_MAX);
-    bool waits = false;
-    if (!node_member_by_id(pool, &pool->identity.id, &self) ||
-        (self.rights & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) != PPN_RIGHT_OPERATE)
+    struct node_member self = {.id = pool->identity.id};
+    uint32_t count = vm_host_list(moved->host, infos, PPN_VMS_MAX);
+    bool done = true;
+    if (pool->phase != NODE_MEMBER && pool->phase != NODE_REVOKED)
         return;
+    (void)node_member_by_id(pool, &pool->identity.id, &self);
     for (uint32_t i = 0; i < count; i++) {
-        if (infos[i].status.state == PPN_VM_TRASHED || infos[i].status.state == PPN_VM_DAMAGED ||
-            !is_unsaid(pool, &self, &infos[i], &said, &next))
-            continue;
-        waits = true;
-        if (may_say(moved, &infos[i], &said, &next))
-            notice_of(moved, &infos[i])->said = moved->config.say(moved->config.context, &next);
+        if (infos[i].status.state != PPN_VM_TRASHED && infos[i].status.state != PPN_VM_DAMAGED &&
+            vm_host_held(moved->host, &infos[i].id) == NULL)
+            done = look_at(moved, &self, &infos[i]) && done;
     }
-    if (waits)
-        os_timer_after(&moved->again, ppn_seconds(AGAIN_S));
+    if (!done)
+        os_timer_after(&moved->again, ppn_ms(AGAIN_MS));
 }
 
 void node_moved_touch(struct node_moved *moved)
 {
     if (moved != NULL)
-        os_timer_after(&moved->again, ppn_seconds(1));
+        os_timer_after(&moved->again, ppn_ms(0));
+}
+
+void node_moved_explain(struct node_moved *moved, const struct ppn_request_id *vm,
+                        char why[static PPN_REASON_MAX + 1])
+{
+    struct ppn_vm_info info;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    if (!vm_host_find(moved->host, vm, &info) || judge(moved, &info) != OWNERSHIP_UNCLAIMED)
+        return;
+    struct search search = search_for(moved, &info);
+    enum ownership_claim claim = decide(moved, &search);
+    const char *holder = node_member_name(moved->config.pool, &search.node, scratch);
+    if (claim == OWNERSHIP_HOLDER_HAS_IT)
+        (void)snprintf(why, PPN_REASON_MAX + 1,
+                       "this copy starts after %s died or removed it. If that machine is lost: ppn "
+                       "revoke NAME --force",
+                       holder);
+    else if (claim == OWNERSHIP_NOT_ASKED)
+        (void)snprintf(why, PPN_REASON_MAX + 1,
+                       "%s is off and may have newer data. To go on with this copy, run ppn start "
+                       "on its machine",
+                       holder);
+}
+
+bool node_moved_start(struct node_moved *moved, const struct ppn_vm_info *info)
+{
+    if (judge(moved, info) != OWNERSHIP_UNCLAIMED)
+        return false;
+    notice_of(moved, &info->id)->forgotten = false;
+    node_moved_touch(moved);
+    return true;
+}
+
+/* ---- the trash ---- */
+
+bool node_moved_needs_claim(const struct node_moved *moved, const struct ppn_vm_info *info)
+{
+    return judge(moved, info) != OWNERSHIP_MAY_RUN;
+}
+
+bool node_moved_holder(const struct node_moved *moved, const struct ppn_vm_info *info,
+                       struct ppn_node_id *holder)
+{
+    const struct node_pool *pool = moved->config.pool;
+    struct search search = search_for(moved, info);
+    struct node_member member;
+    if (search.record == NULL || search.removed || !node_member_now(pool, &search.named, &member))
+        return false;
+    *holder = member.id;
+    return !ppn_node_id_equal(holder, &pool->identity.id);
+}
+
+void node_moved_restore(struct node_moved *moved, const struct ppn_vm_info *info, const char *name,
+                        node_moved_fn *done, void *context)
+{
+    struct claim wish = {.done = done, .context = context};
+    bool claims = node_moved_needs_claim(moved, info);
+    if (vm_host_held(moved->host, &info->id) != NULL) {
+        done(context, PPN_ERROR_BUSY, NULL);
+        return;
+    }
+    if (!claims && strcmp(name, info->config.name) == 0) {
+        done(context, vm_host_untrash(moved->host, &info->id, name), NULL);
+        return;
+    }
+    struct search search = search_for(moved, info);
+    (void)ppn_text_copy(wish.name, sizeof(wish.name), name);
+    begin_claim(moved, info, claims ? &search : NULL, &wish);
 }
 
 enum ppn_error node_moved_open(const struct node_moved_config *config, struct node_moved **out,
@@ -163,6 +432,7 @@ enum ppn_error node_moved_open(const struct node_moved_config *config, struct no
     if (moved == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     moved->config = *config;
+    moved->host = node_own_vms_host(config->own_vms);
     os_timer_init(&moved->again, config->pool->loop, look, moved);
     *out = moved;
     return PPN_OK;
@@ -170,7 +440,14 @@ enum ppn_error node_moved_open(const struct node_moved_config *config, struct no
 
 void node_moved_close(struct node_moved *moved)
 {
-    if (moved != NULL)
-        os_timer_stop(&moved->again);
+    if (moved == NULL)
+        return;
+    while (moved->claims != NULL) {
+        struct ppn_failure failure = {0};
+        (void)!ppn_fail(&failure, PPN_ERROR_CANCELLED, "ppn-node stops");
+        node_ownership_forget(moved->config.ownership, moved->claims);
+        end_claim(moved->claims, &failure);
+    }
+    os_timer_stop(&moved->again);
     free(moved);
 }

@@ -1,25 +1,30 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Handles VMs whose folder was copied from another machine, which is dead or removed them. They
- * still have addresses of that machine. When such a VM starts, this node records in the log that it
- * has the VM. Then its addresses and name lead here, and the other machine does not start its
- * copy. */
+/* Claims VMs for this node: those whose folder was copied here, and those that a person takes back
+ * from the trash. Such a copy runs only after its claim is on the disk.
+ *
+ * With the right `operate` the claim is a record for the whole pool, which brings the VM's addresses
+ * here and keeps other copies off. It also goes into the log, for nodes of 0.2.0. Without that right
+ * this node only signs the copy for itself. That takes nothing from anybody. */
 
 #include <stdbool.h>
 
 #include "base/error.h"
+#include "base/vm.h"
 
 struct admission_vm;
 struct node_directory;
 struct node_moved;
 struct node_own_vms;
+struct node_ownership;
 struct node_pool;
 
 struct node_moved_config {
     const struct node_pool *pool;
     const struct node_own_vms *own_vms;
     const struct node_directory *directory;
+    struct node_ownership *ownership;
     void *context;
     /* Signs this entry into the log. False: not possible now; it is called again later. */
     bool (*say)(void *context, const struct admission_vm *vm);
@@ -29,5 +34,22 @@ enum ppn_error node_moved_open(const struct node_moved_config *config, struct no
                                struct ppn_failure *failure) PPN_CHECK;
 void node_moved_close(struct node_moved *moved);
 
-/* The VMs here or the log changed. */
+/* The VMs here, the records or the log changed. */
 void node_moved_touch(struct node_moved *moved);
+
+/* What an unclaimed copy waits for, for people. */
+void node_moved_explain(struct node_moved *moved, const struct ppn_request_id *vm,
+                        char why[static PPN_REASON_MAX + 1]);
+/* A person starts this VM. True: it is unclaimed, and the caller lets it wait. */
+bool node_moved_start(struct node_moved *moved, const struct ppn_vm_info *info);
+
+/* For a copy in the trash: whether restoring it takes the VM from somebody, or from the lost. */
+bool node_moved_needs_claim(const struct node_moved *moved, const struct ppn_vm_info *info);
+/* The other member that has this VM by its record, outside its trash. */
+bool node_moved_holder(const struct node_moved *moved, const struct ppn_vm_info *info,
+                       struct ppn_node_id *holder);
+/* Takes a copy out of the trash, with this name. `done` is called once, maybe before this returns,
+ * with the result of vm_host_untrash or the failure of the claim. */
+typedef void node_moved_fn(void *context, enum ppn_error error, const struct ppn_failure *failure);
+void node_moved_restore(struct node_moved *moved, const struct ppn_vm_info *info, const char *name,
+                        node_moved_fn *done, void *context);

@@ -13,21 +13,25 @@
 #include "node/pool/pool.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/assignment.h"
+#include "node/vms/obey.h"
+#include "node/vms/ownership.h"
 #include "node/vms/vm_owner.h"
 #include "vm/guest/vm_legacy.h"
 #include "wire/vm.h"
 
-enum { TOLD_MAX = 64 };
+enum { TOLD_MAX = 64, OBEY_AGAIN_S = 1 };
 
 struct node_own_vms {
     const struct node_pool *pool;
     struct node_peers *peers;
     struct node_images *images;
     struct node_tasks *const *tasks;
+    struct node_ownership *ownership;
     struct node_own_vms_hooks hooks;
     struct vm_host *host;
     uint64_t digest;
     struct os_closure publish;
+    struct os_timer obey;
 };
 
 struct vm_host *node_own_vms_host(const struct node_own_vms *own)
@@ -42,18 +46,29 @@ uint64_t node_own_vms_digest(const struct node_own_vms *own)
 
 /* ---- the list ---- */
 
-/* A VM that came with a disk, or with this machine's old identity, has no valid assignment here. It
- * belongs to this node from now on. Its attempt stays, so that the log can say who has it. */
-void node_own_vms_settle(struct node_own_vms *own)
+/* A damaged VM has lost its assignment, and others would drop it from this node's list. */
+static void sign_damaged(const struct node_own_vms *own)
 {
     static struct ppn_vm_info infos[PPN_VMS_MAX];
+    const struct node_pool *pool = own->pool;
     uint32_t count = vm_host_list(own->host, infos, PPN_VMS_MAX);
     for (uint32_t i = 0; i < count; i++) {
-        struct node_vm vm = {infos[i], own->pool->identity.id};
-        struct ppn_vm_assignment none = {.attempt = infos[i].ownership.assignment.attempt};
-        if (!node_vm_assigned(own->pool, &vm))
-            vm_host_assign(own->host, &infos[i].id, &none);
+        struct ppn_vm_ownership next = {.node = pool->identity.id};
+        struct node_assignment_about about = {&pool->network, &infos[i].id, infos[i].config.name,
+                                              infos[i].config.group, &next.node};
+        if (infos[i].status.state != PPN_VM_DAMAGED)
+            continue;
+        node_assignment_sign(&about, &next.node, node_vm_next_attempt(pool, &infos[i].id),
+                             pool->identity.secret_key, &next.assignment);
+        (void)!vm_host_own(own->host, &infos[i].id, &next);
     }
+}
+
+void node_own_vms_settle(struct node_own_vms *own)
+{
+    node_obey_verify(own->pool, own->host);
+    sign_damaged(own);
+    os_defer(own->pool->loop, &own->publish);
 }
 
 /* Hides addresses that the VM does not own. It may have brought them from another machine. Or two
@@ -82,45 +97,20 @@ static void forget_lost_address(const struct node_pool *pool, struct ppn_vm_info
 
 void node_own_vms_obey(struct node_own_vms *own)
 {
-    static struct ppn_vm_info infos[PPN_VMS_MAX];
-    uint32_t count = vm_host_list(own->host, infos, PPN_VMS_MAX);
-    for (uint32_t i = 0; i < count; i++) {
-        struct node_vm vm = {infos[i], own->pool->identity.id};
-        bool here = infos[i].status.state != PPN_VM_TRASHED &&
-                    infos[i].status.state != PPN_VM_DAMAGED &&
-                    !ppn_node_id_is_zero(&infos[i].ownership.assignment.owner);
-        if (!here || !node_vm_disowned(own->pool, &vm))
-            continue;
-        struct admission_vm said = {0};
-        (void)admission_vm_find(own->pool->log, &infos[i].id, &said);
-        enum ppn_error error = vm_host_disown(
-            own->host, &infos[i].id,
-            ppn_node_id_is_zero(&said.to) ? "removed with ppn rm --lost while its machine was away"
-                                          : "another machine has it now");
-        ppn_log(PPN_LOG_WARN, "vm-disowned", "name=%s result=\"%s\"", infos[i].config.name,
-                ppn_error_text(error));
-    }
+    if (!node_obey(own->pool, own->ownership, own->host))
+        os_timer_after(&own->obey, ppn_seconds(OBEY_AGAIN_S));
+}
+
+static void obey_later(void *context)
+{
+    node_own_vms_obey(context);
 }
 
 uint32_t node_own_vms_list(const struct node_own_vms *own, struct ppn_vm_info *infos)
 {
-    const struct node_pool *pool = own->pool;
     uint32_t count = vm_host_list(own->host, infos, PPN_VMS_MAX);
-    for (uint32_t i = 0; i < count; i++) {
-        forget_lost_address(pool, &infos[i]);
-        node_tasks_mark(*own->tasks, &infos[i]);
-        struct node_assignment_about about = {&pool->network, &infos[i].id, infos[i].config.name,
-                                              infos[i].config.group, &pool->identity.id};
-        if (!ppn_node_id_is_zero(&infos[i].ownership.assignment.owner) ||
-            ppn_hash_is_zero(&pool->network))
-            continue;
-        uint32_t attempt = node_vm_next_attempt(pool, &infos[i].id);
-        if (attempt < infos[i].ownership.assignment.attempt)
-            attempt = infos[i].ownership.assignment.attempt;
-        node_assignment_sign(&about, &pool->identity.id, attempt, pool->identity.secret_key,
-                             &infos[i].ownership.assignment);
-        vm_host_assign(own->host, &infos[i].id, &infos[i].ownership.assignment);
-    }
+    for (uint32_t i = 0; i < count; i++)
+        forget_lost_address(own->pool, &infos[i]);
     return count;
 }
 
@@ -161,6 +151,7 @@ static void refresh(void *context)
     if (digest == own->digest)
         return;
     own->digest = digest;
+    os_timer_after(&own->obey, ppn_ms(0)); /* a VM may have arrived, or been deleted */
     tell_all(own);
     own->hooks.list_changed(own->hooks.context);
 }
@@ -193,7 +184,8 @@ void node_own_vms_frame(struct node_own_vms *own, struct node_link *link,
     refresh(own);
     uint32_t all = node_own_vms_list(own, infos), count = 0;
     for (uint32_t i = 0; i < all; i++) {
-        if (node_vm_allows(own->pool, &infos[i], node_link_peer(link)))
+        if (node_vm_allows(own->pool, &infos[i], node_link_peer(link)) &&
+            !node_vm_foreign(own->pool, &infos[i]))
             infos[count++] = infos[i];
     }
     visible(own, infos, count, node_link_peer(link), &publications);
@@ -291,6 +283,13 @@ static bool room(void *context, const struct vm_record *record, char why[PPN_REA
     return own->hooks.room(own->hooks.context, record, why);
 }
 
+static bool may_run(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+{
+    const struct node_own_vms *own = context;
+    return node_ownership_may_run(own->ownership, &record->id, &record->config, &record->ownership,
+                                  why);
+}
+
 static void on_changed(void *context, const struct ppn_vm_info *info)
 {
     struct node_own_vms *own = context;
@@ -321,6 +320,7 @@ static void on_removed(void *context, const struct ppn_request_id *id)
 static const struct vm_host_hooks host_hooks = {
     .image = find_image,
     .room = room,
+    .may_run = may_run,
     .changed = on_changed,
     .removed = on_removed,
 };
@@ -345,7 +345,9 @@ enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
     own->peers = config->peers;
     own->images = config->images;
     own->tasks = config->tasks;
+    own->ownership = config->ownership;
     own->hooks = config->hooks;
+    os_timer_init(&own->obey, config->pool->loop, obey_later, own);
     os_closure_init(&own->publish, refresh, own);
     *out = own;
     enum ppn_error error = vm_host_open(&host, &own->host, failure);
@@ -362,5 +364,6 @@ void node_own_vms_close(struct node_own_vms *own)
         return;
     vm_host_close(own->host);
     os_defer_cancel(own->pool->loop, &own->publish);
+    os_timer_stop(&own->obey);
     free(own);
 }

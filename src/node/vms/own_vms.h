@@ -11,6 +11,7 @@
 struct node_images;
 struct node_link;
 struct node_own_vms;
+struct node_ownership;
 struct node_peers;
 struct node_tasks;
 struct wire_peer_frame;
@@ -30,16 +31,16 @@ struct node_own_vms_config {
     const struct node_pool *pool;
     struct node_peers *peers;
     struct node_images *images;
+    struct node_ownership *ownership;
     struct node_tasks *const *tasks; /* they close first, and are NULL from then on */
     struct node_own_vms_hooks hooks;
 };
 
 enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
                                  struct node_own_vms **own, struct ppn_failure *failure) PPN_CHECK;
-/* Call it when this node becomes a member, because its earlier identities are known then. This node
- * becomes the owner of each VM that was assigned to none of them. */
+/* Call it when this node becomes a member, because its earlier identities are known then. */
 void node_own_vms_settle(struct node_own_vms *own);
-/* Moves a VM into the trash if the log says that this node no longer has it. */
+/* Moves a VM into the trash if a record or the log says that this node no longer has it. */
 void node_own_vms_obey(struct node_own_vms *own);
 /* The members changed, or this node gained or lost its membership. */
 void node_own_vms_members(struct node_own_vms *own);
@@ -49,7 +50,7 @@ void node_own_vms_task_changed(struct node_own_vms *own, const struct ppn_reques
 void node_own_vms_close(struct node_own_vms *own);
 
 struct vm_host *node_own_vms_host(const struct node_own_vms *own);
-/* The VMs as others see them, each with an assignment; at most PPN_VMS_MAX. Returns how many. */
+/* The VMs here, without the addresses that are not theirs; at most PPN_VMS_MAX. Returns how many. */
 uint32_t node_own_vms_list(const struct node_own_vms *own, struct ppn_vm_info *infos);
 /* The digest of the present list, as published in the load. */
 uint64_t node_own_vms_digest(const struct node_own_vms *own);

@@ -79,7 +79,8 @@ static enum ppn_error force(struct node_ownership *ownership, struct ppn_ownersh
                             node_ownership_fn *done, void *context, struct ppn_failure *failure)
 {
     const struct node_pool *pool = ownership->config.pool;
-    enum ppn_error error = node_ownership_refuse(node_ownership_check(pool, record, false), failure);
+    enum ppn_error error =
+        node_ownership_refuse(node_ownership_check(pool, record, false), failure);
     if (error != PPN_OK)
         return error;
     ownership_sign(&pool->network, record, OWNERSHIP_GRANT, pool->identity.secret_key);

@@ -7,7 +7,7 @@
  * A move, in order:
  *   asking node   node_ownership_grant
  *   source        node_ownership_check_grant
- *   target        node_ownership_check_grant, without a copy
+ *   target        node_ownership_check_grant on the node_ownership_offer, without a copy
  *   source        node_ownership_release, when the target has all data and the guest stands
  *   target        node_ownership_accept; the copy arrives with node_ownership_of_grant
  *
@@ -48,6 +48,10 @@ typedef void node_ownership_fn(void *context, const struct ppn_ownership_record 
 
 /* ---- launches ---- */
 
+enum ownership_verdict node_ownership_judge(const struct node_ownership *ownership,
+                                            const struct ppn_request_id *vm,
+                                            const struct ppn_vm_config *config,
+                                            const struct ppn_vm_ownership *copy);
 /* Whether this copy may run on this node; if not, why, for people. It need not be in vm_host. */
 bool node_ownership_may_run(const struct node_ownership *ownership, const struct ppn_request_id *vm,
                             const struct ppn_vm_config *config, const struct ppn_vm_ownership *copy,
@@ -84,6 +88,8 @@ enum ppn_error node_ownership_grant(const struct node_pool *pool, const struct n
                                     const struct ppn_node_id *target,
                                     const struct ppn_request_id *task, struct ppn_vm_grant *grant,
                                     struct ppn_failure *failure) PPN_CHECK;
+/* The grant as the target gets it: without the assignment, which comes with the release. */
+struct ppn_vm_grant node_ownership_offer(const struct ppn_vm_grant *grant);
 /* The source passes its copy. The target passes NULL, and the config that the source sent. */
 enum ppn_error node_ownership_check_grant(const struct node_pool *pool,
                                           const struct ppn_vm_grant *grant,
@@ -111,8 +117,9 @@ enum node_grant_state {
 };
 enum node_grant_state node_ownership_grant_state(const struct node_pool *pool,
                                                  const struct ppn_vm_grant *grant);
-/* What the target's copy says about itself. */
-struct ppn_vm_ownership node_ownership_of_grant(const struct ppn_vm_grant *grant);
+/* What the target's copy says about itself. It is complete once the release is known here. */
+struct ppn_vm_ownership node_ownership_of_grant(const struct node_pool *pool,
+                                                const struct ppn_vm_grant *grant);
 
 /* ---- force, and the end; they need the right `operate`, except the end ---- */
 

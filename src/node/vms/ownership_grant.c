@@ -21,12 +21,12 @@ static uint32_t rights_of(const struct node_pool *pool, const struct ppn_node_id
 enum ownership_fault node_ownership_check(const struct node_pool *pool,
                                           const struct ppn_ownership_record *record, bool vouched)
 {
-    struct ownership_signers signers = {
-        .issuer_rights = rights_of(pool, &record->issuer),
-        .from_rights = rights_of(pool, &record->from),
-        .vouched = vouched,
-        .may_have_ended = ownership_table_may_have_ended(pool->owners, record),
-        .log_entries = admission_entry_count(pool->log)};
+    struct ownership_signers signers = {.issuer_rights = rights_of(pool, &record->issuer),
+                                        .from_rights = rights_of(pool, &record->from),
+                                        .vouched = vouched,
+                                        .may_have_ended =
+                                            ownership_table_may_have_ended(pool->owners, record),
+                                        .log_entries = admission_entry_count(pool->log)};
     return ownership_check(record, &signers);
 }
 
@@ -92,14 +92,15 @@ static void assign(const struct node_pool *pool, const struct ppn_request_id *vm
                    struct ppn_vm_assignment *assignment)
 {
     struct node_assignment_about about = {&pool->network, vm, name, group, node};
-    node_assignment_sign(&about, &pool->identity.id, attempt, pool->identity.secret_key, assignment);
+    node_assignment_sign(&about, &pool->identity.id, attempt, pool->identity.secret_key,
+                         assignment);
 }
 
 void node_ownership_first(const struct node_pool *pool, const struct ppn_request_id *vm,
                           const char *name, const char *group, const struct ppn_node_id *node,
                           struct ppn_vm_ownership *first)
 {
-    *first = (struct ppn_vm_ownership){0};
+    *first = (struct ppn_vm_ownership){.node = *node};
     assign(pool, vm, name, group, node, 0, &first->assignment);
 }
 
@@ -149,7 +150,9 @@ enum ppn_error node_ownership_check_naming(const struct node_pool *pool,
 {
     struct node_assignment_about about = {&pool->network, &info->id, name, group,
                                           &pool->identity.id};
-    enum ownership_verdict verdict = node_vm_judge_here(pool, &info->id, &info->config, &info->ownership);
+    struct ownership_copy facts =
+        node_vm_facts_here(pool, &info->id, &info->config, &info->ownership);
+    enum ownership_verdict verdict = ownership_judge(&facts);
     if (verdict != OWNERSHIP_MAY_RUN)
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s cannot be changed here: %s",
                         info->config.name, ownership_verdict_text(verdict));
@@ -204,13 +207,15 @@ static bool has_its_address(const struct node_pool *pool, const struct ppn_owner
     return record->number == expected.number && ppn_node_id_equal(&record->home, &expected.home);
 }
 
-static enum ppn_error check_at_source(const struct node_pool *pool, const struct ppn_vm_grant *grant,
+static enum ppn_error check_at_source(const struct node_pool *pool,
+                                      const struct ppn_vm_grant *grant,
                                       const struct ppn_vm_info *copy, struct ppn_failure *failure)
 {
     const struct ppn_ownership_record *record = &grant->record;
     struct node_assignment_about about = {&pool->network, &copy->id, copy->config.name,
                                           copy->config.group, &record->node};
-    struct ownership_copy facts = node_vm_facts_here(pool, &copy->id, &copy->config, &copy->ownership);
+    struct ownership_copy facts =
+        node_vm_facts_here(pool, &copy->id, &copy->config, &copy->ownership);
     enum ownership_fault fault =
         ownership_check_release(&facts, node_owner_highest(pool, &copy->id), record);
     if (!may_sign(pool, copy, &record->issuer))
@@ -222,7 +227,8 @@ static enum ppn_error check_at_source(const struct node_pool *pool, const struct
                 ppn_node_id_equal(&grant->assignment.owner, &record->issuer) &&
                 grant->assignment.attempt == record->attempt &&
                 node_assignment_check(&about, &grant->assignment);
-    return node_ownership_refuse(fault == OWNERSHIP_SOUND && !fits ? OWNERSHIP_STALE : fault, failure);
+    return node_ownership_refuse(fault == OWNERSHIP_SOUND && !fits ? OWNERSHIP_STALE : fault,
+                                 failure);
 }
 
 enum ppn_error node_ownership_check_grant(const struct node_pool *pool,
@@ -260,10 +266,10 @@ struct ppn_vm_grant node_ownership_offer(const struct ppn_vm_grant *grant)
 enum node_grant_state node_ownership_grant_state(const struct node_pool *pool,
                                                  const struct ppn_vm_grant *grant)
 {
-    static const enum node_grant_state states[] = {
-        [OWNERSHIP_GRANT_OPEN] = NODE_GRANT_OPEN,
-        [OWNERSHIP_GRANT_RELEASED] = NODE_GRANT_RELEASED,
-        [OWNERSHIP_GRANT_OVERTAKEN] = NODE_GRANT_OVERTAKEN};
+    static const enum node_grant_state states[] = {[OWNERSHIP_GRANT_OPEN] = NODE_GRANT_OPEN,
+                                                   [OWNERSHIP_GRANT_RELEASED] = NODE_GRANT_RELEASED,
+                                                   [OWNERSHIP_GRANT_OVERTAKEN] =
+                                                       NODE_GRANT_OVERTAKEN};
     const struct ppn_request_id *vm = &grant->record.vm;
     enum ownership_grant_state state =
         ownership_grant_state(&grant->record, node_owner_highest(pool, vm));

@@ -40,7 +40,8 @@ static struct ppn_slice encode(const struct wire_owners *owners)
     return ppn_written(&writer);
 }
 
-void node_ownership_push(struct node_ownership *ownership, const struct ppn_ownership_record *record)
+void node_ownership_push(struct node_ownership *ownership,
+                         const struct ppn_ownership_record *record)
 {
     const struct node_pool *pool = ownership->config.pool;
     struct wire_owners owners = {.count = 1, .records = {*record}};
@@ -128,7 +129,8 @@ static bool is_enough(const struct node_pool *pool, const struct ppn_node_id *as
     if (asked != NULL && node_member_operates(pool, asked))
         return true;
     while (node_member_next(pool, &cursor, &member)) {
-        if ((asked == NULL || (member.rights & PPN_RIGHT_OPERATE) != 0) && is_peer(pool, &member.id))
+        if ((asked == NULL || (member.rights & PPN_RIGHT_OPERATE) != 0) &&
+            is_peer(pool, &member.id))
             return false;
     }
     return true;

@@ -8,6 +8,7 @@
 #include "base/endpoint.h"
 #include "base/name.h"
 #include "node/pool/loans.h"
+#include "node/pool/owners.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
 
@@ -15,7 +16,7 @@ bool node_vm_allows(const struct node_pool *pool, const struct ppn_vm_info *info
                     const struct ppn_node_id *member)
 {
     return node_member_operates(pool, member) ||
-           node_member_was(pool, member, &info->ownership.assignment.owner);
+           node_member_was(pool, member, ppn_vm_requester(&info->ownership));
 }
 
 uint64_t node_vm_list_digest(const struct node_pool *pool, const struct ppn_node_id *member,
@@ -24,38 +25,118 @@ uint64_t node_vm_list_digest(const struct node_pool *pool, const struct ppn_node
     return node_member_operates(pool, member) ? digest : ~digest;
 }
 
-bool node_vm_trusted(const struct node_pool *pool, const struct node_vm *vm)
+static bool is_trusted(const struct node_pool *pool, const struct ppn_node_id *id)
 {
-    const struct ppn_node_id *owner = &vm->info.ownership.assignment.owner;
     struct node_member member;
-    return node_member_was(pool, &pool->identity.id, owner) ||
-           (node_member_now(pool, owner, &member) && (member.rights & PPN_RIGHT_OPERATE) != 0);
+    return node_member_was(pool, &pool->identity.id, id) ||
+           (node_member_now(pool, id, &member) && (member.rights & PPN_RIGHT_OPERATE) != 0);
 }
 
-bool node_vm_assigned(const struct node_pool *pool, const struct node_vm *vm)
+static bool is_recorded(const struct node_pool *pool, const struct node_vm *vm,
+                        const struct ppn_ownership_record *record)
 {
-    struct node_assignment_about about = {.network = &pool->network,
-                                          .vm = &vm->info.id,
-                                          .name = vm->info.config.name,
-                                          .group = vm->info.config.group};
+    return record != NULL && record->ended_unix_ms == 0 &&
+           node_member_was(pool, &vm->node, &record->node);
+}
+
+static bool is_unclaimed(const struct node_pool *pool, const struct node_vm *vm)
+{
+    return ppn_node_id_equal(&vm->node, &pool->identity.id) && node_vm_foreign(pool, &vm->info);
+}
+
+bool node_vm_trusted(const struct node_pool *pool, const struct node_vm *vm)
+{
+    const struct ppn_ownership_record *record = node_owner_of(pool, &vm->info.id);
+    const struct ppn_node_id *signer = &vm->info.ownership.assignment.owner;
+    struct node_member member;
+    if (is_unclaimed(pool, vm))
+        return true;
+    if (record == NULL)
+        return is_trusted(pool, signer) && is_trusted(pool, ppn_vm_requester(&vm->info.ownership));
+    /* A former holder still has its assignment, and could list the VM with any epoch. */
+    if (!is_recorded(pool, vm, record))
+        return is_trusted(pool, signer) && node_member_was(pool, &vm->node, signer);
+    if (!is_trusted(pool, signer) && !ppn_node_id_equal(signer, &record->issuer))
+        return false;
+    if (node_member_now(pool, &record->requester, &member))
+        return is_trusted(pool, &member.id);
+    /* Its requester was emptied and then revoked. */
+    return is_trusted(pool, &record->issuer) || is_trusted(pool, &vm->node);
+}
+
+static bool is_assigned(const struct node_pool *pool, const struct ppn_request_id *vm,
+                        const struct ppn_vm_config *config,
+                        const struct ppn_vm_assignment *assignment, const struct ppn_node_id *node)
+{
+    struct node_assignment_about about = {&pool->network, vm, config->name, config->group, NULL};
     struct ppn_node_id ids[ADMISSION_IDENTITIES_MAX];
-    uint32_t count = admission_identities(pool->log, &vm->node, ids);
+    uint32_t count = admission_identities(pool->log, node, ids);
     for (uint32_t i = 0; i < count; i++) {
         about.host = &ids[i];
-        if (node_assignment_check(&about, &vm->info.ownership.assignment))
+        if (node_assignment_check(&about, assignment))
             return true;
     }
     return false;
 }
 
+bool node_vm_assigned(const struct node_pool *pool, const struct node_vm *vm)
+{
+    return is_assigned(pool, &vm->info.id, &vm->info.config, &vm->info.ownership.assignment,
+                       &vm->node);
+}
+
+static bool is_signed_here(const struct node_pool *pool, const struct ppn_request_id *vm,
+                           const struct ppn_vm_config *config, const struct ppn_vm_ownership *copy)
+{
+    if (ppn_node_id_is_zero(&copy->assignment.owner))
+        return false;
+    if (ppn_node_id_is_zero(&copy->node))
+        return is_assigned(pool, vm, config, &copy->assignment, &pool->identity.id);
+    return node_member_was(pool, &pool->identity.id, &copy->node);
+}
+
+bool node_vm_foreign(const struct node_pool *pool, const struct ppn_vm_info *info)
+{
+    return info->status.state != PPN_VM_DAMAGED &&
+           !is_signed_here(pool, &info->id, &info->config, &info->ownership);
+}
+
+static struct ownership_copy facts_of(const struct node_pool *pool, const struct ppn_request_id *vm,
+                                      const struct ppn_vm_ownership *copy,
+                                      const struct ppn_node_id *node)
+{
+    struct ownership_copy facts = {
+        .says = copy, .signed_here = true, .in_pool = true, .record = node_owner_of(pool, vm)};
+    struct admission_vm said;
+    if (facts.record != NULL) {
+        facts.record_here = node_member_was(pool, node, &facts.record->node);
+        facts.record_from_here = node_member_was(pool, node, &facts.record->from);
+    }
+    /* No attempt can follow PPN_ATTEMPT_MAX, so a node with that attempt keeps the VM. */
+    if (copy->assignment.attempt < PPN_ATTEMPT_MAX && admission_vm_find(pool->log, vm, &said) &&
+        copy->assignment.attempt <= said.attempt && !node_member_was(pool, node, &said.to))
+        facts.log = ppn_node_id_is_zero(&said.to) ? OWNERSHIP_LOG_LOST : OWNERSHIP_LOG_TAKEN;
+    return facts;
+}
+
+struct ownership_copy node_vm_facts_here(const struct node_pool *pool,
+                                         const struct ppn_request_id *vm,
+                                         const struct ppn_vm_config *config,
+                                         const struct ppn_vm_ownership *copy)
+{
+    struct ownership_copy facts = facts_of(pool, vm, copy, &pool->identity.id);
+    facts.signed_here = is_signed_here(pool, vm, config, copy);
+    facts.in_pool = pool->phase == NODE_MEMBER || pool->phase == NODE_REVOKED;
+    return facts;
+}
+
 bool node_vm_disowned(const struct node_pool *pool, const struct node_vm *vm)
 {
-    struct admission_vm said;
-    /* No attempt can follow PPN_ATTEMPT_MAX, so a node with that attempt keeps the VM. */
-    return vm->info.ownership.assignment.attempt < PPN_ATTEMPT_MAX &&
-           admission_vm_find(pool->log, &vm->info.id, &said) &&
-           vm->info.ownership.assignment.attempt <= said.attempt &&
-           !node_member_was(pool, &vm->node, &said.to);
+    struct ownership_copy facts = facts_of(pool, &vm->info.id, &vm->info.ownership, &vm->node);
+    /* The list of the record's node may be older than the record, or show a damaged copy. */
+    if (facts.record_here && facts.log == OWNERSHIP_LOG_SILENT)
+        return false;
+    return ownership_standing(ownership_judge(&facts)) != PPN_STANDING_HELD;
 }
 
 uint32_t node_vm_next_attempt(const struct node_pool *pool, const struct ppn_request_id *vm)
@@ -123,14 +204,17 @@ struct ownership_listing node_vm_word_of(const struct node_pool *pool, const str
 {
     struct node_member host;
     return (struct ownership_listing){.vm = vm->info.id,
-                                 .owner = vm->info.ownership.assignment.owner,
-                                 .attempt = vm->info.ownership.assignment.attempt,
-                                 .trashed = vm->info.status.state == PPN_VM_TRASHED,
-                                 .trusted = node_vm_trusted(pool, vm),
-                                 .here = ppn_node_id_equal(&vm->node, &pool->identity.id),
-                                 .alive = node_member_alive(pool, &vm->node),
-                                 .rented = node_member_by_id(pool, &vm->node, &host) &&
-                                           (host.rights & PPN_RIGHT_RENTED) != 0};
+                                      .owner = vm->info.ownership.assignment.owner,
+                                      .attempt = vm->info.ownership.assignment.attempt,
+                                      .recorded =
+                                          is_recorded(pool, vm, node_owner_of(pool, &vm->info.id)),
+                                      .unclaimed = is_unclaimed(pool, vm),
+                                      .trashed = vm->info.status.state == PPN_VM_TRASHED,
+                                      .trusted = node_vm_trusted(pool, vm),
+                                      .here = ppn_node_id_equal(&vm->node, &pool->identity.id),
+                                      .alive = node_member_alive(pool, &vm->node),
+                                      .rented = node_member_by_id(pool, &vm->node, &host) &&
+                                                (host.rights & PPN_RIGHT_RENTED) != 0};
 }
 
 bool node_publication_concerns(const struct node_pool *pool,

@@ -11,6 +11,7 @@
 #include "base/publication.h"
 #include "base/vm.h"
 #include "ownership/listing.h"
+#include "ownership/ownership.h"
 
 struct node_member;
 struct node_pool;
@@ -29,14 +30,21 @@ bool node_vm_allows(const struct node_pool *pool, const struct ppn_vm_info *info
 uint64_t node_vm_list_digest(const struct node_pool *pool, const struct ppn_node_id *member,
                              uint64_t digest);
 
-/* Whether its owner may handle all VMs anyway, or is this node. Only such a VM reserves its name in
- * the pool. */
+/* Whether its requester and the signer of its name may handle all VMs anyway, or are this node. Only
+ * such a VM reserves its name in the pool. */
 bool node_vm_trusted(const struct node_pool *pool, const struct node_vm *vm);
 /* Whether its owner asked that node to run it. */
 bool node_vm_assigned(const struct node_pool *pool, const struct node_vm *vm);
 
-/* Whether the log says that this node no longer has the VM: it belongs to another member, or to
- * nobody. */
+/* What ownership_judge needs to know about a copy on this node, but for `writing`. */
+struct ownership_copy node_vm_facts_here(const struct node_pool *pool,
+                                         const struct ppn_request_id *vm,
+                                         const struct ppn_vm_config *config,
+                                         const struct ppn_vm_ownership *copy);
+/* Whether a copy on this node is not signed for it. Other members do not hear of it. */
+bool node_vm_foreign(const struct node_pool *pool, const struct ppn_vm_info *info);
+/* Whether a record or the log says that the listing node no longer has the VM: it belongs to another
+ * member, or to nobody. */
 bool node_vm_disowned(const struct node_pool *pool, const struct node_vm *vm);
 /* The attempt number for an assignment that this node signs for its own VM. It is above the attempt
  * in the log, up to PPN_ATTEMPT_MAX. */

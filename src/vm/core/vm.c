@@ -311,6 +311,28 @@ static enum ppn_error on_port(struct vm *vm, const struct vm_event *event, struc
     return error;
 }
 
+/* A VM that waits may have waited for this. */
+static void on_own(struct vm *vm, struct ppn_instant now, const struct ppn_vm_ownership *ownership,
+                   struct vm_update *update)
+{
+    vm->record.ownership = *ownership;
+    if (vm->start_at.ns != PPN_NEVER.ns)
+        vm->start_at = now;
+    vm_change(vm, vm->record.status.state, update);
+}
+
+static enum ppn_error on_want(struct vm *vm, struct ppn_instant now, struct vm_update *update)
+{
+    if (vm->record.removing || vm->record.status.state == PPN_VM_TRASHED ||
+        vm->process != VM_PROCESS_NONE)
+        return on_start(vm, update);
+    vm->record.want_running = true;
+    vm->crashes = 0;
+    vm->start_at = now;
+    vm_change(vm, PPN_VM_WAITING, update);
+    return PPN_OK;
+}
+
 static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                             struct vm_update *update)
 {
@@ -324,6 +346,13 @@ static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct 
         return on_stop(vm, now, event->stop_timeout, update);
     case VM_EVENT_KILL:
         return on_kill(vm, update);
+    case VM_EVENT_OWN:
+        if (vm->record.removing && vm->process == VM_PROCESS_NONE)
+            return PPN_ERROR_CONFLICT; /* its folder is being deleted */
+        on_own(vm, now, event->ownership, update);
+        return PPN_OK;
+    case VM_EVENT_WANT:
+        return on_want(vm, now, update);
     case VM_EVENT_RESTORE:
         return vm_restore(vm, event->text, update);
     case VM_EVENT_PURGE:

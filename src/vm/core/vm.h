@@ -57,6 +57,8 @@ enum vm_event_kind {
     VM_EVENT_DISOWN,    /* as KILL, and then into the trash; text: why, or NULL */
     VM_EVENT_RESTORE,   /* out of the trash; text: a new name, or NULL */
     VM_EVENT_PURGE,     /* TRASHED: deletes the files; text: why, or NULL */
+    VM_EVENT_OWN,       /* ownership: replaces that of the record */
+    VM_EVENT_WANT,      /* as START, but it is WAITING until the shell agrees */
     VM_EVENT_PUBLISH,   /* publication: one more. FULL */
     VM_EVENT_UNPUBLISH, /* publication: all with this port, protocol and domain. NOT_FOUND */
     /* Decided by the shell. */
@@ -90,6 +92,7 @@ struct vm_event {
     enum vm_event_kind kind;
     const char *text; /* see above; else NULL. Copied. */
     const struct ppn_publication *publication;
+    const struct ppn_vm_ownership *ownership;
     struct ppn_duration stop_timeout; /* STOP: 0 is the configured one */
     bool disk_full;                   /* PAUSED: goes on by itself once there is room */
     bool keep_off;                    /* HOLD: no launch */

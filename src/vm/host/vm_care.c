@@ -157,14 +157,15 @@ uint64_t vm_host_disk_free(const struct vm_host *host)
     return space.free_bytes - promised;
 }
 
-/* The oldest VM in the trash that may be deleted. */
+/* The oldest VM in the trash that may be deleted. A superseded copy always gets its week. */
 static struct vm_instance *oldest_trash(const struct vm_host *host)
 {
     struct vm_instance *oldest = NULL;
     for (uint32_t i = 0; i < host->instance_count; i++) {
         struct vm_instance *instance = host->instances[i];
         const struct vm_record *record = &instance->vm.record;
-        if (record->status.state == PPN_VM_TRASHED && !instance->vm.hold[0] &&
+        if (record->status.state == PPN_VM_TRASHED &&
+            record->ownership.standing != PPN_STANDING_SUPERSEDED && !instance->vm.hold[0] &&
             ppn_due(instance->spared_until, os_now(host->loop)) &&
             (!oldest || record->trash_hours > oldest->vm.record.trash_hours))
             oldest = instance;

@@ -141,12 +141,19 @@ void vm_host_set_cpu(struct vm_host *host, const char *cpu)
     vm_care_look(host);
 }
 
-void vm_host_assign(struct vm_host *host, const struct ppn_request_id *id,
-                    const struct ppn_vm_assignment *assignment)
+enum ppn_error vm_host_own(struct vm_host *host, const struct ppn_request_id *id,
+                           const struct ppn_vm_ownership *ownership)
 {
     struct vm_instance *instance = vm_instance_find(host, id);
-    if (instance)
-        instance->vm.record.ownership.assignment = *assignment;
+    const struct vm_damaged *damaged = vm_damaged_find(host, id);
+    if (damaged)
+        host->damaged[damaged - host->damaged].ownership = *ownership;
+    if (!instance)
+        return damaged ? PPN_OK : PPN_ERROR_NOT_FOUND;
+    if (instance->preparation)
+        return PPN_ERROR_BUSY;
+    return vm_instance_step(instance,
+                            &(struct vm_event){.kind = VM_EVENT_OWN, .ownership = ownership});
 }
 
 const char *vm_host_warning(const struct vm_host *host)
@@ -189,6 +196,11 @@ enum ppn_error vm_host_start(struct vm_host *host, const struct ppn_request_id *
     if (host->off)
         return PPN_ERROR_CONFLICT;
     return ask(host, id, &(struct vm_event){.kind = VM_EVENT_START});
+}
+
+enum ppn_error vm_host_want(struct vm_host *host, const struct ppn_request_id *id)
+{
+    return ask(host, id, &(struct vm_event){.kind = VM_EVENT_WANT});
 }
 
 enum ppn_error vm_host_stop(struct vm_host *host, const struct ppn_request_id *id,
@@ -263,7 +275,8 @@ uint32_t vm_host_running(const struct vm_host *host)
 
 static struct ppn_vm_info damaged_info(const struct vm_damaged *damaged)
 {
-    struct ppn_vm_info info = {.id = damaged->id, .status.state = PPN_VM_DAMAGED};
+    struct ppn_vm_info info = {
+        .id = damaged->id, .ownership = damaged->ownership, .status.state = PPN_VM_DAMAGED};
     (void)ppn_text_copy(info.config.name, sizeof(info.config.name), damaged->name);
     (void)ppn_text_copy(info.status.reason, sizeof(info.status.reason), damaged->reason);
     return info;

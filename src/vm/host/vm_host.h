@@ -36,6 +36,8 @@ struct vm_host_hooks {
     bool (*image)(void *context, const struct ppn_hash *hash, struct vm_image *image);
     /* Whether a VM that waits may start now; if not, why, for people. */
     bool (*room)(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1]);
+    /* Asked last before each launch: whether this copy is the VM. NULL: always. */
+    bool (*may_run)(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1]);
     /* Something that people see changed: publish it. */
     void (*changed)(void *context, const struct ppn_vm_info *info);
     /* Nobody can use the VM any more: it is in the trash, or gone. */
@@ -95,9 +97,10 @@ void vm_host_set_cpu(struct vm_host *host, const char *cpu);
 /* Waiting VMs start only after this call. */
 void vm_host_allow_starts(struct vm_host *host);
 
-/* Replaces the assignment of a VM, when the old one has another node or another name. */
-void vm_host_assign(struct vm_host *host, const struct ppn_request_id *id,
-                    const struct ppn_vm_assignment *assignment);
+/* Replaces the ownership in the VM's record. No launch begins before that is on the disk. That of a
+ * damaged VM is only listed. */
+enum ppn_error vm_host_own(struct vm_host *host, const struct ppn_request_id *id,
+                           const struct ppn_vm_ownership *ownership) PPN_CHECK;
 
 /* Why VMs here lack full isolation or a network, for `ppn status`; "": no problem. */
 const char *vm_host_warning(const struct vm_host *host);
@@ -128,6 +131,8 @@ bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id,
  * disk. Removing fits any state but DAMAGED, one being prepared included (its done then gets
  * CANCELLED): once it returned OK, `removed` follows. */
 enum ppn_error vm_host_start(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
+/* As start, but the VM is WAITING until the hook `room` agrees. */
+enum ppn_error vm_host_want(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
 enum ppn_error vm_host_stop(struct vm_host *host, const struct ppn_request_id *id,
                             struct ppn_duration timeout) PPN_CHECK; /* 0: 60 s, then killed */
 enum ppn_error vm_host_kill(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;

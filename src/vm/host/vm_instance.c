@@ -236,6 +236,11 @@ static void launch(struct vm_instance *instance)
     struct vm_host *host = instance->host;
     struct ppn_failure failure = {0};
     struct vm_image image;
+    char why[PPN_REASON_MAX + 1] = "";
+    if (host->hooks.may_run && !host->hooks.may_run(host->context, &instance->vm.record, why)) {
+        vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, why);
+        return;
+    }
     if (!image_of(instance, &image)) {
         without_image(instance);
         return;

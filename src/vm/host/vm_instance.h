@@ -85,6 +85,7 @@ struct vm_damaged {
     struct ppn_hash image_hash; /* zero: unknown, so it may use any image */
     char name[PPN_NAME_MAX + 1];
     char reason[PPN_REASON_MAX + 1];
+    struct ppn_vm_ownership ownership; /* vm_host_own */
 };
 
 struct vm_host {

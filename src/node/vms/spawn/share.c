@@ -111,10 +111,10 @@ static void sum_up(const struct node_pool *pool, const struct vm_host *host,
     for (uint32_t i = 0; i < count; i++) {
         struct fleet_reserve held = held_by(&infos[i]);
         if (ppn_request_id_equal(&infos[i].id, ask->vm) ||
-            !is_limited(pool, &infos[i].ownership.assignment.owner))
+            !is_limited(pool, ppn_vm_requester(&infos[i].ownership)))
             continue;
         add(&share->all, &held);
-        if (!is_one_machine(pool, &infos[i].ownership.assignment.owner, ask->member))
+        if (!is_one_machine(pool, ppn_vm_requester(&infos[i].ownership), ask->member))
             continue;
         add(&share->held, &held);
         share->vms += !ask->starts;

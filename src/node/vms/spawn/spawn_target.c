@@ -187,7 +187,7 @@ static bool is_of_another(const struct node_spawn_target *target, const struct f
             return true;
     }
     return vm_host_find(target->host, &action->request, &info) &&
-           !node_assignment_is_of(&info.ownership.assignment, &pool->identity.id, &action->origin);
+           !node_assignment_is_of(&info.ownership, &pool->identity.id, &action->origin);
 }
 
 static bool fits_share(const struct node_spawn_target *target, const struct node_share_ask *ask,
@@ -310,7 +310,7 @@ bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_re
                                 .private_only = record->config.demand.private_only};
     struct placement_request request = {.demand = &demand, .arch = ""};
     struct node_member owner;
-    if (node_member_now(target->pool, &record->ownership.assignment.owner, &owner))
+    if (node_member_now(target->pool, ppn_vm_requester(&record->ownership), &owner))
         request.asker_rights = owner.rights;
     uint64_t waiting = vm_host_usage(target->host).waiting_bytes;
     describe_self(target, &self, &profile, &load);
@@ -320,7 +320,7 @@ bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_re
         (void)snprintf(why, PPN_REASON_MAX + 1, "KVM does not work on its machine at the moment");
     else if (reason != PLACEMENT_FITS)
         placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
-    struct node_share_ask ask = {.member = &record->ownership.assignment.owner,
+    struct node_share_ask ask = {.member = ppn_vm_requester(&record->ownership),
                                  .vm = &record->id,
                                  .wanted = need(&verdict, &demand),
                                  .starts = true};
@@ -356,6 +356,7 @@ static void make_disk(struct work *work)
     if (granted > demand->disk_bytes)
         demand->disk_bytes = granted;
     default_firmware(target, demand);
+    work->spec.ownership.node = pool->identity.id; /* is_assigned_by has verified it */
     work->kind = WORK_DISK;
     working(work, FLEET_STEP_DISK, 0);
     if (vm_host_prepare(target->host, &prepare, &failure) == PPN_OK)

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: ISC
+#include "node/vms/obey.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "node/pool/owners.h"
+#include "node/pool/pool.h"
+#include "node/vms/ownership.h"
+#include "os/os_file.h"
+#include "vm/host/vm_hold.h"
+#include "vm/host/vm_host.h"
+
+static struct ppn_vm_info infos[PPN_VMS_MAX];
+
+void node_obey_verify(const struct node_pool *pool, struct vm_host *host)
+{
+    uint32_t count = vm_host_list(host, infos, PPN_VMS_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        struct node_vm vm = {infos[i], pool->identity.id};
+        struct ppn_vm_ownership next = infos[i].ownership;
+        bool assigned = node_vm_assigned(pool, &vm);
+        if (assigned == node_member_was(pool, &vm.node, &next.node))
+            continue;
+        next.node = assigned ? vm.node : (struct ppn_node_id){0};
+        (void)!vm_host_own(host, &infos[i].id, &next);
+    }
+}
+
+/* False: not yet. */
+static bool obey_one(const struct node_pool *pool, struct vm_host *host,
+                     const struct ppn_vm_info *info)
+{
+    struct ownership_copy facts =
+        node_vm_facts_here(pool, &info->id, &info->config, &info->ownership);
+    enum ownership_verdict verdict = ownership_judge(&facts);
+    struct ppn_vm_ownership next = info->ownership;
+    next.standing = ownership_standing(verdict);
+    if (next.standing == PPN_STANDING_HELD)
+        return true;
+    /* The task of the move is about to take its copy away. */
+    if (verdict == OWNERSHIP_MOVED && vm_host_held(host, &info->id) != NULL)
+        return false;
+    enum ppn_error error = vm_host_disown(host, &info->id, ownership_verdict_text(verdict));
+    if (error == PPN_ERROR_BUSY)
+        return false;
+    ppn_log(PPN_LOG_WARN, "vm-disowned", "name=%s result=\"%s\"", info->config.name,
+            ppn_error_text(error));
+    if (next.standing != info->ownership.standing)
+        (void)!vm_host_own(host, &info->id, &next);
+    return true;
+}
+
+static bool lacks_folder(const struct node_pool *pool, const char *parent,
+                         const struct ppn_request_id *vm)
+{
+    char id[PPN_UUID_TEXT], path[OS_PATH_MAX];
+    ppn_request_id_text(vm, id);
+    int size = snprintf(path, sizeof(path), "%s/%s/%s", pool->options.state_dir, parent, id);
+    return size < (int)sizeof(path) && access(path, F_OK) != 0 && errno == ENOENT;
+}
+
+/* An arriving VM is renamed from the first folder to the second, so the order matters. */
+static bool end_deleted(const struct node_pool *pool, struct node_ownership *ownership,
+                        const struct vm_host *host)
+{
+    const struct ppn_ownership_record *record;
+    uint32_t cursor = 0;
+    bool done = true;
+    while ((record = node_owner_next(pool, &cursor)) != NULL) {
+        if (!node_member_was(pool, &pool->identity.id, &record->node) ||
+            vm_host_find(host, &record->vm, &infos[0]))
+            continue;
+        done = false;
+        if (lacks_folder(pool, "incoming", &record->vm) && lacks_folder(pool, "vms", &record->vm))
+            node_ownership_end(ownership, &record->vm);
+    }
+    return done;
+}
+
+bool node_obey(const struct node_pool *pool, struct node_ownership *ownership, struct vm_host *host)
+{
+    uint32_t count = vm_host_list(host, infos, PPN_VMS_MAX);
+    bool done = true;
+    for (uint32_t i = 0; i < count; i++) {
+        enum ppn_vm_state state = infos[i].status.state;
+        bool on_its_way =
+            state == PPN_VM_STOPPING && infos[i].ownership.standing != PPN_STANDING_HELD;
+        if (state != PPN_VM_TRASHED && state != PPN_VM_DAMAGED && !on_its_way)
+            done = obey_one(pool, host, &infos[i]) && done;
+    }
+    return end_deleted(pool, ownership, host) && done;
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Brings the copies on this node in line with the ownership records and the log. */
+
+#include <stdbool.h>
+
+struct node_ownership;
+struct node_pool;
+struct vm_host;
+
+/* Verifies the assignment of each copy, and notes in the copy whether it is for this machine. Later
+ * decisions then need no signature check. */
+void node_obey_verify(const struct node_pool *pool, struct vm_host *host);
+
+/* Ends and trashes each copy that is not the VM any more, and ends the record of each VM that this
+ * node has deleted. False: something has to wait; call it again. */
+bool node_obey(const struct node_pool *pool, struct node_ownership *ownership,
+               struct vm_host *host);
