@@ -129,6 +129,7 @@ static struct task_record changed_record(const struct node_task *task)
 {
     const struct task_change *change = &task->change;
     struct task_record record = task->record;
+    PPN_ASSERT(task->kind != NULL);
     if (change->end) {
         record.failure = change->failure;
         record.state = change->failure.code == PPN_OK                ? TASK_DONE
@@ -528,7 +529,9 @@ void node_tasks_close(struct node_tasks *tasks)
         if (runs && !node_task_finished(task) && task->kind->kind->close != NULL)
             task->kind->kind->close(task->kind->context, task);
     }
-    while (tasks->first != NULL)
-        free_task(tasks->first);
+    for (struct node_task *task = tasks->first, *next; task != NULL; task = next) {
+        next = task->next;
+        free_task(task);
+    }
     free(tasks);
 }

@@ -27,7 +27,7 @@ static size_t all_routes(struct api_action routes[static ROUTES_MAX])
 static void read_path(const char *line, char path[static PATH_SIZE])
 {
     for (line += strlen("  /v1/"); *line != ':'; line++) {
-        *path++ = *line == '{' ? '*' : *line;
+        *path++ = (char)(*line == '{' ? '*' : *line);
         line += *line == '{' ? strcspn(line, "}") : 0;
     }
     *path = '\0';

@@ -43,7 +43,7 @@ static void on_committed(void *context, enum ppn_error error)
         commit.done(commit.context, commit.fails ? PPN_ERROR_NO_SPACE : error);
 }
 
-// NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names
+// NOLINTBEGIN(*-reserved-identifier,cert-dcl*,readability-identifier-naming)
 void __real_store_commit(struct store *, struct store_batch *, store_done_fn *, void *);
 void __wrap_store_commit(struct store *, struct store_batch *, store_done_fn *, void *);
 void __real_os_timer_after(struct os_timer *timer, struct ppn_duration delay);
@@ -69,7 +69,7 @@ void __wrap_os_timer_after(struct os_timer *timer, struct ppn_duration delay)
     (void)delay;
     __real_os_timer_after(timer, ppn_ms(0));
 }
-// NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp)
+// NOLINTEND(*-reserved-identifier,cert-dcl*,readability-identifier-naming)
 
 static void nothing(void *context)
 {
