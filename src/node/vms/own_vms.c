@@ -17,6 +17,7 @@
 #include "node/vms/ownership.h"
 #include "node/vms/vm_owner.h"
 #include "vm/guest/vm_legacy.h"
+#include "vm/move/vm_moves.h"
 #include "wire/vm.h"
 
 enum { TOLD_MAX = 64, OBEY_AGAIN_S = 1 };
@@ -353,6 +354,8 @@ enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
     enum ppn_error error = vm_host_open(&host, &own->host, failure);
     if (error == PPN_OK)
         error = vm_host_restore(own->host, failure);
+    if (error == PPN_OK)
+        error = vm_moves_open(own->host, failure);
     if (error == PPN_OK)
         os_defer(config->pool->loop, &own->publish);
     return error;

@@ -74,6 +74,8 @@ bool vm_ending(const struct vm *vm)
 /* Resets all state of the process that just ended. */
 void vm_process_ended(struct vm *vm)
 {
+    if (vm->record.transit.mirror == VM_MIRROR_SENT)
+        vm->record.transit.mirror = vm->guest_off ? VM_MIRROR_NONE : VM_MIRROR_LOST;
     vm->process = VM_PROCESS_NONE;
     vm->answers = false;
     vm->ran = false;
@@ -138,7 +140,7 @@ static enum ppn_error on_start(struct vm *vm, struct vm_update *update)
 void vm_press(struct vm *vm, struct ppn_instant now, struct vm_update *update)
 {
     vm->press_at = ppn_after(now, vm->config.press_interval);
-    if (vm->pause != VM_PAUSE_NONE)
+    if (vm->pause != VM_PAUSE_NONE && !vm->record.transit.sealed)
         vm_add_update(update, VM_UPDATE_CONTINUE); /* a paused guest ignores the button */
     vm_add_update(update, VM_UPDATE_POWERDOWN);
 }
@@ -281,7 +283,8 @@ static void on_time(struct vm *vm, struct ppn_instant now, struct vm_update *upd
     if (ppn_due(vm->start_deadline, now)) {
         vm->start_deadline = PPN_NEVER;
         /* The last command of a task may keep QEMU busy for longer than the daemon was away. */
-        if (vm->hold[0] && vm->boot.adopted && !vm->answers)
+        bool tasked = vm->hold[0] || vm->record.transit.overlays > 0;
+        if (tasked && vm->boot.adopted && !vm->answers)
             vm->start_deadline = ppn_after(now, vm->config.start_timeout);
         else if (vm->process == VM_PROCESS_ALIVE && !vm->answers)
             vm_kill_now(vm, update);
@@ -336,6 +339,8 @@ static enum ppn_error on_want(struct vm *vm, struct ppn_instant now, struct vm_u
 static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                             struct vm_update *update)
 {
+    if (vm->record.transit.sealed && event->kind != VM_EVENT_DISOWN)
+        return PPN_ERROR_BUSY;
     if (vm->hold[0] && (event->kind == VM_EVENT_REMOVE || event->kind == VM_EVENT_RESTORE ||
                         event->kind == VM_EVENT_PURGE))
         return PPN_ERROR_BUSY;
@@ -372,7 +377,7 @@ static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event
     bool waits = vm->record.status.state == PPN_VM_WAITING;
     switch ((int)event->kind) {
     case VM_EVENT_AUTOSTART:
-        if (waits && !vm->kept_off)
+        if (waits && !vm->kept_off && !vm->record.transit.sealed)
             launch(vm, update);
         return;
     case VM_EVENT_NO_ROOM:
@@ -385,7 +390,7 @@ static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event
         vm_add_update(update, VM_UPDATE_PUBLISH);
         return;
     case VM_EVENT_ROOM:
-        if (vm->pause == VM_PAUSE_FULL && vm->answers)
+        if (vm->pause == VM_PAUSE_FULL && vm->answers && !vm->record.transit.sealed)
             vm_add_update(update, VM_UPDATE_CONTINUE);
         return;
     case VM_EVENT_HOLD:
@@ -393,6 +398,10 @@ static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event
         return;
     case VM_EVENT_HALT:
         on_halt(vm, now, event, update);
+        return;
+    case VM_EVENT_TRANSIT:
+        vm->record.transit = event->transit;
+        vm_add_update(update, VM_UPDATE_PERSIST);
         return;
     case VM_EVENT_HOUR:
         if (!vm->hold[0])

@@ -24,6 +24,8 @@
  *   the host, any time          RESTORED_DEAD: WAITING, on the disk as the power cut left it
  *   the host, in cloud-init     the same, with a note; the guest repeats its login setup
  *
+ * A sealed VM (struct vm_transit) is neither launched nor continued, and takes no request but DISOWN.
+ *
  * A guest that does not boot stays RUNNING, with its likely cause (vm_boot.h). */
 
 #include "base/error.h"
@@ -68,10 +70,11 @@ enum vm_event_kind {
     VM_EVENT_ROOM,      /* there is free space on the disk again */
     VM_EVENT_HOLD,      /* a task holds it: text: why, or NULL for no more; keep_off */
     VM_EVENT_HALT,      /* for that task, as HOST_OFF: stop_timeout; force */
+    VM_EVENT_TRANSIT,   /* transit */
     VM_EVENT_HOUR,      /* TRASHED: one more hour */
     /* Observed. */
     VM_EVENT_RESTORED_ALIVE, /* first event of a record read back from the disk: a process ... */
-    VM_EVENT_RESTORED_DEAD,  /* ... holds the VM's lock, or none does */
+    VM_EVENT_RESTORED_DEAD,  /* ... holds the VM's lock, or none does; text: it has just arrived */
     VM_EVENT_LAUNCHED,       /* text: a missing feature, for people, or NULL */
     VM_EVENT_LAUNCH_FAILED,  /* text */
     VM_EVENT_RUNNING,        /* QMP negotiated, and QEMU says that the guest's CPUs run */
@@ -98,6 +101,7 @@ struct vm_event {
     bool keep_off;                    /* HOLD: no launch */
     bool force;                       /* HALT: without asking the guest */
     bool errors;
+    struct vm_transit transit;
     struct vm_boot_sample sample;
     struct ppn_vm_hardware hardware;
 };

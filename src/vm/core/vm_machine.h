@@ -17,7 +17,8 @@
 enum {
     VM_FEATURES_TEXT = 6144, /* QEMU 10 knows about 400 features, with names of 12 bytes */
     VM_TYPES_TEXT = 1024,
-    VM_CPU_TEXT = 8192,
+    VM_WORD_MAX = 47,
+    VM_CPU_TEXT = 9216,
     VM_MACHINE_BYTES_MAX = VM_FEATURES_TEXT + 512 /* encoded */
 };
 
@@ -36,7 +37,8 @@ struct vm_cpu {
 struct vm_machine {
     uint32_t generation; /* 0: PPN 0.2.0 or older started it */
     bool kvm, uefi;
-    bool network, lan; /* it has these cards */
+    bool network, lan;      /* it has these cards */
+    uint8_t gateway_mac[6]; /* that the guest has learnt */
     char type[PPN_MODEL_MAX + 1];
     uint64_t memory_bytes;
     uint32_t vcpus;
@@ -65,7 +67,7 @@ void vm_machine_cpu(const struct vm_machine *guest, const struct vm_offer *offer
 bool vm_words_add(char *words, size_t capacity, const char *word);
 bool vm_words_have(const char *words, const char *word);
 /* Copies the word at *at and moves on. False at the end. */
-bool vm_words_next(const char **at, char word[static PPN_MODEL_MAX + 1]);
+bool vm_words_next(const char **at, char word[static VM_WORD_MAX + 1]);
 
 /* Returns the size. */
 size_t vm_machine_encode(const struct vm_machine *machine,

@@ -26,6 +26,23 @@ enum vm_setup {
     VM_SETUP_FAILED       /* it reported errors at the last boot */
 };
 
+enum { VM_OVERLAYS_MAX = 8 };
+
+/* Whether another machine has got parts of the top layer while it changed. */
+enum vm_mirror {
+    VM_MIRROR_NONE,
+    VM_MIRROR_SENT,
+    VM_MIRROR_LOST /* and QEMU died, so the layer may lack some of them */
+};
+
+/* How far a move away from this node has come (vm/move/vm_departure.h). Zeros: there is none. */
+struct vm_transit {
+    uint32_t overlays; /* on disk.qcow2 (vm_layer.h) */
+    bool merging;      /* they go back into it; the guest stands for a moment at the end */
+    bool sealed;       /* another node may own the VM: the guest must not start or go on */
+    enum vm_mirror mirror;
+};
+
 struct vm_record {
     struct ppn_request_id id;
     struct ppn_vm_config config;
@@ -40,4 +57,11 @@ struct vm_record {
     enum vm_setup setup;
     uint32_t trash_hours;     /* hours in the trash, counted while ppn-node ran */
     uint8_t login_secret[32]; /* vm_login.h; of this VM alone */
+    struct vm_transit transit;
 };
+
+/* Its disk needs no base image. */
+static inline bool vm_standalone(const struct vm_record *record)
+{
+    return ppn_hash_is_zero(&record->config.demand.image_hash);
+}

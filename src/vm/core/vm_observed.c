@@ -47,6 +47,8 @@ static void host_went_off(struct vm *vm, struct ppn_instant now, struct vm_updat
         vm->forced ? FORCED_TEXT : "its machine shuts down; it starts again with ppn-node";
     if (vm->halted)
         reason = vm->hold;
+    if (vm->record.transit.sealed)
+        reason = VM_SEALED_TEXT;
     vm_process_ended(vm);
     wait(vm, now, reason, update);
 }
@@ -135,6 +137,11 @@ static void on_paused(struct vm *vm, struct ppn_instant now, const struct vm_eve
     vm->ran = true;
     if (vm->running.ns == PPN_NEVER.ns)
         vm->running = now;
+    if (!event->disk_full && (vm->record.transit.sealed || vm->record.transit.merging)) {
+        if (connected && vm_ending(vm))
+            vm_press(vm, now, update);
+        return; /* the move made the guest stand, and decides when it goes on */
+    }
     vm->pause = event->disk_full ? VM_PAUSE_FULL : VM_PAUSE_OTHER;
     if (vm_ending(vm)) {
         if (connected)
@@ -340,14 +347,18 @@ static void restored_alive(struct vm *vm, struct ppn_instant now, struct vm_upda
     vm_add_update(update, VM_UPDATE_CONNECT);
 }
 
-static void restored_dead(struct vm *vm, struct ppn_instant now, struct vm_update *update)
+static void restored_dead(struct vm *vm, struct ppn_instant now, const char *arrived,
+                          struct vm_update *update)
 {
+    vm_process_ended(vm);
     if (vm->record.removing)
         vm_removed(vm, update);
     else if (!vm->record.want_running && vm->record.status.state == PPN_VM_STOPPING)
         vm_stopped(vm, PPN_VM_STOPPED, NULL, update);
     else if (!vm->record.want_running)
         vm_add_update(update, VM_UPDATE_PUBLISH);
+    else if (arrived || vm->record.transit.sealed)
+        wait(vm, now, arrived ? arrived : VM_SEALED_TEXT, update);
     else if (vm->record.served && vm->record.config.restart == PPN_RESTART_NEVER)
         vm_stopped(vm, PPN_VM_STOPPED, "its machine went off; it has --restart never", update);
     else
@@ -362,7 +373,7 @@ void vm_observed(struct vm *vm, struct ppn_instant now, const struct vm_event *e
         restored_alive(vm, now, update);
         return;
     case VM_EVENT_RESTORED_DEAD:
-        restored_dead(vm, now, update);
+        restored_dead(vm, now, event->text, update);
         return;
     case VM_EVENT_LAUNCHED:
     case VM_EVENT_LAUNCH_FAILED:

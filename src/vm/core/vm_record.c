@@ -76,7 +76,7 @@ enum ppn_error vm_record_check(const struct vm_record *record)
     if (ppn_fields_check(&ppn_vm_config_fields, &record->config) ||
         ppn_fields_check(&ppn_vm_status_fields, &record->status))
         return PPN_ERROR_INVALID;
-    if (ppn_hash_is_zero(&record->config.demand.image_hash))
+    if (record->transit.overlays > VM_OVERLAYS_MAX)
         return PPN_ERROR_INVALID;
     if (record->config.demand.memory_bytes < VM_MEMORY_MIN ||
         record->config.demand.memory_bytes > VM_MEMORY_MAX || record->config.demand.vcpus < 1 ||

@@ -16,7 +16,7 @@ bool vm_boots(const struct vm *vm, struct ppn_instant now)
 static bool waits(const struct vm *vm, bool probed)
 {
     return vm->record.status.state == PPN_VM_WAITING && vm->start_at.ns != PPN_NEVER.ns &&
-           !vm->kept_off && (probed || !vm->record.kvm);
+           !vm->kept_off && !vm->record.transit.sealed && (probed || !vm->record.kvm);
 }
 
 static bool before(const struct vm *a, const struct vm *b)

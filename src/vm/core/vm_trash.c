@@ -19,6 +19,7 @@ void vm_removed(struct vm *vm, struct vm_update *update)
     }
     vm->record.removing = false;
     vm->record.trash_hours = 0;
+    vm->record.transit.sealed = false; /* ownership decides whether it may come back */
     vm_change(vm, PPN_VM_TRASHED, update);
     vm_add_update(update, VM_UPDATE_REMOVED);
 }

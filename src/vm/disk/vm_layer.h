@@ -6,12 +6,25 @@
  * are frozen. No header is believed about what lies below a file. */
 
 #include <stdint.h>
+#include <sys/types.h>
 
-enum { VM_OVERLAYS_MAX = 8, VM_LAYER_NAME = 32 };
+#include "base/error.h"
+#include "base/slice.h"
+#include "vm/qemu/vm_argv.h"
 
-struct vm_layer {
-    char file[VM_LAYER_NAME]; /* in the VM's folder */
-    char node[VM_LAYER_NAME]; /* QEMU's name for it; with "-file" for the node below that */
-};
+enum { VM_LAYER_HEADER = 104 };
 
-struct vm_layer vm_layer(uint32_t number);
+/* Checks the start of a file that another machine or a QEMU wrote, and gives the size of its disk.
+ * INVALID: it is no qcow2, or would make QEMU open another file or ask for a key. Pure. */
+enum ppn_error vm_layer_check(struct ppn_slice header, uint64_t *disk_bytes,
+                              struct ppn_failure *failure) PPN_CHECK;
+
+/* The space that a layer takes; 0 if it is missing. */
+uint64_t vm_layer_used_bytes(const char *directory, uint32_t number);
+
+/* These two block. The first makes an empty overlay for this user (0: our own), durably. */
+enum ppn_error vm_layer_create(const char *directory, uint32_t number, uid_t user,
+                               struct ppn_failure *failure) PPN_CHECK;
+/* Brings the layer and its name to the disk, and checks it as above. */
+enum ppn_error vm_layer_sync(const char *directory, uint32_t number, uint64_t *disk_bytes,
+                             struct ppn_failure *failure) PPN_CHECK;

@@ -223,6 +223,8 @@ static void on_care(void *context)
     for (uint32_t i = 0; i < host->instance_count; i++)
         look_at_guest(host->instances[i]);
     look_at_disk(host);
+    if (host->care_for_moves)
+        host->care_for_moves(host);
     if (ppn_due(host->next_hour, os_now(host->loop))) {
         host->next_hour = ppn_after(os_now(host->loop), ppn_seconds(HOUR_S));
         for (uint32_t i = 0; i < host->instance_count; i++)

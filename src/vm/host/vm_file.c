@@ -40,13 +40,19 @@ static const struct ppn_field rows[] = {
     {RECORD(setup, "setup", WORD), .flags = ADDED | PPN_FIELD_OBSERVED, .max = VM_SETUP_FAILED,
      .words = setups},
     {RECORD(trash_hours, "trash_hours", NUMBER), .flags = STORED, .max = INT32_MAX},
+    {RECORD(transit.overlays, "overlays", NUMBER), .flags = ADDED, .max = VM_OVERLAYS_MAX},
+    {RECORD(transit.merging, "merging", BOOL), .flags = ADDED},
+    {RECORD(transit.sealed, "sealed", BOOL), .flags = ADDED},
+    {RECORD(transit.mirror, "mirror", NUMBER), .flags = ADDED, .max = VM_MIRROR_LOST},
     {RECORD(login_secret, "login_secret", BYTES), .flags = STORED},
 };
 static const struct ppn_fields record_fields = {rows, sizeof(rows) / sizeof(rows[0])};
 
 uint32_t vm_file_version(const struct vm_record *record)
 {
-    if (ppn_vm_epoch(&record->ownership) > 1)
+    const struct vm_transit *transit = &record->transit;
+    if (ppn_vm_epoch(&record->ownership) > 1 || vm_standalone(record) || transit->overlays > 0 ||
+        transit->merging || transit->sealed)
         return VM_FILE_MOVED_VERSION;
     if (record->config.demand.firmware == PPN_FIRMWARE_UEFI)
         return VM_FILE_UEFI_VERSION;
@@ -108,6 +114,8 @@ static enum ppn_error read_root(const json_t *root, struct vm_record *record,
         wrong = "version";
     if (!wrong && version >= VM_FILE_UEFI_VERSION && !json_object_get(root, "firmware"))
         wrong = "firmware";
+    if (!wrong && version < VM_FILE_MOVED_VERSION && vm_standalone(record))
+        wrong = "image_hash";
     if (!error && wrong)
         error = ppn_fail(&cause, PPN_ERROR_INVALID, "\"%s\" is missing or wrong", wrong);
     /* A version above the one that we would write stands for something that we do not know. */

@@ -107,6 +107,8 @@ void vm_host_close(struct vm_host *host)
 {
     if (!host)
         return;
+    if (host->close_moves)
+        host->close_moves(host);
     os_worker_close(host->writer); /* waits for the writes in progress */
     host->closing = true;
     while (host->instance_count > 0)
@@ -240,6 +242,9 @@ static enum ppn_error remove_by(struct vm_host *host, const struct ppn_request_i
 enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id *id,
                               const char *reason)
 {
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    if (instance && instance->departing && instance->vm.record.transit.sealed)
+        return PPN_ERROR_BUSY; /* it cannot run, and its move takes it away */
     return remove_by(host, id, &(struct vm_event){.kind = VM_EVENT_DISOWN, .text = reason});
 }
 
@@ -251,6 +256,8 @@ enum ppn_error vm_host_remove(struct vm_host *host, const struct ppn_request_id 
 enum ppn_error vm_host_untrash(struct vm_host *host, const struct ppn_request_id *id,
                                const char *name)
 {
+    if (vm_expected_find(host, id))
+        return PPN_ERROR_BUSY;
     return ask(host, id, &(struct vm_event){.kind = VM_EVENT_RESTORE, .text = name});
 }
 
@@ -338,11 +345,26 @@ bool vm_host_uses_image(const struct vm_host *host, const struct ppn_hash *hash)
     for (uint32_t i = 0; i < host->preparation_count; i++)
         if (ppn_hash_equal(&host->preparations[i]->record.config.demand.image_hash, hash))
             return true;
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        if (ppn_hash_equal(&host->expected[i]->record.config.demand.image_hash, hash))
+            return true;
     for (uint32_t i = 0; i < host->damaged_count; i++)
         if (ppn_hash_is_zero(&host->damaged[i].image_hash) ||
             ppn_hash_equal(&host->damaged[i].image_hash, hash))
             return true;
     return host->surplus > 0;
+}
+
+static void count_expected(const struct vm_expected *expected, struct vm_host_usage *usage)
+{
+    const struct ppn_demand *demand = &expected->record.config.demand;
+    usage->vm_count++;
+    if (demand->disk_bytes > expected->disk_used_bytes)
+        usage->disk_bytes += demand->disk_bytes - expected->disk_used_bytes;
+    if (!expected->record.want_running)
+        return;
+    usage->memory_bytes += vm_host_memory_bytes(demand->memory_bytes, expected->record.kvm);
+    usage->vcpus += demand->vcpus;
 }
 
 struct vm_host_usage vm_host_usage(const struct vm_host *host)
@@ -370,6 +392,8 @@ struct vm_host_usage vm_host_usage(const struct vm_host *host)
     }
     for (uint32_t i = 0; i < host->damaged_count; i++)
         usage.memory_bytes += host->damaged[i].memory_bytes;
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        count_expected(host->expected[i], &usage);
     return usage;
 }
 

@@ -177,12 +177,6 @@ static void connect_qmp(struct vm_instance *instance)
     }
 }
 
-static bool image_of(struct vm_instance *instance, struct vm_image *image)
-{
-    struct vm_host *host = instance->host;
-    return host->hooks.image(host->context, &instance->vm.record.config.demand.image_hash, image);
-}
-
 /* The message names the file, because an image with the same name may be another version. */
 static void without_image(struct vm_instance *instance)
 {
@@ -193,32 +187,6 @@ static void without_image(struct vm_instance *instance)
                    "or the backup where the VM was, and restart ppn-node",
                    hash[0], hash[1], hash[2], hash[3]);
     vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, text);
-}
-
-/* Opens the network cards; `text` names a missing one. False: not possible yet, try again later. */
-static bool open_cards(struct vm_instance *instance, struct vm_launch *what,
-                       char text[static PPN_REASON_MAX + 1])
-{
-    struct vm_nic *nic = instance->host->nic;
-    const struct vm_record *record = &instance->vm.record;
-    struct ppn_failure failure = {0};
-    const char *lacks = "without a network";
-    if (!nic || !vm_address_set(&record->status.address))
-        return true;
-    vm_nic_guest(nic, record->slot, &record->status.address);
-    enum ppn_error error = vm_nic_attach(nic, record->slot, &what->tap_fd, &failure);
-    if (error == PPN_ERROR_BUSY && !failure.text[0])
-        return false;
-    if (!error && vm_address_on_lan(&record->status.address)) {
-        error = vm_nic_attach_lan(nic, record->slot, &what->lan_fd, &failure);
-        lacks = "when it started";
-    }
-    if (error) {
-        ppn_log(PPN_LOG_WARN, "vm-no-network", "vm=%s %s", record->config.name, failure.text);
-        (void)snprintf(text, PPN_REASON_MAX + 1, "%s: %.*s", lacks, PPN_REASON_MAX - 20,
-                       failure.text);
-    }
-    return true;
 }
 
 /* A VM of 0.1.0 gets an address, which is stored with the next change of its record. */
@@ -241,7 +209,7 @@ static void launch(struct vm_instance *instance)
         vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, why);
         return;
     }
-    if (!image_of(instance, &image)) {
+    if (!vm_host_image(host, &instance->vm.record, &image)) {
         without_image(instance);
         return;
     }
@@ -263,7 +231,7 @@ static void launch(struct vm_instance *instance)
         .on_exit = on_process_end,
         .context = instance,
     };
-    if (!open_cards(instance, &what, lacks)) {
+    if (!vm_host_open_cards(host, &what, false, lacks)) {
         instance->wants_tap = true;
         instance->pending |= 1u << VM_UPDATE_LAUNCH;
         return;
@@ -366,6 +334,8 @@ static bool pends(const struct vm_instance *instance, enum vm_update_kind kind)
 /* One job at a time touches the VM's directory. */
 static bool may_carry(const struct vm_instance *instance, enum vm_update_kind kind)
 {
+    if (instance->merging && (kind == VM_UPDATE_CONTINUE || kind == VM_UPDATE_LAUNCH))
+        return false;
     if (kind < VM_UPDATE_REMOVE_FILES)
         return true;
     if (instance->job || (kind == VM_UPDATE_LAUNCH && instance->wants_tap))
@@ -456,7 +426,7 @@ static void on_retry(void *context)
 
 static void restored(struct vm_instance *instance, enum vm_event_kind how)
 {
-    vm_instance_event(instance, how, NULL);
+    vm_instance_event(instance, how, instance->arrived ? "it has moved here, and starts" : NULL);
     if (instance->removal.kind != VM_EVENT_TIME)
         tell(instance, &instance->removal);
 }
@@ -473,10 +443,10 @@ void vm_instance_adopt(struct vm_instance *instance)
     }
     /* An interrupted launch may not have reached its exec yet. */
     enum ppn_error error =
-        vm_process_find(&instance->vm.record.id,
+        vm_process_find(&instance->vm.record.id, instance->directory,
                         vm_host_uid(instance->host, instance->vm.record.slot), &pid, &pidfd);
     if (error && vm_is_legacy(instance->vm.record.login_secret))
-        error = vm_process_find(&instance->vm.record.id,
+        error = vm_process_find(&instance->vm.record.id, instance->directory,
                                 VM_LEGACY_UID_BASE + instance->vm.record.slot, &pid, &pidfd);
     if (!error)
         error = os_child_adopt(instance->host->loop, pid, pidfd, on_process_end, instance,
@@ -505,6 +475,14 @@ static void drop_later(void *context)
     struct ppn_request_id id = instance->vm.record.id;
     vm_instance_drop(instance);
     host->hooks.removed(host->context, &id);
+}
+
+void vm_instance_leave(struct vm_instance *instance)
+{
+    os_child_kill(instance->process);
+    instance->process = NULL;
+    forget_process(instance);
+    os_defer(instance->host->loop, &instance->drop);
 }
 
 void vm_instance_recorded(struct vm_instance *instance, const struct ppn_failure *failure)

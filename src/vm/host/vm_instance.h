@@ -39,6 +39,9 @@ struct vm_instance {
     uint32_t pending; /* a bit for each vm_update_kind */
     bool carrying;    /* vm_instance_continue runs and also handles new updates */
     bool wants_tap;   /* the launch waits for the network's rules */
+    bool merging;     /* a merge must end before the launch, or before the guest goes on */
+    bool departing;   /* its departure is open */
+    bool arrived;     /* it has come from another node a moment ago */
     bool exited;      /* the process ended; its last QMP events are still awaited */
     uint32_t find_tries;
     struct vm_event removal; /* one that came during the search for its process; TIME: none */
@@ -88,6 +91,12 @@ struct vm_damaged {
     struct ppn_vm_ownership ownership; /* vm_host_own */
 };
 
+/* What the host knows of a VM that is arriving (vm/move/vm_arrival.h). */
+struct vm_expected {
+    struct vm_record record;
+    uint64_t disk_used_bytes;
+};
+
 struct vm_host {
     struct os_loop *loop;
     struct os_worker *worker;
@@ -119,6 +128,13 @@ struct vm_host {
     struct vm_instance *instances[PPN_VMS_MAX];
     struct vm_preparation *preparations[PPN_VMS_MAX];
     struct vm_damaged damaged[PPN_VMS_MAX];
+    uint32_t expected_count;
+    struct vm_expected *expected[VM_ARRIVALS_MAX];
+    /* All NULL before vm_moves_open. */
+    struct vm_moves *moves;
+    struct os_worker *mover; /* for their files, which take long */
+    void (*care_for_moves)(struct vm_host *host);
+    void (*close_moves)(struct vm_host *host);
     struct vm_hold *holds; /* a list; at most one for each task */
     /* NULL before the first hold. The instance is new, has made a step, or is being dropped. */
     void (*tell_hold)(struct vm_instance *instance);
@@ -148,6 +164,19 @@ void vm_instance_files_removed(struct vm_instance *instance, enum ppn_error erro
 void vm_instance_continue(struct vm_instance *instance);
 /* Finds and watches the process that holds the lock. */
 void vm_instance_adopt(struct vm_instance *instance);
+
+/* Kills its process, and drops it from the loop. Its folder is gone already. */
+void vm_instance_leave(struct vm_instance *instance);
+
+/* The base image of a VM. True also if it needs none. */
+bool vm_host_image(const struct vm_host *host, const struct vm_record *record,
+                   struct vm_image *image);
+/* Opens the network cards of what->record; `text` names a missing one. away: as in vm_nic_away.
+ * False: not possible yet, try again later. */
+bool vm_host_open_cards(struct vm_host *host, struct vm_launch *what, bool away,
+                        char text[static PPN_REASON_MAX + 1]);
+/* NULL: it is not arriving. */
+struct vm_expected *vm_expected_find(const struct vm_host *host, const struct ppn_request_id *id);
 
 /* Work on a VM's directory that may block: writes its record; removes the directory. BUSY: the
  * queue is full; try again. */
@@ -179,6 +208,14 @@ void vm_preparation_recorded(struct vm_preparation *preparation, const struct pp
 enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
                                       struct vm_address *address,
                                       struct ppn_failure *failure) PPN_CHECK;
+bool vm_slot_taken(const struct vm_host *host, uint32_t slot);
+/* The lowest free slot. FULL. */
+enum ppn_error vm_host_choose_slot(const struct vm_host *host, uint32_t *slot,
+                                   struct ppn_failure *failure) PPN_CHECK;
+/* The first record of a new VM, with a slot, an address and a login secret. */
+enum ppn_error vm_host_new_record(struct vm_host *host, const struct vm_prepare *prepare,
+                                  const struct vm_image *image, struct vm_record *record,
+                                  struct ppn_failure *failure) PPN_CHECK;
 struct vm_preparation *vm_preparation_find(const struct vm_host *host,
                                            const struct ppn_request_id *id);
 /* The preparation ends with CANCELLED when its jobs have ended, and leaves no files. */

@@ -182,20 +182,6 @@ static void seed_done(void *context, bool cancelled)
     part_done(preparation);
 }
 
-static bool vm_slot_taken(const struct vm_host *host, uint32_t slot)
-{
-    for (uint32_t i = 0; i < host->instance_count; i++)
-        if (host->instances[i]->vm.record.slot == slot)
-            return true;
-    for (uint32_t i = 0; i < host->preparation_count; i++)
-        if (host->preparations[i]->record.slot == slot)
-            return true;
-    for (uint32_t i = 0; i < host->damaged_count; i++)
-        if (host->damaged[i].slot == slot)
-            return true;
-    return false;
-}
-
 enum ppn_error vm_host_pool(struct vm_host *host, const struct vm_pool *pool)
 {
     host->member = pool != NULL;
@@ -217,6 +203,8 @@ enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
         taken[count++] = host->instances[i]->vm.record.status.address;
     for (uint32_t i = 0; i < host->preparation_count; i++)
         taken[count++] = host->preparations[i]->record.status.address;
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        taken[count++] = host->expected[i]->record.status.address;
     for (uint32_t i = 0; i < host->damaged_count; i++)
         taken[count++] = host->damaged[i].address;
     for (uint8_t number = VM_NUMBER_FIRST; number <= VM_NUMBER_LAST; number++)
@@ -235,7 +223,7 @@ enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
     return PPN_OK;
 }
 
-static enum ppn_error fill_record(struct vm_host *host, const struct vm_prepare *prepare,
+enum ppn_error vm_host_new_record(struct vm_host *host, const struct vm_prepare *prepare,
                                   const struct vm_image *image, struct vm_record *record,
                                   struct ppn_failure *failure)
 {
@@ -254,11 +242,8 @@ static enum ppn_error fill_record(struct vm_host *host, const struct vm_prepare 
         record->config.demand.disk_bytes = image->virtual_bytes;
     ppn_vm_config_resolved(&record->config);
     randombytes_buf(record->login_secret, sizeof(record->login_secret));
-    while (record->slot < PPN_VMS_MAX && vm_slot_taken(host, record->slot))
-        record->slot++;
-    uint32_t count = host->instance_count + host->preparation_count + host->damaged_count;
-    if (record->slot == PPN_VMS_MAX || count >= PPN_VMS_MAX)
-        return ppn_fail(failure, PPN_ERROR_FULL, "this node has %d VMs already", PPN_VMS_MAX);
+    if (vm_host_choose_slot(host, &record->slot, failure))
+        return PPN_ERROR_FULL;
     if (record->config.demand.disk_bytes < image->virtual_bytes)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the image needs a disk of at least %" PRIu64 " MiB",
@@ -337,7 +322,7 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
     const struct ppn_vm_spec *spec = prepare->spec;
     struct vm_image image;
     struct vm_instance *old = vm_instance_find(host, &spec->id);
-    if (vm_preparation_find(host, &spec->id))
+    if (vm_preparation_find(host, &spec->id) || vm_expected_find(host, &spec->id))
         return ppn_fail(failure, PPN_ERROR_BUSY, "this VM is being prepared already");
     if (old && (old->vm.record.removing || old->vm.record.status.state == PPN_VM_TRASHED))
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "this VM is in the trash here");
@@ -359,7 +344,7 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
     preparation->host = host;
     preparation->done = prepare->done;
     preparation->context = prepare->context;
-    error = fill_record(host, prepare, &image, &preparation->record, failure);
+    error = vm_host_new_record(host, prepare, &image, &preparation->record, failure);
     vm_host_directory(host, &spec->id, preparation->directory);
     if (!error)
         error = copy_spec(preparation, spec);

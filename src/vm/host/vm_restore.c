@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/name.h"
 #include "os/os_file.h"
+#include "vm/disk/vm_layer.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_host.h"
 #include "vm/host/vm_instance.h"
@@ -54,13 +55,15 @@ static void set_damaged(struct vm_host *host, const struct ppn_request_id *id,
 }
 
 /* Uses the previous record in place of a damaged one. Later changes are unknown, so the VM stays
- * off until a person starts it, and its disk counts as in use. */
+ * off until a person starts it, and its disk counts as in use. Not during a move: with one overlay
+ * more or less, the guest would lose what it wrote. */
 static bool take_old(const char *directory, struct vm_record *record)
 {
     struct vm_record old;
-    if (vm_file_read(directory, VM_FILE_OLD, &old, NULL))
+    if (vm_file_read(directory, VM_FILE_OLD, &old, NULL) || vm_layer_used_bytes(directory, 1) > 0)
         return false;
     *record = old;
+    record->transit = (struct vm_transit){.sealed = old.transit.sealed};
     record->want_running = record->removing = false;
     record->disk = VM_DISK_KEPT;
     record->status.state = record->status.state == PPN_VM_TRASHED ? PPN_VM_TRASHED : PPN_VM_STOPPED;

@@ -24,8 +24,6 @@
 
 #include "vm/move/vm_departure.h"
 
-enum { VM_ARRIVALS_MAX = 32 };
-
 struct vm_arrival;
 
 /* A VM that moves here. `record` is from vm_departure_record. kvm and isolation are the caller's
@@ -75,10 +73,14 @@ void vm_arrival_listen(struct vm_arrival *arrival, const struct vm_machine *mach
 /* Ends that QEMU, if there is one, so that layers can be taken again. It may interrupt `listen`. */
 void vm_arrival_hang_up(struct vm_arrival *arrival, vm_done_fn *done, void *context);
 
+/* For people: whether a QEMU waits, so that `accept` will let the guest go on and not boot it. */
+bool vm_arrival_has_guest(const struct vm_arrival *arrival);
+/* Just before `accept`: a VM that is pinned to a node is pinned to this one from now on. */
+void vm_arrival_pin(struct vm_arrival *arrival, const char *node);
+
 /* Only once this node durably owns the VM. A guest that came live goes on at once; another one
  * starts if it is wanted. An older copy in the trash is deleted. At success the VM is durably one of
  * this host, and the arrival is freed. ownership NULL: the record has it already. */
-struct ppn_vm_ownership;
 void vm_arrival_accept(struct vm_arrival *arrival, const struct ppn_vm_ownership *ownership,
                        vm_done_fn *done, void *context);
 /* At any time but in `accept`: ends its step without `done`, and its QEMU, and deletes the folder in

@@ -11,7 +11,8 @@
 #include "vm/core/vm.h"
 #include "vm/qemu/vm_uefi.h"
 
-/* Guests name disks and cards by their PCI slot (addr=), so a device never changes its slot. */
+/* Guests name disks and cards by their PCI slot (addr=), so a device never changes its slot.
+ * With any change to the devices, raise VM_DEVICES_GENERATION. */
 enum { FIRST_CARD_SLOT = 5 };
 
 static void add(struct vm_argv *argv, const char *argument)
@@ -56,6 +57,12 @@ static const char *or_else(const char *text, const char *otherwise)
     return text && text[0] ? text : otherwise;
 }
 
+const char *vm_argv_cpu(bool kvm, const char *cpu)
+{
+    /* All that QEMU can emulate; five levels of page tables would only slow it down. */
+    return kvm ? or_else(cpu, "host") : "max,la57=off";
+}
+
 static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     add(argv, "-no-user-config");
@@ -69,14 +76,11 @@ static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
     addf(argv, "%s,usb=off,vmport=off,dump-guest-core=off%s", or_else(qemu->machine_type, "q35"),
          qemu->firmware == PPN_FIRMWARE_UEFI ? ",pflash0=uefi-code,pflash1=uefi-vars" : "");
     add(argv, "-accel");
-    if (qemu->kvm) {
+    if (qemu->kvm)
         add(argv, "kvm");
-        option(argv, "-cpu", or_else(qemu->cpu, "host"));
-    } else {
+    else
         addf(argv, "tcg,thread=multi,tb-size=%" PRIu32, vm_tb_mib(qemu->memory_bytes));
-        /* All that QEMU can emulate; five levels of page tables would only slow it down. */
-        option(argv, "-cpu", "max,la57=off");
-    }
+    option(argv, "-cpu", or_else(qemu->incoming_cpu, vm_argv_cpu(qemu->kvm, qemu->cpu)));
     add(argv, "-m");
     addf(argv, "size=%" PRIu64 "k", qemu->memory_bytes / 1024);
     add(argv, "-smp");
@@ -92,9 +96,40 @@ static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
     option(argv, "-boot", "strict=on");
 }
 
-/* Every block node has an explicit driver, and the base an explicit empty backing, so that no
- * header can make QEMU open anything. */
-static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
+struct vm_layer vm_layer(uint32_t number)
+{
+    struct vm_layer layer = {.file = "disk.qcow2", .node = "disk"};
+    PPN_ASSERT(number <= VM_OVERLAYS_MAX);
+    if (number > 0) {
+        (void)snprintf(layer.file, sizeof(layer.file), "overlay-%" PRIu32 ".qcow2", number);
+        (void)snprintf(layer.node, sizeof(layer.node), "overlay-%" PRIu32, number);
+    }
+    return layer;
+}
+
+uint32_t vm_layer_of_node(const char *node)
+{
+    uint32_t number = 0;
+    while (number <= VM_OVERLAYS_MAX && strcmp(vm_layer(number).node, node) != 0)
+        number++;
+    return number;
+}
+
+void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
+                       char text[static VM_BLOCKDEV_TEXT])
+{
+    struct vm_layer layer = vm_layer(number);
+    const char *quote = below ? "\"" : "";
+    int length = snprintf(text, VM_BLOCKDEV_TEXT,
+                          "{\"driver\":\"qcow2\",\"node-name\":\"%s\",\"backing\":%s%s%s,"
+                          "\"read-only\":%s,\"discard\":\"unmap\",\"file\":{\"driver\":\"file\","
+                          "\"node-name\":\"%s-file\",\"filename\":\"%s\",\"discard\":\"unmap\"}}",
+                          layer.node, quote, below ? below : "null", quote,
+                          frozen ? "true" : "false", layer.node, layer.file);
+    PPN_ASSERT(length > 0 && length < VM_BLOCKDEV_TEXT);
+}
+
+static void add_base(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     add(argv, "-add-fd");
     addf(argv, "fd=%d,set=1", VM_FD_BASE);
@@ -109,15 +144,27 @@ static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
         option(argv, "-blockdev",
                "{\"driver\":\"raw\",\"node-name\":\"base\",\"file\":\"base-file\","
                "\"read-only\":true}");
-    option(argv, "-blockdev",
-           "{\"driver\":\"file\",\"node-name\":\"disk-file\",\"filename\":\"disk.qcow2\","
-           "\"discard\":\"unmap\"}");
-    option(argv, "-blockdev",
-           "{\"driver\":\"qcow2\",\"node-name\":\"disk\",\"file\":\"disk-file\","
-           "\"backing\":\"base\",\"discard\":\"unmap\"}");
+}
+
+/* Every block node has an explicit driver, and the lowest an explicit empty backing, so that no
+ * header can make QEMU open anything. */
+static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
+{
+    struct vm_layer below = {.node = "base"};
+    if (!qemu->standalone)
+        add_base(argv, qemu);
+    for (uint32_t number = 0; number <= qemu->overlays; number++) {
+        char text[VM_BLOCKDEV_TEXT];
+        vm_layer_blockdev(number, number == 0 && qemu->standalone ? NULL : below.node,
+                          number < qemu->overlays, text);
+        add(argv, "-blockdev");
+        addf(argv, "%s", text);
+        below = vm_layer(number);
+    }
     /* Any failed write pauses the guest. If the guest saw the error, it would treat its file system
      * as broken. */
-    option(argv, "-device", "virtio-blk-pci,drive=disk,bootindex=1,werror=stop,addr=0x1");
+    add(argv, "-device");
+    addf(argv, "virtio-blk-pci,drive=%s,bootindex=1,werror=stop,addr=0x1", below.node);
     option(argv, "-blockdev",
            "{\"driver\":\"file\",\"node-name\":\"seed-file\",\"filename\":\"seed.img\","
            "\"read-only\":true}");
@@ -181,7 +228,8 @@ static void add_ports(struct vm_argv *argv, const struct vm_qemu *qemu)
 
 enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
-    if (!ppn_name_valid(qemu->name) || (qemu->cpu && !cpu_valid(qemu->cpu)))
+    if (!ppn_name_valid(qemu->name) || (qemu->cpu && !cpu_valid(qemu->cpu)) ||
+        (qemu->incoming_cpu && !cpu_valid(qemu->incoming_cpu)))
         return PPN_ERROR_INVALID;
     argv->count = 0;
     argv->text_size = 0;
@@ -192,6 +240,12 @@ enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu)
         add_flash(argv);
     add_disks(argv, qemu);
     add_ports(argv, qemu);
+    add(argv, "-chardev");
+    addf(argv, "null,id=" VM_GENERATION_CHARDEV "%d", VM_DEVICES_GENERATION);
+    if (qemu->incoming_cpu) {
+        add(argv, "-S");
+        option(argv, "-incoming", "defer");
+    }
     PPN_ASSERT(argv->list[argv->count] == NULL);
     return PPN_OK;
 }

@@ -2,7 +2,7 @@
 #pragma once
 
 /* QEMU's argument vector for one VM. Pure. QEMU is started in the VM's directory and opens only
- * disk.qcow2, seed.img, console.log and the UEFI variables there, by name. Everything else but the
+ * the disk's layers, seed.img, console.log and the UEFI variables there, by name. Everything else but the
  * firmware comes as an open descriptor, so that it needs no path and no right outside. The VM's id
  * is in the vector (-uuid), which is how a process is recognised later. */
 
@@ -15,6 +15,8 @@
 #include "base/id.h"
 #include "base/name.h"
 #include "image/image_format.h"
+#include "vm/core/vm_machine.h"
+#include "vm/core/vm_msg.h"
 
 /* Numbers of the descriptors in the child. */
 enum {
@@ -40,7 +42,23 @@ enum { VM_READY_BUFFER = 4096 };
 /* qemu-guest-agent starts when it sees this port. Its other end is agent.sock. */
 #define VM_AGENT_PORT "org.qemu.guest_agent.0"
 
-enum { VM_CARDS_MAX = 2 };
+/* A character device with this name and VM_DEVICES_GENERATION tells a later daemon which devices a
+ * running QEMU has. */
+#define VM_GENERATION_CHARDEV "devices-"
+
+enum { VM_CARDS_MAX = 2, VM_LAYER_NAME = 32, VM_BLOCKDEV_TEXT = 256 };
+
+/* The names of a layer of the disk (vm/disk/vm_layer.h). */
+struct vm_layer {
+    char file[VM_LAYER_NAME]; /* in the VM's folder */
+    char node[VM_LAYER_NAME]; /* in QEMU */
+};
+struct vm_layer vm_layer(uint32_t number);
+/* Above VM_OVERLAYS_MAX: it is no layer. */
+uint32_t vm_layer_of_node(const char *node);
+/* The JSON that opens a layer, for -blockdev and blockdev-add. below: a node, or NULL. */
+void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
+                       char text[static VM_BLOCKDEV_TEXT]);
 
 struct vm_qemu {
     const char *program; /* "qemu-system-x86_64" */
@@ -53,6 +71,9 @@ struct vm_qemu {
     const char *machine_type; /* NULL or "": the newest q35 */
     enum ppn_firmware firmware;
     enum image_format base_format;
+    bool standalone; /* there is no base image */
+    uint32_t overlays;
+    const char *incoming_cpu; /* not NULL: it waits for a running guest that has this -cpu */
     bool network; /* a tap comes as VM_FD_TAP */
     uint8_t mac[6];
     bool lan; /* a second one comes as VM_FD_LAN */
@@ -60,7 +81,7 @@ struct vm_qemu {
     bool vhost[VM_CARDS_MAX]; /* /dev/vhost-net comes open for this card */
 };
 
-enum { VM_ARGV_MAX = 96, VM_ARGV_TEXT = 4096 };
+enum { VM_ARGV_MAX = 128, VM_ARGV_TEXT = 8192 };
 
 struct vm_argv {
     const char *list[VM_ARGV_MAX + 1]; /* NULL at the end */
@@ -69,6 +90,9 @@ struct vm_argv {
     char text[VM_ARGV_TEXT]; /* storage for the arguments that are not constants */
     size_t text_size;
 };
+
+/* -cpu for a guest that boots. cpu: as in struct vm_qemu. */
+const char *vm_argv_cpu(bool kvm, const char *cpu);
 
 /* INVALID: a name or CPU string that could be read as something else. The struct must not move. */
 enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu) PPN_CHECK;

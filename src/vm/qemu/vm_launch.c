@@ -63,6 +63,19 @@ bool vm_process_alive(const char *directory)
     return alive;
 }
 
+/* A frozen layer keeps even its time of change, by which its reader knows it. */
+static enum ppn_error give_file(const struct vm_launch *launch, int directory, const char *name,
+                                struct ppn_failure *failure)
+{
+    struct stat about;
+    bool given =
+        fstatat(directory, name, &about, AT_SYMLINK_NOFOLLOW) == 0 && about.st_uid == launch->uid;
+    if (given || fchownat(directory, name, launch->uid, launch->uid, AT_SYMLINK_NOFOLLOW) == 0)
+        return PPN_OK;
+    return ppn_fail(failure, os_errno(errno), "%s/%s: %s", launch->directory, name,
+                    strerror(errno));
+}
+
 /* QEMU's user owns the files that it writes. We own the directory, so QEMU cannot replace a
  * file. */
 static enum ppn_error give_files(const struct vm_launch *launch, int directory,
@@ -83,11 +96,11 @@ static enum ppn_error give_files(const struct vm_launch *launch, int directory,
         fchmodat(directory, "seed.img", 0640, 0) < 0)
         return ppn_fail(failure, os_errno(errno), "%s/seed.img: %s", launch->directory,
                         strerror(errno));
-    static const char *const names[] = {"disk.qcow2", "console.log"};
-    for (size_t i = 0; i < 2; i++)
-        if (fchownat(directory, names[i], launch->uid, launch->uid, AT_SYMLINK_NOFOLLOW) < 0)
-            return ppn_fail(failure, os_errno(errno), "%s/%s: %s", launch->directory, names[i],
-                            strerror(errno));
+    enum ppn_error error = give_file(launch, directory, "console.log", failure);
+    for (uint32_t i = 0; !error && i <= launch->record->transit.overlays; i++)
+        error = give_file(launch, directory, vm_layer(i).file, failure);
+    if (error)
+        return error;
     /* A person may have put a copy there, with other permissions. */
     if (launch->record->config.demand.firmware == PPN_FIRMWARE_UEFI &&
         (fchownat(directory, VM_UEFI_VARS, launch->uid, launch->uid, AT_SYMLINK_NOFOLLOW) < 0 ||
@@ -117,8 +130,9 @@ static enum ppn_error open_all(const struct vm_launch *launch, struct handles *h
     if (h->lock < 0)
         return ppn_fail(failure, os_errno(errno), "%s/lock: %s", launch->directory,
                         strerror(errno));
-    h->base = open(launch->image->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    if (h->base < 0)
+    bool based = !vm_standalone(launch->record);
+    h->base = based ? open(launch->image->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
+    if (based && h->base < 0)
         return ppn_fail(failure, os_errno(errno), "the image %s cannot be opened: %s",
                         launch->image->path, strerror(errno));
     h->log = openat(h->directory, "qemu.log",
@@ -183,7 +197,8 @@ static enum ppn_error spawn(const struct vm_launch *launch, const struct handles
     pass(&config, h->console, VM_FD_CONSOLE);
     pass(&config, h->channel, VM_FD_CHANNEL);
     pass(&config, h->agent, VM_FD_AGENT);
-    pass(&config, h->base, VM_FD_BASE);
+    if (h->base >= 0)
+        pass(&config, h->base, VM_FD_BASE);
     if (launch->tap_fd >= 0)
         pass(&config, launch->tap_fd, VM_FD_TAP);
     if (launch->lan_fd >= 0)
@@ -211,7 +226,10 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
         .cpu = launch->cpu,
         .machine_type = record->status.hardware.machine_type,
         .firmware = record->config.demand.firmware,
-        .base_format = launch->image->format,
+        .base_format = vm_standalone(record) ? IMAGE_RAW : launch->image->format,
+        .standalone = vm_standalone(record),
+        .overlays = record->transit.overlays,
+        .incoming_cpu = launch->incoming_cpu,
         .network = launch->tap_fd >= 0,
         .lan = launch->lan_fd >= 0,
         .vhost = {h.vhost[0] >= 0, h.vhost[1] >= 0},

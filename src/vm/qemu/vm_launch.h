@@ -18,9 +18,10 @@ struct vm_launch {
     struct os_loop *loop;
     const char *directory; /* of the VM */
     const struct vm_record *record;
-    const struct vm_image *image;
+    const struct vm_image *image; /* not read for a standalone disk */
     const char *program;
     const char *cpu;
+    const char *incoming_cpu; /* as in struct vm_qemu */
     int tap_fd; /* -1: no network card; stays the caller's */
     int lan_fd; /* likewise, of the card on the LAN */
     uid_t uid;  /* 0: our own user */
@@ -38,10 +39,10 @@ void vm_launch_clean(const struct ppn_request_id *id);
 
 /* Whether a process holds the lock of the VM in this directory. */
 bool vm_process_alive(const char *directory);
-/* QEMU's process of this VM, by its user (0: our own) and its command line; NOT_FOUND. Reads /proc.
- */
-enum ppn_error vm_process_find(const struct ppn_request_id *id, uid_t user, pid_t *pid,
-                               int *pidfd) PPN_CHECK;
+/* QEMU's process of this VM, by its user (0: our own), its command line and its directory;
+ * NOT_FOUND. Reads /proc. */
+enum ppn_error vm_process_find(const struct ppn_request_id *id, const char *directory, uid_t user,
+                               pid_t *pid, int *pidfd) PPN_CHECK;
 
 /* The last line of QEMU's own messages, without its program name; "" when there is none. */
 void vm_last_words(const char *directory, char *text, size_t capacity);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include <ctype.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@ enum { CMDLINE_MAX = 8192, WORDS_MAX = 4096 };
 
 struct search {
     char uuid[PPN_UUID_TEXT];
+    struct stat directory;
     uid_t user;
     pid_t pid;
 };
@@ -48,18 +50,33 @@ static bool is_ours(const char *pid, const char *uuid, uid_t user)
     return false;
 }
 
+/* While a VM moves between two nodes on one machine, it has two processes. */
+static bool works_in(const char *pid, const struct stat *directory)
+{
+    char path[64];
+    struct stat about;
+    (void)snprintf(path, sizeof(path), "/proc/%.20s/cwd", pid);
+    if (stat(path, &about) != 0)
+        return errno == EACCES; /* we may lack the right to look at another user's process */
+    return about.st_dev == directory->st_dev && about.st_ino == directory->st_ino;
+}
+
 static bool look(void *context, const char *name)
 {
     struct search *search = context;
-    if (!isdigit((unsigned char)name[0]) || !is_ours(name, search->uuid, search->user))
+    if (!isdigit((unsigned char)name[0]) || !is_ours(name, search->uuid, search->user) ||
+        !works_in(name, &search->directory))
         return true;
     search->pid = (pid_t)strtol(name, NULL, 10);
     return false;
 }
 
-enum ppn_error vm_process_find(const struct ppn_request_id *id, uid_t user, pid_t *pid, int *pidfd)
+enum ppn_error vm_process_find(const struct ppn_request_id *id, const char *directory, uid_t user,
+                               pid_t *pid, int *pidfd)
 {
     struct search search = {.user = user ? user : geteuid()};
+    if (stat(directory, &search.directory) != 0)
+        return PPN_ERROR_NOT_FOUND;
     ppn_request_id_text(id, search.uuid);
     enum ppn_error error = os_directory_each("/proc", look, &search, NULL);
     if (error)

@@ -80,7 +80,7 @@ static void look_for_ready(void *context)
 static void on_status(struct vm_qmp *qmp)
 {
     /* Not running, and not because of a fault: QEMU starts, or ends. */
-    static const char *const passing[] = {"prelaunch", "inmigrate", "shutdown", "postmigrate"};
+    static const char *const passing[] = {"prelaunch", "inmigrate", "shutdown"};
     const struct vm_qmp_message *message = &qmp->message;
     if (message->running) {
         if (!qmp->running)

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/id.h"
 #include "base/name.h"
+#include "vm/qemu/vm_argv.h"
 #include "vm/qemu/vm_qmp.h"
 
 static void copy(char *to, size_t capacity, const json_t *value)
@@ -31,7 +32,7 @@ static void parse_counters(json_t *disk, struct vm_qmp_message *message)
     json_int_t read = 0, written = 0;
     if (json_unpack(disk, "{s:s, s:{s:I, s:I}}", "node-name", &node, "stats", "rd_bytes", &read,
                     "wr_bytes", &written) != 0 ||
-        strcmp(node, "disk") != 0)
+        vm_layer_of_node(node) > VM_OVERLAYS_MAX)
         return;
     message->counted = true;
     message->read_bytes = (uint64_t)read;

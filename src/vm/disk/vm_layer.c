@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: ISC
+#include "vm/disk/vm_layer.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "os/os_child.h"
+#include "os/os_file.h"
+#include "vm/qemu/vm_words.h"
+
+/* Places in the header (docs/interop/qcow2.txt of QEMU). */
+enum { VERSION_AT = 4, SIZE_AT = 24, ENCRYPTION_AT = 32, INCOMPATIBLE_AT = 72 };
+enum { FEATURE_CORRUPT = 1 << 1, FEATURE_DATA_FILE = 1 << 2 };
+
+enum ppn_error vm_layer_check(struct ppn_slice header, uint64_t *disk_bytes,
+                              struct ppn_failure *failure)
+{
+    if (header.size < VM_LAYER_HEADER || memcmp(header.data, "QFI\xfb", 4) != 0 ||
+        ppn_read_u32(header.data + VERSION_AT) != 3)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "the disk is no qcow2 file of version 3");
+    uint64_t features = ppn_read_u64(header.data + INCOMPATIBLE_AT);
+    if ((features & FEATURE_DATA_FILE) != 0)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "the disk keeps its data in another file, which is refused");
+    if (ppn_read_u32(header.data + ENCRYPTION_AT) != 0)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "the disk is encrypted, which is refused");
+    if ((features & FEATURE_CORRUPT) != 0)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "QEMU has marked the disk as corrupt; see qemu-img check");
+    *disk_bytes = ppn_read_u64(header.data + SIZE_AT);
+    return PPN_OK;
+}
+
+uint64_t vm_layer_used_bytes(const char *directory, uint32_t number)
+{
+    char path[OS_PATH_MAX];
+    struct stat about;
+    if (os_path_join(path, sizeof(path), directory, vm_layer(number).file) ||
+        stat(path, &about) != 0)
+        return 0;
+    return (uint64_t)about.st_blocks * 512;
+}
+
+enum ppn_error vm_layer_sync(const char *directory, uint32_t number, uint64_t *disk_bytes,
+                             struct ppn_failure *failure)
+{
+    struct vm_layer layer = vm_layer(number);
+    uint8_t header[VM_LAYER_HEADER];
+    int fd = -1;
+    enum ppn_error error = os_file_open_beneath(directory, layer.file, O_RDONLY, 0, &fd, failure);
+    if (error)
+        return error;
+    ssize_t size = pread(fd, header, sizeof(header), 0);
+    if (size < 0 || fsync(fd) != 0)
+        error =
+            ppn_fail(failure, os_errno(errno), "%s/%s: %s", directory, layer.file, strerror(errno));
+    close(fd);
+    if (!error)
+        error = vm_layer_check(ppn_slice(header, (size_t)size), disk_bytes, failure);
+    return error ? error : os_directory_sync(directory, failure);
+}
+
+/* The name of the layer below is for people who look at the folder with qemu-img. */
+static enum ppn_error run_create(const char *directory, uint32_t number, uint64_t disk_bytes,
+                                 struct ppn_failure *failure)
+{
+    struct vm_layer layer = vm_layer(number), below = vm_layer(number - 1);
+    struct os_child_result result;
+    char size[24];
+    (void)snprintf(size, sizeof(size), "%" PRIu64, disk_bytes);
+    const char *const argv[] = {"qemu-img", "create", "-q",       "-u",       "-f", "qcow2", "-F",
+                                "qcow2",    "-b",     below.file, layer.file, size, NULL};
+    struct os_child_config config = {.argv = argv, .directory = directory, .ends_with_us = true};
+    enum ppn_error error = os_child_run_sync(&config, &result, failure);
+    if (error)
+        return error;
+    if (!os_child_ok(&result))
+        error = vm_words_fail(failure, PPN_ERROR_IO, "qemu-img",
+                              result.err.size > 0 ? (const char *)result.err.data : result.text);
+    os_child_result_free(&result);
+    return error;
+}
+
+enum ppn_error vm_layer_create(const char *directory, uint32_t number, uid_t user,
+                               struct ppn_failure *failure)
+{
+    PPN_ASSERT(number > 0);
+    char path[OS_PATH_MAX];
+    uint64_t disk_bytes = 0;
+    /* Syncing the layer below now also shortens the flush for which the guest waits. */
+    enum ppn_error error = vm_layer_sync(directory, number - 1, &disk_bytes, failure);
+    if (!error)
+        error = os_path_join(path, sizeof(path), directory, vm_layer(number).file);
+    if (!error)
+        error = os_file_remove(path, failure);
+    if (error)
+        return error;
+    error = run_create(directory, number, disk_bytes, failure);
+    if (!error && (chmod(path, 0600) != 0 || (user != 0 && chown(path, user, user) != 0)))
+        error = ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+    if (!error)
+        error = vm_layer_sync(directory, number, &disk_bytes, failure);
+    if (error)
+        (void)unlink(path);
+    return error;
+}

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: ISC
+#include "vm/disk/vm_pack.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/name.h"
+#include "os/os_file.h"
+#include "vm/disk/vm_snapshots.h"
+#include "vm/guest/vm_fat.h"
+#include "vm/qemu/vm_uefi.h"
+
+static const char magic[] = "ppn-pack-1\n";
+static const char record_name[] = "record.json";
+static const char log_name[] = "console.log";
+
+enum { RECORD_MAX = 64 * 1024, FILE_MAX = 4 * 1024 * 1024, COPY_BYTES = 64 * 1024 };
+_Static_assert((int)FILE_MAX >= (int)VM_FAT_BYTES && (int)FILE_MAX >= (int)VM_UEFI_VARS_BYTES,
+               "every file fits");
+
+static bool travels(const char *name)
+{
+    return strcmp(name, "seed.img") == 0 || strcmp(name, VM_UEFI_VARS) == 0 ||
+           strcmp(name, log_name) == 0 || vm_snapshots_own_file(name);
+}
+
+enum ppn_error vm_pack_entry_parse(const uint8_t bytes[static VM_PACK_ENTRY],
+                                   struct vm_pack_entry *entry)
+{
+    size_t length = strnlen((const char *)bytes, VM_PACK_NAME);
+    if (length == VM_PACK_NAME || !ppn_all_zero(bytes + length, VM_PACK_NAME - length))
+        return PPN_ERROR_INVALID;
+    memcpy(entry->name, bytes, VM_PACK_NAME);
+    entry->size = ppn_read_u64(bytes + VM_PACK_NAME);
+    bool valid = entry->size == 0;
+    if (strcmp(entry->name, record_name) == 0)
+        valid = entry->size <= RECORD_MAX;
+    else if (length > 0)
+        valid = !strchr(entry->name, '/') && travels(entry->name) && entry->size <= FILE_MAX;
+    return valid ? PPN_OK : PPN_ERROR_INVALID;
+}
+
+/* A pack that is being written or read. The first error stays. */
+struct pack {
+    const char *directory;
+    FILE *file;
+    struct ppn_failure *failure;
+    enum ppn_error error;
+};
+
+static void failed(struct pack *pack, const char *name)
+{
+    if (!pack->error)
+        pack->error = ppn_fail(pack->failure, os_errno(errno), "%s/%s: %s", pack->directory, name,
+                               strerror(errno));
+}
+
+static void damaged(struct pack *pack)
+{
+    if (!pack->error)
+        pack->error = ppn_fail(pack->failure, PPN_ERROR_INVALID,
+                               "the files of the VM are damaged or cut off");
+}
+
+static FILE *open_file(struct pack *pack, const char *name, bool write)
+{
+    int fd = -1;
+    if (!pack->error)
+        pack->error = os_file_open_beneath(pack->directory, name,
+                                           write ? O_WRONLY | O_CREAT | O_TRUNC : O_RDONLY,
+                                           write ? 0600 : 0, &fd, pack->failure);
+    FILE *file = pack->error ? NULL : fdopen(fd, write ? "w" : "r");
+    if (!pack->error && !file) {
+        failed(pack, name);
+        close(fd);
+    }
+    return file;
+}
+
+static void close_written(struct pack *pack, FILE *file, const char *name)
+{
+    if (fflush(file) != 0 || ferror(file) || fsync(fileno(file)) != 0)
+        failed(pack, name);
+    (void)fclose(file);
+}
+
+/* Returns how many bytes were missing. */
+static uint64_t copy(FILE *from, FILE *to, uint64_t size)
+{
+    uint8_t bytes[COPY_BYTES];
+    while (size > 0) {
+        size_t got = fread(bytes, 1, size < sizeof(bytes) ? size : sizeof(bytes), from);
+        if (got == 0)
+            break;
+        (void)fwrite(bytes, 1, got, to);
+        size -= got;
+    }
+    return size;
+}
+
+static void write_entry(struct pack *pack, const char *name, uint64_t size)
+{
+    uint8_t bytes[VM_PACK_ENTRY] = {0};
+    struct ppn_writer writer = ppn_writer(bytes + VM_PACK_NAME, 8);
+    (void)ppn_text_copy((char *)bytes, VM_PACK_NAME, name);
+    ppn_write_u64(&writer, size);
+    (void)fwrite(bytes, 1, sizeof(bytes), pack->file);
+}
+
+/* Only the console log changes meanwhile: it grows, or is cut to its end. */
+static bool write_file(void *context, const char *name)
+{
+    struct pack *pack = context;
+    struct stat about = {0};
+    FILE *file = travels(name) ? open_file(pack, name, false) : NULL;
+    if (!file)
+        return !pack->error;
+    bool log = strcmp(name, log_name) == 0;
+    if (fstat(fileno(file), &about) != 0)
+        failed(pack, name);
+    if (about.st_size > FILE_MAX && (!log || fseek(file, about.st_size - FILE_MAX, SEEK_SET) != 0))
+        damaged(pack);
+    uint64_t size = about.st_size < FILE_MAX ? (uint64_t)about.st_size : FILE_MAX;
+    write_entry(pack, name, size);
+    uint64_t missing = copy(file, pack->file, size);
+    if (missing > 0 && !log)
+        failed(pack, name);
+    for (; missing > 0; missing--)
+        (void)fputc(0, pack->file);
+    (void)fclose(file);
+    return !pack->error;
+}
+
+enum ppn_error vm_pack_write(const char *directory, const char *record, struct ppn_failure *failure)
+{
+    struct pack pack = {.directory = directory, .failure = failure};
+    char path[OS_PATH_MAX];
+    /* A new file, since the old one may still be on offer. */
+    pack.error = os_path_join(path, sizeof(path), directory, VM_PACK_FILE);
+    if (!pack.error)
+        pack.error = os_file_remove(path, failure);
+    pack.file = open_file(&pack, VM_PACK_FILE, true);
+    if (!pack.file)
+        return pack.error;
+    (void)fputs(magic, pack.file);
+    write_entry(&pack, record_name, strlen(record));
+    (void)fputs(record, pack.file);
+    enum ppn_error error = os_directory_each(directory, write_file, &pack, failure);
+    write_entry(&pack, "", 0);
+    close_written(&pack, pack.file, VM_PACK_FILE);
+    if (!error)
+        error = pack.error;
+    return error ? error : os_directory_sync(directory, failure);
+}
+
+static bool read_entry(struct pack *pack, struct vm_pack_entry *entry)
+{
+    uint8_t bytes[VM_PACK_ENTRY];
+    if (fread(bytes, sizeof(bytes), 1, pack->file) != 1 || vm_pack_entry_parse(bytes, entry))
+        damaged(pack);
+    return !pack->error;
+}
+
+static char *read_record(struct pack *pack)
+{
+    char start[sizeof(magic)] = "";
+    struct vm_pack_entry entry = {0};
+    if (fread(start, sizeof(magic) - 1, 1, pack->file) != 1 || strcmp(start, magic) != 0 ||
+        !read_entry(pack, &entry) || strcmp(entry.name, record_name) != 0) {
+        damaged(pack);
+        return NULL;
+    }
+    char *record = calloc(1, entry.size + 1);
+    if (!record)
+        failed(pack, record_name);
+    else if (fread(record, entry.size, 1, pack->file) != 1)
+        damaged(pack);
+    return record;
+}
+
+static void read_files(struct pack *pack)
+{
+    struct vm_pack_entry entry = {0};
+    for (uint32_t count = 0; !pack->error && read_entry(pack, &entry) && entry.name[0]; count++) {
+        if (count == VM_PACK_ENTRIES_MAX || !travels(entry.name))
+            damaged(pack);
+        FILE *file = open_file(pack, entry.name, true);
+        if (!file)
+            return;
+        if (copy(pack->file, file, entry.size) > 0)
+            damaged(pack);
+        close_written(pack, file, entry.name);
+    }
+}
+
+enum ppn_error vm_pack_unpack(const char *directory, char **record, struct ppn_failure *failure)
+{
+    struct pack pack = {.directory = directory, .failure = failure};
+    *record = NULL;
+    pack.file = open_file(&pack, VM_PACK_FILE, false);
+    if (!pack.file)
+        return pack.error;
+    *record = read_record(&pack);
+    read_files(&pack);
+    (void)fclose(pack.file);
+    return pack.error ? pack.error : os_directory_sync(directory, failure);
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* One file with all of a VM's folder but its disk. After "ppn-pack-1\n" come entries: a name in 64
+ * bytes, filled up with zeros, a size in 8 bytes, and the content. The first is the record. An entry
+ * with no name and no content ends the file. The functions with a directory block. */
+
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/slice.h"
+
+#define VM_PACK_FILE "folder.pack"
+enum { VM_PACK_NAME = 64, VM_PACK_ENTRY = VM_PACK_NAME + 8, VM_PACK_ENTRIES_MAX = 512 };
+
+struct vm_pack_entry {
+    char name[VM_PACK_NAME]; /* "": the end */
+    uint64_t size;
+};
+
+/* INVALID: no file of a VM has this name and size. Pure. */
+enum ppn_error vm_pack_entry_parse(const uint8_t bytes[static VM_PACK_ENTRY],
+                                   struct vm_pack_entry *entry) PPN_CHECK;
+
+enum ppn_error vm_pack_write(const char *directory, const char *record,
+                             struct ppn_failure *failure) PPN_CHECK;
+/* Writes all files of the pack but the record into its directory, durably. The caller frees
+ * *record. INVALID: the pack is damaged. */
+enum ppn_error vm_pack_unpack(const char *directory, char **record,
+                              struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: ISC
+/* What the host gives a VM, whether it is made here or arrives: image, slot and network cards. */
+
+#include <stdio.h>
+
+#include "base/log.h"
+#include "vm/host/vm_instance.h"
+
+bool vm_host_image(const struct vm_host *host, const struct vm_record *record,
+                   struct vm_image *image)
+{
+    *image = (struct vm_image){.format = IMAGE_RAW};
+    return vm_standalone(record) ||
+           host->hooks.image(host->context, &record->config.demand.image_hash, image);
+}
+
+struct vm_expected *vm_expected_find(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        if (ppn_request_id_equal(&host->expected[i]->record.id, id))
+            return host->expected[i];
+    return NULL;
+}
+
+bool vm_slot_taken(const struct vm_host *host, uint32_t slot)
+{
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (host->instances[i]->vm.record.slot == slot)
+            return true;
+    for (uint32_t i = 0; i < host->preparation_count; i++)
+        if (host->preparations[i]->record.slot == slot)
+            return true;
+    for (uint32_t i = 0; i < host->damaged_count; i++)
+        if (host->damaged[i].slot == slot)
+            return true;
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        if (host->expected[i]->record.slot == slot)
+            return true;
+    return false;
+}
+
+enum ppn_error vm_host_choose_slot(const struct vm_host *host, uint32_t *slot,
+                                   struct ppn_failure *failure)
+{
+    uint32_t count =
+        host->instance_count + host->preparation_count + host->damaged_count + host->expected_count;
+    *slot = 0;
+    while (*slot < PPN_VMS_MAX && vm_slot_taken(host, *slot))
+        ++*slot;
+    if (*slot == PPN_VMS_MAX || count >= PPN_VMS_MAX)
+        return ppn_fail(failure, PPN_ERROR_FULL, "this node has %d VMs already", PPN_VMS_MAX);
+    return PPN_OK;
+}
+
+bool vm_host_open_cards(struct vm_host *host, struct vm_launch *what, bool away,
+                        char text[static PPN_REASON_MAX + 1])
+{
+    struct vm_nic *nic = host->nic;
+    const struct vm_record *record = what->record;
+    struct ppn_failure failure = {0};
+    const char *lacks = "without a network";
+    if (!nic || !vm_address_set(&record->status.address))
+        return true;
+    vm_nic_away(nic, record->slot, away);
+    vm_nic_guest(nic, record->slot, &record->status.address);
+    enum ppn_error error = vm_nic_attach(nic, record->slot, &what->tap_fd, &failure);
+    if (error == PPN_ERROR_BUSY && !failure.text[0])
+        return false;
+    if (!error && vm_address_on_lan(&record->status.address)) {
+        error = vm_nic_attach_lan(nic, record->slot, &what->lan_fd, &failure);
+        lacks = "when it started";
+    }
+    if (error) {
+        ppn_log(PPN_LOG_WARN, "vm-no-network", "vm=%s %s", record->config.name, failure.text);
+        (void)snprintf(text, PPN_REASON_MAX + 1, "%s: %.*s", lacks, PPN_REASON_MAX - 20,
+                       failure.text);
+    }
+    return true;
+}

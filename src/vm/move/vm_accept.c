@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: ISC
+/* Makes an arrival a VM of this host. A guest that came live goes on first, because its owner is
+ * durable already; record and rename follow while it runs. The host then finds its QEMU as it does
+ * after a restart. */
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "os/os_delete.h"
+#include "vm/disk/vm_pack.h"
+#include "vm/move/vm_move_internal.h"
+#include "vm/move/vm_steps.h"
+
+static void check(struct vm_script *script)
+{
+    const struct vm_arrival *arrival = script->owner;
+    struct ppn_failure failure = {0};
+    char seed[OS_PATH_MAX];
+    if (arrival->layers == 0 || os_path_join(seed, sizeof(seed), script->directory, "seed.img") ||
+        !os_file_exists(seed))
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "the VM has not arrived completely");
+    else if (vm_arrival_check_place(script->host, &script->id, &failure))
+        vm_script_fail(script, failure.code, "%s", failure.text);
+}
+
+/* ---- the guest ---- */
+
+static void ask_status(struct vm_script *script)
+{
+    if (!vm_qmp_negotiated(script->qmp))
+        vm_script_return(script);
+    else
+        vm_script_command(script, "query-status", NULL);
+}
+
+/* "paused" is a guest that has come; in the other two it went on under an earlier daemon. */
+static void stop_server(struct vm_script *script)
+{
+    struct vm_arrival *arrival = script->owner;
+    arrival->has_guest = vm_status_is(script, "paused") || vm_status_is(script, "running") ||
+                         vm_status_is(script, "io-error");
+    if (arrival->has_guest)
+        vm_script_try(script, "nbd-server-stop", NULL);
+}
+
+static void look_for_guest(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_listen_connect, ask_status, stop_server, NULL};
+    struct vm_arrival *arrival = script->owner;
+    arrival->has_guest = arrival->loaded;
+    if (!arrival->loaded)
+        vm_script_call(script, steps);
+}
+
+static void go_on(struct vm_script *script)
+{
+    struct vm_arrival *arrival = script->owner;
+    const struct vm_record *record = &arrival->expected.record;
+    if (!arrival->has_guest)
+        return;
+    if (script->host->nic)
+        vm_nic_away(script->host->nic, record->slot, false);
+    vm_script_try(script, "cont", NULL);
+}
+
+static void boot_instead(struct vm_script *script)
+{
+    struct vm_arrival *arrival = script->owner;
+    if (arrival->has_guest && script->result)
+        arrival->expected.record.status.state = PPN_VM_RUNNING;
+    else
+        vm_listen_end(script);
+}
+
+/* ---- the folder ---- */
+
+/* All that the caller has put there, but the disk. */
+static bool tidy(void *context, const char *name)
+{
+    char path[OS_PATH_MAX];
+    bool left = strstr(name, ".qcow2") || strstr(name, VM_PACK_FILE);
+    if (left && strcmp(name, vm_layer(0).file) != 0 &&
+        !os_path_join(path, sizeof(path), context, name))
+        (void)!os_delete(path, NULL);
+    return true;
+}
+
+static void purge_old_copy(struct vm_script *script)
+{
+    struct vm_instance *old = vm_instance_find(script->host, &script->id);
+    if (!old)
+        return;
+    if (!old->vm.record.removing) {
+        ppn_log(PPN_LOG_INFO, "trash-early", "vm=%s cause=\"the VM has come back\"",
+                old->vm.record.config.name);
+        (void)!vm_instance_step(old, &(struct vm_event){.kind = VM_EVENT_PURGE});
+    }
+    vm_script_wait(script, "the older copy in the trash cannot be deleted");
+}
+
+static void move_in(struct vm_script *script)
+{
+    char path[VM_PATH_MAX + 1];
+    struct vm_work work = {.run = vm_sync_directories};
+    vm_host_directory(script->host, &script->id, path);
+    (void)!os_directory_each(script->directory, tidy, script->directory, NULL);
+    if (rename(script->directory, path) != 0) {
+        vm_script_fail(script, os_errno(errno), "cannot move %s: %s", script->directory,
+                       strerror(errno));
+        return;
+    }
+    memcpy(script->directory, path, sizeof(path));
+    memcpy(work.other, script->host->moves->incoming, sizeof(work.other));
+    vm_script_work(script, &work);
+}
+
+static void become_vm(struct vm_script *script)
+{
+    struct vm_arrival *arrival = script->owner;
+    char path[OS_PATH_MAX];
+    struct vm_instance *instance = vm_instance_add(script->host, &arrival->expected.record);
+    if (!instance) {
+        vm_script_wait(script, NULL); /* for memory */
+        return;
+    }
+    if (!os_path_join(path, sizeof(path), script->directory, VM_LAYERS_FILE))
+        (void)!os_delete(path, NULL);
+    vm_listen_close(arrival);
+    instance->arrived = true;
+    instance->disk_used_bytes = vm_layer_used_bytes(script->directory, 0);
+    vm_instances_sort(script->host);
+}
+
+static void on_done(void *context, const struct ppn_failure *failure)
+{
+    struct vm_arrival *arrival = context;
+    struct vm_host *host = arrival->script.host;
+    struct ppn_request_id id = arrival->script.id;
+    vm_done_fn *done = arrival->done;
+    void *done_context = arrival->context;
+    arrival->accepting = false;
+    if (!failure) {
+        vm_arrival_free(arrival);
+        struct vm_instance *instance = vm_instance_find(host, &id);
+        instance->pending |= 1u << VM_UPDATE_PUBLISH;
+        vm_instance_adopt(instance);
+    }
+    if (done)
+        done(done_context, failure);
+}
+
+void vm_arrival_accept(struct vm_arrival *arrival, const struct ppn_vm_ownership *ownership,
+                       vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {
+        check,          look_for_guest, go_on,     boot_instead, vm_arrival_write_record,
+        purge_old_copy, move_in,        become_vm, NULL};
+    if (ownership)
+        arrival->expected.record.ownership = *ownership;
+    arrival->done = done;
+    arrival->context = context;
+    if (arrival->accepting)
+        return;
+    arrival->accepting = true;
+    vm_script_begin(
+        &arrival->script,
+        &(struct vm_plan){.steps = steps, .repeat = true, .done = on_done, .context = arrival});
+}

@@ -1,0 +1,497 @@
+// SPDX-License-Identifier: ISC
+#include "vm/move/vm_arrival.h"
+
+#include <inttypes.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/name.h"
+#include "base/vm_fields.h"
+#include "os/os_delete.h"
+#include "vm/disk/vm_pack.h"
+#include "vm/disk/vm_snapshots.h"
+#include "vm/guest/vm_seed.h"
+#include "vm/host/vm_file.h"
+#include "vm/move/vm_move_internal.h"
+#include "vm/move/vm_steps.h"
+#include "vm/qemu/vm_uefi.h"
+
+enum { CHECK_FOUND_LEAKS = 3 }; /* an exit code of qemu-img; leaked clusters only waste space */
+
+struct vm_arrival *vm_arrival_at(const struct vm_host *host, uint32_t index)
+{
+    return (struct vm_arrival *)(void *)((char *)host->expected[index] -
+                                         offsetof(struct vm_arrival, expected));
+}
+
+struct vm_arrival *vm_arrival_find(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        if (ppn_request_id_equal(&host->expected[i]->record.id, id))
+            return vm_arrival_at(host, i);
+    return NULL;
+}
+
+uint32_t vm_host_arrivals(const struct vm_host *host,
+                          struct ppn_request_id ids[static VM_ARRIVALS_MAX])
+{
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        ids[i] = host->expected[i]->record.id;
+    return host->expected_count;
+}
+
+const struct vm_record *vm_arrival_record(const struct vm_arrival *arrival)
+{
+    return &arrival->expected.record;
+}
+
+const char *vm_arrival_directory(const struct vm_arrival *arrival)
+{
+    return arrival->script.directory;
+}
+
+void vm_arrival_path(const struct vm_arrival *arrival, uint32_t layer,
+                     char path[static VM_PATH_MAX + 1])
+{
+    vm_move_path(arrival->script.directory, layer, path);
+}
+
+uint32_t vm_arrival_layers(const struct vm_arrival *arrival)
+{
+    return arrival->layers;
+}
+
+void vm_arrival_pin(struct vm_arrival *arrival, const char *node)
+{
+    struct ppn_demand *demand = &arrival->expected.record.config.demand;
+    if (demand->node[0] && ppn_name_valid(node))
+        (void)ppn_text_copy(demand->node, sizeof(demand->node), node);
+}
+
+static struct vm_arrival *add(struct vm_host *host, const struct vm_record *record)
+{
+    char directory[VM_PATH_MAX + 1];
+    struct vm_arrival *arrival = calloc(1, sizeof(*arrival));
+    if (!arrival)
+        return NULL;
+    vm_move_directory(host->moves->incoming, &record->id, directory);
+    vm_script_init(&arrival->script, host, &record->id, directory, arrival);
+    arrival->expected.record = *record;
+    arrival->disk_fd = arrival->memory_fd = arrival->server_fd = arrival->directory_fd = -1;
+    host->expected[host->expected_count++] = &arrival->expected;
+    return arrival;
+}
+
+void vm_arrival_free(struct vm_arrival *arrival)
+{
+    struct vm_host *host = arrival->script.host;
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        if (host->expected[i] == &arrival->expected)
+            host->expected[i] = host->expected[--host->expected_count];
+    vm_script_close(&arrival->script);
+    vm_listen_close(arrival);
+    free(arrival->seed);
+    free(arrival);
+}
+
+void vm_arrival_discard(struct vm_arrival *arrival)
+{
+    struct ppn_failure failure = {0};
+    if (!arrival)
+        return;
+    vm_script_cancel(&arrival->script);
+    vm_listen_kill(arrival);
+    if (vm_move_delete(arrival->script.directory, &failure))
+        ppn_log(PPN_LOG_WARN, "vm-arrival", "cause=\"%s\"", failure.text);
+    vm_arrival_free(arrival);
+}
+
+void vm_arrival_detach(struct vm_arrival *arrival)
+{
+    arrival->done = NULL;
+    if (!arrival->accepting)
+        arrival->script.plan.done = NULL;
+}
+
+/* ---- the record ---- */
+
+/* The seed comes first, so that a folder with a record has it. */
+static enum ppn_error write_record(struct vm_work *work)
+{
+    char path[OS_PATH_MAX];
+    enum ppn_error error = os_path_join(path, sizeof(path), work->directory, "seed.img");
+    if (!error && work->data)
+        error = os_file_replace(path, ppn_slice(work->data, VM_FAT_BYTES), 0600, &work->failure);
+    if (!error)
+        error = vm_file_write(work->directory, work->text, &work->failure);
+    return error ? error : os_directory_sync(work->other, &work->failure);
+}
+
+void vm_arrival_write_record(struct vm_script *script)
+{
+    const struct vm_arrival *arrival = script->owner;
+    struct vm_work work = {.run = write_record,
+                           .text = vm_file_text(&arrival->expected.record),
+                           .data = arrival->seed ? malloc(VM_FAT_BYTES) : NULL};
+    if (!work.text || (arrival->seed && !work.data)) {
+        free(work.text);
+        free(work.data);
+        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    if (work.data)
+        memcpy(work.data, arrival->seed, VM_FAT_BYTES);
+    memcpy(work.other, script->host->moves->incoming, sizeof(work.other));
+    vm_script_work(script, &work);
+}
+
+/* Keeps what belongs to the VM, and drops what was true only on its last node. */
+static void make_local(struct vm_record *record, uint32_t slot, bool kvm,
+                       enum ppn_isolation isolation)
+{
+    record->slot = slot;
+    record->kvm = kvm;
+    record->status.isolation = isolation;
+    record->status.state = record->want_running ? PPN_VM_WAITING : PPN_VM_STOPPED;
+    record->status.reason[0] = 0;
+    record->transit = (struct vm_transit){0};
+    record->ownership.standing = PPN_STANDING_HELD;
+    record->removing = false;
+    record->trash_hours = 0;
+    record->disk = VM_DISK_KEPT;
+}
+
+static enum ppn_error parse_record(struct ppn_slice text, const struct ppn_request_id *id,
+                                   struct vm_record *record, struct ppn_failure *failure)
+{
+    if (text.size >= VM_FILE_MAX)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "the VM's record is too long");
+    enum ppn_error error = vm_file_parse(text, record, failure);
+    if (!error && !ppn_request_id_equal(&record->id, id))
+        error = ppn_fail(failure, PPN_ERROR_INVALID, "the record is of another VM");
+    return error;
+}
+
+/* ---- opening ---- */
+
+enum ppn_error vm_arrival_check_place(const struct vm_host *host, const struct ppn_request_id *id,
+                                      struct ppn_failure *failure)
+{
+    const struct vm_instance *old = vm_instance_find(host, id);
+    if (vm_damaged_find(host, id) || vm_preparation_find(host, id) ||
+        (old && old->vm.record.status.state != PPN_VM_TRASHED))
+        return ppn_fail(failure, PPN_ERROR_EXISTS, "the target still has a copy of this VM");
+    if (old && old->vm.record.ownership.standing == PPN_STANDING_SUPERSEDED)
+        return ppn_fail(failure, PPN_ERROR_EXISTS,
+                        "the target's trash has a copy of this VM, which may hold data that this "
+                        "one lacks; see ppn trash");
+    return PPN_OK;
+}
+
+static enum ppn_error check_new(const struct vm_host *host, const struct ppn_request_id *id,
+                                struct ppn_failure *failure)
+{
+    if (vm_arrival_find(host, id))
+        return ppn_fail(failure, PPN_ERROR_EXISTS, "this VM is arriving already");
+    if (host->expected_count == VM_ARRIVALS_MAX)
+        return ppn_fail(failure, PPN_ERROR_FULL, "%d VMs are arriving already; try again later",
+                        VM_ARRIVALS_MAX);
+    return vm_arrival_check_place(host, id, failure);
+}
+
+/* Takes the seed. If the first record fails, take(0) writes it again and reports that. */
+static enum ppn_error open_folder(struct vm_host *host, const struct vm_record *record,
+                                  uint8_t *seed, struct vm_arrival **out,
+                                  struct ppn_failure *failure)
+{
+    static vm_script_step *const steps[] = {vm_arrival_write_record, NULL};
+    struct vm_arrival *arrival = add(host, record);
+    if (!arrival) {
+        free(seed);
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    arrival->seed = seed;
+    enum ppn_error error = os_directory_make(host->moves->incoming, 0700, failure);
+    if (!error)
+        error = vm_move_delete(arrival->script.directory, failure);
+    if (!error)
+        error = os_directory_make(arrival->script.directory, 0710, failure);
+    if (error) {
+        vm_arrival_free(arrival);
+        return error;
+    }
+    vm_script_begin(&arrival->script, &(struct vm_plan){.steps = steps});
+    *out = arrival;
+    return PPN_OK;
+}
+
+enum ppn_error vm_arrival_open(struct vm_host *host, const struct vm_arriving *arriving,
+                               struct vm_arrival **arrival, struct ppn_failure *failure)
+{
+    struct vm_record record;
+    uint32_t slot = 0;
+    enum ppn_error error = check_new(host, &arriving->id, failure);
+    if (!error)
+        error = parse_record(arriving->record, &arriving->id, &record, failure);
+    if (!error)
+        error = vm_host_choose_slot(host, &slot, failure);
+    if (error)
+        return error;
+    make_local(&record, slot, arriving->kvm, arriving->isolation);
+    return open_folder(host, &record, NULL, arrival, failure);
+}
+
+enum ppn_error vm_arrival_create(struct vm_host *host, const struct vm_prepare *prepare,
+                                 struct vm_arrival **arrival, struct ppn_failure *failure)
+{
+    static const struct vm_image any_image;
+    struct vm_record record;
+    enum ppn_error error = check_new(host, &prepare->spec->id, failure);
+    if (!error)
+        error = vm_seed_check(prepare->spec, failure);
+    if (!error)
+        error = vm_host_new_record(host, prepare, &any_image, &record, failure);
+    if (error)
+        return error;
+    make_local(&record, record.slot, prepare->kvm, prepare->isolation);
+    struct vm_seed seed = {.spec = prepare->spec,
+                           .login_secret = record.login_secret,
+                           .address = record.status.address};
+    uint8_t *image = malloc(VM_FAT_BYTES);
+    error = image ? vm_seed_build(&seed, image) : PPN_ERROR_NO_MEMORY;
+    if (!error)
+        return open_folder(host, &record, image, arrival, failure);
+    free(image);
+    return ppn_fail(failure, error, "the first-boot data cannot be made: %s",
+                    ppn_error_text(error));
+}
+
+static void restore(struct vm_host *host, const struct ppn_request_id *id)
+{
+    char directory[VM_PATH_MAX + 1], path[OS_PATH_MAX], text[16] = "";
+    struct vm_record record;
+    vm_move_directory(host->moves->incoming, id, directory);
+    enum ppn_error error = vm_file_read(directory, VM_FILE_NAME, &record, NULL);
+    if (!os_path_join(path, sizeof(path), directory, VM_LAYERS_FILE))
+        (void)!os_file_read_text(path, text, sizeof(text));
+    if (error == PPN_ERROR_NOT_FOUND && !text[0]) {
+        (void)!vm_move_delete(directory, NULL);
+        return;
+    }
+    if (!error && vm_slot_taken(host, record.slot))
+        error = vm_host_choose_slot(host, &record.slot, NULL);
+    struct vm_arrival *arrival = NULL;
+    if (!error && ppn_request_id_equal(&record.id, id) && host->expected_count < VM_ARRIVALS_MAX)
+        arrival = add(host, &record);
+    if (!arrival) { /* it may be the only copy that is left */
+        ppn_log(PPN_LOG_ERROR, "vm-arrival", "directory=%s cause=\"its record cannot be used\"",
+                directory);
+        return;
+    }
+    arrival->layers = (uint32_t)strtoul(text, NULL, 10);
+    if (host->nic && vm_process_alive(directory)) {
+        vm_nic_away(host->nic, record.slot, true);
+        vm_nic_guest(host->nic, record.slot, &record.status.address);
+    }
+}
+
+static bool restore_one(void *context, const char *name)
+{
+    struct ppn_request_id id;
+    if (ppn_request_id_parse(name, &id) == PPN_OK)
+        restore(context, &id);
+    return true;
+}
+
+enum ppn_error vm_arrivals_restore(struct vm_host *host, struct ppn_failure *failure)
+{
+    return os_directory_each(host->moves->incoming, restore_one, host, failure);
+}
+
+/* ---- layers ---- */
+
+static enum ppn_error check_layer(struct vm_work *work)
+{
+    uint64_t disk_bytes = 0;
+    enum ppn_error error =
+        vm_layer_sync(work->directory, work->number, &disk_bytes, &work->failure);
+    if (!error && disk_bytes > work->bytes)
+        error =
+            ppn_fail(&work->failure, PPN_ERROR_INVALID,
+                     "the disk has %" PRIu64 " bytes, more than the VM's record says", disk_bytes);
+    return error;
+}
+
+static void check_header(struct vm_script *script)
+{
+    const struct vm_arrival *arrival = script->owner;
+    struct vm_work work = {.run = check_layer,
+                           .number = arrival->layer,
+                           .bytes = arrival->expected.record.config.demand.disk_bytes};
+    if (arrival->layer < arrival->layers)
+        vm_script_return(script);
+    else if (arrival->layer > arrival->layers)
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "a layer of the disk is missing");
+    else
+        vm_script_work(script, &work);
+}
+
+static void run_on_disk(struct vm_script *script, const char *const *arguments, bool writable,
+                        int exit_tolerated)
+{
+    char path[VM_PATH_MAX + 1];
+    vm_move_path(script->directory, 0, path);
+    struct vm_img_config config = {
+        .arguments = arguments,
+        .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = writable}},
+        .layer_count = 1};
+    vm_script_img(script, &config, exit_tolerated);
+}
+
+static void check_tables(struct vm_script *script)
+{
+    static const char *const arguments[] = {"check", "-q", VM_IMG_DISK, NULL};
+    run_on_disk(script, arguments, false, CHECK_FOUND_LEAKS);
+}
+
+/* PPN never follows the name in the header, but a person's qemu-img does. */
+static void name_base(struct vm_script *script)
+{
+    const struct vm_record *record = vm_arrival_record(script->owner);
+    struct vm_image image;
+    if (!vm_host_image(script->host, record, &image)) {
+        vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the VM's base image is not on this node");
+        return;
+    }
+    const char *const based[] = {"rebase", "-u",       "-F",        image_format_name(image.format),
+                                 "-b",     image.path, VM_IMG_DISK, NULL};
+    static const char *const alone[] = {"rebase", "-u", "-b", "", VM_IMG_DISK, NULL};
+    run_on_disk(script, vm_standalone(record) ? alone : based, true, 0);
+}
+
+static enum ppn_error make_variables(struct vm_work *work)
+{
+    char path[OS_PATH_MAX];
+    enum ppn_error error = os_path_join(path, sizeof(path), work->directory, VM_UEFI_VARS);
+    if (!error && !os_file_exists(path))
+        error = vm_uefi_create("", work->directory, &work->failure);
+    return error ? error : vm_uefi_check("", work->directory, &work->failure);
+}
+
+static void add_variables(struct vm_script *script)
+{
+    if (vm_arrival_record(script->owner)->config.demand.firmware == PPN_FIRMWARE_UEFI)
+        vm_script_work(script, &(struct vm_work){.run = make_variables});
+}
+
+static void use_layer(struct vm_script *script)
+{
+    static vm_script_step *const first[] = {check_tables, name_base, add_variables,
+                                            vm_arrival_write_record, NULL};
+    const struct vm_arrival *arrival = script->owner;
+    if (arrival->layer == 0)
+        vm_script_call(script, first);
+    else
+        vm_commit_layer(script, &arrival->expected.record, arrival->layer, 0);
+}
+
+static enum ppn_error write_count(struct vm_work *work)
+{
+    char path[OS_PATH_MAX], text[16];
+    uint64_t disk_bytes = 0;
+    int size = snprintf(text, sizeof(text), "%" PRIu32 "\n", work->number);
+    enum ppn_error error = vm_layer_sync(work->directory, 0, &disk_bytes, &work->failure);
+    if (!error)
+        error = os_path_join(path, sizeof(path), work->directory, VM_LAYERS_FILE);
+    return error ? error
+                 : os_file_replace(path, ppn_slice(text, (size_t)size), 0600, &work->failure);
+}
+
+static void count_layer(struct vm_script *script)
+{
+    const struct vm_arrival *arrival = script->owner;
+    vm_script_work(script, &(struct vm_work){.run = write_count, .number = arrival->layer + 1});
+}
+
+static void delete_layer(struct vm_script *script)
+{
+    struct vm_arrival *arrival = script->owner;
+    char path[VM_PATH_MAX + 1];
+    arrival->layers = arrival->layer + 1;
+    arrival->expected.disk_used_bytes = vm_layer_used_bytes(script->directory, 0);
+    free(arrival->seed);
+    arrival->seed = NULL;
+    vm_arrival_path(arrival, arrival->layer, path);
+    if (arrival->layer > 0)
+        (void)!os_delete(path, NULL); /* else at `accept` */
+}
+
+void vm_arrival_take(struct vm_arrival *arrival, uint32_t layer, vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {check_header, vm_listen_end, use_layer,
+                                            count_layer,  delete_layer,  NULL};
+    arrival->layer = layer;
+    vm_script_begin(&arrival->script,
+                    &(struct vm_plan){.steps = steps, .done = done, .context = context});
+}
+
+/* ---- the pack ---- */
+
+static enum ppn_error unpack_files(struct vm_work *work)
+{
+    struct vm_snapshots *list = malloc(sizeof(*list));
+    enum ppn_error error =
+        list ? vm_pack_unpack(work->directory, &work->text, &work->failure) : PPN_ERROR_NO_MEMORY;
+    /* A damaged list is mended from the disk, here as at the source. */
+    if (!error && vm_snapshots_read(work->directory, list, &work->failure) == PPN_ERROR_VERSION)
+        error = PPN_ERROR_VERSION;
+    free(list);
+    return error;
+}
+
+static void unpack(struct vm_script *script)
+{
+    vm_script_work(script, &(struct vm_work){.run = unpack_files});
+}
+
+/* The room was given for the first record. */
+static bool within(const struct vm_record *record, const struct vm_record *first)
+{
+    const struct ppn_demand *now = &record->config.demand, *then = &first->config.demand;
+    struct ppn_vm_sizes has = ppn_vm_sizes_now(&record->config, &record->status),
+                        had = ppn_vm_sizes_now(&first->config, &first->status);
+    return (has.memory_bytes <= had.memory_bytes || has.memory_bytes <= then->memory_bytes) &&
+           now->memory_bytes <= then->memory_bytes && now->disk_bytes <= then->disk_bytes &&
+           now->vcpus <= then->vcpus && now->firmware == then->firmware &&
+           ppn_hash_equal(&now->image_hash, &then->image_hash) &&
+           memcmp(&record->status.address, &first->status.address, sizeof(struct vm_address)) == 0;
+}
+
+static void take_record(struct vm_script *script)
+{
+    struct vm_arrival *arrival = script->owner;
+    struct vm_record record, *own = &arrival->expected.record;
+    struct ppn_failure failure = {0};
+    if (parse_record(ppn_slice(script->text, strlen(script->text)), &script->id, &record,
+                     &failure)) {
+        vm_script_fail(script, failure.code, "%s", failure.text);
+    } else if (!within(&record, own)) {
+        vm_script_fail(script, PPN_ERROR_INVALID, "the VM has changed since its move began");
+    } else if (arrival->layers < record.transit.overlays) {
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "a layer of the disk is missing");
+    } else {
+        make_local(&record, own->slot, own->kvm, own->status.isolation);
+        *own = record;
+    }
+}
+
+void vm_arrival_unpack(struct vm_arrival *arrival, vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {vm_listen_end, unpack, take_record,
+                                            vm_arrival_write_record, NULL};
+    vm_script_begin(&arrival->script,
+                    &(struct vm_plan){.steps = steps, .done = done, .context = context});
+}

@@ -1,0 +1,435 @@
+// SPDX-License-Identifier: ISC
+#include "vm/move/vm_departure.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/vm_fields.h"
+#include "os/os_delete.h"
+#include "vm/disk/vm_pack.h"
+#include "vm/host/vm_file.h"
+#include "vm/move/vm_move_internal.h"
+#include "vm/move/vm_steps.h"
+
+static struct vm_instance *instance_of(const struct vm_departure *departure)
+{
+    const struct vm_script *script = &departure->script;
+    return script->on_instance ? vm_instance_find(script->host, &script->id) : NULL;
+}
+
+enum ppn_error vm_departure_open(struct vm_host *host, const struct ppn_request_id *id,
+                                 struct vm_departure **out, struct ppn_failure *failure)
+{
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance && vm_damaged_find(host, id))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "the VM's record is damaged; see ppn ps");
+    if (!instance)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such VM on this node");
+    if (instance->vm.record.removing || instance->vm.record.status.state == PPN_VM_TRASHED)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "the VM was removed");
+    if (instance->departing || instance->preparation)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "the VM is being moved or made; try again");
+    struct vm_departure *departure = calloc(1, sizeof(*departure));
+    if (!departure)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    vm_script_init(&departure->script, host, id, instance->directory, departure);
+    departure->script.on_instance = true;
+    departure->sending.disk_fd = departure->sending.memory_fd = -1;
+    instance->departing = true;
+    *out = departure;
+    return PPN_OK;
+}
+
+void vm_departure_close(struct vm_departure *departure)
+{
+    if (!departure)
+        return;
+    struct vm_instance *instance = instance_of(departure);
+    if (instance)
+        instance->departing = false;
+    vm_send_cut(departure);
+    vm_script_close(&departure->script);
+    free(departure->packed);
+    free(departure);
+}
+
+struct vm_departure_status vm_departure_status(const struct vm_departure *departure)
+{
+    const struct vm_instance *instance = instance_of(departure);
+    const struct vm_sending *sending = &departure->sending;
+    struct vm_departure_status status = {.sent_bytes = sending->disk_sent + sending->memory_sent,
+                                         .total_bytes = sending->disk_total + sending->memory_total,
+                                         .paused_ms = sending->paused_ms};
+    if (!instance)
+        return status;
+    const struct vm_transit *transit = &instance->vm.record.transit;
+    status.overlays = transit->overlays;
+    status.top_bytes = vm_layer_used_bytes(instance->directory, transit->overlays);
+    status.running = instance->vm.process != VM_PROCESS_NONE || instance->find_tries > 0;
+    status.sealed = transit->sealed;
+    status.merging = transit->merging;
+    status.mirror_lost = transit->mirror == VM_MIRROR_LOST;
+    return status;
+}
+
+char *vm_departure_record(const struct vm_departure *departure)
+{
+    const struct vm_instance *instance = instance_of(departure);
+    return instance ? vm_file_text(&instance->vm.record) : NULL;
+}
+
+void vm_departure_path(const struct vm_departure *departure, uint32_t layer,
+                       char path[static VM_PATH_MAX + 1])
+{
+    vm_move_path(departure->script.directory, layer, path);
+}
+
+static void begin(struct vm_departure *departure, vm_script_step *const *steps, vm_done_fn *done,
+                  void *context)
+{
+    vm_send_cut(departure);
+    vm_script_begin(
+        &departure->script,
+        &(struct vm_plan){.steps = steps, .repeat = true, .done = done, .context = context});
+}
+
+static void await_merge(struct vm_script *script)
+{
+    const struct ppn_failure *failure = vm_merge_failure(script->instance);
+    if (!vm_transit_of(script).merging)
+        return;
+    if (failure)
+        vm_script_fail(script, failure->code, "the overlays of a move are not merged yet: %s",
+                       failure->text);
+    else if (script->instance->vm.record.status.state == PPN_VM_TRASHED)
+        vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the VM was removed");
+    else
+        vm_script_wait(script, NULL);
+}
+
+/* ---- describe ---- */
+
+static void ask_generation(struct vm_script *script)
+{
+    const struct vm_record *record = &script->instance->vm.record;
+    struct ppn_vm_sizes sizes = ppn_vm_sizes_now(&record->config, &record->status);
+    struct vm_machine *machine = ((struct vm_departure *)script->owner)->machine;
+    *machine = (struct vm_machine){.kvm = record->kvm,
+                                   .uefi = record->config.demand.firmware == PPN_FIRMWARE_UEFI,
+                                   .memory_bytes = sizes.memory_bytes,
+                                   .vcpus = sizes.vcpus};
+    memcpy(machine->type, record->status.hardware.machine_type, sizeof(machine->type));
+    if (!vm_has_process(script) || record->status.state != PPN_VM_RUNNING)
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "it does not run");
+    else
+        vm_script_command(script, "query-chardev", NULL);
+}
+
+static void ask_cards(struct vm_script *script)
+{
+    static const char prefix[] = VM_GENERATION_CHARDEV;
+    struct vm_machine *machine = ((struct vm_departure *)script->owner)->machine;
+    for (size_t i = 0; i < json_array_size(script->result); i++) {
+        const char *label =
+            json_string_value(json_object_get(json_array_get(script->result, i), "label"));
+        if (label && strncmp(label, prefix, strlen(prefix)) == 0)
+            machine->generation = (uint32_t)strtoul(label + strlen(prefix), NULL, 10);
+    }
+    vm_script_command(script, "query-rx-filter", NULL);
+}
+
+static void read_cards(struct vm_script *script)
+{
+    struct vm_machine *machine = ((struct vm_departure *)script->owner)->machine;
+    machine->network = json_array_size(script->result) >= 1;
+    machine->lan = json_array_size(script->result) >= 2;
+    if (machine->network && script->host->nic)
+        (void)vm_nic_gateway_mac(script->host->nic, script->instance->vm.record.slot,
+                                 machine->gateway_mac);
+}
+
+static void read_cpu(struct vm_script *script)
+{
+    struct vm_departure *departure = script->owner;
+    departure->machine->cpu = departure->inspection.cpu;
+}
+
+void vm_departure_describe(struct vm_departure *departure, struct vm_machine *machine,
+                           vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {vm_step_settle, ask_generation, ask_cards, read_cards,
+                                            vm_inspect_cpu, read_cpu,       NULL};
+    departure->machine = machine;
+    begin(departure, steps, done, context);
+}
+
+/* ---- freeze ---- */
+
+static uint32_t layer_of(const struct vm_script *script)
+{
+    return ((const struct vm_departure *)script->owner)->layer;
+}
+
+static enum ppn_error create_layer(struct vm_work *work)
+{
+    return vm_layer_create(work->directory, work->number, work->user, &work->failure);
+}
+
+static void make_overlay(struct vm_script *script)
+{
+    uint32_t layer = layer_of(script), overlays = vm_transit_of(script).overlays;
+    uid_t user = vm_host_uid(script->host, script->instance->vm.record.slot);
+    if (layer >= VM_OVERLAYS_MAX)
+        vm_script_fail(script, PPN_ERROR_FULL, "the disk has %d overlays already", VM_OVERLAYS_MAX);
+    else if (overlays == layer)
+        vm_script_work(script,
+                       &(struct vm_work){.run = create_layer, .number = layer + 1, .user = user});
+    else if (overlays != layer + 1)
+        vm_script_fail(script, PPN_ERROR_CONFLICT,
+                       "the disk has other overlays than the move expects; try again");
+}
+
+static void record_overlay(struct vm_script *script)
+{
+    struct vm_transit transit = vm_transit_of(script);
+    transit.overlays = layer_of(script) + 1;
+    vm_transit_set(script->instance, transit);
+}
+
+/* An earlier daemon may have opened it. */
+static void close_overlay(struct vm_script *script)
+{
+    if (script->top == vm_transit_of(script).overlays)
+        vm_script_return(script);
+    else if (script->top != layer_of(script))
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "QEMU lacks an overlay of the move; try again");
+    else
+        vm_script_try(script, "blockdev-del",
+                      json_pack("{s:s}", "node-name", vm_layer(script->top + 1).node));
+}
+
+static void open_overlay(struct vm_script *script)
+{
+    char text[VM_BLOCKDEV_TEXT];
+    vm_layer_blockdev(script->top + 1, NULL, false, text);
+    vm_script_command(script, "blockdev-add", json_loads(text, 0, NULL));
+}
+
+static void put_on_top(struct vm_script *script)
+{
+    vm_script_command(script, "blockdev-snapshot",
+                      json_pack("{s:s, s:s}", "node", vm_layer(script->top).node, "overlay",
+                                vm_layer(script->top + 1).node));
+}
+
+static void switch_qemu(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_step_find_top, close_overlay, open_overlay,
+                                            put_on_top, NULL};
+    if (vm_has_process(script))
+        vm_script_call(script, steps);
+}
+
+static void sync_frozen(struct vm_script *script)
+{
+    vm_sync_layer(script, layer_of(script));
+}
+
+/* The frozen layer has all that was ever mirrored from it. */
+static void forget_mirror(struct vm_script *script)
+{
+    struct vm_transit transit = vm_transit_of(script);
+    if (transit.mirror == VM_MIRROR_SENT)
+        transit.mirror = VM_MIRROR_NONE;
+    vm_transit_set(script->instance, transit);
+}
+
+void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done_fn *done,
+                         void *context)
+{
+    static vm_script_step *const steps[] = {await_merge,     make_overlay,   record_overlay,
+                                            vm_step_written, vm_step_settle, switch_qemu,
+                                            sync_frozen,     forget_mirror,  NULL};
+    departure->layer = layer;
+    begin(departure, steps, done, context);
+}
+
+/* ---- pack ---- */
+
+static enum ppn_error write_pack(struct vm_work *work)
+{
+    return vm_pack_write(work->directory, work->text, &work->failure);
+}
+
+static void pack(struct vm_script *script)
+{
+    struct vm_departure *departure = script->owner;
+    if (!departure->packed)
+        departure->packed = malloc(sizeof(*departure->packed));
+    char *text = departure->packed ? vm_departure_record(departure) : NULL;
+    if (!text) {
+        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    memcpy(departure->packed, &script->instance->vm.record, sizeof(*departure->packed));
+    vm_script_work(script, &(struct vm_work){.run = write_pack, .text = text});
+}
+
+void vm_departure_pack(struct vm_departure *departure, vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {pack, NULL};
+    begin(departure, steps, done, context);
+}
+
+/* ---- seal, resume and merge ---- */
+
+static void set_seal(struct vm_script *script, bool sealed)
+{
+    struct vm_transit transit = vm_transit_of(script);
+    transit.sealed = sealed;
+    vm_transit_set(script->instance, transit);
+}
+
+static void seal(struct vm_script *script)
+{
+    if (script->instance->vm.pause != VM_PAUSE_NONE) {
+        vm_script_fail(script, PPN_ERROR_CONFLICT,
+                       "the guest is paused, and would lose what it could not write: %s",
+                       script->instance->vm.record.status.reason);
+        return;
+    }
+    set_seal(script, true);
+    vm_instance_event(script->instance, VM_EVENT_HOST_OFF, NULL);
+}
+
+static void await_off(struct vm_script *script)
+{
+    if (script->instance->vm.process != VM_PROCESS_NONE || vm_process_alive(script->directory))
+        vm_script_wait(script, "the VM's QEMU does not end");
+}
+
+static void sync_top(struct vm_script *script)
+{
+    vm_sync_layer(script, vm_transit_of(script).overlays);
+}
+
+void vm_departure_seal(struct vm_departure *departure, vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {await_merge,     vm_step_settle, seal, await_off,
+                                            vm_step_written, sync_top,       NULL};
+    begin(departure, steps, done, context);
+}
+
+static void unseal(struct vm_script *script)
+{
+    set_seal(script, false);
+}
+
+static void resume(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_step_settle, vm_send_undo, unseal, vm_step_written,
+                                            NULL};
+    if (vm_transit_of(script).sealed)
+        vm_script_call(script, steps);
+}
+
+void vm_departure_resume(struct vm_departure *departure, vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {resume, NULL};
+    begin(departure, steps, done, context);
+}
+
+static void merge(struct vm_script *script)
+{
+    char path[VM_PATH_MAX + 1];
+    struct vm_transit transit = vm_transit_of(script);
+    if (transit.overlays > 0 || transit.merging) {
+        vm_merge_want(script->instance);
+        return;
+    }
+    for (uint32_t layer = 1; layer <= VM_LAYER_PACK; layer++) { /* made, and never recorded */
+        vm_move_path(script->directory, layer, path);
+        (void)!os_delete(path, NULL);
+    }
+}
+
+void vm_departure_merge(struct vm_departure *departure, vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {resume, merge, await_merge, vm_step_written, NULL};
+    begin(departure, steps, done, context);
+}
+
+/* ---- leave ---- */
+
+static void move_out(struct vm_script *script)
+{
+    struct vm_host *host = script->host;
+    struct vm_instance *instance = script->instance;
+    struct ppn_failure failure = {0};
+    char path[VM_PATH_MAX + 1];
+    if (!instance)
+        return; /* an earlier try came this far */
+    if (instance->find_tries > 0) {
+        vm_script_wait(script, NULL);
+        return;
+    }
+    if (instance->process)
+        os_child_signal(instance->process, SIGKILL);
+    if (host->nic)
+        vm_nic_away(host->nic, instance->vm.record.slot, true);
+    vm_move_directory(host->moves->outgoing, &script->id, path);
+    if (!os_directory_make(host->moves->outgoing, 0700, &failure) &&
+        !vm_move_delete(path, &failure) && rename(script->directory, path) != 0)
+        (void)ppn_fail(&failure, os_errno(errno), "cannot move %s: %s", script->directory,
+                       strerror(errno));
+    if (failure.code) {
+        vm_script_fail(script, failure.code, "%s", failure.text);
+        return;
+    }
+    if (host->nic)
+        vm_nic_guest(host->nic, instance->vm.record.slot, &(struct vm_address){0});
+    vm_instance_leave(instance);
+    script->on_instance = false;
+    memcpy(script->directory, path, sizeof(path));
+}
+
+static void sync_move(struct vm_script *script)
+{
+    struct vm_work work = {.run = vm_sync_directories};
+    memcpy(work.other, script->host->root, sizeof(work.other));
+    vm_script_work(script, &work);
+}
+
+static void await_exit(struct vm_script *script)
+{
+    if (vm_process_alive(script->directory))
+        vm_script_wait(script, "the VM's QEMU does not end");
+    else
+        vm_launch_clean(&script->id);
+}
+
+void vm_departure_leave(struct vm_departure *departure, vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {move_out, sync_move, await_exit, NULL};
+    begin(departure, steps, done, context);
+}
+
+enum ppn_error vm_host_forget(struct vm_host *host, const struct ppn_request_id *id,
+                              struct ppn_failure *failure)
+{
+    char path[VM_PATH_MAX + 1];
+    vm_move_directory(host->moves->outgoing, id, path);
+    return vm_move_delete(path, failure);
+}
+
+uint32_t vm_host_sealed(const struct vm_host *host, struct ppn_request_id ids[static PPN_VMS_MAX])
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (host->instances[i]->vm.record.transit.sealed)
+            ids[count++] = host->instances[i]->vm.record.id;
+    return count;
+}

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: ISC
+/* Reads the CPU that a QEMU really shows. The expansion of the model "max" names all features that
+ * this QEMU can give on this machine, and the first CPU says which of them it has. */
+
+#include <string.h>
+
+#include "base/name.h"
+#include "vm/move/vm_move_internal.h"
+
+static const char first_cpu[] = "/machine/unattached/device[0]";
+
+void vm_ask_property(struct vm_script *script, const char *path, const char *property)
+{
+    vm_script_command(script, "qom-get",
+                      json_pack("{s:s, s:s}", "path", path, "property", property));
+}
+
+static void ask_features(struct vm_script *script)
+{
+    vm_script_command(script, "query-cpu-model-expansion",
+                      json_pack("{s:s, s:{s:s}}", "type", "static", "model", "name", "max"));
+}
+
+static void read_features(struct vm_script *script)
+{
+    struct vm_inspection *inspection = script->owner;
+    json_t *all = json_object_get(json_object_get(script->result, "model"), "props"), *value;
+    const char *name;
+    bool whole = json_object_size(all) > 0;
+    *inspection = (struct vm_inspection){.next = inspection->candidates};
+    json_object_foreach(all, name, value)
+    {
+        /* These two follow from the number of CPUs. */
+        if (json_is_true(value) && strcmp(name, "ht") != 0 && strcmp(name, "cmp-legacy") != 0)
+            whole &= vm_words_add(inspection->candidates, sizeof(inspection->candidates), name);
+    }
+    if (!whole)
+        vm_script_fail(script, PPN_ERROR_UNSUPPORTED,
+                       "QEMU's list of CPU features is not understood");
+}
+
+static void each_feature(struct vm_script *script)
+{
+    struct vm_inspection *inspection = script->owner;
+    struct vm_cpu *cpu = &inspection->cpu;
+    if (inspection->asked[0] && json_is_true(script->result))
+        (void)vm_words_add(cpu->features, sizeof(cpu->features), inspection->asked);
+    if (!vm_words_next(&inspection->next, inspection->asked))
+        return;
+    vm_script_back(script, 1);
+    vm_ask_property(script, first_cpu, inspection->asked);
+}
+
+static void each_number(struct vm_script *script)
+{
+    static const char *const names[] = {"family",    "model",         "stepping",
+                                        "phys-bits", "tsc-frequency", "vendor"};
+    struct vm_inspection *inspection = script->owner;
+    struct vm_cpu *cpu = &inspection->cpu;
+    uint32_t *const numbers[] = {&cpu->family, &cpu->model, &cpu->stepping, &cpu->address_bits,
+                                 &cpu->tsc_khz};
+    uint32_t at = inspection->property++;
+    if (at == sizeof(names) / sizeof(names[0])) {
+        const char *vendor = json_string_value(script->result);
+        if (!vendor || !ppn_text_copy(cpu->vendor, sizeof(cpu->vendor), vendor))
+            vm_script_fail(script, PPN_ERROR_UNSUPPORTED, "QEMU does not name the CPU's maker");
+        return;
+    }
+    if (at > 0)
+        *numbers[at - 1] = (uint32_t)(json_integer_value(script->result) /
+                                      (numbers[at - 1] == &cpu->tsc_khz ? 1000 : 1));
+    vm_script_back(script, 1);
+    vm_ask_property(script, first_cpu, names[at]);
+}
+
+void vm_inspect_cpu(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {ask_features, read_features, each_feature, each_number,
+                                            NULL};
+    vm_script_call(script, steps);
+}

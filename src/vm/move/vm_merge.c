@@ -1,0 +1,271 @@
+// SPDX-License-Identifier: ISC
+/* Merges the overlays of a VM back into disk.qcow2, and tries again until that has worked.
+ *
+ * A live commit ends with QEMU turning from the top overlay to disk.qcow2. If the guest wrote after
+ * that while the record still named the overlays, a crash would put old data over its writes. So the
+ * guest stands from before the turn until the record is on the disk. */
+
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "os/os_delete.h"
+#include "vm/move/vm_move_internal.h"
+#include "vm/move/vm_steps.h"
+
+#define JOB "merge"
+
+enum {
+    START_FIRST_S = 3, /* a VM that waits may start first, and is merged while it runs */
+    AGAIN_S = 20
+};
+
+struct vm_merge {
+    struct vm_script script;
+    struct os_timer again;
+    struct ppn_instant begun;
+    uint32_t slot, layer;
+};
+
+static void release(struct vm_instance *instance)
+{
+    instance->merging = false;
+    vm_instance_continue(instance);
+}
+
+static void record_overlays(struct vm_script *script, uint32_t overlays)
+{
+    struct vm_transit transit = vm_transit_of(script);
+    transit.overlays = overlays;
+    vm_transit_set(script->instance, transit);
+}
+
+/* ---- the guest runs ---- */
+
+static void cancel_job(struct vm_script *script)
+{
+    vm_script_try(script, "block-job-cancel",
+                  json_pack("{s:s, s:b}", "device", JOB, "force", true));
+}
+
+static void await_no_job(struct vm_script *script)
+{
+    vm_script_job_gone(script, JOB);
+}
+
+static void record_turn(struct vm_script *script)
+{
+    if (script->top == 0)
+        record_overlays(script, 0);
+}
+
+static void await_record(struct vm_script *script)
+{
+    if (script->top == 0 && !vm_instance_written(script->instance))
+        vm_script_wait(script, NULL);
+}
+
+static void allow_guest(struct vm_script *script)
+{
+    release(script->instance);
+}
+
+/* From wherever a commit was cut off, to a guest that runs on what the record says. */
+static void end_commit(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {cancel_job,    await_no_job, vm_step_find_top,
+                                            record_turn,   await_record, allow_guest,
+                                            vm_step_go_on, NULL};
+    if (vm_has_process(script))
+        vm_script_call(script, steps);
+}
+
+static void start_job(struct vm_script *script)
+{
+    if (script->top == 0) {
+        vm_script_return(script);
+        return;
+    }
+    vm_script_command(script, "block-commit",
+                      json_pack("{s:s, s:s, s:s, s:b}", "job-id", JOB, "device",
+                                vm_layer(script->top).node, "base-node", vm_layer(0).node,
+                                "auto-dismiss", false));
+}
+
+static void await_ready(struct vm_script *script)
+{
+    vm_script_job(script, JOB, VM_QMP_JOB_READY, NULL);
+}
+
+static void stop_guest(struct vm_script *script)
+{
+    script->instance->merging = true;
+    vm_script_command(script, "stop", NULL);
+}
+
+static void complete_job(struct vm_script *script)
+{
+    vm_script_command(script, "block-job-complete", json_pack("{s:s}", "device", JOB));
+}
+
+static void await_end(struct vm_script *script)
+{
+    vm_script_job(script, JOB, VM_QMP_JOB_CONCLUDED, NULL);
+}
+
+static void commit_live(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {start_job, await_ready, stop_guest, complete_job,
+                                            await_end, end_commit,  NULL};
+    struct vm_merge *merge = script->owner;
+    merge->layer = VM_OVERLAYS_MAX;
+    vm_script_call(script, steps);
+}
+
+static void close_overlays(struct vm_script *script)
+{
+    struct vm_merge *merge = script->owner;
+    if (merge->layer == 0)
+        return;
+    vm_script_back(script, 1);
+    vm_script_try(script, "blockdev-del",
+                  json_pack("{s:s}", "node-name", vm_layer(merge->layer--).node));
+}
+
+/* ---- the VM is off: from the top down, so that each record is true ---- */
+
+static void commit_top(struct vm_script *script)
+{
+    uint32_t top = vm_transit_of(script).overlays;
+    if (top == 0)
+        vm_script_return(script);
+    else
+        vm_commit_layer(script, &script->instance->vm.record, top, top - 1);
+}
+
+static void sync_below(struct vm_script *script)
+{
+    vm_sync_layer(script, vm_transit_of(script).overlays - 1);
+}
+
+static void drop_top(struct vm_script *script)
+{
+    record_overlays(script, vm_transit_of(script).overlays - 1);
+}
+
+static void next_layer(struct vm_script *script)
+{
+    vm_script_back(script, 5);
+}
+
+/* ---- both ---- */
+
+static void let_it_start(struct vm_script *script)
+{
+    const struct vm_merge *merge = script->owner;
+    if (script->instance->vm.record.status.state == PPN_VM_WAITING &&
+        !ppn_due(ppn_after(merge->begun, ppn_seconds(START_FIRST_S)), os_now(script->host->loop)))
+        vm_script_wait(script, NULL);
+}
+
+static void commit(struct vm_script *script)
+{
+    static vm_script_step *const live[] = {end_commit, commit_live, close_overlays, NULL};
+    static vm_script_step *const off[] = {commit_top,      sync_below, drop_top,
+                                          vm_step_written, next_layer, NULL};
+    script->instance->merging = !vm_has_process(script);
+    vm_script_call(script, vm_has_process(script) ? live : off);
+}
+
+static void delete_files(struct vm_script *script)
+{
+    struct ppn_failure failure = {0};
+    if (vm_transit_of(script).overlays > 0) {
+        vm_script_fail(script, PPN_ERROR_IO, "QEMU has not left the overlays");
+        return;
+    }
+    for (uint32_t layer = VM_LAYER_PACK; layer > 0 && !failure.code; layer--) {
+        char path[VM_PATH_MAX + 1];
+        vm_move_path(script->directory, layer, path);
+        (void)!os_delete(path, &failure);
+    }
+    if (failure.code)
+        vm_script_fail(script, failure.code, "%s", failure.text);
+    else
+        vm_transit_set(script->instance, (struct vm_transit){0});
+}
+
+static void merge_free(struct vm_merge *merge)
+{
+    merge->script.host->moves->merges[merge->slot] = NULL;
+    os_timer_stop(&merge->again);
+    vm_script_close(&merge->script);
+    free(merge);
+}
+
+static void on_done(void *context, const struct ppn_failure *failure)
+{
+    struct vm_merge *merge = context;
+    struct vm_instance *instance = vm_instance_find(merge->script.host, &merge->script.id);
+    if (instance)
+        release(instance);
+    if (!instance || !failure || instance->vm.record.status.state == PPN_VM_TRASHED) {
+        merge_free(merge);
+        return;
+    }
+    ppn_log(PPN_LOG_WARN, "vm-merge", "vm=%s cause=\"%s\"", instance->vm.record.config.name,
+            failure->text);
+    os_timer_after(&merge->again, ppn_seconds(AGAIN_S));
+}
+
+static void begin(void *context)
+{
+    static vm_script_step *const steps[] = {let_it_start, vm_step_written, vm_step_settle,
+                                            commit,       delete_files,    NULL};
+    static vm_script_step *const undo[] = {end_commit, NULL};
+    struct vm_merge *merge = context;
+    os_timer_stop(&merge->again);
+    merge->begun = os_now(merge->script.host->loop);
+    vm_script_begin(
+        &merge->script,
+        &(struct vm_plan){.steps = steps, .undo = undo, .done = on_done, .context = merge});
+}
+
+static struct vm_merge *find(const struct vm_instance *instance)
+{
+    struct vm_merge *merge = instance->host->moves->merges[instance->vm.record.slot];
+    return merge && ppn_request_id_equal(&merge->script.id, &instance->vm.record.id) ? merge : NULL;
+}
+
+void vm_merge_want(struct vm_instance *instance)
+{
+    struct vm_host *host = instance->host;
+    struct vm_transit transit = instance->vm.record.transit;
+    struct vm_merge *merge = find(instance),
+                    **place = &host->moves->merges[instance->vm.record.slot];
+    transit.merging = true;
+    vm_transit_set(instance, transit);
+    if (!merge && *place)
+        merge_free(*place); /* of a VM that is gone */
+    if (!merge && (merge = calloc(1, sizeof(*merge)))) {
+        *place = merge;
+        merge->slot = instance->vm.record.slot;
+        vm_script_init(&merge->script, host, &instance->vm.record.id, instance->directory, merge);
+        merge->script.on_instance = true;
+        os_timer_init(&merge->again, host->loop, begin, merge);
+    }
+    if (merge && !merge->script.active)
+        begin(merge);
+}
+
+const struct ppn_failure *vm_merge_failure(const struct vm_instance *instance)
+{
+    const struct vm_merge *merge = find(instance);
+    return merge && !merge->script.active ? &merge->script.failure : NULL;
+}
+
+void vm_merges_close(struct vm_host *host)
+{
+    for (uint32_t slot = 0; slot < PPN_VMS_MAX; slot++)
+        if (host->moves->merges[slot])
+            merge_free(host->moves->merges[slot]);
+}

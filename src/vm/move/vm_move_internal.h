@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Shared by the files of vm/move only. */
+
+#include "vm/move/vm_arrival.h"
+#include "vm/move/vm_relay.h"
+#include "vm/move/vm_script.h"
+
+/* Names in QEMU. */
+#define VM_EXPORT     "disk"
+#define VM_MIRROR_JOB "mirror"
+#define VM_PEER_NODE  "peer"
+#define VM_DISK_FD    "move-disk"
+#define VM_MEMORY_FD  "move-memory"
+
+/* In the folder of an arrival: how many layers were taken. */
+#define VM_LAYERS_FILE "layers"
+
+struct vm_merge;
+
+struct vm_moves {
+    char incoming[VM_PATH_MAX + 1], outgoing[VM_PATH_MAX + 1];
+    struct vm_merge *merges[PPN_VMS_MAX]; /* by slot */
+    uint32_t probes;                      /* so far */
+};
+
+/* ---- reading a CPU from QEMU (vm_inspect.c) ---- */
+
+/* For a script whose owner begins with this struct. */
+struct vm_inspection {
+    struct vm_cpu cpu;
+    char candidates[VM_FEATURES_TEXT];
+    const char *next;
+    char asked[VM_WORD_MAX + 1];
+    uint32_t property;
+};
+/* Fills `cpu`. */
+void vm_inspect_cpu(struct vm_script *script);
+/* "/machine", or the first CPU. */
+void vm_ask_property(struct vm_script *script, const char *path, const char *property);
+
+/* ---- what this machine can give (vm_fitting.c) ---- */
+
+/* Valid inside the `done` of vm_host_fits, at success. */
+const struct vm_offer *vm_fitting_offer(const struct vm_fitting *fitting);
+
+/* ---- merges (vm_merge.c) ---- */
+
+/* Marks the overlays for the merge, and begins it unless it runs. The VM is not sealed. */
+void vm_merge_want(struct vm_instance *instance);
+/* How the last try failed. NULL: it still runs, or there is no merge. */
+const struct ppn_failure *vm_merge_failure(const struct vm_instance *instance);
+void vm_merges_close(struct vm_host *host);
+
+/* ---- the source (vm_departure.c, vm_send.c) ---- */
+
+struct vm_sending {
+    struct vm_relay *relay;
+    int disk_fd, memory_fd; /* QEMU's ends; -1: none */
+    struct os_timer watchdog;
+    struct vm_qmp_call events;
+    struct ppn_instant end, moved; /* the limit, and the last progress */
+    struct ppn_instant stopped;    /* the guest; PPN_NEVER: it runs */
+    struct ppn_instant blocked;    /* QEMU greets the target, and the guest waits for that */
+    bool memory;                   /* the disk has caught up */
+    const char *awaited;           /* a status of the migration */
+    bool asleep, news;             /* between two questions for it; it has changed since the last */
+    uint64_t seen_bytes;
+    uint64_t disk_sent, disk_total, memory_sent, memory_total;
+    uint32_t downtime_ms, paused_ms;
+};
+
+struct vm_departure {
+    struct vm_inspection inspection;
+    struct vm_script script;
+    uint32_t layer;
+    struct vm_machine *machine;
+    struct vm_record *packed; /* as the target knows it; NULL: not packed by this daemon */
+    struct vm_sending sending;
+};
+
+/* Closes the connections to the target. */
+void vm_send_cut(struct vm_departure *departure);
+/* Ends what is left of a `send` in QEMU, and lets the guest go on. */
+void vm_send_undo(struct vm_script *script);
+
+/* ---- the target (vm_arrival.c, vm_listen.c, vm_accept.c) ---- */
+
+struct vm_arrival {
+    struct vm_inspection inspection;
+    struct vm_script script;
+    struct vm_expected expected;
+    uint32_t layers, layer;
+    uint8_t *seed; /* of a new VM, until layer 0 is taken */
+    bool accepting, has_guest;
+    vm_done_fn *done; /* of `accept` */
+    void *context;
+
+    struct vm_machine machine;
+    struct vm_fitting *fitting;
+    char cpu[VM_CPU_TEXT];
+    int disk_fd, memory_fd, server_fd, directory_fd; /* -1: none */
+    struct vm_relay *relay;
+    struct vm_qmp_call events, aside;
+    bool loaded; /* its QEMU has said that it has the guest */
+};
+
+/* Steps of an arrival. */
+void vm_arrival_write_record(struct vm_script *script);
+/* Connects to its QEMU, if there is one: script->qmp. */
+void vm_listen_connect(struct vm_script *script);
+/* Ends that QEMU, and waits until it has ended. */
+void vm_listen_end(struct vm_script *script);
+
+/* Closes all connections to its QEMU and to the source. */
+void vm_listen_close(struct vm_arrival *arrival);
+void vm_listen_kill(struct vm_arrival *arrival);
+/* EXISTS: this host has a copy that the arrival must not replace. */
+enum ppn_error vm_arrival_check_place(const struct vm_host *host, const struct ppn_request_id *id,
+                                      struct ppn_failure *failure) PPN_CHECK;
+void vm_arrival_free(struct vm_arrival *arrival);
+struct vm_arrival *vm_arrival_at(const struct vm_host *host, uint32_t index);
+enum ppn_error vm_arrivals_restore(struct vm_host *host, struct ppn_failure *failure) PPN_CHECK;
+/* STATE/incoming/ID or STATE/outgoing/ID. */
+void vm_move_directory(const char *root, const struct ppn_request_id *id,
+                       char path[static VM_PATH_MAX + 1]);
+void vm_move_path(const char *directory, uint32_t layer, char path[static VM_PATH_MAX + 1]);
+/* Gives the folder another name and deletes it, so that no half of it is ever found. */
+enum ppn_error vm_move_delete(const char *directory, struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: ISC
+#include "vm/move/vm_moves.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "os/os_delete.h"
+#include "vm/move/vm_move_internal.h"
+
+enum { THREADS = 2, NAME_ROOM = 32 };
+
+static bool abandoned(const struct vm_instance *instance)
+{
+    const struct vm_record *record = &instance->vm.record;
+    if (record->status.state == PPN_VM_TRASHED || record->removing || record->transit.sealed)
+        return false;
+    return record->transit.merging || (record->transit.overlays > 0 && !instance->departing);
+}
+
+static void care(struct vm_host *host)
+{
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (abandoned(host->instances[i]) && !vm_merge_failure(host->instances[i]))
+            vm_merge_want(host->instances[i]);
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        host->expected[i]->disk_used_bytes =
+            vm_layer_used_bytes(vm_arrival_directory(vm_arrival_at(host, i)), 0);
+}
+
+static void close_moves(struct vm_host *host)
+{
+    while (host->expected_count > 0)
+        vm_arrival_free(vm_arrival_at(host, 0));
+    vm_merges_close(host);
+    if (host->mover)
+        os_worker_close(host->mover);
+    free(host->moves);
+    host->moves = NULL;
+}
+
+static bool sweep(void *context, const char *name)
+{
+    char path[OS_PATH_MAX];
+    if (strstr(name, VM_GONE_SUFFIX) && !os_path_join(path, sizeof(path), context, name))
+        (void)!os_delete(path, NULL);
+    return true;
+}
+
+/* Beside STATE/vms, where PPN 0.2.0 would take them for its own. */
+static enum ppn_error make_folder(const struct vm_host *host, const char *name,
+                                  char path[static VM_PATH_MAX + 1], struct ppn_failure *failure)
+{
+    int state = (int)(strrchr(host->root, '/') - host->root);
+    int length = snprintf(path, VM_PATH_MAX + 1, "%.*s/%s", state, host->root, name);
+    if (length + PPN_UUID_TEXT + NAME_ROOM > VM_PATH_MAX)
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the state directory is too long");
+    enum ppn_error error = os_directory_make(path, 0700, failure);
+    if (error == PPN_ERROR_NO_SPACE)
+        return PPN_OK; /* the node must start on a full disk */
+    return error ? error : os_directory_each(path, sweep, path, failure);
+}
+
+enum ppn_error vm_moves_open(struct vm_host *host, struct ppn_failure *failure)
+{
+    host->moves = calloc(1, sizeof(*host->moves));
+    if (!host->moves)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    host->close_moves = close_moves;
+    enum ppn_error error = os_worker_open(host->loop, THREADS, &host->mover, failure);
+    if (!error)
+        error = make_folder(host, "incoming", host->moves->incoming, failure);
+    if (!error)
+        error = make_folder(host, "outgoing", host->moves->outgoing, failure);
+    if (!error && os_file_exists(host->moves->incoming))
+        error = vm_arrivals_restore(host, failure);
+    if (error)
+        return error;
+    host->care_for_moves = care;
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (host->instances[i]->vm.record.transit.merging && abandoned(host->instances[i]))
+            vm_merge_want(host->instances[i]);
+    return PPN_OK;
+}

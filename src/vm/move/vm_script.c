@@ -1,0 +1,308 @@
+// SPDX-License-Identifier: ISC
+#include "vm/move/vm_script.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/name.h"
+#include "vm/host/vm_hold.h"
+
+static void stop_waiting(struct vm_script *script)
+{
+    os_timer_stop(&script->timer);
+    vm_qmp_cancel(&script->call);
+    vm_qmp_job_forget(&script->job);
+    vm_img_cancel(script->img);
+    script->img = NULL;
+    if (script->work)
+        script->work->unwanted = true;
+    script->give_up_at = PPN_NEVER;
+}
+
+static void start_at(struct vm_script *script, vm_script_step *const *steps)
+{
+    stop_waiting(script);
+    script->next[0] = steps;
+    script->depth = steps ? 1 : 0;
+    vm_script_sleep(script, ppn_ms(0));
+}
+
+void vm_script_fail(struct vm_script *script, enum ppn_error code, const char *format, ...)
+{
+    if (!script->active)
+        return;
+    if (code == PPN_ERROR_CLOSED && script->plan.repeat && !script->undoing &&
+        script->repeats++ < VM_SCRIPT_REPEATS_MAX) {
+        start_at(script, script->plan.steps);
+        return;
+    }
+    if (!script->failure.code) {
+        va_list arguments;
+        va_start(arguments, format);
+        (void)vsnprintf(script->failure.text, sizeof(script->failure.text), format, arguments);
+        va_end(arguments);
+        script->failure.code = code;
+    }
+    start_at(script, script->undoing ? NULL : script->plan.undo);
+    script->undoing = true;
+}
+
+static void finish(struct vm_script *script)
+{
+    struct ppn_failure failure = script->failure;
+    script->active = false;
+    if (script->plan.done)
+        script->plan.done(script->plan.context, failure.code ? &failure : NULL);
+}
+
+static void run(void *context)
+{
+    struct vm_script *script = context;
+    if (script->work)
+        return; /* of an earlier plan; its end comes here again */
+    script->waiting = false;
+    while (!script->waiting) {
+        if (script->depth == 0) {
+            finish(script);
+            return;
+        }
+        vm_script_step *step = *script->next[script->depth - 1]++;
+        script->instance = script->on_instance ? vm_instance_find(script->host, &script->id) : NULL;
+        if (!step)
+            script->depth--;
+        else if (script->on_instance && !script->instance)
+            vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the VM is no longer on this node");
+        else
+            step(script);
+        if (!os_timer_armed(&script->timer))
+            script->give_up_at = PPN_NEVER;
+    }
+}
+
+void vm_script_init(struct vm_script *script, struct vm_host *host, const struct ppn_request_id *id,
+                    const char *directory, void *owner)
+{
+    script->host = host;
+    script->id = *id;
+    script->owner = owner;
+    bool whole = ppn_text_copy(script->directory, sizeof(script->directory), directory);
+    PPN_ASSERT(whole);
+    os_timer_init(&script->timer, host->loop, run, script);
+}
+
+void vm_script_begin(struct vm_script *script, const struct vm_plan *plan)
+{
+    script->plan = *plan;
+    script->failure = (struct ppn_failure){0};
+    script->repeats = 0;
+    script->undoing = false;
+    script->active = true;
+    start_at(script, plan->steps);
+}
+
+void vm_script_cancel(struct vm_script *script)
+{
+    stop_waiting(script);
+    script->active = false;
+}
+
+void vm_script_close(struct vm_script *script)
+{
+    vm_script_cancel(script);
+    if (script->work)
+        script->work->script = NULL;
+    json_decref(script->result);
+    free(script->text);
+}
+
+struct vm_qmp *vm_script_qmp(const struct vm_script *script)
+{
+    return script->on_instance ? vm_host_qmp(script->host, &script->id) : script->qmp;
+}
+
+void vm_script_call(struct vm_script *script, vm_script_step *const *steps)
+{
+    PPN_ASSERT(script->depth < VM_SCRIPT_DEPTH);
+    script->next[script->depth++] = steps;
+}
+
+void vm_script_return(struct vm_script *script)
+{
+    script->depth--;
+}
+
+void vm_script_back(struct vm_script *script, uint32_t steps)
+{
+    script->next[script->depth - 1] -= steps;
+}
+
+void vm_script_sleep(struct vm_script *script, struct ppn_duration time)
+{
+    script->waiting = true;
+    os_timer_after(&script->timer, time);
+}
+
+void vm_script_wait(struct vm_script *script, const char *what)
+{
+    struct ppn_instant now = os_now(script->host->loop);
+    if (script->give_up_at.ns == PPN_NEVER.ns)
+        script->give_up_at = ppn_after(now, ppn_seconds(VM_SCRIPT_PATIENCE_S));
+    if (what && ppn_due(script->give_up_at, now)) {
+        vm_script_fail(script, PPN_ERROR_TIMEOUT, "%s", what);
+        return;
+    }
+    vm_script_back(script, 1);
+    vm_script_sleep(script, ppn_ms(VM_SCRIPT_POLL_MS));
+}
+
+/* ---- QEMU ---- */
+
+static void go_on(struct vm_script *script, const struct ppn_failure *failure)
+{
+    if (failure)
+        vm_script_fail(script, failure->code, "%s", failure->text);
+    else
+        run(script);
+}
+
+static void on_answer(void *context, const struct ppn_failure *failure)
+{
+    struct vm_script *script = context;
+    bool unanswered =
+        failure && (failure->code == PPN_ERROR_CLOSED || failure->code == PPN_ERROR_TIMEOUT ||
+                    failure->code == PPN_ERROR_BUSY);
+    script->refusal = failure ? *failure : (struct ppn_failure){0};
+    go_on(script, script->trying && !unanswered ? NULL : failure);
+}
+
+static void on_reply(void *context, json_t *result, const struct ppn_failure *failure)
+{
+    struct vm_script *script = context;
+    json_decref(script->result);
+    script->result = json_incref(result);
+    on_answer(script, failure);
+}
+
+static void execute(struct vm_script *script, struct vm_qmp_command command, bool trying)
+{
+    command.done = on_reply;
+    command.context = script;
+    script->waiting = true;
+    script->trying = trying;
+    vm_qmp_execute(&script->call, script->host->loop, vm_script_qmp(script), &command);
+}
+
+void vm_script_command(struct vm_script *script, const char *name, json_t *arguments)
+{
+    execute(script, (struct vm_qmp_command){.name = name, .arguments = arguments}, false);
+}
+
+void vm_script_try(struct vm_script *script, const char *name, json_t *arguments)
+{
+    execute(script, (struct vm_qmp_command){.name = name, .arguments = arguments}, true);
+}
+
+void vm_script_pass(struct vm_script *script, const char *name, int fd)
+{
+    json_t *arguments = json_pack("{s:s}", "fdname", name);
+    execute(script, (struct vm_qmp_command){.name = "getfd", .arguments = arguments, .fd = fd},
+            false);
+}
+
+void vm_script_job(struct vm_script *script, const char *id, enum vm_qmp_job_goal goal,
+                   void (*on_progress)(void *context, uint64_t done_bytes, uint64_t total_bytes))
+{
+    struct vm_qmp_job_wait wait = {
+        .id = id, .goal = goal, .on_progress = on_progress, .done = on_answer, .context = script};
+    script->waiting = true;
+    script->trying = false;
+    vm_qmp_job_await(&script->job, script->host->loop, vm_script_qmp(script), &wait);
+}
+
+void vm_script_job_gone(struct vm_script *script, const char *id)
+{
+    vm_script_job(script, id, VM_QMP_JOB_CONCLUDED, NULL);
+    script->trying = true;
+}
+
+/* ---- files ---- */
+
+static void on_img(void *context, int exit_code, struct ppn_slice out,
+                   const struct ppn_failure *failure)
+{
+    struct vm_script *script = context;
+    (void)out;
+    script->img = NULL;
+    go_on(script, exit_code == script->img_exit_tolerated ? NULL : failure);
+}
+
+void vm_script_img(struct vm_script *script, struct vm_img_config *config, int exit_tolerated)
+{
+    struct ppn_failure failure = {0};
+    config->loop = script->host->loop;
+    config->directory = script->directory;
+    config->done = on_img;
+    config->context = script;
+    script->img_exit_tolerated = exit_tolerated;
+    enum ppn_error error = vm_img_run(config, &script->img, &failure);
+    if (error == PPN_ERROR_BUSY)
+        vm_script_wait(script, failure.text);
+    else if (error)
+        vm_script_fail(script, error, "%s", failure.text);
+    else
+        script->waiting = true;
+}
+
+static void do_work(void *context)
+{
+    struct vm_work *work = context;
+    enum ppn_error error = work->run(work);
+    if (error && !work->failure.text[0])
+        (void)ppn_fail(&work->failure, error, "%s: %s", work->directory, ppn_error_text(error));
+    work->failure.code = error;
+}
+
+static void on_work(void *context, bool cancelled)
+{
+    struct vm_work *work = context;
+    struct vm_script *script = work->script;
+    struct ppn_failure failure = work->failure;
+    bool wanted = script && !work->unwanted && !cancelled;
+    if (wanted) {
+        free(script->text);
+        script->text = work->text;
+    } else {
+        free(work->text);
+    }
+    free(work->data);
+    free(work);
+    if (!script)
+        return;
+    script->work = NULL;
+    if (wanted)
+        go_on(script, failure.code ? &failure : NULL);
+    else if (script->active)
+        vm_script_sleep(script, ppn_ms(0));
+}
+
+void vm_script_work(struct vm_script *script, const struct vm_work *wanted)
+{
+    struct vm_work *work = malloc(sizeof(*work));
+    if (work) {
+        *work = *wanted;
+        work->script = script;
+        memcpy(work->directory, script->directory, sizeof(work->directory));
+    }
+    if (!work || os_worker_submit(script->host->mover, do_work, on_work, work)) {
+        free(wanted->text);
+        free(wanted->data);
+        free(work);
+        vm_script_fail(script, PPN_ERROR_BUSY, "this node is too busy; try again");
+        return;
+    }
+    script->work = work;
+    script->waiting = true;
+}

@@ -1,0 +1,363 @@
+// SPDX-License-Identifier: ISC
+/* The source's side of a live move.
+ *
+ * The mirror runs in the background, so no write of the guest waits for the target. QEMU itself waits
+ * for it at two moments, and the guest with it: at the NBD greeting, and in the switch. A watchdog
+ * ends both by shutting the connections down, which needs no answer from QEMU. */
+
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "vm/move/vm_move_internal.h"
+#include "vm/move/vm_steps.h"
+#include "vm/qemu/vm_words.h"
+
+enum {
+    WATCH_MS = 100,
+    POLL_MS = 250,
+    MIRROR_BUFFER_BYTES = 2 * 1024 * 1024, /* in flight, and so at most awaited in the switch */
+    DOWNTIME_FIRST_MS = 50,                /* QEMU switches when the rest takes this long to send */
+    DOWNTIME_MAX_MS = 600,
+    PATIENT_PASSES = 4, /* over the memory; each further one allows DOWNTIME_FIRST_MS more */
+    THROTTLE_MAX_PERCENT = 90
+};
+#define NO_BANDWIDTH_LIMIT ((json_int_t)1 << 40)
+
+static struct vm_sending *sending_of(struct vm_script *script)
+{
+    return &((struct vm_departure *)script->owner)->sending;
+}
+
+static void close_fd(int *fd)
+{
+    if (*fd >= 0)
+        close(*fd);
+    *fd = -1;
+}
+
+void vm_send_cut(struct vm_departure *departure)
+{
+    struct vm_sending *sending = &departure->sending;
+    if (sending->watchdog.loop)
+        os_timer_stop(&sending->watchdog);
+    vm_qmp_cancel(&sending->events);
+    vm_relay_close(sending->relay);
+    sending->relay = NULL;
+    if (sending->memory_fd >= 0)
+        (void)shutdown(sending->memory_fd, SHUT_RDWR);
+    close_fd(&sending->memory_fd);
+    close_fd(&sending->disk_fd);
+}
+
+/* ---- undoing ---- */
+
+static void cut(struct vm_script *script)
+{
+    vm_send_cut(script->owner);
+}
+
+static void cancel_migration(struct vm_script *script)
+{
+    vm_script_try(script, "migrate_cancel", NULL);
+}
+
+static void ask_migration(struct vm_script *script)
+{
+    vm_script_command(script, "query-migrate", NULL);
+}
+
+static bool migration_ended(const struct vm_script *script)
+{
+    return !json_object_get(script->result, "status") || vm_status_is(script, "none") ||
+           vm_status_is(script, "failed") || vm_status_is(script, "cancelled") ||
+           vm_status_is(script, "completed");
+}
+
+static void await_no_migration(struct vm_script *script)
+{
+    if (migration_ended(script))
+        return;
+    vm_script_back(script, 2);
+    vm_script_sleep(script, ppn_ms(VM_SCRIPT_POLL_MS));
+}
+
+static void abort_mirror(struct vm_script *script)
+{
+    vm_script_try(script, "block-job-cancel",
+                  json_pack("{s:s, s:b}", "device", VM_MIRROR_JOB, "force", true));
+}
+
+static void await_no_mirror(struct vm_script *script)
+{
+    vm_script_job_gone(script, VM_MIRROR_JOB);
+}
+
+static void close_peer(struct vm_script *script)
+{
+    vm_script_try(script, "blockdev-del", json_pack("{s:s}", "node-name", VM_PEER_NODE));
+}
+
+void vm_send_undo(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {
+        cancel_migration,   abort_mirror,  await_no_mirror, ask_migration,
+        await_no_migration, vm_step_go_on, close_peer,      NULL};
+    if (vm_has_process(script))
+        vm_script_call(script, steps);
+}
+
+/* ---- watching ---- */
+
+static bool passed(struct ppn_instant since, int64_t ms, struct ppn_instant now)
+{
+    return since.ns != PPN_NEVER.ns && ppn_due(ppn_after(since, ppn_ms(ms)), now);
+}
+
+static void on_watchdog(void *context)
+{
+    struct vm_script *script = context;
+    struct vm_sending *sending = sending_of(script);
+    struct ppn_instant now = os_now(script->host->loop);
+    uint64_t bytes = sending->memory ? sending->memory_sent : vm_relay_bytes(sending->relay);
+    if (bytes != sending->seen_bytes)
+        sending->moved = now;
+    sending->seen_bytes = bytes;
+    if (passed(sending->stopped, VM_SWITCH_MS, now))
+        vm_script_fail(script, PPN_ERROR_TIMEOUT, "the switch to the target took too long");
+    else if (passed(sending->blocked, VM_SWITCH_MS, now) ||
+             (sending->stopped.ns == PPN_NEVER.ns && passed(sending->moved, VM_SILENCE_MS, now)))
+        vm_script_fail(script, PPN_ERROR_UNREACHABLE, "the target's QEMU does not answer");
+    else if (sending->stopped.ns == PPN_NEVER.ns && ppn_due(sending->end, now))
+        vm_script_fail(script, PPN_ERROR_TIMEOUT,
+                       "the guest changes its %s faster than the link carries it",
+                       sending->memory ? "memory" : "disk");
+    else
+        os_timer_after(&sending->watchdog, ppn_ms(WATCH_MS));
+}
+
+/* Events only shorten the waiting; the answers of query-migrate decide. */
+static void on_event(void *context, const char *name, json_t *data)
+{
+    struct vm_script *script = context;
+    struct vm_sending *sending = sending_of(script);
+    (void)data;
+    if (!name)
+        return;
+    if (strcmp(name, "STOP") == 0 && sending->stopped.ns == PPN_NEVER.ns)
+        sending->stopped = os_now(script->host->loop);
+    if (strcmp(name, "MIGRATION") != 0)
+        return;
+    sending->news = true;
+    if (sending->asleep)
+        vm_script_sleep(script, ppn_ms(0));
+}
+
+/* ---- the disk ---- */
+
+static void check_guest(struct vm_script *script)
+{
+    const struct vm_record *record = &script->instance->vm.record;
+    const struct vm_record *packed = ((struct vm_departure *)script->owner)->packed;
+    struct vm_transit transit = vm_transit_of(script);
+    if (!vm_has_process(script) || record->status.state != PPN_VM_RUNNING || transit.merging) {
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "the guest does not run");
+    } else if (!packed || transit.overlays == 0 || packed->transit.overlays != transit.overlays ||
+               memcmp(&packed->config, &record->config, sizeof(record->config)) != 0) {
+        vm_script_fail(script, PPN_ERROR_STALE, "the VM changed while it moved; try again");
+    } else {
+        transit.sealed = true;
+        if (transit.mirror == VM_MIRROR_NONE)
+            transit.mirror = VM_MIRROR_SENT;
+        vm_transit_set(script->instance, transit);
+    }
+}
+
+static void pass_disk(struct vm_script *script)
+{
+    if (script->top != vm_transit_of(script).overlays)
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "QEMU lacks an overlay of the move; try again");
+    else if (!sending_of(script)->relay)
+        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory or descriptors");
+    else
+        vm_script_pass(script, VM_DISK_FD, sending_of(script)->disk_fd);
+}
+
+static void open_peer(struct vm_script *script)
+{
+    struct vm_sending *sending = sending_of(script);
+    close_fd(&sending->disk_fd);
+    sending->blocked = sending->moved = os_now(script->host->loop);
+    os_timer_after(&sending->watchdog, ppn_ms(WATCH_MS));
+    vm_qmp_watch(&sending->events, script->host->loop, vm_script_qmp(script), on_event, script);
+    vm_script_command(script, "blockdev-add",
+                      json_pack("{s:s, s:s, s:s, s:s, s:{s:s, s:s}}", "driver", "nbd", "node-name",
+                                VM_PEER_NODE, "export", VM_EXPORT, "discard", "unmap", "server",
+                                "type", "fd", "str", VM_DISK_FD));
+}
+
+static void start_mirror(struct vm_script *script)
+{
+    sending_of(script)->blocked = PPN_NEVER;
+    vm_script_command(script, "blockdev-mirror",
+                      json_pack("{s:s, s:s, s:s, s:s, s:i, s:b}", "job-id", VM_MIRROR_JOB, "device",
+                                vm_layer(script->top).node, "target", VM_PEER_NODE, "sync", "top",
+                                "buf-size", MIRROR_BUFFER_BYTES, "auto-dismiss", false));
+}
+
+static void on_mirrored(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    struct vm_sending *sending = sending_of(context);
+    sending->disk_sent = done_bytes;
+    sending->disk_total = total_bytes;
+}
+
+static void await_mirror(struct vm_script *script)
+{
+    vm_script_job(script, VM_MIRROR_JOB, VM_QMP_JOB_READY, on_mirrored);
+}
+
+/* Without `force`, a mirror that has caught up copies the rest and flushes the target. */
+static void end_mirror(struct vm_script *script)
+{
+    struct vm_sending *sending = sending_of(script);
+    if (sending->stopped.ns == PPN_NEVER.ns)
+        sending->stopped = os_now(script->host->loop);
+    vm_script_command(script, "block-job-cancel", json_pack("{s:s}", "device", VM_MIRROR_JOB));
+}
+
+static void await_mirror_end(struct vm_script *script)
+{
+    vm_script_job(script, VM_MIRROR_JOB, VM_QMP_JOB_CONCLUDED, NULL);
+}
+
+/* ---- the memory ---- */
+
+static void set_capabilities(struct vm_script *script)
+{
+    static const char *const names[] = {"events", "return-path", "pause-before-switchover",
+                                        "auto-converge"};
+    json_t *list = json_array();
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        (void)json_array_append_new(list,
+                                    json_pack("{s:s, s:b}", "capability", names[i], "state", true));
+    sending_of(script)->memory = true;
+    sending_of(script)->moved = os_now(script->host->loop);
+    vm_script_command(script, "migrate-set-capabilities", json_pack("{s:o}", "capabilities", list));
+}
+
+static void set_parameters(struct vm_script *script)
+{
+    vm_script_command(script, "migrate-set-parameters",
+                      json_pack("{s:i, s:I, s:i}", "downtime-limit",
+                                (int)sending_of(script)->downtime_ms, "max-bandwidth",
+                                NO_BANDWIDTH_LIMIT, "max-cpu-throttle", THROTTLE_MAX_PERCENT));
+}
+
+static void pass_memory(struct vm_script *script)
+{
+    vm_script_pass(script, VM_MEMORY_FD, sending_of(script)->memory_fd);
+}
+
+static void migrate(struct vm_script *script)
+{
+    sending_of(script)->awaited = "pre-switchover";
+    vm_script_command(script, "migrate", json_pack("{s:s}", "uri", "fd:" VM_MEMORY_FD));
+}
+
+static void poll_migration(struct vm_script *script)
+{
+    sending_of(script)->asleep = sending_of(script)->news = false;
+    ask_migration(script);
+}
+
+static void read_migration(struct vm_script *script)
+{
+    struct vm_sending *sending = sending_of(script);
+    json_int_t sent = 0, left = 0, passes = 0;
+    if (json_unpack(script->result, "{s:{s:I, s:I, s:I}}", "ram", "transferred", &sent, "remaining",
+                    &left, "dirty-sync-count", &passes) == 0) {
+        sending->memory_sent = (uint64_t)sent;
+        sending->memory_total = (uint64_t)sent + (uint64_t)left;
+    }
+    if (vm_status_is(script, sending->awaited)) {
+        vm_script_return(script);
+    } else if (migration_ended(script)) {
+        const char *words = json_string_value(json_object_get(script->result, "error-desc"));
+        struct ppn_failure failure;
+        (void)vm_words_fail(&failure, PPN_ERROR_IO, "the memory did not reach the target",
+                            words ? words : "its QEMU ended or refused it");
+        vm_script_fail(script, failure.code, "%s", failure.text);
+    } else if (sending->downtime_ms < DOWNTIME_MAX_MS &&
+               passes > PATIENT_PASSES + sending->downtime_ms / DOWNTIME_FIRST_MS) {
+        sending->downtime_ms += DOWNTIME_FIRST_MS;
+        set_parameters(script);
+    }
+}
+
+static void poll_again(struct vm_script *script)
+{
+    struct vm_sending *sending = sending_of(script);
+    vm_script_back(script, 3);
+    sending->asleep = !sending->news;
+    if (sending->asleep)
+        vm_script_sleep(script, ppn_ms(POLL_MS));
+}
+
+static void await_migration(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {poll_migration, read_migration, poll_again, NULL};
+    vm_script_call(script, steps);
+}
+
+static void switch_over(struct vm_script *script)
+{
+    sending_of(script)->awaited = "completed";
+    vm_script_command(script, "migrate-continue", json_pack("{s:s}", "state", "pre-switchover"));
+}
+
+static void note_pause(struct vm_script *script)
+{
+    struct vm_sending *sending = sending_of(script);
+    struct ppn_duration pause = ppn_between(sending->stopped, os_now(script->host->loop));
+    sending->paused_ms = (uint32_t)(pause.ns / 1000000);
+    os_timer_stop(&sending->watchdog);
+}
+
+/* After a failure before the seal, a guest that stands is not ours to continue. */
+static void undo_if_sealed(struct vm_script *script)
+{
+    if (vm_transit_of(script).sealed)
+        vm_send_undo(script);
+}
+
+void vm_departure_send(struct vm_departure *departure, int disk_fd, int memory_fd,
+                       struct ppn_duration limit, vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {
+        vm_step_settle,   check_guest, vm_step_written, vm_send_undo,    vm_step_find_top,
+        pass_disk,        open_peer,   start_mirror,    await_mirror,    set_capabilities,
+        set_parameters,   pass_memory, migrate,         await_migration, end_mirror,
+        await_mirror_end, switch_over, await_migration, note_pause,      NULL};
+    static vm_script_step *const undo[] = {cut, undo_if_sealed, NULL};
+    struct vm_script *script = &departure->script;
+    struct vm_sending *sending = &departure->sending;
+    struct os_loop *loop = script->host->loop;
+    int pair[2] = {-1, -1};
+    vm_send_cut(departure);
+    *sending = (struct vm_sending){.memory_fd = memory_fd,
+                                   .end = ppn_after(os_now(loop), limit),
+                                   .stopped = PPN_NEVER,
+                                   .blocked = PPN_NEVER,
+                                   .downtime_ms = DOWNTIME_FIRST_MS};
+    os_timer_init(&sending->watchdog, loop, on_watchdog, script);
+    vm_relay_tune(disk_fd);
+    vm_relay_tune(memory_fd);
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0)
+        sending->relay = vm_relay_open(loop, disk_fd, pair[0]);
+    else
+        close(disk_fd);
+    sending->disk_fd = pair[1];
+    vm_script_begin(
+        script, &(struct vm_plan){.steps = steps, .undo = undo, .done = done, .context = context});
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Steps that several scripts share. */
+
+#include "vm/move/vm_script.h"
+
+struct vm_transit vm_transit_of(const struct vm_script *script);
+/* Changes the record; vm_step_written waits for the disk. */
+void vm_transit_set(struct vm_instance *instance, struct vm_transit transit);
+bool vm_has_process(const struct vm_script *script);
+
+/* Waits until the VM is off, or its QEMU answers. */
+void vm_step_settle(struct vm_script *script);
+void vm_step_written(struct vm_script *script);
+/* Sets script->top to the layer into which the running guest writes. */
+void vm_step_find_top(struct vm_script *script);
+/* Lets a guest go on that stands for a move or a merge. */
+void vm_step_go_on(struct vm_script *script);
+
+/* Whether the last result, of query-status or query-migrate, has this status. */
+bool vm_status_is(const struct vm_script *script, const char *status);
+/* vm_layer_sync. */
+void vm_sync_layer(struct vm_script *script, uint32_t layer);
+/* Commits layer `top` into layer `into` of the script's folder, with qemu-img. The layers between
+ * them are not there. */
+void vm_commit_layer(struct vm_script *script, const struct vm_record *record, uint32_t top,
+                     uint32_t into);
+/* A work that makes a rename durable: syncs the parent of its directory, and `other`. */
+enum ppn_error vm_sync_directories(struct vm_work *work);
