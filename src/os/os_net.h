@@ -88,6 +88,8 @@ enum ppn_error os_net_put_route(const char *interface, const uint8_t address[sta
 enum ppn_error os_net_put_neighbour(const char *interface, const uint8_t address[static 16],
                                     const uint8_t mac[static 6]);
 
+/* Removes the route of the main table to this single address through this interface. */
+enum ppn_error os_net_remove_route(const char *interface, const uint8_t address[static 16]);
 /* Removes the first default route of the main table that leads through this interface. */
 enum ppn_error os_net_remove_default_route(const char *interface, bool ipv4);
 

@@ -56,7 +56,8 @@ enum ppn_error os_net_put_route(const char *interface, const uint8_t address[sta
     return os_net_message_send(&message);
 }
 
-enum ppn_error os_net_remove_default_route(const char *interface, bool ipv4)
+/* address NULL: the default route. */
+static enum ppn_error remove_route(const char *interface, bool ipv4, const uint8_t *address)
 {
     struct os_net_message message = os_net_message(RTM_DELROUTE, sizeof(struct rtmsg));
     uint32_t index = if_nametoindex(interface);
@@ -64,10 +65,23 @@ enum ppn_error os_net_remove_default_route(const char *interface, bool ipv4)
         return PPN_ERROR_NOT_FOUND;
     message.header.nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK;
     message.body.route = (struct rtmsg){.rtm_family = ipv4 ? AF_INET : AF_INET6,
+                                        .rtm_dst_len = address ? all_bits(address) : 0,
                                         .rtm_table = RT_TABLE_MAIN,
                                         .rtm_scope = RT_SCOPE_NOWHERE};
+    if (address)
+        add_address(&message, RTA_DST, address);
     os_net_message_add(&message, RTA_OIF, &index, sizeof(index));
     return os_net_message_send(&message);
+}
+
+enum ppn_error os_net_remove_route(const char *interface, const uint8_t address[static 16])
+{
+    return remove_route(interface, ppn_address_is_ipv4(address), address);
+}
+
+enum ppn_error os_net_remove_default_route(const char *interface, bool ipv4)
+{
+    return remove_route(interface, ipv4, NULL);
 }
 
 enum ppn_error os_net_put_neighbour(const char *interface, const uint8_t address[static 16],

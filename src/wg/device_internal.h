@@ -20,7 +20,7 @@ enum {
     WG_ROUTE_PROTOCOL = 201, /* of our routes for single peers: unassigned in rt_protos */
     WG_RULE_PRIORITY = 100,  /* before those of VPNs; debian/ppn.prerm has both numbers */
     WG_PREFIXES_MAX = WG_ALLOWED_MAX * WG_BATCH_MAX + WG_SINGLES_MAX, /* of one update */
-    WG_ROUTES_TEXT_MAX = WG_PREFIXES_MAX * (WG_CIDR_TEXT + WG_INTERFACE_MAX + 48),
+    WG_ROUTES_TEXT_MAX = WG_PREFIXES_MAX * (WG_CIDR_TEXT + WG_INTERFACE_MAX + 64),
     WG_SET_TEXT_MAX = WG_PREFIXES_MAX * WG_CIDR_TEXT + WG_BATCH_MAX * (WG_KEY_TEXT + 56 + 8)
 };
 

@@ -239,9 +239,11 @@ size_t wg_routes_script(char text[static WG_ROUTES_TEXT_MAX], const char *interf
         for (uint32_t k = 0; k < allowed_count(change); k++) {
             char to[WG_CIDR_TEXT];
             allowed_one(update, change, k, to);
+            /* The VM of a single address may have arrived here meanwhile: its route must win. */
+            const char *metric = k < change->allowed.count ? "" : " metric 2048";
             int size = snprintf(text + used, WG_ROUTES_TEXT_MAX - used,
-                                "route replace %s dev %s proto %d mtu %u\n", to, interface,
-                                WG_ROUTE_PROTOCOL, (unsigned)change->mtu);
+                                "route replace %s dev %s proto %d mtu %u%s\n", to, interface,
+                                WG_ROUTE_PROTOCOL, (unsigned)change->mtu, metric);
             PPN_ASSERT(size > 0 && (size_t)size < WG_ROUTES_TEXT_MAX - used);
             used += (size_t)size;
         }

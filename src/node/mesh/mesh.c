@@ -251,8 +251,24 @@ void node_mesh_members(struct node_mesh *mesh)
     node_paths_members(mesh->paths);
 }
 
+/* The route to a single address has the MTU of the path to its machine. When the address returns to
+ * its block, the route of the block must count again. */
+static void remove_routes(const struct node_mesh *mesh, const struct wg_single *kept, size_t count)
+{
+    size_t at = 0; /* the lists are in the same order, so the next one mostly fits */
+    for (size_t i = 0; ready(mesh) && i < mesh->single_count; i++) {
+        const uint8_t *address = mesh->singles[i].address;
+        size_t tries = 0;
+        while (tries < count && memcmp(kept[at++ % count].address, address, 16) != 0)
+            tries++;
+        if (tries == count && !ppn_address_is_zero(address))
+            (void)os_net_remove_route(mesh->pool->options.interface, address);
+    }
+}
+
 void node_mesh_route(struct node_mesh *mesh, struct wg_single *singles, size_t count)
 {
+    remove_routes(mesh, singles, count);
     free(mesh->singles);
     mesh->singles = singles;
     mesh->single_count = count;
