@@ -57,7 +57,7 @@ struct fleet_config {
     struct ppn_duration retry_first;     /* 500 ms: until a message is sent again, doubling */
     struct ppn_duration retry_max;       /* 15 s */
     struct ppn_duration prepare_silence; /* 8 s without an answer: next candidate */
-    struct ppn_duration prepare_max;     /* 1 h: a longer preparation is given up */
+    struct ppn_duration prepare_max;     /* 1 h: a preparation without progress is given up */
     struct ppn_duration patience;        /* 2 min: an accepted request waits for a candidate */
     struct ppn_duration claim_patience;  /* 10 s: then a silent member counts as not reachable */
     struct ppn_duration fit_silence;     /* 5 s: the shell must answer CHECK_FIT by then */

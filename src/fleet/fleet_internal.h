@@ -60,7 +60,8 @@ struct request_work {
     struct abandoned abandoned[FLEET_ATTEMPTS_MAX];
     struct ppn_duration backoff;
     struct ppn_instant due;   /* for the work of this state; a CANCEL may be due earlier */
-    struct ppn_instant since; /* when this state began */
+    struct ppn_instant since; /* when this state began, or its preparation last made progress */
+    uint32_t percent_max;
     struct ppn_instant heard; /* last message from the node that was asked */
     /* how long it may wait for candidates; NEVER: it does not wait yet */
     struct ppn_instant patience;
@@ -98,7 +99,8 @@ struct hold {
     struct fleet_reserve reserve;
     struct disk disk;
     struct ppn_instant due;
-    struct ppn_instant since; /* when this state began */
+    struct ppn_instant since; /* when this state began, or its preparation last made progress */
+    uint32_t percent_max;
     struct ppn_instant heard; /* last message from the origin */
     bool announced;
     bool commit_waits; /* COMMIT came while it is being prepared again */
@@ -236,3 +238,12 @@ void fleet_hold_row(const struct hold *hold, struct fleet_row *row);
 enum ppn_error fleet_on_restore(struct fleet *fleet, const struct fleet_row *row);
 /* Deletes expired records. False when there was no room for all actions. */
 bool fleet_expire(struct fleet *fleet);
+
+/* Only a new record counts, so a preparation cannot be kept alive for ever. */
+static inline bool fleet_is_progress(uint32_t *percent_max, uint32_t percent)
+{
+    if (percent <= *percent_max || percent > 100)
+        return false;
+    *percent_max = percent;
+    return true;
+}

@@ -172,6 +172,7 @@ static void act_preparing(struct fleet *fleet, struct request *request)
     if (!request->announced) {
         request->announced = true;
         work->since = work->heard = fleet->now;
+        work->percent_max = 0;
         if (request->attempt == 1 && !work->restored)
             fleet_news(fleet, request, FLEET_NEWS_ACCEPTED, NULL, PPN_OK, "");
         fleet_news(fleet, request, FLEET_NEWS_TRYING, &request->node, PPN_OK, "");

@@ -74,6 +74,7 @@ static void enter(struct fleet *fleet, struct hold *hold, enum fleet_hold_state 
     hold->announced = false;
     hold->changed_unix_ms = fleet->wall.unix_ms;
     hold->due = hold->since = fleet->now;
+    hold->percent_max = 0;
     hold->step = state == FLEET_HOLD_LAUNCHING ? FLEET_STEP_LAUNCH : FLEET_STEP_RESERVE;
     hold->percent = 0;
     if (state >= FLEET_HOLD_IN_SERVICE)
@@ -528,6 +529,9 @@ static enum ppn_error on_vm_event(struct fleet *fleet, const struct fleet_event 
         }
         if (event->kind == FLEET_EVENT_WORKING &&
             (hold->state == FLEET_HOLD_PREPARING || hold->state == FLEET_HOLD_LAUNCHING)) {
+            if (hold->state == FLEET_HOLD_PREPARING &&
+                fleet_is_progress(&hold->percent_max, event->percent))
+                hold->since = fleet->now;
             hold->step = event->step;
             hold->percent = event->percent;
             answer(fleet, hold);

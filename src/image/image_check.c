@@ -11,7 +11,9 @@
 #include "base/assert.h"
 #include "image/image_inside.h"
 #include "image/image_probe.h"
+#include "os/os_delete.h"
 #include "os/os_file.h"
+#include "os/os_sha256.h"
 
 enum { READ_BYTES = 1024 * 1024 };
 
@@ -28,7 +30,7 @@ static void unlink_check(struct image_check *check)
 
 static void free_check(struct image_check *check)
 {
-    close(check->fd);
+    os_close_gently(check->fd);
     free(check);
 }
 
@@ -42,7 +44,7 @@ static void end(struct image_check *check)
      * for. */
     const struct image *named =
         image && check->name[0] ? image_store_find(check->store, check->name) : image;
-    check->done(check->context, named, image ? NULL : &check->failure);
+    check->done(check->context, named ? named : image, image ? NULL : &check->failure);
     free_check(check);
 }
 
@@ -62,11 +64,11 @@ static void remove_unlisted(const struct image_check *check)
 
 static enum ppn_error hash_file(struct image_check *check)
 {
-    crypto_hash_sha256_state state;
+    struct os_sha256 state = {0};
     uint8_t *bytes = malloc(READ_BYTES);
     if (!bytes)
         return ppn_fail(&check->failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    crypto_hash_sha256_init(&state);
+    os_sha256_begin(&state);
     enum ppn_error error = PPN_OK;
     uint64_t size = 0;
     for (;;) {
@@ -77,14 +79,14 @@ static enum ppn_error hash_file(struct image_check *check)
                                  strerror(errno));
             break;
         }
-        crypto_hash_sha256_update(&state, bytes, (size_t)got);
+        os_sha256_add(&state, ppn_slice(bytes, (size_t)got));
         size += (uint64_t)got;
         if (os_worker_stopping(check->worker)) {
             error = ppn_fail(&check->failure, PPN_ERROR_CANCELLED, "ppn-node is stopping");
             break;
         }
     }
-    crypto_hash_sha256_final(&state, check->hash.bytes);
+    os_sha256_end(&state, &check->hash);
     free(bytes);
     return error;
 }
@@ -139,21 +141,20 @@ static void place(struct image_check *check)
         (void)!os_directory_sync(check->directory, &check->failure);
 }
 
-/* Hashing takes longest, so it comes after every reason to refuse. */
 static void check_upload(struct image_check *check)
 {
     if (inspect(check))
         return;
     struct image_probe probe = {check->fd, check->confine_fd, check->worker, check->facts,
                                 &check->failure};
-    if (!image_probe_whole(&probe) && !find_firmware(check) && !hash_file(check))
+    if (!image_probe_whole(&probe) && !find_firmware(check))
         place(check);
 }
 
 static void check_fetched(struct image_check *check)
 {
     struct ppn_hash wanted = check->hash;
-    if (hash_file(check))
+    if (!check->hashed && hash_file(check))
         return;
     if (!ppn_hash_equal(&check->hash, &wanted)) {
         (void)ppn_fail(&check->failure, PPN_ERROR_CORRUPT, "its SHA-256 is not the expected one");
@@ -200,7 +201,17 @@ static void enter(struct image_check *check)
     if (check->kind == IMAGE_CHECK_FETCHED)
         image_mark_for_vm(check->store, &check->hash);
     mark_firmware(check);
-    (void)!image_names_save(check->store, &check->failure);
+    (void)!image_save(check->store, NULL, &check->failure);
+}
+
+static void on_saved(void *context, const struct ppn_failure *failure)
+{
+    struct image_check *check = context;
+    if (failure)
+        check->failure = *failure;
+    else if (!image_store_by_hash(check->store, &check->hash))
+        (void)ppn_fail(&check->failure, PPN_ERROR_NOT_FOUND, "the image was removed meanwhile");
+    end(check);
 }
 
 static void check_done(void *context, bool was_cancelled)
@@ -215,7 +226,23 @@ static void check_done(void *context, bool was_cancelled)
         cancelled(check);
     if (!check->failure.code)
         enter(check);
-    end(check);
+    if (check->failure.code)
+        end(check);
+    else
+        image_store_saved(check->store, on_saved, check);
+}
+
+/* An image that was removed just now may have the same file name. So its deletion comes first. */
+static void submit(void *context, const struct ppn_failure *unsaved)
+{
+    struct image_check *check = context;
+    (void)unsaved;
+    check->working = true;
+    if (os_worker_submit(check->worker, check_work, check_done, check)) {
+        check->working = false;
+        (void)ppn_fail(&check->failure, PPN_ERROR_BUSY, "this node is too busy; try again");
+        end(check);
+    }
 }
 
 void image_check_start(struct image_check *check)
@@ -225,12 +252,7 @@ void image_check_start(struct image_check *check)
     check->worker = check->store->worker;
     check->confine_fd = check->store->confine_fd;
     memcpy(check->directory, check->store->directory, sizeof(check->directory));
-    check->working = true;
-    if (os_worker_submit(check->worker, check_work, check_done, check)) {
-        check->working = false;
-        (void)ppn_fail(&check->failure, PPN_ERROR_BUSY, "this node is too busy; try again");
-        end(check);
-    }
+    image_store_saved(check->store, submit, check);
 }
 
 /* Uses its own failure struct, because a worker job may be writing check->failure at this

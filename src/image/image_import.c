@@ -9,15 +9,17 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/disk.h"
 #include "image/image_boot.h"
 #include "image/image_fetch.h"
 #include "image/image_inside.h"
+#include "image/image_writer.h"
 #include "os/os_clock.h"
+#include "os/os_delete.h"
 #include "os/os_file.h"
 
 struct image_import {
     struct image_store *store;
+    struct image_writer *writer;
     int fd;
     uint64_t file_bytes, written; /* announced (0: unknown); taken so far */
     struct image_import_options options;
@@ -30,91 +32,33 @@ struct image_import {
 
 _Static_assert((int)IMAGE_HEADER_MAX <= (int)IMAGE_BOOT_HEAD, "the head holds the header");
 
-enum { PART_KEPT_S = 24 * 3600, HOLE_BYTES = 4096 };
+enum { PART_KEPT_S = 24 * 3600 };
 
 struct image_part {
     struct image_store *store;
     struct image_part *next;
     uint64_t end_bytes; /* the present size, from which a later fetch resumes */
+    struct image_writer *writer;
     int fd;
     char path[IMAGE_PATH_MAX + 1];
     struct ppn_hash hash;
     bool finishing, closed; /* if both are set, the part is freed when the check ends */
+    bool hashed;            /* image_part_set_hashed */
+    image_saved_fn *lent;
     bool keep;              /* keep the file after closing */
     image_done_fn *done;
     void *context;
 };
 
-/* VMs' overlays grow on the same disk, so an image must leave room. */
-static enum ppn_error check_space(const struct image_store *store, uint64_t needed,
-                                  struct ppn_failure *failure)
+static struct image_writer *open_writer(struct image_store *store, int fd, bool hashes)
 {
-    struct os_space space;
-    enum ppn_error error = os_file_space(store->directory, &space, failure);
-    if (error)
-        return error;
-    uint64_t reserve = ppn_disk_reserve(space.total_bytes);
-    if (ppn_disk_spare(space.total_bytes, space.free_bytes) < needed)
-        return ppn_fail(failure, PPN_ERROR_NO_SPACE,
-                        "the image's data do not fit: %s is down to %" PRIu64
-                        " MiB free, and %" PRIu64
-                        " MiB stay in reserve for running VMs; make room, see ppn image ls",
-                        store->directory, space.free_bytes >> 20, reserve >> 20);
-    return PPN_OK;
+    return image_writer_open(
+        &(struct image_writer_config){store->writer, store->directory, fd, hashes});
 }
 
-static enum ppn_error write_all(int fd, const char *path, uint64_t offset, struct ppn_slice bytes,
-                                struct ppn_failure *failure)
+static enum ppn_error no_memory(struct ppn_failure *failure)
 {
-    size_t done = 0;
-    while (done < bytes.size) {
-        ssize_t wrote = pwrite(fd, bytes.data + done, bytes.size - done, (off_t)(offset + done));
-        if (wrote < 0 && errno == EINTR)
-            continue;
-        if (wrote <= 0)
-            return ppn_fail(failure, wrote < 0 ? os_errno(errno) : PPN_ERROR_NO_SPACE, "%s: %s",
-                            path, wrote < 0 ? strerror(errno) : "nothing could be written");
-        done += (size_t)wrote;
-    }
-    return PPN_OK;
-}
-
-/* The length of the run of blocks at the start of `bytes` that are all zero, or all not. */
-static size_t run_length(uint64_t offset, struct ppn_slice bytes, bool zero)
-{
-    size_t length = 0;
-    while (length < bytes.size) {
-        size_t block = HOLE_BYTES - (offset + length) % HOLE_BYTES;
-        if (block > bytes.size - length)
-            block = bytes.size - length;
-        if (ppn_all_zero(bytes.data + length, block) != zero)
-            break;
-        length += block;
-    }
-    return length;
-}
-
-/* Leaves out blocks of zeros. The file must read as zeros there, or end before. */
-static enum ppn_error write_sparse(const struct image_store *store, int fd, const char *path,
-                                   uint64_t offset, struct ppn_slice bytes,
-                                   struct ppn_failure *failure)
-{
-    size_t at = run_length(offset, bytes, true);
-    enum ppn_error error = at < bytes.size ? check_space(store, bytes.size - at, failure) : PPN_OK;
-    while (!error && at < bytes.size) {
-        size_t size = run_length(offset + at, ppn_slice(bytes.data + at, bytes.size - at), false);
-        error = write_all(fd, path, offset + at, ppn_slice(bytes.data + at, size), failure);
-        at += size;
-        at += run_length(offset + at, ppn_slice(bytes.data + at, bytes.size - at), true);
-    }
-    return error;
-}
-
-static enum ppn_error set_size(int fd, const char *path, uint64_t size, struct ppn_failure *failure)
-{
-    if (ftruncate(fd, (off_t)size) < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
-    return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory or descriptors");
 }
 
 static enum ppn_error too_big(struct ppn_failure *failure)
@@ -130,8 +74,9 @@ enum ppn_error image_import_begin(struct image_store *store, const char *name, u
                         "an image's name is 1 to 63 of a-z, 0-9, '-' and '.'");
     if (store->count == PPN_IMAGES_MAX)
         return ppn_fail(failure, PPN_ERROR_FULL, "this node has %d images already", PPN_IMAGES_MAX);
-    enum ppn_error error =
-        file_bytes > IMAGE_FILE_MAX ? too_big(failure) : check_space(store, 1, failure);
+    enum ppn_error error = file_bytes > IMAGE_FILE_MAX
+                               ? too_big(failure)
+                               : image_check_space(store->directory, 1, failure);
     if (error)
         return error;
     struct image_import *import = calloc(1, sizeof(*import));
@@ -149,6 +94,11 @@ enum ppn_error image_import_begin(struct image_store *store, const char *name, u
     if (error) {
         free(import);
         return error;
+    }
+    import->writer = open_writer(store, import->fd, true);
+    if (!import->writer) {
+        image_import_cancel(import);
+        return no_memory(failure);
     }
     *out = import;
     return PPN_OK;
@@ -200,34 +150,40 @@ enum ppn_error image_import_write(struct image_import *import, struct ppn_slice 
         error = check_head(import, import->written + size, failure);
     }
     if (!error)
-        error =
-            write_sparse(import->store, import->fd, import->path, import->written, bytes, failure);
+        error = image_writer_put(import->writer, import->written, bytes, failure);
     if (!error)
         import->written += bytes.size;
     return error;
+}
+
+bool image_import_congested(struct image_import *import, void (*room)(void *), void *context)
+{
+    return image_writer_congested(import->writer, room, context);
 }
 
 static void import_done(void *context, const struct image *image, const struct ppn_failure *failure)
 {
     struct image_import *import = context;
     if (failure)
-        (void)unlink(import->path);
+        (void)!os_file_remove(import->path, NULL);
     import->done(import->context, image, failure);
     free(import);
 }
 
-void image_import_finish(struct image_import *import, image_done_fn *done, void *context)
+static void check_import(void *context, const struct ppn_hash *hash,
+                         const struct ppn_failure *unwritten)
 {
-    import->done = done;
-    import->context = context;
+    struct image_import *import = context;
     struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
-    struct image_check *check = calloc(1, sizeof(*check));
-    if (!check || set_size(import->fd, import->path, import->written, &failure)) {
-        free(check);
+    struct image_check *check = unwritten ? NULL : calloc(1, sizeof(*check));
+    image_writer_close(import->writer);
+    if (!check) {
         close(import->fd);
-        import_done(import, NULL, &failure);
+        import_done(import, NULL, unwritten ? unwritten : &failure);
         return;
     }
+    check->hash = *hash;
+    check->hashed = true;
     check->kind = IMAGE_CHECK_UPLOAD;
     check->options = import->options;
     check->store = import->store;
@@ -239,12 +195,24 @@ void image_import_finish(struct image_import *import, image_done_fn *done, void 
     image_check_start(check);
 }
 
+void image_import_finish(struct image_import *import, image_done_fn *done, void *context)
+{
+    struct ppn_failure failure = {0};
+    import->done = done;
+    import->context = context;
+    if (image_writer_resize(import->writer, import->written, &failure))
+        check_import(import, NULL, &failure);
+    else
+        image_writer_flush(import->writer, check_import, import);
+}
+
 void image_import_cancel(struct image_import *import)
 {
     if (!import)
         return;
+    image_writer_close(import->writer);
     close(import->fd);
-    (void)unlink(import->path);
+    (void)!os_file_remove(import->path, NULL);
     free(import);
 }
 
@@ -254,9 +222,10 @@ static void end_part(struct image_part *part, bool keep)
     while (*at != part)
         at = &(*at)->next;
     *at = part->next;
-    if (!keep)
-        (void)unlink(part->path);
+    image_writer_close(part->writer);
     close(part->fd);
+    if (!keep)
+        (void)!os_file_remove(part->path, NULL);
     free(part);
 }
 
@@ -273,7 +242,7 @@ static bool sweep_part(void *context, const char *file)
     for (const struct image_part *part = store->parts; part; part = part->next)
         if (strcmp(part->path, path) == 0)
             return true;
-    (void)unlink(path);
+    (void)!os_file_remove(path, NULL);
     return true;
 }
 
@@ -289,6 +258,9 @@ enum ppn_error image_part_open(struct image_store *store, const struct ppn_hash 
     char hex[IMAGE_HEX_MAX], file[IMAGE_FILE_NAME_MAX];
     ppn_hex(hash->bytes, PPN_HASH_SIZE, hex);
     (void)snprintf(file, sizeof(file), "%s.part", hex);
+    for (const struct image_part *open = store->parts; open; open = open->next)
+        if (ppn_hash_equal(&open->hash, hash))
+            return ppn_fail(failure, PPN_ERROR_BUSY, "this image is being fetched already");
     struct image_part *part = calloc(1, sizeof(*part));
     if (!part)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
@@ -302,25 +274,24 @@ enum ppn_error image_part_open(struct image_store *store, const struct ppn_hash 
         free(part);
         return error;
     }
-    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     off_t size = lseek(part->fd, 0, SEEK_END);
     /* Chunks may have come out of order, at most a window ahead of the first one missing. */
     const uint64_t ahead = (uint64_t)IMAGE_WINDOW * IMAGE_CHUNK;
     uint64_t have = size > 0 && (uint64_t)size > ahead ? (uint64_t)size - ahead : 0;
-    if (fcntl(part->fd, F_OFD_SETLK, &lock) < 0)
-        error = ppn_fail(failure, PPN_ERROR_BUSY, "this image is being fetched already");
-    else
-        error = file_bytes > IMAGE_FILE_MAX ? too_big(failure) : check_space(store, 1, failure);
+    error = file_bytes > IMAGE_FILE_MAX ? too_big(failure)
+                                        : image_check_space(store->directory, 1, failure);
     if (!error)
-        error = set_size(part->fd, part->path, have, failure);
+        part->writer = open_writer(store, part->fd, false);
+    if (!error && !part->writer)
+        error = no_memory(failure);
     if (error) {
-        if (size == 0 && error != PPN_ERROR_BUSY)
+        if (size == 0)
             (void)unlink(part->path);
         close(part->fd);
         free(part);
         return error;
     }
-    part->end_bytes = have;
+    part->end_bytes = size > 0 ? (uint64_t)size : 0;
     part->next = store->parts;
     store->parts = part;
     *have_bytes = have;
@@ -335,27 +306,46 @@ enum ppn_error image_part_write(struct image_part *part, uint64_t offset, struct
     uint64_t end = offset + bytes.size;
     if (end > IMAGE_FILE_MAX)
         return too_big(failure);
-    /* An earlier peer may have left wrong bytes where this chunk has zeros. */
-    bool clean =
-        offset >= part->end_bytes || fallocate(part->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-                                               (off_t)offset, (off_t)bytes.size) == 0;
-    enum ppn_error error =
-        clean ? write_sparse(part->store, part->fd, part->path, offset, bytes, failure)
-              : check_space(part->store, bytes.size, failure);
-    if (!error && !clean)
-        error = write_all(part->fd, part->path, offset, bytes, failure);
+    enum ppn_error error = image_writer_put(part->writer, offset, bytes, failure);
     if (error || end <= part->end_bytes)
         return error;
     part->end_bytes = end;
-    return set_size(part->fd, part->path, end, failure);
+    return image_writer_resize(part->writer, end, failure);
+}
+
+bool image_part_congested(struct image_part *part, void (*room)(void *), void *context)
+{
+    return image_writer_congested(part->writer, room, context);
 }
 
 enum ppn_error image_part_reset(struct image_part *part, struct ppn_failure *failure)
 {
-    if (ftruncate(part->fd, 0) < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", part->path, strerror(errno));
     part->end_bytes = 0;
-    return PPN_OK;
+    return image_writer_resize(part->writer, 0, failure);
+}
+
+const char *image_part_path(const struct image_part *part)
+{
+    return part->path;
+}
+
+static void on_lent(void *context, const struct ppn_hash *hash, const struct ppn_failure *failure)
+{
+    struct image_part *part = context;
+    (void)hash;
+    part->lent(part->context, failure);
+}
+
+void image_part_lend(struct image_part *part, image_saved_fn *ready, void *context)
+{
+    part->lent = ready;
+    part->context = context;
+    image_writer_flush(part->writer, on_lent, part);
+}
+
+void image_part_set_hashed(struct image_part *part)
+{
+    part->hashed = true;
 }
 
 static void part_done(void *context, const struct image *image, const struct ppn_failure *failure)
@@ -370,21 +360,21 @@ static void part_done(void *context, const struct image *image, const struct ppn
         done(owner, image, failure);
 }
 
-void image_part_finish(struct image_part *part, image_done_fn *done, void *context)
+static void check_part(void *context, const struct ppn_hash *unused,
+                       const struct ppn_failure *unwritten)
 {
-    PPN_ASSERT(!part->finishing);
-    part->done = done;
-    part->context = context;
-    part->finishing = true;
-    struct image_check *check = calloc(1, sizeof(*check));
+    struct image_part *part = context;
+    struct image_check *check = unwritten ? NULL : calloc(1, sizeof(*check));
     int fd = check ? fcntl(part->fd, F_DUPFD_CLOEXEC, 0) : -1;
+    (void)unused;
     if (fd < 0) {
         struct ppn_failure failure;
-        (void)ppn_fail(&failure, PPN_ERROR_NO_MEMORY, "out of memory or descriptors");
+        (void)no_memory(&failure);
         free(check);
-        part_done(part, NULL, &failure);
+        part_done(part, NULL, unwritten ? unwritten : &failure);
         return;
     }
+    check->hashed = part->hashed;
     check->store = part->store;
     check->fd = fd;
     memcpy(check->path, part->path, sizeof(check->path));
@@ -393,6 +383,15 @@ void image_part_finish(struct image_part *part, image_done_fn *done, void *conte
     check->done = part_done;
     check->context = part;
     image_check_start(check);
+}
+
+void image_part_finish(struct image_part *part, image_done_fn *done, void *context)
+{
+    PPN_ASSERT(!part->finishing);
+    part->done = done;
+    part->context = context;
+    part->finishing = true;
+    image_writer_flush(part->writer, check_part, part);
 }
 
 void image_part_close(struct image_part *part, bool keep)

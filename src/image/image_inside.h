@@ -13,6 +13,9 @@ enum { IMAGE_FILE_NAME_MAX = 80, IMAGE_HEX_MAX = 2 * PPN_HASH_SIZE + 1 };
 struct image_store {
     struct os_loop *loop;
     struct os_worker *worker; /* its own: hashing takes minutes, and VMs must not wait for it */
+    struct os_worker *writer; /* one thread, for names.json and all files that arrive */
+    struct image_save *saving, *unsaved; /* image_save.c */
+    struct os_closure save_soon;
     int confine_fd;
     char directory[IMAGE_PATH_MAX + 1];
     uint32_t count;
@@ -36,7 +39,13 @@ void image_mark_for_vm(struct image_store *store, const struct ppn_hash *hash);
 void image_mark_firmware(struct image_store *store, const struct ppn_hash *hash,
                          enum ppn_firmware firmware);
 enum ppn_error image_names_load(struct image_store *store, struct ppn_failure *failure);
-enum ppn_error image_names_save(const struct image_store *store, struct ppn_failure *failure);
+/* The content and the path of names.json. The caller frees the text. NULL: out of memory. */
+char *image_names_text(const struct image_store *store, char path[static IMAGE_PATH_MAX + 1]);
+/* The table has changed. `removed` is the path of an image that left it, or NULL. */
+enum ppn_error image_save(struct image_store *store, const char *removed,
+                          struct ppn_failure *failure);
+/* The function of save_soon. While the store closes, it saves at once. */
+void image_save_start(void *store);
 
 /* Removes partial files that nobody wrote to for a day. */
 void image_parts_sweep(struct image_store *store);
@@ -47,7 +56,7 @@ enum image_check_kind {
     IMAGE_CHECK_STORED   /* only its firmware is found; the caller gives hash and facts */
 };
 
-/* Turns a temporary file into a stored image. One job of the worker checks, hashes, syncs and
+/* Turns a temporary file into a stored image. One job of the worker checks, syncs and
  * renames the file. Then the loop enters it into the table. */
 struct image_check {
     enum image_check_kind kind;
@@ -70,6 +79,7 @@ struct image_check {
     struct ppn_hash hash;
     struct image_facts facts;
     struct ppn_failure failure;
+    bool hashed;     /* `hash` was computed as the file arrived */
     bool classified; /* facts.firmware is what the disk shows */
 };
 

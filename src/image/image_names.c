@@ -97,9 +97,11 @@ enum ppn_error image_names_load(struct image_store *store, struct ppn_failure *f
     return PPN_OK;
 }
 
-enum ppn_error image_names_save(const struct image_store *store, struct ppn_failure *failure)
+char *image_names_text(const struct image_store *store, char path[static IMAGE_PATH_MAX + 1])
 {
-    char path[IMAGE_PATH_MAX + 1], hex[IMAGE_HEX_MAX];
+    char hex[IMAGE_HEX_MAX];
+    if (names_path(store, path))
+        return NULL;
     json_t *names = json_object(), *for_vms = json_array(), *firmware = json_object();
     for (uint32_t i = 0; i < store->count; i++) {
         ppn_hex(store->images[i].hash.bytes, PPN_HASH_SIZE, hex);
@@ -115,11 +117,5 @@ enum ppn_error image_names_save(const struct image_store *store, struct ppn_fail
                              "for_vms", for_vms, "firmware", firmware);
     char *text = root ? json_dumps(root, JSON_INDENT(2) | JSON_SORT_KEYS) : NULL;
     json_decref(root);
-    if (!text)
-        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    enum ppn_error error = names_path(store, path);
-    if (!error)
-        error = os_file_replace(path, ppn_slice(text, strlen(text)), 0640, failure);
-    free(text);
-    return error;
+    return text;
 }

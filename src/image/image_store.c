@@ -140,7 +140,10 @@ enum ppn_error image_store_open(struct os_loop *loop, const char *confine_path,
         error = image_names_load(store, failure);
     if (!error)
         error = os_worker_open(loop, WORKER_THREADS, &store->worker, failure);
+    if (!error)
+        error = os_worker_open(loop, 1, &store->writer, failure);
     if (error) {
+        os_worker_close(store->worker);
         free(store);
         return error;
     }
@@ -148,6 +151,7 @@ enum ppn_error image_store_open(struct os_loop *loop, const char *confine_path,
     if (store->confine_fd < 0)
         ppn_log(PPN_LOG_WARN, "image-check", "%s: %s; no qcow2 image can be added or fetched",
                 confine_path, strerror(errno));
+    os_closure_init(&store->save_soon, image_save_start, store);
     os_timer_init(&store->sweep, loop, on_sweep, store);
     on_sweep(store);
     mark_next(store);
@@ -161,7 +165,11 @@ void image_store_close(struct image_store *store)
         return;
     store->closing = true;
     os_timer_stop(&store->sweep);
+    os_worker_close(store->writer);
+    image_save_start(store);
     image_check_cancel_all(store);
+    image_save_start(store);
+    os_defer_cancel(store->loop, &store->save_soon);
     os_worker_close(store->worker);
     if (store->confine_fd >= 0)
         close(store->confine_fd);
@@ -195,14 +203,14 @@ enum ppn_error image_store_name(struct image_store *store, const struct ppn_hash
     struct ppn_hash copy = *hash;
     if (image_table_add(store, &copy, &facts, name))
         return ppn_fail(failure, PPN_ERROR_FULL, "this node has %d images already", PPN_IMAGES_MAX);
-    return image_names_save(store, failure);
+    return image_save(store, NULL, failure);
 }
 
 enum ppn_error image_store_set_firmware(struct image_store *store, const struct ppn_hash *hash,
                                         enum ppn_firmware firmware, struct ppn_failure *failure)
 {
     image_mark_firmware(store, hash, firmware);
-    return image_names_save(store, failure);
+    return image_save(store, NULL, failure);
 }
 
 enum ppn_error image_store_remove(struct image_store *store, const struct ppn_hash *hash,
@@ -218,7 +226,7 @@ enum ppn_error image_store_remove(struct image_store *store, const struct ppn_ha
                         "a VM's disk depends on this image; the image must stay while the VM "
                         "exists, even in the trash");
     image_store_path(store, image, path);
-    enum ppn_error error = os_file_remove(path, failure);
+    enum ppn_error error = image_save(store, path, failure);
     if (error)
         return error;
     uint32_t kept = 0;
@@ -226,7 +234,7 @@ enum ppn_error image_store_remove(struct image_store *store, const struct ppn_ha
         if (!ppn_hash_equal(&store->images[i].hash, &gone))
             store->images[kept++] = store->images[i];
     store->count = kept;
-    return image_names_save(store, failure);
+    return PPN_OK;
 }
 
 void image_store_tidy(struct image_store *store, image_in_use_fn *in_use, void *context)
@@ -239,25 +247,4 @@ void image_store_tidy(struct image_store *store, image_in_use_fn *in_use, void *
             ppn_log(PPN_LOG_WARN, "image-left", "%s", failure.text);
         i = goes && failure.code == PPN_OK ? 0 : i + 1;
     }
-}
-
-enum ppn_error image_store_read(struct image_store *store, const struct ppn_hash *hash,
-                                uint64_t offset, uint8_t *bytes, size_t capacity, size_t *size)
-{
-    const struct image *image = image_store_by_hash(store, hash);
-    if (!image)
-        return PPN_ERROR_NOT_FOUND;
-    if (offset >= image->facts.file_bytes)
-        return PPN_ERROR_INVALID;
-    char name[IMAGE_FILE_NAME_MAX];
-    image_file_name(&image->hash, image->facts.format, name);
-    int fd = -1;
-    enum ppn_error error = os_file_open_beneath(store->directory, name, O_RDONLY, 0, &fd, NULL);
-    if (error)
-        return error;
-    ssize_t got = pread(fd, bytes, capacity, (off_t)offset);
-    error = got < 0 ? os_errno(errno) : PPN_OK;
-    close(fd);
-    *size = got > 0 ? (size_t)got : 0;
-    return error;
 }

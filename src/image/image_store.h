@@ -7,8 +7,8 @@
  * complete. The temporary files of imports (incoming-*) are removed at the start. The partial file
  * of a fetch (SHA256.part) is kept for one day, so that the fetch can resume.
  *
- * Call these functions only from the loop's thread; hashing and inspection run in the store's own
- * threads and in a child. */
+ * Call these functions only from the loop's thread; writing, hashing and inspection run in the
+ * store's own threads and in a child. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -71,15 +71,14 @@ enum ppn_error image_store_remove(struct image_store *store, const struct ppn_ha
 typedef bool image_in_use_fn(void *context, const struct ppn_hash *hash);
 void image_store_tidy(struct image_store *store, image_in_use_fn *in_use, void *context);
 
-/* Reads a chunk for a peer. The read is synchronous, because a chunk is small and usually cached.
- * `capacity` is at most IMAGE_CHUNK. NOT_FOUND; INVALID for an offset past the end. */
-enum ppn_error image_store_read(struct image_store *store, const struct ppn_hash *hash,
-                                uint64_t offset, uint8_t *bytes, size_t capacity,
-                                size_t *size) PPN_CHECK;
+/* The four functions above change the table at once, and the disk a moment later. `done` comes when
+ * all changes so far are durable or have failed, perhaps from inside the call. */
+typedef void image_saved_fn(void *context, const struct ppn_failure *failure);
+void image_store_saved(struct image_store *store, image_saved_fn *done, void *context);
 
 /* Imports an image from a stream (ppn image add). The bytes go to a temporary file.
- * image_import_finish checks that the file is safe, whole and able to boot. Then it hashes, syncs
- * and renames the file and names the image. */
+ * image_import_finish checks that the file is safe, whole and able to boot. Then it syncs and
+ * renames the file and names the image. */
 struct image_import;
 struct image_import_options {
     bool has_firmware; /* false: a stored image keeps its firmware, and a new one's is found */
@@ -97,11 +96,13 @@ enum ppn_error image_import_begin(struct image_store *store, const char *name, u
 /* Call it before the first write. */
 void image_import_set_options(struct image_import *import,
                               const struct image_import_options *options);
-/* Writes now (page cache). NO_SPACE when the bytes that are not zero would use the reserve. INVALID
- * as soon as the first bytes show a reason to refuse. After an error only image_import_cancel is
- * allowed. */
+/* Queues the bytes. NO_SPACE when earlier bytes that are not zero would have used the reserve.
+ * INVALID as soon as the first bytes show a reason to refuse. After an error only
+ * image_import_cancel is allowed. */
 enum ppn_error image_import_write(struct image_import *import, struct ppn_slice bytes,
                                   struct ppn_failure *failure) PPN_CHECK;
+/* True: write nothing more until `room` is called. */
+bool image_import_congested(struct image_import *import, void (*room)(void *), void *context);
 /* The loop calls `done` once; the handle is invalid after that. If the store has the image already,
  * it only adds the name. */
 void image_import_finish(struct image_import *import, image_done_fn *done, void *context);
@@ -115,7 +116,14 @@ enum ppn_error image_part_open(struct image_store *store, const struct ppn_hash 
                                struct ppn_failure *failure) PPN_CHECK;
 enum ppn_error image_part_write(struct image_part *part, uint64_t offset, struct ppn_slice bytes,
                                 struct ppn_failure *failure) PPN_CHECK;
+bool image_part_congested(struct image_part *part, void (*room)(void *), void *context);
 enum ppn_error image_part_reset(struct image_part *part, struct ppn_failure *failure) PPN_CHECK;
+/* Lets other code write the file. Once `ready` has come, perhaps from inside the call, no write of
+ * this store is under way. */
+const char *image_part_path(const struct image_part *part);
+void image_part_lend(struct image_part *part, image_saved_fn *ready, void *context);
+/* That code has made the file whole, and has checked its SHA-256. */
+void image_part_set_hashed(struct image_part *part);
 /* Hashes and inspects the file, then calls `done` once. On success the handle is freed. CORRUPT:
  * the hash is wrong; give IMAGE_FETCH_CORRUPT to the core and continue. After any other failure,
  * close the part. The image gets no name: only a user of this node may name images

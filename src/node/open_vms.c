@@ -31,7 +31,10 @@ static bool is_image_used(void *context, const struct ppn_hash *image)
 static enum ppn_error open_images(struct node *node, struct ppn_failure *failure)
 {
     struct node_images_config config = {
-        .pool = &node->pool, .peers = node->flows.peers, .hooks = {node, is_image_used}};
+        .pool = &node->pool,
+        .peers = node->flows.peers,
+        .transfers = node->flows.transfers,
+        .hooks = {node, is_image_used}};
     return node_images_open(&config, &node->flows.images, failure);
 }
 

@@ -46,13 +46,13 @@ static int write_all(int fd, uint64_t offset, const uint8_t *bytes, size_t size)
     return 0;
 }
 
-static bool is_nearly_full(int fd)
+static bool has_room(int fd, size_t size)
 {
     struct statvfs disk;
     if (fstatvfs(fd, &disk) != 0 || disk.f_blocks == 0)
-        return false;
+        return true;
     uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize + os_delete_pending_bytes();
-    return ppn_disk_spare((uint64_t)disk.f_blocks * disk.f_frsize, free_bytes) == 0;
+    return ppn_disk_spare((uint64_t)disk.f_blocks * disk.f_frsize, free_bytes) >= size;
 }
 
 /* Waits for the previous batch, and starts this one. */
@@ -62,13 +62,15 @@ static int flush(struct os_sparse *file)
     if (sync_file_range(file->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) != 0 &&
         errno != ENOSYS)
         return errno;
-    return is_nearly_full(file->fd) ? ENOSPC : 0;
+    return 0;
 }
 
 int os_sparse_write(struct os_sparse *file, uint64_t offset, struct ppn_slice bytes)
 {
     int number = 0;
     size_t start = 0; /* of the data that is not written yet */
+    if (!ppn_all_zero(bytes.data, bytes.size) && !has_room(file->fd, bytes.size))
+        return ENOSPC;
     for (size_t at = 0, size = 0; at < bytes.size && number == 0; at += size) {
         size = OS_SPARSE_BLOCK - (size_t)((offset + at) % OS_SPARSE_BLOCK);
         size = size < bytes.size - at ? size : bytes.size - at;

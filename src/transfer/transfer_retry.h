@@ -12,21 +12,27 @@
 enum {
     TRANSFER_SOURCES_MAX = 32,
     TRANSFER_PAUSE_MIN_MS = 50, /* doubles after each round */
-    TRANSFER_PAUSE_MAX_MS = 2000
+    TRANSFER_PAUSE_MAX_MS = 2000,
+    TRANSFER_SLOW_CHUNKS = 4, /* fewer in TRANSFER_SLOW_S: another member gets its turn */
+    TRANSFER_SLOW_S = 30
 };
 
 struct transfer_retry {
     uint32_t usable; /* bit N: member N may still have the file */
     uint32_t tried;  /* in this round */
     struct ppn_duration patience, pause;
-    struct ppn_instant give_up_at;
+    struct ppn_instant give_up_at, slow_at;
+    uint64_t chunks; /* done since slow_at was set */
 };
 
 struct transfer_retry transfer_retry_begin(uint32_t sources, struct ppn_duration patience,
                                            struct ppn_instant now);
-void transfer_retry_progress(struct transfer_retry *retry, struct ppn_instant now);
+void transfer_retry_progress(struct transfer_retry *retry, uint64_t chunks, struct ppn_instant now);
+/* Whether to leave the present member. One that sends very slowly must not hold up the pull. */
+bool transfer_retry_too_slow(const struct transfer_retry *retry, struct ppn_instant now);
 /* This member will not deliver the file, however often it is asked. */
 void transfer_retry_exclude(struct transfer_retry *retry, uint32_t source);
 bool transfer_retry_expired(const struct transfer_retry *retry, struct ppn_instant now);
 /* The member to dial, and the pause before that. Only while one is usable. */
-uint32_t transfer_retry_next(struct transfer_retry *retry, struct ppn_duration *pause);
+uint32_t transfer_retry_next(struct transfer_retry *retry, struct ppn_instant now,
+                             struct ppn_duration *pause);

@@ -172,10 +172,18 @@ static void added(void *context, const struct image *image, const struct ppn_fai
     free(adding);
 }
 
+static void on_room(void *context)
+{
+    const struct adding *adding = context;
+    api_request_resume(adding->request);
+}
+
 static size_t take_body(void *context, struct api_request *request, struct ppn_slice bytes)
 {
     struct adding *adding = context;
     struct ppn_failure failure = {0};
+    if (image_import_congested(adding->import, on_room, adding))
+        return 0;
     adding->taken += bytes.size;
     if (image_import_write(adding->import, bytes, &failure) == PPN_OK)
         return bytes.size;
@@ -237,6 +245,22 @@ void node_serve_image_put(void *context, struct api_request *request,
     api_request_watch(request, &watch);
 }
 
+static void removed(void *context, const struct ppn_failure *failure)
+{
+    struct api_request **request = context;
+    if (*request != NULL && failure != NULL)
+        api_reply_failure(*request, failure);
+    else if (*request != NULL)
+        api_reply_done(*request, "removed from this node");
+    free(request);
+}
+
+static void removing_gone(void *context, struct api_request *request)
+{
+    (void)request;
+    *(struct api_request **)context = NULL;
+}
+
 void node_serve_image_remove(void *context, struct api_request *request,
                              const struct api_image_ref *ref)
 {
@@ -256,7 +280,14 @@ void node_serve_image_remove(void *context, struct api_request *request,
         return;
     }
     node_tell_self(flows->pool);
-    api_reply_done(request, "removed from this node");
+    struct api_request **waiting = malloc(sizeof(*waiting));
+    if (waiting == NULL) {
+        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *waiting = request;
+    api_request_watch(request, &(struct api_watch){.context = waiting, .gone = removing_gone});
+    image_store_saved(store, removed, waiting);
 }
 
 /* ---- fetching ---- */
@@ -302,13 +333,10 @@ static const struct ppn_failure *name_it(struct fetching *fetching, struct ppn_f
     return error == PPN_OK ? NULL : failure;
 }
 
-static void fetched(void *context, const struct ppn_failure *failure)
+static void answer_fetch(void *context, const struct ppn_failure *failure)
 {
     struct fetching *fetching = context;
     struct image_store *store = node_images_store(fetching->flows->images);
-    struct ppn_failure unnamed = {0};
-    if (failure == NULL)
-        failure = name_it(fetching, &unnamed);
     const struct image *image = image_store_by_hash(store, &fetching->image.hash);
     if (fetching->request != NULL && failure != NULL) {
         api_reply_failure(fetching->request, failure);
@@ -319,6 +347,18 @@ static void fetched(void *context, const struct ppn_failure *failure)
                         "the image was removed in the meantime");
     }
     free(fetching);
+}
+
+static void fetched(void *context, const struct ppn_failure *failure)
+{
+    struct fetching *fetching = context;
+    struct ppn_failure unnamed = {0};
+    if (failure == NULL)
+        failure = name_it(fetching, &unnamed);
+    if (failure != NULL)
+        answer_fetch(fetching, failure);
+    else
+        image_store_saved(node_images_store(fetching->flows->images), answer_fetch, fetching);
 }
 
 static void found(void *context, const struct node_image_found *image,

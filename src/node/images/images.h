@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Sends chunks of images to other members, and fetches the images that this node lacks. */
+/* Sends images to other members, and fetches the images that this node lacks. */
 
 #include "base/error.h"
 #include "base/facts.h"
 #include "image/image_store.h"
+#include "node/images/fetch.h"
 #include "node/images/images_survey.h"
 
 struct node_pool;
 struct node_images;
 struct node_link;
 struct wire_peer_frame;
-
-enum { NODE_FETCHES_MAX = 4 };
 
 struct node_images_hooks {
     void *context;
@@ -24,6 +23,7 @@ struct node_images_hooks {
 struct node_images_config {
     struct node_pool *pool;
     struct node_peers *peers;
+    struct node_transfers *transfers;
     struct node_images_hooks hooks;
 };
 
@@ -39,15 +39,8 @@ uint32_t node_images_tags(const struct node_images *images, struct ppn_image_tag
 void node_images_frame(struct node_images *images, struct node_link *link,
                        const struct wire_peer_frame *frame);
 
-/* Brings an image here, without a name. `from` is asked first (may be zero), then every member
- * whose tags name it. Several callers of one hash share a fetch. progress may be NULL. done comes
- * once, never from inside the call: failure NULL at success. */
-struct node_fetch_caller {
-    void *context;
-    void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
-    void (*done)(void *context, const struct ppn_failure *failure);
-    bool keep; /* after a failure, keep the received part for a day, unless it filled the disk */
-};
+/* Brings an image here, without a name (fetch.h). It asks the members whose tags name it, and then
+ * `from` (may be zero). Any number of callers share the fetch of one hash. */
 void node_images_fetch(struct node_images *images, const struct ppn_hash *hash, uint64_t file_bytes,
                        const struct ppn_node_id *from, const struct node_fetch_caller *caller);
 /* Removes this caller. The fetch continues if it has other callers. */

@@ -29,7 +29,8 @@ static bool is_revoked(const struct node_receive *receive)
 static bool go_on(void *context)
 {
     const struct node_receive *receive = context;
-    return !*receive->stop && !is_revoked(receive);
+    return !*receive->stop && !is_revoked(receive) &&
+           !transfer_retry_too_slow(&receive->retry, os_clock_monotonic());
 }
 
 static enum outcome disk_failed(struct node_receive *receive, int number)
@@ -133,7 +134,7 @@ static enum outcome take_chunks(struct node_receive *receive)
             return disk_failed(receive, number);
         count_progress(receive);
         if (action.count > 0)
-            transfer_retry_progress(&receive->retry, os_clock_monotonic());
+            transfer_retry_progress(&receive->retry, action.count, os_clock_monotonic());
         else if (transfer_retry_expired(&receive->retry, os_clock_monotonic()))
             return broken(receive, PPN_ERROR_CORRUPT);
     }
@@ -185,7 +186,7 @@ static enum outcome connect_once(struct node_receive *receive)
 static enum outcome try_next(struct node_receive *receive)
 {
     struct ppn_duration pause;
-    receive->source = transfer_retry_next(&receive->retry, &pause);
+    receive->source = transfer_retry_next(&receive->retry, os_clock_monotonic(), &pause);
     enum outcome outcome = AGAIN;
     if (os_tcp_pause(&receive->tcp, pause) == PPN_OK) {
         int number = node_part_open(&receive->part, receive->path);

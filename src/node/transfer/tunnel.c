@@ -95,7 +95,7 @@ static void dial(void *context)
     while (go_on(tunnel) && !transfer_retry_expired(&retry, os_clock_monotonic())) {
         struct transfer_frame answer;
         struct ppn_duration pause;
-        (void)transfer_retry_next(&retry, &pause);
+        (void)transfer_retry_next(&retry, os_clock_monotonic(), &pause);
         if (os_tcp_pause(&tunnel->tcp, pause) == PPN_OK &&
             node_dial(&tunnel->dialler, &tunnel->target, &tunnel->job.key, true, &tunnel->tcp,
                       &answer) == PPN_OK &&

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Fetches an image with IMAGE_WANT, from nodes of 0.2.0. The shell of image/image_fetch.h: it asks
+ * each member once. */
+
+#include "image/image_fetch.h"
+#include "image/image_store.h"
+#include "node/peers/peers.h"
+
+struct node_chunk_client;
+
+struct node_chunk_client_config {
+    struct os_loop *loop;
+    struct node_peers *peers;
+    struct image_fetch_config fetch;
+    struct image_part **part; /* set to NULL when the part has become the image */
+    void *context;
+    /* It must not close the client. */
+    void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
+    /* Never from inside a call. TIMEOUT: a member may send it later. Close the client then. */
+    void (*done)(void *context, const struct ppn_failure *failure);
+};
+
+/* NULL: out of memory. */
+struct node_chunk_client *node_chunk_client_start(const struct node_chunk_client_config *config);
+/* Before `done`, close the part too. NULL is allowed. */
+void node_chunk_client_close(struct node_chunk_client *client);

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Answers IMAGE_WANT, with which nodes of 0.2.0 fetch images. A thread reads one chunk at a time.
+ * The limits of peers.h bound the requests that wait. */
+
+#include "image/image_store.h"
+#include "node/peers/peers.h"
+
+struct node_chunk_server;
+
+/* NULL: out of memory. */
+struct node_chunk_server *node_chunk_server_new(struct os_loop *loop, struct image_store *store);
+void node_chunk_server_free(struct node_chunk_server *server);
+void node_chunk_server_frame(struct node_chunk_server *server, struct node_link *link,
+                             const struct wire_peer_frame *frame);

@@ -1,0 +1,359 @@
+// SPDX-License-Identifier: ISC
+#include "node/images/fetch.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/features.h"
+#include "node/images/chunk_client.h"
+#include "node/pool/pool.h"
+#include "node/transfer/transfer.h"
+
+enum { ROUND_PATIENCE_S = 60, ROUND_PAUSE_MS = 500 };
+
+enum way { BY_PULL, BY_CHUNKS, WAYS };
+
+struct waiter {
+    struct waiter *next;
+    struct node_fetch_caller caller; /* done NULL: it was cancelled */
+};
+
+struct holders {
+    uint32_t count;
+    struct ppn_node_id ids[NODE_PULL_SOURCES_MAX];
+};
+
+_Static_assert((int)NODE_PULL_SOURCES_MAX <= (int)IMAGE_PEERS_MAX, "both ways take all holders");
+
+struct node_fetch {
+    struct node_fetches *fetches;
+    struct node_fetch *next;
+    struct ppn_hash hash;
+    uint64_t file_bytes;
+    struct ppn_node_id from;
+    struct waiter *waiters;
+    bool keep;
+    bool running; /* it has one of the NODE_FETCHES_MAX places */
+    bool over;    /* `failure` is the result; the timer ends it, once `pull` has stopped */
+    struct ppn_failure failure;
+    struct os_timer timer;
+
+    struct image_part *part;
+    uint64_t best_bytes; /* the most that was done in any round */
+    struct ppn_instant give_up_at;
+    enum way way; /* of this round, or of the next */
+    bool useless[WAYS];
+    struct holders holders;
+    struct node_pull *pull;
+    struct node_chunk_client *client;
+};
+
+static void finish(struct node_fetch *fetch, const struct ppn_failure *failure)
+{
+    if (!fetch->over)
+        fetch->failure = failure != NULL ? *failure : (struct ppn_failure){0};
+    fetch->over = true;
+    if (fetch->pull != NULL)
+        node_pull_cancel(fetch->pull);
+    else
+        os_timer_after(&fetch->timer, ppn_ms(0));
+}
+
+/* ---- rounds ---- */
+
+static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    struct node_fetch *fetch = context;
+    if (done_bytes > fetch->best_bytes) {
+        fetch->best_bytes = done_bytes;
+        fetch->give_up_at =
+            ppn_after(os_now(fetch->fetches->pool->loop), ppn_seconds(NODE_FETCH_PATIENCE_S));
+    }
+    for (const struct waiter *waiter = fetch->waiters; waiter != NULL; waiter = waiter->next) {
+        if (waiter->caller.done != NULL && waiter->caller.progress != NULL)
+            waiter->caller.progress(waiter->caller.context, done_bytes, total_bytes);
+    }
+}
+
+static void end_round(struct node_fetch *fetch, const struct ppn_failure *failure)
+{
+    if (fetch->over || failure == NULL || failure->code == PPN_ERROR_NO_SPACE) {
+        finish(fetch, failure);
+        return;
+    }
+    bool may_pass = failure->code == PPN_ERROR_TIMEOUT;
+    fetch->failure = *failure;
+    fetch->useless[fetch->way] = !may_pass;
+    fetch->way = fetch->way == BY_PULL ? BY_CHUNKS : BY_PULL;
+    os_timer_after(&fetch->timer, ppn_ms(may_pass ? ROUND_PAUSE_MS : 0));
+}
+
+static void on_checked(void *context, const struct image *image, const struct ppn_failure *failure)
+{
+    struct node_fetch *fetch = context;
+    if (image != NULL)
+        fetch->part = NULL;
+    finish(fetch, failure);
+}
+
+static void on_pull_progress(void *context, const struct node_pull_progress *progress)
+{
+    if (progress->total_bytes > 0)
+        on_progress(context, progress->done_bytes, progress->total_bytes);
+}
+
+static void on_pulled(void *context, const struct ppn_failure *failure)
+{
+    struct node_fetch *fetch = context;
+    fetch->pull = NULL;
+    if (failure != NULL || fetch->over) {
+        end_round(fetch, failure);
+        return;
+    }
+    image_part_set_hashed(fetch->part);
+    image_part_finish(fetch->part, on_checked, fetch);
+}
+
+static void start_pull(void *context, const struct ppn_failure *unwritten)
+{
+    struct node_fetch *fetch = context;
+    struct ppn_failure failure = {0};
+    struct node_pull_config config = {.key = fetch->hash,
+                                      .from = fetch->holders.ids[0],
+                                      .path = image_part_path(fetch->part),
+                                      .patience = ppn_seconds(ROUND_PATIENCE_S),
+                                      .context = fetch,
+                                      .progress = on_pull_progress,
+                                      .done = on_pulled,
+                                      .sha256 = fetch->hash,
+                                      .size_bytes = fetch->file_bytes,
+                                      .other_count = fetch->holders.count - 1};
+    memcpy(config.others, fetch->holders.ids + 1, sizeof(config.others));
+    if (unwritten != NULL || fetch->over)
+        finish(fetch, unwritten);
+    else if (node_pull_start(fetch->fetches->transfers, &config, &fetch->pull, &failure) != PPN_OK)
+        end_round(fetch, &failure);
+}
+
+static void on_chunks_done(void *context, const struct ppn_failure *failure)
+{
+    end_round(context, failure);
+}
+
+static void start_chunks(struct node_fetch *fetch, uint64_t have_bytes)
+{
+    static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct node_chunk_client_config config = {.loop = fetch->fetches->pool->loop,
+                                              .peers = fetch->fetches->peers,
+                                              .fetch = {.hash = fetch->hash,
+                                                        .file_bytes = fetch->file_bytes,
+                                                        .have_bytes = have_bytes,
+                                                        .peer_count = fetch->holders.count},
+                                              .part = &fetch->part,
+                                              .context = fetch,
+                                              .progress = on_progress,
+                                              .done = on_chunks_done};
+    memcpy(config.fetch.peers, fetch->holders.ids, sizeof(fetch->holders.ids));
+    fetch->client = node_chunk_client_start(&config);
+    if (fetch->client == NULL)
+        finish(fetch, &no_memory);
+}
+
+static bool has_tag(const struct ppn_profile *profile, const struct ppn_hash *hash)
+{
+    for (uint32_t i = 0; i < profile->image_count; i++) {
+        if (memcmp(profile->images[i].bytes, hash->bytes, PPN_IMAGE_TAG_SIZE) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* First the members that announce the image. Then `from`, which may have got it only just now.
+ * Every member understands chunks, so they are the way to one whose profile is not known. */
+static bool find_holders(struct node_fetch *fetch)
+{
+    const struct node_pool *pool = fetch->fetches->pool;
+    struct holders *holders = &fetch->holders;
+    struct node_member member;
+    bool has_from = false;
+    holders->count = 0;
+    for (uint32_t cursor = 0;
+         !fetch->useless[fetch->way] && node_member_next(pool, &cursor, &member);) {
+        struct ppn_profile profile;
+        bool known = node_profile_by_id(pool, &member.id, &profile);
+        bool pulls = known && (profile.features & PPN_FEATURE_TRANSFER) != 0;
+        if (ppn_node_id_equal(&member.id, &pool->identity.id) || pulls != (fetch->way == BY_PULL))
+            continue;
+        if (known && has_tag(&profile, &fetch->hash) && node_member_alive(pool, &member.id) &&
+            holders->count < NODE_PULL_SOURCES_MAX - 1)
+            holders->ids[holders->count++] = member.id;
+        else
+            has_from |= ppn_node_id_equal(&member.id, &fetch->from);
+    }
+    if (has_from)
+        holders->ids[holders->count++] = fetch->from;
+    return holders->count > 0;
+}
+
+static bool choose_way(struct node_fetch *fetch)
+{
+    if (find_holders(fetch))
+        return true;
+    fetch->way = fetch->way == BY_PULL ? BY_CHUNKS : BY_PULL;
+    return find_holders(fetch);
+}
+
+static void close_round(struct node_fetch *fetch, bool keep)
+{
+    node_chunk_client_close(fetch->client);
+    fetch->client = NULL;
+    if (fetch->part != NULL)
+        image_part_close(fetch->part, keep);
+    fetch->part = NULL;
+}
+
+static void start_round(struct node_fetch *fetch)
+{
+    struct node_fetches *fetches = fetch->fetches;
+    struct ppn_failure failure = fetch->failure;
+    uint64_t have_bytes = 0;
+    bool waits = failure.code == PPN_ERROR_TIMEOUT;
+    if (image_store_by_hash(fetches->store, &fetch->hash) != NULL) {
+        finish(fetch, NULL);
+    } else if (waits && ppn_due(fetch->give_up_at, os_now(fetches->pool->loop))) {
+        (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT,
+                       "no node that has the image sent any of it for %d minutes; see ppn nodes, "
+                       "and try again when one can be reached",
+                       NODE_FETCH_PATIENCE_S / 60);
+        finish(fetch, &failure);
+    } else if (choose_way(fetch)) {
+        close_round(fetch, true);
+        if (image_part_open(fetches->store, &fetch->hash, fetch->file_bytes, &have_bytes,
+                            &fetch->part, &failure) != PPN_OK)
+            finish(fetch, &failure);
+        else if (fetch->way == BY_PULL)
+            image_part_lend(fetch->part, start_pull, fetch);
+        else
+            start_chunks(fetch, have_bytes);
+    } else if (waits) {
+        os_timer_after(&fetch->timer, ppn_ms(ROUND_PAUSE_MS));
+    } else {
+        if (failure.code == PPN_OK)
+            (void)ppn_fail(
+                &failure, PPN_ERROR_NOT_FOUND,
+                "no node that can be reached has this image; add it with: ppn image add");
+        finish(fetch, &failure);
+    }
+}
+
+/* ---- the list ---- */
+
+/* A fetch that ends still has its part, so the next one of that image waits for it. */
+static void start_waiting(struct node_fetches *fetches)
+{
+    uint32_t running = 0;
+    for (const struct node_fetch *fetch = fetches->first; fetch != NULL; fetch = fetch->next)
+        running += fetch->running;
+    for (struct node_fetch *fetch = fetches->first; fetch != NULL; fetch = fetch->next) {
+        const struct node_fetch *oldest = fetches->first;
+        while (!ppn_hash_equal(&oldest->hash, &fetch->hash))
+            oldest = oldest->next;
+        if (fetch->running || fetch->over || oldest != fetch || running >= NODE_FETCHES_MAX)
+            continue;
+        running++;
+        fetch->running = true;
+        fetch->give_up_at =
+            ppn_after(os_now(fetches->pool->loop), ppn_seconds(NODE_FETCH_PATIENCE_S));
+        os_timer_after(&fetch->timer, ppn_ms(0));
+    }
+}
+
+static void end(struct node_fetch *fetch)
+{
+    struct node_fetches *fetches = fetch->fetches;
+    const struct ppn_failure *failure = fetch->failure.code != PPN_OK ? &fetch->failure : NULL;
+    os_timer_stop(&fetch->timer);
+    close_round(fetch, fetch->keep && fetch->failure.code != PPN_ERROR_NO_SPACE);
+    node_tell_self(fetches->pool);
+    /* A caller may cancel others, so the fetch stays in the list meanwhile. */
+    while (fetch->waiters != NULL) {
+        struct waiter *waiter = fetch->waiters;
+        fetch->waiters = waiter->next;
+        if (waiter->caller.done != NULL)
+            waiter->caller.done(waiter->caller.context, failure);
+        free(waiter);
+    }
+    struct node_fetch **at = &fetches->first;
+    while (*at != fetch)
+        at = &(*at)->next;
+    *at = fetch->next;
+    free(fetch);
+    start_waiting(fetches);
+}
+
+static void on_timer(void *context)
+{
+    struct node_fetch *fetch = context;
+    if (fetch->over)
+        end(fetch);
+    else
+        start_round(fetch);
+}
+
+void node_fetches_add(struct node_fetches *fetches, const struct ppn_hash *hash,
+                      uint64_t file_bytes, const struct ppn_node_id *from,
+                      const struct node_fetch_caller *caller)
+{
+    struct node_fetch **at = &fetches->first;
+    while (*at != NULL && ((*at)->over || !ppn_hash_equal(&(*at)->hash, hash)))
+        at = &(*at)->next;
+    struct waiter *waiter = calloc(1, sizeof(*waiter));
+    struct node_fetch *fetch = *at != NULL || waiter == NULL ? *at : calloc(1, sizeof(*fetch));
+    if (waiter == NULL || fetch == NULL) {
+        free(waiter);
+        node_fatal(fetches->pool, "image-fetch", "out of memory");
+        return;
+    }
+    if (*at == NULL) {
+        *fetch = (struct node_fetch){.fetches = fetches, .hash = *hash, .file_bytes = file_bytes};
+        os_timer_init(&fetch->timer, fetches->pool->loop, on_timer, fetch);
+        *at = fetch;
+    }
+    if (from != NULL && !ppn_node_id_is_zero(from))
+        fetch->from = *from;
+    fetch->keep |= caller->keep;
+    struct waiter **end = &fetch->waiters;
+    while (*end != NULL)
+        end = &(*end)->next;
+    waiter->caller = *caller;
+    *end = waiter;
+    start_waiting(fetches);
+}
+
+void node_fetches_cancel(struct node_fetches *fetches, const void *context)
+{
+    static const struct ppn_failure unwanted = {PPN_ERROR_CANCELLED,
+                                                "nobody waits for it any more"};
+    for (struct node_fetch *fetch = fetches->first; fetch != NULL; fetch = fetch->next) {
+        bool wanted = false;
+        for (struct waiter *waiter = fetch->waiters; waiter != NULL; waiter = waiter->next) {
+            if (waiter->caller.context == context)
+                waiter->caller.done = NULL;
+            wanted |= waiter->caller.done != NULL;
+        }
+        if (!wanted && !fetch->over)
+            finish(fetch, &unwanted);
+    }
+}
+
+void node_fetches_close(struct node_fetches *fetches)
+{
+    while (fetches->first != NULL) {
+        struct node_fetch *fetch = fetches->first;
+        node_pull_forget(fetch->pull);
+        fetch->keep = true; /* the next start goes on with it */
+        fetch->over = true;
+        (void)ppn_fail(&fetch->failure, PPN_ERROR_CLOSED, "this node stops");
+        end(fetch);
+    }
+}

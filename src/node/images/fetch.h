@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The images that this node is fetching. A fetch works in rounds. Each round looks which members
+ * have the image now. It pulls from those that have PPN_FEATURE_TRANSFER, or asks the older ones
+ * for chunks; if there are both, they take turns.
+ *
+ *   what goes wrong                                what happens
+ *   no member is known to have it                  NOT_FOUND
+ *   a cut, or a restart of the member              another round
+ *   no progress for NODE_FETCH_PATIENCE_S          TIMEOUT
+ *   all members lack it, or have a damaged copy    the failure of the last one
+ *   the disk is full                               NO_SPACE; the part is removed */
+
+#include "base/error.h"
+#include "base/id.h"
+#include "image/image_store.h"
+
+struct node_fetch;
+struct node_peers;
+struct node_pool;
+struct node_transfers;
+
+enum {
+    NODE_FETCHES_MAX = 8, /* at one time; further images wait for their turn */
+    NODE_FETCH_PATIENCE_S = 600
+};
+
+/* progress may be NULL. done comes once, never from inside a call: failure NULL at success. */
+struct node_fetch_caller {
+    void *context;
+    void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
+    void (*done)(void *context, const struct ppn_failure *failure);
+    bool keep; /* after a failure, keep the received part for a day, unless it filled the disk */
+};
+
+struct node_fetches {
+    struct node_pool *pool;
+    struct node_peers *peers;
+    struct node_transfers *transfers;
+    struct image_store *store;
+    struct node_fetch *first; /* the oldest */
+};
+
+void node_fetches_add(struct node_fetches *fetches, const struct ppn_hash *hash,
+                      uint64_t file_bytes, const struct ppn_node_id *from,
+                      const struct node_fetch_caller *caller);
+void node_fetches_cancel(struct node_fetches *fetches, const void *context);
+/* The callers get CLOSED, and the parts stay. */
+void node_fetches_close(struct node_fetches *fetches);
