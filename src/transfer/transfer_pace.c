@@ -59,8 +59,10 @@ static void judge(struct transfer_pace *pace, const struct transfer_sample *samp
     pace->found_limit |= delay_s > target_s / 2;
     if (delay_s > target_s && acked > 0)
         factor = 1 - (delay_s - target_s) / span_s(sample) / 2;
-    else if (used)
-        factor = pace->found_limit ? 1 + (target_s - delay_s) / target_s / 8 : 2;
+    else if (used && pace->found_limit)
+        factor = 1 + (target_s - delay_s) / target_s / 8;
+    else if (used) /* it overshoots for two round trips, so it is more careful with long ones */
+        factor = seconds(sample->round_trip) < target_s ? 2 : 1.5;
     pace->window_bytes = between(TRANSFER_PACE_WINDOW_MIN, pace->window_bytes * factor, WINDOW_MAX);
 }
 

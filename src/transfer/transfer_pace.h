@@ -32,7 +32,7 @@ struct transfer_sample {
 /* Zero is the start. */
 struct transfer_pace {
     double window_bytes;
-    bool found_limit;            /* the window no longer doubles */
+    bool found_limit;            /* the window now grows in small steps */
     struct transfer_sample last; /* when the window was last judged */
     struct ppn_duration base[2]; /* the least round trip in this period and in the one before */
     struct ppn_instant base_until, drain_at;

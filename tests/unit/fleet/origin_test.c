@@ -198,6 +198,21 @@ Test(fleet_origin, submit_says_what_is_wrong)
     cr_assert_eq(desk.error, PPN_ERROR_FULL);
 }
 
+Test(fleet_origin, a_preparation_is_given_up_an_hour_after_its_last_progress)
+{
+    struct ppn_request_id id = request_now(1);
+    struct fleet_msg working = MESSAGE(FLEET_MSG_WORKING, id, 1);
+    uint32_t seconds = 0;
+    walk_to_preparing(id, "2");
+    working.step = FLEET_STEP_IMAGE;
+    for (; request_state(id) == FLEET_REQUEST_PREPARING && seconds < 20000; seconds += 5) {
+        working.percent = seconds <= 9000 ? seconds / 3000 : seconds % 2;
+        give_message(2, working);
+        give_tick_after(5000);
+    }
+    cr_assert_eq(seconds, 9000 + 3600);
+}
+
 Test(fleet_origin, attempts_end)
 {
     struct ppn_request_id id = request_now(1);

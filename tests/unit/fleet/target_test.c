@@ -174,6 +174,21 @@ Test(fleet_target, an_origin_that_never_commits_is_done_without)
     cr_assert_eq(hold_state(second), FLEET_HOLD_RELEASING);
 }
 
+Test(fleet_target, a_preparation_that_makes_progress_has_time)
+{
+    struct ppn_request_id id = request_now(1);
+    hold_to_preparing(id, 2, 1);
+    for (uint32_t minute = 0; minute <= 150; minute++) {
+        give((struct fleet_event){.kind = FLEET_EVENT_WORKING,
+                                  .request = id,
+                                  .step = FLEET_STEP_IMAGE,
+                                  .percent = minute / 50});
+        give_message(2, prepare_message(id, 1));
+        give_tick_after(60000);
+    }
+    cr_assert_eq(talk_until_released(id, FLEET_HOLD_PREPARING), 3540000);
+}
+
 Test(fleet_target, the_origin_s_answer_decides)
 {
     struct ppn_request_id first = request_now(1), second = request_now(2);

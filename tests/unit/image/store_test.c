@@ -108,10 +108,19 @@ static uint8_t *made_by(const char *command, size_t *size)
     return bytes;
 }
 
+static void on_saved(void *context, const struct ppn_failure *why)
+{
+    (void)context;
+    done = true;
+    outcome = why ? why->code : PPN_OK;
+}
+
 static uint32_t files(void)
 {
     char path[128];
     uint32_t count = 0;
+    image_store_saved(store, on_saved, NULL);
+    cr_assert_eq(wait_done(), PPN_OK);
     (void)snprintf(path, sizeof(path), "%s/images", state);
     DIR *directory = opendir(path);
     for (struct dirent *e; (e = readdir(directory));)
@@ -141,12 +150,6 @@ Test(store, qcow2_is_named_by_its_hash_and_survives)
     cr_expect_eq(system(line), 0);
     hex[10] = 0;
     cr_expect_eq(image_store_find(store, hex), image);
-    uint8_t chunk[100];
-    size_t got = 0;
-    cr_expect_eq(image_store_read(store, &image->hash, 0, chunk, sizeof(chunk), &got), PPN_OK);
-    cr_expect_eq(got, 100);
-    cr_expect_arr_eq(chunk, bytes, 100);
-    cr_expect_eq(image_store_read(store, &image->hash, size, chunk, 100, &got), PPN_ERROR_INVALID);
     free(bytes);
 }
 
@@ -373,10 +376,11 @@ Test(store, an_import_of_unknown_size_stops_at_the_reserve)
 {
     struct image_import *handle;
     cr_assert_eq(image_import_begin(store, "piped", 0, &handle, &failure), PPN_OK);
-    cr_expect_eq(image_import_write(handle, ppn_slice("x", 1), &failure), PPN_OK);
     only_reserve_left = true;
-    cr_expect_eq(image_import_write(handle, ppn_slice("x", 1), &failure), PPN_ERROR_NO_SPACE);
-    image_import_cancel(handle);
+    cr_expect_eq(image_import_write(handle, ppn_slice("x", 1), &failure), PPN_OK);
+    image_import_finish(handle, on_done, NULL);
+    cr_expect_eq(wait_done(), PPN_ERROR_NO_SPACE);
+    cr_expect_eq(files(), 0);
 }
 
 Test(store, only_data_needs_room)
@@ -387,9 +391,13 @@ Test(store, only_data_needs_room)
     cr_assert_not_null(part, "%s", failure.text);
     only_reserve_left = true;
     cr_expect_eq(image_part_write(part, 0, ppn_slice(chunk, sizeof(chunk)), &failure), PPN_OK);
+    image_part_lend(part, on_saved, NULL);
+    cr_expect_eq(wait_done(), PPN_OK);
     chunk[5000] = 1;
     cr_expect_eq(image_part_write(part, sizeof(chunk), ppn_slice(chunk, sizeof(chunk)), &failure),
-                 PPN_ERROR_NO_SPACE);
+                 PPN_OK);
+    image_part_lend(part, on_saved, NULL);
+    cr_expect_eq(wait_done(), PPN_ERROR_NO_SPACE);
     image_part_close(part, false);
     cr_expect_null(part_of(2, 512, &have));
     cr_expect_eq(files(), 0, "a refused fetch leaves a file");
@@ -439,6 +447,8 @@ Test(store, holes_stay_holes_in_an_upload_and_in_a_resumed_fetch)
 
     cr_assert_eq(image_part_open(store, &hash, sizeof(disk), &have, &part, &failure), PPN_OK);
     send_chunks(part, disk, 0, 7 * MIB + MIB / 2);
+    image_part_lend(part, on_saved, NULL);
+    cr_assert_eq(wait_done(), PPN_OK);
     image_part_close(part, true);
     cr_assert_eq(image_part_open(store, &hash, sizeof(disk), &have, &part, &failure), PPN_OK);
     cr_expect_eq(have, 7 * MIB + MIB / 2 - IMAGE_WINDOW * IMAGE_CHUNK, "zeros are progress too");

@@ -1,0 +1,1 @@
+ppn_fuzz(transfer SOURCES transfer.c LINK ppn_transfer)
