@@ -210,6 +210,43 @@ paths:
             application/json:
               schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/change:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_change
+      x-from: members
+      summary: Resizes or renames a VM, or changes its group or its rules
+      description: All fields are changed, or none. Sending it again is safe. The VM's node needs the feature vm-changes.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              minProperties: 1
+              properties:
+                name: { type: string }
+                group: { type: string, description: "empty: the default group" }
+                memory_bytes: { type: integer, description: from its next start on }
+                vcpus: { type: integer, description: from its next start on }
+                disk_bytes: { type: integer, description: "grows at once, and never shrinks" }
+                restart: { type: string, enum: [always, never] }
+                required_node: { type: string, description: "the only node that it may move to; empty: any" }
+                labels: { type: object, additionalProperties: { type: string }, description: replaces all labels that it needs }
+                private: { type: boolean }
+                allow_emulation: { type: boolean }
+                isolation_min: { $ref: '#/components/schemas/Isolation' }
+                naming: { type: object, description: "a signature that the asked node adds; leave it out" }
+            example: { memory_bytes: 4294967296 }
+      responses:
+        "200":
+          description: The VM
+          content:
+            application/json:
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/start:
     parameters:
       - { $ref: '#/components/parameters/vm' }
@@ -953,6 +990,18 @@ components:
         firmware: { type: string, enum: [bios, uefi], description: missing for a damaged VM }
         no_cloud_init: { type: boolean, description: "the guest runs without cloud-init: it has no IPv6 address, and none of PPN's keys" }
         lan_mac: { type: string, description: of its card in the LAN }
+        private: { type: boolean, description: never on a rented machine }
+        revision: { type: integer, description: "counts its changes. This field and those below are missing if its node runs 0.2.0, or lists hundreds of VMs with many labels" }
+        required_node: { type: string, description: "the node that was asked for; missing: any" }
+        labels: { type: object, additionalProperties: { type: string }, description: that its node must have }
+        allow_emulation: { type: boolean }
+        isolation_min: { $ref: '#/components/schemas/Isolation' }
+        lan: { type: boolean }
+        user: { type: string }
+        pending:
+          type: object
+          description: "memory_bytes, vcpus or disk_bytes, if the guest gets the new value only at its next start; missing: none"
+          additionalProperties: { type: object, properties: { now: { type: integer }, next: { type: integer } } }
     TaskId: { type: string, format: uuid, description: "chosen by the client; a request that is repeated with the same id gets the first one's task" }
     Task:
       type: object

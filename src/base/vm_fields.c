@@ -48,7 +48,7 @@ static const struct ppn_field config_rows[] = {
      .max = PPN_FIRMWARE_UEFI, .words = firmwares},
     {CONFIG(demand.node, "required_node", TEXT), .flags = ADDED | SHOWN | EMPTY | IN_SPEC,
      .change = PPN_CHANGE_NOW, .tag = 4, .valid = ppn_name_valid, .rule = name_rule,
-     .heading = "only on"},
+     .option = "node", .heading = "only on"},
     {CONFIG(demand.labels, "labels", LABELS), .flags = ADDED | ASKED | SHOWN | IN_SPEC,
      .count_offset = offsetof(struct ppn_vm_config, demand.label_count), .change = PPN_CHANGE_NOW,
      .tag = 5, .option = "label", .heading = "needs"},

@@ -50,6 +50,7 @@ extern const struct cli_command cli_tasks;
     }
 
 extern const struct cli_command cli_snapshot, cli_snapshots, cli_revert;
+extern const struct cli_command cli_resize, cli_rename, cli_change;
 
 const struct cli_command *const cli_commands[] = {
     COMMAND("run", "IMAGE [OPTION]...", "Runs a new VM on the node that suits it best",
@@ -85,6 +86,9 @@ const struct cli_command *const cli_commands[] = {
 
     COMMAND("show", "VM", "Shows a VM with its addresses, and who reaches it", "", cmd_show,
             CLI_GROUP_VMS, "ppn show web\n"),
+    &cli_resize,
+    &cli_rename,
+    &cli_change,
     COMMAND("ps", "", "The same as ls", "", cmd_ps, CLI_GROUP_VMS, "ppn ps --json\n"),
     COMMAND("shell", "[USER@]VM", "Opens a shell in a VM", "", cmd_shell, CLI_GROUP_VMS,
             "ppn shell web\n"),

@@ -4,6 +4,7 @@
 #include "node/node.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/own_vms.h"
+#include "vm/host/vm_growth.h"
 
 static void on_task(void *context, const struct node_task *task)
 {
@@ -18,10 +19,17 @@ enum ppn_error node_open_tasks(struct node *node, struct ppn_failure *failure)
     return node_tasks_open(&config, &node->flows.tasks, failure);
 }
 
+static enum ppn_error open_growth(struct node *node, struct ppn_failure *failure)
+{
+    node->flows.growth = vm_growth_open(node_own_vms_host(node->flows.own_vms));
+    return node->flows.growth ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
 typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* Each flow of node/vms/copies, in the order of opening. It registers its kinds of tasks. */
 static open_fn *const openers[] = {
+    open_growth,
     NULL,
 };
 
@@ -40,6 +48,8 @@ enum ppn_error node_open_copies(struct node *node, struct ppn_failure *failure)
 /* A flow that was never opened is NULL. */
 void node_close_copies(struct node *node)
 {
+    vm_growth_close(node->flows.growth);
+    node->flows.growth = NULL;
     node_tasks_close(node->flows.tasks);
     node->flows.tasks = NULL;
 }

@@ -261,3 +261,15 @@ enum placement_reason placement_start(const struct placement_node *node,
         verdict->reason = PLACEMENT_MEMORY_AVAILABLE;
     return verdict->reason;
 }
+
+enum placement_reason placement_room(const struct placement_node *node,
+                                     const struct placement_request *request,
+                                     struct placement_verdict *verdict)
+{
+    *verdict = (struct placement_verdict){.reason = PLACEMENT_UNKNOWN};
+    measure(node, request->demand, verdict);
+    verdict->reason = judge_kind(node, request->demand, verdict);
+    if (verdict->reason == PLACEMENT_FITS)
+        verdict->reason = judge_room(node, request->demand, verdict);
+    return verdict->reason;
+}

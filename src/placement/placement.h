@@ -171,6 +171,11 @@ enum placement_reason placement_start(const struct placement_node *node,
                                       const struct placement_request *request,
                                       struct placement_verdict *verdict);
 
+/* Only the sizes, for a VM that grows where it is. The node has a profile and a load. */
+enum placement_reason placement_room(const struct placement_node *node,
+                                     const struct placement_request *request,
+                                     struct placement_verdict *verdict);
+
 /* Writes one sentence for the user: the cause with its numbers, and the next step if there is one.
  * For a node that fits, it lists the missing merits. The text is cut to capacity and always ends
  * with NUL. */

@@ -7,6 +7,7 @@
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
+#include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_publish.h"
 #include "input/name.h"
 
@@ -177,6 +178,7 @@ static void show(const struct cli *cli, const struct all *all, const json_t *vm)
     cli_fact(cli, "disk", CLI_PLAIN, "%s", disk);
     if (strcmp(cli_text(vm, "firmware"), "uefi") == 0)
         cli_fact(cli, "firmware", CLI_PLAIN, "uefi");
+    cli_fields_show(cli, vm);
     cli_fact(cli, "age", CLI_PLAIN, "%s", age);
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         if (strcmp(texts[i][1], "ipv6") == 0 && cli_flag(vm, "no_cloud_init"))

@@ -8,30 +8,19 @@
 #include "base/name.h"
 #include "cli/image/http.h"
 #include "cli/image/pull.h"
+#include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_guest_files.h"
 #include "cli/vm/cli_login.h"
 #include "cli/vm/cli_publish.h"
 #include "input/name.h"
-#include "input/size.h"
 
 enum {
-    OPTION_NAME = CLI_LONG,
-    OPTION_CPUS,
-    OPTION_DISK,
-    OPTION_KEY,
-    OPTION_USER,
+    OPTION_KEY = CLI_LONG,
     OPTION_PASSWORD,
     OPTION_USER_DATA,
     OPTION_NODE,
-    OPTION_LABEL,
-    OPTION_EMULATION,
-    OPTION_ISOLATION,
-    OPTION_GROUP,
     OPTION_ALONE,
-    OPTION_LAN,
     OPTION_NO_NETWORK,
-    OPTION_RESTART,
-    OPTION_PRIVATE,
     OPTION_WAIT,
     OPTION_ID,
     OPTION_DRY,
@@ -39,31 +28,21 @@ enum {
     OPTION_BIOS
 };
 
-static const struct option options[] = {{"name", required_argument, NULL, OPTION_NAME},
-                                        {"memory", required_argument, NULL, 'm'},
-                                        {"cpus", required_argument, NULL, OPTION_CPUS},
-                                        {"disk", required_argument, NULL, OPTION_DISK},
-                                        {"ssh-key", required_argument, NULL, OPTION_KEY},
-                                        {"user", required_argument, NULL, OPTION_USER},
-                                        {"password", no_argument, NULL, OPTION_PASSWORD},
-                                        {"user-data", required_argument, NULL, OPTION_USER_DATA},
-                                        {"node", required_argument, NULL, OPTION_NODE},
-                                        {"label", required_argument, NULL, OPTION_LABEL},
-                                        {"private", no_argument, NULL, OPTION_PRIVATE},
-                                        {"allow-emulation", no_argument, NULL, OPTION_EMULATION},
-                                        {"isolation", required_argument, NULL, OPTION_ISOLATION},
-                                        {"group", required_argument, NULL, OPTION_GROUP},
-                                        {"alone", no_argument, NULL, OPTION_ALONE},
-                                        {"lan", no_argument, NULL, OPTION_LAN},
-                                        {"no-network", no_argument, NULL, OPTION_NO_NETWORK},
-                                        {"restart", required_argument, NULL, OPTION_RESTART},
-                                        {"wait-ready", no_argument, NULL, OPTION_WAIT},
-                                        {"request-id", required_argument, NULL, OPTION_ID},
-                                        {"dry-run", no_argument, NULL, OPTION_DRY},
-                                        {"uefi", no_argument, NULL, OPTION_UEFI},
-                                        {"bios", no_argument, NULL, OPTION_BIOS},
-                                        {"publish", required_argument, NULL, 'p'},
-                                        CLI_COMMON_OPTIONS};
+/* Beside those of the table of fields. */
+static const struct option own_options[] = {
+    {"ssh-key", required_argument, NULL, OPTION_KEY},
+    {"password", no_argument, NULL, OPTION_PASSWORD},
+    {"user-data", required_argument, NULL, OPTION_USER_DATA},
+    {"node", required_argument, NULL, OPTION_NODE},
+    {"alone", no_argument, NULL, OPTION_ALONE},
+    {"no-network", no_argument, NULL, OPTION_NO_NETWORK},
+    {"wait-ready", no_argument, NULL, OPTION_WAIT},
+    {"request-id", required_argument, NULL, OPTION_ID},
+    {"dry-run", no_argument, NULL, OPTION_DRY},
+    {"uefi", no_argument, NULL, OPTION_UEFI},
+    {"bios", no_argument, NULL, OPTION_BIOS},
+    {"publish", required_argument, NULL, 'p'},
+    CLI_COMMON_OPTIONS};
 
 void run_request_set(struct run_request *ask, const char *key, json_t *value)
 {
@@ -73,42 +52,11 @@ void run_request_set(struct run_request *ask, const char *key, json_t *value)
     }
 }
 
-static int add_size(struct cli *cli, struct run_request *ask, enum input_size_use use)
-{
-    const char *option = use == INPUT_SIZE_DISK ? "disk" : "memory";
-    struct ppn_failure why;
-    uint64_t bytes;
-    if (input_size(optarg, &bytes, &why) != PPN_OK ||
-        input_size_plausible(optarg, bytes, use, &why) != PPN_OK)
-        return cli_usage(cli, "--%s: %s", option, why.text);
-    /* The node's refusal names its limit. */
-    run_request_set(ask, use == INPUT_SIZE_DISK ? "disk_bytes" : "memory_bytes",
-                    json_integer(bytes > INT64_MAX ? INT64_MAX : (json_int_t)bytes));
-    return CLI_OK;
-}
-
-static int add_name(struct cli *cli, struct run_request *ask, const char *key)
-{
-    struct ppn_failure why;
-    if (input_new_name(optarg, &why) != PPN_OK)
-        return cli_usage(cli, "--%s: %s", key, why.text);
-    run_request_set(ask, key, json_string(optarg));
-    return CLI_OK;
-}
-
 static int add_node(struct run_request *ask)
 {
     char name[PPN_NAME_MAX + 1];
     run_request_set(ask, "node", json_string(input_known_name(optarg, name) ? name : optarg));
     return CLI_OK;
-}
-
-static int add_label(struct cli *cli, struct run_request *ask)
-{
-    char *key, *value;
-    if (!cli_split_pair(optarg, &key, &value))
-        return cli_usage(cli, "--label: write KEY=VALUE");
-    return json_object_set_new(ask->labels, key, json_string(value)) == 0 ? CLI_OK : CLI_USAGE;
 }
 
 static int add_firmware(struct cli *cli, struct run_request *ask, const char *firmware)
@@ -143,24 +91,9 @@ static int add_port(struct cli *cli, struct run_request *ask)
 
 static int take_option(struct cli *cli, struct run_request *ask, int letter)
 {
-    uint32_t count;
     switch (letter) {
-    case OPTION_NAME:
-        return add_name(cli, ask, "name");
-    case 'm':
-        return add_size(cli, ask, INPUT_SIZE_MEMORY);
-    case OPTION_DISK:
-        return add_size(cli, ask, INPUT_SIZE_DISK);
-    case OPTION_CPUS:
-        if (!cli_parse_count(optarg, 1, 256, &count))
-            return cli_usage(cli, "--cpus: a number from 1 to 256");
-        run_request_set(ask, "vcpus", json_integer(count));
-        return CLI_OK;
     case OPTION_KEY:
         return cli_keys_of_file(optarg, ask->keys);
-    case OPTION_USER:
-        run_request_set(ask, "user", json_string(optarg));
-        return CLI_OK;
     case OPTION_PASSWORD:
         ask->password = true;
         return CLI_OK;
@@ -168,30 +101,11 @@ static int take_option(struct cli *cli, struct run_request *ask, int letter)
         return cli_user_data(optarg, &ask->user_data, ask->body);
     case OPTION_NODE:
         return add_node(ask);
-    case OPTION_LABEL:
-        return add_label(cli, ask);
-    case OPTION_PRIVATE:
-        run_request_set(ask, "private", json_true());
-        return CLI_OK;
-    case OPTION_EMULATION:
-        run_request_set(ask, "allow_emulation", json_true());
-        return CLI_OK;
-    case OPTION_ISOLATION:
-        run_request_set(ask, "isolation_min", json_string(optarg));
-        return CLI_OK;
-    case OPTION_GROUP:
-        return add_name(cli, ask, "group");
     case OPTION_ALONE:
         ask->alone = true;
         return CLI_OK;
-    case OPTION_LAN:
-        run_request_set(ask, "lan", json_true());
-        return CLI_OK;
     case OPTION_NO_NETWORK:
         run_request_set(ask, "network", json_false());
-        return CLI_OK;
-    case OPTION_RESTART:
-        run_request_set(ask, "restart", json_string(optarg));
         return CLI_OK;
     case OPTION_WAIT:
         ask->wait_ready = true;
@@ -208,7 +122,7 @@ static int take_option(struct cli *cli, struct run_request *ask, int letter)
     case 'p':
         return add_port(cli, ask);
     default:
-        return CLI_USAGE;
+        return cli_field_take(cli, letter, ask->body);
     }
 }
 
@@ -234,14 +148,15 @@ static bool take_image(struct cli *cli, struct run_request *ask, const char *typ
 bool run_request_read(struct cli *cli, struct run_request *ask, int argc, char **argv)
 {
     struct ppn_request_id id;
+    struct cli_field_options options;
     int letter;
+    cli_field_options(&options, CLI_FIELDS_RUN, own_options);
     cli_new_request_id(&id);
     ppn_request_id_text(&id, ask->id);
     ask->body = json_object();
     ask->keys = json_array();
-    ask->labels = json_object();
     ask->ports = json_array();
-    while ((letter = cli_getopt(cli, argc, argv, "hm:p:", options)) != -1) {
+    while ((letter = cli_getopt(cli, argc, argv, "hm:p:", options.list)) != -1) {
         int code = take_option(cli, ask, letter);
         if (code != CLI_OK) {
             cli->exit = code;
@@ -271,8 +186,6 @@ bool run_request_read(struct cli *cli, struct run_request *ask, int argc, char *
     }
     if (json_array_size(ask->keys) > 0)
         run_request_set(ask, "ssh_keys", json_incref(ask->keys));
-    if (json_object_size(ask->labels) > 0)
-        run_request_set(ask, "labels", json_incref(ask->labels));
     return true;
 }
 
@@ -280,6 +193,5 @@ void run_request_free(struct run_request *ask)
 {
     json_decref(ask->body);
     json_decref(ask->keys);
-    json_decref(ask->labels);
     json_decref(ask->ports);
 }

@@ -7,7 +7,7 @@
 #include "cli/common/cli.h"
 
 struct run_request {
-    json_t *body, *keys, *labels, *ports;
+    json_t *body, *keys, *ports;
     const char *user_data; /* the file */
     bool wait_ready, dry_run, id_given, password, alone;
     char id[PPN_UUID_TEXT];

@@ -10,6 +10,7 @@
     X(kill)                                                                                        \
     X(start)                                                                                       \
     X(restart)                                                                                     \
+    X(change)                                                                                      \
     X(remove)                                                                                      \
     X(snapshots)                                                                                   \
     X(snapshot)                                                                                    \

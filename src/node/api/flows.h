@@ -30,6 +30,7 @@ struct node_flows {
     struct node_images *images;
     struct node_ownership *ownership;
     struct node_own_vms *own_vms;
+    struct vm_growth *growth;
     struct node_directory *directory;
     struct node_groups *groups;
     struct node_routing *routing;

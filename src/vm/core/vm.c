@@ -86,6 +86,8 @@ void vm_process_ended(struct vm *vm)
     vm->halted = false;
     vm->forced = false;
     vm->boot = (struct vm_boot){0};
+    vm->record.status.outdated.memory_bytes = 0;
+    vm->record.status.outdated.vcpus = 0;
     vm->running = PPN_NEVER;
     no_deadlines(vm);
 }
@@ -93,6 +95,7 @@ void vm_process_ended(struct vm *vm)
 static void launch(struct vm *vm, struct vm_update *update)
 {
     vm->process = VM_PROCESS_LAUNCHING;
+    vm->disk_checked = false;
     vm->first_process = vm->record.disk != VM_DISK_KEPT;
     vm->start_at = PPN_NEVER;
     /* From here on a crash leaves a disk on which something may have been written. */
@@ -336,6 +339,15 @@ static enum ppn_error on_want(struct vm *vm, struct ppn_instant now, struct vm_u
     return PPN_OK;
 }
 
+static enum ppn_error on_change(struct vm *vm, const struct vm_event *event,
+                                struct vm_update *update)
+{
+    enum ppn_error error = vm_reconfigure(vm, event->config, event->ownership);
+    if (!error)
+        vm_change(vm, vm->record.status.state, update);
+    return error;
+}
+
 static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                             struct vm_update *update)
 {
@@ -362,6 +374,8 @@ static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct 
         return vm_restore(vm, event->text, update);
     case VM_EVENT_PURGE:
         return vm_purge(vm, event->text, update);
+    case VM_EVENT_CHANGE:
+        return on_change(vm, event, update);
     case VM_EVENT_PUBLISH:
     case VM_EVENT_UNPUBLISH:
         return on_port(vm, event, update);

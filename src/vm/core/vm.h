@@ -61,6 +61,7 @@ enum vm_event_kind {
     VM_EVENT_PURGE,     /* TRASHED: deletes the files; text: why, or NULL */
     VM_EVENT_OWN,       /* ownership: replaces that of the record */
     VM_EVENT_WANT,      /* as START, but it is WAITING until the shell agrees */
+    VM_EVENT_CHANGE,    /* config, ownership. INVALID: out of range, or a smaller disk */
     VM_EVENT_PUBLISH,   /* publication: one more. FULL */
     VM_EVENT_UNPUBLISH, /* publication: all with this port, protocol and domain. NOT_FOUND */
     /* Decided by the shell. */
@@ -83,6 +84,7 @@ enum vm_event_kind {
     VM_EVENT_READY,          /* cloud-init finished a boot: errors */
     VM_EVENT_SAMPLE,         /* sample; due while boot.watched, and after each POWERDOWN */
     VM_EVENT_HARDWARE,       /* hardware */
+    VM_EVENT_DISK_SIZE,      /* after vm_disk_due: disk_bytes, or 0 if that is not known */
     VM_EVENT_GUEST_OFF,      /* the guest switched itself off */
     VM_EVENT_GUEST_RESET,
     VM_EVENT_QMP_LOST,
@@ -102,6 +104,8 @@ struct vm_event {
     bool force;                       /* HALT: without asking the guest */
     bool errors;
     struct vm_transit transit;
+    uint64_t disk_bytes;
+    const struct ppn_vm_config *config;
     struct vm_boot_sample sample;
     struct ppn_vm_hardware hardware;
 };
@@ -150,6 +154,7 @@ struct vm {
     bool forced;        /* the guest was asked to shut down, and killed when it did not */
     bool guest_off;     /* the guest switched itself off, the exit is due */
     bool host_off;      /* it ends because the machine shuts down */
+    bool disk_checked;  /* against its config, since the last launch or resize */
     bool first_process; /* nothing ran on this disk before */
     bool halted;        /* it ends for the task that holds it; host_off is set too */
     bool kept_off;      /* that task allows no launch */
@@ -174,6 +179,9 @@ enum ppn_error vm_step(struct vm *vm, struct ppn_instant now, const struct vm_ev
 
 /* PPN_NEVER when nothing is waited for. */
 struct ppn_instant vm_deadline(const struct vm *vm);
+
+/* Whether the shell should now compare the disk with its config, and grow it (vm_growth.h). */
+bool vm_disk_due(const struct vm *vm);
 
 struct ppn_vm_info vm_info(const struct vm *vm);
 

@@ -41,3 +41,9 @@ void vm_trash_hour(struct vm *vm, struct vm_update *update);
 /* In vm_publish.c. They change the record only in memory. */
 enum ppn_error vm_publish(struct vm_record *record, const struct ppn_publication *publication);
 enum ppn_error vm_unpublish(struct vm_record *record, const struct ppn_publication *publication);
+
+/* In vm_change.c; likewise. */
+enum ppn_error vm_reconfigure(struct vm *vm, const struct ppn_vm_config *config,
+                              const struct ppn_vm_ownership *ownership);
+/* True: the record changed. */
+bool vm_disk_measured(struct vm *vm, uint64_t bytes);

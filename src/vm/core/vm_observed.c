@@ -393,6 +393,10 @@ void vm_observed(struct vm *vm, struct ppn_instant now, const struct vm_event *e
     case VM_EVENT_GUEST_RESET:
         on_guest(vm, now, event, update);
         return;
+    case VM_EVENT_DISK_SIZE:
+        if (vm_disk_measured(vm, event->disk_bytes) && !vm->record.removing)
+            vm_change(vm, vm->record.status.state, update);
+        return;
     case VM_EVENT_QMP_LOST:
         on_qmp_lost(vm, now);
         return;

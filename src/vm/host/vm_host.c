@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/vm_fields.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
 #include "vm/guest/vm_legacy.h"
@@ -266,6 +267,14 @@ enum ppn_error vm_host_purge(struct vm_host *host, const struct ppn_request_id *
     return ask(host, id, &(struct vm_event){.kind = VM_EVENT_PURGE});
 }
 
+enum ppn_error vm_host_change(struct vm_host *host, const struct ppn_request_id *id,
+                              const struct ppn_vm_config *config,
+                              const struct ppn_vm_ownership *ownership)
+{
+    struct vm_event event = {.kind = VM_EVENT_CHANGE, .config = config, .ownership = ownership};
+    return ask(host, id, &event);
+}
+
 bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id)
 {
     const struct vm_instance *instance = vm_instance_find(host, id);
@@ -373,7 +382,8 @@ struct vm_host_usage vm_host_usage(const struct vm_host *host)
     for (uint32_t i = 0; i < host->instance_count; i++) {
         const struct vm_instance *instance = host->instances[i];
         const struct vm_record *record = &instance->vm.record;
-        uint64_t memory = vm_host_memory_bytes(record->config.demand.memory_bytes, record->kvm);
+        struct ppn_vm_sizes held = ppn_vm_sizes_held(&record->config, &record->status);
+        uint64_t memory = vm_host_memory_bytes(held.memory_bytes, record->kvm);
         if (record->status.state == PPN_VM_TRASHED)
             continue;
         usage.vm_count++;
@@ -388,7 +398,7 @@ struct vm_host_usage vm_host_usage(const struct vm_host *host)
             continue;
         usage.memory_bytes += memory;
         usage.waiting_bytes += waits ? memory : 0;
-        usage.vcpus += record->config.demand.vcpus;
+        usage.vcpus += held.vcpus;
     }
     for (uint32_t i = 0; i < host->damaged_count; i++)
         usage.memory_bytes += host->damaged[i].memory_bytes;

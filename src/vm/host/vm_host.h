@@ -149,6 +149,12 @@ enum ppn_error vm_host_untrash(struct vm_host *host, const struct ppn_request_id
                                const char *name) PPN_CHECK;
 enum ppn_error vm_host_purge(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
 
+/* Replaces the config and the ownership in one write; errors as above, and INVALID. The caller has
+ * checked the room. Memory and CPUs change at the next start; vm_growth.h grows the disk. */
+enum ppn_error vm_host_change(struct vm_host *host, const struct ppn_request_id *id,
+                              const struct ppn_vm_config *config,
+                              const struct ppn_vm_ownership *ownership) PPN_CHECK;
+
 /* Whether the record, as it is now, is on the disk. True when there is no such VM. */
 bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id);
 

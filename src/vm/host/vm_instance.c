@@ -358,6 +358,8 @@ void vm_instance_continue(struct vm_instance *instance)
         kind = UINT32_MAX; /* restart the loop: new updates may be pending */
     }
     instance->carrying = false;
+    if (instance->host->growth_look && vm_disk_due(&instance->vm))
+        os_defer(instance->host->loop, instance->host->growth_look);
 }
 
 bool vm_instance_written(const struct vm_instance *instance)

@@ -55,6 +55,7 @@ struct vm_instance {
     struct vm_console *console;
     struct vm_console *channel;      /* one viewer at a time */
     struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */
+    char growth_problem[PPN_REASON_MAX + 1]; /* why its disk did not grow (vm_growth.c) */
     uint64_t log_base;
     uint64_t log_boot;                  /* the offset in the log at which the present boot began */
     uint64_t disk_used_bytes;           /* of the host's disk, by the overlay */
@@ -117,6 +118,7 @@ struct vm_host {
     bool lent[VM_NUMBER_LAST + 1]; /* as in vm_pool.h */
     struct os_timer care;          /* vm_care.c */
     struct os_timer start;         /* a VM waits to be started */
+    struct os_closure *growth_look; /* vm_growth.c; NULL: it is not open */
     struct ppn_instant next_hour;
     struct ppn_instant looked;      /* the last search for VMs to start */
     struct ppn_instant short_since; /* the disk is full; PPN_NEVER: it is not */

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/vm_fields.h"
 #include "os/os_file.h"
 #include "os/os_stream.h"
 #include "vm/core/vm.h"
@@ -216,12 +217,13 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
     struct handles h = {-1, -1, -1, -1, -1, -1, -1, -1, -1, {-1, -1}};
     h.vhost[0] = open_vhost(launch, launch->tap_fd);
     h.vhost[1] = open_vhost(launch, launch->lan_fd);
+    struct ppn_vm_sizes sizes = ppn_vm_sizes_now(&record->config, &record->status);
     struct vm_qemu qemu = {
         .program = launch->program,
         .id = record->id,
         .name = record->config.name,
-        .memory_bytes = record->config.demand.memory_bytes,
-        .vcpus = record->config.demand.vcpus,
+        .memory_bytes = sizes.memory_bytes,
+        .vcpus = sizes.vcpus,
         .kvm = record->kvm,
         .cpu = launch->cpu,
         .machine_type = record->status.hardware.machine_type,

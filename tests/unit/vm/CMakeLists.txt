@@ -11,3 +11,5 @@ ppn_check(vm_boot
 target_sources(unit_vm PRIVATE core_dhcp_test.c dhcp_test.c)
 ppn_test(unit_vm_trash SOURCES trash_test.c ../store/store_faults.c LINK ppn_vm_shell ppn_vm)
 set_tests_properties(vm_boot PROPERTIES COST 100) # it takes long, so it starts first
+target_sources(unit_vm PRIVATE core_change_test.c)
+ppn_test(unit_vm_fields SOURCES fields_test.c LINK ppn_vm_shell ppn_wire)

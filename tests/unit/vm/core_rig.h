@@ -51,7 +51,11 @@ static inline void restore(enum ppn_vm_state state, bool want_running, enum vm_d
 static inline enum ppn_error step_text(enum vm_event_kind kind, const char *text)
 {
     static const struct ppn_publication publication = {.port = 80};
-    struct vm_event event = {.kind = kind, .text = text, .publication = &publication};
+    struct vm_event event = {.kind = kind,
+                             .text = text,
+                             .publication = &publication,
+                             .config = &vm.record.config,
+                             .ownership = &vm.record.ownership};
     return vm_step(&vm, now, &event, &update);
 }
 

@@ -435,6 +435,7 @@ Test(vm, any_order)
             enum ppn_error error = step_text(kind, "x");
             bool port = kind == VM_EVENT_PUBLISH || kind == VM_EVENT_UNPUBLISH;
             cr_assert(error == PPN_OK || error == PPN_ERROR_CONFLICT ||
+                      (vm.hold[0] && error == PPN_ERROR_BUSY) ||
                       (port && error == PPN_ERROR_NOT_FOUND));
             process = (process || kind == VM_EVENT_LAUNCHED) && kind != VM_EVENT_EXITED;
             ran = ran || (process && vm.ran);

@@ -66,6 +66,28 @@ static bool is_rival(struct ppn_slice bytes, const struct wire_name_use *use)
            !ppn_request_id_equal(&spec.id, &use->request);
 }
 
+void node_name_keep(struct node_name_claims *claims, const struct ppn_vm_info *vm, const char *name)
+{
+    struct node_name_kept *kept = &claims->kept[claims->kept_next++ % NODE_NAME_KEPT_MAX];
+    *kept = (struct node_name_kept){
+        .vm = vm->id,
+        .revision = vm->config.revision,
+        .until = ppn_after(os_now(claims->pool->loop), ppn_seconds(NODE_NAME_KEPT_S))};
+    (void)ppn_text_copy(kept->name, sizeof(kept->name), name);
+}
+
+static bool keeps(const struct node_name_claims *claims, const struct node_name_kept *kept,
+                  const struct wire_name_use *use)
+{
+    struct node_vm vm;
+    if (strcmp(kept->name, use->name) != 0 || ppn_request_id_equal(&kept->vm, &use->request) ||
+        ppn_due(kept->until, os_now(claims->pool->loop)) ||
+        node_vm_by_id(claims->directory, &kept->vm, &vm) != PPN_OK)
+        return false;
+    return vm.info.config.revision == kept->revision ||
+           strcmp(vm.info.config.name, kept->name) == 0;
+}
+
 /* The accepted request that has the name on this node; use->request if no other has it. */
 static struct ppn_request_id accepted_holder(const struct node_name_claims *claims,
                                              const struct wire_name_use *use)
@@ -83,6 +105,9 @@ static struct ppn_request_id accepted_holder(const struct node_name_claims *clai
         if (hold.state <= FLEET_HOLD_PREPARING &&
             node_member_operates(claims->pool, &hold.origin) && is_rival(hold.spec, use))
             return hold.id;
+    for (uint32_t i = 0; i < NODE_NAME_KEPT_MAX; i++)
+        if (keeps(claims, &claims->kept[i], use))
+            return claims->kept[i].vm;
     /* The asker may not have the latest list of this node. */
     if (is_listed(claims, use->name, &use->request, &vm) && is_self(claims->pool, &vm.node))
         return vm.info.id;

@@ -9,6 +9,8 @@
 
 #include "base/error.h"
 #include "base/id.h"
+#include "base/name.h"
+#include "base/time.h"
 
 struct node_directory;
 struct node_link;
@@ -17,21 +19,33 @@ struct node_peers;
 struct node_pool;
 struct node_spawn;
 struct node_vm;
+struct ppn_vm_info;
 struct ppn_vm_spec;
 struct wire_peer_frame;
 
 enum {
     NODE_NAME_ASKED_MAX = 64, /* members that one claim asks */
-    NODE_NAME_PATIENCE_S = 5  /* then a silent member holds nothing */
+    NODE_NAME_PATIENCE_S = 5, /* then a silent member holds nothing */
+    NODE_NAME_KEPT_MAX = 64,  /* renames in progress; one more replaces the oldest */
+    NODE_NAME_KEPT_S = 15
 };
 
-/* The owner embeds it, and sets all but `open`. node_peers_shut ends the open claims. */
+struct node_name_kept {
+    char name[PPN_NAME_MAX + 1];
+    struct ppn_request_id vm;
+    uint32_t revision; /* of its config before the rename */
+    struct ppn_instant until;
+};
+
+/* The owner embeds it, and sets the first four. node_peers_shut ends the open claims. */
 struct node_name_claims {
     const struct node_pool *pool;
     struct node_peers *peers;
     const struct node_directory *directory;
     const struct node_spawn *spawn;
     struct node_name_claim *open;
+    uint32_t kept_next;
+    struct node_name_kept kept[NODE_NAME_KEPT_MAX];
 };
 
 /* EXISTS: a listed VM other than the request's own has its name. That VM is put in *vm. */
@@ -44,6 +58,11 @@ enum ppn_error node_name_check_listed(const struct node_name_claims *claims,
 typedef void node_name_claimed_fn(void *context, const struct ppn_failure *failure);
 void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *spec,
                      node_name_claimed_fn *done, void *context);
+
+/* Takes a claimed name for a VM that exists, until it is listed here with another revision, and
+ * for NODE_NAME_KEPT_S at most. */
+void node_name_keep(struct node_name_claims *claims, const struct ppn_vm_info *vm,
+                    const char *name);
 
 /* Answers the NAME_CLAIM of a member. */
 void node_name_claims_frame(struct node_name_claims *claims, struct node_link *link,

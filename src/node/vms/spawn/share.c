@@ -5,6 +5,7 @@
 
 #include "base/disk.h"
 #include "base/rights.h"
+#include "base/vm_fields.h"
 #include "node/pool/pool.h"
 #include "placement/placement.h"
 #include "vm/core/vm.h"
@@ -74,13 +75,14 @@ static struct fleet_reserve room_of(const struct node_pool *pool)
 /* A VM that is off or in the trash uses only its disk. A waiting VM is checked when it starts. */
 static struct fleet_reserve held_by(const struct ppn_vm_info *info)
 {
-    struct fleet_reserve held = {.disk_bytes = info->config.demand.disk_bytes};
+    struct ppn_vm_sizes sizes = ppn_vm_sizes_held(&info->config, &info->status);
+    struct fleet_reserve held = {.disk_bytes = sizes.disk_bytes};
     if (info->status.state == PPN_VM_PREPARED || info->status.state == PPN_VM_STARTING ||
         info->status.state == PPN_VM_RUNNING || info->status.state == PPN_VM_PAUSED ||
         info->status.state == PPN_VM_STOPPING) {
-        held.memory_bytes = vm_host_memory_bytes(info->config.demand.memory_bytes,
-                                                 info->status.isolation != PPN_ISOLATION_TCG);
-        held.vcpus = info->config.demand.vcpus;
+        held.memory_bytes =
+            vm_host_memory_bytes(sizes.memory_bytes, info->status.isolation != PPN_ISOLATION_TCG);
+        held.vcpus = sizes.vcpus;
     }
     return held;
 }

@@ -201,18 +201,10 @@ static void finish_run(struct run *run)
     struct node_vm vm;
     if (node_vm_by_id(origin->directory, &run->spec.id, &vm) != PPN_OK) {
         vm.node = run->target;
-        vm.info =
-            (struct ppn_vm_info){.id = run->spec.id,
-                                 .status.state = PPN_VM_RUNNING,
-                                 .config.demand.memory_bytes = run->spec.config.demand.memory_bytes,
-                                 .config.demand.disk_bytes = run->spec.config.demand.disk_bytes,
-                                 .config.demand.vcpus = run->spec.config.demand.vcpus,
-                                 .config.demand.firmware = run->spec.config.demand.firmware,
-                                 .status.created_unix_ms = os_clock_wall().unix_ms};
-        (void)ppn_text_copy(vm.info.config.name, sizeof(vm.info.config.name),
-                            run->spec.config.name);
-        (void)ppn_text_copy(vm.info.config.demand.image, sizeof(vm.info.config.demand.image),
-                            run->spec.config.demand.image);
+        vm.info = (struct ppn_vm_info){.id = run->spec.id,
+                                       .config = run->spec.config,
+                                       .status.state = PPN_VM_RUNNING,
+                                       .status.created_unix_ms = os_clock_wall().unix_ms};
     }
     free_run(run);
     if (request != NULL)
@@ -523,8 +515,10 @@ enum ppn_error node_spawn_origin_open(const struct node_spawn_origin_config *con
     origin->directory = config->directory;
     origin->spawn = config->spawn;
     origin->hooks = config->hooks;
-    origin->names = (struct node_name_claims){config->pool, config->peers, config->directory,
-                                              config->spawn, NULL};
+    origin->names = (struct node_name_claims){.pool = config->pool,
+                                              .peers = config->peers,
+                                              .directory = config->directory,
+                                              .spawn = config->spawn};
     origin->seed = os_random_u64(); /* nodes that place at the same time spread their VMs */
     os_timer_init(&origin->ready_timer, config->pool->loop, look_for_ready, origin);
     *out = origin;

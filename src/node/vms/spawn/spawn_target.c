@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/disk.h"
+#include "base/vm_fields.h"
 #include "node/images/images.h"
 #include "node/pool/labels.h"
 #include "node/pool/pool.h"
@@ -14,6 +15,7 @@
 #include "node/vms/spawn/spawn.h"
 #include "os/os_clock.h"
 #include "placement/placement.h"
+#include "vm/core/vm.h"
 #include "wire/vm.h"
 
 struct node_spawn_target {
@@ -203,19 +205,23 @@ static enum ppn_error refuse(enum ppn_error code, const char *text,
     return code;
 }
 
+static uint64_t disk_free(const struct node_spawn_target *target)
+{
+    uint64_t held = node_spawn_target_reserved(target).disk_bytes;
+    uint64_t unused = vm_host_disk_free(target->host), now = unused > held ? unused - held : 0;
+    /* The load counts the reservations too. It is a moment old, and of another disk if the VMs have
+     * their own. */
+    uint64_t told = target->pool->load.disk_free_bytes;
+    return now < told ? now : told;
+}
+
 /* What to reserve for a request that names no disk size. It takes at most half of the room that the
  * machine and the asker's share have left, so that the next VM finds room too. */
 static uint64_t default_disk(const struct node_spawn_target *target, struct node_share_ask ask)
 {
     char why[PPN_REASON_MAX + 1];
     uint64_t least = ask.wanted.disk_bytes;
-    uint64_t held = node_spawn_target_reserved(target).disk_bytes;
-    uint64_t unused = vm_host_disk_free(target->host), now = unused > held ? unused - held : 0;
-    /* The load counts the reservations too. It is a moment old, and of another disk if the VMs have
-     * their own. */
-    uint64_t told = target->pool->load.disk_free_bytes;
-    uint64_t spare =
-        ppn_disk_spare(target->pool->profile.disk_total_bytes, now < told ? now : told);
+    uint64_t spare = ppn_disk_spare(target->pool->profile.disk_total_bytes, disk_free(target));
     uint64_t size = ppn_disk_default(spare > least ? (spare - least) / 2 : 0);
     for (; size > least; size = ppn_disk_default(size / 2)) {
         ask.wanted.disk_bytes = 2 * size;
@@ -325,6 +331,60 @@ bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_re
                                  .wanted = need(&verdict, &demand),
                                  .starts = true};
     return reason == PLACEMENT_FITS && fits_share(target, &ask, why);
+}
+
+/* Takes what the VM holds out of the load. A size that does not grow meets no limit. */
+static void leave_out(const struct ppn_vm_info *info, bool runs, struct ppn_demand *more,
+                      struct ppn_load *load)
+{
+    struct ppn_vm_sizes held = ppn_vm_sizes_held(&info->config, &info->status);
+    struct ppn_vm_sizes now = ppn_vm_sizes_now(&info->config, &info->status);
+    uint64_t memory = vm_host_memory_bytes(held.memory_bytes, !more->allow_emulation);
+    more->memory_bytes = more->memory_bytes > held.memory_bytes ? more->memory_bytes : 0;
+    more->vcpus = more->vcpus > held.vcpus ? more->vcpus : 0;
+    more->disk_bytes -= held.disk_bytes;
+    if (runs && more->memory_bytes > 0) {
+        load->memory_reserved_bytes -= memory;
+        load->memory_available_bytes += now.memory_bytes;
+    } else {
+        load->memory_reserved_bytes = 0;
+        load->memory_available_bytes = UINT64_MAX;
+    }
+    load->vcpus_reserved = runs ? load->vcpus_reserved - held.vcpus : 0;
+}
+
+bool node_spawn_target_may_resize(struct node_spawn_target *target, const struct ppn_vm_info *info,
+                                  const struct ppn_demand *next,
+                                  char why[static PPN_REASON_MAX + 1])
+{
+    static struct ppn_profile profile;
+    struct placement_node self;
+    struct ppn_load load;
+    struct placement_verdict verdict;
+    enum ppn_vm_state state = info->status.state;
+    bool runs = state != PPN_VM_STOPPED && state != PPN_VM_FAILED;
+    bool emulated = info->status.isolation == PPN_ISOLATION_TCG;
+    struct ppn_demand more = {.memory_bytes = next->memory_bytes,
+                              .disk_bytes = next->disk_bytes,
+                              .vcpus = next->vcpus,
+                              .allow_emulation = emulated};
+    struct placement_request request = {.demand = &more, .arch = ""};
+    describe_self(target, &self, &profile, &load);
+    leave_out(info, runs, &more, &load);
+    if (more.memory_bytes == 0 && more.vcpus == 0 && more.disk_bytes == 0)
+        return true;
+    load.disk_free_bytes = disk_free(target);
+    if (placement_room(&self, &request, &verdict) != PLACEMENT_FITS) {
+        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        return false;
+    }
+    struct node_share_ask ask = {
+        .member = ppn_vm_requester(&info->ownership),
+        .vm = &info->id,
+        .wanted = {runs ? vm_host_memory_bytes(next->memory_bytes, !emulated) : 0, next->disk_bytes,
+                   runs ? next->vcpus : 0},
+        .starts = true};
+    return fits_share(target, &ask, why);
 }
 
 static void on_prepared(void *context, const struct ppn_request_id *id,

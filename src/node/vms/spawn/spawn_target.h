@@ -34,6 +34,11 @@ struct fleet_reserve node_spawn_target_reserved(const struct node_spawn_target *
 /* Whether this VM of this node may start now; if not, why, for people. */
 bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_record *record,
                             char why[static PPN_REASON_MAX + 1]);
+/* Whether this node and the requester's share have room for what grows from the VM's sizes to
+ * those of `next`; if not, why. Memory and CPUs of a VM that is off only have to fit the machine. */
+bool node_spawn_target_may_resize(struct node_spawn_target *target, const struct ppn_vm_info *info,
+                                  const struct ppn_demand *next,
+                                  char why[static PPN_REASON_MAX + 1]);
 /* A VM of this node changed (info) or is gone (NULL). */
 void node_spawn_target_vm(struct node_spawn_target *target, const struct ppn_request_id *id,
                           const struct ppn_vm_info *info);

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+#include <time.h>
+
+#include "base/vm_fields.h"
+#include "cli/common/cli.h"
+#include "cli/common/cli_print.h"
+#include "cli/vm/cli_fields.h"
+#include "input/name.h"
+
+/* ppn change, and its short forms ppn resize and ppn rename. */
+
+enum {
+    TARGET_MAX = 512,
+    VALUE_TEXT = 512,
+    POLL_MS = 100,
+    POLLS_MAX = 100,
+    OPTION_ALONE = CLI_LONG
+};
+
+static const struct option plain_options[] = {CLI_COMMON_OPTIONS};
+
+/* The VM as this machine lists it; the caller releases it. NULL: none. */
+static json_t *listed(struct cli *cli, const char *typed)
+{
+    json_t *vms = cli_fetch_list(cli, "/v1/vms"), *found = NULL;
+    for (size_t i = 0; found == NULL && i < json_array_size(vms); i++) {
+        json_t *vm = json_array_get(vms, i);
+        if (input_name_means(typed, cli_text(vm, "name")) ||
+            input_name_means(typed, cli_text(vm, "id")))
+            found = json_incref(vm);
+    }
+    json_decref(vms);
+    return found;
+}
+
+/* The list of VMs lags behind a VM's own node, and the next command may use the new name. */
+static void wait_until_listed(struct cli *cli, const json_t *vm)
+{
+    static const struct timespec pause = {0, POLL_MS * 1000000L};
+    for (int polls = 0; polls < POLLS_MAX; polls++) {
+        json_t *known = listed(cli, cli_text(vm, "id"));
+        bool current = cli_number(known, "revision", 0) >= cli_number(vm, "revision", 0);
+        json_decref(known);
+        if (current)
+            return;
+        (void)nanosleep(&pause, NULL);
+    }
+}
+
+static void print_field(const struct ppn_field *field, const json_t *vm)
+{
+    const json_t *pending = json_object_get(json_object_get(vm, "pending"), field->key);
+    char value[VALUE_TEXT], now[CLI_TEXT_MAX];
+    cli_field_text(field, json_object_get(vm, field->key), value, sizeof(value));
+    cli_clean(value);
+    (void)printf("%s: %s %s", cli_text(vm, "name"), field->option, value[0] ? value : "none");
+    if (pending != NULL) {
+        cli_field_text(field, json_object_get(pending, "now"), now, sizeof(now));
+        (void)printf(" at its next start; it has %s now", now);
+    }
+    (void)putchar('\n');
+}
+
+static void print_advice(const json_t *body, const json_t *vm)
+{
+    const json_t *pending = json_object_get(vm, "pending");
+    const char *name = cli_text(vm, "name"), *required = cli_text(vm, "required_node");
+    (void)fflush(stdout);
+    if (json_object_get(pending, "memory_bytes") != NULL ||
+        json_object_get(pending, "vcpus") != NULL)
+        (void)fprintf(stderr,
+                      "Memory and CPUs wait for \"ppn restart %s\"; a reboot inside the guest is "
+                      "not enough.\n",
+                      name);
+    if (json_object_get(body, "disk_bytes") != NULL)
+        (void)fprintf(stderr, "%s\n",
+                      cli_flag(vm, "no_cloud_init")
+                          ? "The guest has no cloud-init: grow its partition and file system there."
+                          : "cloud-init grows the guest's root file system at its next boot. To do "
+                            "it now, run there: sudo cloud-init single -n growpart && sudo "
+                            "cloud-init single -n resizefs");
+    if (json_object_get(body, "name") != NULL)
+        (void)fprintf(stderr,
+                      "The guest keeps its host name. To change that too, run there: sudo "
+                      "hostnamectl set-hostname %s\n",
+                      name);
+    if (json_object_get(body, "required_node") != NULL && required[0] != '\0' &&
+        strcmp(required, cli_text(vm, "node")) != 0)
+        (void)fprintf(stderr, "It stays on %s until you run: ppn move %s\n", cli_text(vm, "node"),
+                      name);
+}
+
+/* Takes `body` over. */
+static int change(struct cli *cli, const char *typed, json_t *body)
+{
+    char target[TARGET_MAX];
+    json_t *answer = NULL;
+    int code = cli_target(target, sizeof(target), "vms", typed, "/change")
+                   ? cli_simple(cli, API_POST, target, json_incref(body), &answer)
+                   : cli_usage(cli, "\"%.40s...\" is too long for a name", typed);
+    const json_t *vm = json_object_get(answer, "vm");
+    if (vm != NULL)
+        wait_until_listed(cli, vm);
+    if (vm != NULL && !cli->json) {
+        for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++)
+            if (json_object_get(body, ppn_vm_config_fields.rows[i].key) != NULL)
+                print_field(&ppn_vm_config_fields.rows[i], vm);
+        print_advice(body, vm);
+    }
+    json_decref(answer);
+    json_decref(body);
+    return cli_finish(code);
+}
+
+/* A VM that is alone has its id as its group. */
+static int make_alone(struct cli *cli, const char *typed, json_t *body)
+{
+    if (json_object_get(body, "group") != NULL)
+        return cli_usage(cli, "give --group or --alone, not both");
+    json_t *vm = listed(cli, typed);
+    int code = vm != NULL && json_object_set(body, "group", json_object_get(vm, "id")) == 0
+                   ? CLI_OK
+                   : CLI_NOT_FOUND;
+    json_decref(vm);
+    if (code == CLI_OK)
+        return CLI_OK;
+    struct api_client_failure missing = {0};
+    (void)ppn_fail(&missing.failure, PPN_ERROR_NOT_FOUND, "there is no VM %s; see ppn ps", typed);
+    return cli_failed(cli, &missing);
+}
+
+static int change_by_options(struct cli *cli, int argc, char **argv, enum cli_fields_use use,
+                             const struct option *own)
+{
+    struct cli_field_options options;
+    json_t *body = json_object();
+    bool alone = false;
+    int code = CLI_OK, letter = 0;
+    cli_field_options(&options, use, own);
+    while (code == CLI_OK && (letter = cli_getopt(cli, argc, argv, "hm:", options.list)) != -1) {
+        alone = alone || letter == OPTION_ALONE;
+        code = letter == OPTION_ALONE ? CLI_OK : cli_field_take(cli, letter, body);
+    }
+    if (code == CLI_OK && !cli_arguments(cli, argc, 1, 1)) {
+        json_decref(body);
+        return cli->exit;
+    }
+    if (code == CLI_OK && alone)
+        code = make_alone(cli, argv[optind], body);
+    if (code == CLI_OK && json_object_size(body) == 0)
+        code = cli_usage(cli, "say what to change, such as --memory 4G");
+    if (code == CLI_OK)
+        return change(cli, argv[optind], body);
+    json_decref(body);
+    return code;
+}
+
+static int cmd_change(struct cli *cli, int argc, char **argv)
+{
+    static const struct option own[] = {{"alone", no_argument, NULL, OPTION_ALONE},
+                                        CLI_COMMON_OPTIONS};
+    return change_by_options(cli, argc, argv, CLI_FIELDS_CHANGE, own);
+}
+
+static int cmd_resize(struct cli *cli, int argc, char **argv)
+{
+    return change_by_options(cli, argc, argv, CLI_FIELDS_RESIZE, plain_options);
+}
+
+static int cmd_rename(struct cli *cli, int argc, char **argv)
+{
+    struct ppn_failure why;
+    while (cli_getopt(cli, argc, argv, "h", plain_options) != -1)
+        ;
+    if (!cli_arguments(cli, argc, 2, 2))
+        return cli->exit;
+    if (input_new_name(argv[optind + 1], &why) != PPN_OK)
+        return cli_usage(cli, "%s", why.text);
+    return change(cli, argv[optind], json_pack("{s:s}", "name", argv[optind + 1]));
+}
+
+#define SIZE_OPTIONS                                                                               \
+    "  -m, --memory SIZE   from its next start on\n"                                               \
+    "  --cpus N         from its next start on\n"                                                  \
+    "  --disk SIZE      grows at once, and never shrinks\n"
+
+const struct cli_command cli_resize = {
+    .name = "resize",
+    .synopsis = "VM [--memory SIZE] [--cpus N] [--disk SIZE]",
+    .summary = "Changes the memory, CPUs or disk of a VM",
+    .options = SIZE_OPTIONS,
+    .run = cmd_resize,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn resize web --memory 4G --cpus 2 --disk 40G\n",
+    .complete = "/v1/vms",
+};
+
+const struct cli_command cli_rename = {
+    .name = "rename",
+    .synopsis = "VM NEW",
+    .summary = "Gives a VM another name; it keeps running",
+    .options = "",
+    .run = cmd_rename,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn rename web shop\n",
+    .complete = "/v1/vms",
+};
+
+const struct cli_command cli_change = {
+    .name = "change",
+    .synopsis = "VM OPTION...",
+    .summary = "Changes the group of a VM, its restart rule, or where it may run",
+    .options = "  --group NAME     the VM can talk to the VMs of this group, and to no other VM\n"
+               "  --no-group       back to the default group\n"
+               "  --alone          reaches no other VM, and none reaches it\n"
+               "  --restart WHEN   always or never: after a crash or a power cut\n"
+               "  --node NAME      moves only to this node\n"
+               "  --no-node        moves to any node\n"
+               "  --label K=V      moves only to nodes with these labels; repeatable\n"
+               "  --no-label       needs no label\n"
+               "  --private        never on a rented machine\n"
+               "  --no-private     also on a rented machine: its provider could read the VM\n"
+               "  --allow-emulation   also without KVM: slow, and not isolated from its host\n"
+               "  --no-allow-emulation   only with KVM\n"
+               "  --isolation MIN  kvm, kvm+sandbox, sev-snp, tdx\n"
+               "  --name NAME      as ppn rename\n" SIZE_OPTIONS,
+    .run = cmd_change,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn change web --group shop --restart never\n"
+                "ppn change web --no-node --no-label\n",
+    .complete = "/v1/vms",
+};

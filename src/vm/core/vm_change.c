@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: ISC
+#include "base/vm_fields.h"
+#include "vm/core/vm_internal.h"
+
+/* A new config for a VM that exists. Its guest may keep the old sizes for a while. */
+
+enum ppn_error vm_reconfigure(struct vm *vm, const struct ppn_vm_config *config,
+                              const struct ppn_vm_ownership *ownership)
+{
+    struct vm_record next = vm->record;
+    struct ppn_vm_sizes now = ppn_vm_sizes_now(&next.config, &next.status);
+    struct ppn_vm_sizes *outdated = &next.status.outdated;
+    const struct ppn_demand *demand = &config->demand;
+    bool runs = vm->process != VM_PROCESS_NONE;
+    if (vm->hold[0])
+        return PPN_ERROR_BUSY;
+    if (next.removing || next.status.state == PPN_VM_TRASHED ||
+        next.status.state == PPN_VM_PREPARED)
+        return PPN_ERROR_CONFLICT;
+    next.config = *config;
+    next.ownership = *ownership;
+    if (vm_record_check(&next) || demand->disk_bytes < vm->record.config.demand.disk_bytes)
+        return PPN_ERROR_INVALID;
+    outdated->memory_bytes =
+        runs && now.memory_bytes != demand->memory_bytes ? now.memory_bytes : 0;
+    outdated->vcpus = runs && now.vcpus != demand->vcpus ? now.vcpus : 0;
+    outdated->disk_bytes = now.disk_bytes < demand->disk_bytes ? now.disk_bytes : 0;
+    vm->disk_checked = vm->disk_checked && outdated->disk_bytes == 0;
+    vm->record = next;
+    return PPN_OK;
+}
+
+bool vm_disk_measured(struct vm *vm, uint64_t bytes)
+{
+    uint64_t *outdated = &vm->record.status.outdated.disk_bytes, before = *outdated;
+    vm->disk_checked = true;
+    if (bytes != 0)
+        *outdated = bytes < vm->record.config.demand.disk_bytes ? bytes : 0;
+    return *outdated != before;
+}
+
+bool vm_disk_due(const struct vm *vm)
+{
+    const struct vm_record *record = &vm->record;
+    if (vm->disk_checked || vm->hold[0] || record->removing)
+        return false;
+    if (vm->process != VM_PROCESS_NONE)
+        return vm->answers && record->status.state == PPN_VM_RUNNING;
+    return record->status.outdated.disk_bytes != 0 && record->status.state != PPN_VM_TRASHED;
+}

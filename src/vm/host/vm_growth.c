@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: ISC
+#include "vm/host/vm_growth.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "vm/disk/vm_img.h"
+#include "vm/host/vm_hold.h"
+#include "vm/host/vm_instance.h"
+#include "vm/qemu/vm_qmp_call.h"
+
+enum { IMG_TIMEOUT_S = 120 };
+
+struct job {
+    struct job *next;
+    struct vm_growth *growth;
+    struct ppn_request_id id;
+    uint64_t bytes; /* to grow to */
+    struct vm_qmp_call call;
+    struct vm_hold *hold;
+    struct vm_img *img;
+};
+
+struct vm_growth {
+    struct vm_host *host;
+    struct os_closure look;
+    struct job *jobs;
+};
+
+static struct job *find_job(const struct vm_growth *growth, const struct ppn_request_id *id)
+{
+    struct job *job = growth->jobs;
+    while (job && !ppn_request_id_equal(&job->id, id))
+        job = job->next;
+    return job;
+}
+
+static void free_job(struct job *job)
+{
+    struct job **link = &job->growth->jobs;
+    while (*link != job)
+        link = &(*link)->next;
+    *link = job->next;
+    vm_qmp_cancel(&job->call);
+    vm_img_cancel(job->img);
+    vm_hold_release(job->hold);
+    free(job);
+}
+
+static uint64_t wanted_bytes(const struct vm_instance *instance)
+{
+    uint64_t bytes = instance->vm.record.config.demand.disk_bytes;
+    return (bytes + IMAGE_SECTOR - 1) / IMAGE_SECTOR * IMAGE_SECTOR;
+}
+
+/* bytes: the size of the disk now; 0: unknown. */
+static void finish(struct job *job, uint64_t bytes, const struct ppn_failure *failure)
+{
+    struct vm_growth *growth = job->growth;
+    struct vm_instance *instance = vm_instance_find(growth->host, &job->id);
+    bool overtaken = instance && wanted_bytes(instance) != job->bytes;
+    free_job(job);
+    os_defer(growth->host->loop, &growth->look);
+    if (!instance || overtaken)
+        return;
+    (void)ppn_text_copy(instance->growth_problem, sizeof(instance->growth_problem),
+                        failure ? failure->text : "");
+    if (failure && failure->code != PPN_ERROR_CLOSED)
+        ppn_log(PPN_LOG_WARN, "vm-grow", "vm=%s %s", instance->vm.record.config.name,
+                failure->text);
+    struct vm_event event = {.kind = VM_EVENT_DISK_SIZE, .disk_bytes = bytes};
+    enum ppn_error error = vm_instance_step(instance, &event);
+    PPN_ASSERT(error == PPN_OK);
+}
+
+/* ---- while QEMU runs ---- */
+
+static void on_resized(void *context, json_t *result, const struct ppn_failure *failure)
+{
+    struct job *job = context;
+    (void)result;
+    finish(job, failure ? 0 : job->bytes, failure);
+}
+
+static uint64_t size_in(const json_t *nodes)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const char *name = NULL;
+        json_int_t bytes = 0;
+        if (json_unpack(json_array_get(nodes, i), "{s:s, s:{s:I}}", "node-name", &name, "image",
+                        "virtual-size", &bytes) == 0 &&
+            strcmp(name, "disk") == 0 && bytes > 0)
+            return (uint64_t)bytes;
+    }
+    return 0;
+}
+
+/* block_resize would also shrink a disk, so the size is asked for first. */
+static void on_nodes(void *context, json_t *nodes, const struct ppn_failure *failure)
+{
+    static const struct ppn_failure unsaid = {PPN_ERROR_IO, "QEMU does not tell the disk's size"};
+    struct job *job = context;
+    struct vm_host *host = job->growth->host;
+    const struct vm_instance *instance = vm_instance_find(host, &job->id);
+    uint64_t bytes = size_in(nodes);
+    if (!instance || !vm_disk_due(&instance->vm))
+        free_job(job); /* a task or a stop came between */
+    else if (bytes == 0)
+        finish(job, 0, failure ? failure : &unsaid);
+    else if (bytes >= job->bytes)
+        finish(job, bytes, NULL);
+    else
+        vm_qmp_execute(
+            &job->call, host->loop, vm_host_qmp(host, &job->id),
+            &(struct vm_qmp_command){.name = "block_resize",
+                                     .arguments = json_pack("{s:s, s:I}", "node-name", "disk",
+                                                            "size", (json_int_t)job->bytes),
+                                     .done = on_resized,
+                                     .context = job});
+}
+
+static void grow_running(struct job *job)
+{
+    struct vm_host *host = job->growth->host;
+    struct vm_qmp_command command = {.name = "query-named-block-nodes",
+                                     .arguments = json_pack("{s:b}", "flat", true),
+                                     .done = on_nodes,
+                                     .context = job};
+    vm_qmp_execute(&job->call, host->loop, vm_host_qmp(host, &job->id), &command);
+}
+
+/* ---- while it is off ---- */
+
+static void on_img(void *context, int exit_code, struct ppn_slice out,
+                   const struct ppn_failure *failure)
+{
+    struct job *job = context;
+    (void)exit_code;
+    (void)out;
+    job->img = NULL;
+    finish(job, failure ? 0 : job->bytes, failure);
+}
+
+/* Without --shrink, qemu-img refuses a disk that is larger. It needs no base image, because that
+ * ends below the old size. */
+static void grow_stopped(struct job *job, const struct vm_instance *instance)
+{
+    struct vm_host *host = job->growth->host;
+    struct ppn_failure failure = {0};
+    char path[OS_PATH_MAX], size[24];
+    (void)snprintf(path, sizeof(path), "%s/disk.qcow2", instance->directory);
+    (void)snprintf(size, sizeof(size), "%" PRIu64, job->bytes);
+    struct vm_img_config config = {
+        .loop = host->loop,
+        .arguments = (const char *const[]){"resize", "-q", VM_IMG_DISK, size, NULL},
+        .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = true}},
+        .layer_count = 1,
+        .directory = instance->directory,
+        .timeout = ppn_seconds(IMG_TIMEOUT_S),
+        .done = on_img,
+        .context = job,
+    };
+    if (vm_hold_take(host, &job->id, "its disk grows", NULL, NULL, &job->hold, &failure) ||
+        vm_img_run(&config, &job->img, &failure))
+        finish(job, 0, &failure);
+}
+
+/* ---- all VMs ---- */
+
+static void look(void *context)
+{
+    struct vm_growth *growth = context;
+    for (uint32_t i = 0; i < growth->host->instance_count; i++) {
+        const struct vm_instance *instance = growth->host->instances[i];
+        const struct ppn_request_id *id = &instance->vm.record.id;
+        if (!vm_disk_due(&instance->vm) || instance->find_tries > 0 ||
+            !vm_instance_written(instance) || find_job(growth, id))
+            continue;
+        struct job *job = malloc(sizeof(*job));
+        if (!job)
+            return;
+        *job = (struct job){
+            .next = growth->jobs, .growth = growth, .id = *id, .bytes = wanted_bytes(instance)};
+        growth->jobs = job;
+        if (instance->vm.process == VM_PROCESS_NONE)
+            grow_stopped(job, instance);
+        else
+            grow_running(job);
+    }
+}
+
+struct vm_growth *vm_growth_open(struct vm_host *host)
+{
+    struct vm_growth *growth = calloc(1, sizeof(*growth));
+    if (!growth)
+        return NULL;
+    growth->host = host;
+    os_closure_init(&growth->look, look, growth);
+    os_defer(host->loop, &growth->look);
+    host->growth_look = &growth->look;
+    return growth;
+}
+
+void vm_growth_close(struct vm_growth *growth)
+{
+    if (!growth)
+        return;
+    growth->host->growth_look = NULL;
+    for (struct job *job = growth->jobs, *next; job; job = next) {
+        next = job->next;
+        free_job(job);
+    }
+    os_defer_cancel(growth->host->loop, &growth->look);
+    free(growth);
+}
+
+enum ppn_error vm_growth_outcome(const struct vm_growth *growth, const struct ppn_request_id *id,
+                                 struct ppn_failure *failure)
+{
+    const struct vm_instance *instance = vm_instance_find(growth->host, id);
+    if (!instance || instance->vm.record.status.outdated.disk_bytes == 0)
+        return PPN_OK;
+    if (vm_disk_due(&instance->vm) || find_job(growth, id))
+        return ppn_fail(failure, PPN_ERROR_BUSY, "its disk grows");
+    if (instance->vm.disk_checked && instance->growth_problem[0])
+        return ppn_fail(failure, PPN_ERROR_IO, "%s", instance->growth_problem);
+    return PPN_OK;
+}

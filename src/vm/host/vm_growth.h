@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Makes the disks of VMs as large as their configs say: by QMP while QEMU runs, else with qemu-img.
+ *
+ * The record is on the disk first, and each QEMU is asked for the real size once it runs. A disk
+ * never shrinks here, also if it is larger than its config.
+ *
+ *   what happens                        then
+ *   ppn-node or the host dies           status.outdated has the old size: it grows after the start
+ *   QEMU or qemu-img fails              the old size stays; the next change or start tries again
+ *   a task holds the VM                 it waits for the end of the task
+ *   a revert brings a smaller disk      it grows when the guest starts */
+
+#include "base/error.h"
+#include "base/id.h"
+
+struct vm_growth;
+struct vm_host;
+
+/* NULL: out of memory. */
+struct vm_growth *vm_growth_open(struct vm_host *host);
+/* Before vm_host_close. NULL is allowed. */
+void vm_growth_close(struct vm_growth *growth);
+
+/* OK: the disk has its size, or gets it when QEMU runs. BUSY: it is about to grow. IO: it did not;
+ * the failure says why. */
+enum ppn_error vm_growth_outcome(const struct vm_growth *growth, const struct ppn_request_id *id,
+                                 struct ppn_failure *failure) PPN_CHECK;

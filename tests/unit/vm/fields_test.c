@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/random.h"
+#include "base/vm_fields.h"
+#include "vm/core/vm.h"
+#include "vm/host/vm_file.h"
+#include "vm/json/vm_json.h"
+#include "wire/scan.h"
+#include "wire/vm.h"
+
+/* The table of a VM's fields. The values are drawn by the table, so a new row is tested too. */
+
+enum { SEEDS = 300 };
+
+static struct ppn_random dice;
+
+static void draw_text(char *text, size_t capacity)
+{
+    size_t size = ppn_random_below(&dice, 2) ? capacity - 1 : 1 + ppn_random_below(&dice, 8);
+    memset(text, 0, capacity);
+    for (size_t i = 0; i < size; i++)
+        text[i] = (char)('a' + ppn_random_below(&dice, 26));
+}
+
+static void draw_field(const struct ppn_field *field, void *owner)
+{
+    uint8_t *bytes = ppn_field_at(field, owner);
+    struct ppn_label *labels = ppn_field_at(field, owner);
+    uint64_t span = field->type == PPN_FIELD_BOOL ? 2 : field->max - field->min + 1;
+    if (field->type == PPN_FIELD_TEXT) {
+        draw_text((char *)bytes, field->size);
+    } else if (field->type == PPN_FIELD_BYTES) {
+        for (uint32_t i = 0; i < field->size; i++)
+            bytes[i] = (uint8_t)(1 + ppn_random_below(&dice, 255));
+    } else if (field->type == PPN_FIELD_LABELS) {
+        uint32_t count = (uint32_t)ppn_random_below(&dice, PPN_LABELS_MAX + 1);
+        memset(labels, 0, field->size);
+        *ppn_field_label_count(field, owner) = count;
+        for (uint32_t i = 0; i < count; i++) {
+            draw_text(labels[i].key, sizeof(labels[i].key));
+            draw_text(labels[i].value, sizeof(labels[i].value));
+            labels[i].key[0] = (char)('a' + i);
+        }
+    } else {
+        ppn_field_set_number(field, owner, field->min + ppn_random_below(&dice, span));
+    }
+}
+
+static void draw(const struct ppn_fields *fields, void *owner)
+{
+    for (uint32_t i = 0; i < fields->count; i++)
+        draw_field(&fields->rows[i], owner);
+}
+
+static struct vm_record draw_record(void)
+{
+    struct vm_record record = {.id.bytes = {7}};
+    struct ppn_demand *demand = &record.config.demand;
+    draw(&ppn_vm_config_fields, &record.config);
+    draw(&ppn_vm_status_fields, &record.status);
+    demand->memory_bytes = VM_MEMORY_MIN + demand->memory_bytes % (VM_MEMORY_MAX - VM_MEMORY_MIN);
+    demand->disk_bytes = 1 + demand->disk_bytes % VM_DISK_MAX;
+    demand->vcpus = 1 + demand->vcpus % VM_VCPUS_MAX;
+    record.status.state %= PPN_VM_TRASHED + 1;
+    memcpy(record.status.hardware.machine_type, "pc-q35-", 7);
+    ppn_vm_config_resolved(&record.config);
+    return record;
+}
+
+static void expect_same(const struct ppn_fields *fields, const void *a, const void *b)
+{
+    for (uint32_t i = 0; i < fields->count; i++)
+        cr_assert(ppn_field_equal(&fields->rows[i], a, b), "%s is lost", fields->rows[i].key);
+}
+
+Test(vm_fields, keys_and_tags_are_unique)
+{
+    const struct ppn_fields *tables[] = {&ppn_vm_config_fields, &ppn_vm_status_fields};
+    for (size_t t = 0; t < 2; t++) {
+        for (uint32_t i = 0; i < tables[t]->count; i++) {
+            const struct ppn_field *field = &tables[t]->rows[i];
+            cr_expect_eq(ppn_field_by_key(tables[t], field->key), field);
+            cr_expect_null(ppn_field_by_key(tables[1 - t], field->key), "%s", field->key);
+            for (uint32_t k = 0; k < i && field->tag != 0; k++)
+                cr_expect_neq(tables[t]->rows[k].tag, field->tag, "%s", field->key);
+        }
+    }
+}
+
+Test(vm_fields, the_record_keeps_every_field)
+{
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        ppn_random_init(&dice, seed);
+        struct vm_record record = draw_record(), back;
+        struct ppn_failure failure = {0};
+        record.config.publication_count = PPN_PUBLICATIONS_OF_VM_MAX;
+        char *text = vm_file_text(&record);
+        cr_assert_lt(strlen(text) + (size_t)PPN_PUBLICATIONS_OF_VM_MAX * PPN_DOMAIN_MAX,
+                     VM_FILE_MAX);
+        cr_assert_eq(vm_file_parse(ppn_slice(text, strlen(text)), &back, &failure), PPN_OK, "%s",
+                     failure.text);
+        expect_same(&ppn_vm_config_fields, &record.config, &back.config);
+        for (uint32_t i = 0; i < ppn_vm_status_fields.count; i++) {
+            const struct ppn_field *field = &ppn_vm_status_fields.rows[i];
+            cr_assert(!(field->flags & PPN_FIELD_STORED) ||
+                          ppn_field_equal(field, &record.status, &back.status),
+                      "%s", field->key);
+        }
+        free(text);
+    }
+}
+
+Test(vm_fields, a_config_in_json_names_what_is_wrong)
+{
+    ppn_random_init(&dice, 1);
+    struct ppn_vm_config config = draw_record().config, back;
+    for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++) {
+        const char *key = ppn_vm_config_fields.rows[i].key;
+        struct ppn_failure failure = {0};
+        json_t *object = vm_config_to_json(&config);
+        cr_assert_eq(vm_config_from_json(object, &back, NULL), PPN_OK);
+        expect_same(&ppn_vm_config_fields, &config, &back);
+        json_object_set_new(object, key, json_integer(-1));
+        cr_expect_eq(vm_config_from_json(object, &back, &failure), PPN_ERROR_INVALID);
+        cr_expect(strstr(failure.text, key), "%s", failure.text);
+        json_decref(object);
+    }
+}
+
+Test(vm_fields, a_request_keeps_every_field)
+{
+    static struct ppn_vm_spec spec, back;
+    static uint8_t bytes[WIRE_SPEC_MAX];
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+        ppn_random_init(&dice, seed);
+        spec.config = draw_record().config;
+        cr_assert_eq(wire_spec_encode(&spec, &writer), PPN_OK);
+        cr_assert_eq(wire_spec_decode(ppn_written(&writer), &back), PPN_OK);
+        expect_same(&ppn_vm_config_fields, &spec.config, &back.config);
+    }
+}
+
+/* The limits are those of the reader in 0.2.0. */
+Test(vm_fields, a_full_list_keeps_every_vm_within_the_old_limits)
+{
+    static const struct wire_scan_limits old = {
+        .bytes_max = 245760, .items_max = 10240, .depth_max = 8, .minimal = true};
+    static struct ppn_vm_info vms[PPN_VMS_MAX], back[PPN_VMS_MAX];
+    static struct ppn_publications ports = {.count = PPN_PUBLICATIONS_MAX}, ports_back;
+    static uint8_t bytes[2 * WIRE_VM_LIST_MAX];
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    uint64_t digest = 0;
+    uint32_t count = 0, whole = 0;
+    ppn_random_init(&dice, 2);
+    for (uint32_t i = 0; i < PPN_VMS_MAX; i++) {
+        struct vm_record record = draw_record();
+        vms[i] = (struct ppn_vm_info){.config = record.config, .status = record.status};
+    }
+    cr_assert_eq(wire_vm_list_encode(1, vms, PPN_VMS_MAX, &ports, &writer), PPN_OK);
+    cr_assert_eq(wire_scan_all(ppn_written(&writer), &old), PPN_OK);
+    cr_assert_eq(
+        wire_vm_list_decode(ppn_written(&writer), &digest, back, PPN_VMS_MAX, &count, &ports_back),
+        PPN_OK);
+    cr_assert_eq(count, PPN_VMS_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        cr_assert_str_eq(back[i].config.name, vms[i].config.name);
+        if (back[i].partial)
+            continue;
+        whole++;
+        expect_same(&ppn_vm_config_fields, &vms[i].config, &back[i].config);
+        expect_same(&ppn_vm_status_fields, &vms[i].status, &back[i].status);
+    }
+    cr_expect(whole > 20 && whole < PPN_VMS_MAX, "%u", whole);
+}
+
+Test(vm_fields, a_record_of_the_last_release_never_asks_for_less_than_it_has)
+{
+    for (uint64_t seed = 0; seed < 30; seed++) {
+        ppn_random_init(&dice, seed);
+        struct vm_record record = draw_record(), back;
+        record.config.demand.firmware = PPN_FIRMWARE_BIOS;
+        record.status.address.lan_mac[0] = seed & 2;
+        char *text = vm_file_text(&record);
+        json_t *root = json_loads(text, 0, NULL);
+        for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++)
+            if (ppn_vm_config_fields.rows[i].flags & PPN_FIELD_OPTIONAL)
+                json_object_del(root, ppn_vm_config_fields.rows[i].key);
+        free(text);
+        text = json_dumps(root, 0);
+        cr_assert_eq(vm_file_parse(ppn_slice(text, strlen(text)), &back, NULL), PPN_OK);
+        const struct ppn_demand *demand = &back.config.demand;
+        cr_expect_eq(demand->isolation_min, record.status.isolation);
+        cr_expect_eq(demand->allow_emulation, record.status.isolation == PPN_ISOLATION_TCG);
+        cr_expect_eq(demand->kvm_required, !demand->allow_emulation);
+        cr_expect_eq(demand->lan, (seed & 2) != 0);
+        cr_expect_eq(demand->private_only, record.config.demand.private_only);
+        free(text);
+        json_decref(root);
+    }
+}
+
+Test(vm_fields, a_change_is_whole_or_not_at_all)
+{
+    uint32_t applied = 0;
+    for (uint64_t seed = 0; seed < 10ULL * SEEDS; seed++) {
+        ppn_random_init(&dice, seed);
+        struct ppn_vm_config before = draw_record().config;
+        struct ppn_vm_change change = {.to = draw_record().config};
+        before.revision = 5;
+        if (ppn_vm_config_settle(&before, 0, NULL) != PPN_OK)
+            continue;
+        for (int i = 0; i < 2; i++)
+            change.fields |= 1ULL << ppn_random_below(&dice, ppn_vm_config_fields.count);
+        struct ppn_vm_config after = before;
+        if (ppn_vm_config_change(&after, &change, NULL) != PPN_OK) {
+            expect_same(&ppn_vm_config_fields, &before, &after);
+            continue;
+        }
+        applied += after.revision - before.revision;
+        cr_assert_geq(after.demand.disk_bytes, before.demand.disk_bytes);
+        cr_assert(after.demand.private_only || !after.demand.lan);
+        cr_assert_eq(after.demand.allow_emulation, after.demand.isolation_min == PPN_ISOLATION_TCG);
+        struct ppn_vm_config again = after;
+        cr_assert_eq(ppn_vm_config_change(&again, &change, NULL), PPN_OK);
+        cr_assert_eq(again.revision, after.revision, "a repeated change is none");
+        after.revision = before.revision;
+        for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++) {
+            const struct ppn_field *field = &ppn_vm_config_fields.rows[i];
+            if (change.fields >> i & 1)
+                cr_assert(ppn_field_equal(field, &after, &change.to), "%s", field->key);
+            if (field->change == PPN_CHANGE_NEVER)
+                cr_assert(ppn_field_equal(field, &after, &before), "%s", field->key);
+        }
+    }
+    cr_expect_gt(applied, SEEDS);
+}
