@@ -8,6 +8,8 @@
 #include "admission/admission.h"
 #include "base/assert.h"
 #include "base/log.h"
+#include "node/api/action.h"
+#include "node/api/action_table.h"
 #include "node/api/events.h"
 #include "node/api/remote.h"
 #include "node/api/serve.h"
@@ -178,7 +180,8 @@ static enum ppn_error open_flows(struct node *node, struct ppn_failure *failure)
     node->flows.remote = node_remote_open(&node->flows);
     if (node->flows.events == NULL || node->flows.remote == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    return node_serve_open(&node->flows, &node->serve, failure);
+    const struct node_serve_actions actions = {node_action_route, node_serve_action};
+    return node_serve_open(&node->flows, &actions, &node->serve, failure);
 }
 
 static bool lease_over(const struct node *node)

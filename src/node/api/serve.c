@@ -9,8 +9,6 @@
 #include "admission/admission.h"
 #include "api/api_server.h"
 #include "base/log.h"
-#include "node/api/action.h"
-#include "node/api/action_table.h"
 #include "node/api/events.h"
 #include "node/api/remote.h"
 #include "node/api/serve_internal.h"
@@ -258,8 +256,6 @@ static void fill_backend(struct api_backend *backend, struct node_flows *flows)
         .events = serve_events,
         .run = serve_run,
         .placement = serve_placement,
-        .action_route = node_action_route,
-        .action = node_serve_action,
         .vm_lost = node_serve_vm_lost,
         .trash = serve_trash,
         .trash_restore = node_serve_trash_restore,
@@ -304,7 +300,6 @@ static void fill_admin_backend(struct api_backend *backend, struct node_flows *f
         .context = flows,
         .closed =
             "an admin from outside can only read, and send signed entries; do this on a member",
-        .action_route = node_action_route,
         .status = serve_status,
         .nodes = serve_nodes,
         .vms = serve_vms,
@@ -321,8 +316,8 @@ const char *node_serve_admin_socket(const struct node_serve *serve)
     return serve->admin_socket;
 }
 
-enum ppn_error node_serve_open(struct node_flows *flows, struct node_serve **out,
-                               struct ppn_failure *failure)
+enum ppn_error node_serve_open(struct node_flows *flows, const struct node_serve_actions *actions,
+                               struct node_serve **out, struct ppn_failure *failure)
 {
     struct node_serve *serve = calloc(1, sizeof(*serve));
     if (serve == NULL)
@@ -333,6 +328,8 @@ enum ppn_error node_serve_open(struct node_flows *flows, struct node_serve **out
     flows->backend = &serve->backend;
     fill_backend(&serve->backend, flows);
     fill_admin_backend(&serve->admin_backend, flows);
+    serve->backend.action_route = serve->admin_backend.action_route = actions->route;
+    serve->backend.action = actions->serve;
     *out = serve;
     enum ppn_error error = api_server_open(flows->pool->loop, &config, &serve->server, failure);
     if (error != PPN_OK)

@@ -9,7 +9,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "node/pool/pool.h"
-#include "node/tasks/task_internal.h"
+#include "node/tasks/tasks_internal.h"
 #include "os/os_clock.h"
 
 enum { RETRY_MS = 1000 };

@@ -110,8 +110,10 @@ static void obey_later(void *context)
 uint32_t node_own_vms_list(const struct node_own_vms *own, struct ppn_vm_info *infos)
 {
     uint32_t count = vm_host_list(own->host, infos, PPN_VMS_MAX);
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
         forget_lost_address(own->pool, &infos[i]);
+        node_tasks_mark(*own->tasks, &infos[i]);
+    }
     return count;
 }
 

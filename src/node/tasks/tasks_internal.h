@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Shared by tasks.c, which changes tasks, and task_view.c, which only reads them. */
+/* Shared by tasks.c, which changes tasks, and tasks_view.c, which only reads them. */
 
 #include "node/tasks/task_record.h"
 #include "node/tasks/tasks.h"

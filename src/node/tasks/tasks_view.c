@@ -4,7 +4,7 @@
 #include "base/task_id.h"
 #include "base/vm.h"
 #include "node/pool/pool.h"
-#include "node/tasks/task_internal.h"
+#include "node/tasks/tasks_internal.h"
 
 const struct ppn_request_id *node_task_id(const struct node_task *task)
 {
