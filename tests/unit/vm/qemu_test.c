@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "os/os_child.h"
+#include "os/os_file.h"
+#include "os/os_stream.h"
+#include "vm/disk/vm_img.h"
+#include "vm/qemu/vm_launch.h"
+#include "vm/qemu/vm_qmp.h"
+#include "vm/qemu/vm_qmp_call.h"
+
+/* QMP calls and vm_img with the real programs. QEMU has no machine. */
+
+static char folder[] = "/tmp/ppn-qemu-test-XXXXXX", path[OS_PATH_MAX];
+static struct os_loop *loop;
+static struct os_child *qemu;
+static struct vm_qmp *qmp;
+static struct vm_qmp_call call;
+static bool came;
+static struct ppn_failure outcome;
+
+static void set_up(void)
+{
+    cr_assert(mkdtemp(folder));
+    cr_assert_eq(os_loop_open(&loop, NULL), PPN_OK);
+}
+
+static void tear_down(void)
+{
+    vm_qmp_close(qmp);
+    os_child_kill(qemu);
+    os_loop_close(loop);
+    (void)!os_directory_remove("/tmp", folder + strlen("/tmp/"), NULL);
+}
+
+TestSuite(qemu, .init = set_up, .fini = tear_down);
+
+static const char *file(const char *name)
+{
+    (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
+    return path;
+}
+
+static void on_done(void *context, const struct ppn_failure *failure)
+{
+    (void)context;
+    outcome = failure ? *failure : (struct ppn_failure){0};
+    came = true;
+}
+
+static enum ppn_error await(void)
+{
+    for (came = false; !came;)
+        os_loop_turn(loop);
+    return outcome.code;
+}
+
+static void on_negotiated(void *context)
+{
+    on_done(context, NULL);
+}
+
+static void on_lost(void *context)
+{
+    (void)context;
+    qmp = NULL;
+}
+
+static void on_reply(void *context, json_t *result, const struct ppn_failure *failure)
+{
+    cr_assert(!result != !failure);
+    on_done(context, failure);
+}
+
+static void start_qemu(void)
+{
+    static const struct vm_qmp_handler bare = {.on_negotiated = on_negotiated, .on_lost = on_lost};
+    const char *const argv[] = {"qemu-system-x86_64",
+                                "-M",
+                                "none",
+                                "-nodefaults",
+                                "-display",
+                                "none",
+                                "-chardev",
+                                "socket,id=q,fd=3,server=on,wait=off",
+                                "-mon",
+                                "chardev=q,mode=control",
+                                NULL};
+    struct os_child_config config = {.argv = argv, .fd_count = 1, .ends_with_us = true};
+    config.fds[0].child_fd = 3;
+    cr_assert_eq(os_listen_unix(file("qmp"), 0600, (gid_t)-1, &config.fds[0].fd, NULL), PPN_OK);
+    if (os_child_spawn(loop, &config, NULL, NULL, &qemu, NULL) == PPN_ERROR_NOT_FOUND)
+        cr_skip_test("QEMU is not installed");
+    close(config.fds[0].fd);
+    cr_assert_eq(vm_qmp_open(loop, path, "", &bare, NULL, &qmp, NULL), PPN_OK);
+    (void)await();
+}
+
+static enum ppn_error execute(const char *name, const char *arguments, int fd, int64_t timeout_ms)
+{
+    vm_qmp_execute(&call, loop, qmp,
+                   &(struct vm_qmp_command){.name = name,
+                                            .arguments = json_loads(arguments, 0, NULL),
+                                            .fd = fd,
+                                            .timeout = ppn_ms(timeout_ms),
+                                            .done = on_reply});
+    return await();
+}
+
+Test(qemu, a_descriptor_an_error_a_time_out_and_the_end)
+{
+    start_qemu();
+    int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    cr_expect_eq(execute("getfd", "{\"fdname\":\"f\"}", 0, 0), PPN_ERROR_REFUSED);
+    cr_expect_eq(execute("getfd", "{\"fdname\":\"f\"}", fd, 0), PPN_OK, "%s", outcome.text);
+    close(fd);
+    os_child_signal(qemu, SIGSTOP);
+    cr_expect_eq(execute("no-such-command", "{}", 0, 50), PPN_ERROR_TIMEOUT);
+    os_child_signal(qemu, SIGCONT);
+    cr_expect_eq(execute("closefd", "{\"fdname\":\"f\"}", 0, 0), PPN_OK, "the late answer counts");
+    os_child_kill(qemu);
+    qemu = NULL;
+    cr_expect_eq(execute("query-status", "{}", 0, 0), PPN_ERROR_CLOSED);
+    cr_expect_eq(execute("query-status", "{}", 0, 0), PPN_ERROR_CLOSED);
+}
+
+static enum ppn_error await_job(enum vm_qmp_job_goal goal)
+{
+    static struct vm_qmp_job job;
+    vm_qmp_job_await(&job, loop, qmp,
+                     &(struct vm_qmp_job_wait){.id = "m", .goal = goal, .done = on_done});
+    return await();
+}
+
+Test(qemu, a_mirror_gets_ready_ends_and_is_dismissed)
+{
+    start_qemu();
+    cr_assert_eq(
+        execute(
+            "blockdev-add",
+            "{\"driver\":\"null-co\",\"node-name\":\"a\",\"size\":1048576,\"read-zeroes\":true}", 0,
+            0),
+        PPN_OK);
+    cr_assert_eq(execute("blockdev-add",
+                         "{\"driver\":\"null-co\",\"node-name\":\"b\",\"size\":1048576}", 0, 0),
+                 PPN_OK);
+    cr_assert_eq(execute("blockdev-mirror",
+                         "{\"job-id\":\"m\",\"device\":\"a\",\"target\":\"b\",\"sync\":\"full\","
+                         "\"auto-dismiss\":false}",
+                         0, 0),
+                 PPN_OK);
+    cr_expect_eq(await_job(VM_QMP_JOB_READY), PPN_OK);
+    cr_assert_eq(execute("block-job-cancel", "{\"device\":\"m\"}", 0, 0), PPN_OK);
+    cr_expect_eq(await_job(VM_QMP_JOB_CONCLUDED), PPN_OK);
+    cr_expect_eq(await_job(VM_QMP_JOB_CONCLUDED), PPN_ERROR_NOT_FOUND);
+}
+
+static void create(const char *options)
+{
+    const char *const argv[] = {"qemu-img", "create", "-u",   "-f", "qcow2",
+                                "-o",       options,  "disk", "1M", NULL};
+    struct os_child_result result;
+    if (os_child_run_sync(&(struct os_child_config){.argv = argv, .directory = folder}, &result,
+                          NULL))
+        cr_skip_test("qemu-img is not installed");
+    cr_assert(os_child_ok(&result), "%s", result.text);
+    os_child_result_free(&result);
+}
+
+static void on_img(void *context, int exit_code, struct ppn_slice out,
+                   const struct ppn_failure *failure)
+{
+    (void)exit_code;
+    (void)out;
+    on_done(context, failure);
+}
+
+static enum ppn_error start_check(void)
+{
+    struct vm_img *img = NULL;
+    struct vm_img_config config = {.loop = loop,
+                                   .arguments = (const char *const[]){"check", VM_IMG_DISK, NULL},
+                                   .layers = {{file("disk"), IMAGE_QCOW2, false}},
+                                   .layer_count = 1,
+                                   .directory = folder,
+                                   .done = on_img};
+    return vm_img_run(&config, &img, NULL);
+}
+
+Test(qemu, qemu_img_needs_the_lock_and_follows_no_name_in_the_header)
+{
+    create("backing_file=missing,backing_fmt=raw");
+    cr_assert_eq(start_check(), PPN_OK);
+    cr_expect_eq(await(), PPN_OK, "%s", outcome.text);
+    cr_expect_not(vm_process_alive(folder));
+    int lock = -1;
+    cr_assert_eq(os_file_lock(file("lock"), &lock, NULL), PPN_OK);
+    cr_expect_eq(start_check(), PPN_ERROR_BUSY);
+    close(lock);
+    create("data_file=other");
+    cr_expect_eq(start_check(), PPN_ERROR_CORRUPT);
+}
