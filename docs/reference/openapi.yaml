@@ -275,6 +275,61 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/snapshots:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    get:
+      operationId: vm_snapshots
+      x-from: members
+      summary: The VM's snapshots, the oldest first; with `limit` of them, no more can be taken
+      responses:
+        "200":
+          description: The snapshots
+          content:
+            application/json:
+              schema: { type: object, required: [schema, snapshots, limit], properties: { schema: { type: integer, enum: [1] }, limit: { type: integer }, snapshots: { type: array, items: { $ref: '#/components/schemas/Snapshot' } } } }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: vm_snapshot
+      x-from: members
+      summary: Begins a task that takes a snapshot; its result has "snapshot"
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [id, name], properties: { id: { $ref: '#/components/schemas/TaskId' }, name: { type: string } } }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/snapshots/{snapshot}/remove:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+      - { $ref: '#/components/parameters/snapshot' }
+    post:
+      operationId: vm_snapshot_remove
+      x-from: members
+      summary: Begins a task that removes the snapshot
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [id], properties: { id: { $ref: '#/components/schemas/TaskId' } } }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/snapshots/{snapshot}/revert:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+      - { $ref: '#/components/parameters/snapshot' }
+    post:
+      operationId: vm_revert
+      x-from: members
+      summary: Begins a task that takes the VM back to the snapshot; "snapshot" in its result keeps the state before
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [id], properties: { id: { $ref: '#/components/schemas/TaskId' }, grace_seconds: { type: integer, minimum: 0, maximum: 3600 } } }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/logs:
     parameters:
       - { $ref: '#/components/parameters/vm' }
@@ -756,6 +811,7 @@ components:
       { name: who, in: path, required: true, schema: { type: string },
         description: "name, fingerprint xxxx-xxxx-xxxx-xxxx, or id (64 hexadecimal digits)" }
     vm: { name: vm, in: path, required: true, schema: { type: string }, description: name or id }
+    snapshot: { name: snapshot, in: path, required: true, schema: { type: string }, description: name }
     image: { name: image, in: path, required: true, schema: { type: string }, description: name }
   responses:
     Task:
@@ -1002,6 +1058,18 @@ components:
           type: object
           description: "memory_bytes, vcpus or disk_bytes, if the guest gets the new value only at its next start; missing: none"
           additionalProperties: { type: object, properties: { now: { type: integer }, next: { type: integer } } }
+    Snapshot:
+      type: object
+      required: [name, id, created_unix_ms, guest]
+      properties:
+        name: { type: string }
+        id: { type: string, format: uuid, description: "its tag in the qcow2 file is ppn-ID" }
+        created_unix_ms: { type: integer }
+        guest: { type: string, enum: [frozen, running, stopped], description: "frozen: its agent had flushed the file systems; running: they are as after a power cut; stopped: the VM was off" }
+        vm:
+          type: object
+          description: the VM at that time; missing for a snapshot that was recovered from the disk
+          properties: { name: { type: string }, memory_bytes: { type: integer }, disk_bytes: { type: integer }, vcpus: { type: integer } }
     TaskId: { type: string, format: uuid, description: "chosen by the client; a request that is repeated with the same id gets the first one's task" }
     Task:
       type: object

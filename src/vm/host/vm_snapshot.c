@@ -63,6 +63,16 @@ static struct vm_snapshot_facts facts_of(const struct vm_instance *instance)
     return facts;
 }
 
+/* During a move the guest writes to an overlay, and disk.qcow2 must not change. */
+static enum ppn_error check_not_moving(const struct vm_record *record, struct ppn_failure *failure)
+{
+    if (record->transit.overlays == 0 && !record->transit.merging && !record->transit.sealed)
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_BUSY,
+                    "%s is being moved, or its disk is put together after a move; try again later",
+                    record->config.name);
+}
+
 static void tell_step(const struct vm_snapshot_op *op, const char *step)
 {
     if (step && op->request.on_step)
@@ -298,6 +308,10 @@ static void act(struct vm_snapshot_op *op, const struct vm_instance *instance)
 {
     struct vm_snapshot_facts facts = facts_of(instance);
     struct ppn_failure failure;
+    if (check_not_moving(&instance->vm.record, &op->plan.outcome)) {
+        finish(op);
+        return;
+    }
     switch ((int)vm_snapshot_plan_next(&op->plan, &facts)) {
     case VM_SNAPSHOT_DO_END:
         finish(op);
@@ -422,6 +436,8 @@ enum ppn_error vm_host_snapshot_check(const struct vm_host *host, const struct p
         return ppn_fail(failure, PPN_ERROR_BUSY, "%s: %s; try again later",
                         instance->vm.record.config.name, instance->vm.hold);
     struct vm_snapshot_facts facts = facts_of(instance);
-    enum ppn_error error = read_for_work(instance->directory, &list, failure);
+    enum ppn_error error = check_not_moving(&instance->vm.record, failure);
+    if (!error)
+        error = read_for_work(instance->directory, &list, failure);
     return error ? error : vm_snapshot_check(&list, verb, name, &facts, failure);
 }
