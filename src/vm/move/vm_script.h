@@ -13,7 +13,7 @@
 #include "vm/qemu/vm_qmp_call.h"
 
 enum {
-    VM_SCRIPT_DEPTH = 4,
+    VM_SCRIPT_DEPTH = 8,
     VM_SCRIPT_POLL_MS = 20,
     VM_SCRIPT_PATIENCE_S = 120, /* above the time that a guest has to shut down */
     VM_SCRIPT_REPEATS_MAX = 3

@@ -18,3 +18,10 @@ ppn_test(unit_vm_snapshots SOURCES qemu_test.c snapshot_plan_test.c snapshots_te
 # Beside ppn-confine.so, where it looks for it.
 set_target_properties(unit_vm_snapshots PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 add_dependencies(unit_vm_snapshots ppn-confine)
+
+add_executable(vm_move vm_move.c move_rig.c)
+target_link_libraries(vm_move PRIVATE ppn_vm_shell)
+add_dependencies(vm_move ppn-confine)
+# ppn-confine.so is found beside the program.
+set_target_properties(vm_move PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:ppn-confine>)
+ppn_check(vm_move COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-move $<TARGET_FILE:vm_move>)

@@ -1,0 +1,309 @@
+// SPDX-License-Identifier: ISC
+#include "move_rig.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "os/os_file.h"
+#include "os/os_process.h"
+#include "os/os_worker.h"
+#include "vm/host/vm_file.h"
+#include "vm/move/vm_moves.h"
+#include "vm/qemu/vm_launch.h"
+
+enum { MIB = 1024 * 1024, DISK_MIB = 1024, STRIDE_BYTES = 256 * 512, LOG_MAX = 4 * MIB };
+
+/* The BIOS's driver does not flush, so QEMU writes through. Number N is in sector 256 N. */
+__asm__(".pushsection .rodata\n"
+        ".code16\n"
+        "sector: xor %ax, %ax; mov %ax, %ds; mov %ax, %ss; mov $0x7c00, %sp; sti\n"
+        "        mov $'B', %al; call put; call newline; xor %di, %di\n"
+        "find:   inc %di; mov $0x42, %ah; call disk; cmp %di, 0x8000; je find\n"
+        "count:  mov %di, 0x8000; mov $0x4300, %ax; call disk; jc halt\n"
+        "        mov $4, %cx; mov %di, %bx\n"
+        "digit:  rol $4, %bx; mov %bl, %al; and $15, %al; add $'a', %al; call put; loop digit\n"
+        "        call newline; hlt; inc %di; cmp $8000, %di; jb count\n"
+        "halt:   hlt; jmp halt\n"
+        "disk:   mov %di, 0x7c00 + block - sector + 1; mov $0x7c00 + packet - sector, %si\n"
+        "        mov $0x80, %dl; int $0x13; ret\n"
+        "newline: mov $10, %al\n"
+        "put:    mov $0x3f8, %dx; out %al, %dx; ret\n"
+        "packet: .word 16, 1, 0x8000, 0\n"
+        "block:  .quad 0\n"
+        ".fill 510 - (. - sector), 1, 0\n"
+        ".word 0xaa55\n"
+        ".code64\n"
+        ".popsection\n");
+extern const uint8_t sector[512];
+
+struct rig rig;
+static struct os_worker *worker;
+
+void rig_fail(const char *file, int line, const char *what)
+{
+    fprintf(stderr, "%s:%d: %s (last failure: \"%s\")\n", file, line, what, rig.failure.text);
+    exit(1);
+}
+
+static void on_nap(void *context)
+{
+    *(bool *)context = true;
+}
+
+void rig_nap(void)
+{
+    bool over = false;
+    struct os_timer timer;
+    os_timer_init(&timer, rig.loop, on_nap, &over);
+    os_timer_after(&timer, ppn_ms(RIG_NAP_MS));
+    while (!over)
+        os_loop_turn(rig.loop);
+}
+
+void rig_done(void *context, const struct ppn_failure *failure)
+{
+    (void)context;
+    CHECK(!rig.ended);
+    rig.ended = true;
+    rig.failure = failure ? *failure : (struct ppn_failure){0};
+}
+
+enum ppn_error rig_outcome(void)
+{
+    CHECK(!rig.ended);
+    UNTIL(rig.ended);
+    return rig.failure.code;
+}
+
+bool run(const char *const *argv)
+{
+    struct os_child_result result;
+    struct os_child_config config = {
+        .argv = argv, .output = OS_CHILD_INHERIT, .timeout = ppn_seconds(200)};
+    CHECK(!os_child_run_sync(&config, &result, &rig.failure));
+    bool ok = os_child_ok(&result);
+    os_child_result_free(&result);
+    return ok;
+}
+
+/* ---- nodes ---- */
+
+static bool find_image(void *context, const struct ppn_hash *hash, struct vm_image *image)
+{
+    (void)context;
+    *image = (struct vm_image){.format = IMAGE_RAW, .virtual_bytes = MIB};
+    (void)snprintf(image->path, sizeof(image->path), "%s", rig.base);
+    return hash->bytes[0] == 1;
+}
+
+static bool has_room(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+{
+    (void)context;
+    (void)record;
+    why[0] = 0;
+    return true;
+}
+
+static void on_changed(void *context, const struct ppn_vm_info *info)
+{
+    (void)context;
+    CHECK(info->status.state != PPN_VM_PAUSED); /* no pause of a move is a fault to report */
+}
+
+static void on_removed(void *context, const struct ppn_request_id *id)
+{
+    (void)context;
+    (void)id;
+}
+
+void node_start(struct node *node)
+{
+    static const struct vm_host_hooks hooks = {
+        .image = find_image, .room = has_room, .changed = on_changed, .removed = on_removed};
+    struct vm_host_config config = {
+        .loop = rig.loop, .worker = worker, .state_dir = node->state, .hooks = &hooks};
+    CHECK(!vm_host_open(&config, &node->host, &rig.failure));
+    CHECK(!vm_host_restore(node->host, &rig.failure));
+    CHECK(!vm_moves_open(node->host, &rig.failure));
+    vm_host_set_cpu(node->host, "");
+    vm_host_allow_starts(node->host);
+}
+
+void node_stop(struct node *node)
+{
+    vm_host_close(node->host);
+    node->host = NULL;
+}
+
+const char *node_file(const struct node *node, const char *place, const char *name)
+{
+    static char paths[4][512];
+    static uint32_t calls;
+    char uuid[PPN_UUID_TEXT], *path = paths[calls++ % 4];
+    ppn_request_id_text(&rig.spec.id, uuid);
+    (void)snprintf(path, sizeof(paths[0]), "%s/%s/%s%s%s", node->state, place, uuid,
+                   name[0] ? "/" : "", name);
+    return path;
+}
+
+enum ppn_vm_state node_state(const struct node *node)
+{
+    static struct ppn_vm_info info;
+    return vm_host_find(node->host, &rig.spec.id, &info) ? info.status.state : PPN_VM_UNKNOWN;
+}
+
+struct vm_record node_record(const struct node *node)
+{
+    struct vm_record record;
+    CHECK(!vm_file_read(node_file(node, "vms", ""), VM_FILE_NAME, &record, &rig.failure));
+    return record;
+}
+
+bool node_signal(const struct node *node, const char *place, int signal)
+{
+    struct stat disk;
+    pid_t pid = 0;
+    int pidfd = -1;
+    if (stat(node_file(node, place, "disk.qcow2"), &disk) != 0 ||
+        vm_process_find(&rig.spec.id, node_file(node, place, ""), disk.st_uid, &pid, &pidfd))
+        return false;
+    CHECK(kill(pid, signal) == 0);
+    close(pidfd);
+    for (uint32_t i = 0; signal == SIGKILL && vm_process_alive(node_file(node, place, "")); i++)
+        CHECK(i < RIG_NAPS_MAX && usleep(RIG_NAP_MS * 1000) == 0);
+    return true;
+}
+
+struct vm_departure *node_depart(struct node *node)
+{
+    struct vm_departure *departure = NULL;
+    CHECK(!vm_departure_open(node->host, &rig.spec.id, &departure, &rig.failure));
+    return departure;
+}
+
+struct vm_arrival *node_expect(struct node *node, const struct vm_departure *departure)
+{
+    struct vm_arrival *arrival = NULL;
+    char *record = vm_departure_record(departure);
+    struct vm_arriving arriving = {.id = rig.spec.id,
+                                   .record = ppn_slice(record, strlen(record)),
+                                   .kvm = rig.kvm,
+                                   .isolation = PPN_ISOLATION_TCG};
+    CHECK(!vm_arrival_open(node->host, &arriving, &arrival, &rig.failure));
+    free(record);
+    return arrival;
+}
+
+void hand_over(const struct vm_departure *departure, const struct vm_arrival *arrival,
+               uint32_t layer)
+{
+    char from[VM_PATH_MAX + 1], to[VM_PATH_MAX + 1];
+    vm_departure_path(departure, layer, from);
+    vm_arrival_path(arrival, layer, to);
+    CHECK(RUN("cp", "--sparse=always", from, to));
+}
+
+void rig_open(const char *directory)
+{
+    os_process_harden();
+    CHECK(!os_loop_open(&rig.loop, &rig.failure));
+    CHECK(!os_worker_open(rig.loop, 2, &worker, &rig.failure));
+    (void)snprintf(rig.base, sizeof(rig.base), "%s/base.raw", directory);
+    CHECK(!os_file_replace(rig.base, ppn_slice(sector, sizeof(sector)), 0644, &rig.failure));
+    CHECK(truncate(rig.base, MIB) == 0);
+    for (int i = 0; i < 2; i++) {
+        (void)snprintf(rig.nodes[i].state, sizeof(rig.nodes[i].state), "%s/%d", directory, i);
+        CHECK(!os_directory_make(rig.nodes[i].state, 0700, &rig.failure));
+        node_start(&rig.nodes[i]);
+    }
+}
+
+void rig_close(void)
+{
+    os_worker_close(worker);
+    node_stop(&rig.nodes[0]);
+    node_stop(&rig.nodes[1]);
+    os_loop_close(rig.loop);
+}
+
+/* ---- the guest ---- */
+
+static void on_prepared(void *context, const struct ppn_request_id *id,
+                        const struct ppn_failure *failure)
+{
+    (void)id;
+    rig_done(context, failure);
+}
+
+void guest_run(struct node *node, enum ppn_firmware firmware)
+{
+    static uint8_t made;
+    rig.spec =
+        (struct ppn_vm_spec){.id.bytes = {1, ++made, (uint8_t)getpid(), (uint8_t)(getpid() >> 8)},
+                             .config = {.name = "counter",
+                                        .user = "user",
+                                        .demand = {.image = "sector",
+                                                   .image_hash.bytes = {1},
+                                                   .memory_bytes = 64 * MIB,
+                                                   .disk_bytes = (uint64_t)DISK_MIB * MIB,
+                                                   .vcpus = 1,
+                                                   .firmware = firmware}}};
+    struct vm_prepare prepare = {
+        .spec = &rig.spec, .kvm = rig.kvm, .isolation = PPN_ISOLATION_TCG, .done = on_prepared};
+    rig.ended = false;
+    CHECK(!vm_host_prepare(node->host, &prepare, &rig.failure) && rig_outcome() == PPN_OK);
+    CHECK(!vm_host_start(node->host, &rig.spec.id));
+    UNTIL(node_state(node) == PPN_VM_RUNNING);
+}
+
+struct count guest_count(const struct node *node, const char *place)
+{
+    struct count count = {0};
+    uint8_t *log = NULL;
+    size_t size = 0;
+    if (os_file_read(node_file(node, place, "console.log"), LOG_MAX, &log, &size, NULL))
+        return count;
+    for (char *line = (char *)log, *end; (end = strchr(line, '\n')); line = end + 1) {
+        uint32_t number = 0;
+        count.boots += end > line && end[-1] == 'B';
+        if (end - line != 4 || strspn(line, "abcdefghijklmnop") != 4)
+            continue;
+        for (int i = 0; i < 4; i++)
+            number = number * 16 + (uint32_t)(line[i] - 'a');
+        CHECK(number > count.last);
+        count.last = number;
+    }
+    free(log);
+    return count;
+}
+
+void guest_counts(const struct node *node)
+{
+    uint32_t last = guest_count(node, "vms").last;
+    UNTIL(guest_count(node, "vms").last > last);
+    last = guest_count(node, "vms").last;
+    UNTIL(guest_count(node, "vms").last > last);
+}
+
+void guest_lost_nothing(const struct node *node)
+{
+    char raw[sizeof(rig.base) + 8];
+    (void)snprintf(raw, sizeof(raw), "%s.read", rig.base);
+    guest_counts(node);
+    uint32_t last = guest_count(node, "vms").last;
+    CHECK(!os_file_exists(node_file(node, "vms", "overlay-1.qcow2")));
+    CHECK(RUN("qemu-img", "convert", "-U", "-f", "qcow2", "-O", "raw",
+              node_file(node, "vms", "disk.qcow2"), raw));
+    int fd = open(raw, O_RDONLY | O_CLOEXEC);
+    for (uint32_t number = 1; number <= last; number++) {
+        uint16_t found = 0;
+        CHECK(pread(fd, &found, 2, (off_t)number * STRIDE_BYTES) == 2 && found == number);
+    }
+    close(fd);
+    unlink(raw);
+}

@@ -1,0 +1,446 @@
+// SPDX-License-Identifier: ISC
+
+/* vm_move DIRECTORY [long]: overlays, departures and arrivals with real QEMU (move_rig.h). With
+ * "long", the daemon also ends after each turn of its loop in a freeze, a merge and a live move, and
+ * the target falls silent. */
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "move_rig.h"
+#include "os/os_file.h"
+#include "vm/host/vm_file.h"
+#include "vm/qemu/vm_uefi.h"
+
+static struct node *here = &rig.nodes[0], *there = &rig.nodes[1];
+static struct vm_departure *departure;
+static struct vm_arrival *arrival;
+static struct vm_machine machine;
+
+static void passed(const char *what)
+{
+    printf("%s\n", what);
+    (void)fflush(stdout);
+}
+
+static void restart_here(bool with_guest)
+{
+    vm_departure_close(departure);
+    node_stop(here);
+    if (with_guest)
+        (void)node_signal(here, "vms", SIGKILL);
+    node_start(here);
+    departure = node_depart(here);
+}
+
+static void restart_there(void)
+{
+    node_stop(there);
+    node_start(there);
+    arrival = vm_arrival_find(there->host, &rig.spec.id);
+}
+
+static void merged(void)
+{
+    MUST(vm_departure_merge, departure);
+    vm_departure_close(departure);
+    departure = NULL;
+    struct vm_record record = node_record(here);
+    CHECK(record.transit.overlays == 0 && !record.transit.merging && !record.transit.sealed);
+}
+
+static void overlays_freeze_and_merge(void)
+{
+    char copy[sizeof(rig.base) + 8];
+    (void)snprintf(copy, sizeof(copy), "%s.copy", rig.base);
+    departure = node_depart(here);
+    MUST(vm_departure_freeze, departure, 0);
+    struct vm_record record = node_record(here);
+    CHECK(record.transit.overlays == 1 && vm_file_version(&record) == VM_FILE_MOVED_VERSION);
+    CHECK(RUN("cp", node_file(here, "vms", "disk.qcow2"), copy));
+    uint64_t empty = vm_departure_status(departure).top_bytes;
+    guest_counts(here);
+    CHECK(vm_departure_status(departure).top_bytes > empty);
+    restart_here(false);
+    MUST(vm_departure_freeze, departure, 0);
+    MUST(vm_departure_freeze, departure, 1);
+    CHECK(STEP(vm_departure_freeze, departure, 0) == PPN_ERROR_CONFLICT);
+    guest_counts(here);
+    restart_here(true);
+    guest_counts(here);
+    CHECK(guest_count(here, "vms").boots == 2 && vm_departure_status(departure).overlays == 2);
+    CHECK(RUN("cmp", node_file(here, "vms", "disk.qcow2"), copy));
+    merged();
+    record = node_record(here);
+    CHECK(vm_file_version(&record) == VM_FILE_VERSION);
+    guest_lost_nothing(here);
+    CHECK(guest_count(here, "vms").boots == 2);
+    passed("frozen layers stay as they are through restarts, and merge while the guest runs");
+}
+
+static void overlays_merge_when_off(void)
+{
+    departure = node_depart(here);
+    MUST(vm_departure_freeze, departure, 0);
+    guest_counts(here);
+    MUST(vm_departure_freeze, departure, 1);
+    guest_counts(here);
+    CHECK(!vm_host_kill(here->host, &rig.spec.id));
+    UNTIL(node_state(here) == PPN_VM_STOPPED);
+    MUST(vm_departure_freeze, departure, 2);
+    vm_departure_close(departure);
+    departure = NULL;
+    UNTIL(!os_file_exists(node_file(here, "vms", "overlay-1.qcow2")));
+    CHECK(!vm_host_start(here->host, &rig.spec.id));
+    guest_lost_nothing(here);
+    passed("overlays that nobody needs merge by themselves, also when the VM is off");
+}
+
+/* ---- moves ---- */
+
+static void copy_frozen(void)
+{
+    departure = node_depart(here);
+    arrival = node_expect(there, departure);
+    for (uint32_t layer = 0; layer < 2; layer++) {
+        MUST(vm_departure_freeze, departure, layer);
+        hand_over(departure, arrival, layer);
+        MUST(vm_arrival_take, arrival, layer);
+        guest_counts(here);
+    }
+}
+
+static void copy_pack(void)
+{
+    MUST(vm_departure_pack, departure);
+    hand_over(departure, arrival, VM_LAYER_PACK);
+    MUST(vm_arrival_unpack, arrival);
+}
+
+static void begin_live(void)
+{
+    int disk[2], memory[2];
+    MUST(vm_departure_describe, departure, &machine);
+    copy_pack();
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, disk) == 0);
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, memory) == 0);
+    MUST(vm_arrival_listen, arrival, &machine, disk[1], memory[1]);
+    rig.ended = false;
+    vm_departure_send(departure, disk[0], memory[0], ppn_seconds(150), rig_done, NULL);
+}
+
+static void switch_nodes(void)
+{
+    struct ppn_vm_ownership ownership = node_record(here).ownership;
+    ownership.epoch = ppn_vm_epoch(&ownership) + 1;
+    MUST(vm_departure_leave, departure);
+    vm_departure_close(departure);
+    departure = NULL;
+    MUST(vm_arrival_accept, arrival, &ownership);
+    CHECK(node_state(here) == PPN_VM_UNKNOWN && vm_host_usage(here->host).vm_count == 0);
+    CHECK(node_record(there).ownership.epoch == ownership.epoch);
+    CHECK(vm_host_usage(there->host).vm_count == 1 && !vm_arrival_find(there->host, &rig.spec.id));
+    CHECK(!os_file_exists(node_file(there, "vms", "folder.pack")));
+    struct node *old = here;
+    here = there;
+    there = old;
+}
+
+static void arrived_whole(uint32_t more_boots)
+{
+    struct count before = guest_count(there, "outgoing");
+    guest_lost_nothing(here);
+    struct count now = guest_count(here, "vms");
+    CHECK(now.boots == before.boots + more_boots && now.last > before.last && before.last > 0);
+    CHECK(!vm_host_forget(there->host, &rig.spec.id, &rig.failure));
+    CHECK(!os_file_exists(node_file(there, "outgoing", "")));
+}
+
+static void moves_with_a_restart(void)
+{
+    copy_frozen();
+    struct vm_host_usage usage = vm_host_usage(there->host);
+    CHECK(usage.vm_count == 1 && usage.memory_bytes > 0 && usage.disk_bytes > 0);
+    CHECK(vm_host_uses_image(there->host, &rig.spec.config.demand.image_hash));
+    CHECK(node_state(there) == PPN_VM_UNKNOWN);
+    rig.ended = false;
+    vm_departure_seal(departure, rig_done, NULL);
+    UNTIL(node_state(here) == PPN_VM_STOPPING);
+    CHECK(node_signal(here, "vms", SIGKILL)); /* a boot sector has no power button */
+    CHECK(rig_outcome() == PPN_OK);
+    restart_here(false);
+    restart_there();
+    CHECK(vm_host_start(here->host, &rig.spec.id) == PPN_ERROR_BUSY);
+    CHECK(vm_arrival_layers(arrival) == 2);
+    MUST(vm_arrival_take, arrival, 1);
+    hand_over(departure, arrival, 2);
+    MUST(vm_arrival_take, arrival, 2);
+    copy_pack();
+    CHECK(!vm_departure_status(departure).running);
+    switch_nodes();
+    arrived_whole(1);
+    passed("a move with one restart");
+}
+
+static void stands_until_told(void)
+{
+    uint32_t last = guest_count(here, "vms").last;
+    restart_here(false);
+    restart_there();
+    for (int i = 0; i < 50; i++)
+        rig_nap();
+    CHECK(vm_host_start(here->host, &rig.spec.id) == PPN_ERROR_BUSY);
+    CHECK(guest_count(here, "vms").last == last && guest_count(there, "incoming").last <= last);
+    CHECK(vm_departure_status(departure).sealed && vm_arrival_has_guest(arrival));
+}
+
+static void moves_live(void)
+{
+    copy_frozen();
+    begin_live();
+    CHECK(rig_outcome() == PPN_OK);
+    stands_until_told();
+    MUST(vm_departure_resume, departure);
+    guest_counts(here);
+    MUST(vm_arrival_hang_up, arrival);
+    passed("a guest that was sent stands at both nodes, and goes on at the source when told");
+    begin_live();
+    CHECK(rig_outcome() == PPN_OK);
+    printf("the guest stood for %u ms\n", vm_departure_status(departure).paused_ms);
+    switch_nodes();
+    arrived_whole(0);
+    passed("a live move");
+    copy_frozen();
+    begin_live();
+    CHECK(rig_outcome() == PPN_OK);
+    stands_until_told();
+    switch_nodes();
+    arrived_whole(0);
+    passed("a live move back, with both daemons restarted in the switch");
+}
+
+static void boots_when_the_target_lost_it(void)
+{
+    copy_frozen();
+    begin_live();
+    CHECK(rig_outcome() == PPN_OK);
+    CHECK(node_signal(there, "incoming", SIGKILL));
+    switch_nodes();
+    arrived_whole(1);
+    passed("a guest whose new QEMU dies in the switch boots with all that it wrote");
+}
+
+static void other_cpus(void)
+{
+    struct vm_fitting *fitting = NULL;
+    copy_frozen();
+    MUST(vm_departure_describe, departure, &machine);
+    CHECK(machine.generation == VM_DEVICES_GENERATION &&
+          vm_words_have(machine.cpu.features, "sse2"));
+    CHECK(vm_words_add(machine.cpu.features, sizeof(machine.cpu.features), "future"));
+    rig.ended = false;
+    CHECK(!vm_host_fits(there->host, &machine, rig.kvm, rig_done, NULL, &fitting, &rig.failure));
+    CHECK(rig_outcome() == PPN_ERROR_CONFLICT && strstr(rig.failure.text, "lacks future"));
+    /* `listen` reads the CPU of its QEMU back, and fails unless it is the guest's. */
+    int pair[2];
+    *strstr(machine.cpu.features, "future") = 0;
+    char *popcnt = strstr(machine.cpu.features, " popcnt ");
+    memmove(popcnt, popcnt + strlen(" popcnt"), strlen(popcnt) - strlen(" popcnt") + 1);
+    copy_pack();
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0);
+    MUST(vm_arrival_listen, arrival, &machine, pair[0], pair[1]);
+    vm_arrival_discard(arrival);
+    CHECK(!os_file_exists(node_file(there, "incoming", "")));
+    CHECK(vm_host_usage(there->host).vm_count == 0);
+    merged();
+    passed("a guest with a newer CPU is refused, and one with an older CPU gets that");
+}
+
+/* ---- disks that are given ---- */
+
+static void refuses_bad_disks(void)
+{
+    char disk[VM_PATH_MAX + 1], option[sizeof(rig.base) + 32];
+    departure = node_depart(here);
+    arrival = node_expect(there, departure);
+    vm_arrival_path(arrival, 0, disk);
+    (void)snprintf(option, sizeof(option), "data_file=%s.data", rig.base);
+    CHECK(RUN("qemu-img", "create", "-q", "-f", "qcow2", "-o", option, disk, "1G"));
+    CHECK(STEP(vm_arrival_take, arrival, 0) == PPN_ERROR_INVALID);
+    CHECK(RUN("qemu-img", "create", "-q", "-f", "qcow2", disk, "2G"));
+    CHECK(STEP(vm_arrival_take, arrival, 0) == PPN_ERROR_INVALID);
+    CHECK(RUN("cp", rig.base, disk));
+    CHECK(STEP(vm_arrival_take, arrival, 0) == PPN_ERROR_INVALID);
+    CHECK(STEP(vm_arrival_take, arrival, 1) == PPN_ERROR_CONFLICT);
+    CHECK(STEP(vm_arrival_accept, arrival, NULL) == PPN_ERROR_CONFLICT);
+    MUST(vm_departure_pack, departure);
+    hand_over(departure, arrival, VM_LAYER_PACK);
+    CHECK(truncate(node_file(there, "incoming", "folder.pack"), 100000) == 0);
+    CHECK(STEP(vm_arrival_unpack, arrival) == PPN_ERROR_INVALID);
+    vm_arrival_discard(arrival);
+    merged();
+    passed("disks with a data file, of another size or format, and half a pack are refused");
+}
+
+static void remove_guest(struct node *node)
+{
+    CHECK(!vm_host_disown(node->host, &rig.spec.id, NULL));
+    UNTIL(node_state(node) == PPN_VM_TRASHED);
+}
+
+/* Its header names a file, which nothing may open. */
+static void runs_a_standalone_disk(void)
+{
+    char disk[VM_PATH_MAX + 1];
+    struct vm_prepare prepare = {.spec = &rig.spec, .kvm = rig.kvm, .isolation = PPN_ISOLATION_TCG};
+    remove_guest(here);
+    rig.spec.config.demand.image_hash = (struct ppn_hash){0};
+    CHECK(!vm_arrival_create(here->host, &prepare, &arrival, &rig.failure));
+    CHECK(vm_host_untrash(here->host, &rig.spec.id, NULL) == PPN_ERROR_BUSY);
+    vm_arrival_path(arrival, 0, disk);
+    CHECK(RUN("qemu-img", "convert", "-f", "raw", "-O", "qcow2", rig.base, disk));
+    CHECK(RUN("qemu-img", "resize", "-q", disk, "1G"));
+    CHECK(RUN("qemu-img", "rebase", "-u", "-F", "raw", "-b", "/nonexistent", disk));
+    MUST(vm_arrival_take, arrival, 0);
+    MUST(vm_arrival_accept, arrival, NULL);
+    CHECK(node_state(here) == PPN_VM_STOPPED && guest_count(here, "vms").last == 0);
+    CHECK(!vm_host_start(here->host, &rig.spec.id));
+    guest_lost_nothing(here);
+    passed("a disk without a base image arrives, in place of a copy in the trash");
+}
+
+/* ---- long ---- */
+
+/* False: the step ended first. */
+static bool interrupted_after(uint32_t turns)
+{
+    for (uint32_t i = 0; i < turns && !rig.ended; i++)
+        os_loop_turn(rig.loop);
+    return !rig.ended;
+}
+
+static void survives_each_turn_of_a_merge(bool with_guest)
+{
+    uint32_t turns = 0, boots = guest_count(here, "vms").boots;
+    for (bool more = true; more; turns++) {
+        departure = node_depart(here);
+        rig.ended = false;
+        vm_departure_freeze(departure, 0, rig_done, NULL);
+        (void)interrupted_after(turns);
+        restart_here(with_guest && turns % 2 == 0);
+        MUST(vm_departure_freeze, departure, 0);
+        guest_counts(here);
+        rig.ended = false;
+        vm_departure_merge(departure, rig_done, NULL);
+        more = interrupted_after(turns);
+        vm_departure_close(departure);
+        node_stop(here);
+        usleep(200000); /* the guest writes, if it may */
+        if (with_guest)
+            (void)node_signal(here, "vms", SIGKILL);
+        node_start(here);
+        UNTIL(!os_file_exists(node_file(here, "vms", "overlay-1.qcow2")));
+        guest_lost_nothing(here);
+    }
+    departure = NULL;
+    CHECK(with_guest || guest_count(here, "vms").boots == boots);
+    printf("a freeze and a merge survive the end of the %s after each of %u turns\n",
+           with_guest ? "machine" : "daemon", turns);
+}
+
+static void survives_each_turn_of_a_send(void)
+{
+    uint32_t turns = 0, boots = guest_count(here, "vms").boots;
+    copy_frozen();
+    for (bool more = true; more; turns += 1 + turns / 16) {
+        begin_live();
+        more = interrupted_after(turns);
+        restart_here(false);
+        MUST(vm_departure_resume, departure);
+        guest_counts(here);
+    }
+    begin_live();
+    CHECK(rig_outcome() == PPN_OK);
+    switch_nodes();
+    arrived_whole(0);
+    CHECK(guest_count(here, "vms").boots == boots);
+    printf("a live move survives the end of the daemon, up to turn %u\n", turns);
+}
+
+static void survives_a_target_that(int signal)
+{
+    uint32_t tries = 0;
+    copy_frozen();
+    for (uint32_t turns = 0;; turns += 8 + turns / 2, tries++) {
+        begin_live();
+        if (!interrupted_after(turns))
+            break;
+        CHECK(node_signal(there, "incoming", signal));
+        if (rig_outcome() == PPN_OK)
+            break; /* the target had it all */
+        printf("  after %u turns: %s\n", turns, rig.failure.text);
+        guest_counts(here);
+        MUST(vm_departure_resume, departure);
+    }
+    CHECK(tries > 2 && !vm_departure_status(departure).mirror_lost);
+    restart_here(true);
+    CHECK(vm_departure_status(departure).mirror_lost && !vm_departure_status(departure).running);
+    vm_arrival_discard(arrival);
+    merged();
+    guest_lost_nothing(here);
+    printf("the guest runs on when the target %s\n", signal == SIGKILL ? "dies" : "falls silent");
+}
+
+static void moves_uefi_live(void)
+{
+    remove_guest(here);
+    guest_run(here, PPN_FIRMWARE_UEFI);
+    departure = node_depart(here);
+    arrival = node_expect(there, departure);
+    MUST(vm_departure_freeze, departure, 0);
+    hand_over(departure, arrival, 0);
+    MUST(vm_arrival_take, arrival, 0);
+    begin_live();
+    CHECK(rig_outcome() == PPN_OK);
+    switch_nodes();
+    UNTIL(node_state(here) == PPN_VM_RUNNING);
+    CHECK(os_file_exists(node_file(here, "vms", VM_UEFI_VARS)));
+    UNTIL(RUN("grep", "-qa", "UEFI Interactive Shell", node_file(here, "vms", "console.log")) ||
+          usleep(500000));
+    passed("a guest with UEFI moves live");
+}
+
+int main(int argc, char **argv)
+{
+    if (argc < 2)
+        return 2;
+    rig.kvm = getenv("PPN_TEST_KVM") != NULL;
+    rig_open(argv[1]);
+    guest_run(here, PPN_FIRMWARE_BIOS);
+    guest_counts(here);
+    if (argc == 2) {
+        overlays_freeze_and_merge();
+        overlays_merge_when_off();
+        moves_with_a_restart();
+        moves_live();
+        boots_when_the_target_lost_it();
+        other_cpus();
+        refuses_bad_disks();
+        runs_a_standalone_disk();
+    } else {
+        survives_each_turn_of_a_send();
+        survives_a_target_that(SIGKILL);
+        survives_a_target_that(SIGSTOP);
+        survives_each_turn_of_a_merge(false);
+        survives_each_turn_of_a_merge(true);
+        moves_uefi_live();
+    }
+    remove_guest(here);
+    rig_close();
+    puts("vm_move: ok");
+    return 0;
+}
