@@ -90,6 +90,11 @@ static bool is_final(const struct move_status *status)
     return status->state == MOVE_STATE_ARRIVED || status->state == MOVE_STATE_LOST;
 }
 
+static bool is_late(const struct move_source *source, const struct move_status *status)
+{
+    return status->layers < source->record.layer || (source->status.promised && !status->promised);
+}
+
 void move_source_status(struct move_source *source, const struct move_status *status,
                         struct ppn_instant now)
 {
@@ -101,8 +106,8 @@ void move_source_status(struct move_source *source, const struct move_status *st
             status->failure.text);
         return;
     }
-    if (!released && status->layers < source->record.layer)
-        return; /* late */
+    if (!released && is_late(source, status))
+        return;
     if (status->layers != source->status.layers || status->done_bytes != source->status.done_bytes)
         source->progress_at = now;
     source->status = *status;
@@ -116,7 +121,7 @@ static void work_failed(struct move_source *source, const struct ppn_failure *fa
     enum move_step step = source->record.step;
     bool busy = failure->code == PPN_ERROR_BUSY && source->work != MOVE_SOURCE_RELEASE;
     source->work_at = ppn_after(now, ppn_seconds(MOVE_REPEAT_S));
-    if (source->work == MOVE_SOURCE_MIGRATE)
+    if (source->work == MOVE_SOURCE_MIGRATE || source->work == MOVE_SOURCE_PACK)
         switch_failed(source, failure, now);
     else if (source->work == MOVE_SOURCE_RELEASE && failure->code == PPN_ERROR_IO)
         source->release_unsure = true;

@@ -50,3 +50,4 @@ else()
 endif()
 
 add_subdirectory(admission)
+add_subdirectory(move)

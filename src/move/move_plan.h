@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What a move would do, as the user is told before it begins. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/id.h"
+
+enum { MOVE_NOTES_MAX = 24, MOVE_NOTE_MAX = 1279, MOVE_TEXT_MAX = 255 };
+
+/* The numbers are sent. */
+enum move_way { MOVE_WAY_LIVE, MOVE_WAY_RESTART, MOVE_WAY_STOPPED };
+
+static inline const char *move_way_name(enum move_way way)
+{
+    return way == MOVE_WAY_LIVE ? "live" : way == MOVE_WAY_RESTART ? "restart" : "stopped";
+}
+
+struct move_plan {
+    struct ppn_node_id target;
+    enum move_way way;
+    char why[MOVE_TEXT_MAX + 1];                    /* RESTART: why it cannot move live */
+    uint64_t disk_bytes, image_bytes, memory_bytes; /* to be sent */
+    uint32_t note_count;
+    char notes[MOVE_NOTES_MAX][MOVE_NOTE_MAX + 1]; /* without the full stop */
+};
+
+struct move_wish {
+    struct ppn_request_id vm;
+    struct ppn_node_id target; /* zero: placement chooses */
+    bool restart;              /* do not move it live */
+    bool may_restart;          /* the user knows that a guest that runs may be restarted */
+};
