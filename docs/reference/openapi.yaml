@@ -330,6 +330,52 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/move:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_move
+      summary: Plans a move to another node, and begins its task on the VM's node
+      description: |
+        A move that needs a restart is refused with `conflict`, unless it is allowed. `no_candidate` and
+        `refused` say why no node takes the VM. The task's result has "target", "way" as it turned out, and after a
+        live move "paused_ms". The same id again gives the same task, until the VM has moved once more.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                node: { type: string, description: "name, fingerprint or id of the target; without it, placement chooses" }
+                dry_run: { type: boolean, description: answer with the plan alone; needs no id }
+                allow_restart: { type: boolean, description: "the guest may be restarted, also after three failed live tries" }
+                restart: { type: boolean, description: do not move it live; implies allow_restart }
+      responses:
+        "200":
+          description: The task, unless it is a dry run; and the plan, unless the task existed already
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  task: { $ref: '#/components/schemas/Task' }
+                  plan:
+                    type: object
+                    required: [vm, from, to, way, why, disk_bytes, image_bytes, memory_bytes, notes]
+                    properties:
+                      vm: { type: string }
+                      from: { type: string }
+                      to: { type: string }
+                      way: { type: string, enum: [live, restart, stopped] }
+                      why: { type: string, nullable: true, description: why it needs a restart }
+                      disk_bytes: { type: integer }
+                      image_bytes: { type: integer, description: 0 if the target has the image }
+                      memory_bytes: { type: integer, description: 0 unless it moves live }
+                      notes: { type: array, items: { type: string }, description: what changes for its ports and domains }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/logs:
     parameters:
       - { $ref: '#/components/parameters/vm' }

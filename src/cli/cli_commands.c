@@ -37,6 +37,7 @@
 
 /* Commands that are defined beside their options. */
 extern const struct cli_command cli_kill;
+extern const struct cli_command cli_move;
 extern const struct cli_command cli_restart;
 extern const struct cli_command cli_start;
 extern const struct cli_command cli_stop;
@@ -109,6 +110,7 @@ const struct cli_command *const cli_commands[] = {
     COMMAND("console", "VM", "Opens a VM's serial console; Ctrl-] leaves it", "", cmd_console,
             CLI_GROUP_VMS, "ppn console web\n"),
     &cli_kill,
+    &cli_move,
     &cli_tasks,
     &cli_snapshot,
     &cli_snapshots,

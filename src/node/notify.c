@@ -22,6 +22,7 @@
 #include "node/reach/publish.h"
 #include "node/reach/routing.h"
 #include "node/transfer/transfer.h"
+#include "node/vms/copies/move.h"
 #include "node/vms/directory.h"
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
@@ -120,6 +121,7 @@ void node_notify_owners(void *context)
     node_publish_changed(node->flows.publish);
     node_names_touch(node->flows.names);
     node_directory_judge_again(node->flows.directory);
+    node_moves_owners_changed(node->flows.moves);
 }
 
 void node_notify_members(void *context, const struct ppn_node_id *added, uint32_t added_count,
@@ -174,6 +176,9 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
         return PPN_OK;
     case WIRE_PEER_JOIN:
         return node_joins_told(node->flows.joins, node_link_peer(link), frame);
+    case WIRE_PEER_MOVE:
+    case WIRE_PEER_MOVE_ASK:
+        return node_moves_frame(node->flows.moves, link, frame);
     case WIRE_PEER_FLEET:
         return node_spawn_frame(node->flows.spawn, node_link_peer(link), frame);
     case WIRE_PEER_VM_CHANGED:
@@ -214,6 +219,7 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_IMAGE_NONE:
     case WIRE_PEER_PUBLISHED:
     case WIRE_PEER_NAME_HOLDER:
+    case WIRE_PEER_MOVE_ANSWER:
     case WIRE_PEER_API_HEAD:
     case WIRE_PEER_API_DATA:
     case WIRE_PEER_API_END:

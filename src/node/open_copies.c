@@ -3,6 +3,7 @@
 #include "node/api/events.h"
 #include "node/node.h"
 #include "node/tasks/tasks.h"
+#include "node/vms/copies/move.h"
 #include "node/vms/own_vms.h"
 #include "vm/host/vm_growth.h"
 
@@ -25,11 +26,28 @@ static enum ppn_error open_growth(struct node *node, struct ppn_failure *failure
     return node->flows.growth ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
+static enum ppn_error open_moves(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    struct node_move_parts parts = {.pool = &node->pool,
+                                    .peers = flows->peers,
+                                    .tasks = flows->tasks,
+                                    .transfers = flows->transfers,
+                                    .images = flows->images,
+                                    .ownership = flows->ownership,
+                                    .directory = flows->directory,
+                                    .spawn = flows->spawn,
+                                    .spawn_target = flows->spawn_target,
+                                    .host = node_own_vms_host(flows->own_vms)};
+    return node_moves_open(&parts, &flows->moves, failure);
+}
+
 typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* Each flow of node/vms/copies, in the order of opening. It registers its kinds of tasks. */
 static open_fn *const openers[] = {
     open_growth,
+    open_moves,
     NULL,
 };
 
@@ -52,4 +70,6 @@ void node_close_copies(struct node *node)
     node->flows.growth = NULL;
     node_tasks_close(node->flows.tasks);
     node->flows.tasks = NULL;
+    node_moves_close(node->flows.moves);
+    node->flows.moves = NULL;
 }

@@ -70,6 +70,9 @@ enum wire_peer_rule {
     X(OWNERS_PUSH, 40, CONNECTION, 1) /* new ownership records */                                  \
     X(OWNERS_WANT, 41, OPENER, 1)     /* digests of the sender's ownership records */              \
     X(OWNERS, 42, ANSWERER, 1)        /* records that differ; ends the stream */                   \
+    X(MOVE, 53, CONNECTION, 1)        /* an order or a status of a move */                         \
+    X(MOVE_ASK, 54, OPENER, 1)        /* a question about a move */                                \
+    X(MOVE_ANSWER, 55, ANSWERER, 1)   /* ends the stream */                                        \
     X(API_REQUEST, 32, OPENER, 6)     /* method, path, query, body, flags */                       \
     X(API_HEAD, 33, ANSWERER, 2)      /* status, content type */                                   \
     X(API_DATA, 34, EITHER, 1)        /* body bytes; from the opener only if it set `streaming` */ \
@@ -212,6 +215,7 @@ struct wire_peer_frame {
         struct ppn_slice batch;  /* LOG_ENTRIES, LOG_PUSH: wire/log.h */
         struct ppn_slice fleet;  /* wire/fleet.h */
         struct ppn_slice owners; /* OWNERS*: wire/ownership.h */
+        struct ppn_slice move;   /* MOVE*: wire/move.h */
         struct wire_join_note join;
         struct wire_transfer transfer;
         uint64_t known_digest;    /* VM_LIST_WANT, VM_CHANGED: digest of a VM list */

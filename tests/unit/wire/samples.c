@@ -11,6 +11,7 @@
 #include "wire/gossip.h"
 #include "wire/join.h"
 #include "wire/log.h"
+#include "wire/move.h"
 #include "wire/peer.h"
 #include "wire/vm.h"
 
@@ -390,6 +391,47 @@ static void add_gossip(struct samples *samples, bool maximal)
     }
 }
 
+static enum ppn_error decode_move(struct ppn_slice bytes)
+{
+    static struct wire_move message;
+    return wire_move_decode(bytes, &message);
+}
+
+static enum ppn_error decode_move_row(struct ppn_slice bytes)
+{
+    struct wire_move_row row;
+    return wire_move_row_decode(bytes, &row);
+}
+
+static void add_moves(struct samples *samples, bool maximal)
+{
+    static struct wire_move message;
+    message = (struct wire_move){
+        .wish = {.vm = {{1}}, .target = {{2}}, .may_restart = true},
+        .grant.record = {.vm = {{1}}, .epoch = 2, .node = {{2}}, .from = {{3}}, .issuer = {{3}}},
+        .vm = {ppn_slice(filler, maximal ? WIRE_MOVE_RECORD_MAX : 20), UINT64_MAX, 1, true},
+        .machine = ppn_slice(filler, maximal ? WIRE_MOVE_MACHINE_MAX : 8),
+        .plan = {.way = MOVE_WAY_RESTART, .note_count = maximal ? MOVE_NOTES_MAX : 1},
+        .task = ppn_slice(filler, maximal ? WIRE_MOVE_TASK_MAX : 0),
+        .status = {MOVE_STATE_FAILED, 1, true, .failure = {PPN_ERROR_NO_SPACE, "full"}}};
+    for (uint32_t i = 0; i < message.plan.note_count; i++)
+        fill_name(message.plan.notes[i], maximal ? MOVE_NOTE_MAX : 4, 'n');
+    for (unsigned i = 0; i <= WIRE_MOVE_STATUS + MOVE_ORDER_ABORT; i++) {
+        struct ppn_writer writer = start();
+        char name[24];
+        message.kind = i <= WIRE_MOVE_STATUS ? i : WIRE_MOVE_ORDER;
+        message.order.kind = i <= WIRE_MOVE_STATUS ? MOVE_ORDER_OFFER : i - WIRE_MOVE_STATUS;
+        snprintf(name, sizeof(name), "message-%u", i);
+        enum ppn_error error = wire_move_encode(&message, &writer);
+        if (!maximal || ppn_written(&writer).size > WIRE_MOVE_TASK_MAX)
+            add(samples, "move", name, maximal, decode_move, error, ppn_written(&writer));
+    }
+    struct wire_move_row row = {message.grant, message.vm, {.layers = 1, .promised = true}};
+    struct ppn_writer writer = start();
+    enum ppn_error error = wire_move_row_encode(&row, &writer);
+    add(samples, "move", "row", maximal, decode_move_row, error, ppn_written(&writer));
+}
+
 static void add_fleet(struct samples *samples, bool maximal)
 {
     struct ppn_writer writer = start();
@@ -474,6 +516,9 @@ static void add_plain_frames(struct samples *samples, bool maximal)
         {.kind = WIRE_PEER_PUBLISH, .stream = 3, .publication = sample_publication(maximal)},
         {.kind = WIRE_PEER_PUBLISHED, .stream = 3, .publication = sample_publication(maximal)},
         {.kind = WIRE_PEER_TRANSFER, .transfer = {{{1, 2}}, true}},
+        {.kind = WIRE_PEER_MOVE, .move = ppn_slice(filler, small)},
+        {.kind = WIRE_PEER_MOVE_ASK, .stream = 3, .move = ppn_slice(filler, small)},
+        {.kind = WIRE_PEER_MOVE_ANSWER, .stream = 3, .move = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_NAME_CLAIM, .stream = 3, .name_use = {"web", {{1, 2}}}},
         {.kind = WIRE_PEER_NAME_HOLDER, .stream = 3, .name_use = {"web", {{3, 4}}}},
         {.kind = WIRE_PEER_API_DATA,
@@ -594,6 +639,7 @@ void samples_make(struct samples *samples)
         add_vms(samples, maximal);
         add_gossip(samples, maximal);
         add_fleet(samples, maximal);
+        add_moves(samples, maximal);
         add_frames(samples, maximal);
         add_lists(samples, maximal);
         add_joins(samples, maximal);

@@ -13,7 +13,7 @@
 #include "base/vm.h"
 #include "wire/stored.h"
 
-enum { SAMPLES_MAX = 120 };
+enum { SAMPLES_MAX = 200 };
 
 typedef enum ppn_error sample_decode_fn(struct ppn_slice bytes);
 

@@ -137,9 +137,8 @@ struct fleet_reserve node_spawn_target_reserved(const struct node_spawn_target *
     return sum;
 }
 
-/* This node as placement sees it, with the reservations as they are this very moment. */
-static void describe_self(struct node_spawn_target *target, struct placement_node *self,
-                          struct ppn_profile *profile, struct ppn_load *load)
+void node_spawn_target_describe(struct node_spawn_target *target, struct placement_node *self,
+                                struct ppn_profile *profile, struct ppn_load *load)
 {
     struct node_pool *pool = target->pool;
     struct vm_host_usage usage = vm_host_usage(target->host);
@@ -178,7 +177,8 @@ static struct fleet_reserve need(const struct placement_verdict *verdict,
                                   demand->vcpus};
 }
 
-/* Ids are not secret. A member must not get access to another member's VM by using its id. */
+/* Ids are not secret. A member must not get access to another member's VM by using its id.
+ * A VM that has moved here is no request's any more: a late CANCEL must not remove it. */
 static bool is_of_another(const struct node_spawn_target *target, const struct fleet_action *action)
 {
     const struct node_pool *pool = target->pool;
@@ -189,7 +189,8 @@ static bool is_of_another(const struct node_spawn_target *target, const struct f
             return true;
     }
     return vm_host_find(target->host, &action->request, &info) &&
-           !node_assignment_is_of(&info.ownership, &pool->identity.id, &action->origin);
+           (ppn_vm_epoch(&info.ownership) > 1 ||
+            !node_assignment_is_of(&info.ownership, &pool->identity.id, &action->origin));
 }
 
 static bool fits_share(const struct node_spawn_target *target, const struct node_share_ask *ask,
@@ -278,7 +279,7 @@ static enum ppn_error check_fit(struct node_spawn_target *target, const struct f
     default_firmware(target, &spec.config.demand);
     struct placement_request request = {
         .demand = &spec.config.demand, .arch = "", .asker_rights = asker.rights};
-    describe_self(target, &self, &profile, &load);
+    node_spawn_target_describe(target, &self, &profile, &load);
     if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
         placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
         return PPN_ERROR_REFUSED;
@@ -319,7 +320,7 @@ bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_re
     if (node_member_now(target->pool, ppn_vm_requester(&record->ownership), &owner))
         request.asker_rights = owner.rights;
     uint64_t waiting = vm_host_usage(target->host).waiting_bytes;
-    describe_self(target, &self, &profile, &load);
+    node_spawn_target_describe(target, &self, &profile, &load);
     load.memory_reserved_bytes -= waiting; /* VMs that wait would wait for each other */
     enum placement_reason reason = placement_start(&self, &request, &verdict);
     if (reason == PLACEMENT_KVM)
@@ -369,7 +370,7 @@ bool node_spawn_target_may_resize(struct node_spawn_target *target, const struct
                               .vcpus = next->vcpus,
                               .allow_emulation = emulated};
     struct placement_request request = {.demand = &more, .arch = ""};
-    describe_self(target, &self, &profile, &load);
+    node_spawn_target_describe(target, &self, &profile, &load);
     leave_out(info, runs, &more, &load);
     if (more.memory_bytes == 0 && more.vcpus == 0 && more.disk_bytes == 0)
         return true;

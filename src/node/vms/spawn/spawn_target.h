@@ -12,6 +12,7 @@ struct node_images;
 struct node_pool;
 struct node_spawn;
 struct node_spawn_target;
+struct placement_node;
 
 struct node_spawn_target_config {
     struct node_pool *pool;
@@ -31,6 +32,9 @@ void node_spawn_target_act(struct node_spawn_target *target, const struct fleet_
 /* Resources reserved for requests whose VM does not exist here yet. Existing VMs are counted
  * separately. */
 struct fleet_reserve node_spawn_target_reserved(const struct node_spawn_target *target);
+/* This node as placement sees it, with the reservations as they are this very moment. */
+void node_spawn_target_describe(struct node_spawn_target *target, struct placement_node *self,
+                                struct ppn_profile *profile, struct ppn_load *load);
 /* Whether this VM of this node may start now; if not, why, for people. */
 bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_record *record,
                             char why[static PPN_REASON_MAX + 1]);

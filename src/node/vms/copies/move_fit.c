@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: ISC
+#include "node/vms/copies/move_fit.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/images/images.h"
+#include "node/vms/spawn/placement_view.h"
+#include "node/vms/spawn/share.h"
+#include "node/vms/spawn/spawn.h"
+#include "node/vms/spawn/spawn_target.h"
+#include "vm/host/vm_file.h"
+#include "vm/move/vm_arrival.h"
+
+/* node: the target's name if the user gave it, else "". It replaces a pin. */
+static void describe(const struct node_pool *pool, const struct vm_record *record,
+                     const struct wire_move_vm *vm, const char *node, struct ppn_demand *demand,
+                     struct placement_request *request)
+{
+    struct node_member requester;
+    *demand = record->config.demand;
+    (void)ppn_text_copy(demand->node, sizeof(demand->node), node);
+    demand->disk_default = false;
+    demand->image_bytes = vm->image_bytes;
+    if (vm->disk_bytes > demand->disk_bytes) /* snapshots */
+        demand->disk_bytes = vm->disk_bytes;
+    *request = (struct placement_request){
+        .demand = demand, .arch = "", .features_required = PPN_FEATURE_MOVE};
+    memcpy(&request->seed, &record->id.bytes[PPN_REQUEST_ID_SIZE - sizeof(request->seed)],
+           sizeof(request->seed));
+    if (node_member_now(pool, ppn_vm_requester(&record->ownership), &requester))
+        request->asker_rights = requester.rights;
+}
+
+/* A VM that stays off needs only a machine that is large enough, and room on its disk. */
+static void as_if_idle(struct ppn_load *load)
+{
+    load->memory_reserved_bytes = load->vcpus_reserved = 0;
+    load->memory_available_bytes = UINT64_MAX;
+}
+
+static size_t keep_targets(const struct node_pool *pool, const struct vm_record *record,
+                           const struct ppn_node_id *target, struct placement_node *nodes,
+                           size_t count)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (ppn_node_id_equal(&nodes[i].id, &pool->identity.id) ||
+            (!ppn_node_id_is_zero(target) && !ppn_node_id_equal(&nodes[i].id, target)))
+            continue;
+        if (!record->want_running && nodes[i].load != NULL)
+            as_if_idle((struct ppn_load *)nodes[i].load); /* the view's own copy */
+        nodes[kept++] = nodes[i];
+    }
+    return kept;
+}
+
+static enum ppn_error explain(const struct vm_record *record, const struct placement_row *rows,
+                              size_t count, const struct placement_request *request,
+                              struct ppn_failure *failure)
+{
+    const char *name = record->config.name;
+    char why[PPN_FAILURE_TEXT_MAX - 64];
+    if (count == 0)
+        return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE,
+                        "the pool has no other node for %s: see ppn nodes", name);
+    if (count > 1) {
+        placement_none_text(rows, count, request, why, sizeof(why));
+        return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s cannot move: %s", name, why);
+    }
+    placement_verdict_text(rows->node, request, &rows->verdict, why, sizeof(why));
+    return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s cannot take %s: %s", rows->node->name,
+                    name, why);
+}
+
+enum ppn_error
+node_move_rank(const struct node_move_parts *parts, const struct vm_record *record,
+               const struct wire_move_vm *vm, const struct ppn_node_id *target,
+               struct node_move_candidate candidates[static NODE_MOVE_CANDIDATES_MAX],
+               uint32_t *count, struct ppn_failure *failure)
+{
+    struct ppn_demand demand;
+    struct placement_request request;
+    size_t members = 0;
+    struct placement_node *nodes = node_placement_view(parts->pool, parts->peers, &members);
+    struct placement_row *rows = nodes != NULL ? calloc(members + 1, sizeof(*rows)) : NULL;
+    if (rows == NULL) {
+        free(nodes);
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    members = keep_targets(parts->pool, record, target, nodes, members);
+    describe(parts->pool, record, vm, vm->named && members == 1 ? nodes->name : "", &demand,
+             &request);
+    size_t fitting = placement_rank(nodes, members, &request, rows);
+    for (*count = 0; *count < fitting && *count < NODE_MOVE_CANDIDATES_MAX; ++*count)
+        candidates[*count] = (struct node_move_candidate){
+            rows[*count].node->id, (rows[*count].node->rights & PPN_RIGHT_RENTED) != 0};
+    enum ppn_error error = fitting > 0 ? PPN_OK : explain(record, rows, members, &request, failure);
+    free(rows);
+    free(nodes);
+    return error;
+}
+
+static bool has_room(const struct node_move_parts *parts, const struct wire_move_vm *vm,
+                     const struct vm_record *record, char why[static PPN_REASON_MAX + 1])
+{
+    struct ppn_profile profile;
+    struct ppn_load load;
+    struct ppn_demand demand;
+    struct placement_node self;
+    struct placement_request request;
+    struct placement_verdict verdict;
+    describe(parts->pool, record, vm, vm->named ? parts->pool->name : "", &demand, &request);
+    node_spawn_target_describe(parts->spawn_target, &self, &profile, &load);
+    /* The load is a moment old, and may lack an arrival that has just begun. */
+    uint64_t unused = vm_host_disk_free(parts->host);
+    if (unused < load.disk_free_bytes)
+        load.disk_free_bytes = unused;
+    if (!record->want_running)
+        as_if_idle(&load);
+    if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
+        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        return false;
+    }
+    struct node_share_ask ask = {.member = ppn_vm_requester(&record->ownership),
+                                 .vm = &record->id,
+                                 .wanted.disk_bytes = verdict.disk_need_bytes};
+    if (record->want_running) {
+        ask.wanted.memory_bytes = verdict.memory_need_bytes;
+        ask.wanted.vcpus = demand.vcpus;
+    }
+    return node_share_fits(parts->pool, parts->host, node_spawn_core(parts->spawn), &ask, why);
+}
+
+enum ppn_error node_move_fit(const struct node_move_parts *parts, const struct wire_move_vm *vm,
+                             struct vm_record *record, struct ppn_failure *failure)
+{
+    struct ppn_failure unread;
+    struct ppn_vm_info here;
+    char room[PPN_REASON_MAX + 1];
+    const char *why = room;
+    if (vm_file_parse(vm->record, record, &unread) != PPN_OK)
+        return ppn_fail(failure, unread.code, "%s cannot read the VM's record: %s",
+                        parts->pool->name, unread.text);
+    if (vm_host_is_off(parts->host))
+        why = VM_HOST_OFF_TEXT;
+    else if (parts->pool->battery_low)
+        why = NODE_BATTERY_LOW_TEXT;
+    else if (vm_host_find(parts->host, &record->id, &here) && here.status.state != PPN_VM_TRASHED)
+        why = "it has another copy of this VM: see ppn ps there";
+    else if (vm_arrival_find(parts->host, &record->id) != NULL ||
+             has_room(parts, vm, record, room)) /* an earlier try holds the room, and gives it up */
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot take %s: %s", parts->pool->name,
+                    record->config.name, why);
+}
+
+bool node_move_lacks_image(const struct node_move_parts *parts, const struct vm_record *record)
+{
+    const struct ppn_hash *hash = &record->config.demand.image_hash;
+    return !ppn_hash_is_zero(hash) &&
+           image_store_by_hash(node_images_store(parts->images), hash) == NULL;
+}

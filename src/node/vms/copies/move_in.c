@@ -1,0 +1,461 @@
+// SPDX-License-Identifier: ISC
+#include "node/vms/copies/move_in.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "node/pool/owners.h"
+#include "node/tasks/tasks.h"
+#include "node/vms/copies/move_fit.h"
+#include "node/vms/copies/move_pull.h"
+#include "node/vms/ownership.h"
+#include "placement/placement.h"
+
+/* Of a member without `operate`. The limit on its share counts only VMs that have arrived. */
+enum { ARRIVALS_OF_MEMBER_MAX = 1 };
+
+/* Of the key of a row; the VM's id follows. */
+static const char prefix[] = "move/";
+enum { PREFIX_SIZE = sizeof(prefix) - 1 };
+
+struct move {
+    struct node_move_ins *ins; /* NULL: closed, and a write has yet to end */
+    struct move *next;
+    struct wire_move_row row; /* vm.record points to `text` */
+    struct move_target core;
+    struct node_move_pull pull;
+    struct os_timer timer;
+    bool pumping, writing, accepting, lost;
+    uint8_t text[];
+};
+
+struct node_move_ins {
+    const struct node_move_parts *parts;
+    struct move *moves;
+};
+
+static const struct ppn_ownership_record *granted(const struct move *move)
+{
+    return &move->row.grant.record;
+}
+
+static struct ppn_instant now(const struct move *move)
+{
+    return os_now(move->ins->parts->pool->loop);
+}
+
+static void log_step(const struct move *move, const char *step)
+{
+    node_task_log_step(NODE_MOVE_KIND, step, &granted(move)->task);
+}
+
+static void pump(void *context);
+
+static void done(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure == NULL && move->core.work == MOVE_TARGET_LISTEN)
+        log_step(move, "listening");
+    move_target_done(&move->core, failure, now(move));
+    pump(move);
+}
+
+static void free_move(struct move *move)
+{
+    struct move **at = &move->ins->moves;
+    while (*at != move)
+        at = &(*at)->next;
+    *at = move->next;
+    os_timer_stop(&move->timer);
+    node_ownership_forget(move->ins->parts->ownership, move);
+    node_move_pull_close(&move->pull);
+    move->ins = NULL;
+    if (!move->writing)
+        free(move);
+}
+
+static struct move *add_move(struct node_move_ins *ins, const struct wire_move_row *row,
+                             bool stored)
+{
+    struct move *move = calloc(1, sizeof(*move) + row->vm.record.size);
+    if (move == NULL)
+        return NULL;
+    move->ins = ins;
+    move->next = ins->moves;
+    ins->moves = move;
+    move->row = *row;
+    memcpy(move->text, row->vm.record.data, row->vm.record.size);
+    move->row.vm.record = ppn_slice(move->text, row->vm.record.size);
+    move->pull.parts = ins->parts;
+    move->pull.move = granted(move);
+    move->pull.image_bytes = row->vm.image_bytes;
+    move->pull.progress = &move->core;
+    move->pull.done = done;
+    move->pull.context = move;
+    move_target_init(&move->core, stored ? &row->record : NULL, now(move));
+    os_timer_init(&move->timer, ins->parts->pool->loop, pump, move);
+    os_timer_at(&move->timer, now(move));
+    return move;
+}
+
+/* ---- work ---- */
+
+/* It comes after the row is written, so that no folder is without a row. */
+static enum ppn_error open_arrival(struct move *move, struct ppn_failure *failure)
+{
+    const struct node_move_parts *parts = move->ins->parts;
+    const struct ppn_profile *profile = &parts->pool->profile;
+    struct vm_record record;
+    enum ppn_error error = node_move_fit(parts, &move->row.vm, &record, failure);
+    if (error != PPN_OK)
+        return error;
+    bool emulated = placement_emulated(profile, &record.config.demand);
+    struct vm_arriving arriving = {.id = record.id,
+                                   .record = move->row.vm.record,
+                                   .kvm = !emulated,
+                                   .isolation =
+                                       emulated ? PPN_ISOLATION_TCG : profile->isolation_max};
+    return vm_arrival_open(parts->host, &arriving, &move->pull.arrival, failure);
+}
+
+static const char *saved_step(const struct move_target *core)
+{
+    if (core->record.dropping)
+        return "drop";
+    if (core->record.promised && !core->stored.promised)
+        return "promised";
+    return core->record.layers == 0 ? "reserved" : "copied";
+}
+
+static void on_written(void *context, enum ppn_error error)
+{
+    struct move *move = context;
+    struct ppn_failure failure;
+    move->writing = false;
+    if (move->ins == NULL) {
+        free(move);
+        return;
+    }
+    if (error != PPN_OK)
+        (void)ppn_fail(&failure, error, "%s cannot write to its disk: %s",
+                       move->ins->parts->pool->name, ppn_error_text(error));
+    else if (!move->core.has_stored && move->core.work == MOVE_TARGET_SAVE)
+        error = open_arrival(move, &failure);
+    if (error == PPN_OK && move->core.work == MOVE_TARGET_SAVE)
+        log_step(move, saved_step(&move->core));
+    done(move, error != PPN_OK ? &failure : NULL);
+}
+
+static void write_row(struct move *move, bool erase)
+{
+    static uint8_t bytes[WIRE_MOVE_MAX];
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    uint8_t name[PREFIX_SIZE + PPN_REQUEST_ID_SIZE];
+    struct ppn_slice key = ppn_slice(name, sizeof(name));
+    struct store_batch batch;
+    memcpy(name, prefix, PREFIX_SIZE);
+    memcpy(name + PREFIX_SIZE, granted(move)->vm.bytes, PPN_REQUEST_ID_SIZE);
+    move->row.record = move->core.record;
+    enum ppn_error error = wire_move_row_encode(&move->row, &writer);
+    PPN_ASSERT(error == PPN_OK);
+    store_batch_init(&batch);
+    if (erase)
+        store_batch_delete(&batch, STORE_META, key);
+    else
+        store_batch_put(&batch, STORE_META, key, ppn_written(&writer));
+    move->writing = true;
+    store_commit(move->ins->parts->pool->store, &batch, on_written, move);
+}
+
+static void on_arrived(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure == NULL) {
+        move->pull.arrival = NULL;
+        node_move_tunnels_close(&move->pull.tunnels);
+        log_step(move, "arrived");
+    } else {
+        ppn_log(PPN_LOG_WARN, "move-arrival", "text=\"%s\"", failure->text);
+    }
+    done(move, failure);
+}
+
+/* Whether the VM is or was on this node at the epoch of this record. */
+static bool has_arrived(const struct node_move_parts *parts,
+                        const struct ppn_ownership_record *record)
+{
+    const struct ppn_ownership_record *highest = node_owner_of(parts->pool, &record->vm);
+    struct ppn_vm_info info;
+    return (vm_host_find(parts->host, &record->vm, &info) &&
+            ppn_vm_epoch(&info.ownership) >= record->epoch) ||
+           (highest != NULL && highest->kind == PPN_OWNERSHIP_MOVE &&
+            highest->epoch > record->epoch);
+}
+
+static void arrive(struct move *move)
+{
+    const struct node_move_parts *parts = move->ins->parts;
+    if (move->pull.arrival == NULL) {
+        move->lost = !has_arrived(parts, granted(move));
+        done(move, NULL);
+        return;
+    }
+    struct ppn_vm_ownership ownership = node_ownership_of_grant(parts->pool, &move->row.grant);
+    if (move->core.arrival == MOVE_ARRIVAL_UNKNOWN)
+        move->core.arrival = vm_arrival_has_guest(move->pull.arrival) ? MOVE_ARRIVAL_CONTINUED
+                                                                      : MOVE_ARRIVAL_FROM_DISK;
+    log_step(move, "owned");
+    vm_arrival_pin(move->pull.arrival, parts->pool->name);
+    vm_arrival_accept(move->pull.arrival, &ownership, on_arrived, move);
+}
+
+static void send_status(const struct node_move_parts *parts, const struct ppn_node_id *to,
+                        const struct ppn_request_id *id, const struct move_status *status)
+{
+    struct wire_move message = {.kind = WIRE_MOVE_STATUS, .id = *id, .status = *status};
+    node_move_send(parts, to, &message);
+}
+
+static void act(struct move *move, enum move_target_do action)
+{
+    struct move_status status;
+    switch (action) {
+    case MOVE_TARGET_SAVE:
+    case MOVE_TARGET_FORGET:
+        write_row(move, action == MOVE_TARGET_FORGET);
+        break;
+    case MOVE_TARGET_PULL:
+        node_move_pull_layer(&move->pull, move->core.record.layers, move->core.order.last);
+        break;
+    case MOVE_TARGET_LISTEN:
+        node_move_pull_listen(&move->pull, move->core.record.layers);
+        break;
+    case MOVE_TARGET_ARRIVE:
+        arrive(move);
+        break;
+    case MOVE_TARGET_DROP:
+        vm_arrival_discard(move->pull.arrival);
+        move->pull.arrival = NULL;
+        node_move_tunnels_close(&move->pull.tunnels);
+        done(move, NULL);
+        break;
+    case MOVE_TARGET_INTERRUPT:
+        node_move_pull_interrupt(&move->pull);
+        break;
+    case MOVE_TARGET_SEND:
+        move_target_status(&move->core, &status);
+        if (move->lost)
+            status.state = MOVE_STATE_LOST;
+        send_status(move->ins->parts, &granted(move)->from, &granted(move)->task, &status);
+        break;
+    case MOVE_TARGET_FINISH:
+        break;
+    }
+}
+
+static void pump(void *context)
+{
+    struct move *move = context;
+    enum move_target_do action;
+    if (move->pumping)
+        return;
+    move->pumping = true;
+    while (move_target_next(&move->core, now(move), &action))
+        act(move, action);
+    move->pumping = false;
+    if (move->core.finished)
+        free_move(move);
+    else
+        os_timer_at(&move->timer, move_target_deadline(&move->core));
+}
+
+/* ---- the verdict ---- */
+
+static void on_accepted(void *context, const struct ppn_ownership_record *record,
+                        const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    (void)record;
+    move->accepting = false;
+    if (failure != NULL)
+        return; /* the source repeats the release */
+    move_target_owned(&move->core);
+    pump(move);
+}
+
+static void accept_release(struct move *move, const struct ppn_ownership_record *record)
+{
+    struct ppn_failure failure;
+    if (move->accepting || move->core.owned)
+        return;
+    move->accepting = node_ownership_accept(move->ins->parts->ownership, &move->row.grant, record,
+                                            on_accepted, move, &failure) == PPN_OK;
+    if (!move->accepting)
+        ppn_log(PPN_LOG_WARN, "move-release", "text=\"%s\"", failure.text);
+}
+
+void node_move_ins_owners_changed(struct node_move_ins *ins)
+{
+    const struct node_pool *pool = ins->parts->pool;
+    for (struct move *move = ins->moves; move != NULL; move = move->next) {
+        enum node_grant_state state = node_ownership_grant_state(pool, &move->row.grant);
+        if (state == NODE_GRANT_RELEASED)
+            accept_release(move, node_owner_of(pool, &granted(move)->vm));
+        if (state == NODE_GRANT_OVERTAKEN) {
+            move_target_superseded(&move->core);
+            os_timer_at(&move->timer, now(move));
+        }
+    }
+}
+
+/* ---- orders ---- */
+
+static enum ppn_error check_offer(const struct node_move_ins *ins, const struct ppn_node_id *from,
+                                  const struct wire_move *message, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = ins->parts->pool;
+    const struct ppn_ownership_record *offered = &message->grant.record;
+    struct vm_record record;
+    uint32_t of_member = 0, all = 0;
+    enum ppn_error error = node_move_fit(ins->parts, &message->vm, &record, failure);
+    if (error != PPN_OK)
+        return error;
+    if (!ppn_node_id_equal(&offered->from, from) ||
+        !ppn_node_id_equal(&offered->node, &pool->identity.id) ||
+        !ppn_request_id_equal(&offered->task, &message->id) ||
+        !ppn_request_id_equal(&offered->vm, &record.id) ||
+        !ppn_node_id_equal(&offered->requester, ppn_vm_requester(&record.ownership)))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "the permission is for another move");
+    for (const struct move *move = ins->moves; move != NULL; move = move->next) {
+        bool open = !move_target_is_over(&move->core);
+        all += open;
+        of_member += open && ppn_node_id_equal(&granted(move)->issuer, &offered->issuer);
+    }
+    if (all >= VM_ARRIVALS_MAX ||
+        (of_member >= ARRIVALS_OF_MEMBER_MAX && !node_member_operates(pool, &offered->issuer)))
+        return ppn_fail(failure, PPN_ERROR_BUSY,
+                        "%s still receives other VMs; try again when they are there", pool->name);
+    return node_ownership_check_grant(pool, &message->grant, &record.config, NULL, failure);
+}
+
+static void take_offer(struct node_move_ins *ins, const struct ppn_node_id *from,
+                       const struct wire_move *message)
+{
+    struct move_status refusal = {.state = MOVE_STATE_FAILED};
+    struct wire_move_row row = {.grant = message->grant, .vm = message->vm};
+    struct move *earlier = ins->moves;
+    while (earlier != NULL && !ppn_request_id_equal(&granted(earlier)->vm, &row.grant.record.vm))
+        earlier = earlier->next;
+    if (earlier != NULL && !move_target_is_over(&earlier->core)) {
+        /* Its source answers the report with a verdict. This offer is repeated. */
+        act(earlier, MOVE_TARGET_SEND);
+        return;
+    }
+    if (check_offer(ins, from, message, &refusal.failure) != PPN_OK) {
+        send_status(ins->parts, from, &message->id, &refusal);
+        return;
+    }
+    if (earlier != NULL)
+        free_move(earlier);
+    (void)add_move(ins, &row, false);
+}
+
+static void answer_unknown(const struct node_move_ins *ins, const struct ppn_node_id *from,
+                           const struct wire_move *message)
+{
+    struct move_status status = {.state = MOVE_STATE_FAILED};
+    if (message->order.kind == MOVE_ORDER_RELEASE)
+        status.state =
+            has_arrived(ins->parts, &message->grant.record) ? MOVE_STATE_ARRIVED : MOVE_STATE_LOST;
+    else
+        (void)ppn_fail(&status.failure, PPN_ERROR_NOT_FOUND, "%s has given the move up",
+                       ins->parts->pool->name);
+    if (message->order.kind != MOVE_ORDER_ABORT)
+        send_status(ins->parts, from, &message->id, &status);
+}
+
+void node_move_ins_order(struct node_move_ins *ins, const struct ppn_node_id *from,
+                         const struct wire_move *message)
+{
+    const struct move_order *order = &message->order;
+    struct move *move = ins->moves;
+    while (move != NULL && !(ppn_request_id_equal(&granted(move)->task, &message->id) &&
+                             node_member_was(ins->parts->pool, from, &granted(move)->from)))
+        move = move->next;
+    if (move == NULL) {
+        if (order->kind == MOVE_ORDER_OFFER)
+            take_offer(ins, from, message);
+        else
+            answer_unknown(ins, from, message);
+        return;
+    }
+    if (order->kind == MOVE_ORDER_LISTEN &&
+        vm_machine_decode(message->machine, &move->pull.machine) != PPN_OK)
+        return;
+    if (order->kind == MOVE_ORDER_RELEASE && move->core.record.dropping)
+        move->lost = true;
+    else if (order->kind == MOVE_ORDER_RELEASE)
+        accept_release(move, &message->grant.record);
+    /* The answer to ABORT would be taken for a question. */
+    if (order->kind == MOVE_ORDER_ABORT)
+        move_target_superseded(&move->core);
+    else
+        move_target_order(&move->core, order, now(move));
+    pump(move);
+}
+
+/* ---- after a restart ---- */
+
+static bool restore(void *context, struct ppn_slice key, struct ppn_slice value,
+                    enum ppn_error error)
+{
+    struct node_move_ins *ins = context;
+    const struct node_move_parts *parts = ins->parts;
+    struct wire_move_row row;
+    struct ppn_failure failure;
+    (void)key;
+    if (error == PPN_OK)
+        error = wire_move_row_decode(value, &row);
+    struct move *move = error == PPN_OK ? add_move(ins, &row, true) : NULL;
+    if (move == NULL) {
+        ppn_log(PPN_LOG_WARN, "move-skipped", "text=\"a stored move is left alone: %s\"",
+                ppn_error_text(error != PPN_OK ? error : PPN_ERROR_NO_MEMORY));
+        return true;
+    }
+    enum node_grant_state state = node_ownership_grant_state(parts->pool, &row.grant);
+    move->pull.arrival = vm_arrival_find(parts->host, &row.grant.record.vm);
+    if (state == NODE_GRANT_RELEASED) {
+        move_target_owned(&move->core);
+        return true;
+    }
+    bool empty = row.record.layers == 0 && !row.record.dropping;
+    if (state == NODE_GRANT_OPEN && move->pull.arrival == NULL && empty &&
+        open_arrival(move, &failure) != PPN_OK)
+        ppn_log(PPN_LOG_WARN, "move-arrival", "text=\"%s\"", failure.text);
+    if (state == NODE_GRANT_OVERTAKEN || move->pull.arrival == NULL)
+        move_target_superseded(&move->core);
+    return true;
+}
+
+enum ppn_error node_move_ins_open(const struct node_move_parts *parts, struct node_move_ins **ins,
+                                  struct ppn_failure *failure)
+{
+    *ins = calloc(1, sizeof(**ins));
+    if (*ins == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    (*ins)->parts = parts;
+    enum ppn_error error =
+        store_scan(parts->pool->store, STORE_META, ppn_slice(prefix, PREFIX_SIZE), restore, *ins);
+    return error == PPN_OK ? PPN_OK
+                           : ppn_fail(failure, error, "the stored moves cannot be read: %s",
+                                      ppn_error_text(error));
+}
+
+void node_move_ins_close(struct node_move_ins *ins)
+{
+    while (ins != NULL && ins->moves != NULL)
+        free_move(ins->moves);
+    free(ins);
+}

@@ -1,0 +1,642 @@
+// SPDX-License-Identifier: ISC
+#include "node/vms/copies/move_out.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "node/images/images.h"
+#include "node/pool/owners.h"
+#include "node/transfer/tunnel.h"
+#include "node/vms/copies/move_link.h"
+#include "node/vms/copies/move_state.h"
+#include "node/vms/ownership.h"
+
+enum {
+    PROGRESS_MS = 100,
+    SEND_BASE_S = 120, /* a live switch may take this long, and as long as its memory needs at: */
+    SEND_BYTES_PER_S = 1 << 20
+};
+
+_Static_assert(MOVE_OVERLAYS_MAX + 0 <= VM_OVERLAYS_MAX, "each round has its overlay");
+
+struct move {
+    const struct node_move_parts *parts;
+    struct node_task *task;
+    struct node_move_state stored;
+    struct move_source core;
+    struct vm_departure *departure; /* NULL: the VM is not here any more */
+    struct node_move_tunnels tunnels;
+    struct vm_machine machine;
+    struct os_timer timer;
+    char target[PPN_NAME_MAX + 1];
+    uint32_t paused_ms;
+    bool pumping, awaits_tunnels, sending;
+};
+
+static const struct ppn_ownership_record *granted(const struct move *move)
+{
+    return &move->stored.grant.record;
+}
+
+static struct ppn_instant now(const struct move *move)
+{
+    return os_now(move->parts->pool->loop);
+}
+
+static void pump(void *context);
+
+static void done(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    move_source_done(&move->core, failure, now(move));
+    pump(move);
+}
+
+static void fail(struct move *move, enum ppn_error code, const char *text)
+{
+    struct ppn_failure failure;
+    (void)ppn_fail(&failure, code, "%s", text);
+    done(move, &failure);
+}
+
+void node_move_measure(const struct node_move_parts *parts, const struct vm_departure *departure,
+                       const struct ppn_demand *demand, struct wire_move_vm *vm)
+{
+    const struct image *image =
+        image_store_by_hash(node_images_store(parts->images), &demand->image_hash);
+    vm->image_bytes = image != NULL ? image->facts.file_bytes : demand->image_bytes;
+    vm->disk_bytes = 0;
+    for (uint32_t layer = 0; layer <= vm_departure_status(departure).overlays; layer++) {
+        char path[VM_PATH_MAX + 1];
+        struct stat file;
+        vm_departure_path(departure, layer, path);
+        if (stat(path, &file) == 0)
+            vm->disk_bytes += (uint64_t)file.st_blocks * S_BLKSIZE;
+    }
+}
+
+/* ---- steps of the task ---- */
+
+static void on_saved(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct move *move = node_task_work(task);
+    (void)context;
+    if (failure == NULL)
+        (void)node_move_state_read(node_task_state(task), &move->stored);
+    done(move, failure);
+}
+
+static void save(struct move *move)
+{
+    static const char *const texts[] = {
+        [MOVE_STEP_COPY] = "Copying the disk to",
+        [MOVE_STEP_SWITCH] = "Sending the memory to",
+        [MOVE_STEP_HALT] = "Switching the VM off for its move to",
+        [MOVE_STEP_LAST] = "Copying the rest to",
+        [MOVE_STEP_UNDO] = "Calling off the move to",
+    };
+    const struct move_source_record *record = &move->core.record;
+    struct node_move_state state = move->stored;
+    char text[PPN_REASON_MAX + 1];
+    bool again = record->step == MOVE_STEP_COPY && record->layer > 0;
+    bool all = record->step == MOVE_STEP_LAST && record->layer == 0;
+    (void)snprintf(text, sizeof(text), "%s %s",
+                   again ? "Copying the latest writes to"
+                         : texts[all ? MOVE_STEP_COPY : record->step],
+                   move->target);
+    if (state.record.live && !record->live)
+        node_task_note(move->task, "The live move failed %d times, so the VM is restarted.",
+                       MOVE_LIVE_TRIES);
+    node_move_tunnels_close(&move->tunnels);
+    state.record = *record;
+    (void)node_move_state_look(&state, move->departure);
+    struct node_task_step step = {.name = move_step_name(record->step),
+                                  .text = text,
+                                  .state = node_move_state_json(&state),
+                                  .done = on_saved};
+    if (step.state == NULL)
+        fail(move, PPN_ERROR_NO_MEMORY, "out of memory");
+    else
+        node_task_step(move->task, &step);
+}
+
+/* ---- layers ---- */
+
+static enum ppn_error offer(struct move *move, enum node_move_key what, struct ppn_failure *failure)
+{
+    uint32_t layer = move->core.record.layer;
+    struct ppn_hash key = node_move_key(what, &granted(move)->task, layer);
+    char path[VM_PATH_MAX + 1];
+    vm_departure_path(move->departure, what == NODE_MOVE_PACK ? VM_LAYER_PACK : layer, path);
+    return node_transfer_offer(move->parts->transfers, &key, &granted(move)->node, path, failure);
+}
+
+static void withdraw(struct move *move)
+{
+    for (uint32_t layer = 0; layer <= MOVE_OVERLAYS_MAX; layer++) {
+        for (enum node_move_key what = NODE_MOVE_LAYER; what <= NODE_MOVE_PACK; what++) {
+            struct ppn_hash key = node_move_key(what, &granted(move)->task, layer);
+            node_transfer_withdraw(move->parts->transfers, &key);
+        }
+    }
+}
+
+static void on_frozen(void *context, const struct ppn_failure *failure)
+{
+    struct ppn_failure own;
+    done(context,
+         failure == NULL && offer(context, NODE_MOVE_LAYER, &own) != PPN_OK ? &own : failure);
+}
+
+static void freeze(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure != NULL)
+        done(move, failure);
+    else
+        vm_departure_freeze(move->departure, move->core.record.layer, on_frozen, move);
+}
+
+static void on_packed(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    struct ppn_failure own;
+    if (failure == NULL && offer(move, NODE_MOVE_PACK, &own) != PPN_OK)
+        failure = &own;
+    if (move->core.record.step == MOVE_STEP_LAST) {
+        on_frozen(move, failure);
+        return;
+    }
+    if (failure == NULL && node_move_tunnels_open(move->parts, &move->tunnels, granted(move),
+                                                  move->core.record.layer, &own) != PPN_OK)
+        failure = &own;
+    done(move, failure);
+}
+
+static void pack(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure != NULL)
+        done(move, failure);
+    else
+        vm_departure_pack(move->departure, on_packed, move);
+}
+
+static void seal(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure != NULL)
+        done(move, failure);
+    else
+        vm_departure_seal(move->departure, done, move);
+}
+
+static void halt(struct move *move, bool may_stop)
+{
+    struct vm_departure_status status = vm_departure_status(move->departure);
+    if (move->core.record.step == MOVE_STEP_LAST && status.sealed)
+        vm_departure_pack(move->departure, on_packed, move);
+    else if (move->core.record.step == MOVE_STEP_LAST || (status.running && !may_stop))
+        fail(move, PPN_ERROR_CONFLICT, "the VM was started meanwhile; ask for the move again");
+    else if (status.running && status.sealed) /* a guest that stands cannot shut down */
+        vm_departure_resume(move->departure, seal, move);
+    else
+        seal(move, NULL);
+}
+
+/* ---- the live switch ---- */
+
+static void on_sent(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    move->sending = false;
+    move->paused_ms = vm_departure_status(move->departure).paused_ms;
+    if (failure != NULL && move->core.ending.code == PPN_OK)
+        node_task_note(move->task, "A live switch failed: %s", failure->text);
+    done(move, failure);
+}
+
+static void send_guest(void *context)
+{
+    struct move *move = context;
+    struct ppn_failure failure;
+    struct ppn_vm_info info = {0};
+    int mirror_fd = -1, memory_fd = -1;
+    if (!move->awaits_tunnels || !move->tunnels.settled)
+        return;
+    move->awaits_tunnels = false;
+    if (node_move_tunnels_take(&move->tunnels, &mirror_fd, &memory_fd, &failure) != PPN_OK) {
+        on_sent(move, &failure);
+        return;
+    }
+    (void)vm_host_find(move->parts->host, &granted(move)->vm, &info);
+    int64_t limit_s = SEND_BASE_S + (int64_t)(info.config.demand.memory_bytes / SEND_BYTES_PER_S);
+    move->sending = true;
+    node_task_log_step(NODE_MOVE_KIND, "send", &granted(move)->task);
+    vm_departure_send(move->departure, mirror_fd, memory_fd, ppn_seconds(limit_s), on_sent, move);
+    os_timer_after(&move->timer, ppn_ms(PROGRESS_MS));
+}
+
+static void interrupt(struct move *move)
+{
+    node_move_tunnels_close(&move->tunnels);
+    if (move->awaits_tunnels) {
+        move->awaits_tunnels = false;
+        fail(move, PPN_ERROR_CANCELLED, "cancelled");
+    }
+}
+
+static void watch_sending(struct move *move)
+{
+    struct vm_departure_status status = vm_departure_status(move->departure);
+    node_task_progress(move->task, status.sent_bytes, status.total_bytes);
+    if (move->tunnels.settled && status.total_bytes > 0 &&
+        status.sent_bytes + MOVE_SMALL_BYTES >= status.total_bytes) {
+        node_tunnel_hurry(move->tunnels.mirror.tunnel);
+        node_tunnel_hurry(move->tunnels.memory.tunnel);
+    }
+}
+
+/* ---- the release, and the two ends ---- */
+
+static void on_released(void *context, const struct ppn_ownership_record *record,
+                        const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    (void)record;
+    if (failure == NULL)
+        node_task_log_step(NODE_MOVE_KIND, "released", &granted(move)->task);
+    done(move, failure);
+}
+
+static void release(struct move *move)
+{
+    struct node_move_state present = move->stored;
+    struct ppn_vm_info info;
+    struct ppn_failure failure;
+    node_task_log_step(NODE_MOVE_KIND, "release", &granted(move)->task);
+    if (!vm_host_find(move->parts->host, &granted(move)->vm, &info) ||
+        !node_move_state_look(&present, move->departure))
+        fail(move, PPN_ERROR_NOT_FOUND, "the VM is not here any more");
+    else if (present.wanted != move->stored.wanted ||
+             !ppn_hash_equal(&present.config, &move->stored.config))
+        fail(move, PPN_ERROR_CONFLICT,
+             "it was killed, or its ports changed, in the last step; ask for the move again");
+    else if (node_ownership_release(move->parts->ownership, &move->stored.grant, &info, on_released,
+                                    move, &failure) != PPN_OK)
+        done(move, &failure);
+}
+
+/* The step only tells people: the ownership record decides after a restart. */
+static void on_handed_over(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    (void)context;
+    (void)failure;
+    done(node_task_work(task), NULL);
+}
+
+static void on_left(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    char text[PPN_REASON_MAX + 1];
+    if (failure != NULL) {
+        done(move, failure);
+        return;
+    }
+    vm_departure_close(move->departure);
+    move->departure = NULL;
+    node_move_tunnels_close(&move->tunnels);
+    (void)snprintf(text, sizeof(text), "Waiting for %s, which has the VM now", move->target);
+    struct node_task_step step = {.name = "left",
+                                  .text = text,
+                                  .no_return = !node_task_cancelling(move->task),
+                                  .done = on_handed_over};
+    node_task_step(move->task, &step);
+}
+
+static void on_merged(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure != NULL && !vm_departure_status(move->departure).sealed) {
+        node_task_note(move->task, "The VM's disk is joined into one file later: %s",
+                       failure->text);
+        failure = NULL;
+    }
+    done(move, failure);
+}
+
+static void stay(struct move *move)
+{
+    withdraw(move);
+    /* A copy that is no longer the VM must not go on; it is put into the trash. */
+    if (move->departure == NULL ||
+        node_ownership_grant_state(move->parts->pool, &move->stored.grant) != NODE_GRANT_OPEN)
+        done(move, NULL);
+    else
+        vm_departure_merge(move->departure, on_merged, move);
+}
+
+static void free_move(struct move *move)
+{
+    node_ownership_forget(move->parts->ownership, move);
+    os_timer_stop(&move->timer);
+    withdraw(move);
+    vm_departure_close(move->departure);
+    node_move_tunnels_close(&move->tunnels);
+    node_task_set_work(move->task, NULL);
+    free(move);
+}
+
+static json_t *result_of(const struct move *move)
+{
+
+    static const char *const texts[] = {" without a restart", " and starts there",
+                                        " and stays off"};
+    const struct node_move_state *stored = &move->stored;
+    enum move_arrival arrival = move->core.status.arrival;
+    enum move_way way = stored->record.step == MOVE_STEP_SWITCH ? MOVE_WAY_LIVE
+                        : stored->wanted                        ? MOVE_WAY_RESTART
+                                                                : MOVE_WAY_STOPPED;
+    const char *text = texts[way];
+    if (way == MOVE_WAY_LIVE && arrival == MOVE_ARRIVAL_FROM_DISK) {
+        way = MOVE_WAY_RESTART;
+        text = ", but its memory was lost on the way: it boots there as after a power cut";
+    } else if (way == MOVE_WAY_LIVE && arrival == MOVE_ARRIVAL_UNKNOWN) {
+        text = "; if that machine lost power in the move, the VM has booted again";
+    }
+    json_t *result = json_pack(
+        "{so ss ss}", "message",
+        json_sprintf("%s moved to %s%s.", node_task_subject(move->task), move->target, text),
+        "target", move->target, "way", move_way_name(way));
+    if (way == MOVE_WAY_LIVE && move->paused_ms > 0)
+        json_object_set_new(result, "paused_ms", json_integer(move->paused_ms));
+    return result;
+}
+
+static void finish(struct move *move)
+{
+    struct node_task *task = move->task;
+    struct ppn_failure failure = move->core.record.failure, kept;
+    json_t *result = failure.code == PPN_OK ? result_of(move) : NULL;
+    if (failure.code == PPN_OK &&
+        vm_host_forget(move->parts->host, &granted(move)->vm, &kept) != PPN_OK)
+        node_task_note(task, "The old copy is not deleted: %s", kept.text);
+    if (move->core.record.step == MOVE_STEP_UNDO)
+        (void)ppn_fail(&failure, failure.code, "%s stays on %s: %s", node_task_subject(task),
+                       move->parts->pool->name, move->core.record.failure.text);
+    free_move(move);
+    node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
+}
+
+/* ---- driving the core ---- */
+
+static void send_order(struct move *move, const struct move_order *order)
+{
+    const struct ppn_ownership_record *record =
+        node_owner_of(move->parts->pool, &granted(move)->vm);
+    struct wire_move message = {.kind = WIRE_MOVE_ORDER,
+                                .id = granted(move)->task,
+                                .order = *order,
+                                .grant = node_ownership_offer(&move->stored.grant)};
+    uint8_t machine[VM_MACHINE_BYTES_MAX];
+    struct ppn_vm_info info;
+    char *text = NULL;
+    if (order->kind == MOVE_ORDER_RELEASE && record != NULL)
+        message.grant.record = *record;
+    if (order->kind == MOVE_ORDER_LISTEN)
+        message.machine = ppn_slice(machine, vm_machine_encode(&move->machine, machine));
+    if (order->kind == MOVE_ORDER_OFFER) {
+        text = vm_departure_record(move->departure);
+        if (text == NULL || !vm_host_find(move->parts->host, &granted(move)->vm, &info)) {
+            free(text);
+            return;
+        }
+        message.vm.record = ppn_slice(text, strlen(text));
+        message.vm.named = move->stored.named;
+        node_move_measure(move->parts, move->departure, &info.config.demand, &message.vm);
+    }
+    node_move_send(move->parts, &granted(move)->node, &message);
+    free(text);
+}
+
+static void act(struct move *move, const struct move_source_action *action)
+{
+    switch (action->kind) {
+    case MOVE_SOURCE_SAVE:
+        save(move);
+        break;
+    case MOVE_SOURCE_FREEZE:
+        if (vm_departure_status(move->departure).sealed)
+            vm_departure_resume(move->departure, freeze, move);
+        else
+            freeze(move, NULL);
+        break;
+    case MOVE_SOURCE_HALT:
+        halt(move, action->may_stop);
+        break;
+    case MOVE_SOURCE_PACK:
+        vm_departure_describe(move->departure, &move->machine, pack, move);
+        break;
+    case MOVE_SOURCE_MIGRATE:
+        move->awaits_tunnels = true;
+        send_guest(move);
+        break;
+    case MOVE_SOURCE_RELEASE:
+        release(move);
+        break;
+    case MOVE_SOURCE_RETIRE:
+        if (move->departure != NULL)
+            vm_departure_leave(move->departure, on_left, move);
+        else
+            on_left(move, NULL);
+        break;
+    case MOVE_SOURCE_STAY:
+        stay(move);
+        break;
+    case MOVE_SOURCE_INTERRUPT:
+        interrupt(move);
+        break;
+    case MOVE_SOURCE_SEND:
+        send_order(move, &action->order);
+        break;
+    case MOVE_SOURCE_FINISH:
+        break;
+    }
+}
+
+/* While this task holds the VM, only its target can have moved it again. */
+static bool has_moved_on(const struct move *move)
+{
+    const struct ppn_ownership_record *record =
+        node_owner_of(move->parts->pool, &granted(move)->vm);
+    return record != NULL && record->kind == PPN_OWNERSHIP_MOVE &&
+           record->epoch > granted(move)->epoch;
+}
+
+static void look_at_pool(struct move *move)
+{
+    static const struct ppn_failure taken = {PPN_ERROR_CONFLICT,
+                                             "the VM was declared lost, or taken by another node"};
+    static const struct move_status arrived = {.state = MOVE_STATE_ARRIVED};
+    const struct node_pool *pool = move->parts->pool;
+    struct node_member member;
+    if (has_moved_on(move))
+        move_source_status(&move->core, &arrived, now(move));
+    if (node_ownership_grant_state(pool, &move->stored.grant) == NODE_GRANT_OVERTAKEN) {
+        if (!move_source_cancel(&move->core, &taken) && !move->core.heard)
+            move_source_target_gone(&move->core);
+    } else if (pool->phase == NODE_MEMBER &&
+               !node_member_now(pool, &granted(move)->node, &member)) {
+        move_source_target_gone(&move->core);
+    }
+}
+
+static struct move_guest guest_of(struct move *move)
+{
+    if (move->departure == NULL)
+        return (struct move_guest){0};
+    struct vm_departure_status status = vm_departure_status(move->departure);
+
+    return (struct move_guest){.runs = status.running,
+                               .wanted = move->stored.wanted,
+                               .diverged = status.mirror_lost ||
+                                           (status.merging && move->core.record.layer > 0),
+                               .overlay_bytes = status.top_bytes};
+}
+
+static void pump(void *context)
+{
+    struct move *move = context;
+    struct move_source_action action;
+    if (move->pumping)
+        return;
+    move->pumping = true;
+    look_at_pool(move);
+    for (struct move_guest guest = guest_of(move);
+         move_source_next(&move->core, &guest, now(move), &action); guest = guest_of(move))
+        act(move, &action);
+    move->pumping = false;
+    if (move->core.finished) {
+        finish(move);
+    } else if (move->sending) {
+        watch_sending(move);
+        os_timer_after(&move->timer, ppn_ms(PROGRESS_MS));
+    } else {
+        os_timer_at(&move->timer, move_source_deadline(&move->core));
+    }
+}
+
+/* ---- the kind of task ---- */
+
+static void start(void *context, struct node_task *task)
+{
+    const struct node_move_parts *parts = context;
+    struct ppn_failure failure = {PPN_ERROR_CORRUPT, "the state of the move is damaged"};
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct move *move = calloc(1, sizeof(*move));
+    if (move == NULL || !node_move_state_read(node_task_state(task), &move->stored)) {
+        if (move == NULL)
+            node_fatal(parts->pool, "move", "out of memory");
+        else
+            node_task_end(task, &failure, NULL);
+        free(move);
+        return;
+    }
+    move->parts = parts;
+    move->task = task;
+    move->tunnels = (struct node_move_tunnels){.ready = send_guest, .context = move};
+    node_task_set_work(task, move);
+    os_timer_init(&move->timer, parts->pool->loop, pump, move);
+    (void)ppn_text_copy(move->target, sizeof(move->target),
+                        node_member_name(parts->pool, &granted(move)->node, scratch));
+    bool released =
+        node_ownership_grant_state(parts->pool, &move->stored.grant) == NODE_GRANT_RELEASED ||
+        has_moved_on(move) || strcmp(node_task_step_name(task), "left") == 0;
+    move_source_init(&move->core, &move->stored.record, released, now(move));
+    if (vm_departure_open(parts->host, &granted(move)->vm, &move->departure, &failure) != PPN_OK) {
+        move->departure = NULL;
+        (void)move_source_cancel(&move->core, &failure);
+    }
+    os_timer_at(&move->timer, now(move));
+}
+
+static void cancel(void *context, struct node_task *task)
+{
+    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the move was cancelled"};
+    struct move *move = node_task_work(task);
+    (void)context;
+    if (move == NULL)
+        return;
+    if (!move_source_cancel(&move->core, &cancelled))
+        node_task_note(task, "It is too late to cancel: the VM is being handed over.");
+    os_timer_at(&move->timer, now(move));
+}
+
+static void close_task(void *context, struct node_task *task)
+{
+    (void)context;
+    if (node_task_work(task) != NULL)
+        free_move(node_task_work(task));
+}
+
+const struct node_task_kind node_move_kind = {.name = NODE_MOVE_KIND,
+                                              .version = 1,
+                                              .start = start,
+                                              .resume = start,
+                                              .cancel = cancel,
+                                              .close = close_task};
+
+enum ppn_error node_move_out_begin(const struct node_move_parts *parts,
+                                   const struct ppn_vm_grant *grant, const struct move_wish *wish,
+                                   const struct move_plan *plan, const char *vm_name,
+                                   node_task_fn *begun, void *context, struct ppn_failure *failure)
+{
+    char scratch[PPN_FINGERPRINT_TEXT], text[PPN_REASON_MAX + 1];
+    struct node_move_state state = {
+        .grant = *grant,
+        .record = {.live = plan->way == MOVE_WAY_LIVE, .may_restart = wish->may_restart},
+        .named = !ppn_node_id_is_zero(&wish->target)};
+    (void)snprintf(text, sizeof(text), "Reserving room on %s",
+                   node_member_name(parts->pool, &plan->target, scratch));
+    struct node_task_request request = {.id = grant->record.task,
+                                        .kind = &node_move_kind,
+                                        .vm = grant->record.vm,
+                                        .subject = vm_name,
+                                        .asker = grant->record.issuer,
+                                        .step = {.name = move_step_name(MOVE_STEP_OFFER),
+                                                 .text = text,
+                                                 .state = node_move_state_json(&state)}};
+    if (request.step.state == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    return node_task_begin(parts->tasks, &request, begun, context, failure);
+}
+
+void node_move_out_status(const struct node_move_parts *parts, const struct ppn_node_id *from,
+                          const struct wire_move *message)
+{
+    const struct move_status *status = &message->status;
+    struct node_task *task = node_tasks_find(parts->tasks, &message->id);
+    bool open = task != NULL && !node_task_finished(task) &&
+                strcmp(node_task_kind_name(task), NODE_MOVE_KIND) == 0;
+    struct move *move = open ? node_task_work(task) : NULL;
+    if (move != NULL && ppn_node_id_equal(from, &granted(move)->node)) {
+        move_source_status(&move->core, status, now(move));
+        if (!move->sending && status->layers == move->core.record.layer && status->total_bytes > 0)
+            node_task_progress(task, status->done_bytes, status->total_bytes);
+        pump(move);
+        return;
+    }
+    if (open || status->state == MOVE_STATE_ARRIVED || status->state == MOVE_STATE_LOST)
+        return;
+    /* The task is over or forgotten. The ownership record tells how it ended. */
+    struct wire_move verdict = {
+        .kind = WIRE_MOVE_ORDER, .id = message->id, .order.kind = MOVE_ORDER_ABORT};
+    const struct ppn_ownership_record *record = NULL;
+    for (uint32_t cursor = 0; (record = node_owner_next(parts->pool, &cursor)) != NULL;)
+        if (ppn_request_id_equal(&record->task, &message->id))
+            return;
+    if (status->state != MOVE_STATE_FAILED || status->promised)
+        node_move_send(parts, from, &verdict);
+}

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: ISC
+#include "node/vms/copies/move_pull.h"
+
+#include "node/images/images.h"
+#include "node/tasks/tasks.h"
+#include "node/transfer/transfer.h"
+#include "node/vms/copies/move_fit.h"
+
+static void proceed(void *context, const struct ppn_failure *failure)
+{
+    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the move was called off"};
+    struct node_move_pull *pull = context;
+    struct ppn_failure named;
+    pull->file = NULL;
+    pull->fetching = pull->awaits_tunnels = false;
+    if (failure == NULL && pull->interrupted)
+        failure = &cancelled;
+    if (failure != NULL) {
+        (void)ppn_fail(&named, failure->code, "on %s, %s", pull->parts->pool->name, failure->text);
+        node_move_tunnels_close(&pull->tunnels);
+        pull->done(pull->context, &named);
+    } else if (*pull->next == NULL) {
+        pull->done(pull->context, NULL);
+    } else {
+        (*pull->next++)(pull);
+    }
+}
+
+static void hang_up(struct node_move_pull *pull)
+{
+    node_move_tunnels_close(&pull->tunnels);
+    vm_arrival_hang_up(pull->arrival, proceed, pull);
+}
+
+static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    struct node_move_pull *pull = context;
+    pull->progress->done_bytes = done_bytes;
+    pull->progress->total_bytes = total_bytes;
+}
+
+static void fetch_image(struct node_move_pull *pull)
+{
+    const struct vm_record *record = vm_arrival_record(pull->arrival);
+    struct node_fetch_caller caller = {
+        .context = pull, .progress = on_progress, .done = proceed, .keep = true};
+    if (!node_move_lacks_image(pull->parts, record)) {
+        proceed(pull, NULL);
+        return;
+    }
+    pull->fetching = true;
+    node_task_log_step(NODE_MOVE_KIND, "image", &pull->move->task);
+    node_images_fetch(pull->parts->images, &record->config.demand.image_hash, pull->image_bytes,
+                      &pull->move->from, &caller);
+}
+
+static void on_file_progress(void *context, const struct node_pull_progress *progress)
+{
+    on_progress(context, progress->done_bytes, progress->total_bytes);
+}
+
+static void pull_file(struct node_move_pull *pull, enum node_move_key what)
+{
+    char path[VM_PATH_MAX + 1];
+    struct ppn_failure failure;
+    vm_arrival_path(pull->arrival, what == NODE_MOVE_PACK ? VM_LAYER_PACK : pull->layer, path);
+    struct node_pull_config config = {.key = node_move_key(what, &pull->move->task, pull->layer),
+                                      .from = pull->move->from,
+                                      .path = path,
+                                      .context = pull,
+                                      .progress = what == NODE_MOVE_LAYER ? on_file_progress : NULL,
+                                      .done = proceed};
+    if (node_pull_start(pull->parts->transfers, &config, &pull->file, &failure) != PPN_OK)
+        proceed(pull, &failure);
+}
+
+static void pull_layer(struct node_move_pull *pull)
+{
+    if (vm_arrival_layers(pull->arrival) > pull->layer)
+        proceed(pull, NULL);
+    else
+        pull_file(pull, NODE_MOVE_LAYER);
+}
+
+static void take_layer(struct node_move_pull *pull)
+{
+    node_task_log_step(NODE_MOVE_KIND, "commit", &pull->move->task);
+    vm_arrival_take(pull->arrival, pull->layer, proceed, pull);
+}
+
+static void pull_pack(struct node_move_pull *pull)
+{
+    pull_file(pull, NODE_MOVE_PACK);
+}
+
+static void unpack(struct node_move_pull *pull)
+{
+    vm_arrival_unpack(pull->arrival, proceed, pull);
+}
+
+static void on_tunnels(void *context)
+{
+    proceed(context, NULL);
+}
+
+static void expect_tunnels(struct node_move_pull *pull)
+{
+    struct ppn_failure failure;
+    pull->tunnels.ready = on_tunnels;
+    pull->tunnels.context = pull;
+    pull->awaits_tunnels = true;
+    if (node_move_tunnels_open(pull->parts, &pull->tunnels, pull->move, pull->layer, &failure) !=
+        PPN_OK)
+        proceed(pull, &failure);
+}
+
+static void start_qemu(struct node_move_pull *pull)
+{
+    struct ppn_failure failure;
+    int mirror_fd = -1, memory_fd = -1;
+    if (node_move_tunnels_take(&pull->tunnels, &mirror_fd, &memory_fd, &failure) != PPN_OK)
+        proceed(pull, &failure);
+    else
+        vm_arrival_listen(pull->arrival, &pull->machine, mirror_fd, memory_fd, proceed, pull);
+}
+
+static void begin(struct node_move_pull *pull, uint32_t layer, node_move_stage *const *stages)
+{
+    pull->layer = layer;
+    pull->next = stages;
+    pull->interrupted = false;
+    proceed(pull, NULL);
+}
+
+void node_move_pull_layer(struct node_move_pull *pull, uint32_t layer, bool last)
+{
+    static node_move_stage *const one[] = {hang_up, fetch_image, pull_layer, take_layer, NULL};
+    static node_move_stage *const all[] = {hang_up,   fetch_image, pull_layer, take_layer,
+                                           pull_pack, unpack,      NULL};
+    begin(pull, layer, last ? all : one);
+}
+
+void node_move_pull_listen(struct node_move_pull *pull, uint32_t layer)
+{
+    static node_move_stage *const stages[] = {hang_up,        pull_pack,  unpack,
+                                              expect_tunnels, start_qemu, NULL};
+    begin(pull, layer, stages);
+}
+
+void node_move_pull_interrupt(struct node_move_pull *pull)
+{
+    pull->interrupted = true;
+    if (pull->file != NULL)
+        node_pull_cancel(pull->file);
+    if (pull->fetching)
+        node_images_fetch_cancel(pull->parts->images, pull);
+    if (pull->fetching || pull->awaits_tunnels)
+        proceed(pull, NULL);
+}
+
+void node_move_pull_close(struct node_move_pull *pull)
+{
+    node_pull_forget(pull->file);
+    if (pull->fetching)
+        node_images_fetch_cancel(pull->parts->images, pull);
+    if (pull->arrival != NULL)
+        vm_arrival_detach(pull->arrival);
+    node_move_tunnels_close(&pull->tunnels);
+}

@@ -1,0 +1,18 @@
+# SPDX-License-Identifier: ISC
+# shellcheck shell=bash
+# Sourced after counter.sh, by the tests of moves.
+# shellcheck disable=SC2154 # counter.sh sets work and lab_folder
+has_said() { grep -qE -- "$1" "$work/said"; }
+moves() { on "$1" ppn move "${@:2}" </dev/null >"$work/said" 2>&1 || fail "move ${*:2}: $(cat "$work/said")"; } # FROM ARGUMENT...
+is_refused() { # PATTERN FROM ARGUMENT...
+    on "$2" ppn move "${@:3}" </dev/null >"$work/said" 2>&1 && fail "move ${*:3} is not refused: $(cat "$work/said")"
+    has_said "$1" || fail "move ${*:3} does not say \"$1\": $(cat "$work/said")"
+}
+all_see() { # NAME STATE WHERE
+    local node
+    for node in $(seq -f 'n%g' "$nodes"); do vm_is "$node" "$@" || return 1; done
+}
+leftovers() { find "$lab_folder"/nodes/*/state/{incoming,outgoing} -mindepth 1 2>/dev/null; }
+no_leftovers() { [ -z "$(leftovers)" ]; }
+asks_boot() { on "$1" ppn ssh "$2" cat /proc/sys/kernel/random/boot_id >"$work/boot"; }
+boot_of() { within 60 asks_boot "$1" "$2" && cat "$work/boot"; } # FROM NAME
