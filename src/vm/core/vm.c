@@ -86,8 +86,7 @@ void vm_process_ended(struct vm *vm)
     vm->halted = false;
     vm->forced = false;
     vm->boot = (struct vm_boot){0};
-    vm->record.status.outdated.memory_bytes = 0;
-    vm->record.status.outdated.vcpus = 0;
+    vm_sizes_catch_up(vm);
     vm->running = PPN_NEVER;
     no_deadlines(vm);
 }

@@ -30,6 +30,12 @@ enum ppn_error vm_reconfigure(struct vm *vm, const struct ppn_vm_config *config,
     return PPN_OK;
 }
 
+void vm_sizes_catch_up(struct vm *vm)
+{
+    vm->record.status.outdated.memory_bytes = 0;
+    vm->record.status.outdated.vcpus = 0;
+}
+
 bool vm_disk_measured(struct vm *vm, uint64_t bytes)
 {
     uint64_t *outdated = &vm->record.status.outdated.disk_bytes, before = *outdated;
@@ -43,6 +49,9 @@ bool vm_disk_due(const struct vm *vm)
 {
     const struct vm_record *record = &vm->record;
     if (vm->disk_checked || vm->hold[0] || record->removing)
+        return false;
+    /* Below an overlay, disk.qcow2 must not change. */
+    if (record->transit.overlays > 0 || record->transit.merging || record->transit.sealed)
         return false;
     if (vm->process != VM_PROCESS_NONE)
         return vm->answers && record->status.state == PPN_VM_RUNNING;

@@ -9,7 +9,7 @@
  *   what happens                        then
  *   ppn-node or the host dies           status.outdated has the old size: it grows after the start
  *   QEMU or qemu-img fails              the old size stays; the next change or start tries again
- *   a task holds the VM                 it waits for the end of the task
+ *   a task holds it, or it has overlays it waits until that is over
  *   a revert brings a smaller disk      it grows when the guest starts */
 
 #include "base/error.h"

@@ -82,6 +82,16 @@ Test(vm_change, a_disk_that_did_not_grow_is_tried_again_at_the_next_start)
     cr_expect(!vm_disk_due(&vm) && vm.record.status.outdated.disk_bytes == 0);
 }
 
+Test(vm_change, a_disk_below_an_overlay_waits)
+{
+    run();
+    vm.record.transit.overlays = 1;
+    cr_assert_eq(resize(256, 1, 2048), PPN_OK);
+    cr_expect_not(vm_disk_due(&vm));
+    vm.record.transit.overlays = 0;
+    cr_expect(vm_disk_due(&vm));
+}
+
 Test(vm_change, refusals)
 {
     make();
