@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "os/os_child.h"
@@ -181,11 +183,13 @@ static void on_img(void *context, int exit_code, struct ppn_slice out,
     on_done(context, failure);
 }
 
-static enum ppn_error start_check(void)
+static const char *const check[] = {"check", VM_IMG_DISK, NULL};
+
+static enum ppn_error start(const char *const *arguments)
 {
     struct vm_img *img = NULL;
     struct vm_img_config config = {.loop = loop,
-                                   .arguments = (const char *const[]){"check", VM_IMG_DISK, NULL},
+                                   .arguments = arguments,
                                    .layers = {{file("disk"), IMAGE_QCOW2, false}},
                                    .layer_count = 1,
                                    .directory = folder,
@@ -196,13 +200,32 @@ static enum ppn_error start_check(void)
 Test(qemu, qemu_img_needs_the_lock_and_follows_no_name_in_the_header)
 {
     create("backing_file=missing,backing_fmt=raw");
-    cr_assert_eq(start_check(), PPN_OK);
+    cr_assert_eq(start(check), PPN_OK);
     cr_expect_eq(await(), PPN_OK, "%s", outcome.text);
     cr_expect_not(vm_process_alive(folder));
     int lock = -1;
     cr_assert_eq(os_file_lock(file("lock"), &lock, NULL), PPN_OK);
-    cr_expect_eq(start_check(), PPN_ERROR_BUSY);
+    cr_expect_eq(start(check), PPN_ERROR_BUSY);
     close(lock);
     create("data_file=other");
-    cr_expect_eq(start_check(), PPN_ERROR_CORRUPT);
+    cr_expect_eq(start(check), PPN_ERROR_CORRUPT);
+}
+
+Test(qemu, qemu_img_keeps_the_lock_and_ends_with_its_parent, .timeout = 60)
+{
+    static const char *const for_hours[] = {"bench", "-c", "2000000000", VM_IMG_DISK, NULL};
+    int status = 0;
+    create("compat=1.1");
+    pid_t parent = fork();
+    if (parent == 0) {
+        if (os_loop_open(&loop, NULL) || start(for_hours))
+            _exit(1);
+        sleep(1);
+        _exit(vm_process_alive(folder) ? 0 : 2);
+    }
+    cr_assert_eq(waitpid(parent, &status, 0), parent);
+    cr_expect_eq(status, 0);
+    int lock = open(file("lock"), O_RDONLY | O_CLOEXEC);
+    cr_expect_eq(flock(lock, LOCK_EX), 0);
+    close(lock);
 }

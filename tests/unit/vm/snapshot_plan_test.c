@@ -207,7 +207,7 @@ Test(snapshot_plan, no_fault_loses_a_state_or_leaves_the_list_wrong)
 {
     for (uint64_t seed = 0; seed < WORLDS; seed++) {
         new_world(seed);
-        for (uint8_t id = 1; id <= OPERATIONS; id++)
+        for (uint8_t id = 1; id <= (uint8_t)OPERATIONS; id++)
             one_operation(id);
     }
 }
@@ -217,12 +217,12 @@ Test(snapshot_plan, reverts_go_on_when_people_can_take_no_more)
     char name[8];
     uint8_t id = 1;
     new_world(0);
-    for (; id <= VM_SNAPSHOTS_TAKEN_MAX; id++) {
+    for (; id <= (uint8_t)VM_SNAPSHOTS_TAKEN_MAX; id++) {
         (void)snprintf(name, sizeof(name), "s%u", id);
         cr_assert_eq(operate(VM_SNAPSHOT_TAKE, id, name, 0), PPN_OK);
     }
     cr_expect_eq(operate(VM_SNAPSHOT_TAKE, 200, "more", 0), PPN_ERROR_FULL);
-    for (; id <= VM_SNAPSHOTS_KEPT_MAX; id++)
+    for (; id <= (uint8_t)VM_SNAPSHOTS_KEPT_MAX; id++)
         cr_assert_eq(operate(VM_SNAPSHOT_REVERT, id, "s1", 0), PPN_OK);
     world.runs = true;
     cr_expect_eq(operate(VM_SNAPSHOT_REVERT, 201, "s1", 0), PPN_ERROR_FULL);
