@@ -8,7 +8,6 @@
 #include "admission/admission.h"
 #include "base/assert.h"
 #include "base/log.h"
-#include "node/api/action.h"
 #include "node/api/action_table.h"
 #include "node/api/events.h"
 #include "node/api/remote.h"
@@ -167,8 +166,6 @@ static enum ppn_error open_flows(struct node *node, struct ppn_failure *failure)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     enum ppn_error error = node_open_membership(node, &membership, failure);
     if (error == PPN_OK)
-        error = node_open_tasks(node, failure);
-    if (error == PPN_OK)
         error = node_open_vms(node, failure);
     if (error == PPN_OK)
         error = node_open_host_facts(node, failure);
@@ -180,8 +177,7 @@ static enum ppn_error open_flows(struct node *node, struct ppn_failure *failure)
     node->flows.remote = node_remote_open(&node->flows);
     if (node->flows.events == NULL || node->flows.remote == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    const struct node_serve_actions actions = {node_action_route, node_serve_action};
-    return node_serve_open(&node->flows, &actions, &node->serve, failure);
+    return node_serve_open(&node->flows, &node_actions, &node->serve, failure);
 }
 
 static bool lease_over(const struct node *node)

@@ -293,7 +293,9 @@ static enum ppn_error open_spawn(struct node *node, struct ppn_failure *failure)
 
 enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
 {
-    enum ppn_error error = open_images(node, failure);
+    enum ppn_error error = node_open_tasks(node, failure);
+    if (error == PPN_OK)
+        error = open_images(node, failure);
     if (error == PPN_OK)
         error = open_ownership(node, failure);
     if (error == PPN_OK)

@@ -19,6 +19,7 @@ task_is() { on "$1" ppn tasks "$2" --json | jq -e --arg s "$3" '.task.state == $
 api() { curl -s --unix-socket "/run/ppn-lab/$LAB/nodes/$1/ppn.sock" "http://localhost/v1/$2" "${@:3}"; } # NODE PATH [OPTION...]
 # Runs ppn in the background, as on a terminal that can interrupt it. $behind is its process, $work/said its output.
 ppn_behind() { # NODE ARGUMENT...
+    : >"$work/said" # now, so that has_said never finds the last command's words
     PPN_SOCKET=/run/ppn-lab/$LAB/nodes/$1/ppn.sock env --default-signal=INT "$PPN_BIN/ppn" "${@:2}" >"$work/said" 2>&1 &
     behind=$!
 }

@@ -33,6 +33,8 @@ const struct api_action *node_action_route(size_t index)
     return actions[index] != NULL ? &actions[index]->route : NULL;
 }
 
+const struct node_serve_actions node_actions = {node_action_route, node_serve_action};
+
 void node_actions_register(struct node_flows *flows)
 {
     for (size_t i = 0; actions[i] != NULL; i++) {

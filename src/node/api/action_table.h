@@ -5,8 +5,9 @@
 
 #include <stddef.h>
 
-struct api_action;
-struct node_flows;
+#include "node/api/serve.h"
+
+extern const struct node_serve_actions node_actions;
 
 /* The route of the action with this index; NULL after the last. */
 const struct api_action *node_action_route(size_t index);
