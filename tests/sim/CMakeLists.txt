@@ -51,3 +51,4 @@ endif()
 
 add_subdirectory(admission)
 add_subdirectory(move)
+add_subdirectory(ownership)

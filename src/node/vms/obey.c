@@ -44,8 +44,10 @@ static bool obey_one(const struct node_pool *pool, struct vm_host *host,
     if (verdict == OWNERSHIP_MOVED && vm_host_held(host, &info->id) != NULL)
         return false;
     enum ppn_error error = vm_host_disown(host, &info->id, ownership_verdict_text(verdict));
-    if (error == PPN_ERROR_BUSY)
+    if (error == PPN_ERROR_BUSY) {
+        (void)!vm_host_kill(host, &info->id); /* a move has its files, but the guest must end now */
         return false;
+    }
     ppn_log(PPN_LOG_WARN, "vm-disowned", "name=%s result=\"%s\"", info->config.name,
             ppn_error_text(error));
     if (next.standing != info->ownership.standing)

@@ -20,9 +20,21 @@ static const struct {
 } choices[] = {
     {"nobody has it", false, NONE, 0, {{.alive = false}}},
     {"one has it, be it off", false, 0, 1, {{WEB, ANT}}},
-    {"this node knows what it has",
+    {"the node of the record has it",
      false,
-     0,
+     1,
+     2,
+     {{WEB, ANT, .attempt = 9, .trusted = true, .here = true, .alive = true},
+      {WEB, ANT, .attempt = 1, .trusted = true, .recorded = true}}},
+    {"a copied folder is not the VM before its claim",
+     true,
+     1,
+     2,
+     {{WEB, ANT, .trusted = true, .here = true, .alive = true, .unclaimed = true},
+      {WEB, ANT, .trusted = true}}},
+    {"the later attempt has it, also against this node",
+     false,
+     1,
      2,
      {{WEB, ANT, .attempt = 1, .trusted = true, .here = true, .alive = true},
       {WEB, ANT, .attempt = 2, .trusted = true, .alive = true}}},
@@ -105,6 +117,16 @@ Test(listing, the_vm_that_a_person_means)
         }
         cr_expect_eq(choice.count > 1 ? UNCLEAR : best, choices[i].meant, "%s", choices[i].why);
     }
+}
+
+Test(listing, a_command_means_the_folder_that_was_copied_here)
+{
+    static const struct ownership_listing copy = {WEB, ANT, .trusted = true, .here = true, .unclaimed = true};
+    static const struct ownership_listing vm = {WEB, ANT, .trusted = true, .recorded = true, .alive = true};
+    struct ownership_choice choice = {.by_name = true, .for_person = true};
+    cr_expect(ownership_choose(&choice, &copy));
+    cr_expect_not(ownership_choose(&choice, &vm), "ppn rm would remove the VM, and not the copy");
+    cr_expect_eq(choice.count, 1);
 }
 
 Test(listing, who_contradicts_whom)

@@ -1,0 +1,1 @@
+ppn_fuzz(wire_ownership SOURCES wire_ownership.c LINK ppn_wire ppn_ownership)
