@@ -80,7 +80,7 @@ void wire_vm_grant(struct wire_codec *c, struct ppn_vm_grant *grant)
 {
     if (wire_reads(c))
         memset(grant, 0, sizeof(*grant));
-    wire_array(c, 4);
+    wire_message(c, OWNERSHIP_MAJOR, 5);
     wire_ownership_record(c, &grant->record);
     node_id(c, &grant->assignment.owner);
     wire_range(c, &grant->assignment.attempt, 0, PPN_ATTEMPT_MAX);

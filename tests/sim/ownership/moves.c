@@ -16,9 +16,9 @@ void ask_to_move(struct node *asker)
     const struct copy *copy = &world->nodes[from].disk.copy;
     if (!copy->present || copy->trashed)
         return;
-    struct message message = {
-        .kind = SAY_GRANT,
-        .record = sign(asker, PPN_OWNERSHIP_MOVE, ownership_next_epoch(&copy->says, highest(asker)))};
+    struct message message = {.kind = SAY_GRANT,
+                              .record = sign(asker, PPN_OWNERSHIP_MOVE,
+                                             ownership_next_epoch(&copy->says, highest(asker)))};
     message.record.from = id_of(from);
     message.record.node = id_of(to);
     message.record.attempt = ownership_move_attempt(&copy->says, highest(asker));
@@ -120,7 +120,8 @@ void hear_order(struct node *node, const struct message *message)
             learn(node, grant);
         move_target_order(&memory->target, &message->order, now_of(node->world));
     } else if (message->order.kind == MOVE_ORDER_RELEASE) {
-        bool arrived = has_moved_on(node, grant) || (copy->present && copy->says.epoch >= grant->epoch);
+        bool arrived =
+            has_moved_on(node, grant) || (copy->present && copy->says.epoch >= grant->epoch);
         send_status(node, grant,
                     &(struct move_status){.state = arrived ? MOVE_STATE_ARRIVED : MOVE_STATE_LOST});
     } else if (message->order.kind == MOVE_ORDER_OFFER && !busy && !memory->gives &&
@@ -131,7 +132,8 @@ void hear_order(struct node *node, const struct message *message)
         node->disk.taken = *grant;
         move_target_init(&memory->target, NULL, now_of(node->world));
     } else if (message->order.kind != MOVE_ORDER_ABORT) {
-        send_status(node, grant, &(struct move_status){.state = MOVE_STATE_FAILED, .failure = conflict});
+        send_status(node, grant,
+                    &(struct move_status){.state = MOVE_STATE_FAILED, .failure = conflict});
     }
 }
 
@@ -170,7 +172,8 @@ static void do_source_work(struct node *node)
     case MOVE_SOURCE_RELEASE:
         if (memory->writing != WRITE_NONE)
             return;
-        if (may_release(node, &node->disk.given) && begin_write(node, WRITE_RELEASE, &node->disk.given))
+        if (may_release(node, &node->disk.given) &&
+            begin_write(node, WRITE_RELEASE, &node->disk.given))
             return;
         failure = &conflict;
         break;
@@ -194,10 +197,11 @@ static void run_source(struct node *node)
     const struct ppn_ownership_record *grant = &node->disk.given;
     struct move_source_action action;
     if (has_moved_on(node, grant))
-        move_source_status(source, &(struct move_status){.state = MOVE_STATE_ARRIVED}, now_of(world));
+        move_source_status(source, &(struct move_status){.state = MOVE_STATE_ARRIVED},
+                           now_of(world));
     bool overtaken = state_of(node, grant) == OWNERSHIP_GRANT_OVERTAKEN;
-    if ((overtaken || (!world->calm && chance(world, 300))) && !move_source_cancel(source, &conflict) &&
-        overtaken && !source->heard)
+    if ((overtaken || (!world->calm && chance(world, 300))) &&
+        !move_source_cancel(source, &conflict) && overtaken && !source->heard)
         move_source_target_gone(source);
     if (source->working && chance(world, 2))
         do_source_work(node);
@@ -244,8 +248,9 @@ static void do_target_work(struct node *node)
         break;
     case MOVE_TARGET_ARRIVE:
         if (disk->incoming) {
-            disk->copy = (struct copy){
-                .present = true, .says = ownership_of_record(&disk->taken), .data = disk->incoming_data};
+            disk->copy = (struct copy){.present = true,
+                                       .says = ownership_of_record(&disk->taken),
+                                       .data = disk->incoming_data};
             node->world->outcome.moves++;
         }
         disk->incoming = node->memory.listens = false;

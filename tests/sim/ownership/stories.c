@@ -18,8 +18,12 @@ static const struct ppn_ownership_record lost = {
 static const struct ppn_ownership_record kept = {
     .epoch = 2, .kind = PPN_OWNERSHIP_MOVE, .extension_size = 96};
 
-#define SAYS(...) .says = &(const struct ppn_vm_ownership){__VA_ARGS__}
-#define HERE      .signed_here = true, .in_pool = true
+#define SAYS(...)                                                                                  \
+    .says = &(const struct ppn_vm_ownership)                                                       \
+    {                                                                                              \
+        __VA_ARGS__                                                                                \
+    }
+#define HERE .signed_here = true, .in_pool = true
 
 static const char *launches(void)
 {
@@ -42,7 +46,9 @@ static const char *launches(void)
         {"a later attempt beats a move",
          {SAYS(.assignment.attempt = 9), HERE, .record = &moved},
          OWNERSHIP_TAKEN},
-        {"the trash does not say that it was lost", {SAYS(0), HERE, .record = &lost}, OWNERSHIP_LOST},
+        {"the trash does not say that it was lost",
+         {SAYS(0), HERE, .record = &lost},
+         OWNERSHIP_LOST},
         {"a released copy runs after its machine lost its store",
          {SAYS(.standing = PPN_STANDING_RELEASED), HERE},
          OWNERSHIP_MOVED},
@@ -96,13 +102,15 @@ static const char *signers(void)
         return "a member claims a VM for another one";
     if (counts(&stolen, own))
         return "a thief signs an epoch that nobody can beat";
-    if (!counts(&stolen, (struct ownership_signers){.issuer_rights = PPN_RIGHTS_OWN, .log_entries = 1}))
+    if (!counts(&stolen,
+                (struct ownership_signers){.issuer_rights = PPN_RIGHTS_OWN, .log_entries = 1}))
         return "a thief's highest epoch stands after his revocation";
     if (!counts(&moved, (struct ownership_signers){.vouched = true}))
         return "a new member does not learn what a retired machine moved";
     if (counts(&claimed, (struct ownership_signers){.issuer_rights = PPN_RIGHTS_ALL}))
         return "a rented machine with the right operate takes a VM";
-    if (counts(&moved, (struct ownership_signers){.issuer_rights = PPN_RIGHTS_OWN, .may_have_ended = true}))
+    if (counts(&moved,
+               (struct ownership_signers){.issuer_rights = PPN_RIGHTS_OWN, .may_have_ended = true}))
         return "a former holder brings back the record of a VM that ended long ago";
     return NULL;
 }

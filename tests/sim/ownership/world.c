@@ -39,7 +39,8 @@ static void finish_write(struct node *node)
         learn(node, &memory->written);
         push(node, &memory->written);
     }
-    if (purpose == WRITE_RELEASE && memory->gives && ownership_same_grant(&memory->written, &node->disk.given))
+    if (purpose == WRITE_RELEASE && memory->gives &&
+        ownership_same_grant(&memory->written, &node->disk.given))
         move_source_done(&memory->source, written ? NULL : &full, now_of(world));
     if (purpose == WRITE_ACCEPT && written && memory->takes &&
         ownership_same_grant(&memory->written, &node->disk.taken))
@@ -232,9 +233,9 @@ static void check_calm(struct world *world)
     for (uint32_t i = 1; i < NODES; i++) {
         const struct ppn_ownership_record *other = highest(&world->nodes[i]);
         expect(world,
-               first == NULL || other == NULL
-                   ? first == other
-                   : ownership_same_grant(first, other) && first->ended_unix_ms == other->ended_unix_ms,
+               first == NULL || other == NULL ? first == other
+                                              : ownership_same_grant(first, other) &&
+                                                    first->ended_unix_ms == other->ended_unix_ms,
                "the tables differ for good");
     }
     expect(world, count_running(world) <= 1, "two copies run for good");

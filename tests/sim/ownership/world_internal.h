@@ -94,7 +94,8 @@ void hear_record(struct node *node, const struct message *message);
 void compare_tables(struct node *node);
 void hear_want(struct node *node, const struct message *message);
 /* False: another write is under way. */
-bool begin_write(struct node *node, enum purpose purpose, const struct ppn_ownership_record *record);
+bool begin_write(struct node *node, enum purpose purpose,
+                 const struct ppn_ownership_record *record);
 void reach_disk(struct node *node, const struct ppn_ownership_record *record);
 void learn(struct node *node, const struct ppn_ownership_record *record);
 

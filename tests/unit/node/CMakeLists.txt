@@ -38,12 +38,6 @@ foreach(replaced node_publication_each node_vm_by_id node_own_vms_host vm_host_a
         os_arp_announce node_domains_serve)
     target_link_options(unit_answered PRIVATE LINKER:--wrap=${replaced})
 endforeach()
-ppn_test(unit_moved SOURCES moved_test.c LINK ppn_node)
-foreach(replaced os_timer_after node_own_vms_host vm_host_list node_member_by_id node_member_now node_member_was
-        node_gossip_member node_member_alive node_settled node_vm_trusted node_directory_lacks node_vm_each
-        node_vm_own_addresses admission_vm_find admission_guest_home)
-    target_link_options(unit_moved PRIVATE LINKER:--wrap=${replaced})
-endforeach()
 ppn_test(unit_log_sync SOURCES log_confirm_test.c log_sync_test.c ../admission/fixture.c LINK ppn_node)
 foreach(replaced node_peers_send node_link_peer node_log_batch node_log_latest node_log_set_latest node_time_ask
         store_get_copy store_view_put)

@@ -121,8 +121,10 @@ Test(listing, the_vm_that_a_person_means)
 
 Test(listing, a_command_means_the_folder_that_was_copied_here)
 {
-    static const struct ownership_listing copy = {WEB, ANT, .trusted = true, .here = true, .unclaimed = true};
-    static const struct ownership_listing vm = {WEB, ANT, .trusted = true, .recorded = true, .alive = true};
+    static const struct ownership_listing copy = {WEB, ANT, .trusted = true, .here = true,
+                                                  .unclaimed = true};
+    static const struct ownership_listing vm = {WEB, ANT, .trusted = true, .recorded = true,
+                                                .alive = true};
     struct ownership_choice choice = {.by_name = true, .for_person = true};
     cr_expect(ownership_choose(&choice, &copy));
     cr_expect_not(ownership_choose(&choice, &vm), "ppn rm would remove the VM, and not the copy");

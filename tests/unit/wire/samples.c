@@ -12,6 +12,7 @@
 #include "wire/join.h"
 #include "wire/log.h"
 #include "wire/move.h"
+#include "wire/ownership.h"
 #include "wire/peer.h"
 #include "wire/vm.h"
 
@@ -502,6 +503,11 @@ static void add_plain_frames(struct samples *samples, bool maximal)
         {.kind = WIRE_PEER_LOG_PUSH,
          .batch = ppn_slice(filler, maximal ? WIRE_LOG_BATCH_MAX : small)},
         {.kind = WIRE_PEER_FLEET, .fleet = ppn_slice(filler, maximal ? WIRE_OPAQUE_MAX : small)},
+        {.kind = WIRE_PEER_OWNERS_PUSH, .owners = ppn_slice(filler, small)},
+        {.kind = WIRE_PEER_OWNERS_WANT, .stream = 1, .owners = ppn_slice(filler, small)},
+        {.kind = WIRE_PEER_OWNERS,
+         .stream = 1,
+         .owners = ppn_slice(filler, maximal ? WIRE_OWNERSHIP_BATCH_MAX : small)},
         {.kind = WIRE_PEER_VM_CHANGED, .known_digest = UINT64_MAX},
         {.kind = WIRE_PEER_JOIN,
          .join = {ppn_slice(filler, maximal ? WIRE_JOIN_NOTE_MAX : small), endpoint(maximal, 1)}},
@@ -631,6 +637,56 @@ static void add_joins(struct samples *samples, bool maximal)
     }
 }
 
+static enum ppn_error decode_grant(struct ppn_slice bytes)
+{
+    struct ppn_vm_grant grant;
+    return wire_vm_grant_decode(bytes, &grant);
+}
+
+static enum ppn_error decode_owners_want(struct ppn_slice bytes)
+{
+    struct wire_owners_want want;
+    return wire_owners_want_decode(bytes, &want);
+}
+
+static enum ppn_error decode_owners(struct ppn_slice bytes)
+{
+    static struct wire_owners owners;
+    return wire_owners_decode(bytes, &owners);
+}
+
+static void add_ownership(struct samples *samples, bool maximal)
+{
+    static struct wire_owners owners;
+    struct wire_owners_want want = {.ask_back = maximal};
+    struct ppn_vm_grant grant = {
+        .record = {.epoch = maximal ? UINT64_MAX : 2,
+                   .node = {{1}},
+                   .from = {{2}},
+                   .requester = {{3}},
+                   .home = {{2}},
+                   .number = maximal ? UINT8_MAX : 2,
+                   .attempt = maximal ? PPN_ATTEMPT_MAX : 1,
+                   .granted_unix_ms = INT64_MAX,
+                   .extension_size = maximal ? PPN_OWNERSHIP_EXTENSION_MAX : 0,
+                   .issuer = {{3}},
+                   .ended_unix_ms = maximal ? INT64_MAX : 0},
+        .assignment = {.owner = {{3}}, .attempt = PPN_ATTEMPT_MAX}};
+    struct ppn_writer writer = ppn_writer(scratch, WIRE_VM_GRANT_MAX);
+    enum ppn_error error = wire_vm_grant_encode(&grant, &writer);
+    add(samples, "ownership", "grant", maximal, decode_grant, error, ppn_written(&writer));
+    memset(want.digests, maximal ? 0xff : 0, sizeof(want.digests));
+    writer = start();
+    error = wire_owners_want_encode(&want, &writer);
+    add(samples, "ownership", "want", maximal, decode_owners_want, error, ppn_written(&writer));
+    owners.count = maximal ? WIRE_OWNERSHIP_BATCH_RECORDS : 1;
+    for (uint32_t i = 0; i < owners.count; i++)
+        owners.records[i] = grant.record;
+    writer = start();
+    error = wire_owners_encode(&owners, &writer);
+    add(samples, "ownership", "owners", maximal, decode_owners, error, ppn_written(&writer));
+}
+
 void samples_make(struct samples *samples)
 {
     samples->count = 0;
@@ -643,6 +699,7 @@ void samples_make(struct samples *samples)
         add_frames(samples, maximal);
         add_lists(samples, maximal);
         add_joins(samples, maximal);
+        add_ownership(samples, maximal);
     }
 }
 

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: ISC
+/* When ANT claims a VM whose folder was copied from BEE. */
+#include "machines.h"
+#include "node/vms/directory.h"
+#include "node/vms/moved.h"
+#include "node/vms/own_vms.h"
+
+static struct ppn_vm_info own; /* the copy here */
+static struct node_vm listed;  /* what another machine lists */
+static struct admission_vm said;
+static uint32_t said_count;
+static bool can_say = true;
+static struct node_moved *moved;
+
+REPLACES(struct vm_host *, node_own_vms_host, const struct node_own_vms *vms)
+{
+    (void)vms;
+    return NULL;
+}
+
+REPLACES(uint32_t, vm_host_list, const struct vm_host *host, struct ppn_vm_info *infos,
+         uint32_t max)
+{
+    (void)host, (void)max;
+    infos[0] = own;
+    return 1;
+}
+
+REPLACES(bool, vm_host_find, const struct vm_host *host, const struct ppn_request_id *id,
+         struct ppn_vm_info *info)
+{
+    (void)id;
+    return __wrap_vm_host_list(host, info, 1);
+}
+
+REPLACES(enum ppn_error, vm_host_own, struct vm_host *host, const struct ppn_request_id *id,
+         const struct ppn_vm_ownership *ownership)
+{
+    (void)host, (void)id;
+    own.ownership = *ownership;
+    return PPN_OK;
+}
+
+REPLACES(enum ppn_error, vm_host_untrash, struct vm_host *host, const struct ppn_request_id *id,
+         const char *name)
+{
+    (void)host, (void)id;
+    own.status.state = PPN_VM_STOPPED;
+    strcpy(own.config.name, name);
+    return PPN_OK;
+}
+
+REPLACES(const char *, vm_host_held, const struct vm_host *host, const struct ppn_request_id *id)
+{
+    (void)host, (void)id;
+    return NULL;
+}
+
+REPLACES(bool, node_directory_lacks, const struct node_directory *directory,
+         const struct ppn_node_id *id, const struct ppn_request_id *vm)
+{
+    (void)directory;
+    return !ppn_node_id_equal(id, &listed.node) || !ppn_request_id_equal(vm, &listed.info.id) ||
+           listed.info.status.state == PPN_VM_TRASHED;
+}
+
+REPLACES(void, node_vm_each, const struct node_directory *directory, node_vm_fn *fn, void *context)
+{
+    (void)directory;
+    if (listed.info.status.state == PPN_VM_TRASHED ||
+        !node_vm_disowned(&machines[ANT].pool, &listed))
+        fn(context, &listed);
+}
+
+static bool say(void *context, const struct admission_vm *vm)
+{
+    (void)context;
+    said = *vm;
+    said_count += can_say;
+    return can_say;
+}
+
+static void start(void)
+{
+    struct ppn_failure failure;
+    machines_open();
+    listed = new_vm(5, CAT, BEE);
+    own = listed.info;
+    own.status.state = PPN_VM_WAITING;
+    machines[BEE].state = GOSSIP_DEAD;
+    struct node_moved_config config = {
+        .pool = &machines[ANT].pool, .ownership = machines[ANT].ownership, .say = say};
+    cr_assert_eq(node_moved_open(&config, &moved, &failure), PPN_OK);
+}
+
+static void end(void)
+{
+    node_moved_close(moved);
+    machines_close();
+}
+
+TestSuite(claim, .init = start, .fini = end);
+
+static bool may_run(void)
+{
+    return node_ownership_judge(machines[ANT].ownership, &own.id, &own.config, &own.ownership) ==
+           OWNERSHIP_MAY_RUN;
+}
+
+static bool is_claimed(void)
+{
+    for (uint32_t i = 0; i < 3; i++) {
+        node_moved_touch(moved);
+        quiesce();
+    }
+    return may_run();
+}
+
+static const struct ppn_ownership_record *record_at_cat(void)
+{
+    return node_owner_of(&machines[CAT].pool, &own.id);
+}
+
+Test(claim, the_vm_of_a_dead_machine_is_claimed_and_said_once)
+{
+    can_say = false;
+    cr_expect_not(may_run());
+    cr_assert(is_claimed(), "two machines, of which one is off");
+    cr_expect(record_at_cat()->epoch == 2 && record_at_cat()->number == 5);
+    can_say = true;
+    cr_expect(is_claimed() && is_claimed());
+    cr_expect_eq(said_count, 1, "%u entries, and the log never gets shorter", said_count);
+    cr_expect(ppn_node_id_equal(&said.home, &listed.node) && said.number == 5);
+    cr_expect_eq(record_at_cat()->epoch, 2);
+}
+
+Test(claim, a_forgotten_copy_waits_for_a_person)
+{
+    char why[PPN_REASON_MAX + 1] = "";
+    machines[BEE].state = GOSSIP_ALIVE;
+    cr_expect_not(is_claimed());
+    machines[BEE].state = GOSSIP_LEFT;
+    cr_expect_not(is_claimed(), "BEE's VM would be put into the trash");
+    node_moved_explain(moved, &own.id, why);
+    cr_expect(strstr(why, "bee is off") && strstr(why, "ppn start"), "%s", why);
+    cr_expect(node_moved_start(moved, &own) && is_claimed());
+}
+
+Test(claim, a_stopped_copy_takes_nothing)
+{
+    own.status.state = PPN_VM_STOPPED;
+    cr_expect_not(is_claimed());
+    own.status.state = PPN_VM_WAITING;
+    cr_expect(is_claimed());
+}
+
+Test(claim, only_a_machine_that_is_gone_loses_its_vm)
+{
+    static const enum gossip_state states[] = {GOSSIP_UNKNOWN, GOSSIP_UNREACHABLE, GOSSIP_SUSPECT,
+                                               GOSSIP_ALIVE};
+    settled = false;
+    for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
+        machines[BEE].state = states[i];
+        cr_expect_not(is_claimed(), "case %zu", i);
+    }
+    settled = true;
+    machines[BEE].state = GOSSIP_UNKNOWN;
+    cr_expect(is_claimed());
+}
+
+Test(claim, a_third_machine_keeps_the_vm)
+{
+    listed.node = id_of(CAT);
+    cr_expect_not(is_claimed());
+}
+
+Test(claim, the_address_of_another_vm_stays_with_it)
+{
+    listed.info.id.bytes[0]++;
+    cr_assert(is_claimed());
+    cr_expect(record_at_cat()->number == 0 && record_at_cat()->epoch == 2 && said_count == 0);
+    listed.info.status.address.ipv6[15]++;
+    cr_assert(is_claimed());
+    cr_expect_eq(record_at_cat()->number, 5, "the address is free now");
+}
+
+Test(claim, without_operate_a_copy_runs_and_takes_nothing)
+{
+    set_rights(ANT, PPN_RIGHT_HOST);
+    cr_expect(is_claimed());
+    cr_expect(record_at_cat() == NULL && said_count == 0);
+}
+
+static void on_restored(void *context, enum ppn_error error, const struct ppn_failure *failure)
+{
+    (void)failure;
+    *(enum ppn_error *)context = error;
+}
+
+Test(claim, a_lost_vm_comes_out_of_the_trash_with_a_higher_epoch)
+{
+    struct ppn_failure failure;
+    enum ppn_error error = PPN_ERROR_BUSY;
+    struct node_vm vm = new_vm(6, CAT, ANT);
+    cr_assert_eq(node_ownership_lose(machines[CAT].ownership, &vm, NULL, NULL, &failure), PPN_OK);
+    quiesce();
+    own = vm.info;
+    own.status.state = PPN_VM_TRASHED;
+    cr_expect(!may_run() && node_moved_needs_claim(moved, &own));
+    node_moved_restore(moved, &own, "old", on_restored, &error);
+    cr_expect_eq(own.status.state, PPN_VM_TRASHED, "the claim is not on the disk yet");
+    quiesce();
+    vm.info = own;
+    cr_expect(error == PPN_OK && may_run() && record_at_cat()->epoch == 3);
+    cr_expect(node_vm_assigned(&machines[CAT].pool, &vm));
+}
