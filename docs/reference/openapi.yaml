@@ -792,6 +792,7 @@ paths:
       operationId: image_fetch
       x-from: local
       summary: Copies it from another node to this one
+      description: It goes on after a cut or a restart of the other node, and gives up after 10 minutes without progress. A repeated request continues where the last one stopped.
       responses:
         "200":
           description: Progress lines, then image or error

@@ -10,9 +10,9 @@
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "vm/host/vm_host.h"
+#include "vm/host/vm_log_jobs.h"
 
 enum {
-    LOG_CHUNK = 16 * 1024,
     LOG_POLL_MS = 200,
     KEYS_RETRY_MS = 50,
     OFF_POLL_MS = 100,
@@ -240,46 +240,53 @@ void node_serve_vms_off(void *context, struct api_request *request)
 /* ---- the serial log ---- */
 
 struct reading {
-    const struct node_flows *flows;
+    struct vm_host *host;
     struct api_request *request;
-    struct ppn_request_id id;
-    uint64_t offset;
+    struct vm_log_read read;
+    struct vm_log_job *job;
     bool follow;
     struct os_timer timer;
 };
 
 static void end_reading(struct reading *reading)
 {
+    vm_log_job_forget(reading->job);
     os_timer_stop(&reading->timer);
     free(reading);
 }
 
-static void read_on(void *context)
+static void on_log(void *context, enum ppn_error error, struct ppn_slice bytes, uint64_t next)
 {
-    static uint8_t bytes[LOG_CHUNK];
     struct reading *reading = context;
     struct api_request *request = reading->request;
-    for (;;) {
-        size_t room = api_stream_room(request), size = 0;
-        uint64_t next = reading->offset;
-        if (room == 0)
-            return;
-        enum ppn_error error = vm_host_log_read(
-            node_own_vms_host(reading->flows->own_vms), &reading->id, reading->offset, bytes,
-            room < sizeof(bytes) ? room : sizeof(bytes), &size, &next);
-        reading->offset = next;
-        if (error != PPN_OK || (size == 0 && !reading->follow)) {
-            end_reading(reading);
-            api_stream_end(request);
-            return;
-        }
-        if (size == 0) {
-            os_timer_after(&reading->timer, ppn_ms(LOG_POLL_MS));
-            return;
-        }
-        if (api_stream_bytes(request, ppn_slice(bytes, size)) != PPN_OK)
-            return;
+    reading->job = NULL;
+    if (error == PPN_ERROR_BUSY) {
+        os_timer_after(&reading->timer, ppn_ms(LOG_POLL_MS));
+        return;
     }
+    if (error != PPN_OK || (bytes.size == 0 && !reading->follow)) {
+        end_reading(reading);
+        api_stream_end(request);
+        return;
+    }
+    reading->read.offset = next;
+    reading->read.tail_lines = 0;
+    os_timer_after(&reading->timer, ppn_ms(bytes.size > 0 ? 0 : LOG_POLL_MS));
+    /* The room was there when the read began. */
+    if (bytes.size > 0)
+        (void)!api_stream_bytes(request, bytes);
+}
+
+static void read_on(void *context)
+{
+    struct reading *reading = context;
+    size_t room = api_stream_room(reading->request);
+    if (room == 0 || reading->job != NULL)
+        return;
+    reading->read.capacity = room < VM_LOG_READ_MAX ? room : VM_LOG_READ_MAX;
+    enum ppn_error error = vm_log_job_read(reading->host, &reading->read, &reading->job);
+    if (error != PPN_OK)
+        on_log(reading, error, ppn_slice(NULL, 0), 0);
 }
 
 static void on_writable(void *context, struct api_request *request)
@@ -295,32 +302,6 @@ static void on_gone(void *context, struct api_request *request)
     end_reading(context);
 }
 
-/* Where the last `lines` lines start. */
-static uint64_t tail_offset(struct vm_host *host, const struct ppn_request_id *id, uint32_t lines)
-{
-    uint64_t start = vm_host_log_tail(host, id, TAIL_SCAN_MAX), offset = start, found = start;
-    uint64_t next = start;
-    static uint8_t bytes[LOG_CHUNK];
-    uint64_t total = 0, seen = 0;
-    size_t size;
-    for (int pass = 0; pass < 2; pass++) {
-        offset = start;
-        while (vm_host_log_read(host, id, offset, bytes, sizeof(bytes), &size, &next) == PPN_OK &&
-               size > 0) {
-            for (size_t i = 0; i < size; i++) {
-                if (bytes[i] != '\n')
-                    continue;
-                total += pass == 0;
-                seen += pass == 1;
-                if (pass == 1 && total > lines && seen == total - lines)
-                    found = next - size + i + 1;
-            }
-            offset = next;
-        }
-    }
-    return found;
-}
-
 void node_serve_vm_logs(void *context, struct api_request *request, const struct api_logs *logs)
 {
     const struct node_flows *flows = context;
@@ -334,11 +315,13 @@ void node_serve_vm_logs(void *context, struct api_request *request, const struct
         return;
     }
     struct api_watch watch = {.context = reading, .writable = on_writable, .gone = on_gone};
-    *reading = (struct reading){
-        .flows = flows, .request = request, .id = vm.info.id, .follow = logs->follow};
+    *reading = (struct reading){.host = host, .request = request, .follow = logs->follow};
+    reading->read = (struct vm_log_read){.vm = vm.info.id,
+                                         .tail_lines = logs->tail_lines,
+                                         .tail_bytes = TAIL_SCAN_MAX,
+                                         .context = reading,
+                                         .done = on_log};
     os_timer_init(&reading->timer, flows->pool->loop, read_on, reading);
-    if (logs->tail_lines > 0)
-        reading->offset = tail_offset(host, &vm.info.id, logs->tail_lines);
     api_request_watch(request, &watch);
     api_stream_begin(request, API_STREAM_BYTES);
     read_on(reading);

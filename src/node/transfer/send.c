@@ -26,7 +26,7 @@ struct send {
     struct node_pacer pacer;
     int file;
     struct transfer_frame head; /* FILE */
-    enum ppn_error refusal;     /* what is wrong with the file */
+    enum ppn_error refusal;     /* what is wrong with the file; STALE: it does not exist */
     struct transfer_chunk chunk;
 };
 
@@ -163,7 +163,7 @@ static void on_done(void *context, bool cancelled)
     (void)cancelled;
     if (send->refusal != PPN_OK)
         ppn_log(PPN_LOG_WARN, "transfer-unsent", "file=\"%s\" cause=\"%s\"", send->path,
-                ppn_error_text(send->refusal));
+                send->refusal == PPN_ERROR_STALE ? "it is gone" : ppn_error_text(send->refusal));
     os_tcp_abort(&send->tcp);
     node_transfer_job_join(&send->job);
     node_transfer_job_remove(&send->job);

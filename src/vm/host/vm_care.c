@@ -7,7 +7,7 @@
 #include "os/os_file.h"
 #include "vm/core/vm_start.h"
 #include "vm/host/vm_instance.h"
-#include "vm/qemu/vm_log.h"
+#include "vm/host/vm_log_jobs.h"
 
 /* Periodic work of vm_host. Every few seconds it checks logs and disks. Every hour it ages the
  * trash. While a VM waits to start, it checks for room. */
@@ -218,8 +218,7 @@ static void on_care(void *context)
     struct vm_host *host = context;
     for (uint32_t i = 0; i < host->instance_count; i++)
         if (host->instances[i]->vm.process == VM_PROCESS_ALIVE)
-            vm_log_trim(host->instances[i]->directory, VM_CONSOLE_LOG_MAX,
-                        &host->instances[i]->log_base);
+            vm_log_job_trim(host->instances[i]);
     for (uint32_t i = 0; i < host->instance_count; i++)
         look_at_guest(host->instances[i]);
     look_at_disk(host);

@@ -79,9 +79,12 @@ enum ppn_error vm_host_open(const struct vm_host_config *config, struct vm_host 
     enum ppn_error error = set_paths(host, config, failure);
     if (!error)
         error = os_worker_open(host->loop, 1, &host->writer, failure);
+    if (!error)
+        error = os_worker_open(host->loop, 1, &host->log_reader, failure);
     if (!error && config->network)
         error = vm_nic_open(host->loop, on_network, host, &host->nic, failure);
     if (error) {
+        os_worker_close(host->log_reader);
         if (host->writer)
             os_worker_close(host->writer);
         free(host);
@@ -110,6 +113,7 @@ void vm_host_close(struct vm_host *host)
         return;
     if (host->close_moves)
         host->close_moves(host);
+    os_worker_close(host->log_reader);
     os_worker_close(host->writer); /* waits for the writes in progress */
     host->closing = true;
     while (host->instance_count > 0)
@@ -416,15 +420,6 @@ enum ppn_error vm_host_log_read(struct vm_host *host, const struct ppn_request_i
         return PPN_ERROR_NOT_FOUND;
     return vm_log_read(instance->directory, instance->log_base, offset, bytes, capacity, size,
                        next_offset);
-}
-
-uint64_t vm_host_log_tail(struct vm_host *host, const struct ppn_request_id *id, uint64_t tail)
-{
-    const struct vm_instance *instance = vm_instance_find(host, id);
-    if (!instance)
-        return 0;
-    uint64_t end = vm_log_end(instance->directory, instance->log_base);
-    return end > tail ? end - tail : 0;
 }
 
 static enum ppn_error reach(struct vm_host *host, const struct ppn_request_id *id,

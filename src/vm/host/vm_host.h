@@ -203,13 +203,11 @@ uint64_t vm_host_disk_free(const struct vm_host *host);
 
 /* The serial log, written by QEMU itself; kept to about VM_CONSOLE_LOG_MAX. Offsets also count the
  * bytes that were cut off. A read at such an offset continues at the oldest remaining byte. Returns
- * bytes read (0: nothing new, poll again) and the next offset. */
+ * bytes read (0: nothing new, poll again) and the next offset. It blocks: see vm_log_jobs.h. */
 enum { VM_CONSOLE_LOG_MAX = 4 * 1024 * 1024 };
 enum ppn_error vm_host_log_read(struct vm_host *host, const struct ppn_request_id *id,
                                 uint64_t offset, uint8_t *bytes, size_t capacity, size_t *size,
                                 uint64_t *next_offset) PPN_CHECK;
-/* Where the last `tail` bytes start, for logs --tail and for the first output of a new console. */
-uint64_t vm_host_log_tail(struct vm_host *host, const struct ppn_request_id *id, uint64_t tail);
 
 /* The serial console, shared by up to VM_CONSOLE_VIEWERS_MAX at once. Output since the attachment
  * comes through on_output; on_end once, when the VM ended: the viewer ends with it. */

@@ -57,6 +57,7 @@ struct vm_instance {
     struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */
     char growth_problem[PPN_REASON_MAX + 1]; /* why its disk did not grow (vm_growth.c) */
     uint64_t log_base;
+    bool log_trimming; /* log_base is about to rise */
     uint64_t log_boot;                  /* the offset in the log at which the present boot began */
     uint64_t disk_used_bytes;           /* of the host's disk, by the overlay */
     uint64_t snapshot_bytes;            /* the most of that which snapshots may keep */
@@ -101,6 +102,7 @@ struct vm_expected {
 struct vm_host {
     struct os_loop *loop;
     struct os_worker *worker;
+    struct os_worker *log_reader; /* vm_log_jobs.h */
     struct os_worker *writer; /* only for records, so that hashing an image delays none */
     struct vm_host_hooks hooks;
     void *context;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reading and bounding a VM's serial log, which QEMU appends to by itself. The reads are small and
- * hit the page cache, so they need no worker thread. */
+/* Reading and bounding a VM's serial log, which QEMU appends to by itself. Any thread may call
+ * these. Only the last lines, which are in the page cache, are read in the loop. */
 
 #include <stddef.h>
 #include <stdint.h>
