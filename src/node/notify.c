@@ -113,7 +113,7 @@ void node_notify_owners(void *context)
 {
     struct node *node = context;
     node_loans_read(&node->pool);
-    node_mesh_members(node->flows.mesh);
+    node_routing_changed(node->flows.routing);
     node_own_vms_members(node->flows.own_vms);
     node_own_vms_obey(node->flows.own_vms);
     node_groups_changed(node->flows.groups);
