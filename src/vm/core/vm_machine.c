@@ -11,8 +11,9 @@
 enum { ENCODING_VERSION = 1 };
 enum { FLAG_KVM = 1, FLAG_UEFI = 2, FLAG_NETWORK = 4, FLAG_LAN = 8, FLAGS_KNOWN = 15 };
 
-/* KVM lets a guest's counter run at the host's rate when the two are this close. */
-enum { TSC_TOLERANCE_PPM = 250 };
+/* Without scaling, the guest's counter runs at the rate of its new host. Its clock is KVM's and stays
+ * right, but its timers and delays are off by the difference. */
+enum { TSC_TOLERANCE_PPM = 10000 };
 
 enum { CPU_MODEL_ROOM = 512 };
 _Static_assert(VM_CPU_TEXT >= VM_FEATURES_TEXT + VM_FEATURES_TEXT / 3 + CPU_MODEL_ROOM,

@@ -25,3 +25,4 @@ add_dependencies(vm_move ppn-confine)
 # ppn-confine.so is found beside the program.
 set_target_properties(vm_move PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:ppn-confine>)
 ppn_check(vm_move COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-move $<TARGET_FILE:vm_move>)
+target_sources(unit_vm PRIVATE transit_test.c)
