@@ -487,6 +487,6 @@ Test(vm, record_check)
     record.status.state = PPN_VM_DAMAGED;
     cr_expect_eq(vm_record_check(&record), PPN_ERROR_INVALID);
     record = new_record();
-    record.config.demand.image_hash = (struct ppn_hash){0};
+    record.transit.overlays = VM_OVERLAYS_MAX + 1;
     cr_expect_eq(vm_record_check(&record), PPN_ERROR_INVALID);
 }

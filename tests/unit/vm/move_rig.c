@@ -192,7 +192,6 @@ struct vm_arrival *node_expect(struct node *node, const struct vm_departure *dep
     char *record = vm_departure_record(departure);
     struct vm_arriving arriving = {.id = rig.spec.id,
                                    .record = ppn_slice(record, strlen(record)),
-                                   .kvm = rig.kvm,
                                    .isolation = PPN_ISOLATION_TCG};
     CHECK(!vm_arrival_open(node->host, &arriving, &arrival, &rig.failure));
     free(record);
@@ -254,7 +253,7 @@ void guest_run(struct node *node, enum ppn_firmware firmware)
                                                    .vcpus = 1,
                                                    .firmware = firmware}}};
     struct vm_prepare prepare = {
-        .spec = &rig.spec, .kvm = rig.kvm, .isolation = PPN_ISOLATION_TCG, .done = on_prepared};
+        .spec = &rig.spec, .isolation = PPN_ISOLATION_TCG, .done = on_prepared};
     rig.ended = false;
     CHECK(!vm_host_prepare(node->host, &prepare, &rig.failure) && rig_outcome() == PPN_OK);
     CHECK(!vm_host_start(node->host, &rig.spec.id));

@@ -18,7 +18,6 @@ struct rig {
     struct node nodes[2];
     struct ppn_vm_spec spec;
     char base[256];
-    bool kvm;
     bool ended; /* the step that got rig_done */
     struct ppn_failure failure;
 };

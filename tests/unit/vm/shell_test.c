@@ -71,11 +71,9 @@ static const char *const golden[] = {
     "{\"driver\":\"qcow2\",\"node-name\":\"base\",\"file\":\"base-file\",\"read-only\":true,"
     "\"backing\":null}",
     "-blockdev",
-    "{\"driver\":\"file\",\"node-name\":\"disk-file\",\"filename\":\"disk.qcow2\","
-    "\"discard\":\"unmap\"}",
-    "-blockdev",
-    "{\"driver\":\"qcow2\",\"node-name\":\"disk\",\"file\":\"disk-file\",\"backing\":\"base\","
-    "\"discard\":\"unmap\"}",
+    "{\"driver\":\"qcow2\",\"node-name\":\"disk\",\"backing\":\"base\",\"read-only\":false,"
+    "\"discard\":\"unmap\",\"file\":{\"driver\":\"file\",\"node-name\":\"disk-file\","
+    "\"filename\":\"disk.qcow2\",\"discard\":\"unmap\"}}",
     "-device",
     "virtio-blk-pci,drive=disk,bootindex=1,werror=stop,addr=0x1",
     "-blockdev",
@@ -113,6 +111,8 @@ static const char *const golden[] = {
     "tap,id=net0,fd=7",
     "-device",
     "virtio-net-pci,netdev=net0,mac=52:54:00:50:00:03,romfile=,addr=0x5",
+    "-chardev",
+    "null,id=devices-1", /* raise it when a device above changes */
     NULL,
 };
 
@@ -558,11 +558,13 @@ Test(process, is_found_by_its_user_too)
         (void)execl("/bin/sh", "qemu-system-x86_64", "-c", "read x", "sh", "-uuid", UUID, NULL);
         _exit(1);
     }
-    while (vm_process_find(&vm.id, 0, &found, &pidfd) == PPN_ERROR_NOT_FOUND) /* until its exec */
+    while (vm_process_find(&vm.id, ".", 0, &found, &pidfd) ==
+           PPN_ERROR_NOT_FOUND) /* until its exec */
         (void)usleep(1000);
     cr_expect_eq(found, pid);
     cr_expect_eq(close(pidfd), 0);
-    cr_expect_eq(vm_process_find(&vm.id, geteuid() + 1, &found, &pidfd), PPN_ERROR_NOT_FOUND);
+    cr_expect_eq(vm_process_find(&vm.id, ".", geteuid() + 1, &found, &pidfd), PPN_ERROR_NOT_FOUND);
+    cr_expect_eq(vm_process_find(&vm.id, "/proc", 0, &found, &pidfd), PPN_ERROR_NOT_FOUND);
     cr_assert_eq(close(input[1]), 0);
     cr_assert_eq(waitpid(pid, NULL, 0), pid);
 }

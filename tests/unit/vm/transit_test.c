@@ -148,7 +148,7 @@ Test(machine, what_decodes_is_what_was_encoded)
         cr_expect_neq(vm_machine_decode(ppn_slice(bytes, at), &read), PPN_OK);
         for (int value = 0; value < 256; value++) {
             memcpy(changed, bytes, size);
-            changed[at] = value;
+            changed[at] = (uint8_t)value;
             if (vm_machine_decode(ppn_slice(changed, size), &read))
                 continue;
             if (vm_machine_encode(&read, again) != size || memcmp(again, changed, size) != 0 ||

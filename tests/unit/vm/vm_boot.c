@@ -357,12 +357,16 @@ static void second_life(const struct ppn_vm_spec *spec)
 }
 
 /* QEMU is killed from outside; nobody asks for a start. */
-static void crash(const struct ppn_vm_spec *spec)
+static void crash(const char *state, const struct ppn_vm_spec *spec)
 {
+    char directory[OS_PATH_MAX], uuid[PPN_UUID_TEXT];
     pid_t pid = 0;
     int pidfd = -1;
     begin("killed from outside: it waits");
-    must(vm_process_find(&spec->id, geteuid() == 0 ? VM_UID_BASE : 0, &pid, &pidfd), NULL);
+    ppn_request_id_text(&spec->id, uuid);
+    (void)snprintf(directory, sizeof(directory), "%s/vms/%s", state, uuid);
+    must(vm_process_find(&spec->id, directory, geteuid() == 0 ? VM_UID_BASE : 0, &pid, &pidfd),
+         NULL);
     close(pidfd);
     (void)kill(pid, SIGKILL);
     wait_state(PPN_VM_WAITING);
@@ -420,7 +424,7 @@ int main(int argc, char **argv)
     describe(&spec, argc > 3 ? argv[3] : NULL);
     first_life(argv[2], &spec, argc > 4 ? argv + 4 : argv + argc);
     second_life(&spec);
-    crash(&spec);
+    crash(argv[2], &spec);
     last_life(&spec);
     char path[4096];
     char uuid[PPN_UUID_TEXT];

@@ -21,12 +21,6 @@ static struct vm_departure *departure;
 static struct vm_arrival *arrival;
 static struct vm_machine machine;
 
-static void passed(const char *what)
-{
-    printf("%s\n", what);
-    (void)fflush(stdout);
-}
-
 static void restart_here(bool with_guest)
 {
     vm_departure_close(departure);
@@ -79,7 +73,7 @@ static void overlays_freeze_and_merge(void)
     CHECK(vm_file_version(&record) == VM_FILE_VERSION);
     guest_lost_nothing(here);
     CHECK(guest_count(here, "vms").boots == 2);
-    passed("frozen layers stay as they are through restarts, and merge while the guest runs");
+    puts("frozen layers stay as they are through restarts, and merge while the guest runs");
 }
 
 static void overlays_merge_when_off(void)
@@ -97,7 +91,7 @@ static void overlays_merge_when_off(void)
     UNTIL(!os_file_exists(node_file(here, "vms", "overlay-1.qcow2")));
     CHECK(!vm_host_start(here->host, &rig.spec.id));
     guest_lost_nothing(here);
-    passed("overlays that nobody needs merge by themselves, also when the VM is off");
+    puts("overlays that nobody needs merge by themselves, also when the VM is off");
 }
 
 /* ---- moves ---- */
@@ -183,7 +177,7 @@ static void moves_with_a_restart(void)
     CHECK(!vm_departure_status(departure).running);
     switch_nodes();
     arrived_whole(1);
-    passed("a move with one restart");
+    puts("a move with one restart");
 }
 
 static void stands_until_told(void)
@@ -207,20 +201,20 @@ static void moves_live(void)
     MUST(vm_departure_resume, departure);
     guest_counts(here);
     MUST(vm_arrival_hang_up, arrival);
-    passed("a guest that was sent stands at both nodes, and goes on at the source when told");
+    puts("a guest that was sent stands at both nodes, and goes on at the source when told");
     begin_live();
     CHECK(rig_outcome() == PPN_OK);
     printf("the guest stood for %u ms\n", vm_departure_status(departure).paused_ms);
     switch_nodes();
     arrived_whole(0);
-    passed("a live move");
+    puts("a live move");
     copy_frozen();
     begin_live();
     CHECK(rig_outcome() == PPN_OK);
     stands_until_told();
     switch_nodes();
     arrived_whole(0);
-    passed("a live move back, with both daemons restarted in the switch");
+    puts("a live move back, with both daemons restarted in the switch");
 }
 
 static void boots_when_the_target_lost_it(void)
@@ -231,7 +225,7 @@ static void boots_when_the_target_lost_it(void)
     CHECK(node_signal(there, "incoming", SIGKILL));
     switch_nodes();
     arrived_whole(1);
-    passed("a guest whose new QEMU dies in the switch boots with all that it wrote");
+    puts("a guest whose new QEMU dies in the switch boots with all that it wrote");
 }
 
 static void other_cpus(void)
@@ -243,7 +237,7 @@ static void other_cpus(void)
           vm_words_have(machine.cpu.features, "sse2"));
     CHECK(vm_words_add(machine.cpu.features, sizeof(machine.cpu.features), "future"));
     rig.ended = false;
-    CHECK(!vm_host_fits(there->host, &machine, rig.kvm, rig_done, NULL, &fitting, &rig.failure));
+    CHECK(!vm_host_fits(there->host, &machine, false, rig_done, NULL, &fitting, &rig.failure));
     CHECK(rig_outcome() == PPN_ERROR_CONFLICT && strstr(rig.failure.text, "lacks future"));
     /* `listen` reads the CPU of its QEMU back, and fails unless it is the guest's. */
     int pair[2];
@@ -257,7 +251,7 @@ static void other_cpus(void)
     CHECK(!os_file_exists(node_file(there, "incoming", "")));
     CHECK(vm_host_usage(there->host).vm_count == 0);
     merged();
-    passed("a guest with a newer CPU is refused, and one with an older CPU gets that");
+    puts("a guest with a newer CPU is refused, and one with an older CPU gets that");
 }
 
 /* ---- disks that are given ---- */
@@ -283,7 +277,7 @@ static void refuses_bad_disks(void)
     CHECK(STEP(vm_arrival_unpack, arrival) == PPN_ERROR_INVALID);
     vm_arrival_discard(arrival);
     merged();
-    passed("disks with a data file, of another size or format, and half a pack are refused");
+    puts("disks with a data file, of another size or format, and half a pack are refused");
 }
 
 static void remove_guest(struct node *node)
@@ -296,7 +290,7 @@ static void remove_guest(struct node *node)
 static void runs_a_standalone_disk(void)
 {
     char disk[VM_PATH_MAX + 1];
-    struct vm_prepare prepare = {.spec = &rig.spec, .kvm = rig.kvm, .isolation = PPN_ISOLATION_TCG};
+    struct vm_prepare prepare = {.spec = &rig.spec, .isolation = PPN_ISOLATION_TCG};
     remove_guest(here);
     rig.spec.config.demand.image_hash = (struct ppn_hash){0};
     CHECK(!vm_arrival_create(here->host, &prepare, &arrival, &rig.failure));
@@ -310,7 +304,7 @@ static void runs_a_standalone_disk(void)
     CHECK(node_state(here) == PPN_VM_STOPPED && guest_count(here, "vms").last == 0);
     CHECK(!vm_host_start(here->host, &rig.spec.id));
     guest_lost_nothing(here);
-    passed("a disk without a base image arrives, in place of a copy in the trash");
+    puts("a disk without a base image arrives, in place of a copy in the trash");
 }
 
 /* ---- long ---- */
@@ -411,14 +405,14 @@ static void moves_uefi_live(void)
     CHECK(os_file_exists(node_file(here, "vms", VM_UEFI_VARS)));
     UNTIL(RUN("grep", "-qa", "UEFI Interactive Shell", node_file(here, "vms", "console.log")) ||
           usleep(500000));
-    passed("a guest with UEFI moves live");
+    puts("a guest with UEFI moves live");
 }
 
 int main(int argc, char **argv)
 {
     if (argc < 2)
         return 2;
-    rig.kvm = getenv("PPN_TEST_KVM") != NULL;
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
     rig_open(argv[1]);
     guest_run(here, PPN_FIRMWARE_BIOS);
     guest_counts(here);
