@@ -96,7 +96,8 @@ static void removed_hook(void *context, const struct ppn_request_id *id)
     t.removed = true;
 }
 
-static const struct vm_host_hooks hooks = {image_hook, room_hook, changed_hook, removed_hook};
+static const struct vm_host_hooks hooks = {
+    .image = image_hook, .room = room_hook, .changed = changed_hook, .removed = removed_hook};
 
 static void open_host(void)
 {

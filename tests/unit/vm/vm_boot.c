@@ -107,7 +107,8 @@ static void removed_hook(void *context, const struct ppn_request_id *id)
     t.removed = true;
 }
 
-static const struct vm_host_hooks hooks = {image_hook, room_hook, changed_hook, removed_hook};
+static const struct vm_host_hooks hooks = {
+    .image = image_hook, .room = room_hook, .changed = changed_hook, .removed = removed_hook};
 
 static const struct vm_pool pool = {
     .range4 = {[10] = 0xff, 0xff, 198, 18},
