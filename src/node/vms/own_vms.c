@@ -187,8 +187,7 @@ void node_own_vms_frame(struct node_own_vms *own, struct node_link *link,
     refresh(own);
     uint32_t all = node_own_vms_list(own, infos), count = 0;
     for (uint32_t i = 0; i < all; i++) {
-        if (node_vm_allows(own->pool, &infos[i], node_link_peer(link)) &&
-            !node_vm_foreign(own->pool, &infos[i]))
+        if (node_vm_allows(own->pool, &infos[i], node_link_peer(link)))
             infos[count++] = infos[i];
     }
     visible(own, infos, count, node_link_peer(link), &publications);

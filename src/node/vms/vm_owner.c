@@ -39,31 +39,6 @@ static bool is_recorded(const struct node_pool *pool, const struct node_vm *vm,
            node_member_was(pool, &vm->node, &record->node);
 }
 
-static bool is_unclaimed(const struct node_pool *pool, const struct node_vm *vm)
-{
-    return ppn_node_id_equal(&vm->node, &pool->identity.id) && node_vm_foreign(pool, &vm->info);
-}
-
-bool node_vm_trusted(const struct node_pool *pool, const struct node_vm *vm)
-{
-    const struct ppn_ownership_record *record = node_owner_of(pool, &vm->info.id);
-    const struct ppn_node_id *signer = &vm->info.ownership.assignment.owner;
-    struct node_member member;
-    if (is_unclaimed(pool, vm))
-        return true;
-    if (record == NULL)
-        return is_trusted(pool, signer) && is_trusted(pool, ppn_vm_requester(&vm->info.ownership));
-    /* A former holder still has its assignment, and could list the VM with any epoch. */
-    if (!is_recorded(pool, vm, record))
-        return is_trusted(pool, signer) && node_member_was(pool, &vm->node, signer);
-    if (!is_trusted(pool, signer) && !ppn_node_id_equal(signer, &record->issuer))
-        return false;
-    if (node_member_now(pool, &record->requester, &member))
-        return is_trusted(pool, &member.id);
-    /* Its requester was emptied and then revoked. */
-    return is_trusted(pool, &record->issuer) || is_trusted(pool, &vm->node);
-}
-
 static bool is_assigned(const struct node_pool *pool, const struct ppn_request_id *vm,
                         const struct ppn_vm_config *config,
                         const struct ppn_vm_assignment *assignment, const struct ppn_node_id *node)
@@ -95,10 +70,31 @@ static bool is_signed_here(const struct node_pool *pool, const struct ppn_reques
     return node_member_was(pool, &pool->identity.id, &copy->node);
 }
 
-bool node_vm_foreign(const struct node_pool *pool, const struct ppn_vm_info *info)
+static bool is_unclaimed(const struct node_pool *pool, const struct node_vm *vm)
 {
-    return info->status.state != PPN_VM_DAMAGED &&
-           !is_signed_here(pool, &info->id, &info->config, &info->ownership);
+    return ppn_node_id_equal(&vm->node, &pool->identity.id) &&
+           vm->info.status.state != PPN_VM_DAMAGED &&
+           !is_signed_here(pool, &vm->info.id, &vm->info.config, &vm->info.ownership);
+}
+
+bool node_vm_trusted(const struct node_pool *pool, const struct node_vm *vm)
+{
+    const struct ppn_ownership_record *record = node_owner_of(pool, &vm->info.id);
+    const struct ppn_node_id *signer = &vm->info.ownership.assignment.owner;
+    struct node_member member;
+    if (is_unclaimed(pool, vm))
+        return true;
+    if (record == NULL)
+        return is_trusted(pool, signer) && is_trusted(pool, ppn_vm_requester(&vm->info.ownership));
+    /* A former holder still has its assignment, and could list the VM with any epoch. */
+    if (!is_recorded(pool, vm, record))
+        return is_trusted(pool, signer) && node_member_was(pool, &vm->node, signer);
+    if (!is_trusted(pool, signer) && !ppn_node_id_equal(signer, &record->issuer))
+        return false;
+    if (node_member_now(pool, &record->requester, &member))
+        return is_trusted(pool, &member.id);
+    /* Its requester was emptied and then revoked. */
+    return is_trusted(pool, &record->issuer) || is_trusted(pool, &vm->node);
 }
 
 static struct ownership_copy facts_of(const struct node_pool *pool, const struct ppn_request_id *vm,

@@ -41,8 +41,6 @@ struct ownership_copy node_vm_facts_here(const struct node_pool *pool,
                                          const struct ppn_request_id *vm,
                                          const struct ppn_vm_config *config,
                                          const struct ppn_vm_ownership *copy);
-/* Whether a copy on this node is not signed for it. Other members do not hear of it. */
-bool node_vm_foreign(const struct node_pool *pool, const struct ppn_vm_info *info);
 /* Whether a record or the log says that the listing node no longer has the VM: it belongs to another
  * member, or to nobody. */
 bool node_vm_disowned(const struct node_pool *pool, const struct node_vm *vm);
