@@ -167,33 +167,32 @@ void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm
                                char text[static PPN_REASON_MAX + 1])
 {
     char scratch[PPN_FINGERPRINT_TEXT];
-    struct admission_vm said = {.id = info->id};
-    struct node_member home;
+    const struct ppn_ownership_record *record = node_owner_of(pool, &info->id);
+    struct admission_vm said;
+    struct ppn_node_id before;
     uint32_t rights = node_rights(pool);
-    bool known = admission_vm_find(pool->log, &info->id, &said);
+    bool ours = admission_guest_home(pool->log, info->status.address.ipv6, &before);
     const char *why = NULL;
-    if (!known && !admission_guest_home(pool->log, info->status.address.ipv6, &said.home))
+    if (record != NULL && record->ended_unix_ms == 0)
+        before = record->node;
+    else if (admission_vm_find(pool->log, &info->id, &said) && !ppn_node_id_is_zero(&said.to))
+        before = said.to;
+    if (!ours)
         why = "other machines do not reach it: its addresses are not of this pool";
-    else if ((rights & PPN_RIGHT_RENTED) != 0 ||
-             (node_member_now(pool, &said.home, &home) && (home.rights & PPN_RIGHT_RENTED) != 0))
-        why = "other machines do not reach it: addresses do not move from or to a rented machine";
+    else if ((rights & PPN_RIGHT_RENTED) != 0)
+        why = "other machines do not reach it: addresses come to a rented machine only by ppn move";
     else if ((rights & PPN_RIGHT_OPERATE) == 0)
         why = "other machines do not reach it: this machine needs the right operate to bring its "
               "addresses here";
-    else if (known && node_member_was(pool, &pool->identity.id, &said.to))
+    else if (node_member_was(pool, &pool->identity.id, &before))
         why = "other machines do not reach it: another VM has its addresses";
-    else if (!pool->log_latest)
-        why = "it gets its addresses when another machine of your own is on. If those are all "
-              "lost: ppn revoke NAME --force";
-    const struct ppn_node_id *before = ppn_node_id_is_zero(&said.to) ? &said.home : &said.to;
     if (why != NULL)
         (void)ppn_text_copy(text, PPN_REASON_MAX + 1, why);
     else
-        (void)snprintf(
-            text, PPN_REASON_MAX + 1,
-            "it gets its addresses when it runs, within a minute after %s died or removed "
-            "it",
-            node_member_name(pool, before, scratch));
+        (void)snprintf(text, PPN_REASON_MAX + 1,
+                       "it gets its addresses when it is started, within a minute after %s died or "
+                       "removed it",
+                       node_member_name(pool, &before, scratch));
 }
 
 struct ownership_listing node_vm_word_of(const struct node_pool *pool, const struct node_vm *vm)
