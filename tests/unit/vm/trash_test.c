@@ -22,6 +22,7 @@
 #include "os/os_worker.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_host.h"
+#include "vm/host/vm_instance.h"
 
 /* A VM on its way into the trash, out of it, and away for good, cut off at each call that changes a
  * file: its disk is there until somebody asked to delete it. */
@@ -313,6 +314,67 @@ Test(trash, on_a_disk_that_is_really_full)
     cr_assert_not(os_file_exists(at(VM)));
     close_host();
     cr_assert_eq(umount(directory), 0);
+}
+
+/* As if the disk had been full since the machine started, long ago. */
+static bool is_deleted_early(enum ppn_vm_standing standing)
+{
+    struct ppn_request_id id;
+    cr_assert_eq(ppn_request_id_parse(VM, &id), PPN_OK);
+    cr_assert_eq(vm_host_own(t.host, &id, &(struct ppn_vm_ownership){.standing = standing}),
+                 PPN_OK);
+    while (!vm_host_written(t.host, &id))
+        os_loop_turn(t.loop);
+    close_host();
+    open_host();
+    t.host->short_since = ppn_after(os_now(t.loop), ppn_seconds(-3600));
+    t.host->care.fn(t.host->care.context);
+    const struct vm_instance *instance = vm_instance_find(t.host, &id);
+    return instance == NULL || instance->vm.record.removing;
+}
+
+Test(trash, a_full_disk_spares_a_superseded_copy)
+{
+    struct ppn_request_id id;
+    cr_assert_eq(ppn_request_id_parse(VM, &id), PPN_OK);
+    if (!os_process_is_root() || unshare(CLONE_NEWNS) != 0 ||
+        mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
+        mount("none", directory, "tmpfs", 0, "size=8m") != 0)
+        cr_skip_test("needs root and mount namespaces for a small file system");
+    make_vm();
+    int fd = open(at("filler"), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    cr_assert_eq(posix_fallocate(fd, 0, 8000 << 10), 0);
+    close(fd);
+    open_host();
+    cr_assert_eq(vm_host_disown(t.host, &id, NULL), PPN_OK);
+    cr_expect_not(is_deleted_early(PPN_STANDING_SUPERSEDED));
+    cr_expect(disk_is_whole());
+    cr_expect(is_deleted_early(PPN_STANDING_RELEASED));
+    close_host();
+    cr_assert_eq(umount(directory), 0);
+}
+
+static bool refuse_hook(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+{
+    (void)context;
+    (void)record;
+    (void)ppn_text_copy(why, PPN_REASON_MAX + 1, "it is elsewhere");
+    return false;
+}
+
+Test(trash, a_launch_asks_whether_the_copy_is_the_vm)
+{
+    struct ppn_vm_info info;
+    cr_assert_eq(ppn_request_id_parse(VM, &info.id), PPN_OK);
+    struct ppn_request_id id = info.id;
+    make_vm();
+    open_host();
+    t.host->hooks.may_run = refuse_hook;
+    cr_assert_eq(vm_host_start(t.host, &id), PPN_OK);
+    while (vm_host_find(t.host, &id, &info) && info.status.state == PPN_VM_STARTING)
+        os_loop_turn(t.loop);
+    cr_expect_not_null(strstr(info.status.reason, "it is elsewhere"), "%s", info.status.reason);
+    close_host();
 }
 
 /* People still see and decide; nobody is told that it is done before it is on the disk. */
