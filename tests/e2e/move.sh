@@ -3,9 +3,11 @@
 # Sourced after counter.sh, by the tests of moves.
 # shellcheck disable=SC2154 # counter.sh sets work and lab_folder
 has_said() { grep -qE -- "$1" "$work/said"; }
-moves() { on "$1" ppn move "${@:2}" </dev/null >"$work/said" 2>&1 || fail "move ${*:2}: $(cat "$work/said")"; } # FROM ARGUMENT...
+# The command waits for ever for a daemon that is gone.
+asks_move() { on "$1" timeout 180 ppn move "${@:2}" </dev/null >"$work/said" 2>&1; } # FROM ARGUMENT...
+moves() { asks_move "$@" || fail "move ${*:2}: $(cat "$work/said")"; }
 is_refused() { # PATTERN FROM ARGUMENT...
-    on "$2" ppn move "${@:3}" </dev/null >"$work/said" 2>&1 && fail "move ${*:3} is not refused: $(cat "$work/said")"
+    asks_move "${@:2}" && fail "move ${*:3} is not refused: $(cat "$work/said")"
     has_said "$1" || fail "move ${*:3} does not say \"$1\": $(cat "$work/said")"
 }
 all_see() { # NAME STATE WHERE

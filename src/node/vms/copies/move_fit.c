@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/vm_fields.h"
 #include "node/images/images.h"
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/share.h"
@@ -20,6 +21,9 @@ static void describe(const struct node_pool *pool, const struct vm_record *recor
     struct node_member requester;
     *demand = record->config.demand;
     (void)ppn_text_copy(demand->node, sizeof(demand->node), node);
+    struct ppn_vm_sizes held = ppn_vm_sizes_held(&record->config, &record->status);
+    demand->memory_bytes = held.memory_bytes;
+    demand->vcpus = held.vcpus;
     demand->disk_default = false;
     demand->image_bytes = vm->image_bytes;
     if (vm->disk_bytes > demand->disk_bytes) /* snapshots */

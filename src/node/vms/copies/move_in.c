@@ -186,12 +186,11 @@ static void on_arrived(void *context, const struct ppn_failure *failure)
 static bool has_arrived(const struct node_move_parts *parts,
                         const struct ppn_ownership_record *record)
 {
-    const struct ppn_ownership_record *highest = node_owner_of(parts->pool, &record->vm);
+
     struct ppn_vm_info info;
     return (vm_host_find(parts->host, &record->vm, &info) &&
-            ppn_vm_epoch(&info.ownership) >= record->epoch) ||
-           (highest != NULL && highest->kind == PPN_OWNERSHIP_MOVE &&
-            highest->epoch > record->epoch);
+            ppn_vm_epoch(&info.ownership) == record->epoch) ||
+           node_move_went_on(parts->pool, record);
 }
 
 static void arrive(struct move *move)

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "node/pool/owners.h"
 #include "node/transfer/tunnel.h"
 
 /* It covers the target's pull of the small files, which comes first. */
@@ -92,6 +93,13 @@ void node_move_reply(struct node_exchange *exchange, const struct wire_move *ans
         frame_of(WIRE_PEER_MOVE_ANSWER, failure != NULL ? &refusal : answer);
     enum ppn_error error = node_exchange_send(exchange, &frame);
     node_exchange_close(exchange, error != PPN_OK, error, "");
+}
+
+bool node_move_went_on(const struct node_pool *pool, const struct ppn_ownership_record *move)
+{
+    const struct ppn_ownership_record *record = node_owner_of(pool, &move->vm);
+    return record != NULL && record->kind == PPN_OWNERSHIP_MOVE &&
+           record->epoch == move->epoch + 1 && ppn_node_id_equal(&record->from, &move->node);
 }
 
 struct ppn_hash node_move_key(enum node_move_key what, const struct ppn_request_id *move,

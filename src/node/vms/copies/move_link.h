@@ -35,6 +35,10 @@ void node_move_call_cancel(struct node_move_call *call);
 void node_move_reply(struct node_exchange *exchange, const struct wire_move *answer,
                      const struct ppn_failure *failure);
 
+/* Whether the target of this move has given the VM on, and so has had all of it. Any other later
+ * record may stem from an older copy that was taken by force. */
+bool node_move_went_on(const struct node_pool *pool, const struct ppn_ownership_record *move);
+
 /* What the source offers and the target asks for, with the number of the layer. */
 enum node_move_key { NODE_MOVE_LAYER, NODE_MOVE_PACK, NODE_MOVE_MIRROR, NODE_MOVE_MEMORY };
 struct ppn_hash node_move_key(enum node_move_key what, const struct ppn_request_id *move,

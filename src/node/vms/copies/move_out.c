@@ -466,15 +466,6 @@ static void act(struct move *move, const struct move_source_action *action)
     }
 }
 
-/* While this task holds the VM, only its target can have moved it again. */
-static bool has_moved_on(const struct move *move)
-{
-    const struct ppn_ownership_record *record =
-        node_owner_of(move->parts->pool, &granted(move)->vm);
-    return record != NULL && record->kind == PPN_OWNERSHIP_MOVE &&
-           record->epoch > granted(move)->epoch;
-}
-
 static void look_at_pool(struct move *move)
 {
     static const struct ppn_failure taken = {PPN_ERROR_CONFLICT,
@@ -482,7 +473,7 @@ static void look_at_pool(struct move *move)
     static const struct move_status arrived = {.state = MOVE_STATE_ARRIVED};
     const struct node_pool *pool = move->parts->pool;
     struct node_member member;
-    if (has_moved_on(move))
+    if (node_move_went_on(pool, granted(move)))
         move_source_status(&move->core, &arrived, now(move));
     if (node_ownership_grant_state(pool, &move->stored.grant) == NODE_GRANT_OVERTAKEN) {
         if (!move_source_cancel(&move->core, &taken) && !move->core.heard)
@@ -553,12 +544,13 @@ static void start(void *context, struct node_task *task)
                         node_member_name(parts->pool, &granted(move)->node, scratch));
     bool released =
         node_ownership_grant_state(parts->pool, &move->stored.grant) == NODE_GRANT_RELEASED ||
-        has_moved_on(move) || strcmp(node_task_step_name(task), "left") == 0;
+        strcmp(node_task_step_name(task), "left") == 0;
+    enum ppn_error error =
+        vm_departure_open(parts->host, &granted(move)->vm, &move->departure, &failure);
+    released |= error == PPN_ERROR_NOT_FOUND && node_move_went_on(parts->pool, granted(move));
     move_source_init(&move->core, &move->stored.record, released, now(move));
-    if (vm_departure_open(parts->host, &granted(move)->vm, &move->departure, &failure) != PPN_OK) {
-        move->departure = NULL;
+    if (error != PPN_OK)
         (void)move_source_cancel(&move->core, &failure);
-    }
     os_timer_at(&move->timer, now(move));
 }
 

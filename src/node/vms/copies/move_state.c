@@ -76,6 +76,7 @@ bool node_move_state_read(const json_t *json, struct node_move_state *state)
                                                 .failed_switches = (uint32_t)failed,
                                                 .live = live != 0,
                                                 .may_restart = may_restart != 0};
-    (void)ppn_fail(&state->record.failure, (enum ppn_error)code, "%s", reason);
+    if (code != PPN_OK)
+        (void)ppn_fail(&state->record.failure, (enum ppn_error)code, "%s", reason);
     return wire_vm_grant_decode(ppn_slice(bytes, size), &state->grant) == PPN_OK;
 }
