@@ -8,6 +8,7 @@
 #include "admission/admission.h"
 #include "base/endpoint.h"
 #include "base/log.h"
+#include "node/pool/loans.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
@@ -143,6 +144,8 @@ static struct search search_for(const struct node_moved *moved, const struct ppn
         search.named = info->ownership.node;
     else if (search.record == NULL)
         (void)admission_guest_home(pool->log, info->status.address.ipv6, &search.named);
+    const struct admission_loan *loan = node_loan_at(pool, info->status.address.ipv6);
+    search.address_taken = loan != NULL && !ppn_request_id_equal(&loan->vm, &info->id);
     node_vm_each(moved->config.directory, compare, &search);
     /* The node of a record may not list the VM yet, while it arrives. A member without `operate`
      * does not see the trash of others. */
@@ -323,7 +326,8 @@ static bool look_at(struct node_moved *moved, const struct node_member *self,
     if (!unclaimed && verdict != OWNERSHIP_MAY_RUN)
         return verdict != OWNERSHIP_WRITING;
     struct search search = search_for(moved, info);
-    if (decide(moved, &search) != OWNERSHIP_CLAIM || (!unclaimed && search.address_taken))
+    bool gains = unclaimed || (!search.address_taken && is_known(moved->config.pool, &search));
+    if (!gains || decide(moved, &search) != OWNERSHIP_CLAIM)
         return false;
     struct claim wish = {0};
     memcpy(wish.name, info->config.name, sizeof(wish.name));

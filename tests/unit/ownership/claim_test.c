@@ -184,6 +184,17 @@ Test(claim, the_address_of_another_vm_stays_with_it)
     cr_expect_eq(record_at_cat()->number, 5, "the address is free now");
 }
 
+Test(claim, an_address_on_loan_stays_with_its_vm_also_if_no_list_shows_that)
+{
+    cr_assert(is_claimed());
+    own = new_vm(5, CAT, BEE).info;
+    own.id.bytes[0]++;
+    own.status.state = PPN_VM_WAITING;
+    listed.info.status.state = PPN_VM_TRASHED;
+    cr_assert(is_claimed() && is_claimed());
+    cr_expect(record_at_cat()->number == 0 && record_at_cat()->epoch == 2);
+}
+
 Test(claim, without_operate_a_copy_runs_and_takes_nothing)
 {
     set_rights(ANT, PPN_RIGHT_HOST);

@@ -169,8 +169,8 @@ Test(records, a_machine_that_was_off_catches_up_also_with_revoked_signers)
     enum { COUNT = 70 }; /* more than two batches */
     machines[CAT].state = GOSSIP_DEAD;
     struct node_vm vm;
-    for (uint8_t number = 2; number < 2 + COUNT; number++) {
-        vm = new_vm(number, ANT, ANT);
+    for (uint32_t number = 2; number < 2 + COUNT; number++) {
+        vm = new_vm((uint8_t)number, ANT, ANT);
         vm = move(ANT, &vm, ANT, BEE);
     }
     struct admission_key ant = admission_node_key(&machines[ANT].pool.identity.id);
@@ -251,5 +251,5 @@ Test(records, ten_moves_a_night_for_ten_years_fit)
     cr_expect_eq(vm.info.ownership.assignment.attempt, 1);
     cr_expect_eq(ant->pool.owners->count, 1);
     cr_expect_eq(admission_entry_count(fixture.log), entries);
-    cr_expect_lt(store_stats(ant->pool.store).durable_bytes, 128 * 1024);
+    cr_expect_lt(store_stats(ant->pool.store).durable_bytes, 128 << 10);
 }
