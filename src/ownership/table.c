@@ -118,9 +118,8 @@ enum ownership_news ownership_table_news(const struct ownership_table *table,
 
 /* A record that is durable must also be in memory, or a released copy could run. So a lack of
  * memory ends the program. */
-static struct ownership_row *insert(struct ownership_table *table, const struct ppn_request_id *vm)
+static struct ownership_row *insert(struct ownership_table *table, uint32_t at)
 {
-    uint32_t at = ownership_table_seek(table, vm);
     if (table->count == table->capacity) {
         table->capacity = table->capacity == 0 ? FIRST_CAPACITY : 2 * table->capacity;
         void *rows = realloc((void *)table->rows, table->capacity * sizeof(void *));
@@ -144,19 +143,20 @@ static void count_out(struct ownership_table *table, const struct ppn_ownership_
 bool ownership_table_put(struct ownership_table *table, const struct ppn_ownership_record *record,
                          struct ppn_request_id *dropped)
 {
+    uint32_t at = ownership_table_seek(table, &record->vm);
     struct ownership_row *row = ownership_table_row(table, &record->vm);
     if (row != NULL && ownership_compare(record, &row->record) <= 0)
         return false;
     if (row != NULL)
         count_out(table, &row->record);
     else
-        row = insert(table, &record->vm);
+        row = insert(table, at);
     *row = (struct ownership_row){.record = *record};
     table->digests[ownership_bucket(&record->vm)] ^= ownership_digest(record);
     table->ended += record->ended_unix_ms != 0;
     if (table->ended <= OWNERSHIP_ENDED_MAX)
         return false;
-    uint32_t at = first_ended(table);
+    at = first_ended(table);
     *dropped = table->rows[at]->record.vm;
     count_out(table, &table->rows[at]->record);
     free(table->rows[at]);
