@@ -7,6 +7,7 @@
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "base/rights.h"
+#include "node/reach/transit.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "vm/net/vm_nic.h"
@@ -19,7 +20,7 @@ struct node_groups {
 
 struct search {
     const struct node_pool *pool;
-    const struct ppn_vm_info *own; /* in named groups, with a network */
+    struct ppn_vm_info *own; /* in named groups, with a network */
     uint32_t own_count;
     struct vm_pair *pairs;
     uint32_t count;
@@ -58,6 +59,35 @@ static void note_regrouped(struct search *search, const struct ppn_vm_info *info
         search->regrouped[search->regrouped_count++] = addresses(info);
 }
 
+/* Keeps the guests here out of the default group, with the addresses that they use. These may not
+ * be theirs yet, as for a guest that is arriving, so nothing is allowed on their word. */
+static uint32_t keep_apart(struct search *search, const struct vm_host *host)
+{
+    uint32_t count = vm_host_list(host, search->own, PPN_VMS_MAX);
+    const struct vm_record *record;
+    for (uint32_t i = 0; i < count; i++)
+        if (is_grouped(&search->own[i]))
+            note_regrouped(search, &search->own[i]);
+    for (uint32_t i = 0; (record = vm_host_expected(host, i)) != NULL; i++, count++) {
+        struct ppn_vm_info info = {.config = record->config, .status = record->status};
+        if (is_grouped(&info))
+            note_regrouped(search, &info);
+    }
+    return count;
+}
+
+static bool note_own(void *context, const struct node_vm *vm)
+{
+    struct search *search = context;
+    if (!ppn_node_id_equal(&vm->node, &search->pool->identity.id))
+        return true;
+    if (!is_grouped(&vm->info))
+        note_regrouped(search, &vm->info);
+    else if (search->own_count < PPN_VMS_MAX)
+        search->own[search->own_count++] = vm->info;
+    return true;
+}
+
 static bool match_one(void *context, const struct node_vm *vm)
 {
     struct search *search = context;
@@ -89,18 +119,10 @@ void node_groups_match(struct node_groups *groups)
     struct vm_nic *nic = vm_host_nic(host);
     struct search search = {
         .pool = groups->config.pool, .own = own, .pairs = pairs, .regrouped = regrouped};
-    /* The VMs here come first, with the addresses that their guests use: one that is arriving must
-     * be kept from the default group before the addresses are its own. */
-    uint32_t count = vm_host_list(host, own, PPN_VMS_MAX);
-    for (uint32_t i = 0; i < count; i++)
-        note_regrouped(&search, &own[i]);
-    count = node_own_vms_list(groups->config.own_vms, own);
-    for (uint32_t i = 0; i < count; i++) {
-        if (is_grouped(&own[i]))
-            own[search.own_count++] = own[i];
+    if (keep_apart(&search, host) > 0) {
+        node_transit_vms(search.pool, groups->config.directory, note_own, &search);
+        node_transit_vms(search.pool, groups->config.directory, match_one, &search);
     }
-    if (count > 0)
-        node_vm_each(groups->config.directory, match_one, &search);
     if (search.full && !groups->full)
         ppn_log(PPN_LOG_WARN, "vm-groups",
                 "text=\"the groups of VMs here are too large: some VMs do not reach each other\"");

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "node/pool/pool.h"
 #include "node/reach/names_text.h"
+#include "node/reach/transit.h"
 #include "node/vms/directory.h"
 #include "os/os_address.h"
 #include "os/os_file.h"
@@ -95,7 +96,7 @@ static char *describe_pool(const struct node_names *names, size_t *size)
             machines[count].name = member.name;
             memcpy(machines[count].address, member.address, sizeof(member.address));
         }
-        node_vm_each(names->directory, collect, &all);
+        node_transit_vms(pool, names->directory, collect, &all);
     }
     char *text = node_names_text(machines, machines != NULL ? count : 0, all.vms, all.count, size);
     free(machines);

@@ -1,9 +1,68 @@
 // SPDX-License-Identifier: ISC
 #include "node/reach/transit.h"
 
+#include <string.h>
+
+#include "admission/admission.h"
+#include "base/endpoint.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
-#include "node/vms/directory.h"
+
+/* ---- VMs ---- */
+
+/* The old machine lists no addresses for a VM that has left. */
+static void find_addresses(const struct node_pool *pool, const struct ppn_ownership_record *record,
+                           const struct node_member *holder, struct ppn_vm_info *info)
+{
+    struct vm_address *address = &info->status.address;
+    *address = (struct vm_address){0};
+    if (record->number != 0 && node_member_was(pool, &holder->id, &record->home)) {
+        memcpy(address->ipv4, holder->guests4, sizeof(address->ipv4));
+        memcpy(address->ipv6, holder->guests6, sizeof(address->ipv6));
+        address->ipv6[15] = (uint8_t)record->number;
+        address->ipv4[15] = ppn_address_is_zero(address->ipv4) ? 0 : address->ipv6[15];
+    }
+    for (uint32_t i = 0; i < pool->loan_count; i++) {
+        if (!ppn_request_id_equal(&pool->loans[i].vm, &record->vm))
+            continue;
+        memcpy(address->ipv4, pool->loans[i].ipv4, sizeof(address->ipv4));
+        memcpy(address->ipv6, pool->loans[i].ipv6, sizeof(address->ipv6));
+    }
+    node_vm_own_addresses(pool, holder, info);
+}
+
+/* The new machine may still list a copy from an earlier stay, in its trash. */
+static bool is_in_transit(const struct node_pool *pool, const struct node_directory *directory,
+                          const struct ppn_ownership_record *record, struct node_vm *vm)
+{
+    struct node_member holder;
+    struct ppn_vm_info *info = &vm->info;
+    if (record->kind != PPN_OWNERSHIP_MOVE || !node_member_now(pool, &record->node, &holder) ||
+        (node_directory_listed(directory, &holder.id, &record->vm, info) &&
+         ppn_vm_epoch(&info->ownership) >= record->epoch) ||
+        !node_directory_listed(directory, &record->from, &record->vm, info))
+        return false;
+    vm->node = holder.id;
+    info->status.state = PPN_VM_STARTING;
+    info->ownership.epoch = record->epoch;
+    info->ownership.node = record->node;
+    info->ownership.standing = PPN_STANDING_HELD;
+    find_addresses(pool, record, &holder, info);
+    return true;
+}
+
+void node_transit_vms(const struct node_pool *pool, const struct node_directory *directory,
+                      node_vm_fn *fn, void *context)
+{
+    const struct ppn_ownership_record *record;
+    struct node_vm vm;
+    node_vm_each(directory, fn, context);
+    for (uint32_t cursor = 0; (record = node_owner_next(pool, &cursor)) != NULL;)
+        if (is_in_transit(pool, directory, record, &vm) && !fn(context, &vm))
+            return;
+}
+
+/* ---- ports ---- */
 
 struct walk {
     const struct node_pool *pool;

@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Keeps the published ports of a VM open while it changes machines. The old machine's list stops
- * counting with the ownership record, and the new machine's list comes a moment later. Without this
- * a domain would cost two new haproxy processes, and a LAN address would be given up and probed
- * again. */
+/* Keeps the name, group and published ports of a VM while it changes machines. The old machine's
+ * list stops counting with the ownership record, and the new machine's list comes a moment later.
+ * Without this the VM would drop out of its group meanwhile, a domain would cost two new haproxy
+ * processes, and a LAN address would be given up and probed again. */
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "base/publication.h"
+#include "node/vms/directory.h"
 #include "os/os_loop.h"
 #include "vm/net/vm_published.h"
 
-struct node_directory;
 struct node_pool;
+
+/* Like node_vm_each, and then each VM that only its old machine lists yet, as a VM of the new one. */
+void node_transit_vms(const struct node_pool *pool, const struct node_directory *directory,
+                      node_vm_fn *fn, void *context);
 
 enum { NODE_TRANSIT_S = 30 }; /* how long a port waits for the new machine's list */
 

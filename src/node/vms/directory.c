@@ -437,6 +437,18 @@ void node_directory_check(struct node_directory *directory, const struct ppn_nod
         node_directory_changed(directory, id, load.vm_digest);
 }
 
+bool node_directory_listed(const struct node_directory *directory, const struct ppn_node_id *id,
+                           const struct ppn_request_id *vm, struct ppn_vm_info *info)
+{
+    if (ppn_node_id_equal(id, &directory->pool->identity.id))
+        return vm_host_find(node_own_vms_host(directory->own_vms), vm, info);
+    const struct list *list = find_list(directory, id);
+    const struct ppn_vm_info *found = list != NULL ? find_info(list->infos, list->count, vm) : NULL;
+    if (found != NULL)
+        *info = *found;
+    return found != NULL;
+}
+
 bool node_directory_lacks(const struct node_directory *directory, const struct ppn_node_id *id,
                           const struct ppn_request_id *vm)
 {

@@ -67,6 +67,9 @@ void node_publication_each(const struct node_directory *directory, node_publicat
  * another node has it for somebody else. "" when there is none. */
 const char *node_directory_doubted(const struct node_directory *directory,
                                    const struct ppn_node_id *id);
+/* The VM as this member lists it, whether or not that counts. False: it is not in its list. */
+bool node_directory_listed(const struct node_directory *directory, const struct ppn_node_id *id,
+                           const struct ppn_request_id *vm, struct ppn_vm_info *info);
 /* Whether the member's up-to-date list has no such VM outside the trash. */
 bool node_directory_lacks(const struct node_directory *directory, const struct ppn_node_id *id,
                           const struct ppn_request_id *vm);

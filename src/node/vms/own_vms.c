@@ -319,12 +319,19 @@ static void on_removed(void *context, const struct ppn_request_id *id)
     own->hooks.vm_changed(own->hooks.context, &vm, true);
 }
 
+static void on_expected(void *context)
+{
+    const struct node_own_vms *own = context;
+    own->hooks.list_changed(own->hooks.context);
+}
+
 static const struct vm_host_hooks host_hooks = {
     .image = find_image,
     .room = room,
     .may_run = may_run,
     .changed = on_changed,
     .removed = on_removed,
+    .expected = on_expected,
 };
 
 /* ---- open and close ---- */

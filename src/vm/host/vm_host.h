@@ -42,6 +42,8 @@ struct vm_host_hooks {
     void (*changed)(void *context, const struct ppn_vm_info *info);
     /* Nobody can use the VM any more: it is in the trash, or gone. */
     void (*removed)(void *context, const struct ppn_request_id *id);
+    /* A guest that is arriving has got its network cards (vm_host_expected). May be NULL. */
+    void (*expected)(void *context);
 };
 
 struct vm_host_config {
@@ -77,6 +79,8 @@ enum ppn_error vm_host_restore(struct vm_host *host, struct ppn_failure *failure
 /* The members of the pool, or their addresses, changed. NULL: this machine is no member. Copied. */
 enum ppn_error vm_host_pool(struct vm_host *host, const struct vm_pool *pool) PPN_CHECK;
 
+/* The records of the VMs that are arriving, from index 0 on; NULL: there are no more. */
+const struct vm_record *vm_host_expected(const struct vm_host *host, uint32_t index);
 /* The network of the VMs; NULL: they have none. */
 struct vm_nic *vm_host_nic(const struct vm_host *host);
 /* Sets the VMs that share a group with VMs here (vm_nic_pairs). */

@@ -14,6 +14,11 @@ bool vm_host_image(const struct vm_host *host, const struct vm_record *record,
            host->hooks.image(host->context, &record->config.demand.image_hash, image);
 }
 
+const struct vm_record *vm_host_expected(const struct vm_host *host, uint32_t index)
+{
+    return index < host->expected_count ? &host->expected[index]->record : NULL;
+}
+
 struct vm_expected *vm_expected_find(const struct vm_host *host, const struct ppn_request_id *id)
 {
     for (uint32_t i = 0; i < host->expected_count; i++)
@@ -63,6 +68,8 @@ bool vm_host_open_cards(struct vm_host *host, struct vm_launch *what, bool away,
         return true;
     vm_nic_away(nic, record->slot, away);
     vm_nic_guest(nic, record->slot, &record->status.address);
+    if (away && host->hooks.expected)
+        host->hooks.expected(host->context);
     enum ppn_error error = vm_nic_attach(nic, record->slot, &what->tap_fd, &failure);
     if (error == PPN_ERROR_BUSY && !failure.text[0])
         return false;

@@ -49,6 +49,6 @@ foreach(replaced realloc os_timer_after os_resolve os_stream_connect os_stream_w
     target_link_options(unit_join_client PRIVATE LINKER:--wrap=${replaced})
 endforeach()
 ppn_test(unit_moving SOURCES handover_test.c moving_test.c ../admission/fixture.c LINK ppn_node)
-foreach(replaced node_profile_by_id node_member_alive node_publication_each)
+foreach(replaced node_profile_by_id node_member_alive node_publication_each node_vm_each node_directory_listed)
     target_link_options(unit_moving PRIVATE LINKER:--wrap=${replaced})
 endforeach()

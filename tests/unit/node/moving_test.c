@@ -24,13 +24,18 @@ static struct ownership_table table;
 static struct ppn_profile profiles[MACHINES_END];
 static bool away[MACHINES_END];
 static struct node_vm shop;
-static uint8_t lister; /* the machine that lists the ports of shop; 0: none */
+static uint64_t epochs[MACHINES_END]; /* of the copy that each machine lists; 0: none */
+static uint8_t lister;                /* the machine that lists the ports of shop; 0: none */
 
 bool __wrap_node_profile_by_id(const struct node_pool *of, const struct ppn_node_id *id,
                                struct ppn_profile *profile);
 bool __wrap_node_member_alive(const struct node_pool *of, const struct ppn_node_id *id);
 void __wrap_node_publication_each(const struct node_directory *directory, node_publication_fn *fn,
                                   void *context);
+void __wrap_node_vm_each(const struct node_directory *directory, node_vm_fn *fn, void *context);
+bool __wrap_node_directory_listed(const struct node_directory *directory,
+                                  const struct ppn_node_id *id, const struct ppn_request_id *vm,
+                                  struct ppn_vm_info *info);
 
 /* 0: none of them. */
 static uint8_t machine_of(const struct ppn_node_id *id)
@@ -66,6 +71,25 @@ void __wrap_node_publication_each(const struct node_directory *directory, node_p
     struct ppn_node_id host = node_id(lister);
     for (uint32_t i = 0; lister != 0 && i < shop.info.config.publication_count; i++)
         fn(context, &shop.info.config.publications[i], &host);
+}
+
+void __wrap_node_vm_each(const struct node_directory *directory, node_vm_fn *fn, void *context)
+{
+    (void)directory;
+    (void)fn;
+    (void)context;
+}
+
+bool __wrap_node_directory_listed(const struct node_directory *directory,
+                                  const struct ppn_node_id *id, const struct ppn_request_id *vm,
+                                  struct ppn_vm_info *info)
+{
+    (void)directory;
+    *info = (struct ppn_vm_info){.id = *vm,
+                                 .config = shop.info.config,
+                                 .ownership.epoch = epochs[machine_of(id)],
+                                 .status.state = PPN_VM_TRASHED};
+    return info->ownership.epoch != 0;
 }
 
 /* The machine is in 192.168.`lan`.0/24, behind the router 203.0.113.`router`. */
@@ -131,16 +155,19 @@ TestSuite(moving, .init = begin, .fini = end);
 static void record(uint8_t to, uint32_t number, bool ended)
 {
     static uint32_t epoch = 1;
+    static uint8_t from = HOME;
     struct ppn_request_id dropped;
     epoch++;
     struct ppn_ownership_record next = {.vm = SHOP,
                                         .epoch = epoch,
                                         .attempt = epoch,
                                         .node = node_id(to),
+                                        .from = node_id(from),
                                         .home = node_id(HOME),
                                         .number = number,
                                         .ended_unix_ms = ended};
     (void)ownership_table_put(&table, &next, &dropped);
+    from = to;
     node_loans_read(&pool);
 }
 
@@ -220,6 +247,35 @@ Test(moving, a_record_replaces_an_earlier_entry_of_the_log)
     cr_expect(borrower() == NEAR && is_lent());
     move_to(HOME);
     cr_expect(borrower() == 0 && !is_lent());
+}
+
+static bool note_machine(void *context, const struct node_vm *vm)
+{
+    cr_expect_neq(vm->info.status.state, PPN_VM_TRASHED);
+    cr_expect_arr_eq(&vm->info.status.address, &shop.info.status.address,
+                     sizeof(struct vm_address));
+    *(uint8_t *)context = machine_of(&vm->node);
+    return true;
+}
+
+static uint8_t on_its_way_to(void)
+{
+    uint8_t machine = 0;
+    node_transit_vms(&pool, NULL, note_machine, &machine);
+    return machine;
+}
+
+Test(moving, the_old_list_stands_in_until_the_new_machine_lists_the_vm)
+{
+    epochs[HOME] = 1;
+    move_to(NEAR);
+    cr_expect_eq(on_its_way_to(), NEAR);
+    epochs[NEAR] = 2;
+    cr_expect_eq(on_its_way_to(), 0);
+    move_to(HOME);
+    cr_expect_eq(on_its_way_to(), HOME, "its old copy there does not count");
+    epochs[HOME] = 3;
+    cr_expect_eq(on_its_way_to(), 0);
 }
 
 /* ---- ports ---- */
