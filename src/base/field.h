@@ -79,7 +79,8 @@ static inline void *ppn_field_at(const struct ppn_field *field, const void *owne
 
 static inline uint32_t *ppn_field_label_count(const struct ppn_field *field, const void *owner)
 {
-    return (uint32_t *)(void *)((char *)owner + field->count_offset);
+    void *count = (char *)owner + field->count_offset;
+    return count;
 }
 
 /* Of a BOOL, NUMBER, SIZE or WORD. */

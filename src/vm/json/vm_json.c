@@ -74,7 +74,11 @@ const char *vm_json_load_address(const json_t *object, struct vm_address *addres
     const char *wrong = vm_json_load(&mac_fields, object, address);
     if (!load_ip(object, "ipv6", address->ipv6, NULL))
         wrong = "ipv6";
-    return load_ip(object, "ipv4", address->ipv4, &address->ipv4_range) ? wrong : "ipv4";
+    uint8_t bits = 0;
+    if (!load_ip(object, "ipv4", address->ipv4, &bits))
+        wrong = "ipv4";
+    address->ipv4_range = bits;
+    return wrong;
 }
 
 json_t *vm_config_to_json(const struct ppn_vm_config *config)
