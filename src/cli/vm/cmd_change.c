@@ -54,7 +54,8 @@ static void print_field(const struct ppn_field *field, const json_t *vm)
     char value[VALUE_TEXT], now[CLI_TEXT_MAX];
     cli_field_text(field, json_object_get(vm, field->key), value, sizeof(value));
     cli_clean(value);
-    (void)printf("%s: %s %s", cli_text(vm, "name"), field->option, value[0] ? value : "none");
+    const char *empty = strcmp(field->key, "group") == 0 ? "default" : "none";
+    (void)printf("%s: %s %s", cli_text(vm, "name"), field->option, value[0] ? value : empty);
     if (pending != NULL) {
         cli_field_text(field, json_object_get(pending, "now"), now, sizeof(now));
         (void)printf(" at its next start; it has %s now", now);
