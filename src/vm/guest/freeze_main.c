@@ -16,7 +16,11 @@
 #include "os/os_clock.h"
 #include "vm/guest/vm_agent.h"
 
+/* A guest that never stops talking must not keep a CPU of its host busy. */
+enum { BURST_BYTES = 4096, BURST_PAUSE_MS = 100 };
+
 static struct vm_agent_reader reader;
+static uint64_t heard;
 static int64_t token; /* of our guest-sync; far above any number of file systems */
 
 static struct ppn_instant in_seconds(int64_t seconds)
@@ -52,6 +56,8 @@ static enum vm_agent_answer hear(struct ppn_instant deadline, int64_t *number)
             continue;
         if (got <= 0)
             _exit(EXIT_FAILURE); /* QEMU has ended, and the freeze with it */
+        if (++heard % BURST_BYTES == 0)
+            (void)poll(NULL, 0, BURST_PAUSE_MS);
         enum vm_agent_answer answer = vm_agent_read(&reader, byte, number);
         if (answer != VM_AGENT_NOTHING)
             return answer;

@@ -27,7 +27,7 @@ static struct {
     uint32_t count;
     int content, before_revert;
     uint64_t bytes, wanted_bytes;
-    bool runs, frozen, cut;
+    bool runs, frozen, cut, steady;
     struct vm_snapshot_plan plan;
 } world;
 
@@ -65,6 +65,7 @@ static void look(void)
 static void change(enum vm_snapshot_action action)
 {
     struct stored *stored = inside(&world.plan.subject);
+    HOLDS(!world.cut || action < VM_SNAPSHOT_DO_CREATE);
     if (action == VM_SNAPSHOT_DO_CREATE) {
         HOLDS(!stored && world.content != TORN);
         stored = &world.inside[world.count++];
@@ -90,7 +91,7 @@ static void perform(enum vm_snapshot_action action)
     if (action == VM_SNAPSHOT_DO_WRITE)
         world.file = world.plan.list;
     else if (action == VM_SNAPSHOT_DO_FREEZE)
-        world.frozen = true;
+        world.frozen = world.steady || !one_in(4); /* else its time was up before the snapshot */
     else if (action == VM_SNAPSHOT_DO_THAW || action == VM_SNAPSHOT_DO_RECOVER)
         world.frozen = false;
     else if (action == VM_SNAPSHOT_DO_REPAIR)
@@ -224,7 +225,7 @@ Test(snapshot_plan, reverts_go_on_when_people_can_take_no_more)
     cr_expect_eq(operate(VM_SNAPSHOT_TAKE, 200, "more", 0), PPN_ERROR_FULL);
     for (; id <= (uint8_t)VM_SNAPSHOTS_KEPT_MAX; id++)
         cr_assert_eq(operate(VM_SNAPSHOT_REVERT, id, "s1", 0), PPN_OK);
-    world.runs = true;
+    world.runs = world.steady = true;
     cr_expect_eq(operate(VM_SNAPSHOT_REVERT, 201, "s1", 0), PPN_ERROR_FULL);
     cr_expect(world.runs);
     cr_expect_eq(operate(VM_SNAPSHOT_TAKE_TEMPORARY, 202, "", 0), PPN_OK);
