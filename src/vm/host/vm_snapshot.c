@@ -19,6 +19,7 @@ enum {
     CHANGING_LOOK_MS = 100,
     CHANGING_S = 900, /* beyond the time for the guest to shut down */
     WAIT_S = 2,
+    TABLE_ROOM_MIB = 16,
     DISK_WORK_S = 3600 /* QEMU and qemu-img walk all tables of the disk */
 };
 
@@ -260,6 +261,15 @@ static void on_ports(void *context, json_t *result, const struct ppn_failure *fa
     }
 }
 
+/* A QEMU that cannot write its new table of snapshots forgets the snapshot all the same, while the
+ * file keeps it. */
+static bool table_fits(const struct vm_snapshot_op *op)
+{
+    struct os_space space;
+    return os_file_space(vm_hold_directory(op->hold), &space, NULL) == PPN_OK &&
+           space.free_bytes >> 20 >= TABLE_ROOM_MIB;
+}
+
 static void run_qmp(struct vm_snapshot_op *op)
 {
     char tag[VM_SNAPSHOT_TAG];
@@ -269,6 +279,13 @@ static void run_qmp(struct vm_snapshot_op *op)
         execute(op, "query-named-block-nodes", json_pack("{s:b}", "flat", 1), on_nodes);
     } else if (action == VM_SNAPSHOT_DO_FREEZE || action == VM_SNAPSHOT_DO_RECOVER) {
         execute(op, "query-chardev", NULL, on_ports);
+    } else if (action == VM_SNAPSHOT_DO_DELETE && !table_fits(op)) {
+        struct ppn_failure failure;
+        (void)ppn_fail(&failure, PPN_ERROR_NO_SPACE,
+                       "the disk of the VM's node is full, and removing a snapshot needs %d MiB "
+                       "there; make that room first",
+                       TABLE_ROOM_MIB);
+        report(op, &failure);
     } else {
         PPN_ASSERT(action == VM_SNAPSHOT_DO_CREATE || action == VM_SNAPSHOT_DO_DELETE);
         execute(op,
