@@ -51,13 +51,20 @@ static int compare(const struct node_route *a, const struct node_route *b)
     return memcmp(a->guest.ipv6, b->guest.ipv6, sizeof(a->guest.ipv6));
 }
 
+static const struct node_route *head(struct node_routes routes)
+{
+    return routes.count > 0 ? routes.list : NULL;
+}
+
 /* The route with the lowest address at the heads of the lists; NULL: all are empty. */
 static const struct node_route *lowest(const struct node_routes rest[static STAGES])
 {
     const struct node_route *found = NULL;
-    for (uint32_t i = 0; i < STAGES; i++)
-        if (rest[i].count > 0 && (found == NULL || compare(rest[i].list, found) < 0))
-            found = rest[i].list;
+    for (uint32_t i = 0; i < STAGES; i++) {
+        const struct node_route *first = head(rest[i]);
+        if (first != NULL && (found == NULL || compare(first, found) < 0))
+            found = first;
+    }
     return found;
 }
 
@@ -70,8 +77,9 @@ void node_handover_crossings(const struct node_handover *handover, struct vm_cro
     while ((newest = lowest(rest)) != NULL) {
         bool trusted = true;
         for (uint32_t i = 0; i < STAGES; i++) {
-            bool lent = rest[i].count > 0 && compare(rest[i].list, newest) == 0;
-            trusted = trusted && (lent ? rest[i].list->trusted : newest->home_trusted);
+            const struct node_route *first = head(rest[i]);
+            bool lent = first != NULL && compare(first, newest) == 0;
+            trusted = trusted && (lent ? first->trusted : newest->home_trusted);
             if (lent)
                 rest[i] = (struct node_routes){rest[i].list + 1, rest[i].count - 1};
         }

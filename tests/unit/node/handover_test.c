@@ -27,7 +27,7 @@ static bool is_own(uint32_t machine)
 static void want(struct world *world, bool at_once)
 {
     struct node_routes routes = {.list = calloc(ADDRESSES, sizeof(*routes.list))};
-    for (uint8_t i = 0; i < ADDRESSES; i++)
+    for (uint8_t i = 0; i < (uint8_t)ADDRESSES; i++)
         if (world->wanted[i] != i % MACHINES)
             routes.list[routes.count++] = (struct node_route){.guest.ipv6[15] = i,
                                                               .to.bytes[0] = world->wanted[i],
@@ -56,7 +56,7 @@ static void go_on(struct world *world, bool hasty)
     if (!(hasty || is_loaded(world)) || !node_handover_guarded(&world->handover))
         return;
     const struct node_routes *routed = &world->handover.routed;
-    for (uint8_t i = 0; i < ADDRESSES; i++)
+    for (uint8_t i = 0; i < (uint8_t)ADDRESSES; i++)
         world->told[i] = i % MACHINES;
     for (uint32_t i = 0; i < routed->count; i++)
         world->told[routed->list[i].guest.ipv6[15]] = routed->list[i].to.bytes[0];
@@ -66,7 +66,7 @@ static void go_on(struct world *world, bool hasty)
 static void begin(struct world *world)
 {
     *world = (struct world){0};
-    for (uint8_t i = 0; i < ADDRESSES; i++) {
+    for (uint8_t i = 0; i < (uint8_t)ADDRESSES; i++) {
         world->wanted[i] = world->told[i] = world->holder[i] = i % MACHINES;
         world->given[i] = world->loading[i] = world->trusted[i] = is_own(i);
     }

@@ -16,7 +16,7 @@
 enum { HOME = 10, NEAR, FAR, RENTED, OTHER, MACHINES_END };
 enum { NUMBER = 5 };
 
-static const struct ppn_request_id SHOP = {{7}};
+static const struct ppn_request_id shop_id = {{7}};
 
 static struct fixture f;
 static struct node_pool pool;
@@ -27,6 +27,7 @@ static struct node_vm shop;
 static uint64_t epochs[MACHINES_END]; /* of the copy that each machine lists; 0: none */
 static uint8_t lister;                /* the machine that lists the ports of shop; 0: none */
 
+// NOLINTBEGIN(*-reserved-identifier,cert-dcl*,readability-identifier-naming)
 bool __wrap_node_profile_by_id(const struct node_pool *of, const struct ppn_node_id *id,
                                struct ppn_profile *profile);
 bool __wrap_node_member_alive(const struct node_pool *of, const struct ppn_node_id *id);
@@ -41,7 +42,7 @@ bool __wrap_node_directory_listed(const struct node_directory *directory,
 static uint8_t machine_of(const struct ppn_node_id *id)
 {
     static struct ppn_node_id ids[MACHINES_END];
-    for (uint8_t i = HOME; i < MACHINES_END; i++) {
+    for (uint8_t i = HOME; i < (uint8_t)MACHINES_END; i++) {
         if (ppn_node_id_is_zero(&ids[i]))
             ids[i] = node_id(i);
         if (ppn_node_id_equal(id, &ids[i]))
@@ -91,6 +92,7 @@ bool __wrap_node_directory_listed(const struct node_directory *directory,
                                  .status.state = PPN_VM_TRASHED};
     return info->ownership.epoch != 0;
 }
+// NOLINTEND(*-reserved-identifier,cert-dcl*,readability-identifier-naming)
 
 /* The machine is in 192.168.`lan`.0/24, behind the router 203.0.113.`router`. */
 static void place(uint8_t machine, uint8_t lan, uint8_t router)
@@ -135,7 +137,7 @@ static void begin(void)
     cr_assert(node_member_by_id(&pool, &pool.identity.id, &home));
     memcpy(pool.mesh_address, home.address, 16);
     cr_assert_eq(os_loop_open(&pool.loop, &failure), PPN_OK);
-    shop = (struct node_vm){.info = {.id = SHOP, .config.name = "shop"}, .node = home.id};
+    shop = (struct node_vm){.info = {.id = shop_id, .config.name = "shop"}, .node = home.id};
     struct vm_address *address = &shop.info.status.address;
     memcpy(address->ipv4, home.guests4, 16);
     memcpy(address->ipv6, home.guests6, 16);
@@ -158,7 +160,7 @@ static void record(uint8_t to, uint32_t number, bool ended)
     static uint8_t from = HOME;
     struct ppn_request_id dropped;
     epoch++;
-    struct ppn_ownership_record next = {.vm = SHOP,
+    struct ppn_ownership_record next = {.vm = shop_id,
                                         .epoch = epoch,
                                         .attempt = epoch,
                                         .node = node_id(to),
@@ -240,7 +242,7 @@ Test(moving, a_record_replaces_an_earlier_entry_of_the_log)
     struct admission_keypair near = pair(NEAR), *author = &near;
     struct admission_entry entry = {
         .kind = ADMISSION_VM,
-        .as.vm = {.id = SHOP, .home = node_id(HOME), .to = node_id(NEAR), .number = NUMBER}};
+        .as.vm = {.id = shop_id, .home = node_id(HOME), .to = node_id(NEAR), .number = NUMBER}};
     struct admission_made made = make_by(&f, &author, 1, entry);
     cr_assert_eq(ingest(&f, &made), ADMISSION_ACCEPTED, "%s", f.why.text);
     node_loans_read(&pool);
@@ -285,8 +287,8 @@ static struct ppn_publication *publish(uint8_t on)
 {
     struct ppn_vm_config *config = &shop.info.config;
     struct ppn_publication *publication = &config->publications[config->publication_count++];
-    *publication =
-        (struct ppn_publication){.vm = SHOP, .port = 8080, .vm_port = 80, .signer = node_id(FAR)};
+    *publication = (struct ppn_publication){
+        .vm = shop_id, .port = 8080, .vm_port = 80, .signer = node_id(FAR)};
     memcpy(publication->ipv4, shop.info.status.address.ipv4, 16);
     memcpy(publication->ipv6, shop.info.status.address.ipv6, 16);
     if (on != 0) {
