@@ -95,6 +95,29 @@ paths:
             application/json:
               schema: { type: object, required: [schema, node], properties: { schema: { type: integer, enum: [1] }, node: { $ref: '#/components/schemas/Member' } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/drain:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    post:
+      operationId: node_drain
+      summary: Begins a task, on the node that is asked, that cordons a node and moves its VMs away
+      description: |
+        The VMs move one after another, the one with the most memory first. The result has the arrays "moved"
+        (id, name, to) and "left" (id, name, why). The task fails with `refused` if a VM is left. For a plan, ask
+        for a dry run of each VM's move. Needs the right `operate`.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                allow_restart: { type: boolean, description: any guest may be restarted if it cannot move live }
+                restart_vms: { type: array, items: { type: string }, description: ids of the VMs that may be restarted }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/nodes/{who}/cordon:
     parameters:
       - { $ref: '#/components/parameters/who' }

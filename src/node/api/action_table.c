@@ -16,6 +16,7 @@
     X(snapshot)                                                                                    \
     X(snapshot_remove)                                                                             \
     X(revert)                                                                                      \
+    X(drain)                                                                                       \
     X(move)                                                                                        \
     X(tasks)                                                                                       \
     X(task)                                                                                        \

@@ -85,7 +85,9 @@ static bool is_concerned(const struct node_survey *survey, const struct ppn_node
 {
     const struct node_pool *pool = survey->config.flows->pool;
     struct ppn_profile profile;
-    if (ppn_node_id_equal(member, &pool->identity.id))
+    const struct ppn_node_id *only = &survey->config.only;
+    if (ppn_node_id_equal(member, &pool->identity.id) ||
+        (!ppn_node_id_is_zero(only) && !ppn_node_id_equal(member, only)))
         return false;
     return !node_profile_by_id(pool, member, &profile) ||
            (survey->config.features & ~profile.features) == 0;
@@ -100,7 +102,7 @@ static bool ask_next(struct node_survey *survey, struct question *question, bool
         struct wire_peer_frame frame = {.kind = WIRE_PEER_API_REQUEST};
         if (!is_concerned(survey, &member.id))
             continue;
-        frame.api_request.method = WIRE_API_GET;
+        frame.api_request.method = survey->config.post ? WIRE_API_POST : WIRE_API_GET;
         frame.api_request.path = ppn_slice(survey->path, strlen(survey->path));
         frame.api_request.query = ppn_slice(survey->query, strlen(survey->query));
         frame.api_request.body = ppn_slice("", 0);

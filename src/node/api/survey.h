@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Sends one GET request of the API to every other member, in this node's name, and gathers the
- * answers. */
+/* Sends one request of the API, without a body, to every other member or to one, in this node's
+ * name, and gathers the answers. */
 
 #include <jansson.h>
 
@@ -13,9 +13,11 @@ struct node_survey;
 
 struct node_survey_config {
     const struct node_flows *flows;
-    const char *path;  /* "/v1/tasks"; copied */
-    const char *query; /* or ""; copied */
-    uint32_t features; /* members that are known to lack one are left out */
+    const char *path;        /* "/v1/tasks"; copied */
+    const char *query;       /* or ""; copied */
+    uint32_t features;       /* members that are known to lack one are left out */
+    bool post;               /* else GET */
+    struct ppn_node_id only; /* zero: all */
     void *context;
     /* `answer` may hold an "error"; NULL: the member is down or gave none in time. False ends the
      * survey early. */

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/common/cli_print.h"
+#include "cli/common/cli_task.h"
+#include "cli/vm/move_plan.h"
+
+/* What the drain of a node would do. */
+struct outlook {
+    json_t *plans;    /* of moves */
+    json_t *left;     /* {"id", "name", "why"} */
+    json_t *restarts; /* ids */
+};
+
+/* A refusal is part of the outlook, and no error. */
+static void plan_move(struct cli *cli, const json_t *vm, struct outlook *outlook)
+{
+    char target[API_TARGET_MAX], *text = NULL;
+    struct api_client_failure failure = {.failure = {PPN_ERROR_INVALID, "it has no plan"}};
+    struct api_client_call call = {
+        .method = API_POST, .target = target, .body = json_pack("{sb}", "dry_run", true)};
+    json_t *answer = NULL;
+    if (cli_target(target, sizeof(target), "vms", cli_text(vm, "id"), "/move") &&
+        api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK)
+        answer = json_loads(text, 0, NULL);
+    json_t *plan = json_object_get(answer, "plan");
+    cli_clean(failure.failure.text);
+    if (plan == NULL)
+        (void)json_array_append_new(outlook->left,
+                                    json_pack("{ss ss ss}", "id", cli_text(vm, "id"), "name",
+                                              cli_text(vm, "name"), "why", failure.failure.text));
+    else
+        (void)json_array_append(outlook->plans, plan);
+    if (cli_plan_is(plan, "restart"))
+        (void)json_array_append(outlook->restarts, json_object_get(vm, "id"));
+    json_decref((json_t *)call.body);
+    json_decref(answer);
+    free(text);
+}
+
+static const json_t *find_node(const json_t *answer, const char *who)
+{
+    const json_t *nodes = json_object_get(answer, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        if (strcmp(cli_text(node, "name"), who) == 0 || strcmp(cli_text(node, "id"), who) == 0 ||
+            strcmp(cli_text(node, "fingerprint"), who) == 0)
+            return node;
+    }
+    return NULL;
+}
+
+static int look_ahead(struct cli *cli, const char *who, struct outlook *outlook)
+{
+    struct api_client_failure failure = {0};
+    int code = CLI_OK;
+    json_t *nodes = cli_call(cli, API_GET, "/v1/nodes", NULL, NULL, &code);
+    const json_t *node = find_node(nodes, who);
+    json_t *answer = node != NULL ? cli_call(cli, API_GET, "/v1/vms", NULL, NULL, &code) : NULL;
+    const json_t *vms = json_object_get(answer, "vms");
+    if (nodes != NULL && node == NULL) {
+        (void)ppn_fail(&failure.failure, PPN_ERROR_NOT_FOUND,
+                       "no node is called %.64s; see ppn nodes", who);
+        code = cli_failed(cli, &failure);
+    }
+    for (size_t i = 0; i < json_array_size(vms); i++) {
+        if (strcmp(cli_text(json_array_get(vms, i), "node_id"), cli_text(node, "id")) == 0)
+            plan_move(cli, json_array_get(vms, i), outlook);
+    }
+    json_decref(answer);
+    json_decref(nodes);
+    return code;
+}
+
+static void print_outlook(FILE *out, const struct outlook *outlook)
+{
+    for (size_t i = 0; i < json_array_size(outlook->plans); i++)
+        cli_plan_print(out, json_array_get(outlook->plans, i));
+    for (size_t i = 0; i < json_array_size(outlook->left); i++) {
+        const json_t *vm = json_array_get(outlook->left, i);
+        (void)fprintf(out, "%s cannot go: %s\n", cli_text(vm, "name"), cli_text(vm, "why"));
+    }
+    if (json_array_size(outlook->plans) + json_array_size(outlook->left) == 0)
+        (void)fputs("There is no VM to move.\n", out);
+}
+
+static int begin(struct cli *cli, const struct cli_task *task, const char *target,
+                 const struct outlook *outlook)
+{
+    size_t restarts = json_array_size(outlook->restarts);
+    print_outlook(stderr, outlook);
+    int code = cli_confirm(cli, task->yes || restarts == 0,
+                           "Move them, and restart %zu of them once?", restarts);
+    if (code != CLI_OK)
+        return code;
+    return cli_task_run(cli, task, target, json_pack("{sO}", "restart_vms", outlook->restarts),
+                        NULL);
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    enum { DRY_RUN = CLI_LONG };
+    static const struct option options[] = {{"dry-run", no_argument, NULL, DRY_RUN},
+                                            CLI_TASK_OPTIONS};
+    struct cli_task task = {0};
+    char target[API_TARGET_MAX];
+    bool dry_run = false;
+    for (int option; (option = cli_task_getopt(cli, &task, argc, argv, "", options)) != -1;)
+        dry_run |= option == DRY_RUN;
+    if (!cli_arguments(cli, argc, 1, 1))
+        return cli->exit;
+    if (!cli_target(target, sizeof(target), "nodes", argv[optind], "/drain"))
+        return cli_usage(cli, "give the name of a node");
+    struct outlook outlook = {json_array(), json_array(), json_array()};
+    int code = look_ahead(cli, argv[optind], &outlook);
+    if (code == CLI_OK && !dry_run)
+        code = begin(cli, &task, target, &outlook);
+    else if (code == CLI_OK && cli->json)
+        cli_print_json(json_pack("{si sO sO}", "schema", API_SCHEMA, "plans", outlook.plans, "left",
+                                 outlook.left));
+    else if (code == CLI_OK)
+        print_outlook(stdout, &outlook);
+    json_decref(outlook.plans);
+    json_decref(outlook.left);
+    json_decref(outlook.restarts);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_drain = {
+    .name = "drain",
+    .synopsis = "NODE [--dry-run] [--yes] [--detach]",
+    .summary = "Moves all VMs off a node, and says which cannot go and why",
+    .options = "  --dry-run        only say where each VM would go\n" CLI_YES_HELP CLI_DETACH_HELP,
+    .run = run,
+    .group = CLI_GROUP_MACHINES,
+    .examples = "ppn drain attic --dry-run\nppn drain attic\n",
+    .complete = "/v1/nodes"};

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The task that empties a machine. It runs on the node that was asked, because that node signs the
+ * permission for each move. One VM moves at a time, so each plan sees what the earlier ones took.
+ *
+ *   step "cordon"   the machine takes no new VMs
+ *   step "move"     once for each VM; the id of its move is on the disk before the move begins
+ *
+ *   what fails                     what follows
+ *   a move is refused, or fails    the VM stays, with the cause; the next one is tried
+ *   this daemon                    it asks for the same move again, and gets the same task
+ *   the machine does not answer    it waits a minute, or without limit for a move that has begun
+ *   a cancellation                 the present move is cancelled; the machine stays cordoned */
+
+#include "node/tasks/tasks.h"
+
+/* Its context is the struct node_flows. */
+extern const struct node_task_kind node_drain_kind;
+
+/* `may_restart`: true, or an array with the ids of the VMs that may be restarted; taken over. */
+struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json_t *may_restart);
