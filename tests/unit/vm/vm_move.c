@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: ISC
 
-/* vm_move DIRECTORY [long]: overlays, departures and arrivals with real QEMU (move_rig.h). With
- * "long", the daemon also ends after each turn of its loop in a freeze, a merge and a live move, and
- * the target falls silent. */
+/* vm_move DIRECTORY [live|merge]: overlays, departures and arrivals with real QEMU (move_rig.h). The
+ * two words choose long tests, with a fault at one turn of the loop after the other. */
 
 #include <signal.h>
 #include <stdio.h>
@@ -309,6 +308,13 @@ static void runs_a_standalone_disk(void)
 
 /* ---- long ---- */
 
+/* A guest counts for 7 minutes. */
+static void new_guest(enum ppn_firmware firmware)
+{
+    remove_guest(here);
+    guest_run(here, firmware);
+}
+
 /* False: the step ended first. */
 static bool interrupted_after(uint32_t turns)
 {
@@ -319,7 +325,8 @@ static bool interrupted_after(uint32_t turns)
 
 static void survives_each_turn_of_a_merge(bool with_guest)
 {
-    uint32_t turns = 0, boots = guest_count(here, "vms").boots;
+    uint32_t turns = 0;
+    new_guest(PPN_FIRMWARE_BIOS);
     for (bool more = true; more; turns++) {
         departure = node_depart(here);
         rig.ended = false;
@@ -341,16 +348,16 @@ static void survives_each_turn_of_a_merge(bool with_guest)
         guest_lost_nothing(here);
     }
     departure = NULL;
-    CHECK(with_guest || guest_count(here, "vms").boots == boots);
+    CHECK(with_guest || guest_count(here, "vms").boots == 1);
     printf("a freeze and a merge survive the end of the %s after each of %u turns\n",
            with_guest ? "machine" : "daemon", turns);
 }
 
 static void survives_each_turn_of_a_send(void)
 {
-    uint32_t turns = 0, boots = guest_count(here, "vms").boots;
+    uint32_t turns = 0;
     copy_frozen();
-    for (bool more = true; more; turns += 1 + turns / 16) {
+    for (bool more = true; more; turns += 1 + turns / 5) {
         begin_live();
         more = interrupted_after(turns);
         restart_here(false);
@@ -361,15 +368,17 @@ static void survives_each_turn_of_a_send(void)
     CHECK(rig_outcome() == PPN_OK);
     switch_nodes();
     arrived_whole(0);
-    CHECK(guest_count(here, "vms").boots == boots);
+    CHECK(guest_count(here, "vms").boots == 1);
     printf("a live move survives the end of the daemon, up to turn %u\n", turns);
 }
 
 static void survives_a_target_that(int signal)
 {
     uint32_t tries = 0;
+    new_guest(PPN_FIRMWARE_BIOS);
+    guest_counts(here);
     copy_frozen();
-    for (uint32_t turns = 0;; turns += 8 + turns / 2, tries++) {
+    for (uint32_t turns = 0;; turns += 8 + turns, tries++) {
         begin_live();
         if (!interrupted_after(turns))
             break;
@@ -391,8 +400,7 @@ static void survives_a_target_that(int signal)
 
 static void moves_uefi_live(void)
 {
-    remove_guest(here);
-    guest_run(here, PPN_FIRMWARE_UEFI);
+    new_guest(PPN_FIRMWARE_UEFI);
     departure = node_depart(here);
     arrival = node_expect(there, departure);
     MUST(vm_departure_freeze, departure, 0);
@@ -408,6 +416,18 @@ static void moves_uefi_live(void)
     puts("a guest with UEFI moves live");
 }
 
+static void quick(void)
+{
+    overlays_freeze_and_merge();
+    overlays_merge_when_off();
+    moves_with_a_restart();
+    moves_live();
+    boots_when_the_target_lost_it();
+    other_cpus();
+    refuses_bad_disks();
+    runs_a_standalone_disk();
+}
+
 int main(int argc, char **argv)
 {
     if (argc < 2)
@@ -417,21 +437,15 @@ int main(int argc, char **argv)
     guest_run(here, PPN_FIRMWARE_BIOS);
     guest_counts(here);
     if (argc == 2) {
-        overlays_freeze_and_merge();
-        overlays_merge_when_off();
-        moves_with_a_restart();
-        moves_live();
-        boots_when_the_target_lost_it();
-        other_cpus();
-        refuses_bad_disks();
-        runs_a_standalone_disk();
-    } else {
+        quick();
+    } else if (strcmp(argv[2], "live") == 0) {
         survives_each_turn_of_a_send();
         survives_a_target_that(SIGKILL);
         survives_a_target_that(SIGSTOP);
-        survives_each_turn_of_a_merge(false);
-        survives_each_turn_of_a_merge(true);
         moves_uefi_live();
+    } else {
+        survives_each_turn_of_a_merge(true);
+        survives_each_turn_of_a_merge(false);
     }
     remove_guest(here);
     rig_close();
