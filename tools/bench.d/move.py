@@ -22,6 +22,7 @@ LAB = "tools/lab"
 NAME = os.environ["PPN_LAB_NAME"]
 FOLDER = f"/run/ppn-lab/{NAME}"
 NODES = ["n1", "n2", "n3"]
+PORTS = 9000, 9001  # of bare QEMU
 PROMISED_RATIO, PROMISED_GAP_MS = 1.5, 1000
 QEMU = shutil.which("qemu-system-x86_64")
 
@@ -108,7 +109,7 @@ def pause_ms():
 
 
 class Bare:
-    """A QEMU with the devices of PPN's guests, in the network of a node."""
+    """A QEMU with the devices and the memory of PPN's guests (vm_argv.c), in the network of a node."""
 
     def __init__(self, options, monitors, node, number, more=()):
         self.folder = f"{FOLDER}/bare{number}"
@@ -121,7 +122,7 @@ class Bare:
             monitors.get()
         self.process = subprocess.Popen(
             ["ip", "netns", "exec", f"ppn-{NAME}-{node}", f"{options.work}/qemu-system-x86_64", "-nodefaults", "-display", "none",
-             "-uuid", "00000000-0000-0000-0000-000000000001", "-machine", "q35,usb=off,vmport=off", "-m", "192",
+             "-uuid", "00000000-0000-0000-0000-000000000001", "-machine", "q35,usb=off,vmport=off", "-m", "196616k",
              "-accel", "tcg,thread=multi,tb-size=48", "-cpu", "max,la57=off", "-serial", "file:console.log",
              "-netdev", "hubport,id=net,hubid=0", "-blockdev", "qcow2,node-name=disk,file.driver=file,file.filename=disk.qcow2",
              "-blockdev", "file,node-name=seed,filename=seed.img,read-only=on",
@@ -129,22 +130,22 @@ class Bare:
         self.monitor = monitors.get(timeout=60)
         self.monitor.answers.get(timeout=60)
 
-    def move_to(self, target, address, port):
+    def move_to(self, target, address):
         source, other = self.monitor, target.monitor
-        server = {"host": address, "port": str(port)}
+        server = {"host": address, "port": str(PORTS[0])}
 
         def capabilities(*names):
             return [{"capability": name, "state": True} for name in ("events", "return-path", *names)]
         other.ask("nbd-server-start", addr={"type": "inet", "data": server})
         other.ask("block-export-add", type="nbd", id="disk", node_name="disk", writable=True)
         other.ask("migrate-set-capabilities", capabilities=capabilities("late-block-activate"))
-        other.ask("migrate-incoming", uri=f"tcp:[{address}]:{port + 1}")
+        other.ask("migrate-incoming", uri=f"tcp:[{address}]:{PORTS[1]}")
         source.ask("blockdev-add", driver="nbd", node_name="peer", export="disk", server={"type": "inet", **server})
         source.ask("blockdev-mirror", job_id="mirror", device="disk", target="peer", sync="top")
         source.wait("BLOCK_JOB_READY")
         source.ask("migrate-set-capabilities", capabilities=capabilities("pause-before-switchover", "auto-converge"))
         source.ask("migrate-set-parameters", downtime_limit=50, max_bandwidth=1 << 40)
-        source.ask("migrate", uri=f"tcp:[{address}]:{port + 1}")
+        source.ask("migrate", uri=f"tcp:[{address}]:{PORTS[1]}")
         source.wait("MIGRATION", "pre-switchover")
         source.ask("block-job-cancel", device="mirror")
         source.wait("BLOCK_JOB_COMPLETED")
@@ -218,6 +219,9 @@ def main():
     options = parser.parse_args()
     monitors = watch_qemus(options.work)
     run(LAB, "up", "--nodes", "3", "--bin", options.bin, "--kvm", "none", "--env", f"PATH={options.work}:{os.environ['PATH']}")
+    for node in "n1", "n2":
+        run(LAB, "stop", node)
+        run(LAB, "start", node, "--open", "%d,%d" % PORTS)
     mesh = {node["name"]: node["address"] for node in json.loads(on("n1", "ppn", "nodes", "--json"))["nodes"]}
     address = start_guest(options)
     guest, pauses = Bare(options, monitors, "n1", 0), {"bare": [], "ppn": []}
@@ -225,7 +229,7 @@ def main():
         node = NODES[number % 2]
         counts(f"{guest.folder}/console.log")
         target = Bare(options, monitors, node, number, ["-S", "-incoming", "defer"])
-        pauses["bare"].append(guest.move_to(target, mesh[node], 9000 + 2 * number))
+        pauses["bare"].append(guest.move_to(target, mesh[node]))
         guest = target
         pauses["ppn"].append(move(node))
         print(f"to {node}: bare {pauses['bare'][-1]:.0f} ms, ppn {pauses['ppn'][-1]:.0f} ms", flush=True)
