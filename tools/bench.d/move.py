@@ -221,7 +221,7 @@ def main():
     run(LAB, "up", "--nodes", "3", "--bin", options.bin, "--kvm", "none", "--env", f"PATH={options.work}:{os.environ['PATH']}")
     for node in "n1", "n2":
         run(LAB, "stop", node)
-        run(LAB, "start", node, "--open", "%d,%d" % PORTS)
+        run(LAB, "start", node, "--open", str(PORTS[0]), "--open", str(PORTS[1]))
     mesh = {node["name"]: node["address"] for node in json.loads(on("n1", "ppn", "nodes", "--json"))["nodes"]}
     address = start_guest(options)
     guest, pauses = Bare(options, monitors, "n1", 0), {"bare": [], "ppn": []}
