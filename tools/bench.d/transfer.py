@@ -56,7 +56,7 @@ def until(what: str, ready: Callable[[], object]) -> None:
 def report(what: str, value: float, beside: str, most: float | None = None, least: float | None = None) -> None:
     holds = (most is None or value <= most) and (least is None or value >= least)
     promise = f"at most {most}" if most is not None else f"at least {least}" if least is not None else ""
-    print(f"{what:<52} {value:8.2f}  {promise:<14} {'' if holds else 'MISSED':<7}{beside}", flush=True)
+    print(f"{what:<56} {value:8.2f}  {promise:<14} {'' if holds else 'MISSED':<7}{beside}", flush=True)
     results.append({"what": what, "value": round(value, 3), "holds": holds})
 
 
@@ -73,6 +73,12 @@ def daemon(node: str) -> pathlib.Path:
 
 def peak_mib(node: str) -> float:
     return int(re.findall(r"VmHWM:\s*(\d+)", (daemon(node) / "status").read_text())[0]) / 1024
+
+
+def cpu_seconds() -> float:
+    """Of both daemons."""
+    ticks = sum(int(word) for node in ("n1", "n2") for word in (daemon(node) / "stat").read_text().split()[13:15])
+    return ticks / os.sysconf("SC_CLK_TCK")
 
 
 def sent_bytes() -> int:
@@ -188,14 +194,21 @@ def cut_three_times(data_mib: int) -> None:
 
 
 def speed(work: pathlib.Path, options: argparse.Namespace) -> None:
-    for mesh, data_mib in (("plain", 600), ("auto", 200)):
+    """A mesh without encryption stands in for the kernel's WireGuard, which fills a gigabit link. Without a limit for
+    the link, TCP is a copy in memory, and the ratio only shows what hashing costs."""
+    for label, mesh, data_mib, link in (("WireGuard", "auto", 200, ""), ("1 Gbit/s, not encrypted", "plain", 600, "1gbit"),
+                                        ("no limit, not encrypted", "plain", 600, "")):
         with pool(options.bin, mesh):
             file = add_disk(work, "dense", data_mib)
+            if link:
+                on("n1", "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", link, "burst", "1mb", "latency", "20ms")
+            cpu_before = cpu_seconds()
             runs = [(by_tcp(file), by_ppn("dense")) for _ in range(options.runs)]
             tcp_s, ppn_s = (statistics.median(run[side][0] for run in runs) for side in (0, 1))
             tcp_bytes, ppn_bytes = (statistics.median(run[side][1] for run in runs) for side in (0, 1))
-            label = f"{data_mib} MiB, {'no encryption' if mesh == 'plain' else 'WireGuard'}"
-            report(f"{label}: time / TCP", ppn_s / tcp_s, f"{ppn_s:.2f} s, {tcp_s:.2f} s", most=1.2)
+            cpu_s = (cpu_seconds() - cpu_before) / options.runs
+            report(f"{label}: time / TCP", ppn_s / tcp_s, f"{data_mib} MiB: {ppn_s:.2f} s (CPU {cpu_s:.2f}), {tcp_s:.2f} s",
+                   most=1.2 if link or mesh != "plain" else None)
             report(f"{label}: bytes / TCP", ppn_bytes / tcp_bytes, "", most=1.05)
             if mesh != "plain":
                 seconds, sent = by_ppn("dense", lambda _: cut_three_times(data_mib))
@@ -268,6 +281,7 @@ def slow_link(work: pathlib.Path, options: argparse.Namespace) -> None:
     with pool(options.bin, "auto"):
         file = add_disk(work, "slow", 30)
         on("n1", "ppn", "run", "slow", "--name", "web", "--node", "n1", "--memory", "64M", "--allow-emulation")
+        on("n1", "sysctl", "net.ipv4.tcp_congestion_control=reno")  # it fills any queue, as Debian's cubic does
         for queue_ms in (50, 1000):
             on("n1", "tc", "qdisc", "replace", "dev", "eth0", "root", "tbf", "rate", "10mbit", "burst", "16kb",
                "latency", f"{queue_ms}ms")

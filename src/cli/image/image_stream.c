@@ -2,8 +2,11 @@
 #include "cli/image/image_stream.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/common/cli_print.h"
+
+enum { RESTART_WAIT_MS = 60000, RESTART_POLL_US = 500000 };
 
 struct upload {
     struct cli *cli;
@@ -12,6 +15,7 @@ struct upload {
     json_t *image;
     struct ppn_failure failure;
     bool error_line; /* the node sent one */
+    bool begun;      /* it sent progress */
 };
 
 static void on_upload(void *context, uint64_t sent)
@@ -40,6 +44,7 @@ static bool on_line(void *context, json_t *line, struct ppn_slice text)
         (void)fputc('\n', stdout);
         (void)fflush(stdout);
     }
+    upload->begun = upload->begun || progress != NULL;
     if (progress != NULL)
         cli_progress_show(&upload->progress, (int)cli_number(progress, "percent", -1), "%s",
                           cli_text(progress, "text")[0] != '\0' ? cli_text(progress, "text")
@@ -65,6 +70,37 @@ void cli_image_error_line(const struct cli *cli, enum ppn_error code, const char
                              text != NULL ? text : json_string(ppn_error_text(code))));
 }
 
+static enum ppn_error ask(struct upload *upload, const struct api_client_call *call,
+                          struct api_client_failure *failure)
+{
+    upload->failure = (struct ppn_failure){0};
+    upload->begun = upload->error_line = false;
+    enum ppn_error error = api_client_do(cli_api(upload->cli), call, NULL, failure);
+    if (error != PPN_OK || upload->image != NULL)
+        return error;
+    if (upload->failure.code == PPN_OK)
+        (void)ppn_fail(&upload->failure, PPN_ERROR_CLOSED,
+                       "the connection to ppn-node ended before the image was stored; it is "
+                       "safe to repeat the command");
+    failure->failure = upload->failure;
+    return upload->failure.code;
+}
+
+/* A daemon that restarts during a fetch is first gone, and then does not see the other nodes yet. */
+static enum ppn_error ask_through_restarts(struct upload *upload,
+                                           const struct api_client_call *call,
+                                           struct api_client_failure *failure)
+{
+    for (int64_t until_ms = 0;; (void)usleep(RESTART_POLL_US)) {
+        enum ppn_error error = ask(upload, call, failure);
+        if (upload->begun)
+            until_ms = error == PPN_ERROR_CLOSED ? cli_now_ms() + RESTART_WAIT_MS : 0;
+        if (error == PPN_OK || cli_now_ms() >= until_ms)
+            return error;
+        cli_progress_show(&upload->progress, -1, "Waiting for ppn-node; the fetch will go on");
+    }
+}
+
 int cli_image_stream(struct cli *cli, enum api_method method, const char *target, int fd,
                      uint64_t size, struct ppn_failure *why)
 {
@@ -80,16 +116,10 @@ int cli_image_stream(struct cli *cli, enum api_method method, const char *target
                                    .on_tick = on_tick,
                                    .on_line = on_line};
     api_client_timeout(cli_api(cli), 0);
-    enum ppn_error error = api_client_do(cli_api(cli), &call, NULL, &failure);
+    enum ppn_error error = call.upload || cli->json
+                               ? ask(&upload, &call, &failure)
+                               : ask_through_restarts(&upload, &call, &failure);
     cli_progress_clear(&upload.progress);
-    if (error == PPN_OK && upload.image == NULL) {
-        error = upload.failure.code != PPN_OK ? upload.failure.code : PPN_ERROR_CLOSED;
-        if (upload.failure.code == PPN_OK)
-            (void)ppn_fail(&upload.failure, error,
-                           "the connection to ppn-node ended before the image was stored; it is "
-                           "safe to repeat the command");
-        failure.failure = upload.failure;
-    }
     if (error != PPN_OK) {
         json_decref(upload.image);
         if (why != NULL)
