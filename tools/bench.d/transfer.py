@@ -7,12 +7,12 @@ import json
 import os
 import pathlib
 import re
+import select
 import socket
 import statistics
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 from collections.abc import Callable, Iterator
 
@@ -215,31 +215,33 @@ def speed(work: pathlib.Path, options: argparse.Namespace) -> None:
                 report(f"{label}, three cuts of 12 s: bytes / TCP", sent / tcp_bytes, f"{seconds:.1f} s", most=1.05)
 
 
-class Watch(threading.Thread):
-    """The longest answer time of a node's API."""
+def watch(node: str) -> None:
+    """Prints the longest answer time of a node's API in ms when its input ends. The time in which this process or
+    the daemon's loop waited for a CPU does not count: that is the machine's load, and no stall."""
+    threads = (pathlib.Path("/proc/self"), daemon(node))
 
-    def __init__(self, node: str) -> None:
-        super().__init__(daemon=True)
-        self.node, self.longest_ms, self.ended = node, 0.0, threading.Event()
-        self.start()
+    def clock_ms() -> float:
+        while True:
+            waited = [sum(int((t / "schedstat").read_text().split()[1]) for t in threads), time.monotonic_ns()]
+            if waited[0] == sum(int((t / "schedstat").read_text().split()[1]) for t in threads):
+                return (waited[1] - waited[0]) / 1e6
 
-    def run(self) -> None:
-        while not self.ended.wait(0.01):
-            began = time.monotonic()
-            ask(self.node, "/v1/nodes")
-            self.longest_ms = max(self.longest_ms, 1000 * (time.monotonic() - began))
+    longest = 0.0
+    while not select.select([sys.stdin], [], [], 0.02)[0]:
+        began = clock_ms()
+        ask(node, "/v1/nodes")
+        longest = max(longest, clock_ms() - began)
+    print(longest)
 
 
 @contextlib.contextmanager
 def watched(what: str) -> Iterator[None]:
     """n3 does nothing, so it shows how much of a stall is the machine's."""
-    watches = [Watch(node) for node in ("n1", "n2", "n3")]
+    watches = [subprocess.Popen([sys.executable, __file__, "--watch", node], stdin=subprocess.PIPE,
+                                stdout=subprocess.PIPE) for node in ("n1", "n2", "n3")]
     yield
-    for watch in watches:
-        watch.ended.set()
-        watch.join()
-    report(f"{what}: longest answer, ms", max(watch.longest_ms for watch in watches[:2]),
-           f"an idle node: {watches[2].longest_ms:.0f} ms", most=50)
+    longest = [float(process.communicate()[0]) for process in watches]
+    report(f"{what}: longest answer, ms", max(longest[:2]), f"an idle node: {longest[2]:.0f} ms", most=50)
 
 
 def stalls(work: pathlib.Path, options: argparse.Namespace) -> None:
@@ -248,13 +250,13 @@ def stalls(work: pathlib.Path, options: argparse.Namespace) -> None:
         _, tcp_bytes = by_tcp(file)
         by_ppn("small")
         small = [peak_mib(node) for node in ("n1", "n2")]
-        with watched("add 20 GiB with 100 MiB of data"):
-            add_disk(work, "sparse", 100, 20 * 1024)
+        with watched(f"add {options.gib} GiB with 100 MiB of data"):
+            add_disk(work, "sparse", 100, options.gib * 1024)
         with watched("fetch it"):
             seconds, sent = by_ppn("sparse")
         report("fetch it: bytes / TCP of its data", sent / tcp_bytes, f"{seconds:.1f} s", most=1.05)
-        with watched("add and fetch 2 GiB of data, and delete both"):
-            add_disk(work, "large", 2048)
+        with watched(f"add, fetch and delete {options.gib * 100} MiB of data"):
+            add_disk(work, "large", options.gib * 100)
             by_ppn("large")
             remove("n1", "large")
         grown = max(peak_mib(node) / before for node, before in zip(("n1", "n2"), small))
@@ -303,11 +305,15 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="tools/bench transfer", description=__doc__)
     parser.add_argument("--only", choices=parts)
     parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--gib", type=int, default=20, help="size of the sparse disk; the dense one has a tenth")
+    parser.add_argument("--watch", help=argparse.SUPPRESS)
     parser.add_argument("--bin", help=argparse.SUPPRESS)
     parser.add_argument("--receive", help=argparse.SUPPRESS)
     parser.add_argument("--send", nargs=2, help=argparse.SUPPRESS)
     options = parser.parse_args()
-    if options.receive:
+    if options.watch:
+        watch(options.watch)
+    elif options.receive:
         tcp_receive(options.receive)
     elif options.send:
         tcp_send(*options.send)
