@@ -82,7 +82,9 @@ static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
         addf(argv, "tcg,thread=multi,tb-size=%" PRIu32, vm_tb_mib(qemu->memory_bytes));
     option(argv, "-cpu", or_else(qemu->incoming_cpu, vm_argv_cpu(qemu->kvm, qemu->cpu)));
     add(argv, "-m");
-    addf(argv, "size=%" PRIu64 "k", qemu->memory_bytes / 1024);
+    /* Under TCG, QEMU before 9.0 loses writes to the memory in a live move, but only if its size is
+     * a multiple of 256 KiB (the fast path of cpu_physical_memory_sync_dirty_bitmap). */
+    addf(argv, "size=%" PRIu64 "k", qemu->memory_bytes / 1024 + (qemu->kvm ? 0 : 8));
     add(argv, "-smp");
     addf(argv, "cpus=%" PRIu32, qemu->vcpus);
     /* ds-identify then knows NoCloud even before it sees the seed's disk. Without dsmode, this

@@ -49,7 +49,7 @@ static const char *const golden[] = {
     "-cpu",
     "max,la57=off",
     "-m",
-    "size=524288k",
+    "size=524296k",
     "-smp",
     "cpus=2",
     "-smbios",
