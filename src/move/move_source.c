@@ -158,11 +158,13 @@ static void choose_way(struct move_source *source, const struct move_guest *gues
                        struct ppn_instant now)
 {
     const struct move_source_record *record = &source->record;
+    /* A guest that has crashed, or lost its power, need not stay off for the whole copy. */
+    bool returns = guest->wanted && (record->live || record->may_restart);
     bool more = record->layer == 0 ||
                 (record->layer < MOVE_COPY_ROUNDS && guest->overlay_bytes > MOVE_SMALL_BYTES);
     if (guest->runs && !record->live && !record->may_restart)
         end(source, PPN_ERROR_CONFLICT, "the VM was started meanwhile; ask for the move again");
-    else if (guest->runs && more)
+    else if ((guest->runs || returns) && more)
         enter(source, MOVE_STEP_COPY, now);
     else
         enter(source, guest->runs && record->live ? MOVE_STEP_SWITCH : MOVE_STEP_HALT, now);

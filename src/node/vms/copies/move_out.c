@@ -589,7 +589,8 @@ enum ppn_error node_move_out_begin(const struct node_move_parts *parts,
     struct node_move_state state = {
         .grant = *grant,
         .record = {.live = plan->way == MOVE_WAY_LIVE, .may_restart = wish->may_restart},
-        .named = !ppn_node_id_is_zero(&wish->target)};
+        .named = !ppn_node_id_is_zero(&wish->target),
+        .wanted = plan->way != MOVE_WAY_STOPPED};
     (void)snprintf(text, sizeof(text), "Reserving room on %s",
                    node_member_name(parts->pool, &plan->target, scratch));
     struct node_task_request request = {.id = grant->record.task,
