@@ -194,20 +194,23 @@ def cut_three_times(data_mib: int) -> None:
 
 
 def speed(work: pathlib.Path, options: argparse.Namespace) -> None:
-    """A mesh without encryption stands in for the kernel's WireGuard, which fills a gigabit link. Without a limit for
-    the link, TCP is a copy in memory, and the ratio only shows what hashing costs."""
-    for label, mesh, data_mib, link in (("WireGuard", "auto", 200, ""), ("1 Gbit/s, not encrypted", "plain", 600, "1gbit"),
+    """A mesh without encryption stands in for the kernel's WireGuard, which fills a gigabit link.
+    Without a limit for the link, TCP is a copy in memory, and the ratio only shows what hashing costs."""
+    for label, mesh, data_mib, link in (("WireGuard", "auto", 200, ""),
+                                        ("1 Gbit/s, not encrypted", "plain", 600, "1gbit"),
                                         ("no limit, not encrypted", "plain", 600, "")):
         with pool(options.bin, mesh):
             file = add_disk(work, "dense", data_mib)
             if link:
-                on("n1", "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", link, "burst", "1mb", "latency", "20ms")
+                on("n1", "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", link, "burst", "1mb",
+                   "latency", "20ms")
             cpu_before = cpu_seconds()
             runs = [(by_tcp(file), by_ppn("dense")) for _ in range(options.runs)]
             tcp_s, ppn_s = (statistics.median(run[side][0] for run in runs) for side in (0, 1))
             tcp_bytes, ppn_bytes = (statistics.median(run[side][1] for run in runs) for side in (0, 1))
             cpu_s = (cpu_seconds() - cpu_before) / options.runs
-            report(f"{label}: time / TCP", ppn_s / tcp_s, f"{data_mib} MiB: {ppn_s:.2f} s (CPU {cpu_s:.2f}), {tcp_s:.2f} s",
+            report(f"{label}: time / TCP", ppn_s / tcp_s,
+                   f"{data_mib} MiB: {ppn_s:.2f} s (CPU {cpu_s:.2f}), {tcp_s:.2f} s",
                    most=1.2 if link or mesh != "plain" else None)
             report(f"{label}: bytes / TCP", ppn_bytes / tcp_bytes, "", most=1.05)
             if mesh != "plain":

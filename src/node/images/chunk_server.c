@@ -166,8 +166,11 @@ void node_chunk_server_free(struct node_chunk_server *server)
 {
     if (server == NULL)
         return;
-    while (server->requests != NULL)
-        forget(server->requests);
+    for (struct request *request = server->requests, *next = NULL; request != NULL;
+         request = next) {
+        next = request->next;
+        forget(request);
+    }
     os_worker_close(server->worker);
     os_defer_cancel(server->loop, &server->next);
     free(server);

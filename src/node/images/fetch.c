@@ -256,7 +256,7 @@ static void start_waiting(struct node_fetches *fetches)
         running += fetch->running;
     for (struct node_fetch *fetch = fetches->first; fetch != NULL; fetch = fetch->next) {
         const struct node_fetch *oldest = fetches->first;
-        while (!ppn_hash_equal(&oldest->hash, &fetch->hash))
+        while (oldest != fetch && !ppn_hash_equal(&oldest->hash, &fetch->hash))
             oldest = oldest->next;
         if (fetch->running || fetch->over || oldest != fetch || running >= NODE_FETCHES_MAX)
             continue;
@@ -268,9 +268,8 @@ static void start_waiting(struct node_fetches *fetches)
     }
 }
 
-static void end(struct node_fetch *fetch)
+static void end(struct node_fetches *fetches, struct node_fetch *fetch)
 {
-    struct node_fetches *fetches = fetch->fetches;
     const struct ppn_failure *failure = fetch->failure.code != PPN_OK ? &fetch->failure : NULL;
     os_timer_stop(&fetch->timer);
     close_round(fetch, fetch->keep && fetch->failure.code != PPN_ERROR_NO_SPACE);
@@ -295,7 +294,7 @@ static void on_timer(void *context)
 {
     struct node_fetch *fetch = context;
     if (fetch->over)
-        end(fetch);
+        end(fetch->fetches, fetch);
     else
         start_round(fetch);
 }
@@ -354,6 +353,6 @@ void node_fetches_close(struct node_fetches *fetches)
         fetch->keep = true; /* the next start goes on with it */
         fetch->over = true;
         (void)ppn_fail(&fetch->failure, PPN_ERROR_CLOSED, "this node stops");
-        end(fetch);
+        end(fetches, fetch);
     }
 }

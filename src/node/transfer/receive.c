@@ -112,7 +112,7 @@ static enum outcome take_chunks(struct node_receive *receive)
 {
     struct node_part *part = &receive->part;
     while (!transfer_pull_whole(&part->core)) {
-        struct transfer_frame answer = {0};
+        struct transfer_frame answer = {.kind = TRANSFER_REFUSED};
         struct transfer_action action = {0};
         bool intact = false, walks = transfer_pull_may_ask(&part->core);
         int number = walks ? node_part_look(part) : 0;
