@@ -329,6 +329,14 @@ void node_fetches_add(struct node_fetches *fetches, const struct ppn_hash *hash,
     start_waiting(fetches);
 }
 
+bool node_fetches_want(const struct node_fetches *fetches, const struct ppn_hash *hash)
+{
+    const struct node_fetch *fetch = fetches->first;
+    while (fetch != NULL && !ppn_hash_equal(&fetch->hash, hash))
+        fetch = fetch->next;
+    return fetch != NULL;
+}
+
 void node_fetches_cancel(struct node_fetches *fetches, const void *context)
 {
     static const struct ppn_failure unwanted = {PPN_ERROR_CANCELLED,

@@ -45,6 +45,8 @@ struct node_fetches {
 void node_fetches_add(struct node_fetches *fetches, const struct ppn_hash *hash,
                       uint64_t file_bytes, const struct ppn_node_id *from,
                       const struct node_fetch_caller *caller);
+/* Whether callers wait for this image. It may be in the store already. */
+bool node_fetches_want(const struct node_fetches *fetches, const struct ppn_hash *hash);
 void node_fetches_cancel(struct node_fetches *fetches, const void *context);
 /* The callers get CLOSED, and the parts stay. */
 void node_fetches_close(struct node_fetches *fetches);

@@ -88,13 +88,19 @@ void node_images_frame(struct node_images *images, struct node_link *link,
 
 /* ---- fetching ---- */
 
+static bool is_needed(void *context, const struct ppn_hash *hash)
+{
+    const struct node_images *images = context;
+    return node_fetches_want(&images->fetches, hash) ||
+           images->hooks.is_used(images->hooks.context, hash);
+}
+
 void node_images_fetch(struct node_images *images, const struct ppn_hash *hash, uint64_t file_bytes,
                        const struct ppn_node_id *from, const struct node_fetch_caller *caller)
 {
-    /* Make room for this image, but do not remove it. */
-    if (image_store_by_hash(images->store, hash) == NULL)
-        image_store_tidy(images->store, images->hooks.is_used, images->hooks.context);
     node_fetches_add(&images->fetches, hash, file_bytes, from, caller);
+    /* Make room for this image. */
+    image_store_tidy(images->store, is_needed, images);
 }
 
 void node_images_fetch_cancel(struct node_images *images, void *context)
