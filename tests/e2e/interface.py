@@ -59,6 +59,21 @@ def api():
         yield from (f"route {method} {path}?{key}" for key in query.split())
     yield from (f"request-field {key}" for key in re.findall(r'\bapi_field_\w+\(&?\w+,\s*"(\w+)"', text))
     yield from (f"answer-field {key}" for key in re.findall(r'\badd\w*\(&?\w+,\s*"(\w+)"', text))
+    yield from tables()
+
+
+def tables():
+    """Since 0.3.0 the actions on VMs and the fields of a VM are rows of tables."""
+    actions = "".join(file.read_text() for file in SOURCE.glob("src/node/api/action_*.c"))
+    for method, path in re.findall(r'\.method = API_([A-Z]+),\s*\.path = "([^"]+)"', actions):
+        yield f"route {method} {path}"
+    yield from (f"request-field {key}" for key in re.findall(r'\bapi_field_\w+\(&?\w+,\s*"(\w+)"', actions))
+    rows = "".join(file.read_text() for file in SOURCE.glob("src/base/vm_fields.c"))
+    for key, uses in re.findall(r'\([\w.]+, "(\w+)", \w+\),\s*\.flags = ([\w |]+)', rows):
+        if "ASKED" in uses:
+            yield f"request-field {key}"
+        if "SHOWN" in uses:
+            yield f"answer-field {key}"
 
 
 def fields(path, value):
