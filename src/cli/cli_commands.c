@@ -39,6 +39,7 @@
 extern const struct cli_command cli_kill;
 extern const struct cli_command cli_drain;
 extern const struct cli_command cli_move;
+extern const struct cli_command cli_clone, cli_export, cli_import;
 extern const struct cli_command cli_restart;
 extern const struct cli_command cli_start;
 extern const struct cli_command cli_stop;
@@ -112,6 +113,9 @@ const struct cli_command *const cli_commands[] = {
             CLI_GROUP_VMS, "ppn console web\n"),
     &cli_kill,
     &cli_move,
+    &cli_clone,
+    &cli_export,
+    &cli_import,
     &cli_tasks,
     &cli_snapshot,
     &cli_snapshots,

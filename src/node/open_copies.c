@@ -3,8 +3,10 @@
 #include "node/api/events.h"
 #include "node/node.h"
 #include "node/tasks/tasks.h"
+#include "node/vms/copies/copy.h"
 #include "node/vms/copies/move.h"
 #include "node/vms/own_vms.h"
+#include "node/vms/spawn/spawn_origin.h"
 #include "vm/host/vm_growth.h"
 
 static void on_task(void *context, const struct node_task *task)
@@ -26,7 +28,7 @@ static enum ppn_error open_growth(struct node *node, struct ppn_failure *failure
     return node->flows.growth ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
-static enum ppn_error open_moves(struct node *node, struct ppn_failure *failure)
+static enum ppn_error open_moves_and_copies(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
     struct node_move_parts parts = {.pool = &node->pool,
@@ -39,6 +41,9 @@ static enum ppn_error open_moves(struct node *node, struct ppn_failure *failure)
                                     .spawn = flows->spawn,
                                     .spawn_target = flows->spawn_target,
                                     .host = node_own_vms_host(flows->own_vms)};
+    flows->copies = node_copies_open(&parts, node_spawn_origin_names(flows->spawn_origin));
+    if (flows->copies == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return node_moves_open(&parts, &flows->moves, failure);
 }
 
@@ -47,7 +52,7 @@ typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 /* Each flow of node/vms/copies, in the order of opening. It registers its kinds of tasks. */
 static open_fn *const openers[] = {
     open_growth,
-    open_moves,
+    open_moves_and_copies,
     NULL,
 };
 
@@ -70,6 +75,8 @@ void node_close_copies(struct node *node)
     node->flows.growth = NULL;
     node_tasks_close(node->flows.tasks);
     node->flows.tasks = NULL;
+    node_copies_close(node->flows.copies);
+    node->flows.copies = NULL;
     node_moves_close(node->flows.moves);
     node->flows.moves = NULL;
 }

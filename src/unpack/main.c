@@ -44,6 +44,8 @@ int main(int argc, char **argv)
     unpack_confine();
     enum ppn_error error = strcmp(argv[1], "ovf") == 0
                                ? read_ovf(&failure)
+                           : strcmp(argv[1], "members") == 0
+                               ? unpack_members(STDIN_FILENO, write_record, &failure)
                                : unpack_extract(STDIN_FILENO, argv[1], write_record, &failure);
     if (error != PPN_OK)
         (void)fprintf(stderr, "%s\n", failure.text);

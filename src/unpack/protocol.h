@@ -7,6 +7,9 @@
  * writes records to its standard output. It can write no file: `ppn` does that, and distrusts the
  * records. After a refusal it prints one sentence on standard error and exits with 1.
  *
+ * `ppn-unpack members` only lists a plain tar: for each file an UNPACK_FILE whose offset is where
+ * its bytes begin, and an UNPACK_END.
+ *
  * qemu-img gets its files as open descriptors, under the names UNPACK_FD_PREFIX "NUMBER". Only
  * ppn-confine.so can open such a name, so a qemu-img without it reads nothing. */
 
@@ -21,6 +24,7 @@ enum {
     UNPACK_DATA_MAX = 256 * 1024,
     UNPACK_NAME_MAX = 1023,
     UNPACK_FILES_MAX = 2100, /* a VMDK of 4 TiB has 2,049 parts */
+    UNPACK_MEMBERS_MAX = 64,
     UNPACK_OVF_MAX = 16 * 1024 * 1024,
     UNPACK_OVF_FILES_MAX = 256
 };

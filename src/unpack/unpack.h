@@ -15,6 +15,9 @@ typedef void unpack_sink(enum unpack_type type, uint64_t offset, struct ppn_slic
 enum ppn_error unpack_extract(int fd, const char *packing, unpack_sink *sink,
                               struct ppn_failure *failure) PPN_CHECK;
 
+/* Lists the files of the plain tar `fd`. It refuses links and devices, and skips folders. */
+enum ppn_error unpack_members(int fd, unpack_sink *sink, struct ppn_failure *failure) PPN_CHECK;
+
 /* Finds the disks and the firmware in an OVF descriptor (DMTF DSP0243). */
 enum ppn_error unpack_ovf(struct ppn_slice xml, unpack_sink *sink,
                           struct ppn_failure *failure) PPN_CHECK;

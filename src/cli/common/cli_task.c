@@ -239,9 +239,12 @@ int cli_task_follow(struct cli *cli, const struct cli_task *task, const json_t *
     int code = CLI_OK;
     if (task->detach) {
         following.task = json_deep_copy(begun);
-        print_detached(cli, begun);
+        if (!task->quiet)
+            print_detached(cli, begun);
     } else {
         catch_interrupt(cli_text(begun, "id"), &before);
+        if (task->attended)
+            (void)sigaction(SIGINT, &before, NULL);
         show(&following, begun);
         enum ppn_error error = wait_for_end(&following, &failure);
         (void)sigaction(SIGINT, &before, NULL);

@@ -18,6 +18,13 @@
     X(revert)                                                                                      \
     X(drain)                                                                                       \
     X(move)                                                                                        \
+    X(clone)                                                                                       \
+    X(export)                                                                                      \
+    X(import)                                                                                      \
+    X(files)                                                                                       \
+    X(files_remove)                                                                                \
+    X(file_get)                                                                                    \
+    X(file_put)                                                                                    \
     X(tasks)                                                                                       \
     X(task)                                                                                        \
     X(task_cancel)

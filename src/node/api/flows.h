@@ -42,6 +42,7 @@ struct node_flows {
     struct node_spawn_origin *spawn_origin;
     struct node_spawn_target *spawn_target;
     struct node_moves *moves;
+    struct node_copies *copies;
 
     struct node_events *events;
     struct node_remote *remote;

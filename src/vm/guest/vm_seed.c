@@ -70,6 +70,34 @@ static const char ready_script[] =
     "    echo \"ready %s $result\" >/dev/virtio-ports/" VM_READY_PORT "\n"
     ") </dev/null >/dev/null 2>&1 &\n";
 
+/* At the first boot of a copy. cloud-init renews host name and host keys for a new instance, but
+ * not the machine id, and it leaves the original's authority among the authorized keys. journald
+ * finds its files by the machine id. */
+static const char renew_script[] =
+    "#!/bin/sh\n"
+    "id=$(echo %s | tr -d -) mark=/var/lib/cloud/ppn-renewed\n"
+    "[ -d /var/lib/cloud ] && [ \"$(cat $mark 2>/dev/null)\" != $id ] || exit 0\n"
+    "[ ! -e /etc/machine-id ] || echo $id >/etc/machine-id\n"
+    "dbus=/var/lib/dbus/machine-id\n"
+    "[ ! -f $dbus ] || [ -L $dbus ] || echo $id >$dbus\n"
+    "cut -d : -f 6 /etc/passwd | sort -u | while read -r home; do\n"
+    "    for file in \"$home\"/.ssh/authorized_keys \"$home\"/.ssh/authorized_keys2; do\n"
+    "        [ -f \"$file\" ] && [ ! -L \"$file\" ] && grep -q ' ppn ssh$' \"$file\" &&\n"
+    "            sed -i '/^cert-authority .* ppn ssh$/d' \"$file\"\n"
+    "    done\n"
+    "done\n"
+    "systemctl --no-block try-restart systemd-journald 2>/dev/null\n"
+    "sync\n"
+    "echo $id >$mark\n";
+
+/* The user-data of a copy, whose disk is set up already. For a new instance cloud-init would write
+ * the package sources, locale, mounts and passwords again, over what the person has made of them. */
+static const char copy_user_data[] =
+    "#cloud-config\n"
+    "{\"cloud_init_modules\":[\"growpart\",\"resizefs\",\"set_hostname\",\"update_hostname\","
+    "\"update_etc_hosts\",\"users_groups\",\"ssh\"],\"cloud_config_modules\":[],"
+    "\"cloud_final_modules\":[\"scripts_vendor\",\"scripts_per_boot\",\"final_message\"]}\n";
+
 static bool key_valid(const char *key)
 {
     if (!key[0] || key[0] == '#' || key[0] == ' ')
@@ -145,10 +173,10 @@ static char *config_text(const struct vm_seed *seed)
     json_t *user = json_object();
     if (spec->config.user[0])
         json_object_set_new(user, "name", json_string(spec->config.user));
-    if (spec->password_hash[0]) {
+    if (spec->password_hash[0] || seed->copied) /* a copy keeps the password on its disk */
         json_object_set_new(user, "lock_passwd", json_false());
+    if (spec->password_hash[0])
         json_object_set_new(user, "passwd", json_string(spec->password_hash));
-    }
     json_object_set_new(config, "user", user);
     if (strcmp(spec->config.user, "root") == 0) /* else root's keys only print a refusal */
         json_object_set_new(config, "disable_root", json_false());
@@ -205,6 +233,9 @@ static char *vendor_data(const struct vm_seed *seed, const char *uuid)
                                 "content", config, "type", "text/cloud-boothook", "content", begun,
                                 "type", "text/x-shellscript", "content", ready);
     free(config);
+    if (seed->copied)
+        json_array_append_new(archive, json_pack("{s:s, s:o}", "type", "text/cloud-boothook",
+                                                 "content", json_sprintf(renew_script, uuid)));
     if (strcmp(seed->spec->config.user, "root") == 0) {
         json_array_append_new(archive, root_login(seed, "text/cloud-boothook", "authorized_keys2"));
         json_array_append_new(archive, root_login(seed, "text/x-shellscript", "authorized_keys"));
@@ -244,7 +275,7 @@ static json_t *lan_card(const struct vm_address *address, json_t *first)
  * networkd's renderer of older cloud-init turns the latter into no default route. cloud-init 22.4
  * reads ::/0 as ::/64, so that route comes in halves. All other guests are on the link, since not
  * every renderer knows a gateway outside of the address's network. */
-static json_t *network_config(const struct vm_address *address)
+static json_t *network_config(const struct vm_address *address, bool copied)
 {
     char mac[18], ipv4[OS_ENDPOINT_TEXT], ipv6[OS_ENDPOINT_TEXT], gateway[OS_ENDPOINT_TEXT];
     uint8_t m[6];
@@ -269,6 +300,9 @@ static json_t *network_config(const struct vm_address *address)
     json_t *cards = json_pack("{s:o}", "nic0", nic);
     if (vm_address_on_lan(address))
         json_object_set_new(cards, "nic1", lan_card(address, nic));
+    /* A copy asks for its first lease before it has a machine id of its own. */
+    if (copied && vm_address_on_lan(address))
+        json_object_set_new(json_object_get(cards, "nic1"), "dhcp-identifier", json_string("mac"));
     return json_pack("{s:i, s:o}", "version", 2, "ethernets", cards);
 }
 
@@ -284,7 +318,7 @@ char *vm_seed_text(const struct vm_seed *seed, enum vm_seed_part part)
     case VM_SEED_NETWORK:
         if (!vm_address_set(&seed->address))
             return dump(json_pack("{s:i, s:{}}", "version", 2, "ethernets"), "");
-        return dump(network_config(&seed->address), "");
+        return dump(network_config(&seed->address, seed->copied), "");
     }
     PPN_UNREACHABLE();
 }
@@ -292,7 +326,7 @@ char *vm_seed_text(const struct vm_seed *seed, enum vm_seed_part part)
 enum ppn_error vm_seed_build(const struct vm_seed *seed, uint8_t *image)
 {
     const struct ppn_vm_spec *spec = seed->spec;
-    static const char empty[] = "#cloud-config\n{}\n";
+    const char *empty = seed->copied ? copy_user_data : "#cloud-config\n{}\n";
     char *meta = vm_seed_text(seed, VM_SEED_META);
     char *vendor = vm_seed_text(seed, VM_SEED_VENDOR);
     char *net = vm_seed_text(seed, VM_SEED_NETWORK);
@@ -300,7 +334,7 @@ enum ppn_error vm_seed_build(const struct vm_seed *seed, uint8_t *image)
     if (meta && vendor && net) {
         struct ppn_slice user = spec->user_data_size > 0
                                     ? ppn_slice(spec->user_data, spec->user_data_size)
-                                    : ppn_slice(empty, sizeof(empty) - 1);
+                                    : ppn_slice(empty, strlen(empty));
         struct vm_fat_file files[] = {
             {"meta-data", ppn_slice(meta, strlen(meta))},
             {"user-data", user},

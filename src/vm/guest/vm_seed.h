@@ -23,6 +23,7 @@ struct vm_seed {
     const struct ppn_vm_spec *spec; /* it has passed vm_seed_check */
     const uint8_t *login_secret;    /* vm_login.h */
     struct vm_address address;      /* not set: no network card */
+    bool copied;                    /* its disk was another VM's: a clone or an import */
 };
 
 /* Checks what a person gave: user name, keys, user-data. INVALID names the field. */

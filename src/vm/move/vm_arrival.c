@@ -259,7 +259,8 @@ enum ppn_error vm_arrival_create(struct vm_host *host, const struct vm_prepare *
     make_local(&record, record.slot, prepare->kvm, prepare->isolation);
     struct vm_seed seed = {.spec = prepare->spec,
                            .login_secret = record.login_secret,
-                           .address = record.status.address};
+                           .address = record.status.address,
+                           .copied = true};
     uint8_t *image = malloc(VM_FAT_BYTES);
     error = image ? vm_seed_build(&seed, image) : PPN_ERROR_NO_MEMORY;
     if (!error)

@@ -108,6 +108,8 @@ static struct ppn_request_id accepted_holder(const struct node_name_claims *clai
     for (uint32_t i = 0; i < NODE_NAME_KEPT_MAX; i++)
         if (keeps(claims, &claims->kept[i], use))
             return claims->kept[i].vm;
+    if (claims->held != NULL && claims->held(claims->held_context, use->name, &vm.info.id))
+        return vm.info.id;
     /* The asker may not have the latest list of this node. */
     if (is_listed(claims, use->name, &use->request, &vm) && is_self(claims->pool, &vm.node))
         return vm.info.id;

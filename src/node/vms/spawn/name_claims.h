@@ -43,6 +43,9 @@ struct node_name_claims {
     struct node_peers *peers;
     const struct node_directory *directory;
     const struct node_spawn *spawn;
+    /* May be NULL. Whether a clone or an import on this node will have the name, and its id. */
+    bool (*held)(void *context, const char *name, struct ppn_request_id *vm);
+    void *held_context;
     struct node_name_claim *open;
     uint32_t kept_next;
     struct node_name_kept kept[NODE_NAME_KEPT_MAX];

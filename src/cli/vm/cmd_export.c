@@ -1,0 +1,345 @@
+// SPDX-License-Identifier: ISC
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <limits.h>
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/common/cli_print.h"
+#include "cli/vm/copy_link.h"
+#include "os/os_file.h"
+
+enum { BLOCK = 512, FLUSH_BYTES = 32 * 1024 * 1024, HEADERS_BYTES = VM_MANIFEST_TEXT_MAX };
+
+struct export
+{
+    struct cli *cli;
+    const char *path;
+    bool replaces;
+    char part[PATH_MAX]; /* its name until it is whole; "": it has none */
+    int fd;
+    uint64_t size, flushed; /* of the tar so far */
+    struct api_client_failure failure;
+    struct copy_link link;
+    struct cli_progress progress;
+    struct vm_manifest manifest;
+    enum vm_manifest_file file;
+    uint64_t got; /* of that file */
+    EVP_MD_CTX *sha;
+};
+
+static bool cannot_write(struct export *export, int number)
+{
+    (void)ppn_fail(&export->failure.failure, os_errno(number), "cannot write %.200s: %s",
+                   export->path, strerror(number));
+    return false;
+}
+
+/* ---- the file ---- */
+
+static int open_folder(const char *path, int flags)
+{
+    char copy[PATH_MAX];
+    (void)snprintf(copy, sizeof(copy), "%s", path);
+    return open(dirname(copy), flags | O_CLOEXEC, 0600);
+}
+
+static void name_part(struct export *export)
+{
+    (void)snprintf(export->part, sizeof(export->part), "%s.%d.part", export->path, (int)getpid());
+}
+
+/* Where the file system allows it the file has no name yet, so that no crash leaves a part. */
+static bool create(struct export *export)
+{
+    export->fd = open_folder(export->path, O_TMPFILE | O_WRONLY);
+    if (export->fd < 0 && errno == EOPNOTSUPP) {
+        name_part(export);
+        export->fd = open(export->part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    }
+    if (export->fd >= 0)
+        return true;
+    export->part[0] = '\0';
+    return cannot_write(export, errno);
+}
+
+static bool give_name(struct export *export)
+{
+    char self[64];
+    (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", export->fd);
+    if (fsync(export->fd) != 0)
+        return cannot_write(export, errno);
+    if (export->part[0] == '\0') {
+        name_part(export);
+        if (linkat(AT_FDCWD, self, AT_FDCWD, export->part, AT_SYMLINK_FOLLOW) != 0) {
+            export->part[0] = '\0';
+            return cannot_write(export, errno);
+        }
+    }
+    int result = renameat2(AT_FDCWD, export->part, AT_FDCWD, export->path,
+                           export->replaces ? 0 : RENAME_NOREPLACE);
+    if (result != 0 && errno == EINVAL &&
+        access(export->path, F_OK) != 0) /* NFS has no such flag */
+        result = rename(export->part, export->path);
+    if (result != 0)
+        return cannot_write(export, errno);
+    export->part[0] = '\0';
+    int folder = open_folder(export->path, O_RDONLY | O_DIRECTORY);
+    if (folder >= 0) { /* a folder may be writable and not readable */
+        (void)fsync(folder);
+        (void)close(folder);
+    }
+    return true;
+}
+
+static bool append(struct export *export, struct ppn_slice bytes)
+{
+    for (size_t done = 0; done < bytes.size;) {
+        ssize_t written = write(export->fd, bytes.data + done, bytes.size - done);
+        if (written <= 0)
+            return cannot_write(export, written < 0 ? errno : ENOSPC);
+        done += (size_t)written;
+    }
+    export->size += bytes.size;
+    if (export->size - export->flushed < FLUSH_BYTES)
+        return true;
+    export->flushed = export->size; /* a full cache would stall the guests of this machine */
+    return fdatasync(export->fd) == 0 || cannot_write(export, errno);
+}
+
+/* ---- tar ---- */
+
+static bool pad(struct export *export, size_t more_blocks)
+{
+    static const uint8_t zeros[3 * BLOCK];
+    return append(export,
+                  ppn_slice(zeros, (BLOCK - export->size % BLOCK) % BLOCK + more_blocks * BLOCK));
+}
+
+/* POSIX ustar. From 8 GiB on the size is in base 256, which all current tars read. */
+static bool append_header(struct export *export, const char *name, uint64_t size)
+{
+    enum { MODE = 100, SIZE = 124, TIME = 136, SUM = 148, TYPE = 156, MAGIC = 257, NUMBER = 12 };
+    static const char owner[] = "0000600\0"
+                                "0000000\0"
+                                "0000000",
+                      magic[] = "ustar\0"
+                                "00";
+    char header[BLOCK] = "";
+    unsigned sum = 0;
+    (void)snprintf(header, MODE, "%s", name);
+    memcpy(header + MODE, owner, sizeof(owner));
+    if (snprintf(header + SIZE, NUMBER, "%011" PRIo64, size) >= NUMBER) {
+        struct ppn_writer writer = ppn_writer(header + SIZE, NUMBER);
+        ppn_write_u32(&writer, UINT32_C(1) << 31);
+        ppn_write_u64(&writer, size);
+    }
+    (void)snprintf(header + TIME, NUMBER, "%011" PRIo32, (uint32_t)time(NULL));
+    memset(header + SUM, ' ', TYPE - SUM);
+    header[TYPE] = '0';
+    memcpy(header + MAGIC, magic, sizeof(magic));
+    for (size_t i = 0; i < BLOCK; i++)
+        sum += (uint8_t)header[i];
+    (void)snprintf(header + SUM, TYPE - SUM - 1, "%06o", sum & 0777777);
+    return append(export, ppn_slice(header, BLOCK));
+}
+
+/* ---- fetching ---- */
+
+static void show(void *context)
+{
+    struct export *export = context;
+    if (export->file == VM_MANIFEST_DISK && !export->cli->json)
+        cli_progress_bytes(&export->progress, export->got, export->manifest.sizes[export->file],
+                           "Writing the file");
+}
+
+static bool on_bytes(void *context, struct ppn_slice bytes)
+{
+    struct export *export = context;
+    if (bytes.size > export->manifest.sizes[export->file] - export->got) {
+        (void)ppn_fail(&export->failure.failure, PPN_ERROR_CORRUPT,
+                       "the node sends too many bytes");
+        return false;
+    }
+    export->got += bytes.size;
+    export->link.moved_ms = cli_now_ms();
+    (void)EVP_DigestUpdate(export->sha, bytes.data, bytes.size);
+    show(export);
+    return append(export, bytes);
+}
+
+static bool fetch_rest(struct export *export)
+{
+    char target[API_TARGET_MAX];
+    struct api_client_call call = {.method = API_GET,
+                                   .target = target,
+                                   .context = export,
+                                   .on_tick = show,
+                                   .on_bytes = on_bytes};
+    struct api_client_failure failure = {0};
+    uint64_t there = 0;
+    while (copy_link_size(&export->link, export->file, &export->progress, &there, &failure) ==
+           PPN_OK) {
+        copy_link_target(&export->link, export->file, export->got, target);
+        api_client_timeout(cli_api(export->cli), 0);
+        (void)!api_client_do(cli_api(export->cli), &call, NULL, &failure);
+        if (export->failure.failure.code != PPN_OK)
+            return false;
+        if (export->got == export->manifest.sizes[export->file])
+            return true;
+        if (!copy_link_retry(&export->link))
+            break;
+    }
+    (void)ppn_fail(&export->failure.failure,
+                   failure.failure.code != PPN_OK ? failure.failure.code : PPN_ERROR_TIMEOUT,
+                   "the copy did not come, so no file was written: %.160s", failure.failure.text);
+    return false;
+}
+
+static bool fetch(struct export *export, enum vm_manifest_file file)
+{
+    struct ppn_hash hash = {0};
+    export->file = file;
+    export->got = 0;
+    if (export->manifest.sizes[file] == 0)
+        return true;
+    if (EVP_DigestInit_ex(export->sha, EVP_sha256(), NULL) != 1)
+        return cannot_write(export, ENOMEM);
+    if (!append_header(export, vm_manifest_file_name(file), export->manifest.sizes[file]) ||
+        !fetch_rest(export))
+        return false;
+    (void)EVP_DigestFinal_ex(export->sha, hash.bytes, NULL);
+    if (ppn_hash_equal(&hash, &export->manifest.hashes[file]))
+        return pad(export, 0);
+    (void)ppn_fail(&export->failure.failure, PPN_ERROR_CORRUPT,
+                   "%s was damaged on its way, so no file was written; export it again",
+                   vm_manifest_file_name(file));
+    return false;
+}
+
+static bool has_room(struct export *export)
+{
+    struct statvfs about;
+    char needed[CLI_TEXT_MAX], left[CLI_TEXT_MAX];
+    uint64_t size = export->manifest.sizes[0] + export->manifest.sizes[1] + HEADERS_BYTES;
+    if (fstatvfs(export->fd, &about) != 0 || about.f_blocks == 0 ||
+        about.f_bavail * about.f_frsize >= size)
+        return true;
+    cli_size_text(size, needed);
+    cli_size_text(about.f_bavail * about.f_frsize, left);
+    (void)ppn_fail(&export->failure.failure, PPN_ERROR_NO_SPACE,
+                   "%.200s needs %s, and its disk has only %s free; choose another folder",
+                   export->path, needed, left);
+    return false;
+}
+
+static bool write_file(struct export *export, const json_t *task)
+{
+    const json_t *manifest = json_object_get(json_object_get(task, "result"), "manifest");
+    if (vm_manifest_from_json(manifest, &export->manifest, &export->failure.failure) != PPN_OK ||
+        !has_room(export))
+        return false;
+    char *text = json_dumps(manifest, JSON_INDENT(2));
+    size_t size = text != NULL ? strlen(text) : 0;
+    copy_link_bind(&export->link, task);
+    export->sha = EVP_MD_CTX_new();
+    bool whole = (text != NULL && export->sha != NULL) || cannot_write(export, ENOMEM);
+    whole = whole && append_header(export, VM_MANIFEST_NAME, size + 1) &&
+            append(export, ppn_slice(text, size)) && append(export, ppn_slice("\n", 1)) &&
+            pad(export, 0) && fetch(export, VM_MANIFEST_UEFI) && fetch(export, VM_MANIFEST_DISK) &&
+            pad(export, 2) && give_name(export);
+    EVP_MD_CTX_free(export->sha);
+    free(text);
+    cli_progress_clear(&export->progress);
+    return whole;
+}
+
+/* ---- the command ---- */
+
+static void report(const struct export *export, const json_t *task)
+{
+    char size[CLI_TEXT_MAX];
+    cli_size_text(export->size, size);
+    if (export->cli->json)
+        cli_print_json(json_pack("{s:i, s:O, s:I}", "schema", API_SCHEMA, "task", task,
+                                 "size_bytes", (json_int_t) export->size));
+    else
+        (void)printf("%s is in %s (%s). The file is not encrypted: it has all that the VM's disk "
+                     "has.\n",
+                     export->manifest.config.name, export->path, size);
+}
+
+static int ask_to_replace(struct export *export, bool yes)
+{
+    struct stat about;
+    size_t length = strlen(export->path);
+    if (length == 0 || strcmp(export->path, "-") == 0 || export->path[length - 1] == '/')
+        return cli_usage(export->cli, "give the name of a file, such as web.ppn.tar");
+    if (lstat(export->path, &about) != 0)
+        return CLI_OK;
+    if (!S_ISREG(about.st_mode))
+        return cli_usage(export->cli, "%s exists and is no regular file; give a new name",
+                         export->path);
+    export->replaces = true;
+    return cli_confirm(export->cli, yes, "%s exists. Replace it?", export->path);
+}
+
+static int export_vm(struct export *export, const char *vm, const char *snapshot)
+{
+    struct cli_task task = {.quiet = true, .attended = true};
+    json_t *body = json_pack("{s:s*}", "snapshot", snapshot), *finished = NULL;
+    if (body == NULL)
+        return cli_usage(export->cli, "--snapshot: that is no name");
+    copy_link_open(&export->link, export->cli, body);
+    int code = CLI_OK;
+    if (create(export))
+        code = cli_task_run_on(export->cli, &task, vm, "export", json_incref(body), &finished);
+    if (code == CLI_OK && export->fd >= 0 && write_file(export, finished))
+        report(export, finished);
+    else if (code == CLI_OK)
+        code = cli_failed(export->cli, &export->failure);
+    if (export->part[0] != '\0')
+        (void)unlink(export->part);
+    if (export->fd >= 0)
+        (void)close(export->fd);
+    copy_link_release(&export->link, finished != NULL);
+    json_decref(finished);
+    json_decref(body);
+    return cli_finish(code);
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"snapshot", required_argument, NULL, CLI_LONG},
+                                            {"yes", no_argument, NULL, CLI_OPTION_YES},
+                                            CLI_COMMON_OPTIONS};
+    static struct export export;
+    struct cli_task task = {0};
+    const char *snapshot = NULL;
+    while (cli_task_getopt(cli, &task, argc, argv, "h", options) == CLI_LONG)
+        snapshot = optarg;
+    if (!cli_arguments(cli, argc, 2, 2))
+        return cli->exit;
+    export = (struct export){.cli = cli, .path = argv[optind + 1], .progress.cli = cli};
+    int code = ask_to_replace(&export, task.yes);
+    return code != CLI_OK ? code : export_vm(&export, argv[optind], snapshot);
+}
+
+const struct cli_command cli_export = {
+    .name = "export",
+    .synopsis = "VM FILE [--snapshot NAME] [--yes]",
+    .summary = "Writes a VM into one file that works in any pool, also while it runs",
+    .options = "  --snapshot NAME  export this snapshot, not the present state\n"
+               "  --yes            replace FILE without asking\n",
+    .run = run,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn export web web.ppn.tar\n",
+    .complete = "/v1/vms|:files"};

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What `ppn clone`, `ppn export` and `ppn import` share. */
+
+#include <sys/types.h>
+
+#include "base/id.h"
+#include "cli/common/cli_task.h"
+#include "vm/json/vm_manifest.h"
+
+/* The way to the files of a task (/v1/tasks/ID/files). */
+struct copy_link {
+    struct cli *cli;
+    char id[PPN_UUID_TEXT];
+    char node[2 * PPN_ID_SIZE + 1];
+    int64_t moved_ms; /* when a byte last moved */
+    pid_t guard;
+    int guard_fd;
+};
+
+/* Chooses the id of the task and puts it into `body`. From now on, if this program ends in any way
+ * before copy_link_release, another process cancels the task and removes its files. */
+void copy_link_open(struct copy_link *link, struct cli *cli, json_t *body);
+/* Takes the node from the task. */
+void copy_link_bind(struct copy_link *link, const json_t *task);
+/* With `clean` it first waits a while for the task to be cancelled and its files to be removed. */
+void copy_link_release(struct copy_link *link, bool clean);
+
+void copy_link_target(const struct copy_link *link, enum vm_manifest_file file, uint64_t offset,
+                      char target[static API_TARGET_MAX]);
+/* The bytes of the file that the task's node has. It waits for that node as long as the node would
+ * wait for this one. NOT_FOUND: the task has no files (any more). */
+struct cli_progress;
+enum ppn_error copy_link_size(struct copy_link *link, enum vm_manifest_file file,
+                              struct cli_progress *progress, uint64_t *size,
+                              struct api_client_failure *failure) PPN_CHECK;
+/* After a transfer that broke. False: nothing has moved for too long. */
+bool copy_link_retry(struct copy_link *link);
+
+/* Reads the options of a new VM into `body`. False: cli->exit says why. */
+bool copy_options(struct cli *cli, struct cli_task *task, int argc, char **argv, json_t *body);
+/* Waits a moment until this node lists the VM that the task made. */
+void copy_wait_listed(struct cli *cli, const json_t *task);
+
+#define COPY_OPTIONS_HELP                                                                          \
+    "  --stopped        do not start it\n"                                                         \
+    "  -m, --memory SIZE, --cpus N, --disk SIZE\n"                                                 \
+    "                   other sizes than the original's; the disk can only grow\n"                 \
+    "  --group NAME, --private, --restart RULE, --isolation KIND, --allow-emulation\n"             \
+    "                   as for ppn run\n"

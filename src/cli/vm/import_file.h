@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Reads and checks a file of `ppn export`, which may come from anybody. Only the confined
+ * ppn-unpack reads its tar headers. A function that returns false has printed why. */
+
+#include "cli/image/disk_work.h"
+#include "vm/json/vm_manifest.h"
+
+struct import_file {
+    struct disk_work work; /* set `source` and `progress.cli` */
+    struct vm_manifest manifest;
+    uint64_t starts[VM_MANIFEST_FILES]; /* in work.file.fd */
+};
+
+/* All that takes no time: the entries, the manifest, the sizes, and the header and tables of the
+ * disk. The caller closes work.file.fd. */
+bool import_file_open(struct import_file *file);
+bool import_file_check_sums(struct import_file *file);

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The jobs that go through all files of a copy. */
+
+#include "node/vms/copies/copy_job.h"
+#include "vm/json/vm_manifest.h"
+
+/* Comes once, and the job is freed then. `found` has the sizes and hashes, after node_files_sum. */
+typedef void node_files_fn(void *context, const struct vm_manifest *found,
+                           const struct ppn_failure *failure);
+
+struct node_files_request {
+    const struct node_pool *pool;
+    const char *directory; /* copied */
+    node_files_fn *done;
+    void *context;
+};
+
+/* Each returns NULL if it is out of memory. */
+
+/* Copies the UEFI variables from `variables` if that file exists, and makes all files durable. */
+struct node_job *node_files_finish(const struct node_files_request *request, const char *variables);
+/* Measures and hashes the files. With `expected` they must be those of that manifest, and the disk
+ * must be a whole qcow2 that needs no other file. */
+struct node_job *node_files_sum(const struct node_files_request *request,
+                                const struct vm_manifest *expected);
+/* Brings what the disk has so far out of the cache. */
+struct node_job *node_files_flush(const struct node_files_request *request);

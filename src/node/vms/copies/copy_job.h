@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* File work of a clone, an export or an import, in short turns on the daemon's worker threads. */
+
+#include "node/pool/pool.h"
+
+/* The first member of its owner's struct, which is from malloc. */
+struct node_job {
+    /* In a thread. It returns true for another turn. */
+    bool (*run)(struct node_job *job);
+    /* In the loop, after the last turn or the first failure. It may start or drop the job. */
+    void (*done)(struct node_job *job);
+    /* Frees what the struct holds. */
+    void (*release)(struct node_job *job);
+    struct ppn_failure failure;
+
+    const struct node_pool *pool;
+    struct os_timer retry;
+    bool submitted, again, dropped;
+};
+
+void node_job_start(struct node_job *job, const struct node_pool *pool);
+/* Frees it, now or after its present turn. `done` does not come. NULL is allowed. */
+void node_job_drop(struct node_job *job);

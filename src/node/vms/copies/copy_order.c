@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: ISC
+#include "node/vms/copies/copy_order.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/features.h"
+#include "node/vms/spawn/placement_view.h"
+#include "node/vms/spawn/share.h"
+#include "node/vms/spawn/spawn.h"
+#include "node/vms/spawn/spawn_target.h"
+#include "vm/json/vm_json.h"
+
+#define SIGNED(member, type)                                                                       \
+    PPN_FIELD(struct ppn_vm_assignment, member, #member, type), .flags = PPN_FIELD_STORED
+#define ORDER(member, key, type)                                                                   \
+    PPN_FIELD(struct node_copy_order, member, key, type),                                          \
+        .flags = PPN_FIELD_STORED | PPN_FIELD_EMPTY
+
+static const struct ppn_field signed_rows[] = {{SIGNED(owner, BYTES)}, {SIGNED(signature, BYTES)}};
+static const struct ppn_fields signed_fields = {signed_rows,
+                                                sizeof(signed_rows) / sizeof(signed_rows[0])};
+
+static const struct ppn_field order_rows[] = {
+    {ORDER(snapshot, "snapshot", TEXT)},
+    {ORDER(stopped, "stopped", BOOL)},
+    {ORDER(isolation, "isolation", WORD), .max = PPN_ISOLATION_TDX, .words = ppn_isolation_words},
+    {ORDER(manifest.no_cloud_init, "no_cloud_init", BOOL)},
+    {ORDER(manifest.sizes[VM_MANIFEST_DISK], "disk_size", SIZE), .max = INT64_MAX},
+    {ORDER(manifest.sizes[VM_MANIFEST_UEFI], "uefi_size", SIZE), .max = INT64_MAX},
+    {ORDER(manifest.hashes[VM_MANIFEST_DISK], "disk_sha256", BYTES)},
+    {ORDER(manifest.hashes[VM_MANIFEST_UEFI], "uefi_sha256", BYTES)},
+};
+static const struct ppn_fields order_fields = {order_rows,
+                                               sizeof(order_rows) / sizeof(order_rows[0])};
+
+static json_t *stored(const struct ppn_fields *fields, const void *owner, json_t *object)
+{
+    if (object != NULL && vm_json_store(fields, owner, object))
+        return object;
+    json_decref(object);
+    return NULL;
+}
+
+json_t *node_copy_assignment_json(const struct ppn_vm_assignment *assignment)
+{
+    return stored(&signed_fields, assignment, json_object());
+}
+
+bool node_copy_assignment_read(const json_t *object, struct ppn_vm_assignment *assignment)
+{
+    return vm_json_load(&signed_fields, object, assignment) == NULL;
+}
+
+json_t *node_copy_order_json(const struct node_copy_order *order)
+{
+    return stored(&order_fields, order,
+                  json_pack("{s:o, s:o}", "config", vm_config_to_json(&order->manifest.config),
+                            "assignment", node_copy_assignment_json(&order->assignment)));
+}
+
+bool node_copy_order_read(const json_t *state, struct node_copy_order *order)
+{
+    memset(order, 0, sizeof(*order));
+    return vm_json_load(&order_fields, state, order) == NULL &&
+           node_copy_assignment_read(json_object_get(state, "assignment"), &order->assignment) &&
+           vm_config_from_json(json_object_get(state, "config"), &order->manifest.config, NULL) ==
+               PPN_OK;
+}
+
+/* A VM that stays off needs only a machine that is large enough, and room on its disk. */
+static void as_if_idle(struct ppn_load *load)
+{
+    load->memory_reserved_bytes = load->vcpus_reserved = 0;
+    load->memory_available_bytes = UINT64_MAX;
+}
+
+enum ppn_error node_copy_place(const struct node_move_parts *parts, const struct ppn_request_id *id,
+                               const struct node_copy_order *order, struct ppn_node_id *node,
+                               struct ppn_failure *failure)
+{
+    struct placement_request request = {.demand = &order->manifest.config.demand,
+                                        .arch = "",
+                                        .asker_rights = node_rights(parts->pool),
+                                        .features_required = PPN_FEATURE_VM_CHANGES};
+    char why[PPN_FAILURE_TEXT_MAX];
+    size_t count = 0;
+    struct placement_node *nodes = node_placement_view(parts->pool, parts->peers, &count);
+    struct placement_row *rows = nodes != NULL ? calloc(count + 1, sizeof(*rows)) : NULL;
+    enum ppn_error error = PPN_OK;
+    memcpy(&request.seed, &id->bytes[PPN_REQUEST_ID_SIZE - sizeof(request.seed)],
+           sizeof(request.seed));
+    for (size_t i = 0; rows != NULL && i < count; i++)
+        if (order->stopped && nodes[i].load != NULL)
+            as_if_idle((struct ppn_load *)nodes[i].load); /* the view's own copy */
+    if (rows == NULL) {
+        error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    } else if (placement_rank(nodes, count, &request, rows) > 0) {
+        *node = rows[0].node->id;
+    } else {
+        placement_none_text(rows, count, &request, why, sizeof(why));
+        error = ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s", why);
+    }
+    free(rows);
+    free(nodes);
+    return error;
+}
+
+static bool has_room(const struct node_move_parts *parts, const struct ppn_request_id *id,
+                     struct node_copy_order *order, char why[static PPN_REASON_MAX + 1])
+{
+    const struct ppn_demand *demand = &order->manifest.config.demand;
+    struct placement_request request = {.demand = demand, .arch = ""};
+    struct placement_verdict verdict;
+    struct placement_node self;
+    struct ppn_profile profile;
+    struct ppn_load load;
+    struct node_member asker;
+    if (node_member_by_id(parts->pool, &order->assignment.owner, &asker))
+        request.asker_rights = asker.rights;
+    node_spawn_target_describe(parts->spawn_target, &self, &profile, &load);
+    /* The load is a moment old, and may lack a VM that has just begun to arrive. */
+    uint64_t unused = vm_host_disk_free(parts->host);
+    if (unused < load.disk_free_bytes)
+        load.disk_free_bytes = unused;
+    if (order->stopped)
+        as_if_idle(&load);
+    if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
+        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        return false;
+    }
+    order->isolation = verdict.emulated ? PPN_ISOLATION_TCG : profile.isolation_max;
+    struct node_share_ask ask = {.member = &order->assignment.owner,
+                                 .vm = id,
+                                 .wanted = {order->stopped ? 0 : verdict.memory_need_bytes,
+                                            verdict.disk_need_bytes,
+                                            order->stopped ? 0 : demand->vcpus}};
+    return node_share_fits(parts->pool, parts->host, node_spawn_core(parts->spawn), &ask, why);
+}
+
+enum ppn_error node_copy_fit(const struct node_move_parts *parts, const struct ppn_request_id *id,
+                             struct node_copy_order *order, struct ppn_failure *failure)
+{
+    char room[PPN_REASON_MAX + 1];
+    const char *why = room;
+    if (vm_host_is_off(parts->host))
+        why = VM_HOST_OFF_TEXT;
+    else if (parts->pool->battery_low)
+        why = NODE_BATTERY_LOW_TEXT;
+    else if (has_room(parts, id, order, room))
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot take %s: %s", parts->pool->name,
+                    order->manifest.config.name, why);
+}

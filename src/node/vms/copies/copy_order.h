@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What a clone, an export or an import is to do, as its task stores it, and whether there is room
+ * for that. */
+
+#include "node/vms/copies/move_parts.h"
+#include "vm/json/vm_manifest.h"
+
+enum node_copy_kind { NODE_CLONE, NODE_EXPORT, NODE_IMPORT, NODE_COPY_KINDS };
+
+struct node_copy_order {
+    /* The config is that of the new VM, whose id is the task's. Only an import has files yet. */
+    struct vm_manifest manifest;
+    char snapshot[PPN_NAME_MAX + 1]; /* of the source; "": its present state */
+    struct ppn_vm_assignment assignment;
+    enum ppn_isolation isolation;
+    bool stopped;
+};
+
+/* NULL: out of memory. */
+json_t *node_copy_order_json(const struct node_copy_order *order);
+bool node_copy_order_read(const json_t *state, struct node_copy_order *order);
+json_t *node_copy_assignment_json(const struct ppn_vm_assignment *assignment);
+bool node_copy_assignment_read(const json_t *object, struct ppn_vm_assignment *assignment);
+
+/* At the node that is asked: the best node for an import. NO_CANDIDATE says why there is none. */
+enum ppn_error node_copy_place(const struct node_move_parts *parts, const struct ppn_request_id *id,
+                               const struct node_copy_order *order, struct ppn_node_id *node,
+                               struct ppn_failure *failure) PPN_CHECK;
+/* At the new VM's node, against the numbers of this moment. It sets order->isolation. */
+enum ppn_error node_copy_fit(const struct node_move_parts *parts, const struct ppn_request_id *id,
+                             struct node_copy_order *order, struct ppn_failure *failure) PPN_CHECK;

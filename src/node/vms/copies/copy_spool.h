@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The files of an export that wait to be fetched, or those of an import that wait to be filled.
+ * They travel over a connection of their own: a tunnel from the member that asked, or a pair of
+ * sockets for a person on this machine. A new connection replaces the old one, and may begin at any
+ * byte that is there. So a cut or a restart loses little.
+ *
+ *   client   NODE_SPOOL_REQUEST_BYTES: 1 (the version), 0 to read or 1 to write, the file, the offset
+ *   read     the spool sends the number of bytes that follow (8 bytes), and those
+ *   write    the client sends bytes and shuts its side down; the spool sends the file's new size
+ *
+ * Numbers are big-endian. The spool refuses by closing the connection. */
+
+#include "node/pool/pool.h"
+#include "vm/json/vm_manifest.h"
+
+struct node_spool;
+struct node_transfers;
+
+enum { NODE_SPOOL_IDLE_S = 15 * 60, NODE_SPOOL_REQUEST_BYTES = 11, NODE_SPOOL_ANSWER_BYTES = 8 };
+
+struct node_spool_config {
+    const struct node_pool *pool;
+    struct node_transfers *transfers;
+    struct ppn_request_id task;
+    struct ppn_node_id asker;
+    const char *directory; /* copied */
+    uint64_t sizes[VM_MANIFEST_FILES];
+    bool receives;
+    void *context;
+    void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes); /* if it receives */
+    /* It must close the spool. failure NULL: all files have come, though not yet durably. TIMEOUT:
+     * no byte moved for NODE_SPOOL_IDLE_S. Else a file cannot be written. */
+    void (*done)(void *context, const struct ppn_failure *failure);
+};
+
+/* NULL: out of memory. */
+struct node_spool *node_spool_open(const struct node_spool_config *config);
+/* The files stay. NULL is allowed. */
+void node_spool_close(struct node_spool *spool);
+
+const struct ppn_node_id *node_spool_asker(const struct node_spool *spool);
+bool node_spool_receives(const struct node_spool *spool);
+/* The bytes of the file that are here. */
+uint64_t node_spool_size(const struct node_spool *spool, enum vm_manifest_file file);
+/* A connection for a person on this machine: non-blocking, and the caller's. -1: see errno. */
+int node_spool_connect(struct node_spool *spool);
+
+/* For the tunnel of a member. */
+struct ppn_hash node_spool_key(const struct ppn_request_id *task);
+void node_spool_request(bool writes, enum vm_manifest_file file, uint64_t offset,
+                        uint8_t bytes[static NODE_SPOOL_REQUEST_BYTES]);

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The manifest of an exported VM: what it was, and which files belong to it
+ * (docs/internals/export-format.md). It may come from anybody. No I/O. */
+
+#include <jansson.h>
+
+#include "base/error.h"
+#include "base/slice.h"
+#include "base/vm.h"
+
+#define VM_MANIFEST_NAME "manifest.json"
+
+enum { VM_MANIFEST_VERSION = 1, VM_MANIFEST_TEXT_MAX = 32 * 1024 };
+enum vm_manifest_file { VM_MANIFEST_DISK, VM_MANIFEST_UEFI, VM_MANIFEST_FILES };
+
+struct vm_manifest {
+    struct ppn_vm_config config;
+    bool no_cloud_init;
+    uint64_t sizes[VM_MANIFEST_FILES]; /* 0: there is no such file */
+    struct ppn_hash hashes[VM_MANIFEST_FILES];
+};
+
+/* "disk.qcow2", "uefi-vars.fd": as in the folder of a VM. */
+const char *vm_manifest_file_name(enum vm_manifest_file file);
+/* VM_MANIFEST_FILES for any other name. */
+enum vm_manifest_file vm_manifest_file_named(const char *name);
+
+/* NULL: out of memory. */
+json_t *vm_manifest_to_json(const struct vm_manifest *manifest);
+/* VERSION: a newer PPN wrote it. INVALID. The text is a sentence about "it", the export. */
+enum ppn_error vm_manifest_from_json(const json_t *object, struct vm_manifest *manifest,
+                                     struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error vm_manifest_parse(struct ppn_slice text, struct vm_manifest *manifest,
+                                 struct ppn_failure *failure) PPN_CHECK;
+
+/* Makes a VM's config that of a copy: no base image, no published ports, no changes yet. */
+void vm_config_of_copy(struct ppn_vm_config *config);
+/* The same for a copy from a file. A stranger's file must not choose its neighbours, the LAN or
+ * emulation, and the nodes and labels of another pool mean nothing here. */
+void vm_config_of_import(struct ppn_vm_config *config);
