@@ -353,6 +353,72 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/clone:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_clone
+      x-from: members
+      summary: Begins a task that copies the VM on its node; the new VM gets the task's id
+      description: Also takes the fields of vm_change, for the new VM. The task's result has "vm" with id, name, node and state.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, name]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                name: { type: string }
+                snapshot: { type: string, description: "without it, the present state" }
+                stopped: { type: boolean }
+                assignment: { type: object, description: "a signature that the asked node adds; leave it out" }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/export:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_export
+      x-from: members
+      summary: Begins a task that copies the VM into files on its node
+      description: |
+        The task's result has "manifest". Fetch the files that it lists with task_file_get, and then remove them. The
+        node removes them by itself when nothing was fetched for 15 minutes. A tar of manifest.json and those files is
+        what `ppn export` writes.
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [id], properties: { id: { $ref: '#/components/schemas/TaskId' }, snapshot: { type: string } } }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/imports:
+    post:
+      operationId: vm_import
+      x-from: members
+      summary: Chooses a node, and begins a task there that waits for the files of an export; the new VM gets the task's id
+      description: |
+        Send the files with task_file_put. The task fails when nothing came for 15 minutes. It also takes the fields of
+        vm_change, for the new VM; the manifest's group, node, labels, LAN and emulation are not used. The task's result
+        is as for vm_clone.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, manifest]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                manifest: { type: object, description: the content of manifest.json }
+                name: { type: string, description: "without it, the manifest's" }
+                stopped: { type: boolean }
+                dry_run: { type: boolean, description: 'only check, and answer with "node"' }
+                assignment: { type: object, description: "a signature that the asked node adds; leave it out" }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/move:
     parameters:
       - { $ref: '#/components/parameters/vm' }
@@ -862,6 +928,64 @@ paths:
         - { name: node, in: query, schema: { type: string }, description: "ask only this node (name, fingerprint or id)" }
       responses:
         "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/tasks/{task}/files:
+    parameters:
+      - { name: task, in: path, required: true, schema: { $ref: '#/components/schemas/TaskId' } }
+      - { name: node, in: query, schema: { type: string }, description: "the task's node, unless it is this one" }
+    get:
+      operationId: task_files
+      x-from: members
+      summary: How many bytes of each file an export offers, or an import has; 404 once the import has all, or has failed
+      responses:
+        "200":
+          description: The sizes, by the names of the files
+          content:
+            application/json:
+              schema: { type: object, required: [schema, files], properties: { schema: { type: integer, enum: [1] }, files: { type: object, additionalProperties: { type: integer } } } }
+        default: { $ref: '#/components/responses/Failure' }
+    delete:
+      operationId: task_files_remove
+      x-from: members
+      summary: Removes the files of an export from its node
+      responses:
+        "200":
+          description: Removed
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/tasks/{task}/files/{file}:
+    parameters:
+      - { name: task, in: path, required: true, schema: { $ref: '#/components/schemas/TaskId' } }
+      - { name: file, in: path, required: true, schema: { type: string, enum: [disk.qcow2, uefi-vars.fd] } }
+      - { name: node, in: query, schema: { type: string }, description: "the task's node, unless it is this one" }
+      - { name: offset, in: query, schema: { type: integer }, description: "the first byte; at most what task_files gives" }
+    get:
+      operationId: task_file_get
+      x-from: local
+      summary: A file of an export. Ask the node that was asked for the export, and for one file at a time
+      responses:
+        "200":
+          description: Its bytes from the offset on
+          content:
+            application/octet-stream:
+              schema: { type: string, format: binary }
+        default: { $ref: '#/components/responses/Failure' }
+    put:
+      operationId: task_file_put
+      x-from: local
+      summary: Bytes of a file of an import, from the offset on. Ask the node that was asked for the import, one file at a time
+      requestBody:
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+      responses:
+        "200":
+          description: The bytes of the file that the task has now
+          content:
+            application/json:
+              schema: { type: object, required: [schema, size_bytes], properties: { schema: { type: integer, enum: [1] }, size_bytes: { type: integer } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/events:
     get:
