@@ -218,7 +218,7 @@ static void run_guest(struct world *w)
     bool halted = s->wanted && s->sealed && !s->runs && !s->released;
     if (!halted || s->core.working || s->core.record.step != MOVE_STEP_LAST)
         w->halted_at = w->now;
-    require(w, ppn_to_ms(ppn_between(w->halted_at, w->now)) < HALTED_S_MAX * 1000,
+    require(w, ppn_before(w->now, ppn_after(w->halted_at, ppn_seconds(HALTED_S_MAX))),
             "a guest stays off for a target that is silent");
 }
 

@@ -303,8 +303,10 @@ void node_moves_close(struct node_moves *moves)
     if (moves == NULL)
         return;
     node_move_planner_close(&moves->planner);
-    while (moves->requests != NULL)
-        finish(moves->requests, NULL, &stopped);
+    for (struct request *request = moves->requests, *next; request != NULL; request = next) {
+        next = request->next;
+        finish(request, NULL, &stopped);
+    }
     node_move_ins_close(moves->ins);
     free(moves);
 }

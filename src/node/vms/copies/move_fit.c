@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/vm_fields.h"
 #include "node/images/images.h"
@@ -12,6 +13,22 @@
 #include "node/vms/spawn/spawn_target.h"
 #include "vm/host/vm_file.h"
 #include "vm/move/vm_arrival.h"
+
+void node_move_measure(const struct node_move_parts *parts, const struct vm_departure *departure,
+                       const struct ppn_demand *demand, struct wire_move_vm *vm)
+{
+    const struct image *image =
+        image_store_by_hash(node_images_store(parts->images), &demand->image_hash);
+    vm->image_bytes = image != NULL ? image->facts.file_bytes : demand->image_bytes;
+    vm->disk_bytes = 0;
+    for (uint32_t layer = 0; layer <= vm_departure_status(departure).overlays; layer++) {
+        char path[VM_PATH_MAX + 1];
+        struct stat file;
+        vm_departure_path(departure, layer, path);
+        if (stat(path, &file) == 0)
+            vm->disk_bytes += (uint64_t)file.st_blocks * S_BLKSIZE;
+    }
+}
 
 /* node: the target's name if the user gave it, else "". It replaces a pin. */
 static void describe(const struct node_pool *pool, const struct vm_record *record,

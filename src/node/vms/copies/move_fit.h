@@ -4,7 +4,7 @@
 /* Whether a VM fits another node: as the source sees it, and as the target knows it. */
 
 #include "node/vms/copies/move_parts.h"
-#include "vm/core/vm_msg.h"
+#include "vm/move/vm_departure.h"
 #include "wire/move.h"
 
 enum { NODE_MOVE_CANDIDATES_MAX = 8 };
@@ -13,6 +13,10 @@ struct node_move_candidate {
     struct ppn_node_id id;
     bool rented;
 };
+
+/* At the source: sets the sizes in *vm. */
+void node_move_measure(const struct node_move_parts *parts, const struct vm_departure *departure,
+                       const struct ppn_demand *demand, struct wire_move_vm *vm);
 
 /* At the source: the best nodes first, or only `target` unless it is zero. NO_CANDIDATE says why
  * there is none. */

@@ -65,8 +65,10 @@ static void done(void *context, const struct ppn_failure *failure)
 static void free_move(struct move *move)
 {
     struct move **at = &move->ins->moves;
-    while (*at != move)
+    while (*at != move) {
+        PPN_ASSERT(*at != NULL);
         at = &(*at)->next;
+    }
     *at = move->next;
     os_timer_stop(&move->timer);
     node_ownership_forget(move->ins->parts->ownership, move);
@@ -454,7 +456,9 @@ enum ppn_error node_move_ins_open(const struct node_move_parts *parts, struct no
 
 void node_move_ins_close(struct node_move_ins *ins)
 {
-    while (ins != NULL && ins->moves != NULL)
-        free_move(ins->moves);
+    for (struct move *move = ins != NULL ? ins->moves : NULL, *next; move != NULL; move = next) {
+        next = move->next;
+        free_move(move);
+    }
     free(ins);
 }

@@ -4,12 +4,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
-#include "node/images/images.h"
 #include "node/pool/owners.h"
 #include "node/transfer/tunnel.h"
+#include "node/vms/copies/move_fit.h"
 #include "node/vms/copies/move_link.h"
+#include "node/vms/copies/move_report.h"
 #include "node/vms/copies/move_state.h"
 #include "node/vms/ownership.h"
 
@@ -61,22 +61,6 @@ static void fail(struct move *move, enum ppn_error code, const char *text)
     done(move, &failure);
 }
 
-void node_move_measure(const struct node_move_parts *parts, const struct vm_departure *departure,
-                       const struct ppn_demand *demand, struct wire_move_vm *vm)
-{
-    const struct image *image =
-        image_store_by_hash(node_images_store(parts->images), &demand->image_hash);
-    vm->image_bytes = image != NULL ? image->facts.file_bytes : demand->image_bytes;
-    vm->disk_bytes = 0;
-    for (uint32_t layer = 0; layer <= vm_departure_status(departure).overlays; layer++) {
-        char path[VM_PATH_MAX + 1];
-        struct stat file;
-        vm_departure_path(departure, layer, path);
-        if (stat(path, &file) == 0)
-            vm->disk_bytes += (uint64_t)file.st_blocks * S_BLKSIZE;
-    }
-}
-
 /* ---- steps of the task ---- */
 
 static void on_saved(void *context, struct node_task *task, const struct ppn_failure *failure)
@@ -90,22 +74,10 @@ static void on_saved(void *context, struct node_task *task, const struct ppn_fai
 
 static void save(struct move *move)
 {
-    static const char *const texts[] = {
-        [MOVE_STEP_COPY] = "Copying the disk to",
-        [MOVE_STEP_SWITCH] = "Sending the memory to",
-        [MOVE_STEP_HALT] = "Switching the VM off for its move to",
-        [MOVE_STEP_LAST] = "Copying the rest to",
-        [MOVE_STEP_UNDO] = "Calling off the move to",
-    };
     const struct move_source_record *record = &move->core.record;
     struct node_move_state state = move->stored;
     char text[PPN_REASON_MAX + 1];
-    bool again = record->step == MOVE_STEP_COPY && record->layer > 0;
-    bool all = record->step == MOVE_STEP_LAST && record->layer == 0;
-    (void)snprintf(text, sizeof(text), "%s %s",
-                   again ? "Copying the latest writes to"
-                         : texts[all ? MOVE_STEP_COPY : record->step],
-                   move->target);
+    node_move_step_text(record, move->target, text);
     if (state.record.live && !record->live)
         node_task_note(move->task, "The live move failed %d times, so the VM is restarted.",
                        MOVE_LIVE_TRIES);
@@ -349,37 +321,14 @@ static void free_move(struct move *move)
     free(move);
 }
 
-static json_t *result_of(const struct move *move)
-{
-
-    static const char *const texts[] = {" without a restart", " and starts there",
-                                        " and stays off"};
-    const struct node_move_state *stored = &move->stored;
-    enum move_arrival arrival = move->core.status.arrival;
-    enum move_way way = stored->record.step == MOVE_STEP_SWITCH ? MOVE_WAY_LIVE
-                        : stored->wanted                        ? MOVE_WAY_RESTART
-                                                                : MOVE_WAY_STOPPED;
-    const char *text = texts[way];
-    if (way == MOVE_WAY_LIVE && arrival == MOVE_ARRIVAL_FROM_DISK) {
-        way = MOVE_WAY_RESTART;
-        text = ", but its memory was lost on the way: it boots there as after a power cut";
-    } else if (way == MOVE_WAY_LIVE && arrival == MOVE_ARRIVAL_UNKNOWN) {
-        text = "; if that machine lost power in the move, the VM has booted again";
-    }
-    json_t *result = json_pack(
-        "{so ss ss}", "message",
-        json_sprintf("%s moved to %s%s.", node_task_subject(move->task), move->target, text),
-        "target", move->target, "way", move_way_name(way));
-    if (way == MOVE_WAY_LIVE && move->paused_ms > 0)
-        json_object_set_new(result, "paused_ms", json_integer(move->paused_ms));
-    return result;
-}
-
 static void finish(struct move *move)
 {
     struct node_task *task = move->task;
     struct ppn_failure failure = move->core.record.failure, kept;
-    json_t *result = failure.code == PPN_OK ? result_of(move) : NULL;
+    json_t *result = failure.code == PPN_OK
+                         ? node_move_result(&move->stored, move->core.status.arrival,
+                                            node_task_subject(task), move->target, move->paused_ms)
+                         : NULL;
     if (failure.code == PPN_OK &&
         vm_host_forget(move->parts->host, &granted(move)->vm, &kept) != PPN_OK)
         node_task_note(task, "The old copy is not deleted: %s", kept.text);

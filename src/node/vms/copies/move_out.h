@@ -5,7 +5,6 @@
 
 #include "node/tasks/tasks.h"
 #include "node/vms/copies/move_parts.h"
-#include "vm/move/vm_departure.h"
 #include "wire/move.h"
 
 /* Its context is the struct node_move_parts. */
@@ -20,7 +19,3 @@ enum ppn_error node_move_out_begin(const struct node_move_parts *parts,
 
 void node_move_out_status(const struct node_move_parts *parts, const struct ppn_node_id *from,
                           const struct wire_move *message);
-
-/* Sets the sizes in *vm. */
-void node_move_measure(const struct node_move_parts *parts, const struct vm_departure *departure,
-                       const struct ppn_demand *demand, struct wire_move_vm *vm);

@@ -376,6 +376,8 @@ void node_move_planner_ask(struct node_move_planner *planner, const struct ppn_n
 void node_move_planner_close(struct node_move_planner *planner)
 {
     static const struct ppn_failure stopped = {PPN_ERROR_CLOSED, "ppn-node stops; try again"};
-    while (planner->questions != NULL)
-        finish(planner->questions, &stopped);
+    for (struct node_move_question *at = planner->questions, *next; at != NULL; at = next) {
+        next = at->next;
+        finish(at, &stopped);
+    }
 }

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the task of a move tells people. */
+
+#include "base/vm.h"
+#include "node/vms/copies/move_state.h"
+
+/* For a step from COPY to UNDO. */
+void node_move_step_text(const struct move_source_record *record, const char *target,
+                         char text[static PPN_REASON_MAX + 1]);
+/* Of a move that succeeded. paused_ms 0: not known. NULL: out of memory. */
+json_t *node_move_result(const struct node_move_state *stored, enum move_arrival arrival,
+                         const char *vm, const char *target, uint32_t paused_ms);
