@@ -5,7 +5,6 @@
 
 #include "image/image_format.h"
 #include "vm/json/vm_json.h"
-#include "vm/qemu/vm_uefi.h"
 
 #define FORMAT "ppn-vm"
 
@@ -14,7 +13,7 @@ enum { TABLES_SHARE = 64, TABLES_MIN_BYTES = 16 * 1024 * 1024 };
 
 const char *vm_manifest_file_name(enum vm_manifest_file file)
 {
-    return file == VM_MANIFEST_DISK ? "disk.qcow2" : VM_UEFI_VARS;
+    return file == VM_MANIFEST_DISK ? "disk.qcow2" : "uefi-vars.fd";
 }
 
 enum vm_manifest_file vm_manifest_file_named(const char *name)
@@ -71,7 +70,7 @@ static enum ppn_error read_files(const json_t *files, struct vm_manifest *manife
     if (json_object_size(files) != 1U + (uefi != NULL))
         return damaged("it lists an unknown file", failure);
     if (uefi != NULL && (!read_file(uefi, VM_MANIFEST_UEFI, manifest) ||
-                         manifest->sizes[VM_MANIFEST_UEFI] != VM_UEFI_VARS_BYTES ||
+                         manifest->sizes[VM_MANIFEST_UEFI] != VM_MANIFEST_UEFI_BYTES ||
                          demand->firmware != PPN_FIRMWARE_UEFI))
         return damaged("the UEFI variables do not fit the VM", failure);
     if (demand->disk_bytes == 0 || demand->disk_bytes > IMAGE_VIRTUAL_MAX)

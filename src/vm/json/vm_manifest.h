@@ -12,7 +12,11 @@
 
 #define VM_MANIFEST_NAME "manifest.json"
 
-enum { VM_MANIFEST_VERSION = 1, VM_MANIFEST_TEXT_MAX = 32 * 1024 };
+enum {
+    VM_MANIFEST_VERSION = 1,
+    VM_MANIFEST_TEXT_MAX = 32 * 1024,
+    VM_MANIFEST_UEFI_BYTES = 528 * 1024
+};
 enum vm_manifest_file { VM_MANIFEST_DISK, VM_MANIFEST_UEFI, VM_MANIFEST_FILES };
 
 struct vm_manifest {

@@ -16,6 +16,7 @@
 #include "vm/qemu/vm_uefi.h"
 
 enum { TURN_BYTES = 1024 * 1024 };
+_Static_assert((int)VM_MANIFEST_UEFI_BYTES == (int)VM_UEFI_VARS_BYTES, "else the format changes");
 
 struct files {
     struct node_job job;
