@@ -99,14 +99,6 @@ enum ppn_error vm_host_open(const struct vm_host_config *config, struct vm_host 
     return PPN_OK;
 }
 
-void vm_host_job_done(struct vm_host *host)
-{
-    PPN_ASSERT(host->jobs > 0);
-    host->jobs--;
-    if (host->closing && host->jobs == 0)
-        free(host);
-}
-
 void vm_host_close(struct vm_host *host)
 {
     if (!host)

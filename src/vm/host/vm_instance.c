@@ -16,14 +16,6 @@
 #include "vm/guest/vm_legacy.h"
 #include "vm/qemu/vm_log.h"
 
-struct vm_instance *vm_instance_find(const struct vm_host *host, const struct ppn_request_id *id)
-{
-    for (uint32_t i = 0; i < host->instance_count; i++)
-        if (ppn_request_id_equal(&host->instances[i]->vm.record.id, id))
-            return host->instances[i];
-    return NULL;
-}
-
 static void forget_process(struct vm_instance *instance)
 {
     vm_qmp_close(instance->qmp);

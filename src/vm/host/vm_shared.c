@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "vm/host/vm_instance.h"
+
+/* What the other files of vm_host all need. It needs none of them. */
+
+struct vm_instance *vm_instance_find(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (ppn_request_id_equal(&host->instances[i]->vm.record.id, id))
+            return host->instances[i];
+    return NULL;
+}
+
+void vm_host_job_done(struct vm_host *host)
+{
+    PPN_ASSERT(host->jobs > 0);
+    host->jobs--;
+    if (host->closing && host->jobs == 0)
+        free(host);
+}
