@@ -7,6 +7,7 @@ monitor that connects to this program, so both pauses are QEMU's own times from 
 import argparse
 import glob
 import json
+import math
 import os
 import queue
 import re
@@ -104,7 +105,7 @@ def watch_qemus(work):
 
 
 def pause_ms():
-    until(10, "the guest does not go on", lambda: Monitor.times.get("RESUME", 0) > Monitor.times["STOP"])
+    until(10, "the guest does not go on", lambda: Monitor.times.get("RESUME", 0) > Monitor.times.get("STOP", math.inf))
     return Monitor.times["RESUME"] - Monitor.times["STOP"]
 
 
@@ -136,6 +137,7 @@ class Bare:
 
         def capabilities(*names):
             return [{"capability": name, "state": True} for name in ("events", "return-path", *names)]
+        Monitor.times.clear()
         other.ask("nbd-server-start", addr={"type": "inet", "data": server})
         other.ask("block-export-add", type="nbd", id="disk", node_name="disk", writable=True)
         other.ask("migrate-set-capabilities", capabilities=capabilities("late-block-activate"))
@@ -170,6 +172,7 @@ def counts(pattern):
 
 
 def move(node):
+    Monitor.times.clear()
     said = on("n3", "ppn", "move", "web", node, "--yes", "--json")
     if '"live"' not in said:
         sys.exit(f"bench: the move was not live: {said}")
@@ -218,10 +221,12 @@ def main():
     parser.add_argument("--runs", type=int, default=7, help="moves of each kind")
     options = parser.parse_args()
     monitors = watch_qemus(options.work)
-    run(LAB, "up", "--nodes", "3", "--bin", options.bin, "--kvm", "none", "--env", f"PATH={options.work}:{os.environ['PATH']}")
+    run(LAB, "up", "--nodes", "3", "--bin", options.bin, "--kvm", "none")
     for node in "n1", "n2":
         run(LAB, "stop", node)
-        run(LAB, "start", node, "--open", str(PORTS[0]), "--open", str(PORTS[1]))
+        # ppn-node looks for programs in a fixed list of folders. Only these two daemons see this mount.
+        run("unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /usr/local/sbin; exec "$@"', options.work,
+            LAB, "start", node, "--open", str(PORTS[0]), "--open", str(PORTS[1]))
     mesh = {node["name"]: node["address"] for node in json.loads(on("n1", "ppn", "nodes", "--json"))["nodes"]}
     address = start_guest(options)
     guest, pauses = Bare(options, monitors, "n1", 0), {"bare": [], "ppn": []}
