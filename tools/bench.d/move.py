@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: ISC
-"""How long a live move pauses a guest, beside bare QEMU with the same sequence over the same mesh; and how long pings stop.
+"""How long a live move pauses a guest, beside bare QEMU with the same sequence in the same mesh; how long pings stop.
 
-Started by tools/bench with PPN_LAB_NAME set. Both guests boot the same image and seed, and write with fsync. Each QEMU has a
-monitor that connects to this program, so both pauses are QEMU's own times from STOP at the source to RESUME at the target."""
+Started by tools/bench with PPN_LAB_NAME set. Both guests boot the same image and seed, and write with fsync. Each QEMU
+has a monitor that connects to this program, so both pauses are QEMU's own times, from STOP at the source to RESUME at
+the target."""
 
 import argparse
+import atexit
 import glob
 import json
 import math
 import os
+import pathlib
 import queue
 import re
 import shutil
@@ -18,6 +21,8 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Callable, Sequence
+from typing import Any, ClassVar
 
 LAB = "tools/lab"
 NAME = os.environ["PPN_LAB_NAME"]
@@ -28,34 +33,40 @@ PROMISED_RATIO, PROMISED_GAP_MS = 1.5, 1000
 QEMU = shutil.which("qemu-system-x86_64")
 
 
-def run(*command):
+def run(*command: str) -> str:
     result = subprocess.run(command, capture_output=True, text=True, stdin=subprocess.DEVNULL)
     if result.returncode != 0:
         sys.exit(f"bench: {' '.join(command)}: {result.stderr.strip()}")
     return result.stdout
 
 
-def on(node, *command):
+def on(node: str, *command: str) -> str:
     return run(LAB, "exec", node, "--", *command)
 
 
-def until(seconds, what, function):
+def inside(node: str, *command: str) -> list[str]:
+    """As `on`, for a process that is ended by its id."""
+    return ["ip", "netns", "exec", f"ppn-{NAME}-{node}", *command]
+
+
+def until(seconds: float, what: str, holds: Callable[[], bool]) -> None:
     end = time.monotonic() + seconds
-    while not (value := function()):
+    while not holds():
         if time.monotonic() > end:
             sys.exit(f"bench: {what}")
         time.sleep(0.2)
-    return value
 
 
 class Monitor:
-    times = {}  # of the last event with each name, from any QEMU
+    times: ClassVar[dict[str, float]] = {}  # of the last event with each name, from any QEMU
 
-    def __init__(self, connection):
-        self.connection, self.answers, self.events = connection, queue.Queue(), queue.Queue()
+    def __init__(self, connection: socket.socket) -> None:
+        self.connection = connection
+        self.answers: queue.Queue[dict[str, Any]] = queue.Queue()
+        self.events: queue.Queue[dict[str, Any]] = queue.Queue()
         threading.Thread(target=self.read, daemon=True).start()
 
-    def read(self):
+    def read(self) -> None:
         try:
             for line in self.connection.makefile():
                 message = json.loads(line)
@@ -70,14 +81,14 @@ class Monitor:
         except OSError:
             pass  # its QEMU was killed
 
-    def ask(self, command, **arguments):
+    def ask(self, command: str, **arguments: object) -> None:
         arguments = {key.replace("_", "-"): value for key, value in arguments.items()}
         self.connection.sendall(json.dumps({"execute": command, "arguments": arguments}).encode())
         answer = self.answers.get(timeout=120)
         if "error" in answer:
             sys.exit(f"bench: {command}: {answer['error']}")
 
-    def wait(self, name, status=None):
+    def wait(self, name: str, status: str | None = None) -> None:
         while True:
             event = self.events.get(timeout=120)
             data = event.get("data", {})
@@ -87,9 +98,10 @@ class Monitor:
                 return
 
 
-def watch_qemus(work):
+def watch_qemus(work: str) -> queue.Queue[Monitor]:
     """Returns a queue of monitors. The programs in `work` start a QEMU that connects."""
-    server, monitors = socket.socket(socket.AF_UNIX), queue.Queue()
+    monitors: queue.Queue[Monitor] = queue.Queue()
+    server = socket.socket(socket.AF_UNIX)
     server.bind(f"{work}/monitor")
     server.listen()
     with open(f"{work}/qemu-system-x86_64", "w") as file:
@@ -97,14 +109,14 @@ def watch_qemus(work):
     for path, mode in (work, 0o755), (f"{work}/monitor", 0o666), (f"{work}/qemu-system-x86_64", 0o755):
         os.chmod(path, mode)
 
-    def accept():
+    def accept() -> None:
         while True:
             monitors.put(Monitor(server.accept()[0]))
     threading.Thread(target=accept, daemon=True).start()
     return monitors
 
 
-def pause_ms():
+def pause_ms() -> float:
     until(10, "the guest does not go on", lambda: Monitor.times.get("RESUME", 0) > Monitor.times.get("STOP", math.inf))
     return Monitor.times["RESUME"] - Monitor.times["STOP"]
 
@@ -112,30 +124,33 @@ def pause_ms():
 class Bare:
     """A QEMU with the devices and the memory of PPN's guests (vm_argv.c), in the network of a node."""
 
-    def __init__(self, options, monitors, node, number, more=()):
+    def __init__(self, options: argparse.Namespace, monitors: queue.Queue[Monitor], node: str, number: int,
+                 more: Sequence[str] = ()) -> None:
         self.folder = f"{FOLDER}/bare{number}"
         os.mkdir(self.folder)
         shutil.copy(f"{FOLDER}/seed.img", self.folder)
-        run("qemu-img", "create", "-q", "-f", "qcow2", "-F", "qcow2", "-b", options.image, f"{self.folder}/disk.qcow2", "1G")
-        devices = ["VGA,vgamem_mb=4", "virtio-balloon-pci,free-page-reporting=on", "virtio-blk-pci,drive=disk,bootindex=1",
-                   "virtio-blk-pci,drive=seed", "virtio-rng-pci", "virtio-serial-pci", "virtio-net-pci,netdev=net,romfile="]
+        disk = f"{self.folder}/disk.qcow2"
+        run("qemu-img", "create", "-q", "-f", "qcow2", "-F", "qcow2", "-b", options.image, disk, "1G")
+        words = """-nodefaults -display none -uuid 00000000-0000-0000-0000-000000000001 -machine q35,usb=off,vmport=off
+            -m 196616k -accel tcg,thread=multi,tb-size=48 -cpu max,la57=off -serial file:console.log
+            -blockdev qcow2,node-name=disk,file.driver=file,file.filename=disk.qcow2
+            -blockdev file,node-name=seed,filename=seed.img,read-only=on -netdev hubport,id=net,hubid=0
+            -device VGA,vgamem_mb=4 -device virtio-balloon-pci,free-page-reporting=on
+            -device virtio-blk-pci,drive=disk,bootindex=1 -device virtio-blk-pci,drive=seed -device virtio-rng-pci
+            -device virtio-serial-pci -device virtio-net-pci,netdev=net,romfile=""".split()
         while not monitors.empty():
             monitors.get()
-        self.process = subprocess.Popen(
-            ["ip", "netns", "exec", f"ppn-{NAME}-{node}", f"{options.work}/qemu-system-x86_64", "-nodefaults", "-display", "none",
-             "-uuid", "00000000-0000-0000-0000-000000000001", "-machine", "q35,usb=off,vmport=off", "-m", "196616k",
-             "-accel", "tcg,thread=multi,tb-size=48", "-cpu", "max,la57=off", "-serial", "file:console.log",
-             "-netdev", "hubport,id=net,hubid=0", "-blockdev", "qcow2,node-name=disk,file.driver=file,file.filename=disk.qcow2",
-             "-blockdev", "file,node-name=seed,filename=seed.img,read-only=on",
-             *[word for device in devices for word in ("-device", device)], *more], cwd=self.folder, stderr=subprocess.DEVNULL)
+        self.process = subprocess.Popen(inside(node, f"{options.work}/qemu-system-x86_64", *words, *more),
+                                        cwd=self.folder, stderr=subprocess.DEVNULL)
+        atexit.register(self.end)
         self.monitor = monitors.get(timeout=60)
         self.monitor.answers.get(timeout=60)
 
-    def move_to(self, target, address):
+    def move_to(self, target: "Bare", address: str) -> float:
         source, other = self.monitor, target.monitor
         server = {"host": address, "port": str(PORTS[0])}
 
-        def capabilities(*names):
+        def capabilities(*names: str) -> list[object]:
             return [{"capability": name, "state": True} for name in ("events", "return-path", *names)]
         Monitor.times.clear()
         other.ask("nbd-server-start", addr={"type": "inet", "data": server})
@@ -159,19 +174,19 @@ class Bare:
         self.end()
         return pause
 
-    def end(self):
+    def end(self) -> None:
         self.process.kill()
         self.process.wait()
 
 
-def counts(pattern):
-    def lines():
-        return sum(open(path, "rb").read().count(b"COUNT") for path in glob.glob(pattern))
+def counts(pattern: str) -> None:
+    def lines() -> int:
+        return sum(pathlib.Path(path).read_bytes().count(b"COUNT") for path in glob.glob(pattern))
     before = lines()
     until(300, "a guest does not count", lambda: lines() > before + 2)
 
 
-def move(node):
+def move(node: str) -> float:
     Monitor.times.clear()
     said = on("n3", "ppn", "move", "web", node, "--yes", "--json")
     if '"live"' not in said:
@@ -181,10 +196,10 @@ def move(node):
     return pause
 
 
-def ping_gaps_ms(options, node, address):
+def ping_gaps_ms(options: argparse.Namespace, node: str, address: str) -> dict[str, float]:
     """The longest time without an answer around the switch, from each node."""
     files = {name: open(f"{options.work}/ping-{name}", "w+") for name in NODES}
-    pings = [subprocess.Popen(["ip", "netns", "exec", f"ppn-{NAME}-{name}", "ping", "-D", "-n", "-i", "0.05", "-w", "300", address],
+    pings = [subprocess.Popen(inside(name, "ping", "-D", "-n", "-i", "0.05", "-w", "300", address),
                               stdout=file, stderr=subprocess.DEVNULL) for name, file in files.items()]
     try:
         move(node)
@@ -202,19 +217,19 @@ def ping_gaps_ms(options, node, address):
     return gaps
 
 
-def start_guest(options):
+def start_guest(options: argparse.Namespace) -> str:
     with open("tests/e2e/counter-guest.sh") as script, open(f"{options.work}/user-data", "w") as file:
-        file.write("#cloud-config\n" + json.dumps({"write_files": [{"path": "/tmp/counter", "content": script.read()}],
-                                                   "bootcmd": ["sh /tmp/counter &"]}))
+        files = [{"path": "/tmp/counter", "content": script.read()}]
+        file.write("#cloud-config\n" + json.dumps({"write_files": files, "bootcmd": ["sh /tmp/counter &"]}))
     on("n1", "ppn", "image", "add", options.image, "--name", "tiny")
-    on("n1", "ppn", "run", "tiny", "--memory", "192M", "--disk", "1G", "--allow-emulation", "--name", "web", "--node", "n1",
-       "--user-data", f"{options.work}/user-data")
+    on("n1", "ppn", "run", "tiny", "--memory", "192M", "--disk", "1G", "--allow-emulation", "--name", "web",
+       "--node", "n1", "--user-data", f"{options.work}/user-data")
     shutil.copy(glob.glob(f"{FOLDER}/nodes/n1/state/vms/*/seed.img")[0], FOLDER)
     counts(f"{FOLDER}/nodes/n1/state/vms/*/console.log")
-    return json.loads(on("n1", "ppn", "ps", "--json"))["vms"][0]["ipv4"]
+    return str(json.loads(on("n1", "ppn", "ps", "--json"))["vms"][0]["ipv4"])
 
 
-def main():
+def main() -> int:
     parser = argparse.ArgumentParser(prog="tools/bench move")
     for name in "--bin", "--image", "--work":
         parser.add_argument(name, required=True, help=argparse.SUPPRESS)
@@ -229,7 +244,8 @@ def main():
             LAB, "start", node, "--open", str(PORTS[0]), "--open", str(PORTS[1]))
     mesh = {node["name"]: node["address"] for node in json.loads(on("n1", "ppn", "nodes", "--json"))["nodes"]}
     address = start_guest(options)
-    guest, pauses = Bare(options, monitors, "n1", 0), {"bare": [], "ppn": []}
+    pauses: dict[str, list[float]] = {"bare": [], "ppn": []}
+    guest = Bare(options, monitors, "n1", 0)
     for number in range(1, options.runs + 1):
         node = NODES[number % 2]
         counts(f"{guest.folder}/console.log")
@@ -243,7 +259,7 @@ def main():
     print("no answer to pings, in ms:", *[{name: round(ms) for name, ms in gap.items()} for gap in gaps])
     bare, ppn = statistics.median(pauses["bare"]), statistics.median(pauses["ppn"])
     gap = max(max(each.values()) for each in gaps)
-    print(f"the guest stands (median of {options.runs}): bare QEMU {bare:.0f} ms, ppn move {ppn:.0f} ms, ratio {ppn / bare:.2f}")
+    print(f"the guest stands (median): bare QEMU {bare:.0f} ms, ppn move {ppn:.0f} ms, ratio {ppn / bare:.2f}")
     print(f"pings stop for at most {gap:.0f} ms; promised: ratio {PROMISED_RATIO}, {PROMISED_GAP_MS} ms")
     print(json.dumps({"schema": 1, "bench": "move", "runs": options.runs, "bare_ms": round(bare), "ppn_ms": round(ppn),
                       "ping_gap_ms": round(gap)}))

@@ -62,9 +62,10 @@ static void failed(struct pack *pack, const char *name)
 
 static void damaged(struct pack *pack)
 {
-    if (!pack->error)
-        pack->error = ppn_fail(pack->failure, PPN_ERROR_INVALID,
-                               "the files of the VM are damaged or cut off");
+    if (pack->error)
+        return;
+    pack->error = PPN_ERROR_INVALID;
+    (void)ppn_fail(pack->failure, pack->error, "the files of the VM are damaged or cut off");
 }
 
 static FILE *open_file(struct pack *pack, const char *name, bool write)
@@ -94,11 +95,12 @@ static uint64_t copy(FILE *from, FILE *to, uint64_t size)
 {
     uint8_t bytes[COPY_BYTES];
     while (size > 0) {
-        size_t got = fread(bytes, 1, size < sizeof(bytes) ? size : sizeof(bytes), from);
-        if (got == 0)
-            break;
+        size_t wanted = size < sizeof(bytes) ? size : sizeof(bytes);
+        size_t got = fread(bytes, 1, wanted, from);
         (void)fwrite(bytes, 1, got, to);
         size -= got;
+        if (got < wanted)
+            break;
     }
     return size;
 }

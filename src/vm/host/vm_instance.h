@@ -97,6 +97,7 @@ struct vm_damaged {
 struct vm_expected {
     struct vm_record record;
     uint64_t disk_used_bytes;
+    struct vm_arrival *arrival;
 };
 
 struct vm_host {

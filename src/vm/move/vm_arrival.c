@@ -2,7 +2,6 @@
 #include "vm/move/vm_arrival.h"
 
 #include <inttypes.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,8 +22,7 @@ enum { CHECK_FOUND_LEAKS = 3 }; /* an exit code of qemu-img; leaked clusters onl
 
 struct vm_arrival *vm_arrival_at(const struct vm_host *host, uint32_t index)
 {
-    return (struct vm_arrival *)(void *)((char *)host->expected[index] -
-                                         offsetof(struct vm_arrival, expected));
+    return host->expected[index]->arrival;
 }
 
 struct vm_arrival *vm_arrival_find(const struct vm_host *host, const struct ppn_request_id *id)
@@ -80,6 +78,7 @@ static struct vm_arrival *add(struct vm_host *host, const struct vm_record *reco
     vm_move_directory(host->moves->incoming, &record->id, directory);
     vm_script_init(&arrival->script, host, &record->id, directory, arrival);
     arrival->expected.record = *record;
+    arrival->expected.arrival = arrival;
     arrival->disk_fd = arrival->memory_fd = arrival->server_fd = arrival->directory_fd = -1;
     host->expected[host->expected_count++] = &arrival->expected;
     return arrival;
@@ -167,6 +166,7 @@ static void make_local(struct vm_record *record, uint32_t slot, bool kvm,
 static enum ppn_error parse_record(struct ppn_slice text, const struct ppn_request_id *id,
                                    struct vm_record *record, struct ppn_failure *failure)
 {
+    *record = (struct vm_record){0};
     if (text.size >= VM_FILE_MAX)
         return ppn_fail(failure, PPN_ERROR_INVALID, "the VM's record is too long");
     enum ppn_error error = vm_file_parse(text, record, failure);
@@ -231,7 +231,7 @@ static enum ppn_error open_folder(struct vm_host *host, const struct vm_record *
 enum ppn_error vm_arrival_open(struct vm_host *host, const struct vm_arriving *arriving,
                                struct vm_arrival **arrival, struct ppn_failure *failure)
 {
-    struct vm_record record;
+    struct vm_record record = {0};
     uint32_t slot = 0;
     enum ppn_error error = check_new(host, &arriving->id, failure);
     if (!error)
@@ -248,7 +248,7 @@ enum ppn_error vm_arrival_create(struct vm_host *host, const struct vm_prepare *
                                  struct vm_arrival **arrival, struct ppn_failure *failure)
 {
     static const struct vm_image any_image;
-    struct vm_record record;
+    struct vm_record record = {0};
     enum ppn_error error = check_new(host, &prepare->spec->id, failure);
     if (!error)
         error = vm_seed_check(prepare->spec, failure);

@@ -246,14 +246,17 @@ void vm_merge_want(struct vm_instance *instance)
     vm_transit_set(instance, transit);
     if (!merge && *place)
         merge_free(*place); /* of a VM that is gone */
-    if (!merge && (merge = calloc(1, sizeof(*merge)))) {
+    if (!merge) {
+        merge = calloc(1, sizeof(*merge));
+        if (!merge)
+            return; /* the host's care asks again */
         *place = merge;
         merge->slot = instance->vm.record.slot;
         vm_script_init(&merge->script, host, &instance->vm.record.id, instance->directory, merge);
         merge->script.on_instance = true;
         os_timer_init(&merge->again, host->loop, begin, merge);
     }
-    if (merge && !merge->script.active)
+    if (!merge->script.active)
         begin(merge);
 }
 

@@ -248,7 +248,7 @@ void guest_run(struct node *node, enum ppn_firmware firmware)
                                         .user = "user",
                                         .demand = {.image = "sector",
                                                    .image_hash.bytes = {1},
-                                                   .memory_bytes = 64 * MIB,
+                                                   .memory_bytes = (uint64_t)64 * MIB,
                                                    .disk_bytes = (uint64_t)DISK_MIB * MIB,
                                                    .vcpus = 1,
                                                    .firmware = firmware}}};

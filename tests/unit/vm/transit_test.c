@@ -165,7 +165,7 @@ static enum ppn_error entry_named(const char *name, uint64_t size)
     uint8_t bytes[VM_PACK_ENTRY] = {0};
     struct vm_pack_entry entry;
     struct ppn_writer writer = ppn_writer(bytes + VM_PACK_NAME, 8);
-    memcpy(bytes, name, strlen(name));
+    memcpy(bytes, name, strlen(name) + 1);
     ppn_write_u64(&writer, size);
     return vm_pack_entry_parse(bytes, &entry);
 }
