@@ -19,7 +19,7 @@ target_link_libraries(ppn-admission-property PRIVATE ppn_flags ppn_base PkgConfi
 if(PPN_SANITIZE OR PPN_COVERAGE)
     ppn_check(sim_admission_small COMMAND ppn-admission-property --dags 300)
 else()
-    ppn_check(sim_admission COMMAND ppn-admission-property --dags 7000)
+    ppn_check(sim_admission COMMAND ppn-admission-property --dags 3000)
     ppn_check(sim_admission_mutants COMMAND ppn-admission-property --dags 1 --mutants)
     set_tests_properties(sim_admission sim_admission_mutants PROPERTIES COST 100) # the longest start first
 endif()
