@@ -71,12 +71,23 @@ static void end(struct drain *drain, const struct ppn_failure *failure, const ch
     node_task_end(task, failure, result);
 }
 
+static bool note_trash(void *context, const struct node_vm *vm)
+{
+    const struct drain *drain = context;
+    if (!ppn_node_id_equal(&vm->node, &drain->node) || vm->info.status.state != PPN_VM_TRASHED)
+        return true;
+    node_task_note(drain->task, "The trash of %s has disks, and they stay there: see ppn trash",
+                   node_task_subject(drain->task));
+    return false;
+}
+
 static void end_with_summary(struct drain *drain)
 {
     const char *name = node_task_subject(drain->task);
     size_t left = json_array_size(json_object_get(drain->state, "left"));
     struct ppn_failure failure;
     char message[TEXT_MAX + 1];
+    node_vm_each(drain->flows->directory, note_trash, drain);
     (void)snprintf(message, sizeof(message),
                    "%s has no VMs, and takes no new ones until: ppn uncordon %s", name, name);
     (void)ppn_fail(&failure, PPN_ERROR_REFUSED,
@@ -98,6 +109,9 @@ static bool waits(struct drain *drain, enum ppn_error error)
     bool patient = !ppn_due(drain->patient_until, os_now(drain->flows->pool->loop));
     if (!(silent && drain->begun) && !(patient && (silent || error == PPN_ERROR_NOT_FOUND)))
         return false;
+    if (!patient)
+        node_task_note(drain->task, "%s does not answer. The drain goes on when it is back.",
+                       node_task_subject(drain->task));
     os_timer_after(&drain->timer, ppn_ms(POLL_MS));
     return true;
 }

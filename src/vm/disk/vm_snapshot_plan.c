@@ -275,9 +275,7 @@ static void change_failed(struct vm_snapshot_plan *plan, const struct ppn_failur
         return;
     if (plan->undoing) {
         plan->given_up = true;
-        (void)ppn_fail(&plan->outcome, failure->code,
-                       "the revert failed half way; the state before it is the snapshot %s: %.120s",
-                       plan->subject.name, failure->text);
+        plan->outcome = *failure;
         return;
     }
     fail(plan, failure);
@@ -345,4 +343,18 @@ void vm_snapshot_plan_done(struct vm_snapshot_plan *plan, const struct ppn_failu
         else
             changed(plan);
     }
+}
+
+struct ppn_failure vm_snapshot_plan_outcome(const struct vm_snapshot_plan *plan)
+{
+    struct ppn_failure outcome = plan->outcome;
+    if (outcome.code == PPN_ERROR_CORRUPT)
+        outcome.code = PPN_ERROR_IO;
+    if (outcome.code && reverting(plan))
+        (void)ppn_fail(
+            &outcome, PPN_ERROR_CORRUPT,
+            "the revert failed half way, so the VM stays off. Before you start it, revert "
+            "again; its last state is its newest snapshot. The cause: %.100s",
+            plan->outcome.text);
+    return outcome;
 }

@@ -23,7 +23,8 @@
  *   QEMU, qemu-img or the power  reference counts are repaired, and the work goes on without QEMU
  *   no space, take or remove     it fails, and the list says what is in the disk
  *   no space while reverting     it waits for room, with the guest off
- *   the snapshot does not apply  back to the state that was kept, and it fails */
+ *   the snapshot does not apply  back to the state that was kept, and it fails
+ *   nor does that state          it ends with CORRUPT, and the guest must stay off */
 
 #include "vm/disk/vm_snapshots.h"
 
@@ -97,3 +98,5 @@ enum vm_snapshot_action vm_snapshot_plan_next(struct vm_snapshot_plan *plan,
 void vm_snapshot_plan_done(struct vm_snapshot_plan *plan, const struct ppn_failure *failure);
 /* A LOOK that succeeded. `image` is QEMU's image information, of any shape. */
 void vm_snapshot_plan_saw(struct vm_snapshot_plan *plan, const struct json_t *image);
+/* How it ended; code PPN_OK: well. CORRUPT: the disk may be half reverted, so it must not boot. */
+struct ppn_failure vm_snapshot_plan_outcome(const struct vm_snapshot_plan *plan);

@@ -313,7 +313,7 @@ void vm_snapshot_abandon(struct vm_snapshot_op *op)
 static void finish(struct vm_snapshot_op *op)
 {
     struct vm_snapshot_request request = op->request;
-    struct ppn_failure outcome = op->plan.outcome;
+    struct ppn_failure outcome = vm_snapshot_plan_outcome(&op->plan);
     const struct vm_snapshot *own = vm_snapshots_by_id(&op->plan.list, &op->plan.id);
     struct vm_snapshot made = own ? *own : (struct vm_snapshot){0};
     vm_snapshot_abandon(op);

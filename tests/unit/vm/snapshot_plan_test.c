@@ -250,7 +250,7 @@ static enum ppn_error go_on(void)
     while (vm_snapshot_plan_next(&world.plan, &facts) != VM_SNAPSHOT_DO_END)
         cr_assert(act(world.plan.action, NONE));
     check_list();
-    return world.plan.outcome.code;
+    return vm_snapshot_plan_outcome(&world.plan).code;
 }
 
 Test(snapshot_plan, a_snapshot_that_does_not_apply_is_undone)
@@ -260,6 +260,19 @@ Test(snapshot_plan, a_snapshot_that_does_not_apply_is_undone)
     vm_snapshot_plan_done(&world.plan, &(struct ppn_failure){PPN_ERROR_IO, "bad table"});
     cr_expect_eq(go_on(), PPN_ERROR_IO);
     cr_expect_eq(world.content, 7);
+}
+
+Test(snapshot_plan, a_disk_that_is_left_half_reverted_is_called_corrupt)
+{
+    static const struct vm_snapshot_facts facts = {.room = true};
+    revert_until(VM_SNAPSHOT_DO_APPLY);
+    do {
+        if (world.plan.action == VM_SNAPSHOT_DO_APPLY)
+            vm_snapshot_plan_done(&world.plan, &(struct ppn_failure){PPN_ERROR_IO, "bad sector"});
+        else
+            cr_assert(act(world.plan.action, NONE));
+    } while (vm_snapshot_plan_next(&world.plan, &facts) != VM_SNAPSHOT_DO_END);
+    cr_expect_eq(vm_snapshot_plan_outcome(&world.plan).code, PPN_ERROR_CORRUPT);
 }
 
 Test(snapshot_plan, a_cancellation_counts_until_the_disk_goes_back)

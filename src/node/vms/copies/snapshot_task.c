@@ -134,22 +134,30 @@ static void let_run(struct work *work)
         (void)!vm_host_start(work->host, vm);
 }
 
-static void on_failure_stored(void *context, struct node_task *task,
-                              const struct ppn_failure *failure)
+static void end_failed_revert(struct vm_host *host, struct node_task *task)
 {
     const json_t *state = node_task_state(task);
     const char *text = json_string_value(json_object_get(state, "text"));
     const char *name = json_string_value(json_object_get(state, "error"));
     struct ppn_failure stored;
-    (void)context;
-    (void)failure;
     (void)ppn_fail(&stored, PPN_ERROR_IO, "%s", text ? text : "the revert failed");
     for (enum ppn_error code = PPN_OK + 1; name != NULL && code < PPN_ERROR_COUNT; code++)
         if (strcmp(name, ppn_error_name(code)) == 0)
             stored.code = code;
-    if (node_task_work(task) != NULL)
+    if (stored.code == PPN_ERROR_CORRUPT) /* its writes could damage the snapshots, too */
+        (void)!vm_host_kill(host, node_task_vm(task));
+    else if (node_task_work(task) != NULL)
         let_run(node_task_work(task));
     end(task, &stored, NULL);
+}
+
+static void on_failure_stored(void *context, struct node_task *task,
+                              const struct ppn_failure *failure)
+{
+    const struct work *work = node_task_work(task);
+    (void)context;
+    (void)failure;
+    end_failed_revert(work->host, task);
 }
 
 static void on_done(void *context, const struct vm_snapshot *made,
@@ -229,7 +237,7 @@ void node_snapshot_task_run(struct vm_host *host, struct node_task *task, bool r
 {
     struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     if (strcmp(node_task_step_name(task), FAILED_STEP) == 0) {
-        on_failure_stored(NULL, task, NULL);
+        end_failed_revert(host, task);
         return;
     }
     struct work *work = calloc(1, sizeof(*work));
