@@ -16,5 +16,4 @@ all_see() { # NAME STATE WHERE
 }
 leftovers() { find "$lab_folder"/nodes/*/state/{incoming,outgoing} -mindepth 1 2>/dev/null; }
 no_leftovers() { [ -z "$(leftovers)" ]; }
-asks_boot() { on "$1" ppn ssh "$2" cat /proc/sys/kernel/random/boot_id >"$work/boot"; }
-boot_of() { within 60 asks_boot "$1" "$2" && cat "$work/boot"; } # FROM NAME
+boot_of() { counter_lines "$1" "$2" | tail -n 1 | cut -d ' ' -f 3 | grep .; } # FROM NAME: of its last write
