@@ -197,6 +197,12 @@ void ppn_vm_config_infer(struct ppn_vm_config *config, const struct ppn_vm_statu
     ppn_vm_config_resolved(config);
 }
 
+uint64_t ppn_vm_disk_rounded(const struct ppn_vm_config *config)
+{
+    enum { SECTOR = 512 };
+    return (config->demand.disk_bytes + SECTOR - 1) / SECTOR * SECTOR;
+}
+
 struct ppn_vm_sizes ppn_vm_sizes_now(const struct ppn_vm_config *config,
                                      const struct ppn_vm_status *status)
 {

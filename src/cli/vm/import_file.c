@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/vm_fields.h"
 #include "cli/image/disk_helper.h"
 #include "image/image_format.h"
 #include "image/image_qcow2.h"
@@ -119,7 +120,7 @@ static bool check_disk(struct import_file *file)
         return DISK_FAIL(&file->work, "its disk is refused: %s", failure.text);
     if (facts.format != IMAGE_QCOW2)
         return DISK_FAIL(&file->work, "its disk is damaged, or no qcow2 file");
-    return facts.virtual_bytes <= file->manifest.config.demand.disk_bytes ||
+    return facts.virtual_bytes <= ppn_vm_disk_rounded(&file->manifest.config) ||
            DISK_FAIL(&file->work, "its disk is larger than its manifest says");
 }
 

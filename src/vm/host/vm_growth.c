@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/vm_fields.h"
 #include "vm/disk/vm_img.h"
 #include "vm/host/vm_hold.h"
 #include "vm/host/vm_instance.h"
@@ -53,8 +54,7 @@ static void free_job(struct job *job)
 
 static uint64_t wanted_bytes(const struct vm_instance *instance)
 {
-    uint64_t bytes = instance->vm.record.config.demand.disk_bytes;
-    return (bytes + IMAGE_SECTOR - 1) / IMAGE_SECTOR * IMAGE_SECTOR;
+    return ppn_vm_disk_rounded(&instance->vm.record.config);
 }
 
 /* bytes: the size of the disk now; 0: unknown. */

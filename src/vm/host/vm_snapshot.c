@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/vm_fields.h"
 #include "os/os_clock.h"
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_img.h"
@@ -177,7 +178,8 @@ static enum ppn_error run_img(struct vm_snapshot_op *op, const struct vm_instanc
 {
     char tag[VM_SNAPSHOT_TAG], size[sizeof("18446744073709551615")], path[OS_PATH_MAX];
     vm_snapshot_tag(&op->plan.subject, tag);
-    (void)snprintf(size, sizeof(size), "%" PRIu64, instance->vm.record.config.demand.disk_bytes);
+    (void)snprintf(size, sizeof(size), "%" PRIu64,
+                   ppn_vm_disk_rounded(&instance->vm.record.config));
     (void)snprintf(path, sizeof(path), "%s/disk.qcow2", instance->directory);
     const char *const arguments[][6] = {
         [VM_SNAPSHOT_DO_LOOK] = {"info", "--output=json", VM_IMG_DISK},

@@ -331,7 +331,7 @@ static void check_header(struct vm_script *script)
     const struct vm_arrival *arrival = script->owner;
     struct vm_work work = {.run = check_layer,
                            .number = arrival->layer,
-                           .bytes = arrival->expected.record.config.demand.disk_bytes};
+                           .bytes = ppn_vm_disk_rounded(&arrival->expected.record.config)};
     if (arrival->layer < arrival->layers)
         vm_script_return(script);
     else if (arrival->layer > arrival->layers)

@@ -16,7 +16,8 @@
 #include "vm/move/vm_moves.h"
 #include "vm/qemu/vm_launch.h"
 
-enum { MIB = 1024 * 1024, DISK_MIB = 1024, STRIDE_BYTES = 256 * 512, LOG_MAX = 4 * MIB };
+enum { MIB = 1024 * 1024, STRIDE_BYTES = 256 * 512, LOG_MAX = 4 * MIB };
+enum { DISK_BYTES = 1024 * MIB - 100 }; /* as with --disk 0.3G, QEMU rounds it up */
 
 /* The BIOS's driver does not flush, so QEMU writes through. Number N is in sector 256 N. */
 __asm__(".pushsection .rodata\n"
@@ -249,7 +250,7 @@ void guest_run(struct node *node, enum ppn_firmware firmware)
                                         .demand = {.image = "sector",
                                                    .image_hash.bytes = {1},
                                                    .memory_bytes = (uint64_t)64 * MIB,
-                                                   .disk_bytes = (uint64_t)DISK_MIB * MIB,
+                                                   .disk_bytes = DISK_BYTES,
                                                    .vcpus = 1,
                                                    .firmware = firmware}}};
     struct vm_prepare prepare = {
