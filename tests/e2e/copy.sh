@@ -17,7 +17,7 @@ leftovers() {
     for disk in "$lab_folder"/nodes/*/state/vms/*/disk.qcow2; do
         [ -e "$disk" ] || continue
         [ "$(qemu-img info -U --output=json "$disk" | jq '.snapshots | length')" = \
-            "$(cat "${disk%/*}/snapshots.json" 2>/dev/null | jq -s '[.[].snapshots[] | select(.name != "")] | length')" ] ||
+            "$(grep -hs '' "${disk%/*}/snapshots.json" | jq -s '[.[].snapshots[] | select(.name != "")] | length')" ] ||
             echo "a temporary snapshot in $disk"
     done
 }

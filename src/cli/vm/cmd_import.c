@@ -145,7 +145,7 @@ static int run(struct cli *cli, int argc, char **argv)
 {
     static struct import import;
     json_t *body = json_object();
-    import = (struct import){.cli = cli, .file.work = {.progress.cli = cli, .file.fd = -1 }};
+    import = (struct import){.cli = cli, .file.work = {.progress.cli = cli, .file.fd = -1}};
     bool read = copy_options(cli, &import.task, argc, argv, body);
     import.file.work.source = read ? argv[optind] : NULL;
     int code = read ? import_file(&import, body) : cli->exit;

@@ -68,7 +68,7 @@ _Noreturn static void guard(const struct copy_link *link, int fd)
     char byte = 0;
     (void)setsid();
     int nothing = open("/dev/null", O_RDWR);
-    for (int standard = 0; standard <= STDERR_FILENO; standard++)
+    for (int standard = 0; nothing >= 0 && standard <= STDERR_FILENO; standard++)
         (void)dup2(nothing, standard);
     if (read(fd, &byte, 1) == 1)
         _exit(0);

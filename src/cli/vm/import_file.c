@@ -12,7 +12,8 @@
 #include "image/image_format.h"
 #include "image/image_qcow2.h"
 
-enum { MANIFEST = VM_MANIFEST_FILES, MEMBERS, READ_BYTES = 256 * 1024 };
+enum { MANIFEST = VM_MANIFEST_FILES, MEMBERS };
+enum { READ_BYTES = 256 * 1024 };
 
 struct member {
     bool found;

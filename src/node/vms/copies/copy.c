@@ -136,10 +136,11 @@ static void explain(struct copy *copy, const struct ppn_failure *cause)
     if (cause->code == PPN_ERROR_CANCELLED)
         (void)ppn_fail(&copy->failure, cause->code, "the %s of %s was cancelled", kind, subject);
     else if (cause->code == PPN_ERROR_NO_SPACE)
-        (void)ppn_fail(&copy->failure, cause->code,
-                       "the %s of %s failed: the disk of %s is nearly full. Make room there, and "
-                       "try again",
-                       kind, subject, copy->copies->parts.pool->name);
+        (void)ppn_fail(
+            &copy->failure, cause->code,
+            "the %s of %s failed: the disk of %s is too full for a copy. Make room there, "
+            "and try again",
+            kind, subject, copy->copies->parts.pool->name);
     else
         (void)ppn_fail(&copy->failure, cause->code, "the %s of %s failed: %s", kind, subject,
                        cause->text);
@@ -476,10 +477,12 @@ static void cancel_copy(void *context, struct node_task *task)
 }
 
 #define KIND(word)                                                                                 \
-    {                                                                                              \
-        .name = (word), .version = 1, .start = start_copy, .resume = resume_copy,                  \
-        .cancel = cancel_copy, .close = close_copy                                                 \
-    }
+    {.name = (word),                                                                               \
+     .version = 1,                                                                                 \
+     .start = start_copy,                                                                          \
+     .resume = resume_copy,                                                                        \
+     .cancel = cancel_copy,                                                                        \
+     .close = close_copy}
 static const struct node_task_kind kinds[NODE_COPY_KINDS] = {
     [NODE_CLONE] = KIND("clone"), [NODE_EXPORT] = KIND("export"), [NODE_IMPORT] = KIND("import")};
 

@@ -177,7 +177,7 @@ static bool begin_sum(struct files *files)
             files->job.failure = failure;
         return false;
     }
-    if (fstat(files->fd, &about) != 0 || fsync(files->fd) != 0)
+    if (files->fd < 0 || fstat(files->fd, &about) != 0 || fsync(files->fd) != 0)
         return failed(files, errno);
     files->found.sizes[files->file] = (uint64_t)about.st_size;
     os_sha256_begin(&files->sha);

@@ -16,6 +16,7 @@
 enum { WATCH_MS = 200, TIDY_AGAIN_S = 2, TIDY_TRIES = 30 };
 
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_room = {PPN_ERROR_NO_SPACE, "the disk is nearly full"};
 
 struct node_source {
     const struct node_move_parts *parts;
@@ -156,19 +157,30 @@ static void on_flushed(void *context, const struct vm_manifest *found,
         end(source, failure);
 }
 
+static bool has_room(const struct node_source *source, uint64_t bytes)
+{
+    struct os_space space;
+    return os_file_space(source->directory, &space, NULL) != PPN_OK ||
+           ppn_disk_spare(space.total_bytes, space.free_bytes) > bytes;
+}
+
+/* Too much for a disk with snapshots. Too little for a compressed image, which `watch` finds out. */
+static uint64_t expected_bytes(const struct node_source *source, const struct vm_record *record)
+{
+    const struct ppn_demand *demand = &record->config.demand;
+    uint64_t all = vm_snapshots_disk_used(vm_hold_directory(source->hold)) + demand->image_bytes;
+    return all < demand->disk_bytes ? all : demand->disk_bytes;
+}
+
 /* The copy gives up before a guest finds the disk full, and never fills the cache. */
 static void watch(void *context)
 {
     struct node_source *source = context;
     struct node_files_request request = {source->parts->pool, source->directory, on_flushed,
                                          source};
-    struct ppn_failure failure;
-    struct os_space space;
     struct stat about;
-    if (os_file_space(source->directory, &space, NULL) == PPN_OK &&
-        ppn_disk_spare(space.total_bytes, space.free_bytes) == 0) {
-        (void)ppn_fail(&failure, PPN_ERROR_NO_SPACE, "the disk is nearly full");
-        end(source, &failure);
+    if (!has_room(source, 0)) {
+        end(source, &no_room);
         return;
     }
     if (fstat(source->output, &about) == 0)
@@ -211,6 +223,8 @@ static enum ppn_error convert(struct node_source *source, const char *tag,
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
     if (!vm_standalone(record) && !vm_hold_image(source->hold, &image))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM's base image is missing");
+    if (!os_file_exists(output) && !has_room(source, expected_bytes(source, record)))
+        return ppn_fail(failure, no_room.code, "%s", no_room.text);
     (void)snprintf(which, sizeof(which), "snapshot.name=%s", tag);
     /* A new file, because the qemu-img of the last daemon may still write to the old one. */
     enum ppn_error error = os_file_remove(output, failure);
