@@ -282,7 +282,7 @@ static int ask_to_replace(struct export *export, bool yes)
     struct stat about;
     size_t length = strlen(export->path);
     if (length == 0 || strcmp(export->path, "-") == 0 || export->path[length - 1] == '/')
-        return cli_usage(export->cli, "give the name of a file, such as web.ppn.tar");
+        return cli_usage(export->cli, "give the name of a file, such as web.ppnvm");
     if (lstat(export->path, &about) != 0)
         return CLI_OK;
     if (!S_ISREG(about.st_mode))
@@ -341,5 +341,5 @@ const struct cli_command cli_export = {
                "  --yes            replace FILE without asking\n",
     .run = run,
     .group = CLI_GROUP_VMS,
-    .examples = "ppn export web web.ppn.tar\n",
+    .examples = "ppn export web web.ppnvm\n",
     .complete = "/v1/vms|:files"};

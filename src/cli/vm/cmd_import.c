@@ -165,5 +165,5 @@ const struct cli_command cli_import = {
                "  --detach         do not wait once the file is sent\n",
     .run = run,
     .group = CLI_GROUP_VMS,
-    .examples = "ppn import web.ppn.tar --name web\n",
+    .examples = "ppn import web.ppnvm --name web\n",
     .complete = ":files"};

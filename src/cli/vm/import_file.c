@@ -13,7 +13,7 @@
 #include "image/image_qcow2.h"
 
 enum { MANIFEST = VM_MANIFEST_FILES, MEMBERS };
-enum { READ_BYTES = 256 * 1024 };
+enum { READ_BYTES = 256 * 1024, QCOW2_VERSION_AT = 4, QCOW2_VERSION = 3 };
 
 struct member {
     bool found;
@@ -119,8 +119,8 @@ static bool check_disk(struct import_file *file)
         image_inspect(head, size, &facts, &failure) != PPN_OK ||
         (facts.format == IMAGE_QCOW2 && image_qcow2_check(&reader, &last, &failure) != PPN_OK))
         return DISK_FAIL(&file->work, "its disk is refused: %s", failure.text);
-    if (facts.format != IMAGE_QCOW2)
-        return DISK_FAIL(&file->work, "its disk is damaged, or no qcow2 file");
+    if (facts.format != IMAGE_QCOW2 || ppn_read_u32(header + QCOW2_VERSION_AT) != QCOW2_VERSION)
+        return DISK_FAIL(&file->work, "its disk is damaged, or no qcow2 file of version 3");
     return facts.virtual_bytes <= ppn_vm_disk_rounded(&file->manifest.config) ||
            DISK_FAIL(&file->work, "its disk is larger than its manifest says");
 }
@@ -135,6 +135,8 @@ bool import_file_open(struct import_file *file)
         return false;
     if (odd[0] != '\0')
         return DISK_FAIL(work, "its entry \"%.80s\" is there twice, or belongs to no export", odd);
+    if (file->manifest.config.user[0] != '\0' && !ppn_user_valid(file->manifest.config.user))
+        return DISK_FAIL(work, "the \"user\" in its manifest is no valid user name");
     for (enum vm_manifest_file each = 0; each < VM_MANIFEST_FILES; each++) {
         const char *name = vm_manifest_file_name(each);
         file->starts[each] = members[each].start;

@@ -125,6 +125,7 @@ void vm_config_of_copy(struct ppn_vm_config *config)
     memset(config->publications, 0, sizeof(config->publications));
     config->demand.image_hash = (struct ppn_hash){0};
     config->demand.image_bytes = 0;
+    memset(config->demand.node, 0, sizeof(config->demand.node));
 }
 
 void vm_config_of_import(struct ppn_vm_config *config)
@@ -132,7 +133,6 @@ void vm_config_of_import(struct ppn_vm_config *config)
     struct ppn_demand *demand = &config->demand;
     vm_config_of_copy(config);
     memset(config->group, 0, sizeof(config->group));
-    memset(demand->node, 0, sizeof(demand->node));
     memset(demand->labels, 0, sizeof(demand->labels));
     demand->label_count = 0;
     demand->lan = false;

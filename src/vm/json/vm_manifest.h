@@ -39,8 +39,8 @@ enum ppn_error vm_manifest_from_json(const json_t *object, struct vm_manifest *m
 enum ppn_error vm_manifest_parse(struct ppn_slice text, struct vm_manifest *manifest,
                                  struct ppn_failure *failure) PPN_CHECK;
 
-/* Makes a VM's config that of a copy: no base image, no published ports, no changes yet. */
+/* Makes a VM's config that of a copy: no base image, no published ports, no required node. */
 void vm_config_of_copy(struct ppn_vm_config *config);
 /* The same for a copy from a file. A stranger's file must not choose its neighbours, the LAN or
- * emulation, and the nodes and labels of another pool mean nothing here. */
+ * emulation, and the labels of another pool mean nothing here. */
 void vm_config_of_import(struct ppn_vm_config *config);
