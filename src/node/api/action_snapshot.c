@@ -4,6 +4,8 @@
 #include "node/api/action.h"
 #include "node/vms/copies/snapshot_task.h"
 #include "node/vms/own_vms.h"
+#include "node/vms/spawn/share.h"
+#include "node/vms/spawn/spawn.h"
 
 struct arguments {
     char name[PPN_NAME_MAX + 1];
@@ -61,17 +63,30 @@ static const struct node_task_kind kinds[] = {[VM_SNAPSHOT_TAKE] = KIND(NODE_SNA
                                               [VM_SNAPSHOT_REMOVE] = KIND(NODE_SNAPSHOT_REMOVE),
                                               [VM_SNAPSHOT_REVERT] = KIND(NODE_SNAPSHOT_REVERT)};
 
+/* After a snapshot the guest can fill its whole disk once more. */
+static bool fits_share(const struct node_call *call, char why[static PPN_REASON_MAX + 1])
+{
+    const struct node_flows *flows = call->flows;
+    struct node_share_ask ask = {.member = &call->asker,
+                                 .vm = &call->vm.info.id,
+                                 .wanted.disk_bytes = 2 * call->vm.info.config.demand.disk_bytes,
+                                 .starts = true};
+    return node_share_fits(flows->pool, host_of(flows), node_spawn_core(flows->spawn), &ask, why);
+}
+
 static void begin(const struct node_call *call, enum vm_snapshot_verb verb, const char *name)
 {
     const struct arguments *arguments = call->arguments;
     struct vm_host *host = host_of(call->flows);
     struct ppn_failure failure;
-    char text[NODE_SNAPSHOT_TEXT];
+    char text[NODE_SNAPSHOT_TEXT], why[PPN_REASON_MAX + 1];
     if (!ppn_name_valid(name)) {
         api_reply_error(call->request, PPN_ERROR_INVALID,
                         "a snapshot's name is 1 to 63 of a-z, 0-9 and '-'");
     } else if (vm_host_snapshot_check(host, &call->vm.info.id, verb, name, &failure) != PPN_OK) {
         api_reply_failure(call->request, &failure);
+    } else if (verb != VM_SNAPSHOT_REMOVE && !fits_share(call, why)) {
+        api_reply_error(call->request, PPN_ERROR_REFUSED, "no room for another snapshot: %s", why);
     } else {
         struct node_task_step first =
             node_snapshot_first_step(verb, &call->vm.info, name, arguments->grace_seconds, text);

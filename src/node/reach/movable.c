@@ -83,7 +83,8 @@ static void note_place(const struct move *move)
              target, name);
     else if (!is_rented(&move->target) && is_rented(&move->source))
         note(move,
-             "on %s, %s reaches the VMs of its group. The provider of %s could have changed it",
+             "on %s, %s reaches the VMs of its group. The provider of %s could have changed it, "
+             "and knows its login keys; only a clone gets new ones",
              target, name, move->source.name);
 }
 

@@ -86,18 +86,37 @@ static uint32_t count(const struct node_tasks *tasks, bool finished)
     return found;
 }
 
+static uint32_t finished_of(const struct node_tasks *tasks, const struct ppn_node_id *asker)
+{
+    uint32_t found = 0;
+    for (const struct node_task *task = tasks->first; task != NULL; task = task->next)
+        found += node_task_finished(task) && ppn_node_id_equal(&task->record.asker, asker);
+    return found;
+}
+
+/* The oldest of the asker with the most, so that no member can erase the history of others. */
+static struct node_task *next_to_erase(const struct node_tasks *tasks)
+{
+    struct node_task *oldest = NULL;
+    uint32_t most = 0;
+    for (struct node_task *task = tasks->first; task != NULL; task = task->next) {
+        uint32_t own = node_task_finished(task) ? finished_of(tasks, &task->record.asker) : 0;
+        if (own > most ||
+            (own == most && oldest != NULL && task->record.sequence < oldest->record.sequence)) {
+            oldest = task;
+            most = own;
+        }
+    }
+    return oldest;
+}
+
 /* If the erasing fails, the next start loads the task again, and erases it later. */
 static void trim_history(struct node_tasks *tasks)
 {
     for (uint32_t left = count(tasks, true); left > NODE_TASKS_HISTORY_MAX; left--) {
-        struct node_task *oldest = NULL;
+        struct node_task *oldest = next_to_erase(tasks);
         struct store_batch batch;
         uint8_t key[KEY_SIZE];
-        for (struct node_task *task = tasks->first; task != NULL; task = task->next) {
-            if (node_task_finished(task) &&
-                (oldest == NULL || task->record.sequence < oldest->record.sequence))
-                oldest = task;
-        }
         PPN_ASSERT(oldest != NULL);
         store_batch_init(&batch);
         store_batch_delete(&batch, STORE_META, key_of(oldest, key));
@@ -440,8 +459,14 @@ enum ppn_error node_task_begin(struct node_tasks *tasks, const struct node_task_
     struct node_task *task = tasks->first;
     while (task != NULL && !ppn_request_id_equal(&task->record.id, &request->id))
         task = task->next;
-    enum ppn_error error = task != NULL ? begin_again(task, request, done, context, failure)
-                                        : begin_new(tasks, request, done, context, failure);
+    enum ppn_error error;
+    if (ppn_request_id_equal(&request->id,
+                             &(struct ppn_request_id){{0}})) /* it stands for "none" */
+        error = ppn_fail(failure, PPN_ERROR_INVALID, "the id of a task must not be all zeros");
+    else if (task != NULL)
+        error = begin_again(task, request, done, context, failure);
+    else
+        error = begin_new(tasks, request, done, context, failure);
     json_decref(request->step.state);
     return error;
 }

@@ -42,7 +42,7 @@ struct ppn_vm_info;
 
 enum {
     NODE_TASKS_UNFINISHED_MAX = 512, /* one for each VM of a node, and as many without a VM */
-    NODE_TASKS_HISTORY_MAX = 100,    /* finished ones; the oldest is erased first */
+    NODE_TASKS_HISTORY_MAX = 100,    /* finished ones; see next_to_erase */
     NODE_TASK_KINDS_MAX = 32
 };
 

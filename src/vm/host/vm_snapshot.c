@@ -460,3 +460,9 @@ enum ppn_error vm_host_snapshot_check(const struct vm_host *host, const struct p
         error = read_for_work(instance->directory, &list, failure);
     return error ? error : vm_snapshot_check(&list, verb, name, &facts, failure);
 }
+
+uint64_t vm_host_snapshot_bytes(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    return instance ? instance->snapshot_bytes : 0;
+}

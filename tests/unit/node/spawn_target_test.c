@@ -289,3 +289,11 @@ Test(spawn_target, a_share_counts_what_is_reserved_and_no_tombstones)
     is_out = true;
     cr_expect(node_share_fits(&pool, NULL, NULL, &ask, why), "its VMs are the pool's");
 }
+
+uint64_t __wrap_vm_host_snapshot_bytes(const struct vm_host *host, const struct ppn_request_id *id);
+uint64_t __wrap_vm_host_snapshot_bytes(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    (void)host;
+    (void)id;
+    return 0;
+}

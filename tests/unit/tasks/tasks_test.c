@@ -386,6 +386,7 @@ Test(tasks, history_and_unfinished_ones_are_bounded)
     for (unsigned i = 1; i <= NODE_TASKS_UNFINISHED_MAX; i++)
         cr_assert_eq(ask(i, i), PPN_OK);
     cr_expect_eq(ask(1000, 1000), PPN_ERROR_FULL);
+    cr_expect_eq(ask(0, 1000), PPN_ERROR_INVALID);
     settle();
     for (unsigned i = 3; i <= NODE_TASKS_UNFINISHED_MAX; i++)
         node_task_end(node_tasks_find(tasks, id(i)), NULL, NULL);

@@ -10,6 +10,7 @@
 #include "placement/placement.h"
 #include "vm/core/vm.h"
 #include "vm/host/vm_host.h"
+#include "vm/host/vm_snapshot.h"
 
 static void add(struct fleet_reserve *sum, const struct fleet_reserve *more)
 {
@@ -111,15 +112,16 @@ static void sum_up(const struct node_pool *pool, const struct vm_host *host,
     struct fleet_hold_view hold;
     struct ppn_vm_info info;
     for (uint32_t i = 0; i < count; i++) {
-        struct fleet_reserve held = held_by(&infos[i]);
-        if (ppn_request_id_equal(&infos[i].id, ask->vm) ||
-            !is_limited(pool, ppn_vm_requester(&infos[i].ownership)))
+        bool asked_for = ppn_request_id_equal(&infos[i].id, ask->vm);
+        struct fleet_reserve held = asked_for ? (struct fleet_reserve){0} : held_by(&infos[i]);
+        if (!is_limited(pool, ppn_vm_requester(&infos[i].ownership)))
             continue;
+        held.disk_bytes += vm_host_snapshot_bytes(host, &infos[i].id);
         add(&share->all, &held);
         if (!is_one_machine(pool, ppn_vm_requester(&infos[i].ownership), ask->member))
             continue;
         add(&share->held, &held);
-        share->vms += !ask->starts;
+        share->vms += !ask->starts && !asked_for;
     }
     while (fleet_hold_next(fleet, &cursor, &hold)) {
         if (ppn_request_id_equal(&hold.id, ask->vm) || !is_limited(pool, &hold.origin))
