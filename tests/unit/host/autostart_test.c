@@ -48,7 +48,7 @@ static void give_up(void *context)
 
 Test(autostart, starts_are_allowed_while_the_kvm_probe_hangs)
 {
-    struct node_autostart_config config = {.pool = &pool, .is_log_latest = is_log_latest};
+    struct node_autostart_config config = {.pool = &pool, .is_informed = is_log_latest};
     struct node_autostart *autostart = NULL;
     struct os_timer limit;
     cr_assert(os_loop_open(&pool.loop, NULL) == PPN_OK);
