@@ -163,7 +163,8 @@ enum ppn_error vm_pack_write(const char *directory, const char *record, struct p
 static bool read_entry(struct pack *pack, struct vm_pack_entry *entry)
 {
     uint8_t bytes[VM_PACK_ENTRY];
-    if (fread(bytes, sizeof(bytes), 1, pack->file) != 1 || vm_pack_entry_parse(bytes, entry))
+    if (feof(pack->file) || ferror(pack->file) || fread(bytes, sizeof(bytes), 1, pack->file) != 1 ||
+        vm_pack_entry_parse(bytes, entry))
         damaged(pack);
     return !pack->error;
 }
