@@ -350,7 +350,7 @@ static void restored_alive(struct vm *vm, struct ppn_instant now, struct vm_upda
 static void restored_dead(struct vm *vm, struct ppn_instant now, const char *arrived,
                           struct vm_update *update)
 {
-    vm_sizes_catch_up(vm);
+    vm_process_ended(vm);
     if (vm->record.removing)
         vm_removed(vm, update);
     else if (!vm->record.want_running && vm->record.status.state == PPN_VM_STOPPING)

@@ -51,6 +51,14 @@ Test(transit, a_guest_that_stands_for_a_move_is_neither_continued_nor_killed)
     EXPECT("persist publish press");
 }
 
+Test(transit, a_power_cut_loses_what_was_mirrored)
+{
+    restore(PPN_VM_RUNNING, true, VM_DISK_KEPT);
+    vm.record.transit = (struct vm_transit){.overlays = 1, .mirror = VM_MIRROR_SENT};
+    step(VM_EVENT_RESTORED_DEAD);
+    cr_expect_eq(vm.record.transit.mirror, VM_MIRROR_LOST);
+}
+
 Test(transit, a_move_with_a_restart_is_no_crash)
 {
     for (int arrived = 0; arrived < 2; arrived++) {
