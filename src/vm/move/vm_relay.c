@@ -43,19 +43,29 @@ static bool carry(struct vm_relay *relay, struct side *from, const struct side *
     return true;
 }
 
+/* After a mere shutdown, a QEMU that waits for room in its socket would go on waiting. */
+static void close_sides(struct vm_relay *relay)
+{
+    for (size_t i = 0; i < 2 && relay->sides[i].fd >= 0; i++) {
+        os_io_stop(&relay->sides[i].io);
+        close(relay->sides[i].fd);
+        relay->sides[i].fd = -1;
+    }
+}
+
 static void on_ready(void *context, unsigned ready)
 {
     struct vm_relay *relay = context;
     struct side *sides = relay->sides;
     (void)ready;
-    bool open = carry(relay, &sides[0], &sides[1]) && carry(relay, &sides[1], &sides[0]);
+    if (!carry(relay, &sides[0], &sides[1]) || !carry(relay, &sides[1], &sides[0])) {
+        close_sides(relay);
+        return;
+    }
     for (size_t i = 0; i < 2; i++) {
         const struct side *other = &sides[1 - i];
-        unsigned wanted = (sides[i].sent == sides[i].size ? OS_READABLE : 0) |
-                          (other->sent < other->size ? OS_WRITABLE : 0);
-        os_io_want(&sides[i].io, open ? wanted : 0);
-        if (!open)
-            (void)shutdown(sides[i].fd, SHUT_RDWR);
+        os_io_want(&sides[i].io, (sides[i].sent == sides[i].size ? OS_READABLE : 0) |
+                                     (other->sent < other->size ? OS_WRITABLE : 0));
     }
 }
 
@@ -77,10 +87,8 @@ struct vm_relay *vm_relay_open(struct os_loop *loop, int first_fd, int second_fd
 
 void vm_relay_close(struct vm_relay *relay)
 {
-    for (size_t i = 0; relay && i < 2; i++) {
-        os_io_stop(&relay->sides[i].io);
-        close(relay->sides[i].fd);
-    }
+    if (relay)
+        close_sides(relay);
     free(relay);
 }
 

@@ -385,6 +385,7 @@ static void survives_a_target_that(int signal)
         CHECK(node_signal(there, "incoming", signal));
         if (rig_outcome() == PPN_OK)
             break; /* the target had it all */
+        CHECK(signal == SIGSTOP || rig.failure.code != PPN_ERROR_UNREACHABLE); /* seen at once */
         printf("  after %u turns: %s\n", turns, rig.failure.text);
         guest_counts(here);
         MUST(vm_departure_resume, departure);
