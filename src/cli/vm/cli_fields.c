@@ -69,6 +69,8 @@ static int take_size(struct cli *cli, const struct ppn_field *field, json_t *bod
     if (input_size(optarg, &bytes, &why) != PPN_OK ||
         input_size_plausible(optarg, bytes, use, &why) != PPN_OK)
         return cli_usage(cli, "--%s: %s", field->option, why.text);
+    if (bytes < field->min)
+        return cli_usage(cli, "--%s: %s is too little for a VM", field->option, optarg);
     return put(body, field->key, json_integer(bytes > INT64_MAX ? INT64_MAX : (json_int_t)bytes));
 }
 

@@ -88,8 +88,8 @@ static void print_advice(const json_t *body, const json_t *vm)
                       name);
     if (json_object_get(body, "required_node") != NULL && required[0] != '\0' &&
         strcmp(required, cli_text(vm, "node")) != 0)
-        (void)fprintf(stderr, "It stays on %s until you run: ppn move %s\n", cli_text(vm, "node"),
-                      name);
+        (void)fprintf(stderr, "It stays on %s until you run: ppn move %s %s\n",
+                      cli_text(vm, "node"), name, required);
 }
 
 /* Takes `body` over. */

@@ -63,7 +63,7 @@ static int run(struct cli *cli, int argc, char **argv)
 const struct cli_command cli_move = {
     .name = "move",
     .synopsis = "VM [NODE] [--dry-run] [--restart] [--yes] [--detach]",
-    .summary = "move a VM to another machine, live if the CPUs allow it",
+    .summary = "Moves a VM to another machine, live if the CPUs allow it",
     .options = "  NODE             where it goes; without it, the best node that fits\n"
                "  --dry-run        only say where it would go, how, and how much is sent\n"
                "  --restart        do not move it live: copy it while it runs, then restart it "

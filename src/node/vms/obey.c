@@ -76,7 +76,9 @@ static bool end_deleted(const struct node_pool *pool, struct node_ownership *own
             vm_host_find(host, &record->vm, &infos[0]))
             continue;
         done = false;
-        if (lacks_folder(pool, "incoming", &record->vm) && lacks_folder(pool, "vms", &record->vm))
+        if (lacks_folder(pool, "incoming", &record->vm) &&
+            lacks_folder(pool, "vms/incoming", &record->vm) &&
+            lacks_folder(pool, "vms", &record->vm))
             node_ownership_end(ownership, &record->vm);
     }
     return done;

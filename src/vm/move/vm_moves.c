@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "vm/move/vm_moves.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,12 +48,23 @@ static bool sweep(void *context, const char *name)
     return true;
 }
 
-/* Beside STATE/vms, where PPN 0.2.0 would take them for its own. */
+/* Whether a rename can lead from STATE into STATE/vms. The kernel compares the mounts before it
+ * looks for the name, and that also sees bind mounts. */
+static bool is_one_mount(const struct vm_host *host, int state)
+{
+    char from[OS_PATH_MAX], to[OS_PATH_MAX];
+    (void)snprintf(from, sizeof(from), "%.*s/no-such-file", state, host->root);
+    (void)snprintf(to, sizeof(to), "%s/no-such-file", host->root);
+    return rename(from, to) == 0 || errno != EXDEV;
+}
+
+/* Beside STATE/vms, or inside if that is on a disk of its own. */
 static enum ppn_error make_folder(const struct vm_host *host, const char *name,
                                   char path[static VM_PATH_MAX + 1], struct ppn_failure *failure)
 {
     int state = (int)(strrchr(host->root, '/') - host->root);
-    int length = snprintf(path, VM_PATH_MAX + 1, "%.*s/%s", state, host->root, name);
+    int parent = is_one_mount(host, state) ? state : (int)strlen(host->root);
+    int length = snprintf(path, VM_PATH_MAX + 1, "%.*s/%s", parent, host->root, name);
     if (length + PPN_UUID_TEXT + NAME_ROOM > VM_PATH_MAX)
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the state directory is too long");
     enum ppn_error error = os_directory_make(path, 0700, failure);
