@@ -308,6 +308,9 @@ uint32_t admission_loans(const struct admission *log, const struct admission_rec
 void admission_numbers_lent(const struct admission *log, const struct admission_records *records,
                             const struct ppn_node_id *home,
                             bool lent[static ADMISSION_VM_LAST + 1]);
+/* The addresses that the VM's home and number stand for. False: none, and nothing is written. */
+bool admission_vm_addresses(const struct admission *log, const struct admission_vm *vm,
+                            uint8_t ipv4[static 16], uint8_t ipv6[static 16]);
 /* Finds the node that owns this IPv6 guest address, even if it is revoked. False: no node owns
  * it. */
 bool admission_guest_home(const struct admission *log, const uint8_t ipv6[static 16],

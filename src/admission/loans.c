@@ -68,6 +68,26 @@ static bool has_number(const struct admission_vm *vm)
     return vm->number > 1 && vm->number <= ADMISSION_VM_LAST;
 }
 
+static void set_addresses(const struct admission_member *blocks, uint32_t number,
+                          uint8_t ipv4[static 16], uint8_t ipv6[static 16])
+{
+    memcpy(ipv4, blocks->guests4, sizeof(blocks->guests4));
+    memcpy(ipv6, blocks->guests6, sizeof(blocks->guests6));
+    ipv6[15] = (uint8_t)number;
+    if (!ppn_address_is_zero(ipv4))
+        ipv4[15] = (uint8_t)number;
+}
+
+bool admission_vm_addresses(const struct admission *log, const struct admission_vm *vm,
+                            uint8_t ipv4[static 16], uint8_t ipv6[static 16])
+{
+    struct admission_member blocks;
+    if (!has_number(vm) || !home_blocks(log, &vm->home, &blocks))
+        return false;
+    set_addresses(&blocks, vm->number, ipv4, ipv6);
+    return true;
+}
+
 static bool make_loan(const struct admission *log, const struct admission_vm *vm, bool rented_too,
                       struct admission_loan *loan)
 {
@@ -78,11 +98,7 @@ static bool make_loan(const struct admission *log, const struct admission_vm *vm
         (!rented_too && ((to->rights | blocks.rights) & PPN_RIGHT_RENTED) != 0))
         return false;
     *loan = (struct admission_loan){.vm = vm->id, .home = blocks.id, .to = to->id};
-    memcpy(loan->ipv4, blocks.guests4, sizeof(loan->ipv4));
-    memcpy(loan->ipv6, blocks.guests6, sizeof(loan->ipv6));
-    loan->ipv6[15] = (uint8_t)vm->number;
-    if (!ppn_address_is_zero(loan->ipv4))
-        loan->ipv4[15] = (uint8_t)vm->number;
+    set_addresses(&blocks, vm->number, loan->ipv4, loan->ipv6);
     return true;
 }
 

@@ -3,6 +3,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/endpoint.h"
@@ -168,6 +169,14 @@ static enum ppn_error check_ports(const struct move *move)
     return PPN_OK;
 }
 
+/* The target would refuse it. */
+static bool has_foreign_address(const struct move *move, const struct ppn_vm_info *info)
+{
+    struct ppn_vm_info own = *info;
+    node_vm_own_addresses(move->pool, &move->source, &own);
+    return memcmp(&own.status.address, &info->status.address, sizeof(own.status.address)) != 0;
+}
+
 enum ppn_error node_reach_movable(const struct node_pool *pool, const struct node_vm *vm,
                                   const struct ppn_node_id *target, struct node_reach_notes *notes,
                                   struct ppn_failure *failure)
@@ -178,6 +187,11 @@ enum ppn_error node_reach_movable(const struct node_pool *pool, const struct nod
     if (!node_member_by_id(pool, &vm->node, &move.source) ||
         !node_member_by_id(pool, target, &move.target))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "that machine is no member; see ppn nodes");
+    if (has_foreign_address(&move, &vm->info))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "%s has an address that is not its own, so it cannot move; a clone gets "
+                        "new addresses: see ppn help clone",
+                        config->name);
     if (config->no_network)
         return PPN_OK;
     if (config->demand.lan && is_rented(&move.target))

@@ -16,6 +16,8 @@
 #include "vm/host/vm_file.h"
 #include "vm/move/vm_move_internal.h"
 #include "vm/move/vm_steps.h"
+#include "vm/move/vm_terms.h"
+#include "vm/net/vm_address.h"
 #include "vm/qemu/vm_uefi.h"
 
 enum { CHECK_FOUND_LEAKS = 3 }; /* an exit code of qemu-img; leaked clusters only waste space */
@@ -191,6 +193,43 @@ enum ppn_error vm_arrival_check_place(const struct vm_host *host, const struct p
     return PPN_OK;
 }
 
+static bool is_rival(const struct vm_record *record, const struct ppn_request_id *id,
+                     const struct vm_address *address)
+{
+    return !ppn_request_id_equal(&record->id, id) &&
+           vm_address_clash(&record->status.address, address);
+}
+
+/* VMs in the trash keep their addresses. */
+static bool address_taken(const struct vm_host *host, const struct vm_record *record)
+{
+    bool taken = false;
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        const struct vm_record *other = &host->instances[i]->vm.record;
+        taken |= is_rival(record, &other->id, &other->status.address);
+    }
+    for (uint32_t i = 0; i < host->preparation_count; i++) {
+        const struct vm_record *other = &host->preparations[i]->record;
+        taken |= is_rival(record, &other->id, &other->status.address);
+    }
+    for (uint32_t i = 0; i < host->expected_count; i++) {
+        const struct vm_record *other = &host->expected[i]->record;
+        taken |= is_rival(record, &other->id, &other->status.address);
+    }
+    for (uint32_t i = 0; i < host->damaged_count; i++)
+        taken |= is_rival(record, &host->damaged[i].id, &host->damaged[i].address);
+    return taken;
+}
+
+enum ppn_error vm_arrival_check(const struct vm_host *host, const struct vm_record *record,
+                                struct ppn_failure *failure)
+{
+    if (address_taken(host, record))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "another VM there has its address; see ppn ps and ppn trash");
+    return vm_arrival_check_place(host, &record->id, failure);
+}
+
 static enum ppn_error check_new(const struct vm_host *host, const struct ppn_request_id *id,
                                 struct ppn_failure *failure)
 {
@@ -236,6 +275,8 @@ enum ppn_error vm_arrival_open(struct vm_host *host, const struct vm_arriving *a
     enum ppn_error error = check_new(host, &arriving->id, failure);
     if (!error)
         error = parse_record(arriving->record, &arriving->id, &record, failure);
+    if (!error)
+        error = vm_arrival_check(host, &record, failure);
     if (!error)
         error = vm_host_choose_slot(host, &slot, failure);
     if (error)
@@ -458,19 +499,6 @@ static void unpack(struct vm_script *script)
     vm_script_work(script, &(struct vm_work){.run = unpack_files});
 }
 
-/* The room was given for the first record. */
-static bool within(const struct vm_record *record, const struct vm_record *first)
-{
-    const struct ppn_demand *now = &record->config.demand, *then = &first->config.demand;
-    struct ppn_vm_sizes has = ppn_vm_sizes_now(&record->config, &record->status),
-                        had = ppn_vm_sizes_now(&first->config, &first->status);
-    return (has.memory_bytes <= had.memory_bytes || has.memory_bytes <= then->memory_bytes) &&
-           now->memory_bytes <= then->memory_bytes && now->disk_bytes <= then->disk_bytes &&
-           now->vcpus <= then->vcpus && now->firmware == then->firmware &&
-           ppn_hash_equal(&now->image_hash, &then->image_hash) &&
-           memcmp(&record->status.address, &first->status.address, sizeof(struct vm_address)) == 0;
-}
-
 static void take_record(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
@@ -479,12 +507,13 @@ static void take_record(struct vm_script *script)
     if (parse_record(ppn_slice(script->text, strlen(script->text)), &script->id, &record,
                      &failure)) {
         vm_script_fail(script, failure.code, "%s", failure.text);
-    } else if (!within(&record, own)) {
+    } else if (!vm_terms_kept(own, &record)) {
         vm_script_fail(script, PPN_ERROR_INVALID, "the VM has changed since its move began");
     } else if (arrival->layers < record.transit.overlays) {
         vm_script_fail(script, PPN_ERROR_CONFLICT, "a layer of the disk is missing");
     } else {
         make_local(&record, own->slot, own->kvm, own->status.isolation);
+        record.ownership = own->ownership;
         *own = record;
     }
 }

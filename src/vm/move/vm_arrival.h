@@ -26,6 +26,10 @@
 
 struct vm_arrival;
 
+/* Whether a VM with this record can stand beside the VMs of this host. `open` asks it too. */
+enum ppn_error vm_arrival_check(const struct vm_host *host, const struct vm_record *record,
+                                struct ppn_failure *failure) PPN_CHECK;
+
 /* A VM that moves here. `record` is from vm_departure_record. kvm and isolation are the caller's
  * decision, as is whether there is room. The base image may come later, before take(0). EXISTS: it
  * arrives already, or is here outside the trash. INVALID, VERSION, FULL. */

@@ -44,7 +44,7 @@ void vm_address_lan_mac(const struct ppn_request_id *id, uint8_t mac[static 6])
     memcpy(mac + 1, id->bytes + PPN_REQUEST_ID_SIZE - 5, 5);
 }
 
-static bool clash(const struct vm_address *a, const struct vm_address *b)
+bool vm_address_clash(const struct vm_address *a, const struct vm_address *b)
 {
     return (!ppn_address_is_zero(a->ipv4) && memcmp(a->ipv4, b->ipv4, 16) == 0) ||
            (!ppn_address_is_zero(a->ipv6) && memcmp(a->ipv6, b->ipv6, 16) == 0);
@@ -62,7 +62,7 @@ bool vm_address_choose(const struct vm_block *block, uint8_t ipv4_range, bool gr
         one.ipv6[15] = (uint8_t)number;
         if (!ppn_address_is_zero(block->ipv4))
             one.ipv4[15] = (uint8_t)number;
-        while (at < count && !clash(&one, &taken[at]))
+        while (at < count && !vm_address_clash(&one, &taken[at]))
             at++;
         if (at == count) {
             *address = one;
@@ -77,7 +77,7 @@ static bool taken(const struct vm_holder *holders, uint32_t count, uint32_t inde
 {
     for (uint32_t i = 0; i < count; i++)
         if (i != index && (i < index || holders[i].fixed) &&
-            clash(&holders[i].address, &holders[index].address))
+            vm_address_clash(&holders[i].address, &holders[index].address))
             return true;
     return false;
 }

@@ -37,6 +37,9 @@ bool vm_address_on_lan(const struct vm_address *address);
 /* The MAC address of the LAN card. It comes from the VM's id, so it never changes. */
 void vm_address_lan_mac(const struct ppn_request_id *id, uint8_t mac[static 6]);
 
+/* Whether they share an address. */
+bool vm_address_clash(const struct vm_address *a, const struct vm_address *b);
+
 /* The lowest number of the block that none of `taken` has; grouped: for a VM that is not of the
  * default group. False: there is none. */
 bool vm_address_choose(const struct vm_block *block, uint8_t ipv4_range, bool grouped,

@@ -27,3 +27,4 @@ set_target_properties(vm_move PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_
 ppn_check(vm_move COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-move $<TARGET_FILE:vm_move>)
 target_sources(unit_vm PRIVATE transit_test.c)
 target_sources(unit_vm_fields PRIVATE manifest_test.c)
+target_sources(unit_vm_fields PRIVATE terms_test.c)

@@ -12,6 +12,7 @@
 
 #include "move_rig.h"
 #include "os/os_file.h"
+#include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
 #include "vm/qemu/vm_uefi.h"
 
@@ -279,6 +280,39 @@ static void refuses_bad_disks(void)
     puts("disks with a data file, of another size or format, and half a pack are refused");
 }
 
+static enum ppn_error offer(const struct vm_record *record, struct vm_arrival **opened)
+{
+    char *text = vm_file_text(record);
+    struct vm_arriving arriving = {.id = record->id, .record = ppn_slice(text, strlen(text))};
+    enum ppn_error error = vm_arrival_open(there->host, &arriving, opened, &rig.failure);
+    free(text);
+    return error;
+}
+
+static enum ppn_error unpack_record(const struct vm_record *record)
+{
+    char *text = vm_file_text(record);
+    CHECK(!vm_pack_write(vm_arrival_directory(arrival), text, &rig.failure));
+    free(text);
+    return STEP(vm_arrival_unpack, arrival);
+}
+
+static void refuses_false_records(void)
+{
+    struct vm_arrival *second = NULL;
+    struct vm_record record = node_record(here);
+    record.status.address = (struct vm_address){.ipv6 = {0xfd, [15] = 2}};
+    CHECK(offer(&record, &arrival) == PPN_OK);
+    CHECK(RUN("cp", node_file(here, "vms", "seed.img"), vm_arrival_directory(arrival)));
+    CHECK(unpack_record(&record) == PPN_OK);
+    memcpy(record.config.group, "other", sizeof("other"));
+    CHECK(unpack_record(&record) == PPN_ERROR_INVALID && strstr(rig.failure.text, "has changed"));
+    record.id.bytes[0]++;
+    CHECK(offer(&record, &second) == PPN_ERROR_CONFLICT);
+    vm_arrival_discard(arrival);
+    puts("a pack with another group, and a second VM with one address, are refused");
+}
+
 static void remove_guest(struct node *node)
 {
     CHECK(!vm_host_disown(node->host, &rig.spec.id, NULL));
@@ -426,6 +460,7 @@ static void quick(void)
     boots_when_the_target_lost_it();
     other_cpus();
     refuses_bad_disks();
+    refuses_false_records();
     runs_a_standalone_disk();
 }
 

@@ -156,19 +156,21 @@ static bool has_room(const struct node_move_parts *parts, const struct wire_move
 enum ppn_error node_move_fit(const struct node_move_parts *parts, const struct wire_move_vm *vm,
                              struct vm_record *record, struct ppn_failure *failure)
 {
-    struct ppn_failure unread;
+    struct ppn_failure cause;
     struct ppn_vm_info here;
     char room[PPN_REASON_MAX + 1];
     const char *why = room;
-    if (vm_file_parse(vm->record, record, &unread) != PPN_OK)
-        return ppn_fail(failure, unread.code, "%s cannot read the VM's record: %s",
-                        parts->pool->name, unread.text);
+    if (vm_file_parse(vm->record, record, &cause) != PPN_OK)
+        return ppn_fail(failure, cause.code, "%s cannot read the VM's record: %s",
+                        parts->pool->name, cause.text);
     if (vm_host_is_off(parts->host))
         why = VM_HOST_OFF_TEXT;
     else if (parts->pool->battery_low)
         why = NODE_BATTERY_LOW_TEXT;
     else if (vm_host_find(parts->host, &record->id, &here) && here.status.state != PPN_VM_TRASHED)
         why = "it has another copy of this VM: see ppn ps there";
+    else if (vm_arrival_check(parts->host, record, &cause) != PPN_OK)
+        why = cause.text;
     else if (vm_arrival_find(parts->host, &record->id) != NULL ||
              has_room(parts, vm, record, room)) /* an earlier try holds the room, and gives it up */
         return PPN_OK;

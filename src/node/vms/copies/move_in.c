@@ -6,12 +6,15 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "node/pool/loans.h"
 #include "node/pool/owners.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/copies/move_fit.h"
 #include "node/vms/copies/move_pull.h"
 #include "node/vms/ownership.h"
 #include "placement/placement.h"
+#include "vm/host/vm_file.h"
+#include "vm/move/vm_terms.h"
 
 /* Of a member without `operate`. The limit on its share counts only VMs that have arrived. */
 enum { ARRIVALS_OF_MEMBER_MAX = 1 };
@@ -212,6 +215,18 @@ static void arrive(struct move *move)
     vm_arrival_accept(move->pull.arrival, &ownership, on_arrived, move);
 }
 
+/* Memory was checked only for a VM that was offered as running. */
+static void listen_for_guest(struct move *move)
+{
+    static const struct ppn_failure off = {PPN_ERROR_CONFLICT,
+                                           "the VM was off when its move began"};
+    struct vm_record offered;
+    if (vm_file_parse(move->row.vm.record, &offered, NULL) == PPN_OK && offered.want_running)
+        node_move_pull_listen(&move->pull, move->core.record.layers);
+    else
+        done(move, &off);
+}
+
 static void send_status(const struct node_move_parts *parts, const struct ppn_node_id *to,
                         const struct ppn_request_id *id, const struct move_status *status)
 {
@@ -231,7 +246,7 @@ static void act(struct move *move, enum move_target_do action)
         node_move_pull_layer(&move->pull, move->core.record.layers, move->core.order.last);
         break;
     case MOVE_TARGET_LISTEN:
-        node_move_pull_listen(&move->pull, move->core.record.layers);
+        listen_for_guest(move);
         break;
     case MOVE_TARGET_ARRIVE:
         arrive(move);
@@ -313,6 +328,23 @@ void node_move_ins_owners_changed(struct node_move_ins *ins)
 
 /* ---- orders ---- */
 
+static enum ppn_error check_terms(const struct node_pool *pool,
+                                  const struct ppn_ownership_record *grant,
+                                  const struct vm_record *record, struct ppn_failure *failure)
+{
+    struct admission_vm numbered = {.home = grant->home, .number = grant->number};
+    struct vm_terms terms = {.address.ipv4_range = (uint8_t)admission_guest_range(pool->log).bits};
+    struct node_member source;
+    terms.from_rented =
+        !node_member_by_id(pool, &grant->from, &source) || (source.rights & PPN_RIGHT_RENTED) != 0;
+    if (admission_vm_addresses(pool->log, &numbered, terms.address.ipv4, terms.address.ipv6)) {
+        const struct admission_loan *loan = node_loan_at(pool, terms.address.ipv6);
+        if (loan != NULL && !ppn_request_id_equal(&loan->vm, &grant->vm))
+            terms.address = (struct vm_address){0};
+    }
+    return vm_terms_check(&terms, record, failure);
+}
+
 static enum ppn_error check_offer(const struct node_move_ins *ins, const struct ppn_node_id *from,
                                   const struct wire_move *message, struct ppn_failure *failure)
 {
@@ -338,7 +370,8 @@ static enum ppn_error check_offer(const struct node_move_ins *ins, const struct 
         (of_member >= ARRIVALS_OF_MEMBER_MAX && !node_member_operates(pool, &offered->issuer)))
         return ppn_fail(failure, PPN_ERROR_BUSY,
                         "%s still receives other VMs; try again when they are there", pool->name);
-    return node_ownership_check_grant(pool, &message->grant, &record.config, NULL, failure);
+    error = node_ownership_check_grant(pool, &message->grant, &record.config, NULL, failure);
+    return error != PPN_OK ? error : check_terms(pool, offered, &record, failure);
 }
 
 static void take_offer(struct node_move_ins *ins, const struct ppn_node_id *from,

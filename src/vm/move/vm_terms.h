@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the target of a move believes of the record that the source sends. The source may be a
+ * rented machine, and write anything into it.
+ *
+ *   id, name, group, requester     must be as the grant signs them
+ *   addresses                      must follow from the grant's home and number
+ *   card in the LAN                never from a rented machine; its MAC follows from the id
+ *   published ports                each has its own signature, which is checked where it is used
+ *   ownership                      comes from the release
+ *   slot, kvm, isolation, state,   are set by the target
+ *     trash, overlays
+ *   sizes                          believed, and checked against the room and the share
+ *   image, firmware, user, restart believed: they describe the guest, which the source can change
+ *     rule, login secret, setup    in any way
+ *   placement constraints          believed: no other machine has them first-hand
+ *
+ * The record comes twice: with the offer, which is checked, and in the pack. All is pure. */
+
+#include "base/error.h"
+#include "vm/core/vm_msg.h"
+
+struct vm_terms {
+    struct vm_address address; /* by the grant, without a lan_mac; zeros: it names none */
+    bool from_rented;
+};
+
+/* REFUSED: the record claims more than the terms give. */
+enum ppn_error vm_terms_check(const struct vm_terms *terms, const struct vm_record *record,
+                              struct ppn_failure *failure) PPN_CHECK;
+
+/* Whether `last` differs from `first` only in what may change during a move: its ports, whether it
+ * is wanted, and what its node observes. */
+bool vm_terms_kept(const struct vm_record *first, const struct vm_record *last);

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "vm/move/vm_terms.h"
+#include "vm/net/vm_address.h"
+
+/* What the target of a move believes of a record. */
+
+static const struct vm_address granted = {.ipv4 = {[10] = 0xff, 0xff, 198, 18, 7, 2},
+                                          .ipv4_range = 15,
+                                          .ipv6 = {0xfd, [11] = 7, [15] = 2}};
+
+static struct vm_record honest(void)
+{
+    return (struct vm_record){
+        .id.bytes = {[15] = 9},
+        .config = {.name = "web", .demand = {.memory_bytes = 1 << 30, .vcpus = 1}},
+        .status.address = granted};
+}
+
+static bool passes(const struct vm_record *record, bool from_rented)
+{
+    struct vm_terms terms = {granted, from_rented};
+    return vm_terms_check(&terms, record, NULL) == PPN_OK;
+}
+
+Test(terms, only_the_addresses_of_the_grant)
+{
+    struct vm_record records[] = {honest(), honest(), honest(), honest()}, record = honest();
+    cr_expect(passes(&record, true));
+    cr_expect_eq(vm_terms_check(&(struct vm_terms){0}, &record, NULL), PPN_ERROR_REFUSED);
+    records[0].status.address.ipv4[15]++;
+    records[1].status.address.ipv6[15]++;
+    records[2].status.address.ipv6[11]++;
+    records[3].status.address.ipv4_range--;
+    for (size_t i = 0; i < sizeof(records) / sizeof(records[0]); i++)
+        cr_expect_not(passes(&records[i], false), "%zu", i);
+    memset(record.status.address.ipv4, 0, sizeof(record.status.address.ipv4));
+    cr_expect(passes(&record, true));
+}
+
+Test(terms, only_its_own_card_and_none_from_a_rented_machine)
+{
+    struct vm_record record = honest();
+    vm_address_lan_mac(&record.id, record.status.address.lan_mac);
+    cr_expect_not(passes(&record, false), "it was not asked for");
+    record.config.demand.lan = true;
+    cr_expect(passes(&record, false));
+    cr_expect_not(passes(&record, true));
+    record.status.address.lan_mac[5]++;
+    cr_expect_not(passes(&record, false));
+}
+
+Test(terms, the_last_record_keeps_what_was_checked)
+{
+    struct vm_record first = honest(), last = honest(), changed[8];
+    last.want_running = last.status.ready = true;
+    last.config.publication_count = last.config.revision = 1;
+    cr_expect(vm_terms_kept(&first, &last));
+    for (size_t i = 0; i < sizeof(changed) / sizeof(changed[0]); i++)
+        changed[i] = honest();
+    changed[0].config.name[0] = 'x';
+    changed[1].config.group[0] = 'x';
+    changed[2].config.demand.lan = true;
+    changed[3].config.demand.allow_emulation = true;
+    changed[4].status.address.lan_mac[0] = 2;
+    changed[5].status.address.ipv6[15]++;
+    changed[6].status.outdated.vcpus = 2;
+    changed[7].status.outdated.memory_bytes = 2ULL << 30;
+    for (size_t i = 0; i < sizeof(changed) / sizeof(changed[0]); i++)
+        cr_expect_not(vm_terms_kept(&first, &changed[i]), "%zu", i);
+}
