@@ -186,7 +186,9 @@ enum ppn_error vm_arrival_check_place(const struct vm_host *host, const struct p
     if (vm_damaged_find(host, id) || vm_preparation_find(host, id) ||
         (old && old->vm.record.status.state != PPN_VM_TRASHED))
         return ppn_fail(failure, PPN_ERROR_EXISTS, "the target still has a copy of this VM");
-    if (old && old->vm.record.ownership.standing == PPN_STANDING_SUPERSEDED)
+    /* Only the data of a released copy is known to be in the one that comes. */
+    if (old && old->vm.record.ownership.standing != PPN_STANDING_RELEASED &&
+        !old->vm.record.removing)
         return ppn_fail(failure, PPN_ERROR_EXISTS,
                         "the target's trash has a copy of this VM, which may hold data that this "
                         "one lacks; see ppn trash");

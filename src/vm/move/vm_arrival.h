@@ -32,7 +32,7 @@ enum ppn_error vm_arrival_check(const struct vm_host *host, const struct vm_reco
 
 /* A VM that moves here. `record` is from vm_departure_record. kvm and isolation are the caller's
  * decision, as is whether there is room. The base image may come later, before take(0). EXISTS: it
- * arrives already, or is here outside the trash. INVALID, VERSION, FULL. */
+ * arrives already, or is here, unless as a released copy in the trash. INVALID, VERSION, FULL. */
 struct vm_arriving {
     struct ppn_request_id id;
     struct ppn_slice record;
@@ -83,7 +83,7 @@ bool vm_arrival_has_guest(const struct vm_arrival *arrival);
 void vm_arrival_pin(struct vm_arrival *arrival, const char *node);
 
 /* Only once this node durably owns the VM. A guest that came live goes on at once; another one
- * starts if it is wanted. An older copy in the trash is deleted. At success the VM is durably one of
+ * starts if it is wanted. A released copy in the trash is deleted. At success the VM is durably one of
  * this host, and the arrival is freed. ownership NULL: the record has it already. */
 void vm_arrival_accept(struct vm_arrival *arrival, const struct ppn_vm_ownership *ownership,
                        vm_done_fn *done, void *context);

@@ -326,6 +326,9 @@ static void runs_a_standalone_disk(void)
     struct vm_prepare prepare = {.spec = &rig.spec, .isolation = PPN_ISOLATION_TCG};
     remove_guest(here);
     rig.spec.config.demand.image_hash = (struct ppn_hash){0};
+    CHECK(vm_arrival_create(here->host, &prepare, &arrival, &rig.failure) == PPN_ERROR_EXISTS);
+    CHECK(!vm_host_own(here->host, &rig.spec.id,
+                       &(struct ppn_vm_ownership){.standing = PPN_STANDING_RELEASED}));
     CHECK(!vm_arrival_create(here->host, &prepare, &arrival, &rig.failure));
     CHECK(vm_host_untrash(here->host, &rig.spec.id, NULL) == PPN_ERROR_BUSY);
     vm_arrival_path(arrival, 0, disk);
@@ -337,7 +340,7 @@ static void runs_a_standalone_disk(void)
     CHECK(node_state(here) == PPN_VM_STOPPED && guest_count(here, "vms").last == 0);
     CHECK(!vm_host_start(here->host, &rig.spec.id));
     guest_lost_nothing(here);
-    puts("a disk without a base image arrives, in place of a copy in the trash");
+    puts("a disk without a base image arrives, in place of a released copy and no other");
 }
 
 /* ---- long ---- */
