@@ -54,6 +54,8 @@
  *                                        because the guest may have run since.
  *   the target restarts or loses power   It goes on from its record. If its QEMU is gone after the
  *                                        release, the VM boots, and the result says so.
+ *   the VM is taken by force meanwhile   A guest that is not yet a VM of the target ends. A copy on
+ *                                        which it may have run arrives, and goes to the trash.
  *   the target's disk is full            It says FAILED: UNDO. After the release it tries again.
  *   the source's disk is full            UNDO, as soon as that can be written.
  *   the user cancels                     Before the release: UNDO. After it: refused.

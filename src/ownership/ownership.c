@@ -170,6 +170,14 @@ enum ownership_grant_state ownership_grant_state(const struct ppn_ownership_reco
                                                 : OWNERSHIP_GRANT_OVERTAKEN;
 }
 
+/* A holder releases once for each epoch, but force does not ask it. */
+bool ownership_may_have_released(const struct ppn_ownership_record *grant,
+                                 const struct ppn_ownership_record *highest)
+{
+    return highest->epoch > grant->epoch || highest->kind != PPN_OWNERSHIP_MOVE ||
+           !ppn_node_id_equal(&highest->from, &grant->from) || ownership_same_grant(grant, highest);
+}
+
 struct ppn_vm_ownership ownership_of_record(const struct ppn_ownership_record *record)
 {
     struct ppn_vm_ownership copy = {

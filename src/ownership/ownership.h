@@ -143,6 +143,9 @@ enum ownership_grant_state {
 };
 enum ownership_grant_state ownership_grant_state(const struct ppn_ownership_record *grant,
                                                  const struct ppn_ownership_record *highest);
+/* For an overtaken grant: whether it may have been released before that. */
+bool ownership_may_have_released(const struct ppn_ownership_record *grant,
+                                 const struct ppn_ownership_record *highest);
 
 /* What the copy at the record's node says about itself. */
 struct ppn_vm_ownership ownership_of_record(const struct ppn_ownership_record *record);

@@ -13,13 +13,18 @@
 #include "vm/move/vm_move_internal.h"
 #include "vm/move/vm_steps.h"
 
+bool vm_arrival_is_whole(const struct vm_arrival *arrival)
+{
+    char seed[OS_PATH_MAX];
+    return arrival->layers > 0 &&
+           !os_path_join(seed, sizeof(seed), arrival->script.directory, "seed.img") &&
+           os_file_exists(seed);
+}
+
 static void check(struct vm_script *script)
 {
-    const struct vm_arrival *arrival = script->owner;
     struct ppn_failure failure = {0};
-    char seed[OS_PATH_MAX];
-    if (arrival->layers == 0 || os_path_join(seed, sizeof(seed), script->directory, "seed.img") ||
-        !os_file_exists(seed))
+    if (!vm_arrival_is_whole(script->owner))
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the VM has not arrived completely");
     else if (vm_arrival_check_place(script->host, &script->id, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
@@ -58,6 +63,11 @@ static void go_on(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
     const struct vm_record *record = &arrival->expected.record;
+    const struct vm_host *host = script->host;
+    char why[PPN_REASON_MAX + 1];
+    /* Each try asks again, so a guest that runs already ends when another node takes the VM. */
+    if (host->hooks.may_run && !host->hooks.may_run(host->context, record, why))
+        arrival->has_guest = false;
     if (!arrival->has_guest)
         return;
     if (script->host->nic)

@@ -77,12 +77,14 @@ void vm_arrival_listen(struct vm_arrival *arrival, const struct vm_machine *mach
 /* Ends that QEMU, if there is one, so that layers can be taken again. It may interrupt `listen`. */
 void vm_arrival_hang_up(struct vm_arrival *arrival, vm_done_fn *done, void *context);
 
+/* Whether it has a disk and the files of a pack, so that `accept` can take it. */
+bool vm_arrival_is_whole(const struct vm_arrival *arrival);
 /* For people: whether a QEMU waits, so that `accept` will let the guest go on and not boot it. */
 bool vm_arrival_has_guest(const struct vm_arrival *arrival);
 /* Just before `accept`: a VM that is pinned to a node is pinned to this one from now on. */
 void vm_arrival_pin(struct vm_arrival *arrival, const char *node);
 
-/* Only once this node durably owns the VM. A guest that came live goes on at once; another one
+/* Only once this node durably owns the VM. A guest that came live goes on at once, if the hook `may_run` agrees; another one
  * starts if it is wanted. A released copy in the trash is deleted. At success the VM is durably one of
  * this host, and the arrival is freed. ownership NULL: the record has it already. */
 void vm_arrival_accept(struct vm_arrival *arrival, const struct ppn_vm_ownership *ownership,

@@ -110,6 +110,14 @@ static bool has_room(void *context, const struct vm_record *record, char why[PPN
     return true;
 }
 
+static bool may_run(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+{
+    (void)context;
+    (void)record;
+    (void)snprintf(why, PPN_REASON_MAX + 1, "%s", rig.taken ? "it was taken" : "");
+    return !rig.taken;
+}
+
 static void on_changed(void *context, const struct ppn_vm_info *info)
 {
     (void)context;
@@ -124,8 +132,11 @@ static void on_removed(void *context, const struct ppn_request_id *id)
 
 void node_start(struct node *node)
 {
-    static const struct vm_host_hooks hooks = {
-        .image = find_image, .room = has_room, .changed = on_changed, .removed = on_removed};
+    static const struct vm_host_hooks hooks = {.image = find_image,
+                                               .room = has_room,
+                                               .may_run = may_run,
+                                               .changed = on_changed,
+                                               .removed = on_removed};
     struct vm_host_config config = {
         .loop = rig.loop, .worker = worker, .state_dir = node->state, .hooks = &hooks};
     CHECK(!vm_host_open(&config, &node->host, &rig.failure));

@@ -18,6 +18,7 @@ struct rig {
     struct node nodes[2];
     struct ppn_vm_spec spec;
     char base[256];
+    bool taken; /* by a third node: no guest may run */
     bool ended; /* the step that got rig_done */
     struct ppn_failure failure;
 };

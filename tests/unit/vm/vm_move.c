@@ -228,6 +228,24 @@ static void boots_when_the_target_lost_it(void)
     puts("a guest whose new QEMU dies in the switch boots with all that it wrote");
 }
 
+static void ends_when_taken_before_it_is_a_vm(void)
+{
+    copy_frozen();
+    begin_live();
+    CHECK(rig_outcome() == PPN_OK);
+    uint32_t last = guest_count(here, "vms").last;
+    CHECK(RUN("touch", node_file(there, "vms", ""))); /* the folder cannot be renamed */
+    CHECK(STEP(vm_arrival_accept, arrival, NULL) != PPN_OK);
+    UNTIL(guest_count(there, "incoming").last > last);
+    rig.taken = true;
+    CHECK(STEP(vm_arrival_accept, arrival, NULL) != PPN_OK && !vm_arrival_has_guest(arrival));
+    rig.taken = false;
+    CHECK(unlink(node_file(there, "vms", "")) == 0);
+    switch_nodes();
+    arrived_whole(1);
+    puts("a guest that runs before its folder is in place ends when the VM is taken");
+}
+
 static void other_cpus(void)
 {
     struct vm_fitting *fitting = NULL;
@@ -461,6 +479,7 @@ static void quick(void)
     moves_with_a_restart();
     moves_live();
     boots_when_the_target_lost_it();
+    ends_when_taken_before_it_is_a_vm();
     other_cpus();
     refuses_bad_disks();
     refuses_false_records();

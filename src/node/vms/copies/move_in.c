@@ -11,6 +11,7 @@
 #include "node/tasks/tasks.h"
 #include "node/vms/copies/move_fit.h"
 #include "node/vms/copies/move_pull.h"
+#include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
 #include "placement/placement.h"
 #include "vm/host/vm_file.h"
@@ -181,6 +182,7 @@ static void on_arrived(void *context, const struct ppn_failure *failure)
         move->pull.arrival = NULL;
         node_move_tunnels_close(&move->pull.tunnels);
         log_step(move, "arrived");
+        node_own_vms_obey(move->ins->parts->own_vms); /* it may have been taken meanwhile */
     } else {
         ppn_log(PPN_LOG_WARN, "move-arrival", "text=\"%s\"", failure->text);
     }
@@ -442,6 +444,17 @@ void node_move_ins_order(struct node_move_ins *ins, const struct ppn_node_id *fr
 
 /* ---- after a restart ---- */
 
+/* Whether the guest of an overtaken move may have written here. Only the highest record is kept,
+ * so after a restart nothing tells whether the release had come. */
+static bool may_have_run(const struct move *move)
+{
+    const struct ppn_ownership_record *highest =
+        node_owner_highest(move->ins->parts->pool, &granted(move)->vm);
+    return move->row.record.promised && !move->row.record.dropping && move->pull.arrival != NULL &&
+           vm_arrival_is_whole(move->pull.arrival) &&
+           ownership_may_have_released(granted(move), highest);
+}
+
 static bool restore(void *context, struct ppn_slice key, struct ppn_slice value,
                     enum ppn_error error)
 {
@@ -460,7 +473,7 @@ static bool restore(void *context, struct ppn_slice key, struct ppn_slice value,
     }
     enum node_grant_state state = node_ownership_grant_state(parts->pool, &row.grant);
     move->pull.arrival = vm_arrival_find(parts->host, &row.grant.record.vm);
-    if (state == NODE_GRANT_RELEASED) {
+    if (state == NODE_GRANT_RELEASED || (state == NODE_GRANT_OVERTAKEN && may_have_run(move))) {
         move_target_owned(&move->core);
         return true;
     }
