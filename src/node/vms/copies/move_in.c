@@ -38,6 +38,7 @@ struct move {
 struct node_move_ins {
     const struct node_move_parts *parts;
     struct move *moves;
+    bool skipped; /* a stored move could not be read */
 };
 
 static const struct ppn_ownership_record *granted(const struct move *move)
@@ -467,6 +468,7 @@ static bool restore(void *context, struct ppn_slice key, struct ppn_slice value,
         error = wire_move_row_decode(value, &row);
     struct move *move = error == PPN_OK ? add_move(ins, &row, true) : NULL;
     if (move == NULL) {
+        ins->skipped = true;
         ppn_log(PPN_LOG_WARN, "move-skipped", "text=\"a stored move is left alone: %s\"",
                 ppn_error_text(error != PPN_OK ? error : PPN_ERROR_NO_MEMORY));
         return true;
@@ -486,6 +488,29 @@ static bool restore(void *context, struct ppn_slice key, struct ppn_slice value,
     return true;
 }
 
+/* A clone or an import has the id of its task. */
+static bool is_needed(const struct node_move_ins *ins, const struct ppn_request_id *vm)
+{
+    const struct node_pool *pool = ins->parts->pool;
+    const struct node_task *task = node_tasks_find(ins->parts->tasks, vm);
+    const struct ppn_ownership_record *owner = node_owner_of(pool, vm);
+    for (const struct move *move = ins->moves; move != NULL; move = move->next)
+        if (ppn_request_id_equal(&granted(move)->vm, vm))
+            return true;
+    return (task != NULL && !node_task_finished(task)) ||
+           (owner != NULL && node_member_was(pool, &pool->identity.id, &owner->node));
+}
+
+/* The deletion of a folder can fail, or be lost in a power cut, after its row is gone. */
+static void discard_left_arrivals(const struct node_move_ins *ins)
+{
+    struct vm_host *host = ins->parts->host;
+    struct ppn_request_id ids[VM_ARRIVALS_MAX];
+    for (uint32_t i = vm_host_arrivals(host, ids); i-- > 0;)
+        if (!ins->skipped && !is_needed(ins, &ids[i]))
+            vm_arrival_discard(vm_arrival_find(host, &ids[i]));
+}
+
 enum ppn_error node_move_ins_open(const struct node_move_parts *parts, struct node_move_ins **ins,
                                   struct ppn_failure *failure)
 {
@@ -495,6 +520,8 @@ enum ppn_error node_move_ins_open(const struct node_move_parts *parts, struct no
     (*ins)->parts = parts;
     enum ppn_error error =
         store_scan(parts->pool->store, STORE_META, ppn_slice(prefix, PREFIX_SIZE), restore, *ins);
+    if (error == PPN_OK)
+        discard_left_arrivals(*ins);
     return error == PPN_OK ? PPN_OK
                            : ppn_fail(failure, error, "the stored moves cannot be read: %s",
                                       ppn_error_text(error));
