@@ -230,3 +230,6 @@ void vm_preparation_close(struct vm_preparation *preparation);
 
 /* A job of the worker ended; at close the last one frees the host. */
 void vm_host_job_done(struct vm_host *host);
+
+/* How many more ports this node can keep. Those of arriving VMs count, except those of `vm`. */
+uint32_t vm_host_publication_room(const struct vm_host *host, const struct ppn_request_id *vm);

@@ -17,12 +17,22 @@ static enum ppn_error change(struct vm_host *host, enum vm_event_kind kind,
     return vm_instance_step(instance, &event);
 }
 
-enum ppn_error vm_host_publish(struct vm_host *host, const struct ppn_publication *publication)
+uint32_t vm_host_publication_room(const struct vm_host *host, const struct ppn_request_id *vm)
 {
     struct ppn_publications all;
     vm_host_publications(host, &all);
-    return all.count == PPN_PUBLICATIONS_MAX ? PPN_ERROR_FULL
-                                             : change(host, VM_EVENT_PUBLISH, publication);
+    uint32_t count = all.count;
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        if (!ppn_request_id_equal(&host->expected[i]->record.id, vm))
+            count += host->expected[i]->record.config.publication_count;
+    return count < PPN_PUBLICATIONS_MAX ? PPN_PUBLICATIONS_MAX - count : 0;
+}
+
+enum ppn_error vm_host_publish(struct vm_host *host, const struct ppn_publication *publication)
+{
+    return vm_host_publication_room(host, &publication->vm) == 0
+               ? PPN_ERROR_FULL
+               : change(host, VM_EVENT_PUBLISH, publication);
 }
 
 enum ppn_error vm_host_unpublish(struct vm_host *host, const struct ppn_publication *publication)

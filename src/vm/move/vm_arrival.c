@@ -229,6 +229,10 @@ enum ppn_error vm_arrival_check(const struct vm_host *host, const struct vm_reco
     if (address_taken(host, record))
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "another VM there has its address; see ppn ps and ppn trash");
+    if (record->config.publication_count > vm_host_publication_room(host, &record->id))
+        return ppn_fail(failure, PPN_ERROR_FULL,
+                        "its VMs would have more than %d published ports; see ppn publish",
+                        PPN_PUBLICATIONS_MAX);
     return vm_arrival_check_place(host, &record->id, failure);
 }
 
@@ -511,6 +515,8 @@ static void take_record(struct vm_script *script)
         vm_script_fail(script, failure.code, "%s", failure.text);
     } else if (!vm_terms_kept(own, &record)) {
         vm_script_fail(script, PPN_ERROR_INVALID, "the VM has changed since its move began");
+    } else if (vm_arrival_check(script->host, &record, &failure)) {
+        vm_script_fail(script, failure.code, "%s", failure.text);
     } else if (arrival->layers < record.transit.overlays) {
         vm_script_fail(script, PPN_ERROR_CONFLICT, "a layer of the disk is missing");
     } else {

@@ -331,6 +331,34 @@ static void refuses_false_records(void)
     puts("a pack with another group, and a second VM with one address, are refused");
 }
 
+static void refuses_too_many_ports(void)
+{
+    struct vm_record record = node_record(here);
+    char folder[VM_PATH_MAX + 1], id[PPN_UUID_TEXT];
+    record.want_running = false;
+    record.status.state = PPN_VM_STOPPED;
+    record.config.publication_count = PPN_PUBLICATIONS_OF_VM_MAX;
+    for (uint16_t i = 0; i < PPN_PUBLICATIONS_OF_VM_MAX; i++)
+        record.config.publications[i] = (struct ppn_publication){
+            .port = i + 1, .vm_port = 1, .node.bytes = {1}, .signer.bytes = {1}};
+    for (int i = 0; i < PPN_PUBLICATIONS_MAX / PPN_PUBLICATIONS_OF_VM_MAX - 1; i++) {
+        record.id.bytes[0]++;
+        ppn_request_id_text(&record.id, id);
+        (void)snprintf(folder, sizeof(folder), "%s/vms/%s", there->state, id);
+        char *text = vm_file_text(&record);
+        CHECK(!os_directory_make(folder, 0700, NULL) && !vm_file_write(folder, text, NULL));
+        free(text);
+    }
+    restart_there();
+    record.id.bytes[0]++;
+    CHECK(offer(&record, &arrival) == PPN_OK);
+    record.id.bytes[0]++;
+    CHECK(vm_arrival_check(there->host, &record, &rig.failure) == PPN_ERROR_FULL);
+    vm_arrival_discard(arrival);
+    CHECK(vm_arrival_check(there->host, &record, &rig.failure) == PPN_OK);
+    puts("a VM whose ports have no room is refused");
+}
+
 static void remove_guest(struct node *node)
 {
     CHECK(!vm_host_disown(node->host, &rig.spec.id, NULL));
@@ -483,6 +511,7 @@ static void quick(void)
     other_cpus();
     refuses_bad_disks();
     refuses_false_records();
+    refuses_too_many_ports();
     runs_a_standalone_disk();
 }
 
