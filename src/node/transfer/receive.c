@@ -129,6 +129,8 @@ static enum outcome take_chunks(struct node_receive *receive)
             error = transfer_pull_answer(&part->core, &answer, intact, &action);
         if (error != PPN_OK)
             return broken(receive, error);
+        if (receive->max_bytes != 0 && receive->received_bytes > receive->max_bytes)
+            return give_up_on(receive, PPN_ERROR_TOO_BIG, "sends more than it has announced");
         number = node_part_apply(part, &answer, &action);
         if (number != 0)
             return disk_failed(receive, number);

@@ -15,7 +15,7 @@ struct node_receive {
     /* Set before the thread starts. */
     struct node_dialler dialler;
     struct ppn_hash key, sha256;
-    uint64_t size_bytes;
+    uint64_t size_bytes, max_bytes;
     struct ppn_duration patience;
     char path[OS_PATH_MAX];
     uint32_t source_count;

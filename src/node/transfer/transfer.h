@@ -76,6 +76,7 @@ struct node_pull_config {
     struct ppn_node_id from;
     const char *path;             /* copied. Its folder must exist. A new file gets mode 0600 */
     struct ppn_duration patience; /* 0: NODE_PULL_PATIENCE_S */
+    uint64_t max_bytes;           /* of data, without holes; more is TOO_BIG. 0: no limit */
     void *context;
     /* A few times a second while something changes. May be NULL. It may cancel or forget. */
     void (*progress)(void *context, const struct node_pull_progress *progress);

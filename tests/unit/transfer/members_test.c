@@ -185,6 +185,21 @@ Test(members, only_a_chunk_that_was_damaged_on_its_way_comes_again)
     expect_whole(9 * TRANSFER_CHUNK_SIZE + TRANSFER_BLOCK_SIZE);
 }
 
+Test(members, no_more_than_the_limit_is_written)
+{
+    struct node_pull *limited = NULL;
+    struct node_pull_config config = {.key = key,
+                                      .from = *id(SENDER),
+                                      .path = "./part",
+                                      .max_bytes = 2 * TRANSFER_CHUNK_SIZE,
+                                      .progress = on_progress,
+                                      .done = on_done};
+    offer();
+    cr_assert_eq(node_pull_start(members[RECEIVER].transfers, &config, &limited, &failure), PPN_OK);
+    cr_expect_eq(outcome(), PPN_ERROR_TOO_BIG, "%s", failure.text);
+    cr_expect_leq(progress.done_bytes, config.max_bytes);
+}
+
 Test(members, another_file_at_the_path_is_made_equal)
 {
     static uint8_t other[2 * SIZE];

@@ -98,6 +98,7 @@ static struct move *add_move(struct node_move_ins *ins, const struct wire_move_r
     move->pull.parts = ins->parts;
     move->pull.move = granted(move);
     move->pull.image_bytes = row->vm.image_bytes;
+    move->pull.disk_bytes = row->vm.disk_bytes;
     move->pull.progress = &move->core;
     move->pull.done = done;
     move->pull.context = move;

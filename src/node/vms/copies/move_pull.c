@@ -6,6 +6,8 @@
 #include "node/transfer/transfer.h"
 #include "node/vms/copies/move_fit.h"
 
+enum { PACK_BYTES_MAX = 256 << 20, TABLES_SHARE = 8, TABLES_MIN_BYTES = 16 << 20 };
+
 static void proceed(void *context, const struct ppn_failure *failure)
 {
     static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the move was called off"};
@@ -54,6 +56,14 @@ static void fetch_image(struct node_move_pull *pull)
                       &pull->move->from, &caller);
 }
 
+/* A layer holds at most the whole disk and its tables. Layer 0 also has the snapshots. */
+static uint64_t layer_bytes_max(const struct node_move_pull *pull)
+{
+    uint64_t disk_bytes = vm_arrival_record(pull->arrival)->config.demand.disk_bytes;
+    return disk_bytes + disk_bytes / TABLES_SHARE + TABLES_MIN_BYTES +
+           (pull->layer == 0 ? pull->disk_bytes : 0);
+}
+
 static void on_file_progress(void *context, const struct node_pull_progress *progress)
 {
     on_progress(context, progress->done_bytes, progress->total_bytes);
@@ -67,6 +77,8 @@ static void pull_file(struct node_move_pull *pull, enum node_move_key what)
     struct node_pull_config config = {.key = node_move_key(what, &pull->move->task, pull->layer),
                                       .from = pull->move->from,
                                       .path = path,
+                                      .max_bytes = what == NODE_MOVE_PACK ? PACK_BYTES_MAX
+                                                                          : layer_bytes_max(pull),
                                       .context = pull,
                                       .progress = what == NODE_MOVE_LAYER ? on_file_progress : NULL,
                                       .done = proceed};

@@ -15,8 +15,8 @@ struct node_move_pull {
     const struct node_move_parts *parts;
     const struct ppn_ownership_record *move;
     struct vm_arrival *arrival;
-    uint64_t image_bytes;
-    struct vm_machine machine; /* for `listen` */
+    uint64_t image_bytes, disk_bytes; /* as offered */
+    struct vm_machine machine;        /* for `listen` */
     struct move_target *progress;
     vm_done_fn *done; /* once for each piece of work; perhaps from inside the call */
     void *context;
