@@ -35,7 +35,7 @@ ppn_library(node_reach SOURCES ${sources}
 file(GLOB sources CONFIGURE_DEPENDS vms/copies/*.c)
 if(sources)
     ppn_library(node_copies SOURCES ${sources}
-        LINK ppn_node_spawn ppn_node_reach ppn_node_tasks ppn_move)
+        LINK ppn_node_membership ppn_node_spawn ppn_node_reach ppn_node_tasks ppn_move)
 else()
     add_library(ppn_node_copies INTERFACE)
 endif()

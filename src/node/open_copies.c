@@ -32,6 +32,7 @@ static enum ppn_error open_moves_and_copies(struct node *node, struct ppn_failur
 {
     struct node_flows *flows = &node->flows;
     struct node_move_parts parts = {.pool = &node->pool,
+                                    .time = flows->time,
                                     .peers = flows->peers,
                                     .tasks = flows->tasks,
                                     .transfers = flows->transfers,

@@ -170,6 +170,11 @@ enum ownership_grant_state ownership_grant_state(const struct ppn_ownership_reco
                                                 : OWNERSHIP_GRANT_OVERTAKEN;
 }
 
+bool ownership_grant_expired(const struct ppn_ownership_record *grant, int64_t now_unix_ms)
+{
+    return grant->granted_unix_ms < now_unix_ms - (int64_t)OWNERSHIP_GRANT_LIFE_S * 1000;
+}
+
 /* A holder releases once for each epoch, but force does not ask it. */
 bool ownership_may_have_released(const struct ppn_ownership_record *grant,
                                  const struct ppn_ownership_record *highest)

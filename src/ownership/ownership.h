@@ -143,6 +143,9 @@ enum ownership_grant_state {
 };
 enum ownership_grant_state ownership_grant_state(const struct ppn_ownership_record *grant,
                                                  const struct ppn_ownership_record *highest);
+/* A target lets no move begin with an older grant. It is a day, because clocks differ. */
+enum { OWNERSHIP_GRANT_LIFE_S = 24 * 3600 };
+bool ownership_grant_expired(const struct ppn_ownership_record *grant, int64_t now_unix_ms);
 /* For an overtaken grant: whether it may have been released before that. */
 bool ownership_may_have_released(const struct ppn_ownership_record *grant,
                                  const struct ppn_ownership_record *highest);

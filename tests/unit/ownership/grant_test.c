@@ -21,3 +21,11 @@ Test(grant, only_another_release_of_its_source_shows_that_it_was_not_released)
     highest = (struct ppn_ownership_record){.epoch = grant.epoch, .kind = PPN_OWNERSHIP_CLAIM};
     cr_expect(ownership_may_have_released(&grant, &highest));
 }
+
+Test(grant, it_expires_after_a_day)
+{
+    int64_t end_ms = grant.granted_unix_ms + (int64_t)OWNERSHIP_GRANT_LIFE_S * 1000;
+    cr_expect_not(ownership_grant_expired(&grant, 0));
+    cr_expect_not(ownership_grant_expired(&grant, end_ms));
+    cr_expect(ownership_grant_expired(&grant, end_ms + 1));
+}

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "node/membership/time.h"
 #include "node/pool/loans.h"
 #include "node/pool/owners.h"
 #include "node/tasks/tasks.h"
@@ -375,6 +376,12 @@ static enum ppn_error check_offer(const struct node_move_ins *ins, const struct 
         return ppn_fail(failure, PPN_ERROR_BUSY,
                         "%s still receives other VMs; try again when they are there", pool->name);
     error = node_ownership_check_grant(pool, &message->grant, &record.config, NULL, failure);
+    if (error == PPN_OK &&
+        ownership_grant_expired(offered, node_time_now(ins->parts->time).unix_ms))
+        return ppn_fail(failure, PPN_ERROR_STALE,
+                        "for %s this move was asked for over a day ago; ask again, and if that "
+                        "fails, set the clock of the machine where you ask",
+                        pool->name);
     return error != PPN_OK ? error : check_terms(pool, offered, &record, failure);
 }
 

@@ -7,6 +7,7 @@
 
 struct node_move_parts {
     struct node_pool *pool;
+    struct node_time *time;
     struct node_peers *peers;
     struct node_tasks *tasks;
     struct node_transfers *transfers;
