@@ -114,6 +114,8 @@ paths:
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
                 allow_restart: { type: boolean, description: any guest may be restarted if it cannot move live }
+                allow_rented: { type: boolean, description: any VM may go to a rented machine }
+                rented_vms: { type: array, items: { type: string }, description: ids of the VMs that may go to a rented machine }
                 restart_vms: { type: array, items: { type: string }, description: ids of the VMs that may be restarted }
       responses:
         "200": { $ref: '#/components/responses/Task' }
@@ -439,6 +441,7 @@ paths:
                 node: { type: string, description: "name, fingerprint or id of the target; without it, placement chooses" }
                 dry_run: { type: boolean, description: answer with the plan alone; needs no id }
                 allow_restart: { type: boolean, description: "the guest may be restarted, also after three failed live tries" }
+                allow_rented: { type: boolean, description: placement may take it from an own machine to a rented one }
                 restart: { type: boolean, description: do not move it live; implies allow_restart }
       responses:
         "200":
@@ -460,6 +463,7 @@ paths:
                       to: { type: string }
                       way: { type: string, enum: [live, restart, stopped] }
                       why: { type: string, nullable: true, description: why it needs a restart }
+                      to_rented: { type: boolean, description: from an own machine to a rented one }
                       disk_bytes: { type: integer }
                       image_bytes: { type: integer, description: 0 if the target has the image }
                       memory_bytes: { type: integer, description: 0 unless it moves live }

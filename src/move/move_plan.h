@@ -33,4 +33,5 @@ struct move_wish {
     struct ppn_node_id target; /* zero: placement chooses */
     bool restart;              /* do not move it live */
     bool may_restart;          /* the user knows that a guest that runs may be restarted */
+    bool may_rent; /* placement may take it to a rented machine; only the asking node reads this */
 };

@@ -11,6 +11,8 @@ struct outlook {
     json_t *plans;    /* of moves */
     json_t *left;     /* {"id", "name", "why"} */
     json_t *restarts; /* ids */
+    json_t *rented;   /* ids of those that go to a rented machine */
+    json_t *images;   /* names of those that no other node has */
 };
 
 /* A refusal is part of the outlook, and no error. */
@@ -34,6 +36,8 @@ static void plan_move(struct cli *cli, const json_t *vm, struct outlook *outlook
         (void)json_array_append(outlook->plans, plan);
     if (cli_plan_is(plan, "restart"))
         (void)json_array_append(outlook->restarts, json_object_get(vm, "id"));
+    if (cli_flag(plan, "to_rented"))
+        (void)json_array_append(outlook->rented, json_object_get(vm, "id"));
     json_decref((json_t *)call.body);
     json_decref(answer);
     free(text);
@@ -49,6 +53,19 @@ static const json_t *find_node(const json_t *answer, const char *who)
             return node;
     }
     return NULL;
+}
+
+static void find_images(struct cli *cli, const char *node, struct outlook *outlook)
+{
+    json_t *images = cli_fetch_list(cli, "/v1/images");
+    for (size_t i = 0; i < json_array_size(images); i++) {
+        const json_t *image = json_array_get(images, i), *nodes = json_object_get(image, "nodes");
+        const char *only =
+            json_array_size(nodes) == 1 ? json_string_value(json_array_get(nodes, 0)) : NULL;
+        if (only != NULL && strcmp(only, node) == 0 && cli_text(image, "name")[0] != '\0')
+            (void)json_array_append(outlook->images, json_object_get(image, "name"));
+    }
+    json_decref(images);
 }
 
 static int look_ahead(struct cli *cli, const char *who, struct outlook *outlook)
@@ -68,6 +85,8 @@ static int look_ahead(struct cli *cli, const char *who, struct outlook *outlook)
         if (strcmp(cli_text(json_array_get(vms, i), "node_id"), cli_text(node, "id")) == 0)
             plan_move(cli, json_array_get(vms, i), outlook);
     }
+    if (answer != NULL)
+        find_images(cli, cli_text(node, "name"), outlook);
     json_decref(answer);
     json_decref(nodes);
     return code;
@@ -81,6 +100,13 @@ static void print_outlook(FILE *out, const struct outlook *outlook)
         const json_t *vm = json_array_get(outlook->left, i);
         (void)fprintf(out, "%s cannot go: %s\n", cli_text(vm, "name"), cli_text(vm, "why"));
     }
+    for (size_t i = 0; i < json_array_size(outlook->images); i++) {
+        const char *name = json_string_value(json_array_get(outlook->images, i));
+        (void)fprintf(
+            out,
+            "Only this machine has the image %s. To keep it, run on another: ppn image fetch %s\n",
+            name, name);
+    }
     if (json_array_size(outlook->plans) + json_array_size(outlook->left) == 0)
         (void)fputs("There is no VM to move.\n", out);
 }
@@ -88,14 +114,19 @@ static void print_outlook(FILE *out, const struct outlook *outlook)
 static int begin(struct cli *cli, const struct cli_task *task, const char *target,
                  const struct outlook *outlook)
 {
-    size_t restarts = json_array_size(outlook->restarts);
+    size_t restarts = json_array_size(outlook->restarts), rented = json_array_size(outlook->rented);
     print_outlook(stderr, outlook);
     int code = cli_confirm(cli, task->yes || restarts == 0,
                            "Move them, and restart %zu of them once?", restarts);
+    if (code == CLI_OK)
+        code = cli_confirm(cli, task->yes || rented == 0, "Move %zu of them to a rented machine?",
+                           rented);
     if (code != CLI_OK)
         return code;
-    return cli_task_run(cli, task, target, json_pack("{sO}", "restart_vms", outlook->restarts),
-                        NULL);
+    return cli_task_run(
+        cli, task, target,
+        json_pack("{sO sO}", "restart_vms", outlook->restarts, "rented_vms", outlook->rented),
+        NULL);
 }
 
 static int run(struct cli *cli, int argc, char **argv)
@@ -112,7 +143,7 @@ static int run(struct cli *cli, int argc, char **argv)
         return cli->exit;
     if (!cli_target(target, sizeof(target), "nodes", argv[optind], "/drain"))
         return cli_usage(cli, "give the name of a node");
-    struct outlook outlook = {json_array(), json_array(), json_array()};
+    struct outlook outlook = {json_array(), json_array(), json_array(), json_array(), json_array()};
     int code = look_ahead(cli, argv[optind], &outlook);
     if (code == CLI_OK && !dry_run)
         code = begin(cli, &task, target, &outlook);
@@ -124,6 +155,8 @@ static int run(struct cli *cli, int argc, char **argv)
     json_decref(outlook.plans);
     json_decref(outlook.left);
     json_decref(outlook.restarts);
+    json_decref(outlook.rented);
+    json_decref(outlook.images);
     return cli_finish(code);
 }
 

@@ -15,6 +15,10 @@ static int begin(struct cli *cli, const struct wish *wish, const char *target, c
     cli_plan_print(stderr, plan);
     int code = cli_confirm(cli, wish->task.yes || wish->restart || !restarts,
                            "Move %s, and restart it once?", cli_text(plan, "vm"));
+    if (code == CLI_OK)
+        code =
+            cli_confirm(cli, wish->task.yes || wish->node != NULL || !cli_flag(plan, "to_rented"),
+                        "Move %s to a rented machine?", cli_text(plan, "vm"));
     if (code != CLI_OK)
         return code;
     /* It goes where the plan said, and is restarted only if the plan said so. */

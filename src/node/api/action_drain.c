@@ -6,36 +6,47 @@
 #include "node/api/drain.h"
 #include "node/api/serve_internal.h"
 
-struct arguments {
-    bool allow_restart;
+/* What the asker allows: for all VMs, or for those listed. */
+struct consent {
+    bool all;
     uint32_t count;
-    char restart_vms[PPN_VMS_MAX][PPN_UUID_TEXT];
+    char vms[PPN_VMS_MAX][PPN_UUID_TEXT];
 };
 
-static void read_drain(struct api_fields *fields, void *context)
+struct arguments {
+    struct consent restart, rented;
+};
+
+static void read_list(struct api_fields *fields, const char *key, struct consent *consent)
 {
-    struct arguments *arguments = context;
     struct ppn_request_id id;
-    api_field_bool(fields, "allow_restart", &arguments->allow_restart);
-    json_t *list = api_field_take(fields, "restart_vms");
+    json_t *list = api_field_take(fields, key);
     bool valid = list == NULL || (json_is_array(list) && json_array_size(list) <= PPN_VMS_MAX);
     for (size_t i = 0; valid && i < json_array_size(list); i++) {
         const char *text = json_string_value(json_array_get(list, i));
         valid = text != NULL && ppn_request_id_parse(text, &id) == PPN_OK;
         if (valid)
-            ppn_request_id_text(&id, arguments->restart_vms[arguments->count++]);
+            ppn_request_id_text(&id, consent->vms[consent->count++]);
     }
     if (!valid)
-        api_fields_fail(fields, "\"restart_vms\" must be a list of at most %d ids of VMs",
-                        PPN_VMS_MAX);
+        api_fields_fail(fields, "\"%s\" must be a list of at most %d ids of VMs", key, PPN_VMS_MAX);
     json_decref(list);
 }
 
-static json_t *may_restart(const struct arguments *arguments)
+static void read_drain(struct api_fields *fields, void *context)
 {
-    json_t *allowed = arguments->allow_restart ? json_true() : json_array();
-    for (uint32_t i = 0; i < arguments->count && json_is_array(allowed); i++)
-        (void)json_array_append_new(allowed, json_string(arguments->restart_vms[i]));
+    struct arguments *arguments = context;
+    api_field_bool(fields, "allow_restart", &arguments->restart.all);
+    api_field_bool(fields, "allow_rented", &arguments->rented.all);
+    read_list(fields, "restart_vms", &arguments->restart);
+    read_list(fields, "rented_vms", &arguments->rented);
+}
+
+static json_t *consent_json(const struct consent *consent)
+{
+    json_t *allowed = consent->all ? json_true() : json_array();
+    for (uint32_t i = 0; i < consent->count && json_is_array(allowed); i++)
+        (void)json_array_append_new(allowed, json_string(consent->vms[i]));
     return allowed;
 }
 
@@ -64,6 +75,7 @@ static enum ppn_error check(const struct node_flows *flows, const struct node_me
 
 static void run_drain(const struct node_call *call)
 {
+    const struct arguments *arguments = call->arguments;
     struct ppn_failure failure;
     struct node_member member;
     struct api_who who;
@@ -84,7 +96,8 @@ static void run_drain(const struct node_call *call)
             .kind = &node_drain_kind,
             .subject = member.name,
             .asker = call->asker,
-            .step = node_drain_first_step(&member.id, may_restart(call->arguments))});
+            .step = node_drain_first_step(&member.id, consent_json(&arguments->restart),
+                                          consent_json(&arguments->rented))});
 }
 
 const struct node_action node_action_drain = {

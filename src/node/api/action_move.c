@@ -28,6 +28,7 @@ static void read_move(struct api_fields *fields, void *context)
     api_field_bool(fields, "dry_run", &arguments->dry_run);
     api_field_bool(fields, "restart", &arguments->wish.restart);
     api_field_bool(fields, "allow_restart", &arguments->wish.may_restart);
+    api_field_bool(fields, "allow_rented", &arguments->wish.may_rent);
     api_field_text(fields, "id", id, sizeof(id));
     arguments->wish.may_restart |= arguments->wish.restart;
     if (!arguments->dry_run && ppn_request_id_parse(id, &arguments->id) != PPN_OK)
@@ -42,12 +43,13 @@ static json_t *plan_json(const struct waiter *waiter, const struct node_move_ans
     json_t *notes = json_array();
     for (uint32_t i = 0; i < plan->note_count; i++)
         (void)json_array_append_new(notes, json_string(plan->notes[i]));
-    return json_pack("{ss ss ss ss ss? sI sI sI so}", "vm", waiter->vm, "from",
+    return json_pack("{ss ss ss ss ss? sI sI sI so sb}", "vm", waiter->vm, "from",
                      node_member_name(pool, &answer->source, from), "to",
                      node_member_name(pool, &plan->target, to), "way", move_way_name(plan->way),
                      "why", plan->way == MOVE_WAY_RESTART ? plan->why : NULL, "disk_bytes",
                      (json_int_t)plan->disk_bytes, "image_bytes", (json_int_t)plan->image_bytes,
-                     "memory_bytes", (json_int_t)plan->memory_bytes, "notes", notes);
+                     "memory_bytes", (json_int_t)plan->memory_bytes, "notes", notes, "to_rented",
+                     node_move_rents(pool, &answer->source, &plan->target));
 }
 
 static void on_answer(void *context, const struct node_move_answer *answer,

@@ -16,7 +16,7 @@
 
 enum { POLL_MS = 500, PATIENCE_S = 60, TEXT_MAX = 255 };
 
-/* The state has "node", "may_restart", the arrays "moved" and "left", and in the step "move" also
+/* The state has "node", "may_restart", "may_rent", the arrays "moved" and "left", and in the step "move" also
  * "vm" {"id", "name"} and the id of its "move". */
 struct drain {
     const struct node_flows *flows;
@@ -240,15 +240,24 @@ static void on_move(void *context, const struct node_move_answer *answer,
         settle(drain, false, failure->text);
 }
 
+static bool allows(const struct drain *drain, const char *consent)
+{
+    const json_t *allowed = json_object_get(drain->state, consent);
+    const json_t *id = json_object_get(json_object_get(drain->state, "vm"), "id");
+    for (size_t i = 0; i < json_array_size(allowed); i++) {
+        if (json_equal(json_array_get(allowed, i), id))
+            return true;
+    }
+    return json_is_true(allowed);
+}
+
 static void ask_for_move(struct drain *drain)
 {
-    const json_t *vm = json_object_get(drain->state, "vm");
-    const json_t *allowed = json_object_get(drain->state, "may_restart");
-    struct move_wish wish = {.vm = id_in(vm, "id"), .may_restart = json_is_true(allowed)};
+    struct move_wish wish = {.vm = id_in(json_object_get(drain->state, "vm"), "id"),
+                             .may_restart = allows(drain, "may_restart"),
+                             .may_rent = allows(drain, "may_rent")};
     struct ppn_request_id id = id_in(drain->state, "move");
     struct ppn_failure failure;
-    for (size_t i = 0; i < json_array_size(allowed); i++)
-        wish.may_restart |= json_equal(json_array_get(allowed, i), json_object_get(vm, "id"));
     drain->asking = true;
     if (node_move_start(drain->flows->moves, &wish, &id, on_move, drain, &failure) != PPN_OK)
         on_move(drain, NULL, &failure);
@@ -390,12 +399,14 @@ const struct node_task_kind node_drain_kind = {.name = "drain",
                                                .cancel = cancel_drain,
                                                .close = close_drain};
 
-struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json_t *may_restart)
+struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json_t *may_restart,
+                                            json_t *may_rent)
 {
     char id[PPN_HEX_MAX];
     ppn_hex(node->bytes, PPN_ID_SIZE, id);
     return (struct node_task_step){.name = "cordon",
                                    .text = "Keeping new VMs away",
-                                   .state = json_pack("{ss so s[] s[]}", "node", id, "may_restart",
-                                                      may_restart, "moved", "left")};
+                                   .state = json_pack("{ss so so s[] s[]}", "node", id,
+                                                      "may_restart", may_restart, "may_rent",
+                                                      may_rent, "moved", "left")};
 }

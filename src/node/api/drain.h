@@ -18,5 +18,6 @@
 /* Its context is the struct node_flows. */
 extern const struct node_task_kind node_drain_kind;
 
-/* `may_restart`: true, or an array with the ids of the VMs that may be restarted; taken over. */
-struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json_t *may_restart);
+/* Which VMs may be restarted, and which may go to a rented machine: true for all, or an array of ids. Both are taken over. */
+struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json_t *may_restart,
+                                            json_t *may_rent);

@@ -79,7 +79,8 @@ static void note_place(const struct move *move)
     const char *name = move->config->name, *target = move->target.name;
     if (is_rented(&move->target) && !is_rented(&move->source))
         note(move,
-             "%s is rented: there %s reaches no other VM and no name in .ppn, and other VMs and "
+             "%s is rented, and its provider can read the VM. There %s reaches no other VM and no "
+             "name in .ppn, and other VMs and "
              "phones do not reach it. Your machines and its published ports still do",
              target, name);
     else if (!is_rented(&move->target) && is_rented(&move->source))

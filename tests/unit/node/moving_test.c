@@ -398,7 +398,8 @@ Test(moving, nothing_is_said_when_nothing_changes)
 
 Test(moving, people_hear_what_a_rented_machine_changes)
 {
-    SAYS(RENTED, "cloud is rented: there shop reaches no other VM");
+    SAYS(RENTED,
+         "cloud is rented, and its provider can read the VM. There shop reaches no other VM");
     shop.info.config.demand.lan = true;
     SAYS(RENTED, "refused: shop has a card in your LAN");
     shop.node = node_id(RENTED);

@@ -86,11 +86,40 @@ static enum ppn_error sign(const struct request *request, const struct ppn_node_
                                 grant, failure);
 }
 
+static bool is_rented(const struct node_pool *pool, const struct ppn_node_id *id)
+{
+    struct node_member member;
+    return node_member_by_id(pool, id, &member) && (member.rights & PPN_RIGHT_RENTED) != 0;
+}
+
+bool node_move_rents(const struct node_pool *pool, const struct ppn_node_id *source,
+                     const struct ppn_node_id *target)
+{
+    return is_rented(pool, target) && !is_rented(pool, source);
+}
+
+/* What a provider has read cannot be taken back, so placement alone does not decide that. */
+static enum ppn_error check_consent(const struct request *request, const struct ppn_node_id *target,
+                                    struct ppn_failure *failure)
+{
+    const struct node_pool *pool = request->moves->parts.pool;
+    const char *vm = request->vm.info.config.name;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    if (request->wish.may_rent || !ppn_node_id_is_zero(&request->wish.target) ||
+        !node_move_rents(pool, &request->vm.node, target))
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                    "only a rented machine takes it, whose provider could read it. To allow that: "
+                    "ppn move %s %s",
+                    vm, node_member_name(pool, target, scratch));
+}
+
 static void ask_to_start(struct request *request, const struct ppn_node_id *target)
 {
     struct wire_move question = {.kind = WIRE_MOVE_START};
     struct ppn_failure failure;
-    if (sign(request, target, &question.grant, &failure) != PPN_OK)
+    if (check_consent(request, target, &failure) != PPN_OK ||
+        sign(request, target, &question.grant, &failure) != PPN_OK)
         finish(request, NULL, &failure);
     else
         ask(request, &request->vm.node, &question);

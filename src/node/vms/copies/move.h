@@ -40,6 +40,9 @@ enum ppn_error node_move_plan(struct node_moves *moves, const struct move_wish *
 enum ppn_error node_move_start(struct node_moves *moves, const struct move_wish *wish,
                                const struct ppn_request_id *id, node_move_fn *done, void *context,
                                struct ppn_failure *failure) PPN_CHECK;
+/* Whether such a move leads from a machine of the owner to a rented one. */
+bool node_move_rents(const struct node_pool *pool, const struct ppn_node_id *source,
+                     const struct ppn_node_id *target);
 /* No `done` with this context comes any more. A move that has begun goes on. */
 void node_moves_forget(struct node_moves *moves, const void *context);
 
