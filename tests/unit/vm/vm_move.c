@@ -436,50 +436,40 @@ static void survives_each_turn_of_a_merge(bool with_guest)
            with_guest ? "machine" : "daemon", turns);
 }
 
-static void survives_each_turn_of_a_send(void)
+/* signal: for the target's QEMU; 0: the source's daemon ends. Each fault hits a new guest, whose top
+ * layer is small, so that most turns fall into the memory and the switch. */
+static void survives_a_fault_in_a_send(int signal)
 {
-    uint32_t turns = 0;
-    copy_frozen();
-    for (bool more = true; more; turns += 1 + turns / 5) {
-        begin_live();
-        more = interrupted_after(turns);
-        restart_here(false);
-        MUST(vm_departure_resume, departure);
-        guest_counts(here);
-    }
-    begin_live();
-    CHECK(rig_outcome() == PPN_OK);
-    switch_nodes();
-    arrived_whole(0);
-    CHECK(guest_count(here, "vms").boots == 1);
-    printf("a live move survives the end of the daemon, up to turn %u\n", turns);
-}
-
-static void survives_a_target_that(int signal)
-{
-    uint32_t tries = 0;
-    new_guest(PPN_FIRMWARE_BIOS);
-    guest_counts(here);
-    copy_frozen();
-    for (uint32_t turns = 0;; turns += 8 + turns, tries++) {
+    uint32_t faults = 0;
+    for (uint32_t turns = 0;; turns += 5 + turns / 4, faults++) {
+        new_guest(PPN_FIRMWARE_BIOS);
+        copy_frozen();
         begin_live();
         if (!interrupted_after(turns))
             break;
-        CHECK(node_signal(there, "incoming", signal));
-        if (rig_outcome() == PPN_OK)
-            break; /* the target had it all */
-        CHECK(signal == SIGSTOP || rig.failure.code != PPN_ERROR_UNREACHABLE); /* seen at once */
-        printf("  after %u turns: %s\n", turns, rig.failure.text);
-        guest_counts(here);
+        if (signal == 0) {
+            restart_here(false);
+        } else {
+            CHECK(node_signal(there, "incoming", signal));
+            CHECK(rig_outcome() != PPN_ERROR_UNREACHABLE || signal == SIGSTOP); /* else at once */
+            printf("  after %u turns: %s\n", turns, rig.failure.text);
+            if (rig.failure.code)
+                guest_counts(here);
+        }
         MUST(vm_departure_resume, departure);
+        guest_counts(here);
+        begin_live();
+        CHECK(rig_outcome() == PPN_OK);
+        switch_nodes();
+        arrived_whole(0);
     }
-    CHECK(tries > 2 && !vm_departure_status(departure).mirror_lost);
+    CHECK(faults > 4 && !vm_departure_status(departure).mirror_lost);
     restart_here(true);
     CHECK(vm_departure_status(departure).mirror_lost && !vm_departure_status(departure).running);
     vm_arrival_discard(arrival);
     merged();
     guest_lost_nothing(here);
-    printf("the guest runs on when the target %s\n", signal == SIGKILL ? "dies" : "falls silent");
+    printf("after each of %u faults (signal %d) the guest runs on, and moves\n", faults, signal);
 }
 
 static void moves_uefi_live(void)
@@ -526,9 +516,9 @@ int main(int argc, char **argv)
     if (argc == 2) {
         quick();
     } else if (strcmp(argv[2], "live") == 0) {
-        survives_each_turn_of_a_send();
-        survives_a_target_that(SIGKILL);
-        survives_a_target_that(SIGSTOP);
+        survives_a_fault_in_a_send(0);
+        survives_a_fault_in_a_send(SIGKILL);
+        survives_a_fault_in_a_send(SIGSTOP);
         moves_uefi_live();
     } else {
         survives_each_turn_of_a_merge(true);
