@@ -129,6 +129,8 @@ void vm_host_off(struct vm_host *host)
     host->off = true;
     os_timer_stop(&host->start);
     vm_host_park(host);
+    if (host->care_for_moves)
+        host->care_for_moves(host);
 }
 
 bool vm_host_is_off(const struct vm_host *host)

@@ -13,6 +13,7 @@
 
 #include "base/vm_fields.h"
 #include "os/os_stream.h"
+#include "vm/move/vm_flusher.h"
 #include "vm/move/vm_move_internal.h"
 
 #define SERVER_SOCKET "nbd.sock"
@@ -33,6 +34,8 @@ static void disconnect(struct vm_arrival *arrival)
     arrival->loaded = false;
     vm_relay_close(arrival->relay);
     arrival->relay = NULL;
+    vm_flusher_close(arrival->flusher);
+    arrival->flusher = NULL;
     close_fd(&arrival->server_fd);
     close_fd(&arrival->directory_fd);
 }
@@ -46,21 +49,33 @@ void vm_listen_close(struct vm_arrival *arrival)
     close_fd(&arrival->memory_fd);
 }
 
-void vm_listen_kill(struct vm_arrival *arrival)
+static void kill_qemu(const struct vm_arrival *arrival)
 {
     const struct vm_script *script = &arrival->script;
     uint32_t slot = arrival->expected.record.slot;
     pid_t pid = 0;
     int pidfd = -1;
-    disconnect(arrival);
     if (vm_process_alive(script->directory) &&
         !vm_process_find(&script->id, script->directory, vm_host_uid(script->host, slot), &pid,
                          &pidfd)) {
         (void)syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0);
         close(pidfd);
     }
-    if (script->host->nic)
-        vm_nic_guest(script->host->nic, slot, &(struct vm_address){0});
+}
+
+void vm_listen_kill(struct vm_arrival *arrival)
+{
+    struct vm_nic *nic = arrival->script.host->nic;
+    disconnect(arrival);
+    kill_qemu(arrival);
+    if (nic)
+        vm_nic_guest(nic, arrival->expected.record.slot, &(struct vm_address){0});
+}
+
+void vm_listen_turn_away(const struct vm_arrival *arrival)
+{
+    if (arrival->relay && !arrival->loaded && !arrival->accepting)
+        kill_qemu(arrival);
 }
 
 void vm_listen_end(struct vm_script *script)
@@ -279,7 +294,8 @@ static void join_server(struct vm_script *script)
     (void)unlink(address.sun_path);
     arrival->relay = vm_relay_open(script->host->loop, arrival->disk_fd, fd);
     arrival->disk_fd = -1;
-    if (!arrival->relay)
+    arrival->flusher = vm_flusher_open(script->host->loop, script->host->mover, script->directory);
+    if (!arrival->relay || !arrival->flusher)
         vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 

@@ -102,6 +102,7 @@ struct vm_arrival {
     char cpu[VM_CPU_TEXT];
     int disk_fd, memory_fd, server_fd, directory_fd; /* -1: none */
     struct vm_relay *relay;
+    struct vm_flusher *flusher;
     struct vm_qmp_call events, aside;
     bool loaded; /* its QEMU has said that it has the guest */
 };
@@ -116,6 +117,8 @@ void vm_listen_end(struct vm_script *script);
 /* Closes all connections to its QEMU and to the source. */
 void vm_listen_close(struct vm_arrival *arrival);
 void vm_listen_kill(struct vm_arrival *arrival);
+/* Ends a QEMU that still receives its guest, so that the source keeps it. */
+void vm_listen_turn_away(const struct vm_arrival *arrival);
 /* EXISTS: this host has a copy that the arrival must not replace. */
 enum ppn_error vm_arrival_check_place(const struct vm_host *host, const struct ppn_request_id *id,
                                       struct ppn_failure *failure) PPN_CHECK;

@@ -21,6 +21,8 @@ static bool abandoned(const struct vm_instance *instance)
 
 static void care(struct vm_host *host)
 {
+    for (uint32_t i = 0; host->off && i < host->expected_count; i++)
+        vm_listen_turn_away(vm_arrival_at(host, i));
     for (uint32_t i = 0; i < host->instance_count; i++)
         if (abandoned(host->instances[i]) && !vm_merge_failure(host->instances[i]))
             vm_merge_want(host->instances[i]);

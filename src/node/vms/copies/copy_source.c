@@ -231,6 +231,8 @@ static enum ppn_error convert(struct node_source *source, const char *tag,
     if (error == PPN_OK)
         error = os_file_open_beneath(source->directory, file, O_RDWR | O_CREAT | O_EXCL, 0600,
                                      &source->output, failure);
+    /* -U beside a running QEMU is sound only because a snapshot's tables never change, and the task
+     * keeps other snapshots from being taken or removed. */
     const char *const arguments[] = {"convert",   "-U",          "-l", which,
                                      "-O",        "qcow2",       "-o", "compat=1.1",
                                      VM_IMG_DISK, VM_IMG_OUTPUT, NULL};

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Syncs a file once a second, in a worker thread. QEMU flushes the target of a mirror only at the
+ * end, while the guest is paused. On a spinning disk, all that came since would take seconds. */
+
+struct os_loop;
+struct os_worker;
+struct vm_flusher;
+
+/* Of directory/disk.qcow2. NULL: out of memory. */
+struct vm_flusher *vm_flusher_open(struct os_loop *loop, struct os_worker *worker,
+                                   const char *directory);
+/* Before the worker closes. NULL is allowed. */
+void vm_flusher_close(struct vm_flusher *flusher);
