@@ -511,12 +511,11 @@ static void take_record(struct vm_script *script)
     struct vm_record record, *own = &arrival->expected.record;
     struct ppn_failure failure = {0};
     if (parse_record(ppn_slice(script->text, strlen(script->text)), &script->id, &record,
-                     &failure)) {
+                     &failure) ||
+        vm_arrival_check(script->host, &record, &failure)) {
         vm_script_fail(script, failure.code, "%s", failure.text);
     } else if (!vm_terms_kept(own, &record)) {
         vm_script_fail(script, PPN_ERROR_INVALID, "the VM has changed since its move began");
-    } else if (vm_arrival_check(script->host, &record, &failure)) {
-        vm_script_fail(script, failure.code, "%s", failure.text);
     } else if (arrival->layers < record.transit.overlays) {
         vm_script_fail(script, PPN_ERROR_CONFLICT, "a layer of the disk is missing");
     } else {

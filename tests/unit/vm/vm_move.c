@@ -338,9 +338,9 @@ static void refuses_too_many_ports(void)
     record.want_running = false;
     record.status.state = PPN_VM_STOPPED;
     record.config.publication_count = PPN_PUBLICATIONS_OF_VM_MAX;
-    for (uint16_t i = 0; i < PPN_PUBLICATIONS_OF_VM_MAX; i++)
+    for (int i = 0; i < PPN_PUBLICATIONS_OF_VM_MAX; i++)
         record.config.publications[i] = (struct ppn_publication){
-            .port = i + 1, .vm_port = 1, .node.bytes = {1}, .signer.bytes = {1}};
+            .port = (uint16_t)(i + 1), .vm_port = 1, .node.bytes = {1}, .signer.bytes = {1}};
     for (int i = 0; i < PPN_PUBLICATIONS_MAX / PPN_PUBLICATIONS_OF_VM_MAX - 1; i++) {
         record.id.bytes[0]++;
         ppn_request_id_text(&record.id, id);
