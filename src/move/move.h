@@ -32,7 +32,7 @@
  *   3. A layer never changes between its first PULL and a durable UNDO. Nothing is released after
  *      UNDO.
  *   4. A target that has promised drops its copy only on ABORT, or when an ownership record shows
- *      that the release can no longer name it. A source never says ABORT after the release.
+ *      that the source gave the VM to another. A source never says ABORT after the release.
  *   5. The target's record never claims a layer that its disk lacks: it is written after the layer,
  *      and says DROPPING before a file is deleted.
  *   6. The target writes into its disk from one side at a time: it ends its QEMU before it pulls.
@@ -54,8 +54,8 @@
  *                                        because the guest may have run since.
  *   the target restarts or loses power   It goes on from its record. If its QEMU is gone after the
  *                                        release, the VM boots, and the result says so.
- *   the VM is taken by force meanwhile   A guest that is not yet a VM of the target ends. A copy on
- *                                        which it may have run arrives, and goes to the trash.
+ *   the VM is taken by force, or the     The target ends its QEMU. A promised copy goes to its
+ *   source is revoked                    trash: it may be the only one that is left.
  *   the target's disk is full            It says FAILED: UNDO. After the release it tries again.
  *   the source's disk is full            UNDO, as soon as that can be written.
  *   the user cancels                     Before the release: UNDO. After it: refused.

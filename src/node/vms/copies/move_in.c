@@ -212,6 +212,10 @@ static void arrive(struct move *move)
         return;
     }
     struct ppn_vm_ownership ownership = node_ownership_of_grant(parts->pool, &move->row.grant);
+    if (node_ownership_grant_state(parts->pool, &move->row.grant) != NODE_GRANT_RELEASED) {
+        ownership.node = (struct ppn_node_id){0}; /* like a copied folder, it has no signature */
+        ownership.standing = PPN_STANDING_SUPERSEDED;
+    }
     if (move->core.arrival == MOVE_ARRIVAL_UNKNOWN)
         move->core.arrival = vm_arrival_has_guest(move->pull.arrival) ? MOVE_ARRIVAL_CONTINUED
                                                                       : MOVE_ARRIVAL_FROM_DISK;
@@ -276,6 +280,34 @@ static void act(struct move *move, enum move_target_do action)
     }
 }
 
+/* No release will count any more. A promised copy may be the only one that is left, and its guest
+ * may have run before a restart. So it arrives, for the trash. */
+static void give_up(struct move *move)
+{
+    move_target_superseded(&move->core);
+    if (move->pull.arrival != NULL && vm_arrival_is_whole(move->pull.arrival))
+        move_target_owned(&move->core);
+}
+
+static void overtaken(struct move *move)
+{
+    const struct ppn_ownership_record *highest =
+        node_owner_highest(move->ins->parts->pool, &granted(move)->vm);
+    if (ownership_may_have_released(granted(move), highest))
+        give_up(move);
+    else
+        move_target_superseded(&move->core);
+}
+
+static bool has_lost_its_source(const struct move *move)
+{
+    const struct node_pool *pool = move->ins->parts->pool;
+    struct node_member source;
+    return !move->accepting && !node_member_now(pool, &granted(move)->from, &source) &&
+           admission_membership(pool->log, &granted(move)->from) == ADMISSION_REVOKED &&
+           node_ownership_grant_state(pool, &move->row.grant) == NODE_GRANT_OPEN;
+}
+
 static void pump(void *context)
 {
     struct move *move = context;
@@ -283,6 +315,8 @@ static void pump(void *context)
     if (move->pumping)
         return;
     move->pumping = true;
+    if (has_lost_its_source(move)) /* a promised move comes here for each of its reports */
+        give_up(move);
     while (move_target_next(&move->core, now(move), &action))
         act(move, action);
     move->pumping = false;
@@ -325,7 +359,7 @@ void node_move_ins_owners_changed(struct node_move_ins *ins)
         if (state == NODE_GRANT_RELEASED)
             accept_release(move, node_owner_of(pool, &granted(move)->vm));
         if (state == NODE_GRANT_OVERTAKEN) {
-            move_target_superseded(&move->core);
+            overtaken(move);
             os_timer_at(&move->timer, now(move));
         }
     }
@@ -453,17 +487,6 @@ void node_move_ins_order(struct node_move_ins *ins, const struct ppn_node_id *fr
 
 /* ---- after a restart ---- */
 
-/* Whether the guest of an overtaken move may have written here. Only the highest record is kept,
- * so after a restart nothing tells whether the release had come. */
-static bool may_have_run(const struct move *move)
-{
-    const struct ppn_ownership_record *highest =
-        node_owner_highest(move->ins->parts->pool, &granted(move)->vm);
-    return move->row.record.promised && !move->row.record.dropping && move->pull.arrival != NULL &&
-           vm_arrival_is_whole(move->pull.arrival) &&
-           ownership_may_have_released(granted(move), highest);
-}
-
 static bool restore(void *context, struct ppn_slice key, struct ppn_slice value,
                     enum ppn_error error)
 {
@@ -483,7 +506,7 @@ static bool restore(void *context, struct ppn_slice key, struct ppn_slice value,
     }
     enum node_grant_state state = node_ownership_grant_state(parts->pool, &row.grant);
     move->pull.arrival = vm_arrival_find(parts->host, &row.grant.record.vm);
-    if (state == NODE_GRANT_RELEASED || (state == NODE_GRANT_OVERTAKEN && may_have_run(move))) {
+    if (state == NODE_GRANT_RELEASED) {
         move_target_owned(&move->core);
         return true;
     }
@@ -491,7 +514,9 @@ static bool restore(void *context, struct ppn_slice key, struct ppn_slice value,
     if (state == NODE_GRANT_OPEN && move->pull.arrival == NULL && empty &&
         open_arrival(move, &failure) != PPN_OK)
         ppn_log(PPN_LOG_WARN, "move-arrival", "text=\"%s\"", failure.text);
-    if (state == NODE_GRANT_OVERTAKEN || move->pull.arrival == NULL)
+    if (state == NODE_GRANT_OVERTAKEN)
+        overtaken(move);
+    else if (move->pull.arrival == NULL)
         move_target_superseded(&move->core);
     return true;
 }
