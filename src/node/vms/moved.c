@@ -29,6 +29,7 @@ struct notice {
     bool forgotten;      /* as in struct ownership_claimant */
     uint64_t said_epoch; /* its claim was signed into the log; a second try would not help */
     struct ppn_instant missing_since;
+    struct ppn_vm_ownership claimed; /* on the disk, but not yet in the copy; epoch 0: none */
 };
 
 struct claim {
@@ -50,13 +51,21 @@ struct node_moved {
     struct notice notices[PPN_VMS_MAX];
 };
 
-static struct notice *notice_of(struct node_moved *moved, const struct ppn_request_id *vm)
+static struct notice *find_notice(struct node_moved *moved, const struct ppn_request_id *vm)
 {
     for (uint32_t i = 0; i < PPN_VMS_MAX && i < moved->notice_count; i++) {
         if (ppn_request_id_equal(&moved->notices[i].vm, vm))
             return &moved->notices[i];
     }
-    struct notice *notice = &moved->notices[moved->notice_count++ % PPN_VMS_MAX];
+    return NULL;
+}
+
+static struct notice *notice_of(struct node_moved *moved, const struct ppn_request_id *vm)
+{
+    struct notice *notice = find_notice(moved, vm);
+    if (notice != NULL)
+        return notice;
+    notice = &moved->notices[moved->notice_count++ % PPN_VMS_MAX];
     *notice = (struct notice){.vm = *vm, .missing_since = PPN_NEVER};
     return notice;
 }
@@ -167,8 +176,11 @@ static void end_claim(struct claim *claim, const struct ppn_failure *failure)
     *at = claim->next;
     if (error == PPN_OK && claim->done != NULL)
         error = vm_host_untrash(moved->host, &claim->vm, claim->name);
-    if (error == PPN_OK)
+    if (error == PPN_OK) {
         error = vm_host_own(moved->host, &claim->vm, &claim->ownership);
+        if (error != PPN_OK)
+            notice_of(moved, &claim->vm)->claimed = claim->ownership;
+    }
     ppn_log(error == PPN_OK ? PPN_LOG_INFO : PPN_LOG_WARN, "vm-claimed",
             "name=%s epoch=%llu result=\"%s\"", claim->name,
             (unsigned long long)claim->ownership.epoch,
@@ -315,10 +327,27 @@ static bool say(struct node_moved *moved, const struct ppn_vm_info *info)
     return notice->said_epoch == info->ownership.epoch;
 }
 
+/* True: the copy lacked a claim that is still the highest record. A new one would only use up an
+ * epoch. */
+static bool repeat_claim(struct node_moved *moved, const struct ppn_request_id *vm)
+{
+    const struct node_pool *pool = moved->config.pool;
+    const struct ppn_ownership_record *record = node_owner_of(pool, vm);
+    struct notice *notice = find_notice(moved, vm);
+    if (notice == NULL || record == NULL || record->epoch != notice->claimed.epoch ||
+        record->ended_unix_ms != 0 || !ppn_node_id_equal(&record->node, &pool->identity.id))
+        return false;
+    if (vm_host_own(moved->host, vm, &notice->claimed) == PPN_OK)
+        notice->claimed.epoch = 0;
+    return true;
+}
+
 /* False: look again later. */
 static bool look_at(struct node_moved *moved, const struct node_member *self,
                     const struct ppn_vm_info *info)
 {
+    if (repeat_claim(moved, &info->id))
+        return false;
     enum ownership_verdict verdict = judge(moved, info);
     bool unclaimed = verdict == OWNERSHIP_UNCLAIMED;
     if (verdict == OWNERSHIP_MAY_RUN && !lacks_addresses(moved->config.pool, self, info))

@@ -292,6 +292,12 @@ static bool may_run(void *context, const struct vm_record *record, char why[PPN_
                                   why);
 }
 
+static bool has_task(void *context, const struct ppn_request_id *id)
+{
+    const struct node_own_vms *own = context;
+    return *own->tasks == NULL || node_tasks_holder(*own->tasks, id) != NULL;
+}
+
 static void on_changed(void *context, const struct ppn_vm_info *info)
 {
     struct node_own_vms *own = context;
@@ -329,6 +335,7 @@ static const struct vm_host_hooks host_hooks = {
     .image = find_image,
     .room = room,
     .may_run = may_run,
+    .has_task = has_task,
     .changed = on_changed,
     .removed = on_removed,
     .expected = on_expected,

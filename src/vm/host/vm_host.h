@@ -38,6 +38,8 @@ struct vm_host_hooks {
     bool (*room)(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1]);
     /* Asked last before each launch: whether this copy is the VM. NULL: always. */
     bool (*may_run)(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1]);
+    /* Whether a task has this VM, and so looks after what its move left. NULL: always. */
+    bool (*has_task)(void *context, const struct ppn_request_id *id);
     /* Something that people see changed: publish it. */
     void (*changed)(void *context, const struct ppn_vm_info *info);
     /* Nobody can use the VM any more: it is in the trash, or gone. */

@@ -191,13 +191,19 @@ static enum ppn_error prepare_legacy(struct vm_instance *instance, struct ppn_fa
     return error ? error : vm_legacy_renew_seed(instance->directory, record, failure);
 }
 
+bool vm_instance_may_run(const struct vm_instance *instance, char why[static PPN_REASON_MAX + 1])
+{
+    const struct vm_host *host = instance->host;
+    return !host->hooks.may_run || host->hooks.may_run(host->context, &instance->vm.record, why);
+}
+
 static void launch(struct vm_instance *instance)
 {
     struct vm_host *host = instance->host;
     struct ppn_failure failure = {0};
     struct vm_image image;
     char why[PPN_REASON_MAX + 1] = "";
-    if (host->hooks.may_run && !host->hooks.may_run(host->context, &instance->vm.record, why)) {
+    if (!vm_instance_may_run(instance, why)) {
         vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, why);
         return;
     }

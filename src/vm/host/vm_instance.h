@@ -146,6 +146,8 @@ struct vm_host {
 };
 
 struct vm_instance *vm_instance_find(const struct vm_host *host, const struct ppn_request_id *id);
+/* The hook `may_run`. */
+bool vm_instance_may_run(const struct vm_instance *instance, char why[static PPN_REASON_MAX + 1]);
 const struct vm_damaged *vm_damaged_find(const struct vm_host *host,
                                          const struct ppn_request_id *id);
 /* NULL: out of memory. The record is checked. */

@@ -328,7 +328,7 @@ static void unseal(struct vm_script *script)
     set_seal(script, false);
 }
 
-static void resume(struct vm_script *script)
+void vm_step_resume(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {vm_step_settle, vm_send_undo, unseal, vm_step_written,
                                             NULL};
@@ -338,7 +338,7 @@ static void resume(struct vm_script *script)
 
 void vm_departure_resume(struct vm_departure *departure, vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {resume, NULL};
+    static vm_script_step *const steps[] = {vm_step_resume, NULL};
     begin(departure, steps, done, context);
 }
 
@@ -358,7 +358,8 @@ static void merge(struct vm_script *script)
 
 void vm_departure_merge(struct vm_departure *departure, vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {resume, merge, await_merge, vm_step_written, NULL};
+    static vm_script_step *const steps[] = {vm_step_resume, merge, await_merge, vm_step_written,
+                                            NULL};
     begin(departure, steps, done, context);
 }
 
@@ -423,13 +424,4 @@ enum ppn_error vm_host_forget(struct vm_host *host, const struct ppn_request_id 
     char path[VM_PATH_MAX + 1];
     vm_move_directory(host->moves->outgoing, id, path);
     return vm_move_delete(path, failure);
-}
-
-uint32_t vm_host_sealed(const struct vm_host *host, struct ppn_request_id ids[static PPN_VMS_MAX])
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < host->instance_count; i++)
-        if (host->instances[i]->vm.record.transit.sealed)
-            ids[count++] = host->instances[i]->vm.record.id;
-    return count;
 }

@@ -17,7 +17,8 @@
  * - The record names an overlay before the guest writes into it, and until disk.qcow2 has all of
  *   it. PPN 0.2.0 refuses such a record.
  * - Layers below the top do not change, and are on the disk, from `freeze` until a merge begins.
- * - A sealed VM is not started, continued or merged, also after a restart, until `resume`.
+ * - A sealed VM is not started, continued or merged, also after a restart, until `resume`. If no
+ *   task has it and nobody has it open, the host resumes and merges it.
  * - Before the guest stands for the switch, it never waits for the target. It stands for at most
  *   VM_SWITCH_MS until `send` ends.
  *
@@ -115,6 +116,3 @@ void vm_departure_leave(struct vm_departure *departure, vm_done_fn *done, void *
  * deletion goes on in the background, also after a restart. OK also if there are none. */
 enum ppn_error vm_host_forget(struct vm_host *host, const struct ppn_request_id *id,
                               struct ppn_failure *failure) PPN_CHECK;
-
-/* The sealed VMs, for the caller to decide about after a restart. Returns how many. */
-uint32_t vm_host_sealed(const struct vm_host *host, struct ppn_request_id ids[static PPN_VMS_MAX]);

@@ -75,7 +75,7 @@ static void end_commit(struct vm_script *script)
     static vm_script_step *const steps[] = {cancel_job,    await_no_job, vm_step_find_top,
                                             record_turn,   await_record, allow_guest,
                                             vm_step_go_on, NULL};
-    if (vm_has_process(script))
+    if (vm_has_process(script) && !vm_transit_of(script).sealed)
         vm_script_call(script, steps);
 }
 
@@ -219,8 +219,8 @@ static void on_done(void *context, const struct ppn_failure *failure)
 
 static void begin(void *context)
 {
-    static vm_script_step *const steps[] = {let_it_start, vm_step_written, vm_step_settle,
-                                            commit,       delete_files,    NULL};
+    static vm_script_step *const steps[] = {
+        vm_step_resume, let_it_start, vm_step_written, vm_step_settle, commit, delete_files, NULL};
     static vm_script_step *const undo[] = {end_commit, NULL};
     struct vm_merge *merge = context;
     os_timer_stop(&merge->again);

@@ -47,7 +47,7 @@ const struct vm_offer *vm_fitting_offer(const struct vm_fitting *fitting);
 
 /* ---- merges (vm_merge.c) ---- */
 
-/* Marks the overlays for the merge, and begins it unless it runs. The VM is not sealed. */
+/* Marks the overlays for the merge, and begins it unless it runs. It lifts a seal first. */
 void vm_merge_want(struct vm_instance *instance);
 /* How the last try failed. NULL: it still runs, or there is no merge. */
 const struct ppn_failure *vm_merge_failure(const struct vm_instance *instance);
@@ -84,6 +84,8 @@ struct vm_departure {
 void vm_send_cut(struct vm_departure *departure);
 /* Ends what is left of a `send` in QEMU, and lets the guest go on. */
 void vm_send_undo(struct vm_script *script);
+/* That, and lifts the seal. It needs no departure. */
+void vm_step_resume(struct vm_script *script);
 
 /* ---- the target (vm_arrival.c, vm_listen.c, vm_accept.c) ---- */
 

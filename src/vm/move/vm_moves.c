@@ -11,11 +11,29 @@
 
 enum { THREADS = 2, NAME_ROOM = 32 };
 
+static bool has_task(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    return !host->hooks.has_task || host->hooks.has_task(host->context, id);
+}
+
+/* The folder was copied from another machine, or its task is lost. A VM that is off needs no seal,
+ * because its launch asks who has it. */
+static bool sealed_in_vain(const struct vm_instance *instance)
+{
+    char why[PPN_REASON_MAX + 1];
+    if (!instance->host->may_start || instance->departing || instance->find_tries > 0 ||
+        has_task(instance->host, &instance->vm.record.id))
+        return false;
+    return instance->vm.process == VM_PROCESS_NONE || vm_instance_may_run(instance, why);
+}
+
 static bool abandoned(const struct vm_instance *instance)
 {
     const struct vm_record *record = &instance->vm.record;
-    if (record->status.state == PPN_VM_TRASHED || record->removing || record->transit.sealed)
+    if (record->status.state == PPN_VM_TRASHED || record->removing)
         return false;
+    if (record->transit.sealed)
+        return sealed_in_vain(instance);
     return record->transit.merging || (record->transit.overlays > 0 && !instance->departing);
 }
 

@@ -9,7 +9,7 @@ static struct ppn_vm_info own; /* the copy here */
 static struct node_vm listed;  /* what another machine lists */
 static struct admission_vm said;
 static uint32_t said_count;
-static bool can_say = true;
+static bool can_say = true, can_own = true;
 static struct node_moved *moved;
 
 REPLACES(struct vm_host *, node_own_vms_host, const struct node_own_vms *vms)
@@ -37,6 +37,8 @@ REPLACES(enum ppn_error, vm_host_own, struct vm_host *host, const struct ppn_req
          const struct ppn_vm_ownership *ownership)
 {
     (void)host, (void)id;
+    if (!can_own)
+        return PPN_ERROR_BUSY;
     own.ownership = *ownership;
     return PPN_OK;
 }
@@ -131,6 +133,15 @@ Test(claim, the_vm_of_a_dead_machine_is_claimed_and_said_once)
     cr_expect(is_claimed() && is_claimed());
     cr_expect_eq(said_count, 1, "%u entries, and the log never gets shorter", said_count);
     cr_expect(ppn_node_id_equal(&said.home, &listed.node) && said.number == 5);
+    cr_expect_eq(record_at_cat()->epoch, 2);
+}
+
+Test(claim, a_copy_that_cannot_take_its_claim_uses_one_epoch)
+{
+    can_own = false;
+    cr_expect_not(is_claimed());
+    can_own = true;
+    cr_expect(is_claimed());
     cr_expect_eq(record_at_cat()->epoch, 2);
 }
 

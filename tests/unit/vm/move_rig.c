@@ -118,6 +118,13 @@ static bool may_run(void *context, const struct vm_record *record, char why[PPN_
     return !rig.taken;
 }
 
+static bool has_task(void *context, const struct ppn_request_id *id)
+{
+    (void)context;
+    (void)id;
+    return !rig.taskless;
+}
+
 static void on_changed(void *context, const struct ppn_vm_info *info)
 {
     (void)context;
@@ -135,6 +142,7 @@ void node_start(struct node *node)
     static const struct vm_host_hooks hooks = {.image = find_image,
                                                .room = has_room,
                                                .may_run = may_run,
+                                               .has_task = has_task,
                                                .changed = on_changed,
                                                .removed = on_removed};
     struct vm_host_config config = {

@@ -22,6 +22,7 @@ Test(transit, a_sealed_vm_takes_no_request_and_does_not_start)
     transit((struct vm_transit){.overlays = 1, .sealed = true, .mirror = VM_MIRROR_SENT});
     for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++)
         cr_expect_eq(step_text(requests[i], NULL), PPN_ERROR_BUSY);
+    step(VM_EVENT_OWN);
     step(VM_EVENT_EXITED);
     STATE(PPN_VM_WAITING);
     cr_expect_eq(vm.record.transit.mirror, VM_MIRROR_LOST);

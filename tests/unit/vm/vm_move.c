@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 
-/* vm_move DIRECTORY [live|merge]: overlays, departures and arrivals with real QEMU (move_rig.h). The
- * two words choose long tests, with a fault at one turn of the loop after the other. */
+/* vm_move DIRECTORY [live|merge|orphans]: overlays, departures and arrivals with real QEMU
+ * (move_rig.h). The words choose long tests: the first two with a fault at one turn of the loop after
+ * the other, the last with moves that have lost their task or their VM. */
 
 #include <signal.h>
 #include <stdio.h>
@@ -244,6 +245,28 @@ static void ends_when_taken_before_it_is_a_vm(void)
     switch_nodes();
     arrived_whole(1);
     puts("a guest that runs before its folder is in place ends when the VM is taken");
+}
+
+static void stands_after_a_send(void)
+{
+    copy_frozen();
+    begin_live();
+    CHECK(rig_outcome() == PPN_OK);
+    vm_arrival_discard(arrival);
+}
+
+static void loses_a_seal_without_a_task(bool with_guest)
+{
+    stands_after_a_send();
+    restart_here(with_guest);
+    CHECK(vm_departure_status(departure).mirror_lost == with_guest);
+    vm_departure_close(departure);
+    departure = NULL;
+    rig.taskless = true;
+    UNTIL(!os_file_exists(node_file(here, "vms", "overlay-1.qcow2")));
+    guest_lost_nothing(here);
+    rig.taskless = false;
+    printf("a sealed VM without a task %s\n", with_guest ? "boots" : "goes on");
 }
 
 static void other_cpus(void)
@@ -520,6 +543,9 @@ int main(int argc, char **argv)
         survives_a_fault_in_a_send(SIGKILL);
         survives_a_fault_in_a_send(SIGSTOP);
         moves_uefi_live();
+    } else if (strcmp(argv[2], "orphans") == 0) {
+        loses_a_seal_without_a_task(false);
+        loses_a_seal_without_a_task(true);
     } else {
         survives_each_turn_of_a_merge(true);
         survives_each_turn_of_a_merge(false);
