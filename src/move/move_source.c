@@ -207,7 +207,8 @@ static void advance(struct move_source *source, const struct move_guest *guest,
         source->release_unsure)
         return;
     if (guest->diverged && !source->migrated)
-        end(source, PPN_ERROR_CONFLICT, "the VM crashed during the switch; ask for the move again");
+        end(source, PPN_ERROR_CONFLICT,
+            "the VM crashed or was killed during the switch; ask for the move again");
     if (source->ending.code == PPN_OK && source->saved) {
         if (record->step == MOVE_STEP_OFFER && source->heard) {
             choose_way(source, guest, now);

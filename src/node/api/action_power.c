@@ -3,6 +3,7 @@
 #include "node/api/serve_internal.h"
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
+#include "node/vms/ownership.h"
 
 /* Starting, stopping and removing a VM. Each answers when the VM's record is on the disk. */
 
@@ -34,7 +35,12 @@ const struct node_action node_action_stop = {.route = {.method = API_POST, .path
 
 static void run_kill(const struct node_call *call)
 {
-    answer(call, vm_host_kill(host_of(call), &call->vm.info.id));
+    const struct ppn_vm_info *info = &call->vm.info;
+    enum ownership_verdict verdict =
+        node_ownership_judge(call->flows->ownership, &info->id, &info->config, &info->ownership);
+    /* A guest that is being handed over would go on at the target. */
+    bool leaves = verdict == OWNERSHIP_WRITING || verdict == OWNERSHIP_MOVED;
+    answer(call, leaves ? PPN_ERROR_BUSY : vm_host_kill(host_of(call), &info->id));
 }
 
 /* A task must survive a power cut anyway, so it need not stand in the way of this one. */

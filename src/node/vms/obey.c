@@ -10,7 +10,6 @@
 #include "node/pool/pool.h"
 #include "node/vms/ownership.h"
 #include "os/os_file.h"
-#include "vm/host/vm_hold.h"
 #include "vm/host/vm_host.h"
 
 static struct ppn_vm_info infos[PPN_VMS_MAX];
@@ -40,12 +39,11 @@ static bool obey_one(const struct node_pool *pool, struct vm_host *host,
     next.standing = ownership_standing(verdict);
     if (next.standing == PPN_STANDING_HELD)
         return true;
-    /* The task of the move is about to take its copy away. */
-    if (verdict == OWNERSHIP_MOVED && vm_host_held(host, &info->id) != NULL)
-        return false;
     enum ppn_error error = vm_host_disown(host, &info->id, ownership_verdict_text(verdict));
     if (error == PPN_ERROR_BUSY) {
-        (void)!vm_host_kill(host, &info->id); /* a move has its files, but the guest must end now */
+        /* A move has its files. After its own release it ends the paused guest itself. */
+        if (verdict != OWNERSHIP_MOVED)
+            (void)!vm_host_kill(host, &info->id);
         return false;
     }
     ppn_log(PPN_LOG_WARN, "vm-disowned", "name=%s result=\"%s\"", info->config.name,

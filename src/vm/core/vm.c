@@ -350,7 +350,8 @@ static enum ppn_error on_change(struct vm *vm, const struct vm_event *event,
 static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                             struct vm_update *update)
 {
-    bool lets_nothing_run = event->kind == VM_EVENT_DISOWN || event->kind == VM_EVENT_OWN;
+    bool lets_nothing_run = event->kind == VM_EVENT_KILL || event->kind == VM_EVENT_DISOWN ||
+                            event->kind == VM_EVENT_OWN;
     if (vm->record.transit.sealed && !lets_nothing_run)
         return PPN_ERROR_BUSY;
     if (vm->hold[0] && (event->kind == VM_EVENT_REMOVE || event->kind == VM_EVENT_RESTORE ||

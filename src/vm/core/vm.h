@@ -25,7 +25,7 @@
  *   the host, in cloud-init     the same, with a note; the guest repeats its login setup
  *
  * A sealed VM (struct vm_transit) is neither launched nor continued, and takes no request but
- * DISOWN and OWN.
+ * KILL, DISOWN and OWN.
  *
  * A guest that does not boot stays RUNNING, with its likely cause (vm_boot.h). */
 

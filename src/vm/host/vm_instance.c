@@ -282,6 +282,13 @@ static void publish(struct vm_instance *instance)
     instance->host->hooks.changed(instance->host->context, &info);
 }
 
+static void continue_guest(struct vm_instance *instance)
+{
+    char why[PPN_REASON_MAX + 1];
+    if (instance->qmp && vm_instance_may_run(instance, why))
+        vm_qmp_continue(instance->qmp);
+}
+
 static void carry(struct vm_instance *instance, enum vm_update_kind kind)
 {
     switch (kind) {
@@ -298,8 +305,7 @@ static void carry(struct vm_instance *instance, enum vm_update_kind kind)
         connect_qmp(instance);
         return;
     case VM_UPDATE_CONTINUE:
-        if (instance->qmp)
-            vm_qmp_continue(instance->qmp);
+        continue_guest(instance);
         return;
     case VM_UPDATE_POWERDOWN:
         if (instance->qmp)

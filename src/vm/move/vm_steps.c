@@ -117,8 +117,12 @@ static void ask_status(struct vm_script *script)
 
 static void go_on(struct vm_script *script)
 {
+    char why[PPN_REASON_MAX + 1] = "";
     if (vm_status_is(script, "paused") || vm_status_is(script, "postmigrate")) {
-        vm_script_command(script, "cont", NULL);
+        if (vm_instance_may_run(script->instance, why))
+            vm_script_command(script, "cont", NULL);
+        else
+            vm_script_fail(script, PPN_ERROR_CONFLICT, "the guest stays paused: %s", why);
     } else if (vm_status_is(script, "finish-migrate")) {
         vm_script_back(script, 2);
         vm_script_sleep(script, ppn_ms(VM_SCRIPT_POLL_MS));

@@ -15,7 +15,7 @@ void vm_step_settle(struct vm_script *script);
 void vm_step_written(struct vm_script *script);
 /* Sets script->top to the layer into which the running guest writes. */
 void vm_step_find_top(struct vm_script *script);
-/* Lets a guest go on that stands for a move or a merge. */
+/* Lets a guest go on that is paused for a move or a merge, if this copy may run. */
 void vm_step_go_on(struct vm_script *script);
 
 /* Whether the last result, of query-status or query-migrate, has this status. */

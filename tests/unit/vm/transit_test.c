@@ -15,8 +15,8 @@ static void transit(struct vm_transit wanted)
 
 Test(transit, a_sealed_vm_takes_no_request_and_does_not_start)
 {
-    static const enum vm_event_kind requests[] = {VM_EVENT_START, VM_EVENT_STOP, VM_EVENT_KILL,
-                                                  VM_EVENT_REMOVE, VM_EVENT_PUBLISH};
+    static const enum vm_event_kind requests[] = {VM_EVENT_START, VM_EVENT_STOP, VM_EVENT_REMOVE,
+                                                  VM_EVENT_PUBLISH};
     struct vm *vms[] = {&vm};
     run();
     transit((struct vm_transit){.overlays = 1, .sealed = true, .mirror = VM_MIRROR_SENT});
@@ -32,6 +32,17 @@ Test(transit, a_sealed_vm_takes_no_request_and_does_not_start)
     transit((struct vm_transit){.overlays = 1});
     step(VM_EVENT_AUTOSTART);
     EXPECT("persist publish launch");
+}
+
+Test(transit, a_sealed_guest_can_be_killed)
+{
+    run();
+    transit((struct vm_transit){.overlays = 1, .sealed = true, .mirror = VM_MIRROR_SENT});
+    step(VM_EVENT_KILL);
+    EXPECT("persist publish kill");
+    step(VM_EVENT_EXITED);
+    STATE(PPN_VM_STOPPED);
+    cr_expect(vm.record.transit.sealed && vm.record.transit.mirror == VM_MIRROR_LOST);
 }
 
 Test(transit, a_guest_that_stands_for_a_move_is_neither_continued_nor_killed)

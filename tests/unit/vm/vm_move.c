@@ -269,6 +269,23 @@ static void loses_a_seal_without_a_task(bool with_guest)
     printf("a sealed VM without a task %s\n", with_guest ? "boots" : "goes on");
 }
 
+static void stays_paused_when_disowned(void)
+{
+    stands_after_a_send();
+    uint32_t last = guest_count(here, "vms").last;
+    rig.taken = true;
+    CHECK(STEP(vm_departure_merge, departure) == PPN_ERROR_CONFLICT);
+    for (int i = 0; i < 100; i++)
+        rig_nap();
+    CHECK(guest_count(here, "vms").last == last && !vm_host_kill(here->host, &rig.spec.id));
+    UNTIL(node_state(here) == PPN_VM_STOPPED);
+    rig.taken = false;
+    merged();
+    CHECK(!vm_host_start(here->host, &rig.spec.id));
+    guest_lost_nothing(here);
+    puts("a guest that is not the VM any more does not go on, and can be killed");
+}
+
 static void other_cpus(void)
 {
     struct vm_fitting *fitting = NULL;
@@ -546,6 +563,7 @@ int main(int argc, char **argv)
     } else if (strcmp(argv[2], "orphans") == 0) {
         loses_a_seal_without_a_task(false);
         loses_a_seal_without_a_task(true);
+        stays_paused_when_disowned();
     } else {
         survives_each_turn_of_a_merge(true);
         survives_each_turn_of_a_merge(false);
