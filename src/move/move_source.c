@@ -289,7 +289,7 @@ static bool finish(struct move_source *source)
     if (step == MOVE_STEP_RELEASED && source->status.state == MOVE_STATE_LOST)
         (void)ppn_fail(&source->record.failure, PPN_ERROR_NOT_FOUND,
                        "the VM was handed over, and the target is gone or has lost it. Its last "
-                       "copy is in the folder outgoing of the source's state directory");
+                       "copy goes into the source's trash: see ppn trash");
     source->finished = true;
     return true;
 }

@@ -109,8 +109,9 @@ void vm_departure_resume(struct vm_departure *departure, vm_done_fn *done, void 
  * VM runs on its overlays, and the merge is tried again by itself. */
 void vm_departure_merge(struct vm_departure *departure, vm_done_fn *done, void *context);
 
-/* Once the release is durable. Ends QEMU and takes the folder out of the VMs of this host, for
- * ever. Afterwards only close it. After a restart, NOT_FOUND from `open` means that it has left. */
+/* Once the release is durable. Ends QEMU and takes the folder out of the VMs of this host.
+ * Afterwards only close it. After a restart, NOT_FOUND from `open` means that it has left. If the
+ * task ends without vm_host_forget, the host puts the folder into its trash, as superseded. */
 void vm_departure_leave(struct vm_departure *departure, vm_done_fn *done, void *context);
 /* The target has confirmed that it has everything durably: deletes the files that `leave` kept. The
  * deletion goes on in the background, also after a restart. OK also if there are none. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "os/os_delete.h"
+#include "vm/host/vm_file.h"
 #include "vm/move/vm_move_internal.h"
 
 enum { THREADS = 2, NAME_ROOM = 32 };
@@ -37,6 +38,49 @@ static bool abandoned(const struct vm_instance *instance)
     return record->transit.merging || (record->transit.overlays > 0 && !instance->departing);
 }
 
+/* If the power fails before the new record is written, the ownership puts the copy into the trash. */
+static void put_into_trash(struct vm_host *host, const struct ppn_request_id *id, const char *from)
+{
+    struct vm_record record;
+    char to[VM_PATH_MAX + 1];
+    if (vm_file_read(from, VM_FILE_NAME, &record, NULL) || !ppn_request_id_equal(&record.id, id) ||
+        vm_host_choose_slot(host, &record.slot, NULL))
+        return;
+    record.ownership.standing = PPN_STANDING_SUPERSEDED;
+    record.status.state = PPN_VM_TRASHED;
+    record.want_running = record.removing = record.transit.sealed = false;
+    record.trash_hours = 0;
+    (void)snprintf(record.status.reason, sizeof(record.status.reason),
+                   "it moved away, and no machine confirmed that it has arrived");
+    vm_host_directory(host, id, to);
+    struct vm_instance *instance = vm_instance_add(host, &record);
+    if (!instance)
+        return;
+    if (rename(from, to) != 0) {
+        vm_instance_drop(instance);
+        return;
+    }
+    if (host->nic)
+        vm_nic_guest(host->nic, record.slot, &record.status.address);
+    vm_instances_sort(host);
+    vm_instance_record(instance);
+}
+
+/* A copy in outgoing that no task waits for may be the VM's last. What fails is tried again. */
+static bool rescue(void *context, const char *name)
+{
+    struct vm_host *host = context;
+    struct ppn_request_id id;
+    char path[VM_PATH_MAX + 1];
+    if (ppn_request_id_parse(name, &id) || has_task(host, &id) || vm_instance_find(host, &id) ||
+        vm_damaged_find(host, &id) || vm_preparation_find(host, &id) || vm_arrival_find(host, &id))
+        return true;
+    vm_move_directory(host->moves->outgoing, &id, path);
+    if (!vm_process_alive(path))
+        put_into_trash(host, &id, path);
+    return true;
+}
+
 static void care(struct vm_host *host)
 {
     for (uint32_t i = 0; host->off && i < host->expected_count; i++)
@@ -44,6 +88,7 @@ static void care(struct vm_host *host)
     for (uint32_t i = 0; i < host->instance_count; i++)
         if (abandoned(host->instances[i]) && !vm_merge_failure(host->instances[i]))
             vm_merge_want(host->instances[i]);
+    (void)!os_directory_each(host->moves->outgoing, rescue, host, NULL);
     for (uint32_t i = 0; i < host->expected_count; i++)
         host->expected[i]->disk_used_bytes =
             vm_layer_used_bytes(vm_arrival_directory(vm_arrival_at(host, i)), 0);

@@ -286,6 +286,24 @@ static void stays_paused_when_disowned(void)
     puts("a guest that is not the VM any more does not go on, and can be killed");
 }
 
+static void comes_back_through_the_trash(void)
+{
+    stands_after_a_send();
+    MUST(vm_departure_leave, departure);
+    vm_departure_close(departure);
+    departure = NULL;
+    UNTIL(node_state(here) == PPN_VM_UNKNOWN);
+    rig.taskless = true;
+    UNTIL(node_state(here) == PPN_VM_TRASHED && vm_host_written(here->host, &rig.spec.id));
+    rig.taskless = false;
+    CHECK(node_record(here).ownership.standing == PPN_STANDING_SUPERSEDED);
+    CHECK(!vm_host_untrash(here->host, &rig.spec.id, NULL));
+    CHECK(!vm_host_start(here->host, &rig.spec.id));
+    UNTIL(!os_file_exists(node_file(here, "vms", "overlay-1.qcow2")));
+    guest_lost_nothing(here);
+    puts("the copy of a VM that never arrived is restored from the trash");
+}
+
 static void other_cpus(void)
 {
     struct vm_fitting *fitting = NULL;
@@ -564,6 +582,7 @@ int main(int argc, char **argv)
         loses_a_seal_without_a_task(false);
         loses_a_seal_without_a_task(true);
         stays_paused_when_disowned();
+        comes_back_through_the_trash();
     } else {
         survives_each_turn_of_a_merge(true);
         survives_each_turn_of_a_merge(false);
