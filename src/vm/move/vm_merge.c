@@ -172,7 +172,7 @@ static void commit(struct vm_script *script)
     static vm_script_step *const live[] = {end_commit, commit_live, close_overlays, NULL};
     static vm_script_step *const off[] = {commit_top,      sync_below, drop_top,
                                           vm_step_written, next_layer, NULL};
-    script->instance->merging = !vm_has_process(script);
+    script->instance->merging = true;
     vm_script_call(script, vm_has_process(script) ? live : off);
 }
 
@@ -223,6 +223,10 @@ static void begin(void *context)
         vm_step_resume, let_it_start, vm_step_written, vm_step_settle, commit, delete_files, NULL};
     static vm_script_step *const undo[] = {end_commit, NULL};
     struct vm_merge *merge = context;
+    struct vm_instance *instance = vm_instance_find(merge->script.host, &merge->script.id);
+    /* An earlier try may have left QEMU on disk.qcow2 while the record names the overlays. */
+    if (instance && (instance->vm.process == VM_PROCESS_ALIVE || instance->find_tries > 0))
+        instance->merging = true;
     os_timer_stop(&merge->again);
     merge->begun = os_now(merge->script.host->loop);
     vm_script_begin(

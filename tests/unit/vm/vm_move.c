@@ -15,6 +15,7 @@
 #include "os/os_file.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
+#include "vm/host/vm_instance.h"
 #include "vm/qemu/vm_uefi.h"
 
 static struct node *here = &rig.nodes[0], *there = &rig.nodes[1];
@@ -304,6 +305,28 @@ static void comes_back_through_the_trash(void)
     puts("the copy of a VM that never arrived is restored from the trash");
 }
 
+static void continues_no_guest_in_a_merge_of_unknown_state(void)
+{
+    departure = node_depart(here);
+    MUST(vm_departure_freeze, departure, 0);
+    rig.ended = false;
+    vm_departure_merge(departure, rig_done, NULL);
+    struct vm_instance *instance = vm_instance_find(here->host, &rig.spec.id);
+    while (!instance->vm.record.transit.merging || !vm_instance_written(instance))
+        os_loop_turn(rig.loop);
+    vm_departure_close(departure);
+    departure = NULL;
+    node_stop(here);
+    node_start(here);
+    instance = vm_instance_find(here->host, &rig.spec.id);
+    instance->pending |= 1u << VM_UPDATE_CONTINUE;
+    vm_instance_continue(instance);
+    CHECK(instance->pending & 1u << VM_UPDATE_CONTINUE);
+    UNTIL(!os_file_exists(node_file(here, "vms", "overlay-1.qcow2")));
+    guest_lost_nothing(here);
+    puts("after a restart in a merge, only the merge lets the guest go on");
+}
+
 static void other_cpus(void)
 {
     struct vm_fitting *fitting = NULL;
@@ -583,6 +606,7 @@ int main(int argc, char **argv)
         loses_a_seal_without_a_task(true);
         stays_paused_when_disowned();
         comes_back_through_the_trash();
+        continues_no_guest_in_a_merge_of_unknown_state();
     } else {
         survives_each_turn_of_a_merge(true);
         survives_each_turn_of_a_merge(false);
