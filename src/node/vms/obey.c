@@ -62,16 +62,45 @@ static bool lacks_folder(const struct node_pool *pool, const char *parent,
     return size < (int)sizeof(path) && access(path, F_OK) != 0 && errno == ENOENT;
 }
 
+void node_obey_note_missed(const struct node_pool *pool, const struct vm_host *host,
+                           struct node_missed *missed)
+{
+    const struct ppn_ownership_record *record;
+    uint32_t cursor = 0;
+    missed->count = 0;
+    if (vm_host_list(host, infos, PPN_VMS_MAX) > 0)
+        return;
+    while (missed->count < PPN_VMS_MAX && (record = node_owner_next(pool, &cursor)) != NULL) {
+        if (node_member_was(pool, &pool->identity.id, &record->node))
+            missed->vms[missed->count++] = record->vm;
+    }
+}
+
+/* A VM that has been here since is not missed any more. */
+static bool is_missed(struct node_missed *missed, const struct ppn_request_id *vm, bool here)
+{
+    for (uint32_t i = 0; i < missed->count; i++) {
+        if (!ppn_request_id_equal(&missed->vms[i], vm))
+            continue;
+        if (here)
+            missed->vms[i] = missed->vms[--missed->count];
+        return !here;
+    }
+    return false;
+}
+
 /* An arriving VM is renamed from the first folder to the second, so the order matters. */
 static bool end_deleted(const struct node_pool *pool, struct node_ownership *ownership,
-                        const struct vm_host *host)
+                        const struct vm_host *host, struct node_missed *missed)
 {
     const struct ppn_ownership_record *record;
     uint32_t cursor = 0;
     bool done = true;
     while ((record = node_owner_next(pool, &cursor)) != NULL) {
-        if (!node_member_was(pool, &pool->identity.id, &record->node) ||
-            vm_host_find(host, &record->vm, &infos[0]))
+        if (!node_member_was(pool, &pool->identity.id, &record->node))
+            continue;
+        bool here = vm_host_find(host, &record->vm, &infos[0]);
+        if (is_missed(missed, &record->vm, here) || here)
             continue;
         done = false;
         if (lacks_folder(pool, "incoming", &record->vm) &&
@@ -82,7 +111,8 @@ static bool end_deleted(const struct node_pool *pool, struct node_ownership *own
     return done;
 }
 
-bool node_obey(const struct node_pool *pool, struct node_ownership *ownership, struct vm_host *host)
+bool node_obey(const struct node_pool *pool, struct node_ownership *ownership, struct vm_host *host,
+               struct node_missed *missed)
 {
     uint32_t count = vm_host_list(host, infos, PPN_VMS_MAX);
     bool done = true;
@@ -93,5 +123,5 @@ bool node_obey(const struct node_pool *pool, struct node_ownership *ownership, s
         if (state != PPN_VM_TRASHED && state != PPN_VM_DAMAGED && !on_its_way)
             done = obey_one(pool, host, &infos[i]) && done;
     }
-    return end_deleted(pool, ownership, host) && done;
+    return end_deleted(pool, ownership, host, missed) && done;
 }

@@ -33,6 +33,7 @@ struct node_own_vms {
     uint64_t digest;
     struct os_closure publish;
     struct os_timer obey;
+    struct node_missed missed;
 };
 
 struct vm_host *node_own_vms_host(const struct node_own_vms *own)
@@ -98,7 +99,7 @@ static void forget_lost_address(const struct node_pool *pool, struct ppn_vm_info
 
 void node_own_vms_obey(struct node_own_vms *own)
 {
-    if (!node_obey(own->pool, own->ownership, own->host))
+    if (!node_obey(own->pool, own->ownership, own->host, &own->missed))
         os_timer_after(&own->obey, ppn_seconds(OBEY_AGAIN_S));
 }
 
@@ -369,6 +370,8 @@ enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
     enum ppn_error error = vm_host_open(&host, &own->host, failure);
     if (error == PPN_OK)
         error = vm_host_restore(own->host, failure);
+    if (error == PPN_OK)
+        node_obey_note_missed(own->pool, own->host, &own->missed);
     if (error == PPN_OK)
         error = vm_moves_open(own->host, failure);
     if (error == PPN_OK)

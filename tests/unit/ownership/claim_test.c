@@ -3,13 +3,14 @@
 #include "machines.h"
 #include "node/vms/directory.h"
 #include "node/vms/moved.h"
+#include "node/vms/obey.h"
 #include "node/vms/own_vms.h"
 
 static struct ppn_vm_info own; /* the copy here */
 static struct node_vm listed;  /* what another machine lists */
 static struct admission_vm said;
 static uint32_t said_count;
-static bool can_say = true, can_own = true;
+static bool can_say = true, can_own = true, here = true;
 static struct node_moved *moved;
 
 REPLACES(struct vm_host *, node_own_vms_host, const struct node_own_vms *vms)
@@ -23,7 +24,7 @@ REPLACES(uint32_t, vm_host_list, const struct vm_host *host, struct ppn_vm_info 
 {
     (void)host, (void)max;
     infos[0] = own;
-    return 1;
+    return here;
 }
 
 REPLACES(bool, vm_host_find, const struct vm_host *host, const struct ppn_request_id *id,
@@ -143,6 +144,27 @@ Test(claim, a_copy_that_cannot_take_its_claim_uses_one_epoch)
     can_own = true;
     cr_expect(is_claimed());
     cr_expect_eq(record_at_cat()->epoch, 2);
+}
+
+static bool has_ended(struct node_missed *missed)
+{
+    (void)node_obey(&machines[ANT].pool, machines[ANT].ownership, NULL, missed);
+    quiesce();
+    return node_owner_highest(&machines[CAT].pool, &own.id)->ended_unix_ms != 0;
+}
+
+Test(claim, a_disk_that_is_not_mounted_ends_no_vm)
+{
+    static struct node_missed missed;
+    cr_assert(is_claimed());
+    strcpy(machines[ANT].pool.options.state_dir, machines[ANT].directory);
+    here = false;
+    node_obey_note_missed(&machines[ANT].pool, NULL, &missed);
+    cr_expect_not(has_ended(&missed));
+    here = true;
+    cr_expect_not(has_ended(&missed));
+    here = false;
+    cr_expect(has_ended(&missed), "it was deleted");
 }
 
 Test(claim, a_forgotten_copy_waits_for_a_person)
