@@ -53,6 +53,19 @@ static bool obey_one(const struct node_pool *pool, struct vm_host *host,
     return true;
 }
 
+/* Another copy has taken the place of a removed one, whose data may be newer. */
+static void mark_trashed(const struct node_pool *pool, struct vm_host *host,
+                         const struct ppn_vm_info *info)
+{
+    struct ownership_copy facts =
+        node_vm_facts_here(pool, &info->id, &info->config, &info->ownership);
+    struct ppn_vm_ownership next = info->ownership;
+    next.standing = PPN_STANDING_SUPERSEDED;
+    if (info->ownership.standing == PPN_STANDING_HELD && ownership_judge(&facts) == OWNERSHIP_TAKEN &&
+        !facts.record_here)
+        (void)!vm_host_own(host, &info->id, &next);
+}
+
 static bool lacks_folder(const struct node_pool *pool, const char *parent,
                          const struct ppn_request_id *vm)
 {
@@ -120,7 +133,9 @@ bool node_obey(const struct node_pool *pool, struct node_ownership *ownership, s
         enum ppn_vm_state state = infos[i].status.state;
         bool on_its_way =
             state == PPN_VM_STOPPING && infos[i].ownership.standing != PPN_STANDING_HELD;
-        if (state != PPN_VM_TRASHED && state != PPN_VM_DAMAGED && !on_its_way)
+        if (state == PPN_VM_TRASHED)
+            mark_trashed(pool, host, &infos[i]);
+        else if (state != PPN_VM_DAMAGED && !on_its_way)
             done = obey_one(pool, host, &infos[i]) && done;
     }
     return end_deleted(pool, ownership, host, missed) && done;

@@ -167,6 +167,21 @@ Test(claim, a_disk_that_is_not_mounted_ends_no_vm)
     cr_expect(has_ended(&missed), "it was deleted");
 }
 
+Test(claim, a_removed_copy_is_superseded_by_the_claim_of_another)
+{
+    static struct node_missed missed;
+    struct ppn_failure failure;
+    own = new_vm(6, CAT, ANT).info;
+    own.status.state = PPN_VM_TRASHED;
+    struct ppn_vm_ownership next = {.epoch = 2, .node = id_of(CAT), .assignment.attempt = 2};
+    next.assignment.owner = next.node;
+    cr_assert_eq(node_ownership_claim(machines[CAT].ownership, &own, &next, NULL, NULL, &failure),
+                 PPN_OK, "%s", failure.text);
+    quiesce();
+    cr_expect_not(has_ended(&missed));
+    cr_expect_eq(own.ownership.standing, PPN_STANDING_SUPERSEDED);
+}
+
 Test(claim, a_forgotten_copy_waits_for_a_person)
 {
     char why[PPN_REASON_MAX + 1] = "";
