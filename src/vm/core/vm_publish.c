@@ -24,6 +24,7 @@ enum ppn_error vm_publish(struct vm_record *record, const struct ppn_publication
         at++;
     if (at == PPN_PUBLICATIONS_OF_VM_MAX)
         return PPN_ERROR_FULL;
+    record->config.revision++;
     record->config.publications[at] = *publication;
     record->config.publication_count += at == record->config.publication_count;
     return PPN_OK;
@@ -41,5 +42,6 @@ enum ppn_error vm_unpublish(struct vm_record *record, const struct ppn_publicati
     if (kept == record->config.publication_count)
         return PPN_ERROR_NOT_FOUND;
     record->config.publication_count = kept;
+    record->config.revision++;
     return PPN_OK;
 }

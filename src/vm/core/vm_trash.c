@@ -32,6 +32,7 @@ enum ppn_error vm_restore(struct vm *vm, const char *name, struct vm_update *upd
         return PPN_ERROR_INVALID;
     if (name && strcmp(name, vm->record.config.name) != 0) {
         (void)ppn_text_copy(vm->record.config.name, sizeof(vm->record.config.name), name);
+        vm->record.config.revision++;
         vm->record.ownership.assignment =
             (struct ppn_vm_assignment){0}; /* its owner signed the old name */
     }

@@ -69,6 +69,8 @@ struct vm_departure_status vm_departure_status(const struct vm_departure *depart
     status.overlays = transit->overlays;
     status.top_bytes = vm_layer_used_bytes(instance->directory, transit->overlays);
     status.running = instance->vm.process != VM_PROCESS_NONE || instance->find_tries > 0;
+    status.wanted = instance->vm.record.want_running;
+    status.revision = instance->vm.record.config.revision;
     status.sealed = transit->sealed;
     status.merging = transit->merging;
     status.mirror_lost = transit->mirror == VM_MIRROR_LOST;

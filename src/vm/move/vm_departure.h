@@ -63,6 +63,8 @@ struct vm_departure_status {
     uint32_t overlays;  /* the number of the top layer */
     uint64_t top_bytes; /* that it takes on the disk */
     bool running;       /* it has a process */
+    bool wanted;        /* it should have one */
+    uint32_t revision;  /* of its config */
     bool sealed;
     bool merging;     /* frozen layers change: what the target has of them is of no use */
     bool mirror_lost; /* see above */

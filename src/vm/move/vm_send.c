@@ -9,7 +9,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "vm/json/vm_json.h"
 #include "vm/move/vm_move_internal.h"
 #include "vm/move/vm_steps.h"
 #include "vm/qemu/vm_words.h"
@@ -156,15 +155,6 @@ static void on_event(void *context, const char *name, json_t *data)
 
 /* ---- the disk ---- */
 
-static bool same_config(const struct vm_record *first, const struct vm_record *second)
-{
-    json_t *one = vm_config_to_json(&first->config), *other = vm_config_to_json(&second->config);
-    bool same = json_equal(one, other);
-    json_decref(one);
-    json_decref(other);
-    return same;
-}
-
 static void check_guest(struct vm_script *script)
 {
     const struct vm_record *record = &script->instance->vm.record;
@@ -173,7 +163,7 @@ static void check_guest(struct vm_script *script)
     if (!vm_has_process(script) || record->status.state != PPN_VM_RUNNING || transit.merging) {
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the guest does not run");
     } else if (!packed || transit.overlays == 0 || packed->transit.overlays != transit.overlays ||
-               !same_config(packed, record)) {
+               packed->config.revision != record->config.revision) {
         vm_script_fail(script, PPN_ERROR_STALE, "the VM changed while it moved; try again");
     } else {
         transit.sealed = true;

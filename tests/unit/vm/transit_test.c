@@ -45,6 +45,17 @@ Test(transit, a_sealed_guest_can_be_killed)
     cr_expect(vm.record.transit.sealed && vm.record.transit.mirror == VM_MIRROR_LOST);
 }
 
+Test(transit, the_revision_tells_a_move_of_each_change)
+{
+    restore(PPN_VM_TRASHED, false, VM_DISK_KEPT);
+    cr_assert_eq(step_text(VM_EVENT_RESTORE, "other"), PPN_OK);
+    cr_expect_eq(vm.record.config.revision, 1);
+    step(VM_EVENT_PUBLISH);
+    step(VM_EVENT_UNPUBLISH);
+    cr_expect_eq(step_text(VM_EVENT_UNPUBLISH, NULL), PPN_ERROR_NOT_FOUND);
+    cr_expect_eq(vm.record.config.revision, 3);
+}
+
 Test(transit, a_guest_that_stands_for_a_move_is_neither_continued_nor_killed)
 {
     restore(PPN_VM_RUNNING, true, VM_DISK_KEPT);

@@ -83,7 +83,11 @@ static void save(struct move *move)
                        MOVE_LIVE_TRIES);
     node_move_tunnels_close(&move->tunnels);
     state.record = *record;
-    (void)node_move_state_look(&state, move->departure);
+    if (move->departure != NULL) {
+        struct vm_departure_status status = vm_departure_status(move->departure);
+        state.wanted = status.wanted;
+        state.revision = status.revision;
+    }
     struct node_task_step step = {.name = move_step_name(record->step),
                                   .text = text,
                                   .state = node_move_state_json(&state),
@@ -245,15 +249,13 @@ static void on_released(void *context, const struct ppn_ownership_record *record
 
 static void release(struct move *move)
 {
-    struct node_move_state present = move->stored;
     struct ppn_vm_info info;
     struct ppn_failure failure;
     node_task_log_step(NODE_MOVE_KIND, "release", &granted(move)->task);
-    if (!vm_host_find(move->parts->host, &granted(move)->vm, &info) ||
-        !node_move_state_look(&present, move->departure))
+    if (!vm_host_find(move->parts->host, &granted(move)->vm, &info) || move->departure == NULL)
         fail(move, PPN_ERROR_NOT_FOUND, "the VM is not here any more");
-    else if (present.wanted != move->stored.wanted ||
-             !ppn_hash_equal(&present.config, &move->stored.config))
+    else if (vm_departure_status(move->departure).wanted != move->stored.wanted ||
+             info.config.revision != move->stored.revision)
         fail(move, PPN_ERROR_CONFLICT,
              "it was killed, or its ports changed, in the last step; ask for the move again");
     else if (node_ownership_release(move->parts->ownership, &move->stored.grant, &info, on_released,

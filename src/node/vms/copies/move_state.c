@@ -1,74 +1,51 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/copies/move_state.h"
 
-#include <sodium.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/name.h"
-#include "vm/host/vm_file.h"
-#include "vm/json/vm_json.h"
-#include "vm/move/vm_departure.h"
 #include "wire/ownership.h"
-
-bool node_move_state_look(struct node_move_state *state, const struct vm_departure *departure)
-{
-    struct vm_record record;
-    char *text = departure != NULL ? vm_departure_record(departure) : NULL;
-    bool read =
-        text != NULL && vm_file_parse(ppn_slice(text, strlen(text)), &record, NULL) == PPN_OK;
-    free(text);
-    json_t *config = read ? vm_config_to_json(&record.config) : NULL;
-    text = config != NULL ? json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
-    json_decref(config);
-    if (text == NULL)
-        return false;
-    state->wanted = record.want_running;
-    crypto_generichash(state->config.bytes, PPN_HASH_SIZE, (const uint8_t *)text, strlen(text),
-                       NULL, 0);
-    free(text);
-    return true;
-}
 
 json_t *node_move_state_json(const struct node_move_state *state)
 {
     const struct move_source_record *record = &state->record;
     uint8_t bytes[WIRE_VM_GRANT_MAX];
-    char grant[2 * WIRE_VM_GRANT_MAX + 1], config[PPN_HEX_MAX], text[PPN_FAILURE_TEXT_MAX];
+    char grant[2 * WIRE_VM_GRANT_MAX + 1], text[PPN_FAILURE_TEXT_MAX];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     enum ppn_error error = wire_vm_grant_encode(&state->grant, &writer);
     PPN_ASSERT(error == PPN_OK);
     ppn_hex(bytes, ppn_written(&writer).size, grant);
-    ppn_hex(state->config.bytes, PPN_HASH_SIZE, config);
     /* A sentence that was cut may end inside a character, which JSON does not take. */
     memcpy(text, record->failure.text, sizeof(text));
     for (char *at = text; *at != '\0'; at++)
         if ((unsigned char)*at > '~')
             *at = '?';
-    return json_pack("{ss si si si sb sb sb sb si ss ss}", "grant", grant, "step",
+    return json_pack("{ss si si si sb sb sb sb si ss sI}", "grant", grant, "step",
                      (int)record->step, "layer", (int)record->layer, "failed_switches",
                      (int)record->failed_switches, "live", record->live, "may_restart",
                      record->may_restart, "named", state->named, "wanted", state->wanted, "code",
-                     (int)record->failure.code, "reason", text, "config", config);
+                     (int)record->failure.code, "reason", text, "revision",
+                     (json_int_t)state->revision);
 }
 
 bool node_move_state_read(const json_t *json, struct node_move_state *state)
 {
     uint8_t bytes[WIRE_VM_GRANT_MAX];
-    const char *grant = NULL, *reason = NULL, *config = NULL;
+    const char *grant = NULL, *reason = NULL;
+    json_int_t revision = 0;
     int step = 0, layer = 0, failed = 0, live = 0, may_restart = 0, named = 0, wanted = 0, code = 0;
-    if (json_unpack((json_t *)json, "{ss si si si sb sb sb sb si ss ss}", "grant", &grant, "step",
+    if (json_unpack((json_t *)json, "{ss si si si sb sb sb sb si ss sI}", "grant", &grant, "step",
                     &step, "layer", &layer, "failed_switches", &failed, "live", &live,
                     "may_restart", &may_restart, "named", &named, "wanted", &wanted, "code", &code,
-                    "reason", &reason, "config", &config) != 0)
+                    "reason", &reason, "revision", &revision) != 0)
         return false;
     size_t size = strlen(grant) / 2;
     if (step < 0 || step > MOVE_STEP_UNDO || layer < 0 || layer > MOVE_OVERLAYS_MAX || failed < 0 ||
         code < 0 || code >= PPN_ERROR_COUNT || size > sizeof(bytes) ||
-        ppn_unhex(config, state->config.bytes, PPN_HASH_SIZE) != PPN_OK ||
-        ppn_unhex(grant, bytes, size) != PPN_OK)
+        revision < 0 || revision > UINT32_MAX || ppn_unhex(grant, bytes, size) != PPN_OK)
         return false;
+    state->revision = (uint32_t)revision;
     state->named = named != 0;
     state->wanted = wanted != 0;
     state->record = (struct move_source_record){.step = (enum move_step)step,

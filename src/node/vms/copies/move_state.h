@@ -14,13 +14,8 @@ struct node_move_state {
     bool named; /* the user named the target */
     /* Of the VM when the step began. Its ports and its wish to run may change during a task. */
     bool wanted;
-    struct ppn_hash config;
+    uint32_t revision;
 };
-
-struct vm_departure;
-
-/* Sets `wanted` and `config` from the VM as it is now. False: it is gone, or out of memory. */
-bool node_move_state_look(struct node_move_state *state, const struct vm_departure *departure);
 
 /* NULL: out of memory. */
 json_t *node_move_state_json(const struct node_move_state *state);
