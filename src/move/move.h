@@ -61,7 +61,8 @@
  *   the user cancels                     Before the release: UNDO. After it: refused.
  *   ABORT is lost                        The target reports by itself, and a source that has no such
  *                                        move answers ABORT.
- *   the target is gone after the release The move fails, and the source's copy goes into its trash.
+ *   the target dies after the release    The VM is listed as lost there. After `rm --lost` or a
+ *                                        revocation the source's copy goes into its trash.
  *   the source is silent for long        Before its promise the target drops its copy after
  *                                        MOVE_TARGET_PATIENCE_S. After it, it waits.
  *

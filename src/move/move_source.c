@@ -288,8 +288,7 @@ static bool finish(struct move_source *source)
         return false;
     if (step == MOVE_STEP_RELEASED && source->status.state == MOVE_STATE_LOST)
         (void)ppn_fail(&source->record.failure, PPN_ERROR_NOT_FOUND,
-                       "the VM was handed over, and the target is gone or has lost it. Its last "
-                       "copy goes into the source's trash: see ppn trash");
+                       "the VM was handed over, and the target is gone or has lost it");
     source->finished = true;
     return true;
 }

@@ -5,9 +5,11 @@
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "node/peers/peers.h"
+#include "node/pool/owners.h"
 #include "node/vms/directory_internal.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/publication.h"
+#include "ownership/ownership.h"
 #include "wire/vm.h"
 
 enum {
@@ -88,6 +90,8 @@ static void replace(struct list *list, uint64_t digest, struct ppn_vm_info *info
         struct node_vm vm = heard(list, &before[i]);
         if (find_info(infos, count, &before[i].id) != NULL)
             continue;
+        if (vm.info.status.state != PPN_VM_TRASHED)
+            node_directory_left(list->directory, &vm);
         if (infos != NULL && vm.info.status.state == PPN_VM_TRASHED)
             (void)ppn_text_copy(vm.info.status.reason, sizeof(vm.info.status.reason),
                                 "its disk was deleted from the trash");
@@ -235,6 +239,27 @@ static bool take_list(struct list *list, struct ppn_slice bytes)
     return true;
 }
 
+/* Whether the VM was handed over to a member that is off and has not listed it. *vm: as there. */
+static bool never_arrived(const struct node_directory *directory, const struct node_vm *left,
+                          struct node_vm *vm)
+{
+    const struct node_pool *pool = directory->pool;
+    const struct ppn_ownership_record *record = node_owner_of(pool, &left->info.id);
+    struct node_member target;
+    if (record == NULL || record->kind != PPN_OWNERSHIP_MOVE || record->ended_unix_ms != 0 ||
+        record->epoch != ppn_vm_epoch(&left->info.ownership) + 1 ||
+        !node_member_now(pool, &record->node, &target) ||
+        ppn_node_id_equal(&target.id, &pool->identity.id) || node_member_alive(pool, &target.id) ||
+        node_directory_listed(directory, &target.id, &left->info.id, &vm->info))
+        return false;
+    *vm = (struct node_vm){left->info, target.id};
+    vm->info.ownership = ownership_of_record(record);
+    memset(&vm->info.status.task, 0, sizeof(vm->info.status.task));
+    (void)ppn_text_copy(vm->info.status.reason, sizeof(vm->info.status.reason),
+                        "its new machine went off in the move; see ppn tasks");
+    return !node_vm_disowned(pool, vm);
+}
+
 void node_vm_each(const struct node_directory *directory, node_vm_fn *fn, void *context)
 {
     struct ppn_vm_info *own = calloc(PPN_VMS_MAX, sizeof(*own));
@@ -252,6 +277,22 @@ void node_vm_each(const struct node_directory *directory, node_vm_fn *fn, void *
                 go_on = fn(context, &vm);
         }
     }
+    for (uint32_t i = 0; go_on && i < directory->left_count && i < NODE_LEFT_MAX; i++) {
+        struct node_vm vm;
+        if (never_arrived(directory, &directory->left[i], &vm))
+            go_on = fn(context, &vm);
+    }
+}
+
+void node_directory_left(struct node_directory *directory, const struct node_vm *vm)
+{
+    uint32_t at = 0, count = directory->left_count;
+    while (at < count && at < NODE_LEFT_MAX &&
+           !ppn_request_id_equal(&directory->left[at].info.id, &vm->info.id))
+        at++;
+    if (at == count || at == NODE_LEFT_MAX)
+        at = directory->left_count++ % NODE_LEFT_MAX;
+    directory->left[at] = *vm;
 }
 
 /* Whether the addresses show that the VM runs on this member. Without this check, any member that

@@ -54,6 +54,10 @@ enum ppn_error node_vm_trashed(const struct node_directory *directory, const str
 typedef bool node_vm_fn(void *context, const struct node_vm *vm);
 void node_vm_each(const struct node_directory *directory, node_vm_fn *fn, void *context);
 
+/* vm->node lists this VM no more. If it has handed it over, and the target dies before it lists it,
+ * the VM is known as one of the target: so it keeps its name, and can be declared lost. */
+void node_directory_left(struct node_directory *directory, const struct node_vm *vm);
+
 /* Each published port that a member listed, own ones first. Their signatures are valid.
  * node/reach/answering.h decides whether the signer had the right. */
 typedef void node_publication_fn(void *context, const struct ppn_publication *publication,

@@ -6,10 +6,14 @@
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"
 
+enum { NODE_LEFT_MAX = 32 }; /* more moves than one machine has under way when it dies */
+
 struct node_directory {
     const struct node_pool *pool;
     struct node_peers *peers;
     struct node_own_vms *own_vms;
     struct node_directory_hooks hooks;
     struct list *lists;
+    uint32_t left_count; /* total so far; new ones overwrite the oldest */
+    struct node_vm left[NODE_LEFT_MAX];
 };

@@ -31,7 +31,7 @@ enum ppn_error vm_file_parse(struct ppn_slice text, struct vm_record *record,
                              struct ppn_failure *failure) PPN_CHECK;
 
 /* Reads and checks VM_FILE_NAME or VM_FILE_OLD of this directory. NOT_FOUND: there is none. May
- * block: only at start-up, and for a folder that has lost its move. */
+ * block: only at start-up, and once for a folder that has left. */
 enum ppn_error vm_file_read(const char *directory, const char *name, struct vm_record *record,
                             struct ppn_failure *failure) PPN_CHECK;
 /* In a worker thread. */

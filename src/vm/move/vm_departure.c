@@ -427,3 +427,16 @@ enum ppn_error vm_host_forget(struct vm_host *host, const struct ppn_request_id 
     vm_move_directory(host->moves->outgoing, id, path);
     return vm_move_delete(path, failure);
 }
+
+bool vm_host_left(const struct vm_host *host, const struct ppn_request_id *id,
+                  struct ppn_vm_info *info)
+{
+    char path[VM_PATH_MAX + 1];
+    struct vm_record record;
+    vm_move_directory(host->moves->outgoing, id, path);
+    if (vm_file_read(path, VM_FILE_NAME, &record, NULL))
+        return false;
+    *info = (struct ppn_vm_info){
+        .id = *id, .config = record.config, .ownership = record.ownership, .status = record.status};
+    return true;
+}

@@ -119,3 +119,6 @@ void vm_departure_leave(struct vm_departure *departure, vm_done_fn *done, void *
  * deletion goes on in the background, also after a restart. OK also if there are none. */
 enum ppn_error vm_host_forget(struct vm_host *host, const struct ppn_request_id *id,
                               struct ppn_failure *failure) PPN_CHECK;
+/* The VM as it was when it left. False: `leave` has kept no files of it. */
+bool vm_host_left(const struct vm_host *host, const struct ppn_request_id *id,
+                  struct ppn_vm_info *info);

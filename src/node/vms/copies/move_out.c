@@ -11,6 +11,7 @@
 #include "node/vms/copies/move_link.h"
 #include "node/vms/copies/move_report.h"
 #include "node/vms/copies/move_state.h"
+#include "node/vms/directory.h"
 #include "node/vms/ownership.h"
 
 enum {
@@ -282,6 +283,9 @@ static void on_left(void *context, const struct ppn_failure *failure)
     vm_departure_close(move->departure);
     move->departure = NULL;
     node_move_tunnels_close(&move->tunnels);
+    struct node_vm vm = {.node = move->parts->pool->identity.id};
+    if (vm_host_left(move->parts->host, &granted(move)->vm, &vm.info))
+        node_directory_left(move->parts->directory, &vm);
     (void)snprintf(text, sizeof(text), "Waiting for %s, which has the VM now", move->target);
     struct node_task_step step = {.name = "left",
                                   .text = text,
@@ -334,9 +338,9 @@ static void finish(struct move *move)
     if (failure.code == PPN_OK &&
         vm_host_forget(move->parts->host, &granted(move)->vm, &kept) != PPN_OK)
         node_task_note(task, "The old copy is not deleted: %s", kept.text);
-    if (move->core.record.step == MOVE_STEP_UNDO)
-        (void)ppn_fail(&failure, failure.code, "%s stays on %s: %s", node_task_subject(task),
-                       move->parts->pool->name, move->core.record.failure.text);
+    if (failure.code != PPN_OK)
+        failure = node_move_failure(&move->core.record, node_task_subject(task),
+                                    move->parts->pool->name);
     free_move(move);
     node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
 }
@@ -451,11 +455,14 @@ static struct move_guest guest_of(struct move *move)
 static void pump(void *context)
 {
     struct move *move = context;
+    const struct node_pool *pool = move->parts->pool;
     struct move_source_action action;
     if (move->pumping)
         return;
     move->pumping = true;
     look_at_pool(move);
+    if (node_settled(pool) && !node_member_alive(pool, &granted(move)->node))
+        node_move_note_silence(move->task, move->core.record.step, pool->name, move->target);
     for (struct move_guest guest = guest_of(move);
          move_source_next(&move->core, &guest, now(move), &action); guest = guest_of(move))
         act(move, &action);

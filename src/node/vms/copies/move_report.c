@@ -3,7 +3,9 @@
 
 #include <stdio.h>
 
+#include "base/task_id.h"
 #include "move/move_plan.h"
+#include "node/tasks/tasks.h"
 
 void node_move_step_text(const struct move_source_record *record, const char *target,
                          char text[static PPN_REASON_MAX + 1])
@@ -21,6 +23,38 @@ void node_move_step_text(const struct move_source_record *record, const char *ta
                    again ? "Copying the latest writes to"
                          : texts[all ? MOVE_STEP_COPY : record->step],
                    target);
+}
+
+void node_move_note_silence(struct node_task *task, enum move_step step, const char *source,
+                            const char *target)
+{
+    const char *vm = node_task_subject(task);
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(node_task_id(task), id);
+    if (step == MOVE_STEP_RELEASED)
+        node_task_note(task,
+                       "%s does not answer. %s is there when it is back. If it is gone for good: "
+                       "ppn rm --lost %s; the disk is then in the trash of %s.",
+                       target, vm, vm, source);
+    else if (step == MOVE_STEP_COPY || step == MOVE_STEP_SWITCH)
+        node_task_note(task,
+                       "%s does not answer. The move waits for up to %d minutes; to end it now: "
+                       "ppn tasks cancel %s",
+                       target, MOVE_PATIENCE_S / 60, ppn_task_short_id(id));
+}
+
+struct ppn_failure node_move_failure(const struct move_source_record *record, const char *vm,
+                                     const char *source)
+{
+    const struct ppn_failure *cause = &record->failure;
+    struct ppn_failure failure;
+    if (record->step == MOVE_STEP_UNDO)
+        (void)ppn_fail(&failure, cause->code, "%s stays on %s: %s", vm, source, cause->text);
+    else
+        (void)ppn_fail(&failure, cause->code,
+                       "%s. Its old disk goes into the trash of %s: ppn trash restore %s",
+                       cause->text, source, vm);
+    return failure;
 }
 
 json_t *node_move_result(const struct node_move_state *stored, enum move_arrival arrival,
