@@ -3,6 +3,7 @@
 
 #include <sodium.h>
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -158,6 +159,21 @@ static void conclude(struct node_move_question *question)
 
 /* ---- at the source: the choice of a target ---- */
 
+static void note_new_pin(struct node_move_question *question)
+{
+    struct move_plan *plan = &question->answer.plan;
+    const struct ppn_vm_config *config = &question->record.config;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const char *target = node_member_name(question->parts->pool, &plan->target, scratch);
+    if (config->demand.node[0] == '\0' || strcmp(config->demand.node, target) == 0 ||
+        plan->note_count == MOVE_NOTES_MAX)
+        return;
+    (void)snprintf(plan->notes[plan->note_count++], sizeof(plan->notes[0]),
+                   "It may then run only on %s, in place of %s. To lift that: ppn change %s "
+                   "--no-node",
+                   target, config->demand.node, config->name);
+}
+
 static void choose(struct node_move_question *question, const struct move_plan *told)
 {
     const struct node_move_candidate *candidate = &question->candidates[question->tried - 1];
@@ -176,6 +192,7 @@ static void choose(struct node_move_question *question, const struct move_plan *
     plan->note_count = question->notes.count;
     for (uint32_t i = 0; i < plan->note_count; i++)
         (void)ppn_text_copy(plan->notes[i], sizeof(plan->notes[i]), question->notes.list[i]);
+    note_new_pin(question);
     question->chosen = true;
     question->chosen_rented = candidate->rented;
 }
@@ -261,6 +278,11 @@ static enum ppn_error check_vm(struct node_move_question *question, struct ppn_f
         return error;
     if (ppn_node_id_equal(&asked->wish.target, &pool->identity.id))
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s is on %s already", name, pool->name);
+    struct node_member required;
+    if (ppn_node_id_is_zero(&asked->wish.target) &&
+        node_member_by_name(pool, info->config.demand.node, &required) &&
+        !ppn_node_id_equal(&required.id, &pool->identity.id))
+        question->asked.wish.target = required.id;
     if (ppn_node_id_is_zero(&asked->wish.target) && info->config.demand.node[0] != '\0')
         return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE,
                         "%s was placed with --node, so name its new node: ppn move %s NODE", name,
