@@ -27,6 +27,7 @@ enum {
 struct notice {
     struct ppn_request_id vm;
     bool forgotten;      /* as in struct ownership_claimant */
+    bool asked;          /* a person has started it since the holder was last on */
     uint64_t said_epoch; /* its claim was signed into the log; a second try would not help */
     struct ppn_instant missing_since;
     struct ppn_vm_ownership claimed; /* on the disk, but not yet in the copy; epoch 0: none */
@@ -278,6 +279,13 @@ static bool lacks_addresses(const struct node_pool *pool, const struct node_memb
            admission_guest_home(pool->log, ipv6, &home);
 }
 
+/* The VM has changed hands since this copy was made, and still exists. */
+static bool is_older(const struct search *search)
+{
+    return search->record != NULL && search->record->ended_unix_ms == 0 &&
+           search->record->epoch > ppn_vm_epoch(&search->info->ownership);
+}
+
 static enum ownership_claim decide(struct node_moved *moved, struct search *search)
 {
     const struct node_pool *pool = moved->config.pool;
@@ -293,11 +301,14 @@ static enum ownership_claim decide(struct node_moved *moved, struct search *sear
     if (search->missing && !ppn_due(ppn_after(notice->missing_since, ppn_ms(MISSING_MS)), now))
         search->holder = OWNERSHIP_HOLDER_ON;
     notice->forgotten = notice->forgotten || (search->there && node_settled(pool));
+    notice->asked = notice->asked && !search->there;
+    bool outdated = is_older(search) && search->removed && !notice->asked;
     struct ownership_claimant claimant = {.holder = search->holder,
                                           .wanted =
                                               state == PPN_VM_WAITING || state == PPN_VM_STARTING ||
                                               state == PPN_VM_RUNNING || state == PPN_VM_PAUSED,
-                                          .forgotten = notice->forgotten};
+                                          .forgotten = notice->forgotten,
+                                          .outdated = outdated};
     return ownership_may_claim(&claimant);
 }
 
@@ -400,7 +411,15 @@ void node_moved_explain(struct node_moved *moved, const struct ppn_request_id *v
     struct search search = search_for(moved, &info);
     enum ownership_claim claim = decide(moved, &search);
     const char *holder = node_member_name(moved->config.pool, &search.node, scratch);
-    if (claim == OWNERSHIP_HOLDER_HAS_IT)
+    if (claim != OWNERSHIP_CLAIM && is_older(&search) && search.removed)
+        (void)snprintf(why, PPN_REASON_MAX + 1,
+                       "this copy is older than the one in ppn trash. To use it all the same, run "
+                       "ppn start on its machine");
+    else if (claim == OWNERSHIP_HOLDER_HAS_IT && is_older(&search))
+        (void)snprintf(why, PPN_REASON_MAX + 1,
+                       "this copy is older than the VM on %s. To remove it, run ppn rm on its machine",
+                       holder);
+    else if (claim == OWNERSHIP_HOLDER_HAS_IT)
         (void)snprintf(why, PPN_REASON_MAX + 1,
                        "this copy starts after %s died or removed it. If that machine is lost: ppn "
                        "revoke NAME --force",
@@ -416,7 +435,9 @@ bool node_moved_start(struct node_moved *moved, const struct ppn_vm_info *info)
 {
     if (judge(moved, info) != OWNERSHIP_UNCLAIMED)
         return false;
-    notice_of(moved, &info->id)->forgotten = false;
+    struct notice *notice = notice_of(moved, &info->id);
+    notice->forgotten = false;
+    notice->asked = true;
     node_moved_touch(moved);
     return true;
 }

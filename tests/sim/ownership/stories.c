@@ -73,11 +73,12 @@ static const char *claims(void)
         struct ownership_claimant claimant;
         bool claims;
     } stories[] = {
-        {"a removed VM is not claimed", {OWNERSHIP_HOLDER_NONE, false, true}, true},
-        {"the VM of a dead machine is not claimed", {OWNERSHIP_HOLDER_OFF, true, false}, true},
-        {"a copy takes the VM of a machine that is on", {OWNERSHIP_HOLDER_ON, true, false}, false},
-        {"a stopped copy takes the VM", {OWNERSHIP_HOLDER_OFF, false, false}, false},
-        {"a forgotten copy takes the VM", {OWNERSHIP_HOLDER_OFF, true, true}, false},
+        {"a removed VM is not claimed", {OWNERSHIP_HOLDER_NONE, false, true, false}, true},
+        {"an old copy replaces a removed VM", {OWNERSHIP_HOLDER_NONE, true, false, true}, false},
+        {"the VM of a dead machine is not claimed", {OWNERSHIP_HOLDER_OFF, true, false, false}, true},
+        {"a copy takes the VM of a machine that is on", {OWNERSHIP_HOLDER_ON, true, false, false}, false},
+        {"a stopped copy takes the VM", {OWNERSHIP_HOLDER_OFF, false, false, false}, false},
+        {"a forgotten copy takes the VM", {OWNERSHIP_HOLDER_OFF, true, true, false}, false},
     };
     for (size_t i = 0; i < sizeof(stories) / sizeof(stories[0]); i++) {
         if ((ownership_may_claim(&stories[i].claimant) == OWNERSHIP_CLAIM) != stories[i].claims)
