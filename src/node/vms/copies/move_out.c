@@ -277,6 +277,7 @@ static void on_left(void *context, const struct ppn_failure *failure)
     struct move *move = context;
     char text[PPN_REASON_MAX + 1];
     if (failure != NULL) {
+        node_task_note(move->task, "The old copy cannot be put aside yet: %s", failure->text);
         done(move, failure);
         return;
     }
