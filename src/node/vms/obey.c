@@ -61,8 +61,8 @@ static void mark_trashed(const struct node_pool *pool, struct vm_host *host,
         node_vm_facts_here(pool, &info->id, &info->config, &info->ownership);
     struct ppn_vm_ownership next = info->ownership;
     next.standing = PPN_STANDING_SUPERSEDED;
-    if (info->ownership.standing == PPN_STANDING_HELD && ownership_judge(&facts) == OWNERSHIP_TAKEN &&
-        !facts.record_here)
+    if (info->ownership.standing == PPN_STANDING_HELD &&
+        ownership_judge(&facts) == OWNERSHIP_TAKEN && !facts.record_here)
         (void)!vm_host_own(host, &info->id, &next);
 }
 

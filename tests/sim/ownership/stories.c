@@ -75,8 +75,12 @@ static const char *claims(void)
     } stories[] = {
         {"a removed VM is not claimed", {OWNERSHIP_HOLDER_NONE, false, true, false}, true},
         {"an old copy replaces a removed VM", {OWNERSHIP_HOLDER_NONE, true, false, true}, false},
-        {"the VM of a dead machine is not claimed", {OWNERSHIP_HOLDER_OFF, true, false, false}, true},
-        {"a copy takes the VM of a machine that is on", {OWNERSHIP_HOLDER_ON, true, false, false}, false},
+        {"the VM of a dead machine is not claimed",
+         {OWNERSHIP_HOLDER_OFF, true, false, false},
+         true},
+        {"a copy takes the VM of a machine that is on",
+         {OWNERSHIP_HOLDER_ON, true, false, false},
+         false},
         {"a stopped copy takes the VM", {OWNERSHIP_HOLDER_OFF, false, false, false}, false},
         {"a forgotten copy takes the VM", {OWNERSHIP_HOLDER_OFF, true, true, false}, false},
     };

@@ -18,9 +18,9 @@ struct rig {
     struct node nodes[2];
     struct ppn_vm_spec spec;
     char base[256];
-    bool taken; /* by a third node: no guest may run */
+    bool taken;    /* by a third node: no guest may run */
     bool taskless; /* no task has the VM */
-    bool ended; /* the step that got rig_done */
+    bool ended;    /* the step that got rig_done */
     struct ppn_failure failure;
 };
 extern struct rig rig;

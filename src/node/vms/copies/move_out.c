@@ -340,8 +340,8 @@ static void finish(struct move *move)
         vm_host_forget(move->parts->host, &granted(move)->vm, &kept) != PPN_OK)
         node_task_note(task, "The old copy is not deleted: %s", kept.text);
     if (failure.code != PPN_OK)
-        failure = node_move_failure(&move->core.record, node_task_subject(task),
-                                    move->parts->pool->name);
+        failure =
+            node_move_failure(&move->core.record, node_task_subject(task), move->parts->pool->name);
     free_move(move);
     node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
 }

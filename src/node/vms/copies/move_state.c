@@ -21,12 +21,11 @@ json_t *node_move_state_json(const struct node_move_state *state)
     for (char *at = text; *at != '\0'; at++)
         if ((unsigned char)*at > '~')
             *at = '?';
-    return json_pack("{ss si si si sb sb sb sb si ss sI}", "grant", grant, "step",
-                     (int)record->step, "layer", (int)record->layer, "failed_switches",
-                     (int)record->failed_switches, "live", record->live, "may_restart",
-                     record->may_restart, "named", state->named, "wanted", state->wanted, "code",
-                     (int)record->failure.code, "reason", text, "revision",
-                     (json_int_t)state->revision);
+    return json_pack(
+        "{ss si si si sb sb sb sb si ss sI}", "grant", grant, "step", (int)record->step, "layer",
+        (int)record->layer, "failed_switches", (int)record->failed_switches, "live", record->live,
+        "may_restart", record->may_restart, "named", state->named, "wanted", state->wanted, "code",
+        (int)record->failure.code, "reason", text, "revision", (json_int_t)state->revision);
 }
 
 bool node_move_state_read(const json_t *json, struct node_move_state *state)
@@ -42,8 +41,8 @@ bool node_move_state_read(const json_t *json, struct node_move_state *state)
         return false;
     size_t size = strlen(grant) / 2;
     if (step < 0 || step > MOVE_STEP_UNDO || layer < 0 || layer > MOVE_OVERLAYS_MAX || failed < 0 ||
-        code < 0 || code >= PPN_ERROR_COUNT || size > sizeof(bytes) ||
-        revision < 0 || revision > UINT32_MAX || ppn_unhex(grant, bytes, size) != PPN_OK)
+        code < 0 || code >= PPN_ERROR_COUNT || size > sizeof(bytes) || revision < 0 ||
+        revision > UINT32_MAX || ppn_unhex(grant, bytes, size) != PPN_OK)
         return false;
     state->revision = (uint32_t)revision;
     state->named = named != 0;
