@@ -288,13 +288,6 @@ void vm_departure_pack(struct vm_departure *departure, vm_done_fn *done, void *c
 
 /* ---- seal, resume and merge ---- */
 
-static void set_seal(struct vm_script *script, bool sealed)
-{
-    struct vm_transit transit = vm_transit_of(script);
-    transit.sealed = sealed;
-    vm_transit_set(script->instance, transit);
-}
-
 static void seal(struct vm_script *script)
 {
     if (script->instance->vm.pause != VM_PAUSE_NONE) {
@@ -303,7 +296,9 @@ static void seal(struct vm_script *script)
                        script->instance->vm.record.status.reason);
         return;
     }
-    set_seal(script, true);
+    struct vm_transit transit = vm_transit_of(script);
+    transit.sealed = true;
+    vm_transit_set(script->instance, transit);
     vm_instance_event(script->instance, VM_EVENT_HOST_OFF, NULL);
 }
 
@@ -323,19 +318,6 @@ void vm_departure_seal(struct vm_departure *departure, vm_done_fn *done, void *c
     static vm_script_step *const steps[] = {await_merge,     vm_step_settle, seal, await_off,
                                             vm_step_written, sync_top,       NULL};
     begin(departure, steps, done, context);
-}
-
-static void unseal(struct vm_script *script)
-{
-    set_seal(script, false);
-}
-
-void vm_step_resume(struct vm_script *script)
-{
-    static vm_script_step *const steps[] = {vm_step_settle, vm_send_undo, unseal, vm_step_written,
-                                            NULL};
-    if (vm_transit_of(script).sealed)
-        vm_script_call(script, steps);
 }
 
 void vm_departure_resume(struct vm_departure *departure, vm_done_fn *done, void *context)

@@ -107,6 +107,21 @@ void vm_send_undo(struct vm_script *script)
         vm_script_call(script, steps);
 }
 
+static void unseal(struct vm_script *script)
+{
+    struct vm_transit transit = vm_transit_of(script);
+    transit.sealed = false;
+    vm_transit_set(script->instance, transit);
+}
+
+void vm_step_resume(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_step_settle, vm_send_undo, unseal, vm_step_written,
+                                            NULL};
+    if (vm_transit_of(script).sealed)
+        vm_script_call(script, steps);
+}
+
 /* ---- watching ---- */
 
 static bool passed(struct ppn_instant since, int64_t ms, struct ppn_instant now)
