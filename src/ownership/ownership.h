@@ -91,7 +91,7 @@ struct ownership_claimant {
     enum ownership_holder holder; /* another machine */
     bool wanted;                  /* the copy should run */
     bool forgotten; /* it was here while the holder was on, and nobody has started it since */
-    bool outdated;  /* the VM has changed hands since this copy; nobody has asked for the copy */
+    bool outdated;  /* a newer disk is in the trash, and nobody has asked for this copy */
 };
 
 enum ownership_claim { OWNERSHIP_CLAIM, OWNERSHIP_HOLDER_HAS_IT, OWNERSHIP_NOT_ASKED };

@@ -383,6 +383,13 @@ static void check_vm_names(struct doctor *doctor, const json_t *vms)
             const json_t *other = json_array_get(vms, k);
             if (strcmp(cli_text(vm, "name"), cli_text(other, "name")) != 0)
                 continue;
+            if (strcmp(cli_text(vm, "id"), cli_text(other, "id")) == 0) {
+                find(doctor, HINT, "vm-name",
+                     "ppn ps shows which is the restored copy; ppn rm on its machine removes it",
+                     "the VM %s is on %s and on %s", cli_text(vm, "name"), cli_text(other, "node"),
+                     cli_text(vm, "node"));
+                break;
+            }
             find(doctor, HINT, "vm-name",
                  "use their ids. To rename one: ppn rm ID, then ppn trash restore ID --name NEW",
                  "two VMs are named %s: %s on %s, and %s on %s", cli_text(vm, "name"),

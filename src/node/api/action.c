@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/api/serve_internal.h"
+#include "node/vms/moved.h"
 
 struct call {
     struct node_call shown; /* first, so that a pointer to it is one to the whole */
@@ -104,6 +105,9 @@ static enum ppn_error check_free(const struct call *call, struct ppn_failure *fa
 {
     if (call->action->while_held || call->action->no_vm || !is_here(&call->shown))
         return PPN_OK;
+    if (call->action->task &&
+        node_moved_check_claimed(call->shown.flows->moved, &call->shown.vm.info, failure) != PPN_OK)
+        return failure->code;
     return node_tasks_check_free(call->shown.flows->tasks, &call->shown.vm.info.id, failure);
 }
 

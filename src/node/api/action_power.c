@@ -50,9 +50,10 @@ const struct node_action node_action_kill = {
 static void run_start(const struct node_call *call)
 {
     char why[PPN_REASON_MAX + 1] = "";
-    if (node_moved_start(call->flows->moved, &call->vm.info))
+    enum node_moved_start copy = node_moved_start(call->flows->moved, &call->vm.info, why);
+    if (copy == NODE_MOVED_WAITS)
         answer(call, vm_host_want(host_of(call), &call->vm.info.id));
-    else if (vm_host_room(host_of(call), &call->vm.info.id, why))
+    else if (copy == NODE_MOVED_NO_COPY && vm_host_room(host_of(call), &call->vm.info.id, why))
         answer(call, vm_host_start(host_of(call), &call->vm.info.id));
     else
         api_reply_error(call->request, PPN_ERROR_REFUSED, "VM %s cannot start: %s",

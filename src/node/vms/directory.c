@@ -28,6 +28,7 @@ struct list {
     uint64_t wanted;                /* the digest that the member announced last */
     uint64_t asked;                 /* the digest that the open exchange asks for */
     bool newer;                     /* it has a format that this program does not know */
+    bool answered;                  /* see node_directory_confirm */
     char doubted[PPN_NAME_MAX + 1]; /* see node_directory_doubted */
     bool unassigned; /* the doubted VM has no assignment; false: another node lists it */
     uint32_t count;
@@ -146,6 +147,11 @@ static uint32_t believe(struct list *list, struct ppn_vm_info *infos, uint32_t c
                             sizeof(old->ownership.assignment)) == 0;
         bool assigned = known || node_vm_assigned(pool, &vm);
         checked += !known;
+        enum ppn_vm_state state = infos[i].status.state;
+        /* A restored copy has no assignment, and does not pretend to run. */
+        if (!assigned &&
+            (state == PPN_VM_STOPPED || state == PPN_VM_WAITING || state == PPN_VM_TRASHED))
+            continue;
         if (!assigned || (!list->unassigned && is_contested(list->directory, &vm)))
             (void)ppn_text_copy(list->doubted, sizeof(list->doubted), infos[i].config.name);
         list->unassigned = list->unassigned || !assigned;
@@ -405,6 +411,7 @@ static void list_frame(void *context, const struct wire_peer_frame *frame)
     struct list *list = context;
     const struct node_pool *pool = list->directory->pool;
     uint64_t asked = list->asked;
+    list->answered = true;
     if (frame->kind == WIRE_PEER_VM_LIST && frame->vm_list.size > 0 &&
         take_list(list, frame->vm_list))
         store_view_put(pool->store, STORE_VIEW_VMS,
@@ -504,6 +511,14 @@ bool node_directory_lacks(const struct node_directory *directory, const struct p
         return false;
     const struct ppn_vm_info *info = find_info(list->infos, list->count, vm);
     return info == NULL || info->status.state == PPN_VM_TRASHED;
+}
+
+bool node_directory_confirm(const struct node_directory *directory, const struct ppn_node_id *id)
+{
+    struct list *list = find_list(directory, id);
+    if (list != NULL && !list->answered && !node_exchange_is_open(&list->exchange))
+        (void)!ask(list, list->wanted);
+    return list != NULL && list->answered;
 }
 
 void node_directory_rights(struct node_directory *directory, const struct ppn_node_id *id)

@@ -77,6 +77,9 @@ bool node_directory_listed(const struct node_directory *directory, const struct 
 /* Whether the member's up-to-date list has no such VM outside the trash. */
 bool node_directory_lacks(const struct node_directory *directory, const struct ppn_node_id *id,
                           const struct ppn_request_id *vm);
+/* Whether the member has answered for its list since this daemon started; if not, it is asked. Until
+ * then the list is a stored one, and that the member lives may be hearsay. */
+bool node_directory_confirm(const struct node_directory *directory, const struct ppn_node_id *id);
 /* Whether this member's VMs are in a list that only a newer version can read. */
 bool node_directory_newer(const struct node_directory *directory, const struct ppn_node_id *id);
 

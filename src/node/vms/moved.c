@@ -90,6 +90,7 @@ struct search {
     const struct ppn_ownership_record *record;
     struct ppn_node_id named; /* by the record, the log, or else the VM's addresses; zero: nobody */
     bool removed;             /* `named` has it in its trash */
+    bool in_trash;            /* the same, at any epoch */
     bool address_taken;       /* by another VM */
     bool there;               /* a living machine lists it */
     bool missing;             /* `named` lives and does not list it */
@@ -118,6 +119,12 @@ static void suspect(struct search *search, const struct ppn_node_id *node, bool 
         search->holder = holder;
 }
 
+static bool answers(const struct node_moved *moved, const struct ppn_node_id *node)
+{
+    return node_member_alive(moved->config.pool, node) &&
+           node_directory_confirm(moved->config.directory, node);
+}
+
 static bool compare(void *context, const struct node_vm *vm)
 {
     struct search *search = context;
@@ -129,6 +136,7 @@ static bool compare(void *context, const struct node_vm *vm)
     }
     bool named = node_member_was(pool, &vm->node, &search->named);
     if (vm->info.status.state == PPN_VM_TRASHED) {
+        search->in_trash |= named && !ppn_node_id_equal(&vm->node, &pool->identity.id);
         search->removed |= named && search->record != NULL &&
                            ppn_vm_epoch(&vm->info.ownership) >= search->record->epoch;
         return true;
@@ -136,7 +144,7 @@ static bool compare(void *context, const struct node_vm *vm)
     /* A member without `operate` could list any VM, so not every list counts. */
     if (ppn_node_id_equal(&vm->node, &pool->identity.id) || !(named || node_vm_trusted(pool, vm)))
         return true;
-    search->there |= node_member_alive(pool, &vm->node);
+    search->there |= answers(search->moved, &vm->node);
     suspect(search, &vm->node, false);
     return true;
 }
@@ -286,12 +294,23 @@ static bool is_older(const struct search *search)
            search->record->epoch > ppn_vm_epoch(&search->info->ownership);
 }
 
+/* Whether a living machine has the VM, also if it does not list it yet. */
+static bool is_beside(const struct search *search)
+{
+    const struct node_moved_config *config = &search->moved->config;
+    return search->there ||
+           (is_older(search) && search->holder == OWNERSHIP_HOLDER_ON &&
+            answers(search->moved, &search->node) &&
+            node_directory_lacks(config->directory, &search->node, &search->info->id));
+}
+
 static enum ownership_claim decide(struct node_moved *moved, struct search *search)
 {
     const struct node_pool *pool = moved->config.pool;
     struct notice *notice = notice_of(moved, &search->info->id);
     enum ppn_vm_state state = search->info->status.state;
     struct ppn_instant now = os_now(pool->loop);
+    notice->forgotten = notice->forgotten || is_beside(search);
     if (!search->missing) {
         notice->missing_since = PPN_NEVER;
     } else if (notice->missing_since.ns == PPN_NEVER.ns) {
@@ -300,9 +319,10 @@ static enum ownership_claim decide(struct node_moved *moved, struct search *sear
     }
     if (search->missing && !ppn_due(ppn_after(notice->missing_since, ppn_ms(MISSING_MS)), now))
         search->holder = OWNERSHIP_HOLDER_ON;
-    notice->forgotten = notice->forgotten || (search->there && node_settled(pool));
     notice->asked = notice->asked && !search->there;
-    bool outdated = is_older(search) && search->removed && !notice->asked;
+    /* A claim would keep the removed disk from coming out of the trash. */
+    bool outdated = (is_older(search) && search->removed && !notice->asked) ||
+                    (search->in_trash && state == PPN_VM_STOPPED);
     struct ownership_claimant claimant = {.holder = search->holder,
                                           .wanted =
                                               state == PPN_VM_WAITING || state == PPN_VM_STARTING ||
@@ -367,7 +387,16 @@ static bool look_at(struct node_moved *moved, const struct node_member *self,
         return verdict != OWNERSHIP_WRITING;
     struct search search = search_for(moved, info);
     bool gains = unclaimed || (!search.address_taken && is_known(moved->config.pool, &search));
-    if (!gains || decide(moved, &search) != OWNERSHIP_CLAIM)
+    if (!gains)
+        return false;
+    enum ownership_claim claim = decide(moved, &search);
+    /* Its old data must not replace the VM later. Unlike the notice, a stop is on the disk. */
+    if (unclaimed && info->status.state == PPN_VM_WAITING &&
+        notice_of(moved, &info->id)->forgotten) {
+        (void)!vm_host_kill(moved->host, &info->id);
+        return false;
+    }
+    if (claim != OWNERSHIP_CLAIM)
         return false;
     struct claim wish = {0};
     memcpy(wish.name, info->config.name, sizeof(wish.name));
@@ -401,45 +430,68 @@ void node_moved_touch(struct node_moved *moved)
         os_timer_after(&moved->again, ppn_ms(0));
 }
 
+static void explain_holder(const struct search *search, char why[static PPN_REASON_MAX + 1])
+{
+    const struct node_pool *pool = search->moved->config.pool;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const char *holder = node_member_name(pool, &search->node, scratch);
+    if (is_beside(search))
+        (void)snprintf(why, PPN_REASON_MAX + 1,
+                       "a copy of the VM on %s: ppn rm here removes the copy. To run it instead, "
+                       "remove the VM there, then ppn start here",
+                       holder);
+    else if (node_member_alive(pool, &search->node))
+        (void)snprintf(why, PPN_REASON_MAX + 1, "%s may still run this VM; its answer is due",
+                       holder);
+    else
+        (void)snprintf(why, PPN_REASON_MAX + 1,
+                       "%s does not answer, and may still run this VM. If that machine is lost: "
+                       "ppn revoke NAME --force",
+                       holder);
+}
+
 void node_moved_explain(struct node_moved *moved, const struct ppn_request_id *vm,
                         char why[static PPN_REASON_MAX + 1])
 {
     struct ppn_vm_info info;
-    char scratch[PPN_FINGERPRINT_TEXT];
     if (!vm_host_find(moved->host, vm, &info) || judge(moved, &info) != OWNERSHIP_UNCLAIMED)
         return;
     struct search search = search_for(moved, &info);
-    enum ownership_claim claim = decide(moved, &search);
-    const char *holder = node_member_name(moved->config.pool, &search.node, scratch);
-    if (claim != OWNERSHIP_CLAIM && is_older(&search) && search.removed)
+    if (search.holder == OWNERSHIP_HOLDER_ON)
+        explain_holder(&search, why);
+    else if (decide(moved, &search) != OWNERSHIP_CLAIM && is_older(&search) && search.removed)
         (void)snprintf(why, PPN_REASON_MAX + 1,
                        "this copy is older than the one in ppn trash. To use it all the same, run "
                        "ppn start on its machine");
-    else if (claim == OWNERSHIP_HOLDER_HAS_IT && is_older(&search))
-        (void)snprintf(why, PPN_REASON_MAX + 1,
-                       "this copy is older than the VM on %s. To remove it, run ppn rm on its machine",
-                       holder);
-    else if (claim == OWNERSHIP_HOLDER_HAS_IT)
-        (void)snprintf(why, PPN_REASON_MAX + 1,
-                       "this copy starts after %s died or removed it. If that machine is lost: ppn "
-                       "revoke NAME --force",
-                       holder);
-    else if (claim == OWNERSHIP_NOT_ASKED)
-        (void)snprintf(why, PPN_REASON_MAX + 1,
-                       "%s is off and may have newer data. To go on with this copy, run ppn start "
-                       "on its machine",
-                       holder);
 }
 
-bool node_moved_start(struct node_moved *moved, const struct ppn_vm_info *info)
+enum node_moved_start node_moved_start(struct node_moved *moved, const struct ppn_vm_info *info,
+                                       char why[static PPN_REASON_MAX + 1])
 {
     if (judge(moved, info) != OWNERSHIP_UNCLAIMED)
-        return false;
+        return NODE_MOVED_NO_COPY;
+    struct search search = search_for(moved, info);
+    if (search.holder == OWNERSHIP_HOLDER_ON) {
+        explain_holder(&search, why);
+        return NODE_MOVED_REFUSED;
+    }
     struct notice *notice = notice_of(moved, &info->id);
     notice->forgotten = false;
     notice->asked = true;
     node_moved_touch(moved);
-    return true;
+    return NODE_MOVED_WAITS;
+}
+
+enum ppn_error node_moved_check_claimed(const struct node_moved *moved,
+                                        const struct ppn_vm_info *info, struct ppn_failure *failure)
+{
+    if (info->status.state == PPN_VM_DAMAGED || judge(moved, info) != OWNERSHIP_UNCLAIMED)
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                    "%s on %s is a restored copy, which may have old data. For the VM itself, ask "
+                    "on another machine. Here, ppn start takes the copy into use, and ppn rm "
+                    "removes it",
+                    info->config.name, moved->config.pool->name);
 }
 
 /* ---- the trash ---- */

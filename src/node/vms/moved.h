@@ -2,7 +2,8 @@
 #pragma once
 
 /* Claims VMs for this node: those whose folder was copied here, and those that a person takes back
- * from the trash. Such a copy runs only after its claim is on the disk.
+ * from the trash. Such a copy runs only after its claim is on the disk. A copy that is seen
+ * beside the living VM is stopped, so that only a person starts it.
  *
  * With the right `operate` the claim is a record for the whole pool, which brings the VM's addresses
  * here and keeps other copies off. It also goes into the log, for nodes of 0.2.0. Without that right
@@ -40,8 +41,18 @@ void node_moved_touch(struct node_moved *moved);
 /* What an unclaimed copy waits for, for people. */
 void node_moved_explain(struct node_moved *moved, const struct ppn_request_id *vm,
                         char why[static PPN_REASON_MAX + 1]);
-/* A person starts this VM. True: it is unclaimed, and the caller lets it wait. */
-bool node_moved_start(struct node_moved *moved, const struct ppn_vm_info *info);
+enum node_moved_start {
+    NODE_MOVED_NO_COPY, /* it needs no claim */
+    NODE_MOVED_WAITS,   /* the caller lets it wait for its claim */
+    NODE_MOVED_REFUSED  /* another machine has the VM; `why` says so */
+};
+/* A person starts this VM. */
+enum node_moved_start node_moved_start(struct node_moved *moved, const struct ppn_vm_info *info,
+                                       char why[static PPN_REASON_MAX + 1]);
+/* CONFLICT for an unclaimed copy: a task would take its old data for the VM's. */
+enum ppn_error node_moved_check_claimed(const struct node_moved *moved,
+                                        const struct ppn_vm_info *info,
+                                        struct ppn_failure *failure) PPN_CHECK;
 
 /* For a copy in the trash: whether restoring it takes the VM from somebody, or from the lost. */
 bool node_moved_needs_claim(const struct node_moved *moved, const struct ppn_vm_info *info);

@@ -173,10 +173,19 @@ void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm
     uint32_t rights = node_rights(pool);
     bool ours = admission_guest_home(pool->log, info->status.address.ipv6, &before);
     const char *why = NULL;
+    struct node_vm vm = {*info, pool->identity.id};
     if (record != NULL && record->ended_unix_ms == 0)
         before = record->node;
     else if (admission_vm_find(pool->log, &info->id, &said) && !ppn_node_id_is_zero(&said.to))
         before = said.to;
+    if (ours && info->status.state == PPN_VM_STOPPED && is_unclaimed(pool, &vm) &&
+        !node_member_was(pool, &pool->identity.id, &before)) {
+        (void)snprintf(text, PPN_REASON_MAX + 1,
+                       "a restored copy, which stays off: ppn rm here removes it; ppn start here "
+                       "runs it, after %s died or removed it",
+                       node_member_name(pool, &before, scratch));
+        return;
+    }
     if (!ours)
         why = "other machines do not reach it: its addresses are not of this pool";
     else if ((rights & PPN_RIGHT_RENTED) != 0)

@@ -10,7 +10,7 @@ static struct ppn_vm_info own; /* the copy here */
 static struct node_vm listed;  /* what another machine lists */
 static struct admission_vm said;
 static uint32_t said_count;
-static bool can_say = true, can_own = true, here = true;
+static bool can_say = true, can_own = true, here = true, answered = true;
 static struct node_moved *moved;
 
 REPLACES(struct vm_host *, node_own_vms_host, const struct node_own_vms *vms)
@@ -53,6 +53,13 @@ REPLACES(enum ppn_error, vm_host_untrash, struct vm_host *host, const struct ppn
     return PPN_OK;
 }
 
+REPLACES(enum ppn_error, vm_host_kill, struct vm_host *host, const struct ppn_request_id *id)
+{
+    (void)host, (void)id;
+    own.status.state = PPN_VM_STOPPED;
+    return PPN_OK;
+}
+
 REPLACES(const char *, vm_host_held, const struct vm_host *host, const struct ppn_request_id *id)
 {
     (void)host, (void)id;
@@ -65,6 +72,13 @@ REPLACES(bool, node_directory_lacks, const struct node_directory *directory,
     (void)directory;
     return !ppn_node_id_equal(id, &listed.node) || !ppn_request_id_equal(vm, &listed.info.id) ||
            listed.info.status.state == PPN_VM_TRASHED;
+}
+
+REPLACES(bool, node_directory_confirm, const struct node_directory *directory,
+         const struct ppn_node_id *id)
+{
+    (void)directory, (void)id;
+    return answered;
 }
 
 REPLACES(void, node_vm_each, const struct node_directory *directory, node_vm_fn *fn, void *context)
@@ -182,16 +196,64 @@ Test(claim, a_removed_copy_is_superseded_by_the_claim_of_another)
     cr_expect_eq(own.ownership.standing, PPN_STANDING_SUPERSEDED);
 }
 
+static char why[PPN_REASON_MAX + 1];
+
+static bool person_starts(void)
+{
+    if (node_moved_start(moved, &own, why) != NODE_MOVED_WAITS)
+        return false;
+    own.status.state = PPN_VM_WAITING;
+    return true;
+}
+
+static void restart_daemon(void)
+{
+    struct ppn_failure failure;
+    struct node_moved_config config = {
+        .pool = &machines[ANT].pool, .ownership = machines[ANT].ownership, .say = say};
+    node_moved_close(moved);
+    cr_assert_eq(node_moved_open(&config, &moved, &failure), PPN_OK);
+}
+
 Test(claim, a_forgotten_copy_waits_for_a_person)
 {
-    char why[PPN_REASON_MAX + 1] = "";
     machines[BEE].state = GOSSIP_ALIVE;
     cr_expect_not(is_claimed());
+    restart_daemon();
     machines[BEE].state = GOSSIP_LEFT;
     cr_expect_not(is_claimed(), "BEE's VM would be put into the trash");
-    node_moved_explain(moved, &own.id, why);
-    cr_expect(strstr(why, "bee is off") && strstr(why, "ppn start"), "%s", why);
-    cr_expect(node_moved_start(moved, &own) && is_claimed());
+    node_vm_explain_addresses(&machines[ANT].pool, &own, why);
+    cr_expect(strstr(why, "ppn rm") && strstr(why, "ppn start") && !strstr(why, "revoke"), "%s",
+              why);
+    cr_expect(person_starts() && is_claimed());
+}
+
+Test(claim, a_forgotten_copy_does_not_replace_a_removed_vm)
+{
+    struct ppn_failure failure;
+    listed = move(CAT, &listed, BEE, CAT);
+    cr_expect_not(is_claimed());
+    cr_expect_not(person_starts());
+    cr_expect(strstr(why, "on cat") && !strstr(why, "revoke"), "%s", why);
+    listed.info.status.state = PPN_VM_TRASHED;
+    restart_daemon();
+    cr_expect(!is_claimed() && own.status.state == PPN_VM_STOPPED);
+    cr_expect_eq(node_moved_check_claimed(moved, &own, &failure), PPN_ERROR_CONFLICT);
+    cr_expect(person_starts() && is_claimed());
+    cr_expect_eq(node_moved_check_claimed(moved, &own, &failure), PPN_OK);
+}
+
+Test(claim, an_older_copy_stops_also_if_the_holder_does_not_list_the_vm)
+{
+    listed = move(CAT, &listed, BEE, CAT);
+    listed.info.id.bytes[0]++;
+    cr_expect(!is_claimed() && own.status.state == PPN_VM_STOPPED);
+}
+
+Test(claim, a_copy_that_comes_after_the_removal_starts_by_itself)
+{
+    listed.info.status.state = PPN_VM_TRASHED;
+    cr_expect(is_claimed() && own.status.state == PPN_VM_WAITING);
 }
 
 Test(claim, a_stopped_copy_takes_nothing)
@@ -206,7 +268,7 @@ Test(claim, only_a_machine_that_is_gone_loses_its_vm)
 {
     static const enum gossip_state states[] = {GOSSIP_UNKNOWN, GOSSIP_UNREACHABLE, GOSSIP_SUSPECT,
                                                GOSSIP_ALIVE};
-    settled = false;
+    settled = answered = false; /* so ALIVE is hearsay */
     for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
         machines[BEE].state = states[i];
         cr_expect_not(is_claimed(), "case %zu", i);

@@ -47,8 +47,7 @@ static enum ppn_error release(uint32_t from, const struct node_vm *vm,
                                   &failure);
 }
 
-/* Returns the copy at the target. */
-static struct node_vm move(uint32_t asker, const struct node_vm *vm, uint32_t from, uint32_t to)
+struct node_vm move(uint32_t asker, const struct node_vm *vm, uint32_t from, uint32_t to)
 {
     struct ppn_vm_grant grant = grant_by(asker, vm, to), offer = node_ownership_offer(&grant);
     struct node_vm arrived = {vm->info, id_of(to)};
