@@ -171,7 +171,9 @@ static enum ppn_error check_naming(const struct node_call *call, const struct pp
     struct ppn_vm_spec named = {.id = info->id, .config = *next};
     struct node_vm other;
     bool renamed = strcmp(next->name, info->config.name) != 0;
-    if (!renamed && strcmp(next->group, info->config.group) == 0)
+    /* An operator may sign the same name anew, in the place of a signer that was revoked. */
+    if (!renamed && strcmp(next->group, info->config.group) == 0 &&
+        !node_member_operates(call->flows->pool, &arguments->naming.owner))
         return PPN_OK;
     if (renamed && node_name_check_listed(node_spawn_origin_names(call->flows->spawn_origin),
                                           &named, &other, NULL) != PPN_OK)
@@ -256,6 +258,9 @@ static void run(const struct node_call *call)
                         failure.text);
         return;
     }
+    /* The asker waits until its list has this revision. */
+    if (!ppn_node_id_equal(&ownership.assignment.owner, &info->ownership.assignment.owner))
+        next.revision = info->config.revision + 1;
     answer(call, vm_host_change(node_own_vms_host(flows->own_vms), &info->id, &next, &ownership));
 }
 

@@ -56,7 +56,18 @@ static void refuse_foreign(const struct node_flows *flows, struct api_request *r
                            const struct node_vm *vm)
 {
     char scratch[PPN_FINGERPRINT_TEXT], id[PPN_UUID_TEXT];
+    struct node_member requester;
     ppn_request_id_text(&vm->info.id, id);
+    if (!node_member_now(flows->pool, ppn_vm_requester(&vm->info.ownership), &requester) ||
+        node_member_operates(flows->pool, &requester.id)) {
+        api_reply_error(
+            request, PPN_ERROR_CONFLICT,
+            "the name of the VM %s on %s was signed by a machine that was revoked, or "
+            "may not handle all VMs; if you mean that VM, sign it anew: ppn rename %s %s",
+            vm->info.config.name, node_member_name(flows->pool, &vm->node, scratch), id,
+            vm->info.config.name);
+        return;
+    }
     api_reply_error(request, PPN_ERROR_CONFLICT,
                     "the VM %s was asked for by %s, which may not handle all VMs; if you mean it, "
                     "name it by its id: %s",

@@ -84,8 +84,11 @@ bool node_vm_trusted(const struct node_pool *pool, const struct node_vm *vm)
     struct node_member member;
     if (is_unclaimed(pool, vm))
         return true;
+    /* If the requester was revoked, the word of a later signer counts. */
     if (record == NULL)
-        return is_trusted(pool, signer) && is_trusted(pool, ppn_vm_requester(&vm->info.ownership));
+        return is_trusted(pool, signer) &&
+               (!node_member_now(pool, ppn_vm_requester(&vm->info.ownership), &member) ||
+                is_trusted(pool, &member.id));
     /* A former holder still has its assignment, and could list the VM with any epoch. */
     if (!is_recorded(pool, vm, record))
         return is_trusted(pool, signer) && node_member_was(pool, &vm->node, signer);
@@ -94,7 +97,8 @@ bool node_vm_trusted(const struct node_pool *pool, const struct node_vm *vm)
     if (node_member_now(pool, &record->requester, &member))
         return is_trusted(pool, &member.id);
     /* Its requester was emptied and then revoked. */
-    return is_trusted(pool, &record->issuer) || is_trusted(pool, &vm->node);
+    return is_trusted(pool, signer) || is_trusted(pool, &record->issuer) ||
+           is_trusted(pool, &vm->node);
 }
 
 static struct ownership_copy facts_of(const struct node_pool *pool, const struct ppn_request_id *vm,

@@ -30,8 +30,8 @@ bool node_vm_allows(const struct node_pool *pool, const struct ppn_vm_info *info
 uint64_t node_vm_list_digest(const struct node_pool *pool, const struct ppn_node_id *member,
                              uint64_t digest);
 
-/* Whether its requester and the signer of its name may handle all VMs anyway, or are this node. Only
- * such a VM reserves its name in the pool. */
+/* Whether its requester and the signer of its name may handle all VMs anyway, or are this node. A
+ * revoked requester does not count. Only such a VM reserves its name in the pool. */
 bool node_vm_trusted(const struct node_pool *pool, const struct node_vm *vm);
 /* Whether its owner asked that node to run it. */
 bool node_vm_assigned(const struct node_pool *pool, const struct node_vm *vm);

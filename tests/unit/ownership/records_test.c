@@ -189,6 +189,27 @@ Test(records, a_machine_that_was_off_catches_up_also_with_revoked_signers)
               "it loses its name with the retired machine");
 }
 
+Test(records, an_operator_signs_anew_for_a_revoked_requester)
+{
+    struct node_vm vms[] = {new_vm(2, ANT, RENTED), new_vm(3, ANT, ANT)};
+    struct admission_key ant = admission_node_key(&machines[ANT].pool.identity.id);
+    vms[1] = move(ANT, &vms[1], ANT, RENTED);
+    revoke(&fixture, &fixture.founder, &ant);
+    for (uint32_t i = 0; i < 2; i++) {
+        const struct ppn_vm_config *config = &vms[i].info.config;
+        struct ppn_vm_assignment naming;
+        struct ppn_vm_ownership next;
+        cr_expect_not(node_vm_trusted(&machines[CAT].pool, &vms[i]), "VM %u", i);
+        node_ownership_sign_naming(&machines[BEE].pool, &vms[i], config->name, config->group,
+                                   &naming);
+        cr_assert_eq(node_ownership_check_naming(&machines[RENTED].pool, &vms[i].info, config->name,
+                                                 config->group, &naming, &next, &failure),
+                     PPN_OK, "%s", failure.text);
+        vms[i].info.ownership = next;
+        cr_expect(node_vm_trusted(&machines[CAT].pool, &vms[i]), "VM %u", i);
+    }
+}
+
 Test(records, a_deleted_vm_frees_its_address)
 {
     struct node_vm vm = new_vm(2, ANT, ANT);
