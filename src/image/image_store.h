@@ -126,8 +126,8 @@ void image_part_lend(struct image_part *part, image_saved_fn *ready, void *conte
 void image_part_set_hashed(struct image_part *part);
 /* Hashes and inspects the file, then calls `done` once. On success the handle is freed. CORRUPT:
  * the hash is wrong; give IMAGE_FETCH_CORRUPT to the core and continue. After any other failure,
- * close the part. The image gets no name: only a user of this node may name images
- * (image_store_name), never another node. */
+ * close the part. The image gets no name: the caller decides whom it believes about
+ * that (image_store_name). */
 void image_part_finish(struct image_part *part, image_done_fn *done, void *context);
 /* keep: the file stays for a later try; otherwise it is removed. A running image_part_finish
  * continues, but does not call `done`. */

@@ -108,6 +108,41 @@ void node_images_fetch_cancel(struct node_images *images, void *context)
     node_fetches_cancel(&images->fetches, context);
 }
 
+/* ---- taking names over ---- */
+
+struct naming {
+    struct node_images *images;
+    struct ppn_hash hash;
+};
+
+static void take_name(void *context, const struct node_image_found *image)
+{
+    const struct naming *naming = context;
+    struct image_store *store = naming->images->store;
+    struct ppn_failure failure;
+    if (!ppn_hash_equal(&image->hash, &naming->hash) ||
+        !node_member_operates(naming->images->pool, &image->holder) ||
+        image_store_find(store, image->name) != NULL)
+        return;
+    enum ppn_error error = image_store_name(store, &image->hash, image->name, &failure);
+    /* The holder's firmware may be a person's choice. */
+    if (error == PPN_OK && image->has_firmware)
+        error = image_store_set_firmware(store, &image->hash, image->firmware, &failure);
+    if (error != PPN_OK)
+        ppn_log(PPN_LOG_WARN, "image-unnamed", "name=%s text=\"%s\"", image->name, failure.text);
+}
+
+void node_images_take_names(struct node_images *images, const struct ppn_hash *hash)
+{
+    const struct image *image = image_store_by_hash(images->store, hash);
+    struct naming *naming =
+        image != NULL && image->name[0] == '\0' ? malloc(sizeof(*naming)) : NULL;
+    if (naming == NULL)
+        return;
+    *naming = (struct naming){images, *hash};
+    node_images_survey(images->pool, images->peers, take_name, free, naming);
+}
+
 /* ---- resolving a name ---- */
 
 struct resolving {

@@ -46,6 +46,10 @@ void node_images_fetch(struct node_images *images, const struct ppn_hash *hash, 
 /* Removes this caller. The fetch continues if it has other callers. */
 void node_images_fetch_cancel(struct node_images *images, void *context);
 
+/* If this image is here without a name, it soon gets those that members with the right `operate`
+ * have for it, as far as they are free here. Other members must not decide what a name boots. */
+void node_images_take_names(struct node_images *images, const struct ppn_hash *hash);
+
 /* Resolves an image name: first in the own store, then in the lists of members with the right
  * `operate` (asked over the mesh). `found` is called once, perhaps from inside the call, with the
  * image or with a failure. */

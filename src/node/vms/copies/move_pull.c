@@ -56,6 +56,14 @@ static void fetch_image(struct node_move_pull *pull)
                       &pull->move->from, &caller);
 }
 
+/* The source may be retired after the move, and the image's name with it. */
+static void name_image(struct node_move_pull *pull)
+{
+    const struct vm_record *record = vm_arrival_record(pull->arrival);
+    node_images_take_names(pull->parts->images, &record->config.demand.image_hash);
+    proceed(pull, NULL);
+}
+
 /* A layer holds at most the whole disk and its tables. Layer 0 also has the snapshots. */
 static uint64_t layer_bytes_max(const struct node_move_pull *pull)
 {
@@ -146,9 +154,10 @@ static void begin(struct node_move_pull *pull, uint32_t layer, node_move_stage *
 
 void node_move_pull_layer(struct node_move_pull *pull, uint32_t layer, bool last)
 {
-    static node_move_stage *const one[] = {hang_up, fetch_image, pull_layer, take_layer, NULL};
-    static node_move_stage *const all[] = {hang_up,   fetch_image, pull_layer, take_layer,
-                                           pull_pack, unpack,      NULL};
+    static node_move_stage *const one[] = {hang_up,    fetch_image, name_image,
+                                           pull_layer, take_layer,  NULL};
+    static node_move_stage *const all[] = {hang_up,    fetch_image, name_image, pull_layer,
+                                           take_layer, pull_pack,   unpack,     NULL};
     begin(pull, layer, last ? all : one);
 }
 
