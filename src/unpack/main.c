@@ -42,8 +42,7 @@ int main(int argc, char **argv)
     (void)setlocale(LC_CTYPE, "C.UTF-8");
     tzset();
     unpack_confine();
-    enum ppn_error error = strcmp(argv[1], "ovf") == 0
-                               ? read_ovf(&failure)
+    enum ppn_error error = strcmp(argv[1], "ovf") == 0 ? read_ovf(&failure)
                            : strcmp(argv[1], "members") == 0
                                ? unpack_members(STDIN_FILENO, write_record, &failure)
                                : unpack_extract(STDIN_FILENO, argv[1], write_record, &failure);

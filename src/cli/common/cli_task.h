@@ -8,11 +8,11 @@
 
 /* Starts as all zeros. */
 struct cli_task {
-    bool detach;  /* --detach: print the id and do not wait */
-    bool yes;     /* --yes: do not ask */
-    bool cancels; /* the command cancelled the task, so that end is a success */
+    bool detach;   /* --detach: print the id and do not wait */
+    bool yes;      /* --yes: do not ask */
+    bool cancels;  /* the command cancelled the task, so that end is a success */
     bool attended; /* the task ends with the command, so Ctrl-C gives no hint */
-    bool quiet;   /* the command prints the outcome itself, also with --json; errors are printed */
+    bool quiet;    /* the command prints the outcome itself, also with --json; errors are printed */
 };
 
 enum { CLI_OPTION_DETACH = 'D', CLI_OPTION_YES = 'Y' };

@@ -30,12 +30,11 @@ enum { OPTION_CHECK = CLI_LONG, OPTION_KEYED };
 enum { LOCK_WAIT_MS = 180000 };
 
 /* These are also options, as for ppn-node. */
-static const char *const keys[] = {"found",      "admin-key",      "recovery-key", "guest-range",
-                                   "seed",       "token",          "name",         "state-dir",
-                                   "listen",     "advertise",      "interface",    "mesh",
-                                   "open",       "label",          "relay-ports",  "relay-tcp",
-                                   "relay-rate", "memory-reserve", "log-level",    "vcpus-per-cpu",
-                                   "transfer-rate"};
+static const char *const keys[] = {
+    "found",     "admin-key",     "recovery-key", "guest-range", "seed",       "token",
+    "name",      "state-dir",     "listen",       "advertise",   "interface",  "mesh",
+    "open",      "label",         "relay-ports",  "relay-tcp",   "relay-rate", "memory-reserve",
+    "log-level", "vcpus-per-cpu", "transfer-rate"};
 enum { KEY_COUNT = sizeof(keys) / sizeof(keys[0]) };
 
 struct setup {
