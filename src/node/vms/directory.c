@@ -147,10 +147,9 @@ static uint32_t believe(struct list *list, struct ppn_vm_info *infos, uint32_t c
                             sizeof(old->ownership.assignment)) == 0;
         bool assigned = known || node_vm_assigned(pool, &vm);
         checked += !known;
-        enum ppn_vm_state state = infos[i].status.state;
+        enum ppn_vm_state is = infos[i].status.state;
         /* A restored copy has no assignment, and does not pretend to run. */
-        if (!assigned &&
-            (state == PPN_VM_STOPPED || state == PPN_VM_WAITING || state == PPN_VM_TRASHED))
+        if (!assigned && (is == PPN_VM_STOPPED || is == PPN_VM_WAITING || is == PPN_VM_TRASHED))
             continue;
         if (!assigned || (!list->unassigned && is_contested(list->directory, &vm)))
             (void)ppn_text_copy(list->doubted, sizeof(list->doubted), infos[i].config.name);
