@@ -74,12 +74,26 @@ static bool migration_ended(const struct vm_script *script)
            vm_status_is(script, "completed");
 }
 
-static void await_no_migration(struct vm_script *script)
+/* A cancel that comes between QEMU's stop of the guest and its pre-switchover does not wake the
+ * migration's thread, and the guest would stand for ever. */
+static void wake_migration(struct vm_script *script)
 {
     if (migration_ended(script))
-        return;
-    vm_script_back(script, 2);
+        vm_script_return(script);
+    else
+        vm_script_try(script, "migrate-continue", json_pack("{s:s}", "state", "cancelling"));
+}
+
+static void ask_again(struct vm_script *script)
+{
+    vm_script_back(script, 3);
     vm_script_sleep(script, ppn_ms(VM_SCRIPT_POLL_MS));
+}
+
+static void await_no_migration(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {ask_migration, wake_migration, ask_again, NULL};
+    vm_script_call(script, steps);
 }
 
 static void abort_mirror(struct vm_script *script)
@@ -101,8 +115,8 @@ static void close_peer(struct vm_script *script)
 void vm_send_undo(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {
-        cancel_migration,   abort_mirror,  await_no_mirror, ask_migration,
-        await_no_migration, vm_step_go_on, close_peer,      NULL};
+        cancel_migration, abort_mirror, await_no_mirror, await_no_migration, vm_step_go_on,
+        close_peer,       NULL};
     if (vm_has_process(script))
         vm_script_call(script, steps);
 }

@@ -4,6 +4,7 @@
  * (move_rig.h). The words choose long tests: the first two with a fault at one turn of the loop after
  * the other, the last with moves that have lost their task or their VM. */
 
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +16,9 @@
 #include "os/os_file.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
+#include "vm/host/vm_hold.h"
 #include "vm/host/vm_instance.h"
+#include "vm/qemu/vm_qmp_call.h"
 #include "vm/qemu/vm_uefi.h"
 
 static struct node *here = &rig.nodes[0], *there = &rig.nodes[1];
@@ -553,6 +556,45 @@ static void survives_a_fault_in_a_send(int signal)
     printf("after each of %u faults (signal %d) the guest runs on, and moves\n", faults, signal);
 }
 
+static void on_cancelled(void *context, json_t *result, const struct ppn_failure *failure)
+{
+    (void)context;
+    CHECK(result && !failure);
+}
+
+static void cancel_at_stop(void *context, const char *name, json_t *data)
+{
+    (void)data;
+    if (name && strcmp(name, "STOP") == 0)
+        vm_qmp_execute(context, rig.loop, vm_host_qmp(here->host, &rig.spec.id),
+                       &(struct vm_qmp_command){.name = "migrate_cancel", .done = on_cancelled});
+}
+
+/* On one CPU, the cancel mostly comes between QEMU's stop and its pre-switchover. */
+static void survives_a_cancel_as_it_stops(void)
+{
+    struct vm_qmp_call watch = {0}, cancel = {0};
+    cpu_set_t all, one;
+    CPU_ZERO(&one);
+    CPU_SET((size_t)sched_getcpu(), &one);
+    CHECK(!sched_getaffinity(0, sizeof(all), &all) && !sched_setaffinity(0, sizeof(one), &one));
+    new_guest(PPN_FIRMWARE_BIOS);
+    CHECK(!sched_setaffinity(0, sizeof(all), &all));
+    copy_frozen();
+    vm_qmp_watch(&watch, rig.loop, vm_host_qmp(here->host, &rig.spec.id), cancel_at_stop, &cancel);
+    for (int i = 0; i < 5; i++) {
+        begin_live();
+        CHECK(rig_outcome() != PPN_OK);
+        guest_counts(here);
+        MUST(vm_departure_resume, departure);
+    }
+    vm_qmp_cancel(&watch);
+    vm_qmp_cancel(&cancel);
+    vm_arrival_discard(arrival);
+    merged();
+    puts("a guest goes on when the move is cancelled just as it stops");
+}
+
 static void moves_uefi_live(void)
 {
     new_guest(PPN_FIRMWARE_UEFI);
@@ -597,6 +639,7 @@ int main(int argc, char **argv)
     if (argc == 2) {
         quick();
     } else if (strcmp(argv[2], "live") == 0) {
+        survives_a_cancel_as_it_stops();
         survives_a_fault_in_a_send(0);
         survives_a_fault_in_a_send(SIGKILL);
         survives_a_fault_in_a_send(SIGSTOP);
