@@ -6,12 +6,11 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "fuzz.h"
 #include "transfer/transfer_chunk.h"
 #include "transfer/transfer_pull.h"
 
 enum { STEP = 24, SUMMED = TRANSFER_FRAME_SIZE - 8 };
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void check_queue(const struct transfer_pull *pull)
 {
