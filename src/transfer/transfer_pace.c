@@ -3,7 +3,7 @@
 
 enum { WINDOW_FIRST = 32 * 1024, WINDOW_MAX = 1 << 30, DRAIN_MS = 6 * TRANSFER_PACE_TARGET_MS };
 
-static const double target_s = TRANSFER_PACE_TARGET_MS / 1e3;
+static const double target_s = (double)TRANSFER_PACE_TARGET_MS / 1e3;
 
 static double seconds(struct ppn_duration duration)
 {
@@ -68,7 +68,7 @@ static void judge(struct transfer_pace *pace, const struct transfer_sample *samp
 
 uint64_t transfer_pace_step(struct transfer_pace *pace, const struct transfer_sample *sample)
 {
-    if (pace->window_bytes < TRANSFER_PACE_WINDOW_MIN)
+    if (pace->window_bytes < (double)TRANSFER_PACE_WINDOW_MIN)
         begin(pace, sample);
     double delay_s = queue_delay_s(pace, sample), share = 1;
     if (ppn_due(pace->drain_at, sample->now)) {

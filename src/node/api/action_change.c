@@ -117,7 +117,8 @@ static void prepare(struct node_call *call)
         node_call_fail(call, &(struct ppn_failure){PPN_ERROR_NO_MEMORY, "out of memory"});
         return;
     }
-    *renaming = (struct renaming){.call = call, .spec = {call->vm.info.id, change->to}};
+    *renaming =
+        (struct renaming){.call = call, .spec = {.id = call->vm.info.id, .config = change->to}};
     node_name_claim(node_spawn_origin_names(call->flows->spawn_origin), &renaming->spec, on_name,
                     renaming);
 }

@@ -402,6 +402,7 @@ Test(moving, people_hear_what_a_rented_machine_changes)
          "cloud is rented, and its provider can read the VM. There shop reaches no other VM");
     shop.info.config.demand.lan = true;
     SAYS(RENTED, "refused: shop has a card in your LAN");
+    move_to(RENTED);
     shop.node = node_id(RENTED);
     SAYS(NEAR, "on near, shop reaches the VMs of its group");
 }

@@ -78,7 +78,7 @@ Test(files, zeros_become_holes_and_are_hashed_like_data)
     cr_assert_eq(os_sparse_write(&file, 100, ppn_slice(bytes, MIB)), 0);
     cr_assert_eq(os_sparse_clear(&file, 65536, 65536), 0);
     cr_assert_eq(os_sparse_finish(&file, sizeof(back)), 0);
-    cr_expect_leq(settled(file.fd).st_blocks * 512, 3 * OS_SPARSE_BLOCK);
+    cr_expect_leq(settled(file.fd).st_blocks * 512, 3L * OS_SPARSE_BLOCK);
     cr_expect_eq(os_sparse_next_data(file.fd, MIB + MIB / 2), UINT64_MAX);
     cr_assert_eq(os_sparse_read(file.fd, 0, back, sizeof(back)), 0);
     bytes[70000] = 0;

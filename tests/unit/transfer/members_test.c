@@ -19,7 +19,8 @@
 #include "os/os_tcp.h"
 #include "transfer/transfer_chunk.h"
 
-enum { SENDER, RECEIVER, THIRD, MEMBERS, SIZE = 8 * TRANSFER_CHUNK_SIZE + 1000 };
+enum { SENDER, RECEIVER, THIRD, MEMBERS };
+enum { SIZE = 8 * TRANSFER_CHUNK_SIZE + 1000 };
 
 static struct member {
     struct node_pool pool;
@@ -40,11 +41,13 @@ static const struct ppn_node_id *id(int member)
     return &members[member].pool.identity.id;
 }
 
+// NOLINTBEGIN(readability-identifier-naming)
 bool __wrap_node_member_address(const struct node_pool *, const struct ppn_node_id *, uint8_t *);
 bool __wrap_node_member_by_address(const struct node_pool *, const uint8_t *, struct ppn_node_id *);
 const char *__wrap_node_member_name(const struct node_pool *, const struct ppn_node_id *, char *);
 enum ppn_error __real_os_tcp_read(struct os_tcp *, void *, size_t);
 enum ppn_error __wrap_os_tcp_read(struct os_tcp *, void *, size_t);
+// NOLINTEND(readability-identifier-naming)
 
 bool __wrap_node_member_address(const struct node_pool *pool, const struct ppn_node_id *wanted,
                                 uint8_t *address)
@@ -166,7 +169,7 @@ static void expect_whole(uint64_t received_bytes)
     uint8_t *bytes = NULL;
     size_t size = 0;
     cr_assert_eq(outcome(), PPN_OK, "%s", failure.text);
-    cr_assert_eq(os_file_read("part", 2 * SIZE, &bytes, &size, NULL), PPN_OK);
+    cr_assert_eq(os_file_read("part", (size_t)2 * SIZE, &bytes, &size, NULL), PPN_OK);
     cr_expect(size == SIZE && memcmp(bytes, content, SIZE) == 0);
     cr_expect_eq(progress.received_bytes, received_bytes);
     free(bytes);
@@ -191,7 +194,7 @@ Test(members, no_more_than_the_limit_is_written)
     struct node_pull_config config = {.key = key,
                                       .from = *id(SENDER),
                                       .path = "./part",
-                                      .max_bytes = 2 * TRANSFER_CHUNK_SIZE,
+                                      .max_bytes = UINT64_C(2) * TRANSFER_CHUNK_SIZE,
                                       .progress = on_progress,
                                       .done = on_done};
     offer();

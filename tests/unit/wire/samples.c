@@ -417,7 +417,7 @@ static void add_moves(struct samples *samples, bool maximal)
         .status = {MOVE_STATE_FAILED, 1, true, .failure = {PPN_ERROR_NO_SPACE, "full"}}};
     for (uint32_t i = 0; i < message.plan.note_count; i++)
         fill_name(message.plan.notes[i], maximal ? MOVE_NOTE_MAX : 4, 'n');
-    for (unsigned i = 0; i <= WIRE_MOVE_STATUS + MOVE_ORDER_ABORT; i++) {
+    for (unsigned i = 0; i <= (unsigned)WIRE_MOVE_STATUS + MOVE_ORDER_ABORT; i++) {
         struct ppn_writer writer = start();
         char name[24];
         message.kind = i <= WIRE_MOVE_STATUS ? i : WIRE_MOVE_ORDER;

@@ -92,8 +92,8 @@ static void succeed(void *context)
 {
     static const char *const guests[] = {
         [VM_SNAPSHOT_RUNNING] =
-            ". Its file systems are as after a power cut; with qemu-guest-agent "
-            "in the guest they are frozen first",
+            (". Its file systems are as after a power cut; with qemu-guest-agent "
+             "in the guest they are frozen first"),
         [VM_SNAPSHOT_FROZEN] = ", with frozen file systems",
         [VM_SNAPSHOT_STOPPED] = ""};
     struct work *work = context;
