@@ -157,9 +157,10 @@ static int restart_one(struct cli *cli, const char *vm, void *context)
 static int run_restart(struct cli *cli, int argc, char **argv)
 {
     static const struct option options[] = {CLI_TASK_OPTIONS};
-    struct cli_task task = {.quiet = true};
+    struct cli_task task = {0};
     while (cli_task_getopt(cli, &task, argc, argv, "h", options) != -1)
         ;
+    task.quiet = !task.detach;
     return each(cli, argc, argv, restart_one, &task);
 }
 
