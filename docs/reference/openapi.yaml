@@ -263,6 +263,11 @@ paths:
                 private: { type: boolean }
                 allow_emulation: { type: boolean }
                 isolation_min: { $ref: '#/components/schemas/Isolation' }
+                copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
+                copy_on: { type: string, description: "the only node for the copy; empty: any" }
+                copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
+                restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
+                no_backup: { type: boolean, description: the pool's schedule leaves it out }
                 naming: { type: object, description: "a signature that the asked node adds; leave it out" }
             example: { memory_bytes: 4294967296 }
       responses:
@@ -1092,6 +1097,11 @@ components:
         isolation_min: { $ref: '#/components/schemas/Isolation' }
         network: { type: boolean, default: true, description: 'false: no network card' }
         restart: { type: string, enum: [always, never], default: always, description: after a crash or a power cut }
+        copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
+        copy_on: { type: string, description: "the only node for the copy; empty: any" }
+        copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
+        restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
+        no_backup: { type: boolean, description: the pool's schedule leaves it out }
         lan: { type: boolean, default: false, description: a second card in the node's LAN }
         wait_ready: { type: boolean, default: false, description: 'answer after the first boot. It is an error if before that the VM gets a `problem`, stops or is removed, or its node is lost' }
     Isolation: { type: string, enum: [tcg, kvm, kvm+sandbox, sev-snp, tdx] }
@@ -1179,7 +1189,7 @@ components:
         arch: { type: string }
         version: { type: string }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         cpus: { type: integer }
         memory_total_bytes: { type: integer }
@@ -1237,6 +1247,22 @@ components:
         ipv4: { type: string, description: "missing: it has none" }
         ipv6: { type: string, description: "missing: it has no network" }
         task: { type: string, description: the kind of the task that holds it }
+        copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
+        copy_on: { type: string, description: "the only node for the copy; empty: any" }
+        copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
+        restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
+        no_backup: { type: boolean, description: the pool's schedule leaves it out }
+        copy_state: { type: string, enum: [none, first, current, behind, damaged], description: a current copy or one that is behind can be started }
+        copy_node: { type: string }
+        copy_unix_ms: { type: integer, description: "the copy has all that the guest wrote before this; 0: no copy" }
+        copy_note: { type: string, description: why the copy is missing or behind }
+        has_keepers: { type: boolean, description: restart_elsewhere is in force }
+        backup_unix_ms: { type: integer, description: "the time of the data in the newest complete backup; 0: none" }
+        backup_node: { type: string, description: the only machine that reaches that backup }
+        backup_note: { type: string, description: why the last backup failed }
+        proof_unix_ms: { type: integer, description: "when a backup last booted; 0: never" }
+        proof_boot_s: { type: integer }
+        proof_note: { type: string, description: why the last proof failed }
         reason: { type: string }
         problem: { type: string, description: "while it runs: cloud-init failed or was interrupted, or the guest does not boot, with the likely cause" }
         machine_type: { type: string, description: "QEMU's, such as pc-q35-7.2; missing until it has run" }

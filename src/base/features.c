@@ -15,6 +15,10 @@ static const struct words {
     {"transfer", "send or receive a VM's disk"},
     {"vm-changes", "change, snapshot or copy a VM"},
     {"move", "take part in moving a VM"},
+    {"copies", "make, hold or start a copy of a VM"},
+    {"leases", "take part in restarting a VM elsewhere"},
+    {"backups", "back up or restore a VM"},
+    {"alerts", "keep the pool's settings or send alerts"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

@@ -17,10 +17,14 @@ enum ppn_feature {
     PPN_FEATURE_UEFI = 1 << 4,     /* it boots a VM by UEFI, if its load says that it has OVMF */
     PPN_FEATURE_TRANSFER = 1 << 5, /* it sends and receives large files on their own connections */
     PPN_FEATURE_VM_CHANGES = 1 << 6, /* tasks; resize, rename, snapshots, clone, export, import */
-    PPN_FEATURE_MOVE = 1 << 7        /* it gives VMs to other nodes, and receives them */
+    PPN_FEATURE_MOVE = 1 << 7,       /* it gives VMs to other nodes, and receives them */
+    PPN_FEATURE_COPIES = 1 << 8,     /* it sends and holds copies of VMs, and starts them */
+    PPN_FEATURE_LEASES = 1 << 9,     /* it is a keeper, and obeys keepers */
+    PPN_FEATURE_BACKUPS = 1 << 10,   /* it makes, restores and proves backups */
+    PPN_FEATURE_ALERTS = 1 << 11     /* it keeps the pool's shared settings, and sends alerts */
 };
 
-enum { PPN_FEATURE_COUNT = 8, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };
+enum { PPN_FEATURE_COUNT = 12, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };
 
 /* Both describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The name is
  * the word in JSON ("root-login"). The text completes "it cannot ...". */

@@ -12,6 +12,7 @@
 #include "base/firmware.h"
 #include "base/id.h"
 #include "base/ownership.h"
+#include "base/protection.h"
 #include "base/publication.h"
 #include "base/task_id.h"
 
@@ -50,6 +51,7 @@ struct ppn_vm_config {
     char user[PPN_USER_MAX + 1]; /* who logs in */
     bool no_network;             /* no network card; only its consoles and its channel reach it */
     enum ppn_restart restart;
+    struct ppn_protection protection;
     uint32_t publication_count;
     struct ppn_publication publications[PPN_PUBLICATIONS_OF_VM_MAX];
 };
@@ -132,6 +134,7 @@ struct ppn_vm_status {
     /* What the guest still has after a resize; 0: as in the config. See ppn_vm_sizes_now. */
     struct ppn_vm_sizes outdated;
     char task[PPN_TASK_KIND_MAX + 1]; /* the kind of the task that holds it, or ""; not stored */
+    struct ppn_protection_status protection; /* not stored */
 };
 
 /* A VM as its own node publishes it. A VM's id is its request's id. */

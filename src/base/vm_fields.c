@@ -25,6 +25,8 @@ static const char image_rule[] =
     "a name is 1 to 63 of a-z, 0-9 and '-' (or '.'), and does not begin or end with '-'";
 static const char user_rule[] = "1 to 31 of a-z, 0-9, '_', '.' and '-', beginning with a letter";
 static const char *const firmwares[] = {"bios", "uefi"};
+static const char *const copy_rules[] = {"off", "own", "any"};
+static const char *const copy_states[] = {"none", "first", "current", "behind", "damaged"};
 
 /* Numbers have the bounds of a request. What a node can run is less (vm_record_check). */
 static const struct ppn_field config_rows[] = {
@@ -68,6 +70,16 @@ static const struct ppn_field config_rows[] = {
     {CONFIG(restart, "restart", WORD), .flags = STORED | ASKED | SHOWN, .change = PPN_CHANGE_NOW,
      .max = PPN_RESTART_NEVER, .words = ppn_restart_words, .option = "restart",
      .heading = "restart"},
+    {CONFIG(protection.copy, "copy", WORD), .flags = ADDED | ASKED | SHOWN,
+     .change = PPN_CHANGE_NOW, .tag = 11, .max = PPN_COPY_ANY, .words = copy_rules},
+    {CONFIG(protection.copy_on, "copy_on", TEXT), .flags = ADDED | ASKED | SHOWN | EMPTY,
+     .change = PPN_CHANGE_NOW, .tag = 12, .valid = ppn_name_valid, .rule = name_rule},
+    {CONFIG(protection.copy_every_s, "copy_every_s", NUMBER), .flags = ADDED | ASKED | SHOWN,
+     .change = PPN_CHANGE_NOW, .tag = 13, .max = 7 * 24 * 3600},
+    {CONFIG(protection.restart_elsewhere, "restart_elsewhere", BOOL),
+     .flags = ADDED | ASKED | SHOWN, .change = PPN_CHANGE_NOW, .tag = 14},
+    {CONFIG(protection.no_backup, "no_backup", BOOL), .flags = ADDED | ASKED | SHOWN,
+     .change = PPN_CHANGE_NOW, .tag = 15},
 };
 
 /* The address has a form of its own in each encoding, and so has no row. */
@@ -88,6 +100,24 @@ static const struct ppn_field status_rows[] = {
      .max = 64ULL << 40},
     {STATUS(outdated.vcpus, "outdated_vcpus", NUMBER), .flags = ADDED, .tag = 3, .max = 256},
     {STATUS(task, "task", TEXT), .flags = SHOWN | EMPTY, .tag = 4},
+    {STATUS(protection.copy_state, "copy_state", WORD), .flags = SHOWN, .tag = 5,
+     .max = PPN_COPY_DAMAGED, .words = copy_states},
+    {STATUS(protection.copy_node, "copy_node", TEXT), .flags = SHOWN | EMPTY, .tag = 6,
+     .valid = ppn_name_valid, .rule = name_rule},
+    {STATUS(protection.copy_unix_ms, "copy_unix_ms", NUMBER), .flags = SHOWN, .tag = 7,
+     .max = INT64_MAX},
+    {STATUS(protection.copy_note, "copy_note", TEXT), .flags = SHOWN | EMPTY, .tag = 8},
+    {STATUS(protection.automatic, "has_keepers", BOOL), .flags = SHOWN, .tag = 9},
+    {STATUS(protection.backup_unix_ms, "backup_unix_ms", NUMBER), .flags = SHOWN, .tag = 10,
+     .max = INT64_MAX},
+    {STATUS(protection.backup_node, "backup_node", TEXT), .flags = SHOWN | EMPTY, .tag = 11,
+     .valid = ppn_name_valid, .rule = name_rule},
+    {STATUS(protection.backup_note, "backup_note", TEXT), .flags = SHOWN | EMPTY, .tag = 12},
+    {STATUS(protection.proof_unix_ms, "proof_unix_ms", NUMBER), .flags = SHOWN, .tag = 13,
+     .max = INT64_MAX},
+    {STATUS(protection.proof_boot_s, "proof_boot_s", NUMBER), .flags = SHOWN, .tag = 14,
+     .max = UINT32_MAX},
+    {STATUS(protection.proof_note, "proof_note", TEXT), .flags = SHOWN | EMPTY, .tag = 15},
 };
 
 const struct ppn_fields ppn_vm_config_fields = {config_rows,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "base/name.h"
@@ -20,7 +21,12 @@
 #include "vm/move/vm_moves.h"
 #include "wire/vm.h"
 
-enum { TOLD_MAX = 64, OBEY_AGAIN_S = 1 };
+enum { TOLD_MAX = 64, OBEY_AGAIN_S = 1, DESCRIBERS_MAX = 4, TIMES_EVERY_S = 15 };
+
+struct describer {
+    node_own_vms_describe_fn *describe;
+    void *context;
+};
 
 struct node_own_vms {
     const struct node_pool *pool;
@@ -34,6 +40,9 @@ struct node_own_vms {
     struct os_closure publish;
     struct os_timer obey;
     struct node_missed missed;
+    struct describer describers[DESCRIBERS_MAX];
+    struct os_timer times; /* runs for TIMES_EVERY_S after new times were published */
+    bool times_rest, times_changed;
 };
 
 struct vm_host *node_own_vms_host(const struct node_own_vms *own)
@@ -114,6 +123,9 @@ uint32_t node_own_vms_list(const struct node_own_vms *own, struct ppn_vm_info *i
     for (uint32_t i = 0; i < count; i++) {
         forget_lost_address(own->pool, &infos[i]);
         node_tasks_mark(*own->tasks, &infos[i]);
+        for (const struct describer *d = own->describers; d < own->describers + DESCRIBERS_MAX; d++)
+            if (d->describe != NULL)
+                d->describe(d->context, &infos[i]);
     }
     return count;
 }
@@ -158,6 +170,41 @@ static void refresh(void *context)
     os_timer_after(&own->obey, ppn_ms(0)); /* a VM may have arrived, or been deleted */
     tell_all(own);
     own->hooks.list_changed(own->hooks.context);
+}
+
+void node_own_vms_add_describer(struct node_own_vms *own, node_own_vms_describe_fn *describe,
+                                void *context)
+{
+    uint32_t i = 0;
+    while (i < DESCRIBERS_MAX && own->describers[i].describe != NULL)
+        i++;
+    PPN_ASSERT(i < DESCRIBERS_MAX);
+    own->describers[i] = (struct describer){describe, context};
+}
+
+void node_own_vms_remove_describer(struct node_own_vms *own, const void *context)
+{
+    for (uint32_t i = 0; i < DESCRIBERS_MAX; i++)
+        if (own->describers[i].context == context)
+            own->describers[i] = (struct describer){0};
+}
+
+void node_own_vms_described(struct node_own_vms *own, bool only_time)
+{
+    own->times_changed = only_time && own->times_rest;
+    if (own->times_changed)
+        return;
+    own->times_rest = true;
+    os_timer_after(&own->times, ppn_seconds(TIMES_EVERY_S));
+    os_defer(own->pool->loop, &own->publish);
+}
+
+static void on_times_rested(void *context)
+{
+    struct node_own_vms *own = context;
+    own->times_rest = false;
+    if (own->times_changed)
+        node_own_vms_described(own, true);
 }
 
 /* The publications of VMs that the member may see, and those that it may have to answer. */
@@ -365,6 +412,7 @@ enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
     own->ownership = config->ownership;
     own->hooks = config->hooks;
     os_timer_init(&own->obey, config->pool->loop, obey_later, own);
+    os_timer_init(&own->times, config->pool->loop, on_times_rested, own);
     os_closure_init(&own->publish, refresh, own);
     *out = own;
     enum ppn_error error = vm_host_open(&host, &own->host, failure);
@@ -386,5 +434,6 @@ void node_own_vms_close(struct node_own_vms *own)
     vm_host_close(own->host);
     os_defer_cancel(own->pool->loop, &own->publish);
     os_timer_stop(&own->obey);
+    os_timer_stop(&own->times);
     free(own);
 }

@@ -46,6 +46,16 @@ void node_own_vms_obey(struct node_own_vms *own);
 void node_own_vms_members(struct node_own_vms *own);
 /* A task of this VM changed. Its entry in the list says whether one holds it. */
 void node_own_vms_task_changed(struct node_own_vms *own, const struct ppn_request_id *id);
+
+/* A flow that fills in its part of status.protection whenever the VMs are listed. At most 4. */
+typedef void node_own_vms_describe_fn(void *context, struct ppn_vm_info *info);
+void node_own_vms_add_describer(struct node_own_vms *own, node_own_vms_describe_fn *describe,
+                                void *context);
+void node_own_vms_remove_describer(struct node_own_vms *own, const void *context);
+/* What a describer says has changed. If only a time has, members learn it within 15 s, so that
+ * they need not fetch the list after each round of each VM. */
+void node_own_vms_described(struct node_own_vms *own, bool only_time);
+
 /* Leaves the VMs running. The hooks may still be called from inside. */
 void node_own_vms_close(struct node_own_vms *own);
 
