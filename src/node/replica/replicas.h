@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The copies of VMs on other machines: this node feeds those of its own VMs, and holds those of
+ * others. replica/replica.h has the states, the invariants and the table of failures.
+ *
+ * Call every function from the loop. No callback comes from inside a call. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/id.h"
+#include "base/vm.h"
+
+struct node_link;
+struct node_replica_parts;
+struct node_replicas;
+struct vm_record;
+struct wire_peer_frame;
+
+/* ---- the copies that this node holds ---- */
+
+struct node_replica {
+    struct ppn_request_id vm;
+    const struct vm_record *record; /* as its source sent it; valid until control returns */
+    struct ppn_node_id source;      /* that had the VM at `epoch` */
+    uint64_t epoch;
+    enum ppn_copy_state state; /* FIRST, CURRENT or DAMAGED */
+    /* It has all that the guest wrote before this. Both are 0 for FIRST. The age is counted by this
+     * machine's own clock, and may be too high, never too low. */
+    int64_t data_unix_ms, age_ms;
+    uint64_t used_bytes;
+    bool seized;
+};
+
+/* All of them: start with *cursor = 0; false at the end. */
+bool node_replicas_next(const struct node_replicas *replicas, uint32_t *cursor,
+                        struct node_replica *replica);
+bool node_replicas_find(const struct node_replicas *replicas, const struct ppn_request_id *vm,
+                        struct node_replica *replica);
+
+/* For a takeover: from this call on the copy takes no increment and is not dropped. `done` comes
+ * once, when no work on it is left; its data is then at least as new as it was at the call.
+ * NOT_FOUND: there is no whole copy. BUSY: it is seized already. A restart of the daemon ends it. */
+typedef void node_replica_seized_fn(void *context);
+enum ppn_error node_replicas_seize(struct node_replicas *replicas, const struct ppn_request_id *vm,
+                                   node_replica_seized_fn *done, void *context,
+                                   struct ppn_failure *failure) PPN_CHECK;
+/* Call it after the copy was promoted, or the takeover was given up. `done` does not come any
+ * more. */
+void node_replicas_release(struct node_replicas *replicas, const struct ppn_request_id *vm);
+
+/* A person removes a copy. CONFLICT: its VM's machine still updates it. */
+enum ppn_error node_replicas_discard(struct node_replicas *replicas,
+                                     const struct ppn_request_id *vm,
+                                     struct ppn_failure *failure) PPN_CHECK;
+
+/* ---- the copies of this node's VMs ---- */
+
+/* The member that has the newest whole copy. False: none has. */
+bool node_replicas_holder(const struct node_replicas *replicas, const struct ppn_request_id *vm,
+                          struct ppn_node_id *holder);
+/* Fills the fields `copy_*` of info->status.protection. NULL for `replicas` is allowed. */
+void node_replicas_mark(const struct node_replicas *replicas, struct ppn_vm_info *info);
+/* Whether the VM could have a copy with this config; if not, why. */
+enum ppn_error node_replicas_check(const struct node_replicas *replicas,
+                                   const struct ppn_vm_info *info,
+                                   struct ppn_failure *failure) PPN_CHECK;
+/* Begins a round now, and publishes its time when it ends. For a person who waits, and before a
+ * planned shutdown. */
+void node_replicas_hurry(struct node_replicas *replicas, const struct ppn_request_id *vm);
+
+/* ---- for the top of the daemon ---- */
+
+enum ppn_error node_replicas_open(const struct node_replica_parts *parts,
+                                  struct node_replicas **replicas,
+                                  struct ppn_failure *failure) PPN_CHECK;
+/* NULL is allowed. */
+void node_replicas_close(struct node_replicas *replicas);
+/* An own VM, a member or an ownership record changed. NULL is allowed. */
+void node_replicas_touch(struct node_replicas *replicas);
+enum ppn_error node_replicas_frame(struct node_replicas *replicas, struct node_link *link,
+                                   const struct wire_peer_frame *frame) PPN_CHECK;
