@@ -185,7 +185,7 @@ static enum ppn_error told(struct ppn_slice text, long status, struct api_client
 static enum ppn_error conclude(const struct api_client *client, struct transfer *transfer,
                                CURLcode result, struct api_client_failure *failure)
 {
-    long status = 0, number = 0;
+    long status = 0, number = 0, sent = 0;
     (void)curl_easy_getinfo(transfer->curl, CURLINFO_RESPONSE_CODE, &status);
     (void)curl_easy_getinfo(transfer->curl, CURLINFO_OS_ERRNO, &number);
     if (status > 299)
@@ -200,7 +200,9 @@ static enum ppn_error conclude(const struct api_client *client, struct transfer 
         return ppn_fail(&failure->failure, transfer->error,
                         "ppn-node's answer is not understood: do ppn and ppn-node have the same "
                         "version?");
-    if (result == CURLE_COULDNT_CONNECT)
+    /* When a kept connection dies, libcurl dials again. The request may have arrived before. */
+    (void)curl_easy_getinfo(transfer->curl, CURLINFO_REQUEST_SIZE, &sent);
+    if (result == CURLE_COULDNT_CONNECT && sent == 0)
         return no_daemon(client, number, failure);
     if (result == CURLE_OPERATION_TIMEDOUT)
         return ppn_fail(&failure->failure, PPN_ERROR_TIMEOUT,

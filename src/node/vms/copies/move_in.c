@@ -21,6 +21,9 @@
 /* Of a member without `operate`. The limit on its share counts only VMs that have arrived. */
 enum { ARRIVALS_OF_MEMBER_MAX = 1 };
 
+/* A node that has just started sees no room until it has measured itself. */
+enum { REOPEN_FOR_S = 30, REOPEN_EVERY_MS = 250 };
+
 /* Of the key of a row; the VM's id follows. */
 static const char prefix[] = "move/";
 enum { PREFIX_SIZE = sizeof(prefix) - 1 };
@@ -32,6 +35,8 @@ struct move {
     struct move_target core;
     struct node_move_pull pull;
     struct os_timer timer;
+    struct ppn_instant reopen_until;
+    bool reopening; /* a restart came between its row and its folder */
     bool pumping, writing, accepting, lost;
     uint8_t text[];
 };
@@ -308,11 +313,28 @@ static bool has_lost_its_source(const struct move *move)
            node_ownership_grant_state(pool, &move->row.grant) == NODE_GRANT_OPEN;
 }
 
+static bool waits_for_room(struct move *move)
+{
+    struct ppn_failure failure;
+    if (!move->reopening)
+        return false;
+    if (!move->core.record.dropping && open_arrival(move, &failure) != PPN_OK) {
+        if (ppn_before(now(move), move->reopen_until)) {
+            os_timer_after(&move->timer, ppn_ms(REOPEN_EVERY_MS));
+            return true;
+        }
+        ppn_log(PPN_LOG_WARN, "move-arrival", "text=\"%s\"", failure.text);
+        move_target_superseded(&move->core);
+    }
+    move->reopening = false;
+    return false;
+}
+
 static void pump(void *context)
 {
     struct move *move = context;
     enum move_target_do action;
-    if (move->pumping)
+    if (move->pumping || waits_for_room(move))
         return;
     move->pumping = true;
     if (has_lost_its_source(move)) /* a promised move comes here for each of its reports */
@@ -493,7 +515,6 @@ static bool restore(void *context, struct ppn_slice key, struct ppn_slice value,
     struct node_move_ins *ins = context;
     const struct node_move_parts *parts = ins->parts;
     struct wire_move_row row;
-    struct ppn_failure failure;
     (void)key;
     if (error == PPN_OK)
         error = wire_move_row_decode(value, &row);
@@ -511,12 +532,11 @@ static bool restore(void *context, struct ppn_slice key, struct ppn_slice value,
         return true;
     }
     bool empty = row.record.layers == 0 && !row.record.dropping;
-    if (state == NODE_GRANT_OPEN && move->pull.arrival == NULL && empty &&
-        open_arrival(move, &failure) != PPN_OK)
-        ppn_log(PPN_LOG_WARN, "move-arrival", "text=\"%s\"", failure.text);
+    move->reopening = state == NODE_GRANT_OPEN && move->pull.arrival == NULL && empty;
+    move->reopen_until = ppn_after(now(move), ppn_seconds(REOPEN_FOR_S));
     if (state == NODE_GRANT_OVERTAKEN)
         overtaken(move);
-    else if (move->pull.arrival == NULL)
+    else if (move->pull.arrival == NULL && !move->reopening)
         move_target_superseded(&move->core);
     return true;
 }
