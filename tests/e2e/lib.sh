@@ -172,7 +172,9 @@ node_is() { # FROM NODE STATE
 qemus() { # NODE
     local pid name count=0
     for pid in $(ip netns pids "ppn-$LAB-$1" 2>/dev/null); do
-        read -r name 2>/dev/null <"/proc/$pid/comm" && [ "$name" = qemu-system-x86 ] && count=$((count + 1))
+        read -r name 2>/dev/null <"/proc/$pid/comm" && [ "$name" = qemu-system-x86 ] || continue
+        # The node also starts a QEMU without a disk, to try KVM.
+        ! grep -qsxze -blockdev "/proc/$pid/cmdline" || count=$((count + 1))
     done
     echo "$count"
 }
