@@ -8,23 +8,14 @@
 #include "base/disk.h"
 #include "base/vm_fields.h"
 #include "node/images/images.h"
-#include "node/pool/labels.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
-#include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
+#include "node/vms/spawn/spawn_room.h"
 #include "os/os_clock.h"
 #include "placement/placement.h"
 #include "vm/core/vm.h"
 #include "wire/vm.h"
-
-struct node_spawn_target {
-    struct node_pool *pool;
-    struct node_images *images;
-    struct vm_host *host;
-    struct node_spawn *spawn;
-    struct work *works;
-};
 
 /* An action of the core that is in progress. */
 enum work_kind { WORK_IMAGE, WORK_DISK, WORK_LAUNCH, WORK_RELEASE };
@@ -121,44 +112,6 @@ static void working(struct work *work, enum fleet_step step, uint32_t percent)
     node_spawn_event(work->target->spawn, &event);
 }
 
-struct fleet_reserve node_spawn_target_reserved(const struct node_spawn_target *target)
-{
-    struct fleet_reserve sum = {0};
-    struct fleet_hold_view hold;
-    struct ppn_vm_info info;
-    uint32_t cursor = 0;
-    while (fleet_hold_next(node_spawn_core(target->spawn), &cursor, &hold)) {
-        if (vm_host_find(target->host, &hold.id, &info))
-            continue;
-        sum.memory_bytes += hold.reserve.memory_bytes;
-        sum.disk_bytes += hold.reserve.disk_bytes;
-        sum.vcpus += hold.reserve.vcpus;
-    }
-    return sum;
-}
-
-void node_spawn_target_describe(struct node_spawn_target *target, struct placement_node *self,
-                                struct ppn_profile *profile, struct ppn_load *load)
-{
-    struct node_pool *pool = target->pool;
-    struct vm_host_usage usage = vm_host_usage(target->host);
-    struct fleet_reserve promised = node_spawn_target_reserved(target);
-    *load = pool->load;
-    load->memory_reserved_bytes =
-        usage.memory_bytes + promised.memory_bytes + pool->options.memory_reserve_bytes;
-    load->vcpus_reserved = usage.vcpus + promised.vcpus;
-    *profile = pool->profile;
-    node_labels_of(pool, &pool->identity.id, profile);
-    *self = (struct placement_node){
-        .id = pool->identity.id,
-        .name = pool->name,
-        .rights = node_rights(pool),
-        .profile = profile,
-        .load = load,
-        .state = PLACEMENT_STATE_ALIVE,
-    };
-}
-
 /* Whether the authenticated sender signed that this node is to run the VM. */
 static bool is_assigned_by(const struct node_pool *pool, const struct fleet_action *action,
                            const struct ppn_vm_spec *spec)
@@ -168,13 +121,6 @@ static bool is_assigned_by(const struct node_pool *pool, const struct fleet_acti
     return ppn_node_id_equal(&spec->ownership.assignment.owner, &action->origin) &&
            spec->ownership.assignment.attempt == action->attempt &&
            node_assignment_check(&about, &spec->ownership.assignment);
-}
-
-static struct fleet_reserve need(const struct placement_verdict *verdict,
-                                 const struct ppn_demand *demand)
-{
-    return (struct fleet_reserve){verdict->memory_need_bytes, verdict->disk_need_bytes,
-                                  demand->vcpus};
 }
 
 /* Ids are not secret. A member must not get access to another member's VM by using its id.
@@ -193,43 +139,11 @@ static bool is_of_another(const struct node_spawn_target *target, const struct f
             !node_assignment_is_of(&info.ownership, &pool->identity.id, &action->origin));
 }
 
-static bool fits_share(const struct node_spawn_target *target, const struct node_share_ask *ask,
-                       char why[static PPN_REASON_MAX + 1])
-{
-    return node_share_fits(target->pool, target->host, node_spawn_core(target->spawn), ask, why);
-}
-
 static enum ppn_error refuse(enum ppn_error code, const char *text,
                              char why[static PPN_REASON_MAX + 1])
 {
     (void)ppn_text_copy(why, PPN_REASON_MAX + 1, text);
     return code;
-}
-
-static uint64_t disk_free(const struct node_spawn_target *target)
-{
-    uint64_t held = node_spawn_target_reserved(target).disk_bytes;
-    uint64_t unused = vm_host_disk_free(target->host), now = unused > held ? unused - held : 0;
-    /* The load counts the reservations too. It is a moment old, and of another disk if the VMs have
-     * their own. */
-    uint64_t told = target->pool->load.disk_free_bytes;
-    return now < told ? now : told;
-}
-
-/* What to reserve for a request that names no disk size. It takes at most half of the room that the
- * machine and the asker's share have left, so that the next VM finds room too. */
-static uint64_t default_disk(const struct node_spawn_target *target, struct node_share_ask ask)
-{
-    char why[PPN_REASON_MAX + 1];
-    uint64_t least = ask.wanted.disk_bytes;
-    uint64_t spare = ppn_disk_spare(target->pool->profile.disk_total_bytes, disk_free(target));
-    uint64_t size = ppn_disk_default(spare > least ? (spare - least) / 2 : 0);
-    for (; size > least; size = ppn_disk_default(size / 2)) {
-        ask.wanted.disk_bytes = 2 * size;
-        if (fits_share(target, &ask, why))
-            return size;
-    }
-    return least;
 }
 
 static uint64_t reserved_disk(const struct work *work)
@@ -284,11 +198,11 @@ static enum ppn_error check_fit(struct node_spawn_target *target, const struct f
         placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
         return PPN_ERROR_REFUSED;
     }
-    *reserve = need(&verdict, &spec.config.demand);
+    *reserve = node_room_need(&verdict, &spec.config.demand);
     struct node_share_ask ask = {.member = &action->origin, .vm = &spec.id, .wanted = *reserve};
     if (spec.config.demand.disk_default)
-        reserve->disk_bytes = default_disk(target, ask);
-    return fits_share(target, &ask, why) ? PPN_OK : PPN_ERROR_REFUSED;
+        reserve->disk_bytes = node_room_default_disk(target, ask);
+    return node_room_fits_share(target, &ask, why) ? PPN_OK : PPN_ERROR_REFUSED;
 }
 
 static void fit(struct node_spawn_target *target, const struct fleet_action *action)
@@ -301,91 +215,6 @@ static void fit(struct node_spawn_target *target, const struct fleet_action *act
     event.code = check_fit(target, action, &event.reserve, why);
     event.reason = event.code != PPN_OK ? why : NULL;
     node_spawn_event(target->spawn, &event);
-}
-
-bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_record *record,
-                            char why[static PPN_REASON_MAX + 1])
-{
-    static struct ppn_profile profile;
-    struct placement_node self;
-    struct ppn_load load;
-    struct placement_verdict verdict;
-    struct ppn_demand demand = {.memory_bytes = record->config.demand.memory_bytes,
-                                .vcpus = record->config.demand.vcpus,
-                                .kvm_required = record->kvm,
-                                .allow_emulation = !record->kvm,
-                                .private_only = record->config.demand.private_only};
-    struct placement_request request = {.demand = &demand, .arch = ""};
-    struct node_member owner;
-    if (node_member_now(target->pool, ppn_vm_requester(&record->ownership), &owner))
-        request.asker_rights = owner.rights;
-    uint64_t waiting = vm_host_usage(target->host).waiting_bytes;
-    node_spawn_target_describe(target, &self, &profile, &load);
-    load.memory_reserved_bytes -= waiting; /* VMs that wait would wait for each other */
-    enum placement_reason reason = placement_start(&self, &request, &verdict);
-    if (reason == PLACEMENT_KVM)
-        (void)snprintf(why, PPN_REASON_MAX + 1, "KVM does not work on its machine at the moment");
-    else if (reason != PLACEMENT_FITS)
-        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
-    struct node_share_ask ask = {.member = ppn_vm_requester(&record->ownership),
-                                 .vm = &record->id,
-                                 .wanted = need(&verdict, &demand),
-                                 .starts = true};
-    return reason == PLACEMENT_FITS && fits_share(target, &ask, why);
-}
-
-/* Takes what the VM holds out of the load. A size that does not grow meets no limit. */
-static void leave_out(const struct ppn_vm_info *info, bool runs, struct ppn_demand *more,
-                      struct ppn_load *load)
-{
-    struct ppn_vm_sizes held = ppn_vm_sizes_held(&info->config, &info->status);
-    struct ppn_vm_sizes now = ppn_vm_sizes_now(&info->config, &info->status);
-    uint64_t memory = vm_host_memory_bytes(held.memory_bytes, !more->allow_emulation);
-    more->memory_bytes = more->memory_bytes > held.memory_bytes ? more->memory_bytes : 0;
-    more->vcpus = more->vcpus > held.vcpus ? more->vcpus : 0;
-    more->disk_bytes -= held.disk_bytes;
-    if (runs && more->memory_bytes > 0) {
-        load->memory_reserved_bytes -= memory;
-        load->memory_available_bytes += now.memory_bytes;
-    } else {
-        load->memory_reserved_bytes = 0;
-        load->memory_available_bytes = UINT64_MAX;
-    }
-    load->vcpus_reserved = runs ? load->vcpus_reserved - held.vcpus : 0;
-}
-
-bool node_spawn_target_may_resize(struct node_spawn_target *target, const struct ppn_vm_info *info,
-                                  const struct ppn_demand *next,
-                                  char why[static PPN_REASON_MAX + 1])
-{
-    static struct ppn_profile profile;
-    struct placement_node self;
-    struct ppn_load load;
-    struct placement_verdict verdict;
-    enum ppn_vm_state state = info->status.state;
-    bool runs = state != PPN_VM_STOPPED && state != PPN_VM_FAILED;
-    bool emulated = info->status.isolation == PPN_ISOLATION_TCG;
-    struct ppn_demand more = {.memory_bytes = next->memory_bytes,
-                              .disk_bytes = next->disk_bytes,
-                              .vcpus = next->vcpus,
-                              .allow_emulation = emulated};
-    struct placement_request request = {.demand = &more, .arch = ""};
-    node_spawn_target_describe(target, &self, &profile, &load);
-    leave_out(info, runs, &more, &load);
-    if (more.memory_bytes == 0 && more.vcpus == 0 && more.disk_bytes == 0)
-        return true;
-    load.disk_free_bytes = disk_free(target);
-    if (placement_room(&self, &request, &verdict) != PLACEMENT_FITS) {
-        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
-        return false;
-    }
-    struct node_share_ask ask = {
-        .member = ppn_vm_requester(&info->ownership),
-        .vm = &info->id,
-        .wanted = {runs ? vm_host_memory_bytes(next->memory_bytes, !emulated) : 0, next->disk_bytes,
-                   runs ? next->vcpus : 0},
-        .starts = true};
-    return fits_share(target, &ask, why);
 }
 
 static void on_prepared(void *context, const struct ppn_request_id *id,
