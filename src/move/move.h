@@ -13,7 +13,7 @@
  *   COPY(n) =disk=  freeze  -- PULL(n) -------->  pulls layer n, commits it; =disk= has n+1
  *     again while the overlay is large, at most MOVE_COPY_ROUNDS times. Then either live:
  *   SWITCH(n) =disk=        -- LISTEN(n) ------>  =disk= promised; starts a paused QEMU
- *     mirrors layer n, sends the memory; the guest stands
+ *     mirrors layer n, sends the memory; the guest is paused
  *   or with a guest that is off:
  *   HALT(n) =disk=  shuts it down, and no longer starts it
  *   LAST(n) =disk=          -- PULL(n, last) -->  pulls, commits; =disk= has n+1, promised
@@ -46,7 +46,7 @@
  *   ... while the guest is shut down     After MOVE_HALTED_SILENCE_S: UNDO, and it starts here.
  *   ... during the live switch           The guest continues here. The overlay is frozen and pulled,
  *                                        which overwrites whatever was mirrored; then another try.
- *   ... after the release                The guest stands until the target hears of the release,
+ *   ... after the release                The guest is paused until the target hears of the release,
  *                                        from the source or from any other member.
  *   the source's QEMU dies in the switch UNDO: the target may have writes that the source has lost.
  *   MOVE_LIVE_TRIES switches fail        With may_restart: HALT. Without: UNDO.

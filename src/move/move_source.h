@@ -40,10 +40,10 @@ enum move_source_do {
     MOVE_SOURCE_FREEZE,  /* record.layer gets an overlay, unless it has one. BUSY: not now */
     MOVE_SOURCE_HALT,    /* no more starts. A guest that runs: shut down if may_stop, or CONFLICT */
     MOVE_SOURCE_PACK,    /* offer the files that the target needs to listen */
-    MOVE_SOURCE_MIGRATE, /* OK: the guest stands and the target has all. Else it continues here */
-    MOVE_SOURCE_RELEASE, /* any error but IO means that the release is not on the disk */
-    MOVE_SOURCE_RETIRE,  /* end QEMU; its files are put aside until FINISH */
-    MOVE_SOURCE_STAY,    /* the guest continues or may start; merge the layers */
+    MOVE_SOURCE_MIGRATE, /* OK: the guest is paused and the target has all. Else it continues here */
+    MOVE_SOURCE_RELEASE,   /* any error but IO means that the release is not on the disk */
+    MOVE_SOURCE_RETIRE,    /* end QEMU; its files are put aside until FINISH */
+    MOVE_SOURCE_STAY,      /* the guest continues or may start; merge the layers */
     MOVE_SOURCE_INTERRUPT, /* let MIGRATE fail soon */
     MOVE_SOURCE_SEND,
     MOVE_SOURCE_FINISH /* with record.failure, whose code is OK after a success */

@@ -259,7 +259,7 @@ def main() -> int:
     print("no answer to pings, in ms:", *[{name: round(ms) for name, ms in gap.items()} for gap in gaps])
     bare, ppn = statistics.median(pauses["bare"]), statistics.median(pauses["ppn"])
     gap = max(max(each.values()) for each in gaps)
-    print(f"the guest stands (median): bare QEMU {bare:.0f} ms, ppn move {ppn:.0f} ms, ratio {ppn / bare:.2f}")
+    print(f"the guest is paused (median): bare QEMU {bare:.0f} ms, ppn move {ppn:.0f} ms, ratio {ppn / bare:.2f}")
     print(f"pings stop for at most {gap:.0f} ms; promised: ratio {PROMISED_RATIO}, {PROMISED_GAP_MS} ms")
     print(json.dumps({"schema": 1, "bench": "move", "runs": options.runs, "bare_ms": round(bare), "ppn_ms": round(ppn),
                       "ping_gap_ms": round(gap)}))

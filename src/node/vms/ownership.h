@@ -8,7 +8,7 @@
  *   asking node   node_ownership_grant
  *   source        node_ownership_check_grant
  *   target        node_ownership_check_grant on the node_ownership_offer, without a copy
- *   source        node_ownership_release, when the target has all data and the guest stands
+ *   source        node_ownership_release, when the target has all data and the guest is paused
  *   target        node_ownership_accept; the copy arrives with node_ownership_of_grant
  *
  * From the call of release on, node_ownership_may_run refuses the source's copy; if the release

@@ -19,7 +19,7 @@
  * - Layers below the top do not change, and are on the disk, from `freeze` until a merge begins.
  * - A sealed VM is not started, continued or merged, also after a restart, until `resume`. If no
  *   task has it and nobody has it open, the host resumes and merges it.
- * - Before the guest stands for the switch, it never waits for the target. It stands for at most
+ * - Before the guest is paused for the switch, it never waits for the target. It stands for at most
  *   VM_SWITCH_MS until `send` ends.
  *
  *   what dies               then
@@ -42,7 +42,7 @@
 #include "vm/host/vm_host.h"
 
 enum {
-    VM_SWITCH_MS = 3000, /* the guest stands this long at most, then `send` fails */
+    VM_SWITCH_MS = 3000, /* the guest is paused this long at most, then `send` fails */
     VM_SILENCE_MS = 5000 /* without progress, `send` fails */
 };
 
@@ -69,7 +69,7 @@ struct vm_departure_status {
     bool merging;     /* frozen layers change: what the target has of them is of no use */
     bool mirror_lost; /* see above */
     uint64_t sent_bytes, total_bytes; /* of `send`: disk and memory; the total may grow */
-    uint32_t paused_ms;               /* how long the guest stood until `send` ended */
+    uint32_t paused_ms;               /* how long the guest was paused until `send` ended */
 };
 struct vm_departure_status vm_departure_status(const struct vm_departure *departure);
 
@@ -99,7 +99,7 @@ void vm_departure_path(const struct vm_departure *departure, uint32_t layer,
 void vm_departure_seal(struct vm_departure *departure, vm_done_fn *done, void *context);
 
 /* For a live move, after vm_arrival_listen: seals the VM, mirrors the top layer, which must be an
- * overlay, and sends the memory. It takes both connected sockets. At success the guest stands, the
+ * overlay, and sends the memory. It takes both connected sockets. At success the guest is paused, the
  * target's disk is complete and durable, and its QEMU has the guest. TIMEOUT: not within `limit`. */
 void vm_departure_send(struct vm_departure *departure, int disk_fd, int memory_fd,
                        struct ppn_duration limit, vm_done_fn *done, void *context);

@@ -3,7 +3,7 @@
  *
  * A live commit ends with QEMU turning from the top overlay to disk.qcow2. If the guest wrote after
  * that while the record still named the overlays, a crash would put old data over its writes. So the
- * guest stands from before the turn until the record is on the disk. */
+ * guest is paused from before the pivot until the record is on the disk. */
 
 #include <stdlib.h>
 

@@ -20,5 +20,5 @@ void vm_relay_close(struct vm_relay *relay);
 uint64_t vm_relay_bytes(const struct vm_relay *relay);
 
 /* Makes a TCP socket send at once, queue little, and end when the peer is silent. What is queued is
- * sent while the guest stands. Other sockets stay as they are. */
+ * sent while the guest is paused. Other sockets stay as they are. */
 void vm_relay_tune(int fd);

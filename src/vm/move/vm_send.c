@@ -353,7 +353,7 @@ static void note_pause(struct vm_script *script)
     os_timer_stop(&sending->watchdog);
 }
 
-/* After a failure before the seal, a guest that stands is not ours to continue. */
+/* After a failure before the seal, a paused guest is not ours to continue. */
 static void undo_if_sealed(struct vm_script *script)
 {
     if (vm_transit_of(script).sealed)

@@ -25,7 +25,7 @@ struct source {
     struct move_source core;
     struct move_source_record disk;
     bool released, left, finished;
-    bool wanted, runs, stands, sealed, mirrored, diverged, interrupted;
+    bool wanted, runs, paused, sealed, mirrored, diverged, interrupted;
     uint32_t top, offered;                /* layers below `offered` may be pulled */
     uint64_t ends[MOVE_OVERLAYS_MAX + 1]; /* the last write in each layer */
     bool may_stop;
@@ -95,7 +95,7 @@ static const struct ppn_failure *migrate(struct world *w)
     if (fault(w, 100))
         return &busy;
     t->upto = s->ends[s->top];
-    t->has_guest = s->stands = true;
+    t->has_guest = s->paused = true;
     return NULL;
 }
 
@@ -103,7 +103,7 @@ static const struct ppn_failure *freeze(struct world *w)
 {
     struct source *s = &w->source;
     uint32_t layer = s->core.record.layer;
-    s->sealed = s->stands = s->mirrored = false;
+    s->sealed = s->paused = s->mirrored = false;
     require(w, layer < MOVE_OVERLAYS_MAX, "too many overlays");
     if (s->top == layer && layer < MOVE_OVERLAYS_MAX)
         s->ends[++s->top] = w->acknowledged;
@@ -117,7 +117,7 @@ static const struct ppn_failure *halt(struct world *w)
     if (s->runs && !s->may_stop)
         return &conflict;
     require(w, !s->runs || w->may_restart, "a guest was shut down without consent");
-    s->runs = s->stands = s->mirrored = false;
+    s->runs = s->paused = s->mirrored = false;
     s->sealed = true;
     s->offered = s->top + 1;
     return NULL;
@@ -129,7 +129,7 @@ static const struct ppn_failure *release(struct world *w)
     const struct target *t = &w->target;
     if (!s->released && fault(w, 5))
         return &full;
-    require(w, s->sealed && (!s->runs || s->stands), "released while the guest could write");
+    require(w, s->sealed && (!s->runs || s->paused), "released while the guest could write");
     require(w, s->released || (t->has_row && t->disk.promised), "released without a promise");
     s->released = true;
     return fault(w, 5) ? &io : NULL;
@@ -154,13 +154,13 @@ static const struct ppn_failure *source_work(struct world *w)
     if (work == MOVE_SOURCE_RETIRE) {
         require(w, s->released, "the source gave up a VM that it had not released");
         s->left = true;
-        s->runs = s->stands = false;
+        s->runs = s->paused = false;
     }
     if (work == MOVE_SOURCE_STAY) {
         require(w, !s->released, "the source kept a VM that it had released");
         s->ends[0] = w->acknowledged;
         s->top = s->offered = 0;
-        s->sealed = s->stands = s->mirrored = s->diverged = false;
+        s->sealed = s->paused = s->mirrored = s->diverged = false;
     }
     return NULL;
 }
@@ -188,8 +188,8 @@ static void drive_source(struct world *w)
 
 static void kill_guest(struct source *s)
 {
-    s->diverged |= s->mirrored && !s->stands;
-    s->runs = s->stands = s->mirrored = false;
+    s->diverged |= s->mirrored && !s->paused;
+    s->runs = s->paused = s->mirrored = false;
 }
 
 static void restart_source(struct world *w)
@@ -211,7 +211,7 @@ static void run_guest(struct world *w)
         s->wanted = true;
     if (s->wanted && !s->sealed && !s->left && chance(w, 300))
         s->runs = true;
-    if (s->runs && !s->stands) {
+    if (s->runs && !s->paused) {
         require(w, !s->released, "the source runs a VM that it has released");
         s->ends[s->top] = ++w->acknowledged;
     }
@@ -387,7 +387,7 @@ static void tick(struct world *w)
     if (t->exists && t->core.working && can_end_work(w) && chance(w, 600))
         move_target_done(&t->core, target_work(w), w->now);
     drive_target(w);
-    require(w, !(t->has_vm && s->runs && !s->stands), "two copies run");
+    require(w, !(t->has_vm && s->runs && !s->paused), "two copies run");
 }
 
 static bool is_settled(const struct world *w)

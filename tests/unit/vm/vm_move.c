@@ -206,10 +206,10 @@ static void moves_live(void)
     MUST(vm_departure_resume, departure);
     guest_counts(here);
     MUST(vm_arrival_hang_up, arrival);
-    puts("a guest that was sent stands at both nodes, and goes on at the source when told");
+    puts("a guest that was sent is paused at both nodes, and goes on at the source when told");
     begin_live();
     CHECK(rig_outcome() == PPN_OK);
-    printf("the guest stood for %u ms\n", vm_departure_status(departure).paused_ms);
+    printf("the guest was paused for %u ms\n", vm_departure_status(departure).paused_ms);
     switch_nodes();
     arrived_whole(0);
     puts("a live move");

@@ -177,7 +177,7 @@ static void halt(struct move *move, bool may_stop)
         vm_departure_pack(move->departure, on_packed, move);
     else if (move->core.record.step == MOVE_STEP_LAST || (status.running && !may_stop))
         fail(move, PPN_ERROR_CONFLICT, "the VM was started meanwhile; ask for the move again");
-    else if (status.running && status.sealed) /* a guest that stands cannot shut down */
+    else if (status.running && status.sealed) /* a paused guest cannot shut down */
         vm_departure_resume(move->departure, seal, move);
     else
         seal(move, NULL);
