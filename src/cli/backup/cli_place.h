@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Makes a place known to the pool, for the commands that name one. */
+
+#include "cli/common/cli.h"
+#include "restic/restic_place.h"
+
+struct cli_place {
+    const char *text;          /* as typed; NULL: the pool's only place */
+    bool create;               /* make a repository if there is none, and print its page */
+    bool yes;                  /* --yes: trust the host key that an SFTP server shows */
+    bool system_disk;          /* --system-disk */
+    const char *password_file; /* --password-file, "-": standard input; else the terminal is asked */
+};
+
+#define CLI_PLACE_PASSWORD_HELP                                                                    \
+    "  --password-file FILE\n"                                                                     \
+    "                   has the password from the printed page, for a place of another pool\n"
+
+/* Gives the location, which routes take as "place". Returns the exit code; an error is printed. */
+int cli_place_resolve(struct cli *cli, const struct cli_place *place,
+                      char location[static RESTIC_LOCATION_MAX + 1]);

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A restic snapshot of PPN, as its tags describe it (docs/internals/backup-format.md). No I/O. */
+
+#include "restic/restic_place.h"
+
+enum { RESTIC_FORMAT = 1, RESTIC_POINT_MAX = 64, RESTIC_SNAPSHOTS_MAX = 32768 };
+
+struct restic_snapshot {
+    char id[RESTIC_ID_TEXT];
+    struct ppn_hash pool; /* node_pool.network of the pool that made it */
+    struct ppn_request_id vm;
+    char name[PPN_NAME_MAX + 1];      /* of the VM, at that time */
+    int64_t unix_ms;                  /* the moment whose data it has */
+    char point[RESTIC_POINT_MAX + 1]; /* the increment that it ends with */
+    uint32_t format;
+    bool complete; /* else it is under way or was cut: never offer or count it */
+};
+
+/* An entry of `restic snapshots --json`; only "id" and "tags" are read. False: not one of PPN. */
+bool restic_snapshot_read(const json_t *entry, struct restic_snapshot *snapshot);
+/* Its tags with commas between them, as `restic backup --tag` takes them. */
+enum { RESTIC_TAGS_TEXT = 384 };
+void restic_snapshot_tags(const struct restic_snapshot *snapshot,
+                          char tags[static RESTIC_TAGS_TEXT]);
