@@ -31,6 +31,9 @@
  *   snapshot, resize, clone, start, stop   the round is given up, and begins again by itself
  *   the disk fills up                      NO_SPACE; the file is deleted, the bitmaps stay */
 
+#include <stdbool.h>
+#include <stdint.h>
+
 #include "base/error.h"
 #include "base/id.h"
 #include "base/time.h"

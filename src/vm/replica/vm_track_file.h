@@ -6,6 +6,7 @@
  * snapshots. An unallocated cluster has not changed; a zero cluster has become zeros. So
  * `qemu-img commit` applies it. A guest may have taken over the QEMU that wrote it. */
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/error.h"
