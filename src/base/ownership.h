@@ -11,7 +11,7 @@
 
 enum {
     PPN_ASSIGNMENT_SIGNATURE = 64,
-    PPN_OWNERSHIP_EXTENSION_MAX = 128 /* room for the ids of three keepers, and their terms */
+    PPN_OWNERSHIP_EXTENSION_MAX = 128 /* room for the terms of a later version */
 };
 
 /* A member signs the VM's id, name and group, and the node that is to run it. So no other node can
@@ -52,9 +52,11 @@ static inline const struct ppn_node_id *ppn_vm_requester(const struct ppn_vm_own
 
 /* Of two records with one epoch the higher kind wins. The numbers are sent and signed. */
 enum ppn_ownership_kind {
-    PPN_OWNERSHIP_MOVE,  /* `from` gave the VM to `node` */
-    PPN_OWNERSHIP_CLAIM, /* `node` took it: a copied folder, or one from the trash */
-    PPN_OWNERSHIP_LOST   /* ppn rm --lost: nobody has it */
+    PPN_OWNERSHIP_MOVE,     /* `from` gave the VM to `node` */
+    PPN_OWNERSHIP_CLAIM,    /* `node` took it: a copied folder, or one from the trash */
+    PPN_OWNERSHIP_FAILOVER, /* `node` starts it from its replica, with the leases of its keepers */
+    PPN_OWNERSHIP_TAKEOVER, /* `node` starts it from its replica, because a person said so */
+    PPN_OWNERSHIP_LOST      /* ppn rm --lost: nobody has it */
 };
 
 /* Who has a VM from an epoch above 1 on. Every member keeps the highest record of each VM. */
@@ -71,7 +73,7 @@ struct ppn_ownership_record {
     struct ppn_request_id task; /* MOVE: tells two tries of one move apart */
     struct ppn_hash naming;     /* MOVE: of the VM's name and group */
     int64_t granted_unix_ms;
-    /* Signed, kept and passed on, but not understood: a later version names keepers here. */
+    /* Signed, kept and passed on, but not understood. */
     uint32_t extension_size;
     uint8_t extension[PPN_OWNERSHIP_EXTENSION_MAX];
     struct ppn_node_id issuer;
@@ -86,7 +88,7 @@ struct ppn_ownership_record {
     uint8_t end[PPN_ASSIGNMENT_SIGNATURE];
 };
 
-/* Permission for one move: a record that lacks its release, and the target's assignment. */
+/* Permission for one move or takeover: a record without a release, and the target's assignment. */
 struct ppn_vm_grant {
     struct ppn_ownership_record record;
     struct ppn_vm_assignment assignment;

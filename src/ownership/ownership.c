@@ -162,6 +162,15 @@ uint32_t ownership_move_attempt(const struct ppn_vm_ownership *copy,
     return moved_last || attempt == PPN_ATTEMPT_MAX ? attempt : attempt + 1;
 }
 
+uint32_t ownership_takeover_attempt(const struct ppn_vm_ownership *copy,
+                                    const struct ppn_ownership_record *highest)
+{
+    uint32_t attempt = copy->assignment.attempt;
+    if (highest != NULL && highest->attempt > attempt)
+        attempt = highest->attempt;
+    return attempt < PPN_ATTEMPT_MAX ? attempt + 1 : attempt;
+}
+
 enum ownership_grant_state ownership_grant_state(const struct ppn_ownership_record *grant,
                                                  const struct ppn_ownership_record *highest)
 {

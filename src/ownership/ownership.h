@@ -11,7 +11,8 @@
  *                  +---------------------------------------+
  *                  v                                       |
  *   fleet --> A HAS IT, epoch e --------------------> B HAS IT, e+1 --- B deletes it --> ENDED
- *                  |        |        claim (force)         ^                               |
+ *                  |        |  claim, takeover (force)     ^                               |
+ *                  |        |  failover (with leases)      |                               |
  *                  |        +------------------------------+                               |
  *                  +-- rm --lost (force) --> LOST, e+1 -- claim --> ... <------ claim -----+
  *
@@ -22,7 +23,7 @@
  *   3. A node's highest record of a VM never falls, and a copy that gave way says so itself.
  *   4. So without force, two copies never run, and never an older one after a newer one.
  *   5. A record needs the right `operate`: at its issuer, or for a move at its source. So a rented
- *      machine gives and receives VMs, and never takes one.
+ *      machine gives and receives VMs, and never takes one: another signs its takeover.
  *
  * FORCE cannot keep invariant 4, because the old holder is not asked. If that machine is not off but
  * cut off, or starts again without a network, its copy runs until it hears of the record. It then
@@ -136,6 +137,9 @@ uint64_t ownership_next_epoch(const struct ppn_vm_ownership *copy,
 /* The attempt of the assignment after a move. Moves in a row keep it, because it has 16 bits. */
 uint32_t ownership_move_attempt(const struct ppn_vm_ownership *copy,
                                 const struct ppn_ownership_record *highest);
+/* The same after a takeover: above all that the old node can have. */
+uint32_t ownership_takeover_attempt(const struct ppn_vm_ownership *copy,
+                                    const struct ppn_ownership_record *highest);
 
 enum ownership_grant_state {
     OWNERSHIP_GRANT_OPEN,

@@ -92,7 +92,10 @@ bool ownership_well_formed(const struct ppn_ownership_record *record)
     switch (record->kind) {
     case PPN_OWNERSHIP_MOVE:
         return has_node && has_from && !ppn_node_id_equal(&record->node, &record->from);
+    case PPN_OWNERSHIP_TAKEOVER:
+        return has_node && !has_from;
     case PPN_OWNERSHIP_CLAIM:
+    case PPN_OWNERSHIP_FAILOVER:
         return has_node && !has_from && ppn_node_id_equal(&record->node, &record->issuer);
     case PPN_OWNERSHIP_LOST:
         return !has_node && !has_from && record->ended_unix_ms == record->granted_unix_ms;

@@ -102,7 +102,7 @@ static bool is_missed(struct node_missed *missed, const struct ppn_request_id *v
     return false;
 }
 
-/* An arriving VM is renamed from the first folder to the second, so the order matters. */
+/* An arriving VM is renamed from each folder to the next, so the order matters. */
 static bool end_deleted(const struct node_pool *pool, struct node_ownership *ownership,
                         const struct vm_host *host, struct node_missed *missed)
 {
@@ -116,7 +116,8 @@ static bool end_deleted(const struct node_pool *pool, struct node_ownership *own
         if (is_missed(missed, &record->vm, here) || here)
             continue;
         done = false;
-        if (lacks_folder(pool, "incoming", &record->vm) &&
+        if (lacks_folder(pool, "replicas", &record->vm) &&
+            lacks_folder(pool, "incoming", &record->vm) &&
             lacks_folder(pool, "vms/incoming", &record->vm) &&
             lacks_folder(pool, "vms", &record->vm))
             node_ownership_end(ownership, &record->vm);

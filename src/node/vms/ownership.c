@@ -31,6 +31,8 @@ static void publish(struct node_ownership *ownership, const struct ppn_ownership
 {
     static const char *const kinds[] = {[PPN_OWNERSHIP_MOVE] = "move",
                                         [PPN_OWNERSHIP_CLAIM] = "claim",
+                                        [PPN_OWNERSHIP_FAILOVER] = "failover",
+                                        [PPN_OWNERSHIP_TAKEOVER] = "takeover",
                                         [PPN_OWNERSHIP_LOST] = "lost"};
     char vm[PPN_UUID_TEXT], scratch[PPN_FINGERPRINT_TEXT];
     bool ended = record->ended_unix_ms != 0;
@@ -111,6 +113,13 @@ enum ppn_error node_ownership_lose(struct node_ownership *ownership, const struc
         node_ownership_begin(ownership->config.pool, &vm->info, PPN_OWNERSHIP_LOST);
     record.ended_unix_ms = record.granted_unix_ms;
     return force(ownership, &record, done, context, failure);
+}
+
+enum ppn_error node_ownership_take(struct node_ownership *ownership,
+                                   const struct ppn_vm_grant *grant, node_ownership_fn *done,
+                                   void *context, struct ppn_failure *failure)
+{
+    return node_ownership_write(ownership, &grant->record, publish, done, context, failure);
 }
 
 void node_ownership_end(struct node_ownership *ownership, const struct ppn_request_id *vm)

@@ -121,6 +121,28 @@ enum node_grant_state node_ownership_grant_state(const struct node_pool *pool,
 struct ppn_vm_ownership node_ownership_of_grant(const struct node_pool *pool,
                                                 const struct ppn_vm_grant *grant);
 
+/* ---- takeovers ---- */
+
+/* At a node with `operate` that is not rented. kind: TAKEOVER, or FAILOVER with this node as the
+ * holder. */
+enum ppn_error node_ownership_grant_takeover(const struct node_pool *pool,
+                                             const struct ppn_vm_info *info,
+                                             enum ppn_ownership_kind kind,
+                                             const struct ppn_node_id *holder,
+                                             const struct ppn_request_id *task,
+                                             struct ppn_vm_grant *grant,
+                                             struct ppn_failure *failure) PPN_CHECK;
+/* At the holder: whether the grant gives it the VM, with this name and group, and is still open. */
+enum ppn_error node_ownership_check_takeover(const struct node_pool *pool,
+                                             const struct ppn_vm_grant *grant, const char *name,
+                                             const char *group,
+                                             struct ppn_failure *failure) PPN_CHECK;
+/* The commit point: writes the record of a checked grant, and then sends it to all members. After an
+ * error `done` is not called. */
+enum ppn_error node_ownership_take(struct node_ownership *ownership,
+                                   const struct ppn_vm_grant *grant, node_ownership_fn *done,
+                                   void *context, struct ppn_failure *failure) PPN_CHECK;
+
 /* ---- force, and the end; they need the right `operate`, except the end ---- */
 
 /* This node takes the VM of its copy. `next` is for the copy, once `done` has reported success. */

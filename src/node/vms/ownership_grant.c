@@ -285,3 +285,54 @@ struct ppn_vm_ownership node_ownership_of_grant(const struct node_pool *pool,
     bool released = highest != NULL && ownership_same_grant(highest, &grant->record);
     return ownership_of_record(released ? highest : &grant->record);
 }
+
+/* ---- takeovers ---- */
+
+enum ppn_error node_ownership_grant_takeover(const struct node_pool *pool,
+                                             const struct ppn_vm_info *info,
+                                             enum ppn_ownership_kind kind,
+                                             const struct ppn_node_id *holder,
+                                             const struct ppn_request_id *task,
+                                             struct ppn_vm_grant *grant,
+                                             struct ppn_failure *failure)
+{
+    const struct ppn_ownership_record *highest = node_owner_highest(pool, &info->id);
+    struct ppn_ownership_record *record = &grant->record;
+    *record = node_ownership_begin(pool, info, kind);
+    record->node = *holder;
+    record->task = *task;
+    record->naming = ownership_naming(info->config.name, info->config.group);
+    record->attempt = ownership_takeover_attempt(&info->ownership, highest);
+    if (record->attempt < node_vm_next_attempt(pool, &info->id))
+        record->attempt = node_vm_next_attempt(pool, &info->id);
+    ownership_sign(&pool->network, record, OWNERSHIP_GRANT, pool->identity.secret_key);
+    assign(pool, &info->id, info->config.name, info->config.group, holder, record->attempt,
+           &grant->assignment);
+    return node_ownership_refuse(node_ownership_check(pool, record, false), failure);
+}
+
+enum ppn_error node_ownership_check_takeover(const struct node_pool *pool,
+                                             const struct ppn_vm_grant *grant, const char *name,
+                                             const char *group, struct ppn_failure *failure)
+{
+    const struct ppn_ownership_record *record = &grant->record;
+    struct node_assignment_about about = {&pool->network, &record->vm, name, group,
+                                          &pool->identity.id};
+    enum ownership_fault fault = node_ownership_check(pool, record, false);
+    if (fault != OWNERSHIP_SOUND)
+        return node_ownership_refuse(fault, failure);
+    if ((record->kind != PPN_OWNERSHIP_TAKEOVER && record->kind != PPN_OWNERSHIP_FAILOVER) ||
+        record->ended_unix_ms != 0 || record->extension_size != 0 ||
+        !ppn_node_id_equal(&record->node, &pool->identity.id) ||
+        !node_ownership_signed(pool, record) ||
+        !ppn_node_id_equal(&grant->assignment.owner, &record->issuer) ||
+        grant->assignment.attempt != record->attempt ||
+        !node_assignment_check(&about, &grant->assignment))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "this takeover was not signed for %s",
+                        pool->name);
+    if (ownership_table_news(pool->owners, record) == OWNERSHIP_FULL)
+        return ppn_fail(failure, PPN_ERROR_FULL, "too many VMs have moved; remove some");
+    return node_ownership_grant_state(pool, grant) == NODE_GRANT_OPEN
+               ? PPN_OK
+               : node_ownership_refuse(OWNERSHIP_STALE, failure);
+}
