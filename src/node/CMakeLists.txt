@@ -2,7 +2,8 @@
 # it know all of them.
 file(GLOB sources CONFIGURE_DEPENDS pool/*.c)
 ppn_library(node_pool SOURCES ${sources}
-    LINK ppn_admission ppn_ownership ppn_gossip ppn_input ppn_store ppn_os ppn_wire ppn_base PkgConfig::SODIUM)
+    LINK ppn_admission ppn_ownership ppn_gossip ppn_input ppn_store ppn_os ppn_wire ppn_base PkgConfig::SODIUM
+    PkgConfig::JANSSON)
 file(GLOB sources CONFIGURE_DEPENDS peers/*.c)
 ppn_library(node_peers SOURCES ${sources}
     LINK ppn_node_pool)

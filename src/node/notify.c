@@ -10,6 +10,7 @@
 #include "node/membership/joins.h"
 #include "node/membership/log_sync.h"
 #include "node/membership/rekey.h"
+#include "node/membership/shared_sync.h"
 #include "node/membership/time.h"
 #include "node/mesh/filter.h"
 #include "node/mesh/mesh.h"
@@ -70,6 +71,7 @@ static void state_changed(struct node *node, const struct node_change *change)
     if (change->state == GOSSIP_ALIVE) {
         node_log_sync_meet(node->flows.log_sync, &change->node);
         node_ownership_meet(node->flows.ownership, &change->node);
+        node_shared_sync_meet(node->flows.shared_sync, &change->node);
         remember_path(node, &change->node);
     }
     node_spawn_member(node->flows.spawn, &change->node, fleet_state(change->state));
@@ -139,6 +141,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     node_moved_touch(node->flows.moved);
     node_publish_changed(node->flows.publish);
     node_ownership_members(node->flows.ownership);
+    node_shared_sync_members(node->flows.shared_sync);
     node_relay_members(node->flows.relay);
     for (uint32_t i = 0; i < removed_count; i++) {
         node_peers_drop(node->flows.peers, &removed[i]);
@@ -179,6 +182,9 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_MOVE:
     case WIRE_PEER_MOVE_ASK:
         return node_moves_frame(node->flows.moves, link, frame);
+    case WIRE_PEER_SHARED:
+    case WIRE_PEER_SHARED_SUMMARY:
+        return node_shared_sync_frame(node->flows.shared_sync, node_link_peer(link), frame);
     case WIRE_PEER_FLEET:
         return node_spawn_frame(node->flows.spawn, node_link_peer(link), frame);
     case WIRE_PEER_VM_CHANGED:
@@ -210,6 +216,7 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_PONG:
         node_time_frame(node->flows.time, link, frame);
         return PPN_OK;
+    case WIRE_PEER_ALERTS:
     case WIRE_PEER_HELLO:
     case WIRE_PEER_PROOF:
     case WIRE_PEER_VM_LIST:

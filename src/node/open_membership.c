@@ -8,9 +8,11 @@
 #include "node/membership/log.h"
 #include "node/membership/log_sync.h"
 #include "node/membership/rekey.h"
+#include "node/membership/shared_sync.h"
 #include "node/membership/time.h"
 #include "node/mesh/mesh.h"
 #include "node/node.h"
+#include "node/pool/shared_settings.h"
 
 /* ---- hooks that report events ---- */
 
@@ -88,8 +90,11 @@ enum ppn_error node_open_membership(struct node *node, const struct node_members
 {
     struct node_flows *flows = &node->flows;
     enum ppn_error error = open_log(node, hooks, failure);
+    if (error == PPN_OK)
+        error = node_shared_open(&node->pool, &flows->shared, failure);
     if (error != PPN_OK)
         return error;
+    flows->shared_sync = node_shared_sync_open(&node->pool, flows->peers, flows->shared);
     struct node_log_sync_config sync = {&node->pool, flows->peers, flows->time, flows->log};
     flows->log_sync = node_log_sync_open(&sync);
     struct node_rekey_config rekey = {
@@ -107,7 +112,8 @@ enum ppn_error node_open_membership(struct node *node, const struct node_members
                                         {node, node_notify_gossip, node_notify_resumed}};
     flows->gossip = node_gossip_new(&gossip);
     return flows->log_sync != NULL && flows->rekey != NULL && flows->joins != NULL &&
-                   flows->join_server != NULL && flows->join_client != NULL && flows->gossip != NULL
+                   flows->join_server != NULL && flows->join_client != NULL &&
+                   flows->gossip != NULL && flows->shared_sync != NULL
                ? PPN_OK
                : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
@@ -115,6 +121,8 @@ enum ppn_error node_open_membership(struct node *node, const struct node_members
 void node_free_membership(struct node *node)
 {
     struct node_flows *flows = &node->flows;
+    node_shared_sync_close(flows->shared_sync);
+    node_shared_close(flows->shared);
     node_gossip_free(flows->gossip);
     node_join_client_free(flows->join_client);
     node_join_server_free(flows->join_server);

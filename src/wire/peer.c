@@ -193,6 +193,13 @@ static void payload(struct wire_codec *c, struct wire_peer_frame *frame)
     case WIRE_PEER_MOVE_ANSWER:
         wire_bin(c, &frame->move, 1, WIRE_OPAQUE_MAX);
         return;
+    case WIRE_PEER_SHARED:
+    case WIRE_PEER_SHARED_SUMMARY:
+        wire_bin(c, &frame->shared, 1, WIRE_OPAQUE_MAX);
+        return;
+    case WIRE_PEER_ALERTS:
+        wire_bin(c, &frame->alerts, 1, WIRE_OPAQUE_MAX);
+        return;
     case WIRE_PEER_FLEET:
         wire_bin(c, &frame->fleet, 1, WIRE_OPAQUE_MAX);
         return;

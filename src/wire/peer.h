@@ -73,6 +73,9 @@ enum wire_peer_rule {
     X(MOVE, 53, CONNECTION, 1)        /* an order or a status of a move */                         \
     X(MOVE_ASK, 54, OPENER, 1)        /* a question about a move */                                \
     X(MOVE_ANSWER, 55, ANSWERER, 1)   /* ends the stream */                                        \
+    X(SHARED, 87, CONNECTION, 1)      /* the record of a shared setting */                         \
+    X(SHARED_SUMMARY, 88, CONNECTION, 1) /* which records the sender has */                        \
+    X(ALERTS, 91, CONNECTION, 1)      /* what the sender has told, and its own troubles */         \
     X(API_REQUEST, 32, OPENER, 6)     /* method, path, query, body, flags */                       \
     X(API_HEAD, 33, ANSWERER, 2)      /* status, content type */                                   \
     X(API_DATA, 34, EITHER, 1)        /* body bytes; from the opener only if it set `streaming` */ \
@@ -216,6 +219,8 @@ struct wire_peer_frame {
         struct ppn_slice fleet;  /* wire/fleet.h */
         struct ppn_slice owners; /* OWNERS*: wire/ownership.h */
         struct ppn_slice move;   /* MOVE*: wire/move.h */
+        struct ppn_slice shared; /* SHARED*: wire/shared.h */
+        struct ppn_slice alerts; /* wire/alert.h */
         struct wire_join_note join;
         struct wire_transfer transfer;
         uint64_t known_digest;    /* VM_LIST_WANT, VM_CHANGED: digest of a VM list */

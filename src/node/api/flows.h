@@ -21,6 +21,8 @@ struct node_flows {
     struct node_join_server *join_server;
     struct node_join_client *join_client;
     struct node_gossip *gossip;
+    struct node_shared *shared;
+    struct node_shared_sync *shared_sync;
 
     struct node_mesh *mesh;
     struct node_relay *relay;
@@ -43,6 +45,7 @@ struct node_flows {
     struct node_spawn_target *spawn_target;
     struct node_moves *moves;
     struct node_copies *copies;
+    struct node_alerts *alerts;
 
     struct node_events *events;
     struct node_remote *remote;

@@ -44,7 +44,13 @@ struct node_news {
     void (*alarms)(void *context);
 };
 
-enum { NODE_FINDING_KVM, NODE_FINDING_POWER, NODE_FINDINGS };
+enum {
+    NODE_FINDING_KVM,
+    NODE_FINDING_POWER,
+    NODE_FINDING_DISKS,
+    NODE_FINDING_ALERTS,
+    NODE_FINDINGS
+};
 
 struct node_pool {
     struct node_options options;
@@ -77,7 +83,7 @@ struct node_pool {
     struct ppn_load load;                       /* likewise */
     bool disk_low;                              /* likewise: its disk is full, or nearly */
     bool battery_low;                           /* power.c: no VM may start */
-    struct ppn_finding findings[NODE_FINDINGS]; /* kvm.c and power.c */
+    struct ppn_finding findings[NODE_FINDINGS]; /* kvm.c, power.c and node/alerts */
 };
 
 /* ---- news ---- */

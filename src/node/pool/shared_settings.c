@@ -1,0 +1,511 @@
+// SPDX-License-Identifier: ISC
+#include "node/pool/shared_settings.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admission/admission.h"
+#include "base/assert.h"
+#include "base/log.h"
+#include "node/pool/pool.h"
+#include "os/os_clock.h"
+
+/* The records share the table META, because 0.2.0 does not open a store with a further table. */
+static const char key_prefix[] = "shared:";
+
+enum {
+    PREFIX_SIZE = sizeof(key_prefix) - 1,
+    REWRITE_S = 10,
+    WRITES_MAX = 256,
+    /* A revision is at most 2^44 times the number of entries in the log. So the revocation of a
+     * thief makes room above his records. Clocks in ms stay below half of that for centuries. */
+    REVISION_BITS = 44
+};
+
+struct row {
+    struct wire_shared record; /* its body points behind this struct */
+    json_t *value;
+    bool unwritten;
+    uint8_t body[];
+};
+
+struct write {
+    struct node_shared *shared; /* NULL: it is closed */
+    struct write *next;
+    char name[NODE_SHARED_NAME_MAX + 1];
+    struct row *own; /* of node_shared_set; NULL: the table has the row already */
+    node_shared_done_fn *done;
+    void *context;
+};
+
+struct node_shared {
+    const struct node_pool *pool;
+    struct row **rows; /* by name */
+    uint32_t count;
+    struct write *writes;
+    uint32_t write_count;
+    struct node_shared_watch *watches;
+    struct os_closure changed;
+    struct os_timer rewrite;
+    bool synced;
+};
+
+bool node_shared_trusted(const struct node_pool *pool, const struct ppn_node_id *member)
+{
+    struct node_member found;
+    return node_member_by_id(pool, member, &found) &&
+           (found.rights & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) == PPN_RIGHT_OPERATE;
+}
+
+static struct wire_shared as_seen_by(const struct node_pool *pool, const struct ppn_node_id *member,
+                                     const struct wire_shared *record)
+{
+    struct wire_shared seen = *record;
+    if (!record->for_all && !node_shared_trusted(pool, member))
+        seen.body = ppn_slice(NULL, 0);
+    return seen;
+}
+
+/* ---- the table ---- */
+
+static void free_row(struct row *row)
+{
+    if (row == NULL)
+        return;
+    sodium_memzero(row->body, row->record.body.size);
+    json_decref(row->value);
+    free(row);
+}
+
+/* NULL: the body is not JSON, or there is no memory. */
+static struct row *new_row(const struct wire_shared *record)
+{
+    size_t size = record->body.size;
+    struct row *row = calloc(1, sizeof(*row) + size);
+    if (row == NULL)
+        return NULL;
+    row->record = *record;
+    row->record.body = ppn_slice(row->body, size);
+    if (size == 0)
+        return row;
+    memcpy(row->body, record->body.data, size);
+    row->value = json_loadb((const char *)row->body + WIRE_SHARED_SALT_SIZE,
+                            size - WIRE_SHARED_SALT_SIZE, JSON_REJECT_DUPLICATES, NULL);
+    if (row->value != NULL)
+        return row;
+    free_row(row);
+    return NULL;
+}
+
+static uint32_t seek(const struct node_shared *shared, const char *name)
+{
+    uint32_t at = 0;
+    while (at < shared->count && strcmp(shared->rows[at]->record.name, name) < 0)
+        at++;
+    return at;
+}
+
+static struct row *find(const struct node_shared *shared, const char *name)
+{
+    uint32_t at = seek(shared, name);
+    return at < shared->count && strcmp(shared->rows[at]->record.name, name) == 0 ? shared->rows[at]
+                                                                                  : NULL;
+}
+
+static bool is_higher(const struct wire_shared *record, const struct row *had)
+{
+    if (had == NULL)
+        return true;
+    struct wire_shared_mark mark = wire_shared_mark(record), old = wire_shared_mark(&had->record);
+    return memcmp(mark.bytes, old.bytes, sizeof(mark.bytes)) > 0;
+}
+
+/* Takes the row. False: there was no room. */
+static bool put(struct node_shared *shared, struct row *row)
+{
+    uint32_t at = seek(shared, row->record.name);
+    struct row *had = find(shared, row->record.name);
+    if (had == NULL) {
+        struct row **rows = shared->count < NODE_SHARED_NAMES_MAX
+                                ? reallocarray(shared->rows, shared->count + 1, sizeof(*rows))
+                                : NULL;
+        if (rows == NULL) {
+            free_row(row);
+            return false;
+        }
+        memmove(rows + at + 1, rows + at, (shared->count++ - at) * sizeof(*rows));
+        shared->rows = rows;
+    }
+    free_row(had);
+    shared->rows[at] = row;
+    os_defer(shared->pool->loop, &shared->changed);
+    return true;
+}
+
+const json_t *node_shared_get(const struct node_shared *shared, const char *name)
+{
+    const struct row *row = find(shared, name);
+    return row != NULL ? row->value : NULL;
+}
+
+bool node_shared_next(const struct node_shared *shared, const char *prefix, uint32_t *cursor,
+                      struct node_shared_entry *entry)
+{
+    while (*cursor < shared->count) {
+        const struct row *row = shared->rows[(*cursor)++];
+        const struct wire_shared *record = &row->record;
+        if (strncmp(record->name, prefix, strlen(prefix)) != 0 || wire_shared_removed(record))
+            continue;
+        *entry = (struct node_shared_entry){record->name, row->value,
+                                            record->for_all ? NODE_SHARED_ALL : NODE_SHARED_PRIVATE,
+                                            record->signer, record->revision};
+        return true;
+    }
+    return false;
+}
+
+/* ---- the disk ---- */
+
+/* The last own record of this name that is being written. */
+static const struct row *pending(const struct node_shared *shared, const char *name)
+{
+    for (const struct write *at = shared->writes; at != NULL; at = at->next) {
+        if (at->own != NULL && strcmp(at->name, name) == 0)
+            return at->own;
+    }
+    return NULL;
+}
+
+static void finish_set(struct write *write, enum ppn_error error)
+{
+    struct node_shared *shared = write->shared;
+    struct ppn_failure failure = {0};
+    struct row *had = find(shared, write->name);
+    if (error != PPN_OK) {
+        free_row(write->own);
+        (void)!ppn_fail(&failure, error, "%s cannot write to its disk: %s", shared->pool->name,
+                        ppn_error_text(error));
+    } else if (!is_higher(&write->own->record, had)) {
+        free_row(write->own);
+        had->unwritten = true;
+        (void)!ppn_fail(&failure, PPN_ERROR_CONFLICT,
+                        "another machine changed this setting at the same time; try again");
+    } else if (!put(shared, write->own)) {
+        (void)!ppn_fail(&failure, PPN_ERROR_FULL, "there is no room for another shared setting");
+    }
+    os_timer_after(&shared->rewrite, ppn_ms(0));
+    if (write->done != NULL)
+        write->done(write->context, failure.code == PPN_OK ? NULL : &failure);
+}
+
+static void on_written(void *context, enum ppn_error error)
+{
+    struct write *write = context;
+    struct node_shared *shared = write->shared;
+    if (shared == NULL) {
+        free_row(write->own);
+        free(write);
+        return;
+    }
+    struct write **at = &shared->writes;
+    while (*at != write)
+        at = &(*at)->next;
+    *at = write->next;
+    shared->write_count--;
+    if (write->own != NULL) {
+        finish_set(write, error);
+    } else if (error != PPN_OK) {
+        find(shared, write->name)->unwritten = true;
+        os_timer_after(&shared->rewrite, ppn_seconds(REWRITE_S));
+    }
+    free(write);
+}
+
+/* NULL: too many writes wait, or there is no memory. */
+static struct write *submit(struct node_shared *shared, const struct wire_shared *record)
+{
+    char key[PREFIX_SIZE + NODE_SHARED_NAME_MAX];
+    size_t capacity = record->body.size + WIRE_SHARED_RECORD_MAX - WIRE_SHARED_BODY_MAX;
+    size_t name_size = strlen(record->name);
+    struct store_batch batch;
+    struct write *write = shared->write_count < WRITES_MAX ? malloc(sizeof(*write)) : NULL;
+    uint8_t *bytes = write != NULL ? malloc(capacity) : NULL;
+    if (bytes == NULL) {
+        free(write);
+        return NULL;
+    }
+    *write = (struct write){.shared = shared, .next = shared->writes};
+    memcpy(write->name, record->name, sizeof(write->name));
+    shared->writes = write;
+    shared->write_count++;
+    struct ppn_writer writer = ppn_writer(bytes, capacity);
+    enum ppn_error error = wire_shared_encode(record, &writer);
+    PPN_ASSERT(error == PPN_OK);
+    memcpy(key, key_prefix, PREFIX_SIZE);
+    memcpy(key + PREFIX_SIZE, record->name, name_size);
+    store_batch_init(&batch);
+    store_batch_put(&batch, STORE_META, ppn_slice(key, PREFIX_SIZE + name_size),
+                    ppn_written(&writer));
+    store_commit(shared->pool->store, &batch, on_written, write);
+    free(bytes);
+    return write;
+}
+
+/* A row waits while an own record of its name is written: that one may be higher. */
+static void rewrite(void *context)
+{
+    struct node_shared *shared = context;
+    for (uint32_t i = 0; i < shared->count; i++) {
+        struct row *row = shared->rows[i];
+        if (!row->unwritten || pending(shared, row->record.name) != NULL)
+            continue;
+        if (submit(shared, &row->record) == NULL) {
+            os_timer_after(&shared->rewrite, ppn_seconds(1));
+            return;
+        }
+        row->unwritten = false;
+    }
+}
+
+/* ---- own records ---- */
+
+static uint64_t revision_max(const struct node_pool *pool)
+{
+    return (uint64_t)admission_entry_count(pool->log) << REVISION_BITS;
+}
+
+static uint64_t next_revision(const struct node_shared *shared, const char *name)
+{
+    const struct row *before[] = {find(shared, name), pending(shared, name)};
+    int64_t now = os_clock_wall().unix_ms;
+    uint64_t revision = now > 0 && now >> (REVISION_BITS - 1) == 0 ? (uint64_t)now : 1;
+    for (size_t i = 0; i < sizeof(before) / sizeof(before[0]); i++) {
+        if (before[i] != NULL && before[i]->record.revision >= revision)
+            revision = before[i]->record.revision + 1;
+    }
+    return revision;
+}
+
+static struct row *sign(const struct node_shared *shared, struct wire_shared *record,
+                        const json_t *value, size_t size)
+{
+    const struct node_pool *pool = shared->pool;
+    uint8_t *body = malloc(WIRE_SHARED_SALT_SIZE + size);
+    if (body == NULL)
+        return NULL;
+    if (value != NULL) {
+        randombytes_buf(body, WIRE_SHARED_SALT_SIZE);
+        (void)json_dumpb(value, (char *)body + WIRE_SHARED_SALT_SIZE, size, JSON_COMPACT);
+        record->body = ppn_slice(body, WIRE_SHARED_SALT_SIZE + size);
+    }
+    wire_shared_sign(&pool->network, record, pool->identity.secret_key);
+    struct row *row = new_row(record);
+    sodium_memzero(body, WIRE_SHARED_SALT_SIZE + size);
+    free(body);
+    return row;
+}
+
+enum ppn_error node_shared_set(struct node_shared *shared, const char *name, const json_t *value,
+                               enum node_shared_audience audience, node_shared_done_fn *done,
+                               void *context, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = shared->pool;
+    PPN_ASSERT(wire_shared_name_valid(name));
+    PPN_ASSERT(value == NULL || json_is_object(value) || json_is_array(value));
+    struct wire_shared record = {.revision = next_revision(shared, name),
+                                 .for_all = audience == NODE_SHARED_ALL,
+                                 .signer = pool->identity.id};
+    size_t size = value != NULL ? json_dumpb(value, NULL, 0, JSON_COMPACT) : 0;
+    if (!node_shared_trusted(pool, &pool->identity.id))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "%s may not change settings of the pool; use a machine of your own that "
+                        "has the right operate (ppn nodes shows them)",
+                        pool->name);
+    if (size > NODE_SHARED_VALUE_MAX)
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the setting %s has more than %d bytes", name,
+                        NODE_SHARED_VALUE_MAX);
+    if (find(shared, name) == NULL && shared->count == NODE_SHARED_NAMES_MAX)
+        return ppn_fail(failure, PPN_ERROR_FULL,
+                        "the pool has had %d shared settings; use an earlier name again",
+                        NODE_SHARED_NAMES_MAX);
+    if (record.revision > revision_max(pool))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "a machine has blocked the setting %s; revoke that machine first", name);
+    (void)ppn_text_copy(record.name, sizeof(record.name), name);
+    struct row *row = sign(shared, &record, value, size);
+    struct write *write = row != NULL ? submit(shared, &row->record) : NULL;
+    if (write == NULL) {
+        free_row(row);
+        return ppn_fail(failure, PPN_ERROR_BUSY, "%s cannot take the setting now; try again",
+                        pool->name);
+    }
+    write->own = row;
+    write->done = done;
+    write->context = context;
+    return PPN_OK;
+}
+
+void node_shared_forget(struct node_shared *shared, const void *context)
+{
+    for (struct write *at = shared->writes; at != NULL; at = at->next) {
+        if (at->context == context)
+            at->done = NULL;
+    }
+}
+
+/* ---- records of others ---- */
+
+bool node_shared_record(const struct node_shared *shared, uint32_t index,
+                        const struct ppn_node_id *member, struct wire_shared *record)
+{
+    if (index < shared->count)
+        *record = as_seen_by(shared->pool, member, &shared->rows[index]->record);
+    return index < shared->count;
+}
+
+static const char *learn(struct node_shared *shared, const struct wire_shared *record)
+{
+    struct row *row = new_row(record);
+    if (row == NULL)
+        return "its value is not JSON";
+    row->unwritten = true;
+    os_timer_after(&shared->rewrite, ppn_ms(0));
+    return put(shared, row) ? NULL : "there are too many settings";
+}
+
+const char *node_shared_take(struct node_shared *shared, const struct ppn_node_id *sender,
+                             const struct wire_shared *record)
+{
+    const struct node_pool *pool = shared->pool;
+    struct wire_shared seen = as_seen_by(pool, &pool->identity.id, record);
+    bool entitled = record->for_all || node_shared_trusted(pool, &pool->identity.id);
+    /* Otherwise a member could take a value away by passing its record on without it. */
+    if (entitled && record->body.size == 0 && !wire_shared_removed(record))
+        return NULL;
+    if (!is_higher(&seen, find(shared, record->name)))
+        return NULL;
+    /* A trusted sender took the record while its signer was still trusted. */
+    if (!node_shared_trusted(pool, &record->signer) && !node_shared_trusted(pool, sender))
+        return "its signer may not change settings";
+    if (record->revision > revision_max(pool))
+        return "its revision is too high";
+    if (!wire_shared_signed(&pool->network, record))
+        return "its signature is wrong";
+    return learn(shared, &seen);
+}
+
+void node_shared_members(struct node_shared *shared)
+{
+    const struct node_pool *pool = shared->pool;
+    struct node_member self;
+    /* A lease that has ended may be renewed, and this may be the only copy of a password. */
+    if (!node_member_by_id(pool, &pool->identity.id, &self) ||
+        (self.rights & PPN_RIGHT_RENTED) == 0)
+        return;
+    for (uint32_t i = 0; i < shared->count; i++) {
+        struct wire_shared seen = as_seen_by(pool, &self.id, &shared->rows[i]->record);
+        if (seen.body.size != shared->rows[i]->record.body.size)
+            (void)learn(shared, &seen);
+    }
+}
+
+/* A member that is not trusted lacks values, so it counts only where no other can. */
+static bool is_enough(const struct node_pool *pool, const struct ppn_node_id *asked)
+{
+    struct node_member member;
+    uint32_t cursor = 0;
+    if (asked != NULL && node_shared_trusted(pool, asked))
+        return true;
+    while (node_member_next(pool, &cursor, &member)) {
+        if (!ppn_node_id_equal(&member.id, &pool->identity.id) &&
+            (asked == NULL || node_shared_trusted(pool, &member.id)))
+            return false;
+    }
+    return true;
+}
+
+void node_shared_level_with(struct node_shared *shared, const struct ppn_node_id *member)
+{
+    if (shared->synced || !is_enough(shared->pool, member))
+        return;
+    shared->synced = true;
+    os_defer(shared->pool->loop, &shared->changed);
+}
+
+bool node_shared_synced(const struct node_shared *shared)
+{
+    return shared->synced || is_enough(shared->pool, NULL);
+}
+
+/* ---- news, opening and closing ---- */
+
+void node_shared_watch(struct node_shared *shared, struct node_shared_watch *watch)
+{
+    watch->next = shared->watches;
+    shared->watches = watch;
+}
+
+void node_shared_unwatch(struct node_shared *shared, const struct node_shared_watch *watch)
+{
+    struct node_shared_watch **at = &shared->watches;
+    while (*at != NULL && *at != watch)
+        at = &(*at)->next;
+    if (*at != NULL)
+        *at = watch->next;
+}
+
+static void tell_changed(void *context)
+{
+    const struct node_shared *shared = context;
+    for (struct node_shared_watch *at = shared->watches, *next = NULL; at != NULL; at = next) {
+        next = at->next;
+        at->changed(at->context);
+    }
+}
+
+static bool load(void *context, struct ppn_slice key, struct ppn_slice value, enum ppn_error error)
+{
+    struct wire_shared record;
+    (void)key;
+    bool sound = error == PPN_OK && wire_shared_decode(value, &record) == PPN_OK;
+    struct row *row = sound ? new_row(&record) : NULL;
+    if (row == NULL || !put(context, row))
+        ppn_log(PPN_LOG_WARN, "setting-unreadable", "text=\"other members will send it again\"");
+    return true;
+}
+
+enum ppn_error node_shared_open(const struct node_pool *pool, struct node_shared **out,
+                                struct ppn_failure *failure)
+{
+    struct node_shared *shared = calloc(1, sizeof(*shared));
+    if (shared == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    shared->pool = pool;
+    os_closure_init(&shared->changed, tell_changed, shared);
+    os_timer_init(&shared->rewrite, pool->loop, rewrite, shared);
+    enum ppn_error error =
+        store_scan(pool->store, STORE_META, ppn_slice(key_prefix, PREFIX_SIZE), load, shared);
+    os_defer_cancel(pool->loop, &shared->changed);
+    if (error != PPN_OK) {
+        node_shared_close(shared);
+        return ppn_fail(failure, error, "cannot read the settings of the pool: %s",
+                        ppn_error_text(error));
+    }
+    *out = shared;
+    return PPN_OK;
+}
+
+void node_shared_close(struct node_shared *shared)
+{
+    if (shared == NULL)
+        return;
+    for (struct write *at = shared->writes; at != NULL; at = at->next)
+        at->shared = NULL;
+    os_timer_stop(&shared->rewrite);
+    os_defer_cancel(shared->pool->loop, &shared->changed);
+    for (uint32_t i = 0; i < shared->count; i++)
+        free_row(shared->rows[i]);
+    free((void *)shared->rows);
+    free(shared);
+}

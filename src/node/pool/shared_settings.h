@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Shared settings: small named JSON values that the whole pool has, such as the places of backups
+ * and the channels of alerts (docs/internals/shared-settings.md). A *trusted* member has `operate`
+ * and is not rented.
+ *
+ * Each name is absent, or has one signed record. A record is replaced only by a higher one.
+ *
+ *   absent -> whole      node_shared_set here, or a record from a member
+ *   absent -> withheld   a private record, on a member that is not trusted: it has no value
+ *   whole  -> withheld   a higher record is private, or this member is no longer trusted
+ *   any    -> removed    a record without a value; it stays, so that no old value returns
+ *
+ * Invariants:
+ *   1. Only a trusted member makes a record.
+ *   2. The value of a private record is sent only to trusted members.
+ *   3. A record is on the disk of its signer before anybody sees it, the signer included.
+ *   4. Members that reach each other, also through others, come to have the same records.
+ *
+ *   failure                          result
+ *   the disk is full at a set        the set fails, and nothing has changed
+ *   the disk is full at a receiver   it uses the record, and writes it when there is room
+ *   a member is off or cut off       it gets the records when it meets any member that has them
+ *   two members set one name         the later one by their clocks wins whole; nothing is merged
+ *   a stored record is damaged       it is skipped, and other members send it again
+ *   the signer is revoked            its records stay; a trusted member can replace them
+ *   a member runs 0.2.0              it has no settings, and passes none on
+ *
+ * Values may hold secrets. Keep them out of logs, argument lists and answers of the API. */
+
+#include <jansson.h>
+
+#include "base/error.h"
+#include "wire/shared.h"
+
+struct node_pool;
+struct node_shared;
+
+enum {
+    NODE_SHARED_NAME_MAX = WIRE_SHARED_NAME_MAX,   /* of [a-z0-9./-] */
+    NODE_SHARED_VALUE_MAX = WIRE_SHARED_VALUE_MAX, /* as compact JSON */
+    NODE_SHARED_NAMES_MAX = WIRE_SHARED_NAMES_MAX  /* removed names count too */
+};
+
+enum node_shared_audience {
+    NODE_SHARED_PRIVATE, /* only trusted members get the value */
+    NODE_SHARED_ALL      /* rented machines too, and members without `operate` */
+};
+
+struct node_shared_entry {
+    const char *name;
+    const json_t *value; /* NULL: withheld from this member */
+    enum node_shared_audience audience;
+    struct ppn_node_id signer;
+    uint64_t revision;
+};
+
+/* Loads the stored records. */
+enum ppn_error node_shared_open(const struct node_pool *pool, struct node_shared **shared,
+                                struct ppn_failure *failure) PPN_CHECK;
+/* Pending callbacks are not called any more. NULL is allowed. */
+void node_shared_close(struct node_shared *shared);
+
+/* ---- reading: the results are borrowed until the caller returns to the loop ---- */
+
+/* NULL: absent, removed or withheld. */
+const json_t *node_shared_get(const struct node_shared *shared, const char *name);
+/* The settings whose names start with `prefix`, in the order of their names, without the removed
+ * ones. Start with *cursor = 0; false at the end. */
+bool node_shared_next(const struct node_shared *shared, const char *prefix, uint32_t *cursor,
+                      struct node_shared_entry *entry);
+/* Whether this node has had all records of another member since it started, or has nobody to ask.
+ * It stays false while all others are off, so wait for it only for a limited time. */
+bool node_shared_synced(const struct node_shared *shared);
+bool node_shared_trusted(const struct node_pool *pool, const struct ppn_node_id *member);
+
+/* ---- writing ---- */
+
+/* Called once, from the loop. failure NULL: the value is on this disk and can be read. */
+typedef void node_shared_done_fn(void *context, const struct ppn_failure *failure);
+
+/* `value` is an object or an array, and is copied; NULL removes the setting. Until `done` (it may
+ * be NULL), readers see the old value. Of several calls the last wins. After an error `done` is not
+ * called: UNAUTHORIZED (this node is not trusted), TOO_BIG, FULL, BUSY. */
+enum ppn_error node_shared_set(struct node_shared *shared, const char *name, const json_t *value,
+                               enum node_shared_audience audience, node_shared_done_fn *done,
+                               void *context, struct ppn_failure *failure) PPN_CHECK;
+/* Cancels the callbacks with this context. Their writes go on. */
+void node_shared_forget(struct node_shared *shared, const void *context);
+
+/* ---- news: the owner embeds the struct, and ends the watch before node_shared_close ---- */
+
+struct node_shared_watch {
+    void (*changed)(void *context); /* from the loop, once for many changes, also for own ones */
+    void *context;
+    struct node_shared_watch *next;
+};
+
+void node_shared_watch(struct node_shared *shared, struct node_shared_watch *watch);
+void node_shared_unwatch(struct node_shared *shared, const struct node_shared_watch *watch);
+
+/* ---- for replication (node/membership/shared_sync.h) ---- */
+
+/* The record at this index as `member` may have it. False at the end. */
+bool node_shared_record(const struct node_shared *shared, uint32_t index,
+                        const struct ppn_node_id *member, struct wire_shared *record);
+/* NULL: the record is taken, or is not needed. Otherwise the reason for people. */
+const char *node_shared_take(struct node_shared *shared, const struct ppn_node_id *sender,
+                             const struct wire_shared *record);
+/* This node has all records that `member` has. */
+void node_shared_level_with(struct node_shared *shared, const struct ppn_node_id *member);
+/* Members or their rights changed. */
+void node_shared_members(struct node_shared *shared);

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: ISC
+#include "wire/shared.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "wire/codec.h"
+
+static const char domain[] = "ppn-shared-setting-1";
+
+enum {
+    SHARED_MAJOR = 1,
+    PART_SIZE = 8,
+    TRANSCRIPT_MAX = sizeof(domain) + PPN_HASH_SIZE + sizeof(struct wire_shared)
+};
+
+_Static_assert(WIRE_SHARED_RECORD_MAX + 64 <= PPN_FRAME_MAX, "a record fits a frame");
+_Static_assert(WIRE_SHARED_SIGNATURE_SIZE == crypto_sign_BYTES, "an Ed25519 signature");
+
+static const struct wire_scan_limits limits = {.bytes_max = WIRE_SHARED_RECORD_MAX,
+                                               .items_max = 64,
+                                               .depth_max = WIRE_DEPTH_MAX,
+                                               .minimal = true};
+
+bool wire_shared_name_valid(const char *name)
+{
+    size_t size = strlen(name);
+    for (size_t i = 0; i < size; i++) {
+        if ((name[i] < 'a' || name[i] > 'z') && (name[i] < '-' || name[i] > '9'))
+            return false;
+    }
+    return size > 0 && size <= WIRE_SHARED_NAME_MAX;
+}
+
+bool wire_shared_removed(const struct wire_shared *record)
+{
+    return ppn_all_zero(record->hash.bytes, PPN_HASH_SIZE);
+}
+
+static struct ppn_slice transcript(const struct ppn_hash *network, const struct wire_shared *record,
+                                   uint8_t to[static TRANSCRIPT_MAX])
+{
+    struct ppn_writer writer = ppn_writer(to, TRANSCRIPT_MAX);
+    ppn_write(&writer, ppn_slice(domain, sizeof(domain)));
+    ppn_write(&writer, ppn_slice(network->bytes, PPN_HASH_SIZE));
+    ppn_write(&writer, ppn_slice(record->name, strlen(record->name) + 1));
+    ppn_write_u64(&writer, record->revision);
+    ppn_write_u8(&writer, record->for_all);
+    ppn_write(&writer, ppn_slice(record->signer.bytes, PPN_ID_SIZE));
+    ppn_write(&writer, ppn_slice(record->hash.bytes, PPN_HASH_SIZE));
+    PPN_ASSERT(!writer.overflow);
+    return ppn_written(&writer);
+}
+
+static struct ppn_hash hash_of(struct ppn_slice bytes)
+{
+    struct ppn_hash hash = {0};
+    if (bytes.size > 0)
+        crypto_hash_sha256(hash.bytes, bytes.data, bytes.size);
+    return hash;
+}
+
+void wire_shared_sign(const struct ppn_hash *network, struct wire_shared *record,
+                      const uint8_t *secret_key)
+{
+    uint8_t buffer[TRANSCRIPT_MAX];
+    record->hash = hash_of(record->body);
+    struct ppn_slice bytes = transcript(network, record, buffer);
+    crypto_sign_detached(record->signature, NULL, bytes.data, bytes.size, secret_key);
+}
+
+bool wire_shared_signed(const struct ppn_hash *network, const struct wire_shared *record)
+{
+    uint8_t buffer[TRANSCRIPT_MAX];
+    struct ppn_slice bytes = transcript(network, record, buffer);
+    if (crypto_sign_verify_detached(record->signature, bytes.data, bytes.size,
+                                    record->signer.bytes) != 0)
+        return false;
+    struct ppn_hash hash = hash_of(record->body);
+    return record->body.size == 0 || memcmp(hash.bytes, record->hash.bytes, PPN_HASH_SIZE) == 0;
+}
+
+static void record_fields(struct wire_codec *c, struct wire_shared *record)
+{
+    wire_message(c, SHARED_MAJOR, 8);
+    wire_text(c, record->name, WIRE_SHARED_NAME_MAX);
+    wire_u64(c, &record->revision);
+    wire_bool(c, &record->for_all);
+    wire_bytes(c, record->signer.bytes, PPN_ID_SIZE);
+    wire_bytes(c, record->hash.bytes, PPN_HASH_SIZE);
+    wire_bytes(c, record->signature, sizeof(record->signature));
+    wire_bin(c, &record->body, 0, WIRE_SHARED_BODY_MAX);
+    wire_end(c);
+}
+
+enum ppn_error wire_shared_encode(const struct wire_shared *record, struct ppn_writer *writer)
+{
+    struct wire_codec c = wire_writing(writer);
+    record_fields(&c, (struct wire_shared *)record);
+    return wire_finish(&c);
+}
+
+enum ppn_error wire_shared_decode(struct ppn_slice bytes, struct wire_shared *record)
+{
+    struct wire_codec c = wire_reading(bytes, &limits);
+    memset(record, 0, sizeof(*record));
+    record_fields(&c, record);
+    if (!wire_shared_name_valid(record->name) ||
+        (record->body.size > 0 && record->body.size <= WIRE_SHARED_SALT_SIZE))
+        wire_fail(&c, PPN_ERROR_INVALID);
+    return wire_finish(&c);
+}
+
+struct wire_shared_mark wire_shared_mark(const struct wire_shared *record)
+{
+    struct wire_shared_mark mark;
+    struct ppn_hash name = hash_of(ppn_slice(record->name, strlen(record->name)));
+    struct ppn_writer writer = ppn_writer(mark.bytes, sizeof(mark.bytes));
+    ppn_write(&writer, ppn_slice(name.bytes, PART_SIZE));
+    ppn_write_u64(&writer, record->revision);
+    ppn_write(&writer, ppn_slice(record->signature, PART_SIZE));
+    ppn_write_u8(&writer, record->body.size > 0);
+    PPN_ASSERT(writer.size == sizeof(mark.bytes));
+    return mark;
+}
+
+bool wire_shared_is_news(const struct wire_shared_mark *mark, struct ppn_slice marks)
+{
+    for (size_t at = 0; at < marks.size; at += WIRE_SHARED_MARK_SIZE) {
+        if (memcmp(mark->bytes, marks.data + at, PART_SIZE) == 0)
+            return memcmp(mark->bytes, marks.data + at, WIRE_SHARED_MARK_SIZE) > 0;
+    }
+    return true;
+}
+
+static void summary_fields(struct wire_codec *c, struct wire_shared_summary *summary)
+{
+    wire_message(c, SHARED_MAJOR, 3);
+    wire_packed(c, &summary->marks, WIRE_SHARED_MARK_SIZE, WIRE_SHARED_NAMES_MAX);
+    wire_bool(c, &summary->answer);
+    wire_end(c);
+}
+
+enum ppn_error wire_shared_summary_encode(const struct wire_shared_summary *summary,
+                                          struct ppn_writer *writer)
+{
+    struct wire_codec c = wire_writing(writer);
+    summary_fields(&c, (struct wire_shared_summary *)summary);
+    return wire_finish(&c);
+}
+
+enum ppn_error wire_shared_summary_decode(struct ppn_slice bytes,
+                                          struct wire_shared_summary *summary)
+{
+    struct wire_codec c = wire_reading(bytes, &limits);
+    summary_fields(&c, summary);
+    return wire_finish(&c);
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The records of shared settings, as they are signed, sent and stored, and the summary by which two
+ * members find out what the other lacks (docs/internals/shared-settings.md). */
+
+#include "base/id.h"
+#include "base/slice.h"
+
+enum {
+    WIRE_SHARED_NAME_MAX = 127,
+    WIRE_SHARED_VALUE_MAX = 128 * 1024,
+    WIRE_SHARED_NAMES_MAX = 1024,
+    WIRE_SHARED_SALT_SIZE = 16, /* so that nobody guesses a withheld password from its hash */
+    WIRE_SHARED_SIGNATURE_SIZE = 64,
+    WIRE_SHARED_BODY_MAX = WIRE_SHARED_SALT_SIZE + WIRE_SHARED_VALUE_MAX,
+    WIRE_SHARED_RECORD_MAX = WIRE_SHARED_BODY_MAX + 512,
+    WIRE_SHARED_MARK_SIZE = 25,
+    WIRE_SHARED_SUMMARY_MAX = WIRE_SHARED_NAMES_MAX * WIRE_SHARED_MARK_SIZE + 16
+};
+
+struct wire_shared {
+    char name[WIRE_SHARED_NAME_MAX + 1];
+    uint64_t revision;
+    bool for_all;
+    struct ppn_node_id signer;
+    struct ppn_hash hash; /* SHA-256 of the body; zero: the setting is removed */
+    uint8_t signature[WIRE_SHARED_SIGNATURE_SIZE];
+    struct ppn_slice body; /* the salt, then JSON; borrowed; empty: removed or withheld */
+};
+
+bool wire_shared_name_valid(const char *name);
+bool wire_shared_removed(const struct wire_shared *record);
+
+/* Fills in the hash and the signature. */
+void wire_shared_sign(const struct ppn_hash *network, struct wire_shared *record,
+                      const uint8_t *secret_key);
+/* Checks the signature, and the body if there is one. */
+bool wire_shared_signed(const struct ppn_hash *network, const struct wire_shared *record);
+
+enum ppn_error wire_shared_encode(const struct wire_shared *record,
+                                  struct ppn_writer *writer) PPN_CHECK;
+enum ppn_error wire_shared_decode(struct ppn_slice bytes, struct wire_shared *record) PPN_CHECK;
+
+/* A record in a summary: 8 bytes of the hash of its name, the revision, 8 bytes of the signature,
+ * and 1 if it has its body. Of two marks for one name, memcmp finds the higher record. */
+struct wire_shared_mark {
+    uint8_t bytes[WIRE_SHARED_MARK_SIZE];
+};
+
+struct wire_shared_mark wire_shared_mark(const struct wire_shared *record);
+/* Whether the mark is higher than that of its name among `marks`, or has none there. */
+bool wire_shared_is_news(const struct wire_shared_mark *mark, struct ppn_slice marks);
+
+struct wire_shared_summary {
+    struct ppn_slice marks; /* back to back; borrowed */
+    bool answer;            /* false: the receiver sends its own summary back */
+};
+
+enum ppn_error wire_shared_summary_encode(const struct wire_shared_summary *summary,
+                                          struct ppn_writer *writer) PPN_CHECK;
+enum ppn_error wire_shared_summary_decode(struct ppn_slice bytes,
+                                          struct wire_shared_summary *summary) PPN_CHECK;
