@@ -29,14 +29,14 @@
  *   death in `promote`, arrival discarded the replica is still whole: promote it again
  *   death after the arrival is accepted   the replica removes itself
  *
- * Call everything from the loop. Steps run one at a time for each replica: a second one fails with
- * BUSY, but `check` and `promote` wait for their turn. The scrub gives way to all. `done` comes
- * once, never from inside the call; failure is NULL at success. */
+ * Call everything from the loop. The steps of one replica run in turn; at most VM_REPLICA_STEPS_MAX
+ * may be unfinished. `done` comes once, never from inside the call; failure is NULL at success. */
 
 #include "vm/move/vm_departure.h"
 
 enum {
     VM_REPLICAS_MAX = 512,
+    VM_REPLICA_STEPS_MAX = 8,
     VM_REPLICA_BLOCK_BITS = 16, /* of its table (vm_sums.h) */
     VM_REPLICA_TIME_WRITE_S = 900,
     VM_REPLICA_LOOK_S = 10,             /* between looks at the sizes and times of the files */
@@ -109,7 +109,7 @@ struct vm_replica_status vm_replica_status(const struct vm_replica *replica);
 const char *vm_replica_state_name(enum vm_replica_state state);
 
 /* Finds the replica, or makes an EMPTY one. The base image and the room of this config are kept for
- * it from now on. FULL; VERSION: it is NEWER. */
+ * it from now on. FULL; VERSION: it is NEWER; BUSY: it was removed a moment ago. */
 enum ppn_error vm_replica_open(struct vm_replicas *replicas, const struct ppn_request_id *id,
                                const struct ppn_vm_config *config, struct vm_replica **replica,
                                struct ppn_failure *failure) PPN_CHECK;
@@ -117,7 +117,7 @@ enum ppn_error vm_replica_open(struct vm_replicas *replicas, const struct ppn_re
 /* Ends its step, whose `done` comes with CANCELLED, and deletes the folder in the background. End
  * pulls into it first. REFUSED: it is UNREADABLE or NEWER, and stays. */
 enum ppn_error vm_replica_remove(struct vm_replica *replica, struct ppn_failure *failure) PPN_CHECK;
-/* The caller goes away: no `done` with this context comes. The step goes on. */
+/* The caller goes away: no `done` with this context comes. A step that has begun goes on. */
 void vm_replica_detach(struct vm_replica *replica, const void *context);
 
 /* ---- increments ---- */
@@ -136,7 +136,7 @@ enum vm_increment_kind {
     VM_INCREMENT_RESYNC   /* the blocks that differ from the sums that were offered at `from` */
 };
 
-struct vm_increment {
+struct vm_replica_increment {
     enum vm_increment_kind kind;
     struct ppn_request_id from;
     struct vm_replica_origin origin; /* afterwards */
@@ -150,7 +150,7 @@ struct vm_increment {
  * status: the point is the old one, or the new one. STALE: a lower epoch. CONFLICT: it does not fit
  * the replica's point or state, or the replica is promoted. INVALID: the files are bad, or the disk
  * is larger than the record says. CORRUPT: the replica is damaged. NO_SPACE; NOT_FOUND; BUSY. */
-void vm_replica_apply(struct vm_replica *replica, const struct vm_increment *increment,
+void vm_replica_apply(struct vm_replica *replica, const struct vm_replica_increment *increment,
                       vm_done_fn *done, void *context);
 
 /* "Nothing has changed since this point": only the time moves on, at once. STALE, CONFLICT. */
