@@ -1257,6 +1257,7 @@ components:
         copy_unix_ms: { type: integer, description: "the copy has all that the guest wrote before this; 0: no copy" }
         copy_note: { type: string, description: why the copy is missing or behind }
         has_keepers: { type: boolean, description: restart_elsewhere is in force }
+        keeper_note: { type: string, description: "why restart_elsewhere is not in force, or a warning about it" }
         backup_unix_ms: { type: integer, description: "the time of the data in the newest complete backup; 0: none" }
         backup_node: { type: string, description: the only machine that reaches that backup }
         backup_note: { type: string, description: why the last backup failed }

@@ -38,6 +38,7 @@ struct ppn_protection_status {
     int64_t copy_unix_ms; /* the copy has all that the guest wrote before this */
     char copy_note[PPN_PROTECTION_NOTE_MAX + 1];
     bool automatic;         /* it has keepers, so it starts from its copy without a person */
+    char keeper_note[PPN_PROTECTION_NOTE_MAX + 1];
     int64_t backup_unix_ms; /* the data of the newest complete backup */
     char backup_node[PPN_NAME_MAX + 1]; /* the only machine that reaches that backup, or "" */
     char backup_note[PPN_PROTECTION_NOTE_MAX + 1];

@@ -118,6 +118,7 @@ static const struct ppn_field status_rows[] = {
     {STATUS(protection.proof_boot_s, "proof_boot_s", NUMBER), .flags = SHOWN, .tag = 14,
      .max = UINT32_MAX},
     {STATUS(protection.proof_note, "proof_note", TEXT), .flags = SHOWN | EMPTY, .tag = 15},
+    {STATUS(protection.keeper_note, "keeper_note", TEXT), .flags = SHOWN | EMPTY, .tag = 20},
 };
 
 const struct ppn_fields ppn_vm_config_fields = {config_rows,

@@ -217,6 +217,7 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
         node_time_frame(node->flows.time, link, frame);
         return PPN_OK;
     case WIRE_PEER_ALERTS:
+    case WIRE_PEER_LEASE:
     case WIRE_PEER_HELLO:
     case WIRE_PEER_PROOF:
     case WIRE_PEER_VM_LIST:

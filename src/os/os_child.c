@@ -412,6 +412,11 @@ enum ppn_error os_child_adopt(struct os_loop *loop, pid_t pid, int pidfd, os_chi
     return PPN_OK;
 }
 
+int os_child_pidfd(const struct os_child *child)
+{
+    return child->pidfd;
+}
+
 pid_t os_child_pid(const struct os_child *child)
 {
     return child->pid;

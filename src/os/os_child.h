@@ -100,6 +100,8 @@ enum ppn_error os_child_adopt(struct os_loop *loop, pid_t pid, int pidfd, os_chi
                               struct ppn_failure *failure) PPN_CHECK;
 
 pid_t os_child_pid(const struct os_child *child);
+/* The child still owns it. */
+int os_child_pidfd(const struct os_child *child);
 /* A signal to the process group (to the process alone if adopted). */
 void os_child_signal(struct os_child *child, int number);
 /* SIGTERM now, SIGKILL after `grace`; on_exit follows. */

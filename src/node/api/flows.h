@@ -44,6 +44,7 @@ struct node_flows {
     struct node_spawn_origin *spawn_origin;
     struct node_spawn_target *spawn_target;
     struct node_moves *moves;
+    struct node_leases *leases;
     struct node_copies *copies;
     struct node_alerts *alerts;
 

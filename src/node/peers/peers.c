@@ -561,6 +561,14 @@ void node_peers_epoch(struct node_peers *peers, const struct ppn_node_id *peer, 
     }
 }
 
+void node_peers_doubt(struct node_peers *peers, const struct ppn_node_id *peer)
+{
+    struct node_link *link = find_link(peers, peer);
+    if (link != NULL && link->proven &&
+        node_link_send(link, &(struct wire_peer_frame){.kind = WIRE_PEER_PING}) == PPN_OK)
+        link->answer_by = ppn_after(os_now(peers->pool->loop), ppn_seconds(NODE_ANSWER_S));
+}
+
 void node_peers_drop(struct node_peers *peers, const struct ppn_node_id *peer)
 {
     struct node_link *link = peers->links;

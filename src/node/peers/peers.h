@@ -82,6 +82,10 @@ enum ppn_error node_peers_send(struct node_peers *peers, const struct ppn_node_i
  * answers. */
 void node_peers_epoch(struct node_peers *peers, const struct ppn_node_id *peer, uint32_t epoch);
 
+/* The same for a peer that has not answered for long. After an outage TCP repeats so rarely that a
+ * new connection is faster. */
+void node_peers_doubt(struct node_peers *peers, const struct ppn_node_id *peer);
+
 /* Answers on the connection that a frame came over (stream as in the frame). */
 enum ppn_error node_link_send(struct node_link *link,
                               const struct wire_peer_frame *frame) PPN_CHECK;

@@ -85,6 +85,7 @@ void vm_process_ended(struct vm *vm)
     vm->host_off = false;
     vm->halted = false;
     vm->forced = false;
+    vm->fenced = false;
     vm->boot = (struct vm_boot){0};
     vm_sizes_catch_up(vm);
     vm->running = PPN_NEVER;
@@ -286,7 +287,7 @@ static void on_time(struct vm *vm, struct ppn_instant now, struct vm_update *upd
         vm->start_deadline = PPN_NEVER;
         /* The last command of a task may keep QEMU busy for longer than the daemon was away. */
         bool tasked = vm->hold[0] || vm->record.transit.overlays > 0;
-        if (tasked && vm->boot.adopted && !vm->answers)
+        if ((tasked || vm->fenced) && vm->boot.adopted && !vm->answers)
             vm->start_deadline = ppn_after(now, vm->config.start_timeout);
         else if (vm->process == VM_PROCESS_ALIVE && !vm->answers)
             vm_kill_now(vm, update);

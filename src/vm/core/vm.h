@@ -159,6 +159,7 @@ struct vm {
     bool first_process; /* nothing ran on this disk before */
     bool halted;        /* it ends for the task that holds it; host_off is set too */
     bool kept_off;      /* that task allows no launch */
+    bool fenced;        /* this process may be frozen (vm_fence.h), so its silence is no fault */
     char hold[PPN_REASON_MAX + 1]; /* why a task holds it; "": none does */
     enum vm_pause pause;
     char note[PPN_REASON_MAX + 1]; /* a feature that this process lacks */

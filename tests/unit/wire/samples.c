@@ -526,6 +526,7 @@ static void add_plain_frames(struct samples *samples, bool maximal)
         {.kind = WIRE_PEER_SHARED, .shared = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_SHARED_SUMMARY, .shared = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_ALERTS, .alerts = ppn_slice(filler, small)},
+        {.kind = WIRE_PEER_LEASE, .lease = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_MOVE_ASK, .stream = 3, .move = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_MOVE_ANSWER, .stream = 3, .move = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_NAME_CLAIM, .stream = 3, .name_use = {"web", {{1, 2}}}},
