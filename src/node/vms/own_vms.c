@@ -19,6 +19,7 @@
 #include "node/vms/vm_owner.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/move/vm_moves.h"
+#include "vm/replica/vm_track.h"
 #include "wire/vm.h"
 
 enum { TOLD_MAX = 64, OBEY_AGAIN_S = 1, DESCRIBERS_MAX = 4, TIMES_EVERY_S = 15 };
@@ -422,6 +423,8 @@ enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
         node_obey_note_missed(own->pool, own->host, &own->missed);
     if (error == PPN_OK)
         error = vm_moves_open(own->host, failure);
+    if (error == PPN_OK)
+        error = vm_tracks_open(own->host, failure);
     if (error == PPN_OK)
         os_defer(config->pool->loop, &own->publish);
     return error;

@@ -26,6 +26,10 @@ struct vm_img_layer {
     bool writable;
 };
 
+/* qemu-img applies no snapshot to a disk with bitmaps, and resizes none with a broken one: one that
+ * was in use when its QEMU died. */
+enum vm_img_drop { VM_IMG_DROP_NONE, VM_IMG_DROP_BROKEN, VM_IMG_DROP_ALL };
+
 /* failure NULL: it exited with 0. NO_SPACE; TIMEOUT; else IO with qemu-img's words. exit_code is -1
  * if a signal ended it. `out` is untrusted, ends with a NUL, and is valid during the call. */
 typedef void vm_img_done_fn(void *context, int exit_code, struct ppn_slice out,
@@ -40,6 +44,7 @@ struct vm_img_config {
     /* The folder whose lock it takes. NULL only for reading a snapshot or a layer that does not
      * change, with -U, while QEMU may run. */
     const char *directory;
+    enum vm_img_drop drop;       /* these bitmaps first; only with one layer, and `directory` */
     int output_fd;               /* > 0: open for reading and writing; it stays the caller's */
     struct ppn_duration timeout; /* 0: none */
     vm_img_done_fn *done;
@@ -54,3 +59,6 @@ enum ppn_error vm_img_run(const struct vm_img_config *config, struct vm_img **im
                           struct ppn_failure *failure) PPN_CHECK;
 /* Kills it; `done` is not called. NULL is allowed. */
 void vm_img_cancel(struct vm_img *img);
+
+/* Whether the header of this qcow2 file says that it stores bitmaps. */
+bool vm_img_has_bitmaps(const char *path);

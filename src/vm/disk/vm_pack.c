@@ -23,10 +23,19 @@ enum { RECORD_MAX = 64 * 1024, FILE_MAX = 4 * 1024 * 1024, COPY_BYTES = 64 * 102
 _Static_assert((int)FILE_MAX >= (int)VM_FAT_BYTES && (int)FILE_MAX >= (int)VM_UEFI_VARS_BYTES,
                "every file fits");
 
+const char *const vm_pack_needed[VM_PACK_NEEDED] = {"seed.img", VM_UEFI_VARS};
+
+static bool is_needed(const char *name)
+{
+    for (uint32_t i = 0; i < VM_PACK_NEEDED; i++)
+        if (strcmp(name, vm_pack_needed[i]) == 0)
+            return true;
+    return false;
+}
+
 static bool travels(const char *name)
 {
-    return strcmp(name, "seed.img") == 0 || strcmp(name, VM_UEFI_VARS) == 0 ||
-           strcmp(name, log_name) == 0 || vm_snapshots_own_file(name);
+    return is_needed(name) || strcmp(name, log_name) == 0 || vm_snapshots_own_file(name);
 }
 
 enum ppn_error vm_pack_entry_parse(const uint8_t bytes[static VM_PACK_ENTRY],
@@ -49,6 +58,7 @@ enum ppn_error vm_pack_entry_parse(const uint8_t bytes[static VM_PACK_ENTRY],
 struct pack {
     const char *directory;
     FILE *file;
+    bool (*takes)(const char *name);
     struct ppn_failure *failure;
     enum ppn_error error;
 };
@@ -119,7 +129,7 @@ static bool write_file(void *context, const char *name)
 {
     struct pack *pack = context;
     struct stat about = {0};
-    FILE *file = travels(name) ? open_file(pack, name, false) : NULL;
+    FILE *file = pack->takes(name) ? open_file(pack, name, false) : NULL;
     if (!file)
         return !pack->error;
     bool log = strcmp(name, log_name) == 0;
@@ -138,15 +148,16 @@ static bool write_file(void *context, const char *name)
     return !pack->error;
 }
 
-enum ppn_error vm_pack_write(const char *directory, const char *record, struct ppn_failure *failure)
+static enum ppn_error write_pack(const char *directory, const char *name, const char *record,
+                                 bool (*takes)(const char *name), struct ppn_failure *failure)
 {
-    struct pack pack = {.directory = directory, .failure = failure};
+    struct pack pack = {.directory = directory, .takes = takes, .failure = failure};
     char path[OS_PATH_MAX];
     /* A new file, since the old one may still be on offer. */
-    pack.error = os_path_join(path, sizeof(path), directory, VM_PACK_FILE);
+    pack.error = os_path_join(path, sizeof(path), directory, name);
     if (!pack.error)
         pack.error = os_file_remove(path, failure);
-    pack.file = open_file(&pack, VM_PACK_FILE, true);
+    pack.file = open_file(&pack, name, true);
     if (!pack.file)
         return pack.error;
     (void)fputs(magic, pack.file);
@@ -154,10 +165,21 @@ enum ppn_error vm_pack_write(const char *directory, const char *record, struct p
     (void)fputs(record, pack.file);
     enum ppn_error error = os_directory_each(directory, write_file, &pack, failure);
     write_entry(&pack, "", 0);
-    close_written(&pack, pack.file, VM_PACK_FILE);
+    close_written(&pack, pack.file, name);
     if (!error)
         error = pack.error;
     return error ? error : os_directory_sync(directory, failure);
+}
+
+enum ppn_error vm_pack_write(const char *directory, const char *record, struct ppn_failure *failure)
+{
+    return write_pack(directory, VM_PACK_FILE, record, travels, failure);
+}
+
+enum ppn_error vm_pack_write_needed(const char *directory, const char *name, const char *record,
+                                    struct ppn_failure *failure)
+{
+    return write_pack(directory, name, record, is_needed, failure);
 }
 
 static bool read_entry(struct pack *pack, struct vm_pack_entry *entry)

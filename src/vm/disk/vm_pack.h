@@ -24,6 +24,12 @@ enum ppn_error vm_pack_entry_parse(const uint8_t bytes[static VM_PACK_ENTRY],
 
 enum ppn_error vm_pack_write(const char *directory, const char *record,
                              struct ppn_failure *failure) PPN_CHECK;
+/* The files that a VM needs to run, beside its record and its disk. Not every VM has all. */
+enum { VM_PACK_NEEDED = 2 };
+extern const char *const vm_pack_needed[VM_PACK_NEEDED];
+/* A pack of only those, under this name. */
+enum ppn_error vm_pack_write_needed(const char *directory, const char *name, const char *record,
+                                    struct ppn_failure *failure) PPN_CHECK;
 /* Writes all files of the pack but the record into its directory, durably. The caller frees
  * *record. INVALID: the pack is damaged. */
 enum ppn_error vm_pack_unpack(const char *directory, char **record,

@@ -160,6 +160,7 @@ static void grow_stopped(struct job *job, const struct vm_instance *instance)
         .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = true}},
         .layer_count = 1,
         .directory = instance->directory,
+        .drop = VM_IMG_DROP_BROKEN,
         .timeout = ppn_seconds(IMG_TIMEOUT_S),
         .done = on_img,
         .context = job,
@@ -178,7 +179,7 @@ static void look(void *context)
         const struct vm_instance *instance = growth->host->instances[i];
         const struct ppn_request_id *id = &instance->vm.record.id;
         if (!vm_disk_due(&instance->vm) || instance->find_tries > 0 ||
-            !vm_instance_written(instance) || find_job(growth, id))
+            !vm_instance_written(instance) || vm_instance_tracked(instance) || find_job(growth, id))
             continue;
         struct job *job = malloc(sizeof(*job));
         if (!job)

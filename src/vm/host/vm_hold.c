@@ -120,7 +120,7 @@ enum vm_hold_guest vm_hold_guest(const struct vm_hold *hold)
     if (!instance)
         return VM_HOLD_GONE;
     const struct vm *vm = &instance->vm;
-    if (instance->find_tries > 0)
+    if (instance->find_tries > 0 || vm_instance_tracked(instance))
         return VM_HOLD_CHANGING;
     if (vm->process == VM_PROCESS_NONE)
         return VM_HOLD_OFF;

@@ -27,7 +27,7 @@ struct vm_qmp;
 
 enum vm_hold_guest {
     VM_HOLD_GONE,     /* no such VM, or it is damaged, being removed or in the trash */
-    VM_HOLD_CHANGING, /* it starts, stops, or QMP does not answer yet: wait for `changed` */
+    VM_HOLD_CHANGING, /* it starts, stops, or QMP or its disk is not free: wait for `changed` */
     VM_HOLD_RUNS,     /* QMP answers; the guest may be paused */
     VM_HOLD_OFF       /* no process */
 };

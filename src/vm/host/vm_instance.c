@@ -161,6 +161,7 @@ static void connect_qmp(struct vm_instance *instance)
         vm_instance_event(instance, VM_EVENT_QMP_LOST, NULL);
         return;
     }
+    instance->tidied = false;
     vm_socket_path(instance->directory_fd, "qmp.sock", path);
     if (vm_qmp_open(instance->host->loop, path, instance->uuid, &handler, instance, &instance->qmp,
                     &failure)) {
@@ -342,7 +343,7 @@ static bool may_carry(const struct vm_instance *instance, enum vm_update_kind ki
         return false;
     if (kind < VM_UPDATE_REMOVE_FILES)
         return true;
-    if (instance->job || (kind == VM_UPDATE_LAUNCH && instance->wants_tap))
+    if (instance->job || (kind == VM_UPDATE_LAUNCH && (instance->wants_tap || instance->tracking)))
         return false;
     if (kind == VM_UPDATE_PERSIST)
         return !os_timer_armed(&instance->write_again);
@@ -364,6 +365,8 @@ void vm_instance_continue(struct vm_instance *instance)
     instance->carrying = false;
     if (instance->host->growth_look && vm_disk_due(&instance->vm))
         os_defer(instance->host->loop, instance->host->growth_look);
+    if (instance->host->track_look)
+        os_defer(instance->host->loop, instance->host->track_look);
 }
 
 bool vm_instance_written(const struct vm_instance *instance)

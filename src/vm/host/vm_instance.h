@@ -41,6 +41,8 @@ struct vm_instance {
     bool wants_tap;   /* the launch waits for the network's rules */
     bool merging;     /* a merge must end before the launch, or before the guest goes on */
     bool departing;   /* its departure is open */
+    bool tracking;    /* an increment is being taken (vm/replica/vm_track.h) */
+    bool tidied;      /* its QEMU has no job and no broken bitmap of an earlier round */
     bool arrived;     /* it has come from another node a moment ago */
     bool exited;      /* the process ended; its last QMP events are still awaited */
     uint32_t find_tries;
@@ -140,12 +142,20 @@ struct vm_host {
     struct os_worker *mover; /* for their files, which take long */
     void (*care_for_moves)(struct vm_host *host);
     void (*close_moves)(struct vm_host *host);
+    /* All NULL before vm_tracks_open. */
+    struct vm_tracks *tracks;
+    struct os_closure *track_look;
+    void (*close_tracks)(struct vm_host *host);
     struct vm_hold *holds; /* a list; at most one for each task */
     /* NULL before the first hold. The instance is new, has made a step, or is being dropped. */
     void (*tell_hold)(struct vm_instance *instance);
 };
 
 struct vm_instance *vm_instance_find(const struct vm_host *host, const struct ppn_request_id *id);
+/* Whether what an earlier round left in its QEMU can and must be cleared away now. */
+bool vm_instance_untidy(const struct vm_instance *instance);
+/* Whether other work on its disk must wait. A round gives way as soon as there is such work. */
+bool vm_instance_tracked(const struct vm_instance *instance);
 /* The hook `may_run`. */
 bool vm_instance_may_run(const struct vm_instance *instance, char why[static PPN_REASON_MAX + 1]);
 const struct vm_damaged *vm_damaged_find(const struct vm_host *host,

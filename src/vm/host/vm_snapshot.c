@@ -195,6 +195,7 @@ static enum ppn_error run_img(struct vm_snapshot_op *op, const struct vm_instanc
         .layers = {{path, IMAGE_QCOW2, op->plan.action != VM_SNAPSHOT_DO_LOOK}},
         .layer_count = 1,
         .directory = instance->directory,
+        .drop = op->plan.action == VM_SNAPSHOT_DO_APPLY ? VM_IMG_DROP_ALL : VM_IMG_DROP_NONE,
         .timeout = ppn_seconds(DISK_WORK_S),
         .done = on_img,
         .context = op,

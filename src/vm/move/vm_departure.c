@@ -101,9 +101,11 @@ static void begin(struct vm_departure *departure, vm_script_step *const *steps, 
 static void await_merge(struct vm_script *script)
 {
     const struct ppn_failure *failure = vm_merge_failure(script->instance);
-    if (!vm_transit_of(script).merging)
+    if (vm_instance_tracked(script->instance))
+        vm_script_wait(script, "the VM's QEMU does not answer");
+    else if (!vm_transit_of(script).merging)
         return;
-    if (failure)
+    else if (failure)
         vm_script_fail(script, failure->code, "the overlays of a move are not merged yet: %s",
                        failure->text);
     else if (script->instance->vm.record.status.state == PPN_VM_TRASHED)

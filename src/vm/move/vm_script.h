@@ -52,7 +52,7 @@ struct vm_script {
     void *owner;
     bool on_instance;             /* the steps need the VM to be one of this host */
     struct vm_instance *instance; /* then set for each step */
-    struct vm_qmp *qmp;           /* else the connection that the owner has made */
+    struct vm_qmp *qmp;           /* a connection that the owner has made, or NULL */
 
     json_t *result;             /* of the last command; NULL if QEMU refused it */
     char *text;                 /* of the last work */

@@ -69,7 +69,8 @@ void vm_step_settle(struct vm_script *script)
     bool answers = vm->answers && !vm->killed && !instance->exited && instance->qmp;
     if (vm->record.removing || vm->record.status.state == PPN_VM_TRASHED)
         vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the VM was removed");
-    else if (instance->find_tries > 0 || (vm->process != VM_PROCESS_NONE && !answers))
+    else if (instance->find_tries > 0 || (vm->process != VM_PROCESS_NONE && !answers) ||
+             vm_instance_tracked(instance))
         vm_script_wait(script, "the VM's QEMU does not answer");
 }
 

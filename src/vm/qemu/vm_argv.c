@@ -63,12 +63,26 @@ const char *vm_argv_cpu(bool kvm, const char *cpu)
     return kvm ? or_else(cpu, "host") : "max,la57=off";
 }
 
-static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
+static void begin(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
+    argv->count = 0;
+    argv->text_size = 0;
+    add(argv, qemu->program);
     add(argv, "-no-user-config");
     add(argv, "-nodefaults");
     option(argv, "-sandbox",
            "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny");
+}
+
+static void add_monitor(struct vm_argv *argv)
+{
+    add(argv, "-chardev");
+    addf(argv, "socket,id=qmp,fd=%d,server=on,wait=off", VM_FD_QMP);
+    option(argv, "-mon", "chardev=qmp,mode=control");
+}
+
+static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
+{
     add(argv, "-name");
     addf(argv, "guest=%s", qemu->name);
     option(argv, "-uuid", argv->uuid);
@@ -150,7 +164,7 @@ static void add_base(struct vm_argv *argv, const struct vm_qemu *qemu)
 
 /* Every block node has an explicit driver, and the lowest an explicit empty backing, so that no
  * header can make QEMU open anything. */
-static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
+static struct vm_layer add_layers(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     struct vm_layer below = {.node = "base"};
     if (!qemu->standalone)
@@ -163,6 +177,12 @@ static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
         addf(argv, "%s", text);
         below = vm_layer(number);
     }
+    return below;
+}
+
+static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
+{
+    struct vm_layer below = add_layers(argv, qemu);
     /* Any failed write pauses the guest. If the guest saw the error, it would treat its file system
      * as broken. */
     add(argv, "-device");
@@ -204,9 +224,7 @@ static void add_card(struct vm_argv *argv, unsigned number, int fd, bool vhost,
 static void add_ports(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     option(argv, "-device", "virtio-rng-pci,addr=0x3");
-    add(argv, "-chardev");
-    addf(argv, "socket,id=qmp,fd=%d,server=on,wait=off", VM_FD_QMP);
-    option(argv, "-mon", "chardev=qmp,mode=control");
+    add_monitor(argv);
     add(argv, "-chardev");
     addf(argv, "socket,id=console,fd=%d,server=on,wait=off,logfile=console.log,logappend=on",
          VM_FD_CONSOLE);
@@ -233,9 +251,7 @@ enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu)
     if (!ppn_name_valid(qemu->name) || (qemu->cpu && !cpu_valid(qemu->cpu)) ||
         (qemu->incoming_cpu && !cpu_valid(qemu->incoming_cpu)))
         return PPN_ERROR_INVALID;
-    argv->count = 0;
-    argv->text_size = 0;
-    add(argv, qemu->program);
+    begin(argv, qemu);
     ppn_request_id_text(&qemu->id, argv->uuid);
     add_machine(argv, qemu);
     if (qemu->firmware == PPN_FIRMWARE_UEFI)
@@ -250,4 +266,14 @@ enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu)
     }
     PPN_ASSERT(argv->list[argv->count] == NULL);
     return PPN_OK;
+}
+
+void vm_argv_build_disk(struct vm_argv *argv, const struct vm_qemu *qemu)
+{
+    begin(argv, qemu);
+    option(argv, "-machine", "none");
+    option(argv, "-accel", "tcg,tb-size=1");
+    option(argv, "-display", "none");
+    (void)add_layers(argv, qemu);
+    add_monitor(argv);
 }

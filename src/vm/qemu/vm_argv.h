@@ -96,3 +96,6 @@ const char *vm_argv_cpu(bool kvm, const char *cpu);
 
 /* INVALID: a name or CPU string that could be read as something else. The struct must not move. */
 enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu) PPN_CHECK;
+
+/* A QEMU with the disk and QMP, and no guest. It has no -uuid, so it is never taken for the VM. */
+void vm_argv_build_disk(struct vm_argv *argv, const struct vm_qemu *qemu);

@@ -119,8 +119,8 @@ static enum ppn_error listen_at(int directory, const char *name, int *fd,
     return os_listen_unix(path, 0600, (gid_t)-1, fd, failure);
 }
 
-static enum ppn_error open_all(const struct vm_launch *launch, struct handles *h,
-                               struct ppn_failure *failure)
+static enum ppn_error open_disk(const struct vm_launch *launch, struct handles *h,
+                                struct ppn_failure *failure)
 {
     h->directory = open(launch->directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (h->directory < 0)
@@ -136,12 +136,21 @@ static enum ppn_error open_all(const struct vm_launch *launch, struct handles *h
     if (based && h->base < 0)
         return ppn_fail(failure, os_errno(errno), "the image %s cannot be opened: %s",
                         launch->image->path, strerror(errno));
+    return PPN_OK;
+}
+
+static enum ppn_error open_all(const struct vm_launch *launch, struct handles *h,
+                               struct ppn_failure *failure)
+{
+    enum ppn_error error = open_disk(launch, h, failure);
+    if (error)
+        return error;
     h->log = openat(h->directory, "qemu.log",
                     O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (h->log < 0)
         return ppn_fail(failure, os_errno(errno), "%s/qemu.log: %s", launch->directory,
                         strerror(errno));
-    enum ppn_error error = give_files(launch, h->directory, failure);
+    error = give_files(launch, h->directory, failure);
     if (!error)
         error = listen_at(h->directory, "qmp.sock", &h->qmp, failure);
     if (!error)
@@ -253,6 +262,42 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
         if (error)
             vm_cgroup_remove(argv.uuid);
     }
+    close_all(&h);
+    return error;
+}
+
+enum ppn_error vm_launch_disk(const struct vm_launch *launch, struct os_child **child,
+                              struct ppn_failure *failure)
+{
+    struct handles h = {-1, -1, -1, -1, -1, -1, -1, -1, -1, {-1, -1}};
+    bool standalone = vm_standalone(launch->record);
+    struct vm_qemu qemu = {.program = launch->program,
+                           .base_format = standalone ? IMAGE_RAW : launch->image->format,
+                           .standalone = standalone,
+                           .overlays = launch->record->transit.overlays};
+    struct vm_argv argv;
+    vm_argv_build_disk(&argv, &qemu);
+    enum ppn_error error = open_disk(launch, &h, failure);
+    if (!error)
+        error = give_files(launch, h.directory, failure);
+    if (!error)
+        error = listen_at(h.directory, "qmp.sock", &h.qmp, failure);
+    struct os_child_config config = {
+        .argv = argv.list,
+        .directory = launch->directory,
+        .fds = {{h.lock, VM_FD_LOCK}, {h.qmp, VM_FD_QMP}, {h.base, VM_FD_BASE}},
+        .fd_count = standalone ? 2 : 3,
+        .no_new_privileges = true,
+        .drop_bounding_set = launch->uid != 0,
+        .ends_with_us = true,
+        .set_user = launch->uid != 0,
+        .uid = launch->uid,
+        .gid = (gid_t)launch->uid,
+        .tasks_max = VM_TASKS_MAX,
+    };
+    if (!error)
+        error =
+            os_child_spawn(launch->loop, &config, launch->on_exit, launch->context, child, failure);
     close_all(&h);
     return error;
 }

@@ -34,6 +34,11 @@ struct vm_launch {
 enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child,
                          struct ppn_failure *failure) PPN_CHECK;
 
+/* The same for a QEMU that has only the disk of a VM that is off (vm_argv_build_disk). It ends with
+ * the daemon. */
+enum ppn_error vm_launch_disk(const struct vm_launch *launch, struct os_child **child,
+                              struct ppn_failure *failure) PPN_CHECK;
+
 /* Removes the cgroup of a VM that ended, if there is one. */
 void vm_launch_clean(const struct ppn_request_id *id);
 

@@ -67,7 +67,7 @@ struct vm_increment {
     enum vm_track_outcome outcome;
     struct ppn_request_id point; /* that the sink has with it */
     /* It has all that the guest wrote before this time. */
-    struct ppn_instant taken;
+    struct ppn_instant taken; /* of os_clock_boottime, which counts sleep; not of os_now */
     struct ppn_wall taken_wall;
     uint64_t disk_bytes; /* the virtual size, which may have grown */
     bool frozen;         /* the guest's file systems were frozen, or it was off */

@@ -28,3 +28,9 @@ ppn_check(vm_move COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-move $<TARGET_FILE:vm_m
 target_sources(unit_vm PRIVATE transit_test.c)
 target_sources(unit_vm_fields PRIVATE manifest_test.c)
 target_sources(unit_vm_fields PRIVATE terms_test.c)
+
+add_executable(vm_track vm_track.c track_rig.c move_rig.c)
+target_link_libraries(vm_track PRIVATE ppn_vm_shell)
+add_dependencies(vm_track ppn-confine ppn-sums)
+set_target_properties(vm_track PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:ppn-confine>)
+ppn_check(vm_track COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-move $<TARGET_FILE:vm_track>)

@@ -15,6 +15,7 @@
 #include "vm/host/vm_file.h"
 #include "vm/move/vm_moves.h"
 #include "vm/qemu/vm_launch.h"
+#include "vm/replica/vm_track.h"
 
 enum { MIB = 1024 * 1024, STRIDE_BYTES = 256 * 512, LOG_MAX = 4 * MIB };
 enum { DISK_BYTES = 1024 * MIB - 100 }; /* as with --disk 0.3G, QEMU rounds it up */
@@ -128,7 +129,8 @@ static bool has_task(void *context, const struct ppn_request_id *id)
 static void on_changed(void *context, const struct ppn_vm_info *info)
 {
     (void)context;
-    CHECK(info->status.state != PPN_VM_PAUSED); /* no pause of a move is a fault to report */
+    /* No pause of a move is a fault to report. */
+    CHECK(rig.pauses || info->status.state != PPN_VM_PAUSED);
 }
 
 static void on_removed(void *context, const struct ppn_request_id *id)
@@ -150,6 +152,7 @@ void node_start(struct node *node)
     CHECK(!vm_host_open(&config, &node->host, &rig.failure));
     CHECK(!vm_host_restore(node->host, &rig.failure));
     CHECK(!vm_moves_open(node->host, &rig.failure));
+    CHECK(!vm_tracks_open(node->host, &rig.failure));
     vm_host_set_cpu(node->host, "");
     vm_host_allow_starts(node->host);
 }

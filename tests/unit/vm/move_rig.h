@@ -20,6 +20,7 @@ struct rig {
     char base[256];
     bool taken;    /* by a third node: no guest may run */
     bool taskless; /* no task has the VM */
+    bool pauses;   /* the test has paused the guest */
     bool ended;    /* the step that got rig_done */
     struct ppn_failure failure;
 };

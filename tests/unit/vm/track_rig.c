@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: ISC
+#include "track_rig.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "os/os_file.h"
+#include "vm/host/vm_hold.h"
+#include "vm/qemu/vm_qmp_call.h"
+#include "vm/replica/vm_sums.h"
+#include "vm/replica/vm_track_bitmaps.h"
+#include "vm/replica/vm_track_file.h"
+
+enum { TEXT = 2048, NUMBERS_MAX = 8000 };
+#define NUMBER_BYTES (128 * KIB) /* from one number of the guest to the next */
+#define FREE_FROM    (NUMBERS_MAX * NUMBER_BYTES)
+
+struct node *here = &rig.nodes[0];
+
+static void on_reply(void *context, json_t *result, const struct ppn_failure *failure)
+{
+    if (failure)
+        rig.failure = *failure;
+    CHECK(!failure);
+    *(json_t **)context = json_incref(result);
+}
+
+json_t *qmp(const char *name, json_t *arguments)
+{
+    struct vm_qmp_call call = {0};
+    json_t *result = NULL;
+    UNTIL(vm_host_qmp(here->host, &rig.spec.id));
+    vm_qmp_execute(
+        &call, rig.loop, vm_host_qmp(here->host, &rig.spec.id),
+        &(struct vm_qmp_command){
+            .name = name, .arguments = arguments, .done = on_reply, .context = (void *)&result});
+    while (!result)
+        os_loop_turn(rig.loop);
+    return result;
+}
+
+void guest_io(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    json_t *command = json_vsprintf(format, arguments), *disks = qmp("query-block", NULL);
+    va_end(arguments);
+    json_t *line =
+        json_sprintf("qemu-io -d %s \"%s\"",
+                     json_string_value(json_object_get(json_array_get(disks, 0), "qdev")),
+                     json_string_value(command));
+    json_t *answer = qmp("human-monitor-command", json_pack("{s:o}", "command-line", line));
+    CHECK(json_is_string(answer) && json_string_length(answer) == 0);
+    json_decref(answer);
+    json_decref(disks);
+    json_decref(command);
+}
+
+static uint64_t below(uint64_t limit)
+{
+    static uint64_t state = 1;
+    state = state * 6364136223846793005u + 1442695040888963407u;
+    return (state >> 33) % limit;
+}
+
+void guest_writes(uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        uint64_t offset = FREE_FROM + below(16 * MIB / 512) * 512, what = below(5);
+        uint64_t bytes = (1 + below(what < 2 ? 16 : 800)) * 512;
+        if (what < 3)
+            guest_io("write -q -P %" PRIu64 " %" PRIu64 " %" PRIu64, 1 + below(255), offset, bytes);
+        else
+            guest_io("%s -q %" PRIu64 " %" PRIu64, what == 3 ? "write -z" : "discard", offset,
+                     bytes);
+    }
+}
+
+void guest_pauses(bool paused)
+{
+    rig.pauses = true;
+    json_decref(qmp(paused ? "stop" : "cont", NULL));
+    UNTIL(node_state(here) == (paused ? PPN_VM_PAUSED : PPN_VM_RUNNING));
+    UNTIL(vm_host_written(here->host, &rig.spec.id));
+    rig.pauses = paused;
+}
+
+size_t bitmap_count(void)
+{
+    json_t *nodes = qmp("query-named-block-nodes", NULL), *jobs = qmp("query-jobs", NULL);
+    size_t count =
+        json_array_size(json_object_get(vm_json_item(nodes, "node-name", "disk"), "dirty-bitmaps"));
+    CHECK(json_array_size(jobs) == 0 && !vm_json_item(nodes, "node-name", "increment"));
+    json_decref(nodes);
+    json_decref(jobs);
+    return count;
+}
+
+static bool find_increment(void *found, const char *name)
+{
+    *(bool *)found |= strstr(name, "increment") != NULL;
+    return true;
+}
+
+bool has_increments(void)
+{
+    bool found = false;
+    CHECK(!os_directory_each(node_file(here, "vms", ""), find_increment, &found, &rig.failure));
+    return found;
+}
+
+/* ---- sinks ---- */
+
+/* Valid until the fourth call after it. */
+static const char *sink_file(const struct sink *sink, const char *suffix)
+{
+    static char paths[4][TEXT / 4];
+    static uint32_t calls;
+    char *path = paths[calls++ % 4];
+    (void)snprintf(path, sizeof(paths[0]), "%s-%s.%s", rig.base, sink->name, suffix);
+    return path;
+}
+
+static void on_sums(void *context, const struct vm_sums_result *result,
+                    const struct ppn_failure *failure)
+{
+    *(uint64_t *)context = result ? result->disk_bytes : 0;
+    rig_done(NULL, failure);
+}
+
+static void make_table(const struct sink *sink)
+{
+    struct vm_sums *sums = NULL;
+    struct vm_sums_merging merging = {.table = sink_file(sink, "sums"),
+                                      .list = sink_file(sink, "list"),
+                                      .block_bits = sink->flat ? 20 : 16,
+                                      .anew = true};
+    struct vm_sums_config config = {
+        .loop = rig.loop,
+        .layers = {{sink_file(sink, "qcow2"), IMAGE_QCOW2, false}, {rig.base, IMAGE_RAW, false}},
+        .layer_count = sink->flat ? 1 : 2,
+        .block_bits = merging.block_bits,
+        .list = merging.list,
+        .done = on_sums,
+        .context = &merging.disk_bytes};
+    rig.ended = false;
+    CHECK(!vm_sums_run(&config, &sums, &rig.failure) && rig_outcome() == PPN_OK);
+    CHECK(!vm_sums_merge(&merging, &rig.failure));
+}
+
+static void on_increment(void *context, const struct vm_increment *increment,
+                         const struct ppn_failure *failure)
+{
+    struct sink *sink = context;
+    CHECK(sink->round && !increment != !failure);
+    sink->round = NULL;
+    sink->increment = increment ? *increment : (struct vm_increment){0};
+    sink->failure = failure ? *failure : (struct ppn_failure){0};
+}
+
+void sink_ask(struct sink *sink, enum vm_track_kind kind)
+{
+    if (kind == VM_TRACK_DIFFERENCES)
+        make_table(sink);
+    else if (kind != VM_TRACK_CHANGES)
+        (void)unlink(sink_file(sink, "qcow2"));
+    struct vm_track_request request = {.vm = rig.spec.id,
+                                       .sink = sink->name,
+                                       .block_bytes = sink->block_bytes,
+                                       .kind = kind,
+                                       .point = sink->point,
+                                       .sums_path = sink_file(sink, "sums"),
+                                       .freeze = sink->freeze,
+                                       .done = on_increment,
+                                       .context = sink};
+    CHECK(!vm_track_take(here->host, &request, &sink->round, &rig.failure) && sink->round);
+}
+
+enum vm_track_outcome sink_wait(struct sink *sink)
+{
+    UNTIL(!sink->round);
+    rig.failure = sink->failure;
+    CHECK(sink->failure.code == PPN_OK);
+    return sink->increment.outcome;
+}
+
+struct reading {
+    struct sink *sink;
+    int fd, raw;
+    uint64_t end;
+};
+
+/* The ranges go into a raw file, which must then be the same as what qemu-img made. */
+static enum ppn_error read_range(void *context, const struct vm_range *range)
+{
+    static uint8_t bytes[MIB];
+    struct reading *reading = context;
+    uint64_t block = reading->sink->block_bytes ? reading->sink->block_bytes : VM_TRACK_BLOCK_MIN;
+    CHECK(
+        range->offset == reading->end ||
+        (range->offset > reading->end && range->offset % block == 0 && reading->end % block == 0));
+    reading->end = range->offset + range->bytes;
+    *(range->zero ? &reading->sink->zero_bytes : &reading->sink->data_bytes) += range->bytes;
+    if (range->zero)
+        CHECK(fallocate(reading->raw, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                        (off_t)range->offset, (off_t)range->bytes) == 0);
+    for (uint64_t at = 0; !range->zero && at < range->bytes; at += sizeof(bytes)) {
+        size_t size = range->bytes - at < sizeof(bytes) ? range->bytes - at : sizeof(bytes);
+        CHECK(pread(reading->fd, bytes, size, (off_t)(range->file_offset + at)) == (ssize_t)size);
+        CHECK(pwrite(reading->raw, bytes, size, (off_t)(range->offset + at)) == (ssize_t)size);
+    }
+    return PPN_OK;
+}
+
+static void apply_ranges(struct sink *sink)
+{
+    struct reading reading = {.sink = sink,
+                              .fd = open(sink->increment.path, O_RDONLY | O_CLOEXEC),
+                              .raw = open(sink_file(sink, "raw"), O_RDWR | O_CLOEXEC)};
+    uint64_t disk_bytes = 0;
+    sink->data_bytes = sink->zero_bytes = 0;
+    CHECK(ftruncate(reading.raw, (off_t)sink->increment.disk_bytes) == 0);
+    CHECK(!vm_increment_ranges(reading.fd, &disk_bytes, read_range, &reading, &rig.failure));
+    CHECK(disk_bytes == sink->increment.disk_bytes);
+    CHECK((uint64_t)lseek(reading.fd, 0, SEEK_END) == sink->increment.file_bytes);
+    close(reading.fd);
+    close(reading.raw);
+}
+
+void sink_apply(struct sink *sink)
+{
+    char options[TEXT];
+    if (!os_file_exists(sink_file(sink, "qcow2"))) {
+        const char *disk = sink_file(sink, "qcow2");
+        CHECK(sink->flat ? RUN("qemu-img", "create", "-qfqcow2", disk, "1M")
+                         : RUN("qemu-img", "create", "-qfqcow2", "-Fraw", "-b", rig.base, disk));
+        CHECK(RUN("cp", sink->flat ? "/dev/null" : rig.base, sink_file(sink, "raw")));
+    }
+    apply_ranges(sink);
+    (void)snprintf(options, sizeof(options),
+                   "driver=qcow2,file.filename=%s,backing.driver=qcow2,backing.file.filename=%s",
+                   sink->increment.path, sink_file(sink, "qcow2"));
+    CHECK(RUN("qemu-img", "commit", "-qd", "-tunsafe", "--image-opts", options));
+    sink->point = sink->increment.point;
+    vm_track_discard(here->host, &rig.spec.id, sink->name);
+}
+
+enum vm_track_outcome sink_take(struct sink *sink, enum vm_track_kind kind)
+{
+    sink_ask(sink, kind);
+    if (sink_wait(sink) == VM_TRACK_TAKEN)
+        sink_apply(sink);
+    return sink->increment.outcome;
+}
+
+bool sink_catch_up(struct sink *sink)
+{
+    bool lost = sink_take(sink, VM_TRACK_CHANGES) == VM_TRACK_UNKNOWN_POINT;
+    CHECK(!lost || sink_take(sink, VM_TRACK_DIFFERENCES) == VM_TRACK_TAKEN);
+    return lost;
+}
+
+bool sink_follows(struct sink *sink)
+{
+    bool runs = node_state(here) != PPN_VM_STOPPED;
+    if (runs) {
+        UNTIL(node_state(here) == PPN_VM_RUNNING);
+        guest_pauses(true);
+    }
+    bool lost = sink_catch_up(sink);
+    CHECK(RUN("qemu-img", "compare", "-qU", node_file(here, "vms", "disk.qcow2"),
+              sink_file(sink, "qcow2")));
+    CHECK(RUN("qemu-img", "compare", "-q", "-fraw", sink_file(sink, "raw"),
+              sink_file(sink, "qcow2")));
+    if (runs)
+        guest_pauses(false);
+    return !lost;
+}
+
+uint32_t sink_count(const struct sink *sink)
+{
+    int fd = open(sink_file(sink, "raw"), O_RDONLY | O_CLOEXEC);
+    uint32_t last = 0;
+    for (uint32_t number = 1; number < NUMBERS_MAX; number++) {
+        uint16_t found = 0;
+        CHECK(pread(fd, &found, 2, (off_t)(number * NUMBER_BYTES)) == 2);
+        CHECK(found == 0 || (found == number && last == number - 1));
+        last = found ? number : last;
+    }
+    close(fd);
+    return last;
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Sinks for the guest of move_rig.h. Each is a qcow2 file that plain qemu-img keeps and judges. */
+
+#include <jansson.h>
+
+#include "move_rig.h"
+#include "vm/replica/vm_track.h"
+
+#define KIB ((uint64_t)1 << 10)
+#define MIB ((uint64_t)1 << 20)
+#define GIB ((uint64_t)1 << 30)
+
+struct sink {
+    const char *name;
+    uint32_t block_bytes; /* 0: the least */
+    bool flat;            /* it has no base image */
+    bool freeze;
+    struct ppn_request_id point;
+    struct vm_track_round *round; /* NULL: it has ended */
+    struct vm_increment increment;
+    struct ppn_failure failure;
+    uint64_t data_bytes, zero_bytes; /* of the last one that was applied */
+};
+
+extern struct node *here; /* where the VM is */
+
+/* The caller frees the result. */
+json_t *qmp(const char *name, json_t *arguments);
+/* A command of qemu-io, by way of the guest's device. */
+void guest_io(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Data, zeros and discards of any size, beyond the guest's counter. */
+void guest_writes(uint32_t count);
+void guest_pauses(bool paused);
+/* How many bitmaps the running QEMU has. It must have no job. */
+size_t bitmap_count(void);
+
+void sink_ask(struct sink *sink, enum vm_track_kind kind);
+enum vm_track_outcome sink_wait(struct sink *sink);
+void sink_apply(struct sink *sink);
+/* The three above; it applies only what was taken. */
+enum vm_track_outcome sink_take(struct sink *sink, enum vm_track_kind kind);
+/* As a consumer does. True: it had to compare sums. */
+bool sink_catch_up(struct sink *sink);
+/* Catches up while the guest stands, and compares. False: it had to compare sums. */
+bool sink_follows(struct sink *sink);
+/* The guest's last number in the sink. No earlier one may be missing. */
+uint32_t sink_count(const struct sink *sink);
+/* Whether the VM's folder has a file of an increment. */
+bool has_increments(void);
