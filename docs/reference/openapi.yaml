@@ -120,6 +120,80 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/what-if:
+    get:
+      operationId: what_if
+      summary: Whether the pool can lose any one machine
+      responses:
+        "200":
+          description: The most urgent sentence, and one for each machine that cannot be lost
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, safe, sentence, fix, nodes]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  safe: { type: boolean }
+                  sentence: { type: string }
+                  fix: { type: string }
+                  node: { type: string, description: that the sentence is about }
+                  unknown: { type: string, description: why this node cannot tell }
+                  nodes:
+                    type: array
+                    items:
+                      type: object
+                      required: [node, safe]
+                      properties:
+                        node: { type: string }
+                        safe: { type: boolean }
+                        sentence: { type: string }
+                        fix: { type: string }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/what-if/{who}:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    get:
+      operationId: what_if_node
+      summary: What would happen if this machine died now
+      responses:
+        "200":
+          description: With `blocks`, an entry is a reason why the machine cannot be lost
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, node, safe, vms, effects]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  node: { type: string }
+                  safe: { type: boolean }
+                  unknown: { type: string, description: why the lists may be incomplete }
+                  vms:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, name, fate, node, blocks, text, fix]
+                      properties:
+                        id: { type: string }
+                        name: { type: string }
+                        fate: { type: string, enum: [restarts, takeover, no-room, no-operator, backup, lost] }
+                        node: { type: string, description: "where its copy is; empty: nowhere" }
+                        data_age_ms: { type: integer, description: of the copy or the backup }
+                        blocks: { type: boolean }
+                        text: { type: string }
+                        fix: { type: string }
+                  effects:
+                    type: array
+                    items:
+                      type: object
+                      required: [kind, blocks, text, fix]
+                      properties:
+                        kind: { type: string, enum: [admin-key, relay, tunnels, ports, copies, backups] }
+                        blocks: { type: boolean }
+                        text: { type: string }
+                        fix: { type: string }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/nodes/{who}/cordon:
     parameters:
       - { $ref: '#/components/parameters/who' }

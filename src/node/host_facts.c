@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/entry.h"
+#include "admission/admission.h"
 #include "base/assert.h"
 #include "host/facts.h"
 #include "node/advertised.h"
@@ -60,6 +60,16 @@ static void collect_labels(struct node_pool *pool)
     pool->profile.label_count = 0;
     node_offer_labels(pool->settings.labels, pool->settings.label_count, &pool->profile);
     node_offer_labels(pool->options.labels, pool->options.label_count, &pool->profile);
+}
+
+static bool holds_admin_key(const struct node_pool *pool)
+{
+    struct admission_key key;
+    if (!pool->identity.has_admin || pool->log == NULL)
+        return false;
+    memcpy(key.bytes, pool->identity.admin_id.bytes, sizeof(key.bytes));
+    const struct admission_admin *admin = admission_admin_by_key(pool->log, &key);
+    return admin != NULL && admin->live;
 }
 
 static void collect_load(struct node_host_facts *facts)
@@ -128,6 +138,7 @@ static void collect(void *context)
     facts->pool->profile.link = host_link("");
     facts->hooks.add_services(facts->hooks.context, &facts->pool->profile);
     collect_load(facts);
+    facts->pool->load.admin_key = holds_admin_key(facts->pool);
     publish(facts);
 }
 

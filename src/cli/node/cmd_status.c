@@ -3,6 +3,7 @@
 
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
+#include "cli/node/cmd_what_if.h"
 
 static void print_status(const struct cli *cli, const json_t *status)
 {
@@ -84,6 +85,8 @@ int cmd_status(struct cli *cli, int argc, char **argv)
     int code = cli_simple(cli, API_GET, "/v1/status", NULL, &answer);
     if (answer != NULL && !cli->json)
         print_status(cli, answer);
+    if (!cli->json && strcmp(cli_text(answer, "phase"), "member") == 0)
+        cli_what_if_sentence(cli);
     json_decref(answer);
     return cli_finish(code);
 }

@@ -16,6 +16,8 @@
     X(snapshot)                                                                                    \
     X(snapshot_remove)                                                                             \
     X(revert)                                                                                      \
+    X(what_if)                                                                                     \
+    X(what_if_node)                                                                                \
     X(drain)                                                                                       \
     X(move)                                                                                        \
     X(clone)                                                                                       \

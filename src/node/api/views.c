@@ -375,8 +375,7 @@ static const char *join_words(const struct node_flows *flows, struct node_view_b
     return buffer->words;
 }
 
-/* Whether there is only one root key and no recovery key. */
-static bool no_recovery(const struct admission *log)
+bool node_view_no_recovery(const struct admission *log)
 {
     struct admission_entry entry;
     struct ppn_hash ruling = admission_roots_by(log);
@@ -413,7 +412,7 @@ void node_view_status(const struct node_flows *flows, struct node_view_buffer *b
         .mesh_interface = flows->pool->options.interface,
         .listen_port = flows->pool->options.listen.port,
         .admin = flows->pool->identity.has_admin,
-        .no_recovery = admission_founded(log) && no_recovery(log),
+        .no_recovery = admission_founded(log) && node_view_no_recovery(log),
         .admin_key_file = flows->pool->identity.has_admin ? buffer->path : NULL,
         .words = join_words(flows, buffer),
         .cordoned = flows->pool->settings.cordoned,

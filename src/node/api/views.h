@@ -39,5 +39,7 @@ void node_view_join(const struct node_flows *flows, const struct node_join *join
                     struct node_view_buffer *buffer, struct api_join_view *view);
 void node_view_entry(const struct node_flows *flows, uint32_t index,
                      struct node_view_buffer *buffer, struct api_log_entry_view *view);
+/* Whether there is only one root key and no recovery key. */
+bool node_view_no_recovery(const struct admission *log);
 void node_view_status(const struct node_flows *flows, struct node_view_buffer *buffer,
                       struct api_status *view);

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: ISC
+#include "cli/node/cmd_what_if.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/common/cli_print.h"
+
+static void print_line(const struct cli *cli, enum cli_colour colour, const char *before,
+                       const char *text)
+{
+    char *clean = strdup(text);
+    if (clean == NULL)
+        return;
+    cli_clean(clean);
+    if (clean[0] != '\0')
+        (void)printf("%s%s%s%s\n", before, cli_colour(cli, colour), clean,
+                     cli_colour(cli, CLI_PLAIN));
+    free(clean);
+}
+
+static void print_sentence(const struct cli *cli, const json_t *answer)
+{
+    print_line(cli, cli_flag(answer, "safe") ? CLI_GREEN : CLI_YELLOW, "",
+               cli_text(answer, "sentence"));
+    print_line(cli, CLI_PLAIN, "  Next: ", cli_text(answer, "fix"));
+}
+
+void cli_what_if_sentence(struct cli *cli)
+{
+    struct api_client_call call = {.method = API_GET, .target = "/v1/what-if"};
+    struct api_client_failure failure;
+    char *text = NULL;
+    if (api_client_do(cli_api(cli), &call, &text, &failure) != PPN_OK)
+        return;
+    json_t *answer = json_loads(text, 0, NULL);
+    (void)putchar('\n');
+    print_sentence(cli, answer);
+    json_decref(answer);
+    free(text);
+}
+
+static void print_pool(const struct cli *cli, const json_t *answer)
+{
+    const json_t *nodes = json_object_get(answer, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (!cli_flag(json_array_get(nodes, i), "safe"))
+            print_sentence(cli, json_array_get(nodes, i));
+    if (cli_text(answer, "node")[0] == '\0')
+        print_sentence(cli, answer);
+    else
+        (void)puts("All that one machine takes with it: ppn what-if NODE");
+}
+
+static void print_effects(const struct cli *cli, const json_t *effects)
+{
+    for (size_t i = 0; i < json_array_size(effects); i++) {
+        const json_t *effect = json_array_get(effects, i);
+        print_line(cli, cli_flag(effect, "blocks") ? CLI_RED : CLI_PLAIN, "- ",
+                   cli_text(effect, "text"));
+        print_line(cli, CLI_PLAIN, "  Next: ", cli_text(effect, "fix"));
+    }
+}
+
+static void print_node(const struct cli *cli, const json_t *answer)
+{
+    const char *node = cli_text(answer, "node"), *unknown = cli_text(answer, "unknown");
+    if (unknown[0] != '\0')
+        print_line(cli, CLI_YELLOW, "This may be incomplete: ", unknown);
+    else
+        (void)printf("You %s lose %s.\n", cli_flag(answer, "safe") ? "can" : "cannot", node);
+    if (json_array_size(json_object_get(answer, "vms")) == 0 && unknown[0] == '\0')
+        (void)puts("- it has no VM");
+    print_effects(cli, json_object_get(answer, "vms"));
+    print_effects(cli, json_object_get(answer, "effects"));
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {CLI_COMMON_OPTIONS};
+    char target[API_TARGET_MAX] = "/v1/what-if";
+    json_t *answer;
+    while (cli_getopt(cli, argc, argv, "h", options) != -1)
+        ;
+    if (!cli_arguments(cli, argc, 0, 1))
+        return cli->exit;
+    bool of_node = optind < argc;
+    if (of_node && !cli_target(target, sizeof(target), "what-if", argv[optind], ""))
+        return cli_usage(cli, "give the name of a node");
+    int code = cli_simple(cli, API_GET, target, NULL, &answer);
+    if (answer != NULL && !cli->json)
+        (of_node ? print_node : print_pool)(cli, answer);
+    json_decref(answer);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_what_if = {
+    .name = "what-if",
+    .synopsis = "[NODE]",
+    .summary = "Says what would run where, and what would be gone, if a machine died",
+    .options = "",
+    .run = run,
+    .group = CLI_GROUP_MACHINES,
+    .examples = "ppn what-if\nppn what-if attic\n",
+    .complete = "/v1/nodes"};

@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+#include "cli/common/cli.h"
+
+/* Prints whether the pool can lose any one machine. A daemon that cannot say prints nothing. */
+void cli_what_if_sentence(struct cli *cli);

@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: ISC
+
+/* GET /v1/what-if and /v1/what-if/NODE. They ask nobody: all comes from this node's view. */
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/api/action.h"
+#include "node/api/serve_internal.h"
+#include "node/api/views.h"
+#include "node/vms/directory.h"
+#include "node/vms/spawn/placement_view.h"
+#include "os/os_clock.h"
+#include "placement/what_if.h"
+
+enum { EFFECTS_MAX = PPN_VMS_MAX + WHAT_IF_KINDS };
+
+struct survey {
+    const struct node_flows *flows;
+    struct what_if_pool pool;
+    struct placement_node *nodes;
+    struct what_if_duties *duties;
+    struct ppn_vm_info *infos;
+    struct what_if_vm *vms;
+    uint32_t vm_capacity;
+    struct what_if_effect *effects; /* EFFECTS_MAX */
+};
+
+static uint32_t index_of(const struct survey *s, const struct ppn_node_id *id)
+{
+    for (uint32_t i = 0; i < s->pool.node_count; i++)
+        if (ppn_node_id_equal(&s->nodes[i].id, id))
+            return i;
+    return WHAT_IF_NOWHERE;
+}
+
+static uint32_t index_by_name(const struct survey *s, const char *name)
+{
+    for (uint32_t i = 0; name[0] != '\0' && i < s->pool.node_count; i++)
+        if (strcmp(s->nodes[i].name, name) == 0)
+            return i;
+    return WHAT_IF_NOWHERE;
+}
+
+static bool count_vm(void *context, const struct node_vm *vm)
+{
+    (void)vm;
+    ((struct survey *)context)->vm_capacity++;
+    return true;
+}
+
+static bool take_vm(void *context, const struct node_vm *vm)
+{
+    struct survey *s = context;
+    struct node_member requester = {0};
+    const struct ppn_vm_status *status = &vm->info.status;
+    if (status->state == PPN_VM_TRASHED || status->state == PPN_VM_PREPARED ||
+        s->pool.vm_count == s->vm_capacity)
+        return true;
+    struct ppn_vm_info *info = &s->infos[s->pool.vm_count];
+    *info = vm->info;
+    (void)node_member_now(s->flows->pool, ppn_vm_requester(&info->ownership), &requester);
+    s->vms[s->pool.vm_count++] =
+        (struct what_if_vm){.info = info,
+                            .node = index_of(s, &vm->node),
+                            .copy_node = index_by_name(s, status->protection.copy_node),
+                            .backup_node = index_by_name(s, status->protection.backup_node),
+                            .requester_rights = requester.rights};
+    return true;
+}
+
+static void take_port(void *context, const struct ppn_publication *publication,
+                      const struct ppn_node_id *host)
+{
+    struct survey *s = context;
+    uint32_t node = index_of(s, &publication->node);
+    (void)host;
+    if (node != WHAT_IF_NOWHERE)
+        s->duties[node].ports++;
+}
+
+static void survey_free(struct survey *s)
+{
+    free(s->nodes);
+    free(s->duties);
+    free(s->infos);
+    free(s->vms);
+    free(s->effects);
+}
+
+/* False: out of memory. */
+static bool survey(const struct node_flows *flows, struct survey *s)
+{
+    size_t count = 0;
+    struct node_device device;
+    *s = (struct survey){.flows = flows};
+    node_vm_each(flows->directory, count_vm, s);
+    s->nodes = node_placement_view(flows->pool, flows->peers, &count);
+    s->duties = calloc(count + 1, sizeof(*s->duties));
+    s->infos = calloc(s->vm_capacity + 1, sizeof(*s->infos));
+    s->vms = calloc(s->vm_capacity + 1, sizeof(*s->vms));
+    s->effects = calloc(EFFECTS_MAX, sizeof(*s->effects));
+    if (!s->nodes || !s->duties || !s->infos || !s->vms || !s->effects)
+        return false;
+    s->pool =
+        (struct what_if_pool){.nodes = s->nodes,
+                              .duties = s->duties,
+                              .node_count = (uint32_t)count,
+                              .vms = s->vms,
+                              .no_recovery = count > 0 && node_view_no_recovery(flows->pool->log),
+                              .now_unix_ms = os_clock_wall().unix_ms};
+    node_vm_each(flows->directory, take_vm, s);
+    qsort(s->vms, s->pool.vm_count, sizeof(*s->vms), what_if_order);
+    node_publication_each(flows->directory, take_port, s);
+    for (uint32_t cursor = 0; node_device_next(flows->pool, &cursor, &device);)
+        if (index_of(s, &device.node) != WHAT_IF_NOWHERE)
+            s->duties[index_of(s, &device.node)].tunnels++;
+    return true;
+}
+
+static uint32_t lose(struct survey *s, uint32_t node)
+{
+    uint32_t count = what_if(&s->pool, node, s->effects, EFFECTS_MAX);
+    return count < EFFECTS_MAX ? count : EFFECTS_MAX;
+}
+
+static bool is_down(const struct placement_node *node)
+{
+    return node->state > PLACEMENT_STATE_SUSPECT;
+}
+
+/* Why this node cannot know the answer, or NULL. */
+static const char *blindness(const struct survey *s)
+{
+    const struct node_pool *pool = s->flows->pool;
+    if (pool->phase != NODE_MEMBER)
+        return "this machine is in no pool";
+    if (!node_member_operates(pool, &pool->identity.id))
+        return "this machine sees only its own VMs; ask on one with the right `operate`";
+    if (!node_settled(pool))
+        return "this machine has just started";
+    for (uint32_t i = 0; i < s->pool.node_count; i++) {
+        const struct ppn_node_id *id = &s->nodes[i].id;
+        if (node_directory_newer(s->flows->directory, id))
+            return "a machine runs a newer version; upgrade this one";
+        if (!ppn_node_id_equal(id, &pool->identity.id) && !is_down(&s->nodes[i]) &&
+            !node_directory_confirm(s->flows->directory, id))
+            return "a machine has not listed its VMs yet";
+    }
+    return NULL;
+}
+
+/* ---- one machine ---- */
+
+static json_t *effect_json(const struct what_if_effect *e)
+{
+    char id[PPN_UUID_TEXT];
+    json_t *json =
+        json_pack("{ss sb ss ss}", e->vm != NULL ? "fate" : "kind", what_if_kind_name(e->kind),
+                  "blocks", e->blocks, "text", e->text, "fix", e->fix);
+    if (e->vm == NULL)
+        return json;
+    ppn_request_id_text(&e->vm->id, id);
+    (void)json_object_update_new(
+        json, json_pack("{ss ss ss}", "id", id, "name", e->vm->config.name, "node", e->node));
+    if (e->data_age_ms >= 0)
+        (void)json_object_set_new(json, "data_age_ms", json_integer(e->data_age_ms));
+    return json;
+}
+
+static json_t *node_json(struct survey *s, uint32_t node)
+{
+    json_t *vms = json_array(), *others = json_array();
+    bool safe = true;
+    for (uint32_t i = 0, count = lose(s, node); i < count; i++) {
+        const struct what_if_effect *effect = &s->effects[i];
+        safe &= !effect->blocks;
+        (void)json_array_append_new(effect->vm != NULL ? vms : others, effect_json(effect));
+    }
+    return json_pack("{ss sb so so}", "node", s->nodes[node].name, "safe", safe, "vms", vms,
+                     "effects", others);
+}
+
+static void run_node(const struct node_call *call)
+{
+    struct ppn_failure failure;
+    struct node_member member;
+    struct api_who who;
+    struct survey s;
+    if (api_who_parse(api_request_segment(call->request, 0), &who, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    if (!node_serve_member(call->flows, call->request, &who, &member))
+        return;
+    json_t *answer = survey(call->flows, &s) ? node_json(&s, index_of(&s, &member.id)) : NULL;
+    const char *blind = answer != NULL ? blindness(&s) : NULL;
+    if (blind != NULL)
+        (void)json_object_update_new(answer, json_pack("{sb ss}", "safe", false, "unknown", blind));
+    api_reply_json(call->request, answer);
+    survey_free(&s);
+}
+
+/* ---- the sentence ---- */
+
+/* What the owner should hear first: a machine that is down with VMs, then lost data. */
+static int weight(const struct placement_node *node, const struct what_if_effect *effect)
+{
+    if (effect->vm != NULL && is_down(node))
+        return 4;
+    if (!effect->blocks)
+        return 0;
+    return effect->kind == WHAT_IF_LOST ? 3 : effect->vm != NULL ? 2 : 1;
+}
+
+/* Returns the weight of the machine's worst effect, and its row in *row. */
+static int judge(struct survey *s, uint32_t index, json_t **row)
+{
+    const struct placement_node *node = &s->nodes[index];
+    const struct what_if_effect *worst = NULL;
+    uint32_t more = 0;
+    for (uint32_t i = 0, count = lose(s, index); i < count; i++) {
+        const struct what_if_effect *effect = &s->effects[i];
+        more += worst != NULL && weight(node, effect) > 0;
+        if (weight(node, effect) > (worst != NULL ? weight(node, worst) : 0))
+            worst = effect;
+    }
+    *row = json_pack("{ss sb}", "node", node->name, "safe", worst == NULL);
+    if (worst == NULL)
+        return 0;
+    bool down = worst->vm != NULL && is_down(node);
+    json_t *sentence = down ? json_sprintf("%s is down, and its VMs are not running.", node->name)
+                            : json_sprintf("You cannot lose %s: %s%s.", node->name, worst->text,
+                                           more > 0 ? ", and there is more" : "");
+    json_t *fix =
+        down ? json_sprintf("switch it on, or see what comes back: ppn takeover %s", node->name)
+             : json_string(worst->fix);
+    (void)json_object_update_new(*row, json_pack("{so so}", "sentence", sentence, "fix", fix));
+    return weight(node, worst);
+}
+
+static json_t *pool_json(struct survey *s)
+{
+    const char *blind = blindness(s);
+    json_t *rows = json_array(), *worst = NULL;
+    int most = 0;
+    for (uint32_t i = 0; blind == NULL && i < s->pool.node_count; i++) {
+        json_t *row;
+        int weighs = judge(s, i, &row);
+        worst = weighs > most ? row : worst;
+        most = weighs > most ? weighs : most;
+        (void)json_array_append_new(rows, row);
+    }
+    json_t *answer = json_pack("{sb ss ss so}", "safe", blind == NULL && worst == NULL, "sentence",
+                               "You can lose any one machine.", "fix", "", "nodes", rows);
+    if (worst != NULL)
+        (void)json_object_update(answer, worst);
+    if (blind != NULL)
+        (void)json_object_update_new(
+            answer,
+            json_pack("{ss so}", "unknown", blind, "sentence",
+                      json_sprintf("Whether you can lose a machine is not known: %s.", blind)));
+    return answer;
+}
+
+static void run_pool(const struct node_call *call)
+{
+    struct survey s;
+    api_reply_json(call->request, survey(call->flows, &s) ? pool_json(&s) : NULL);
+    survey_free(&s);
+}
+
+const struct node_action node_action_what_if = {
+    .route = {.method = API_GET, .path = "what-if", .local = true}, .no_vm = true, .run = run_pool};
+const struct node_action node_action_what_if_node = {
+    .route = {.method = API_GET, .path = "what-if/*", .local = true},
+    .no_vm = true,
+    .run = run_node};

@@ -1,0 +1,329 @@
+// SPDX-License-Identifier: ISC
+#include "placement/what_if.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+
+enum { AGE_TEXT = 32 };
+
+struct loss {
+    const struct what_if_pool *pool;
+    uint32_t lost;
+    const char *name; /* of the lost machine */
+    struct what_if_effect *effects, spare;
+    uint32_t count, capacity;
+};
+
+const char *what_if_kind_name(enum what_if_kind kind)
+{
+    static const char *const names[WHAT_IF_KINDS] = {
+        "restarts",  "takeover", "no-room", "no-operator", "backup", "lost",
+        "admin-key", "relay",    "tunnels", "ports",       "copies", "backups"};
+    PPN_ASSERT(kind < WHAT_IF_KINDS);
+    return names[kind];
+}
+
+int what_if_order(const void *a, const void *b)
+{
+    const struct ppn_vm_info *x = ((const struct what_if_vm *)a)->info;
+    const struct ppn_vm_info *y = ((const struct what_if_vm *)b)->info;
+    if (x->config.demand.memory_bytes != y->config.demand.memory_bytes)
+        return x->config.demand.memory_bytes < y->config.demand.memory_bytes ? -1 : 1;
+    return memcmp(&x->id, &y->id, sizeof(x->id));
+}
+
+static struct what_if_effect *add(struct loss *c, enum what_if_kind kind, bool blocks)
+{
+    struct what_if_effect *effect = c->count < c->capacity ? &c->effects[c->count] : &c->spare;
+    c->count++;
+    *effect =
+        (struct what_if_effect){.kind = kind, .blocks = blocks, .node = "", .data_age_ms = -1};
+    return effect;
+}
+
+__attribute__((format(printf, 2, 3))) static void say(char text[static WHAT_IF_TEXT],
+                                                      const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, WHAT_IF_TEXT, format, arguments);
+    va_end(arguments);
+    /* Notes come from members, and a cut may split a character. */
+    for (char *at = text; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~')
+            *at = '?';
+}
+
+/* Rounded up, so that the data is never older than said. */
+static const char *age_text(int64_t ms, char text[static AGE_TEXT])
+{
+    static const struct {
+        int64_t below_s, unit_s;
+        const char *word;
+    } units[] = {{120, 1, "s"}, {7200, 60, "min"}, {172800, 3600, "h"}, {INT64_MAX, 86400, "days"}};
+    int64_t seconds = ms / 1000 + 1;
+    size_t i = 0;
+    while (seconds >= units[i].below_s)
+        i++;
+    (void)snprintf(text, AGE_TEXT, "%lld %s",
+                   (long long)((seconds + units[i].unit_s - 1) / units[i].unit_s), units[i].word);
+    return text;
+}
+
+static int64_t age_of(const struct loss *c, int64_t unix_ms)
+{
+    return c->pool->now_unix_ms > unix_ms ? c->pool->now_unix_ms - unix_ms : 0;
+}
+
+/* A suspect is most often only slow. */
+static bool remains(const struct loss *c, uint32_t node)
+{
+    return node != WHAT_IF_NOWHERE && node != c->lost &&
+           c->pool->nodes[node].state <= PLACEMENT_STATE_SUSPECT &&
+           c->pool->nodes[node].profile != NULL && c->pool->nodes[node].load != NULL;
+}
+
+static bool is_operator(const struct placement_node *node)
+{
+    return (node->rights & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) == PPN_RIGHT_OPERATE;
+}
+
+static bool is_relay(const struct placement_node *node)
+{
+    return (node->rights & PPN_RIGHT_RELAY) != 0 && node->profile != NULL &&
+           node->profile->relay_port != 0;
+}
+
+static bool has_admin_key(const struct placement_node *node)
+{
+    return node->load != NULL && node->load->admin_key;
+}
+
+/* The name of a remaining machine of this sort, or NULL. */
+static const char *another(const struct loss *c, bool (*is)(const struct placement_node *))
+{
+    for (uint32_t i = 0; i < c->pool->node_count; i++)
+        if (remains(c, i) && is(&c->pool->nodes[i]))
+            return c->pool->nodes[i].name;
+    return NULL;
+}
+
+/* ---- VMs ---- */
+
+static bool has_copy(const struct loss *c, const struct what_if_vm *vm)
+{
+    enum ppn_copy_state state = vm->info->status.protection.copy_state;
+    return (state == PPN_COPY_CURRENT || state == PPN_COPY_BEHIND) && remains(c, vm->copy_node);
+}
+
+static bool stays_off(const struct ppn_vm_info *info)
+{
+    return info->status.state == PPN_VM_STOPPED || info->status.state == PPN_VM_FAILED;
+}
+
+/* Whether the VM starts at its copy, after the VMs before it. */
+static bool has_room(const struct loss *c, const struct what_if_vm *last,
+                     char why[static PPN_REASON_MAX + 1])
+{
+    struct placement_node node = c->pool->nodes[last->copy_node];
+    struct ppn_load load = *node.load;
+    struct placement_verdict verdict = {0};
+    struct placement_request request = {.arch = ""};
+    node.load = &load;
+    for (const struct what_if_vm *vm = c->pool->vms; vm <= last; vm++) {
+        if (vm->node != c->lost || vm->copy_node != last->copy_node || !has_copy(c, vm) ||
+            stays_off(vm->info))
+            continue;
+        request.demand = &vm->info->config.demand;
+        request.asker_rights = vm->requester_rights;
+        if (placement_start(&node, &request, &verdict) != PLACEMENT_FITS)
+            continue;
+        load.memory_reserved_bytes += verdict.memory_need_bytes;
+        load.memory_available_bytes -= verdict.memory_need_bytes;
+    }
+    if (verdict.reason != PLACEMENT_FITS)
+        placement_verdict_text(&node, &request, &verdict, why, PPN_REASON_MAX + 1);
+    return verdict.reason == PLACEMENT_FITS;
+}
+
+static void from_copy(struct loss *c, const struct what_if_vm *vm)
+{
+    const struct ppn_protection_status *status = &vm->info->status.protection;
+    const char *name = vm->info->config.name;
+    char age[AGE_TEXT], why[PPN_REASON_MAX + 1];
+    struct what_if_effect *e = add(c, WHAT_IF_TAKEOVER, true);
+    e->vm = vm->info;
+    e->node = c->pool->nodes[vm->copy_node].name;
+    e->data_age_ms = age_of(c, status->copy_unix_ms);
+    (void)age_text(e->data_age_ms, age);
+    if (another(c, is_operator) == NULL) {
+        e->kind = WHAT_IF_NO_OPERATOR;
+        say(e->text, "%s has a copy on %s, but no machine of yours would be left to start it", name,
+            e->node);
+        say(e->fix, "add a second machine of your own: sudo ppn enroll USER@HOST");
+    } else if (!stays_off(vm->info) && !has_room(c, vm, why)) {
+        e->kind = WHAT_IF_NO_ROOM;
+        say(e->text, "%s has a copy on %s, but could not start there: %s", name, e->node, why);
+        say(e->fix, "make room on %s, or keep the copy elsewhere: ppn protect %s --on NODE",
+            e->node, name);
+    } else {
+        bool itself = status->automatic && !stays_off(vm->info);
+        e->kind = itself ? WHAT_IF_RESTARTS : WHAT_IF_TAKEOVER;
+        e->blocks = status->copy_state == PPN_COPY_BEHIND;
+        say(e->text, "%s would %s on %s %s%s, with data %s old", name,
+            stays_off(vm->info) ? "be, stopped," : "start", e->node,
+            itself ? "by itself" : "after ppn takeover ", itself ? "" : c->name, age);
+        if (e->blocks)
+            say(e->fix, "see why its copy is behind: ppn show %s", name);
+    }
+}
+
+static void say_how_to_copy(const struct loss *c, const struct what_if_vm *vm,
+                            char fix[static WHAT_IF_TEXT])
+{
+    const struct ppn_protection_status *status = &vm->info->status.protection;
+    const char *name = vm->info->config.name;
+    if (c->pool->node_count == 1)
+        say(fix, "add a second machine: sudo ppn enroll USER@HOST");
+    else if (vm->info->partial)
+        say(fix, "upgrade %s, then: ppn protect %s", c->name, name);
+    else if (status->copy_state == PPN_COPY_FIRST)
+        say(fix, "wait for its first copy: ppn protect %s", name);
+    else if (status->copy_state != PPN_COPY_DAMAGED && vm->copy_node != WHAT_IF_NOWHERE &&
+             !remains(c, vm->copy_node))
+        say(fix, "switch on %s, which has its copy", status->copy_node);
+    else if (vm->info->config.protection.copy != PPN_COPY_OFF && status->copy_note[0] != '\0')
+        say(fix, "%s; see ppn protect %s", status->copy_note, name);
+    else
+        say(fix, "ppn protect %s", name);
+}
+
+static void without_copy(struct loss *c, const struct what_if_vm *vm)
+{
+    const struct ppn_protection_status *status = &vm->info->status.protection;
+    char age[AGE_TEXT];
+    struct what_if_effect *e = add(c, WHAT_IF_LOST, true);
+    e->vm = vm->info;
+    say_how_to_copy(c, vm, e->fix);
+    if (status->backup_unix_ms == 0) {
+        say(e->text, "%s would be gone", vm->info->config.name);
+    } else if (vm->backup_node == c->lost) {
+        say(e->text, "%s would be gone, unless the disk with its backups survives %s",
+            vm->info->config.name, c->name);
+    } else {
+        e->kind = WHAT_IF_BACKUP;
+        e->data_age_ms = age_of(c, status->backup_unix_ms);
+        say(e->text, "%s would have only its backup, with data %s old", vm->info->config.name,
+            age_text(e->data_age_ms, age));
+    }
+}
+
+/* ---- the pool ---- */
+
+static const uint8_t *address_of(const struct ppn_profile *profile, enum ppn_endpoint_kind kind)
+{
+    for (uint32_t i = 0; i < profile->candidate_count; i++)
+        if (profile->candidates[i].kind == kind)
+            return profile->candidates[i].endpoint.address;
+    return NULL;
+}
+
+/* Machines behind different routers meet through a relay, also when they go on directly. */
+static bool needs_relay(const struct loss *c)
+{
+    const uint8_t *router = NULL;
+    for (uint32_t i = 0; i < c->pool->node_count; i++) {
+        const struct ppn_profile *profile = c->pool->nodes[i].profile;
+        if (!remains(c, i) || address_of(profile, PPN_ENDPOINT_PUBLIC) != NULL)
+            continue;
+        const uint8_t *seen = address_of(profile, PPN_ENDPOINT_OBSERVED);
+        if (seen != NULL && router != NULL &&
+            memcmp(seen, router, sizeof(profile->candidates->endpoint.address)) != 0)
+            return true;
+        router = seen != NULL ? seen : router;
+    }
+    return false;
+}
+
+static void judge_roles(struct loss *c)
+{
+    const struct placement_node *node = &c->pool->nodes[c->lost];
+    if (has_admin_key(node) && another(c, has_admin_key) == NULL) {
+        struct what_if_effect *e = add(c, WHAT_IF_ADMIN_KEY, c->pool->no_recovery);
+        if (e->blocks) {
+            say(e->text,
+                "the only admin key would be gone, so no machine could join or be revoked");
+            say(e->fix, "make a second root key: ppn key new FILE, then ppn admin add NAME KEY "
+                        "--may admit,revoke,admin,seal,root");
+        } else {
+            say(e->text, "its admin key would be gone; another root key or the paper (ppn recover) "
+                         "replaces it");
+        }
+    }
+    if (is_relay(node) && another(c, is_relay) == NULL && needs_relay(c)) {
+        struct what_if_effect *e = add(c, WHAT_IF_RELAY, true);
+        say(e->text, "the only relay would be gone, so machines behind different routers may lose "
+                     "each other");
+        say(e->fix, "give a second machine with a public address the right relay: see ppn rights");
+    }
+}
+
+static void judge_duties(struct loss *c)
+{
+    const struct what_if_duties *duties = &c->pool->duties[c->lost];
+    if (duties->tunnels > 0) {
+        bool others = false;
+        for (uint32_t i = 0; i < c->pool->node_count; i++)
+            others |= remains(c, i) && c->pool->duties[i].tunnels > 0;
+        struct what_if_effect *e = add(c, WHAT_IF_TUNNELS, !others);
+        say(e->text, "%u %s would lose %s tunnel", duties->tunnels,
+            duties->tunnels == 1 ? "phone or laptop" : "phones or laptops",
+            duties->tunnels == 1 ? "its" : "their");
+        say(e->fix, "add a second tunnel through another machine: ppn device add NAME --via NODE");
+    }
+    if (duties->ports > 0) {
+        struct what_if_effect *e = add(c, WHAT_IF_PORTS, false);
+        say(e->text, "published ports or domains at its address would be silent: %u",
+            duties->ports);
+        say(e->fix, "publish them at another machine too: see ppn publish");
+    }
+}
+
+static void judge_stores(struct loss *c)
+{
+    uint32_t copies = 0, backups = 0;
+    for (uint32_t i = 0; i < c->pool->vm_count; i++) {
+        copies += c->pool->vms[i].copy_node == c->lost;
+        backups += c->pool->vms[i].backup_node == c->lost;
+    }
+    if (copies > 0)
+        say(add(c, WHAT_IF_COPIES, false)->text,
+            "copies of other machines' VMs would be made again where there is room: %u", copies);
+    if (backups > 0)
+        say(add(c, WHAT_IF_BACKUPS, false)->text,
+            "backups would stop, because only %s reaches their place", c->name);
+}
+
+uint32_t what_if(const struct what_if_pool *pool, uint32_t lost, struct what_if_effect *effects,
+                 uint32_t capacity)
+{
+    PPN_ASSERT(lost < pool->node_count);
+    struct loss c = {.pool = pool,
+                     .lost = lost,
+                     .name = pool->nodes[lost].name,
+                     .effects = effects,
+                     .capacity = capacity};
+    for (const struct what_if_vm *vm = pool->vms; vm < pool->vms + pool->vm_count; vm++) {
+        if (vm->node == lost && has_copy(&c, vm))
+            from_copy(&c, vm);
+        else if (vm->node == lost)
+            without_copy(&c, vm);
+    }
+    judge_roles(&c);
+    judge_duties(&c);
+    judge_stores(&c);
+    return c.count;
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the pool would be without one machine: where its VMs would run, with data how old, and what
+ * else would stop. Pure; all input is borrowed.
+ *
+ * A machine *can be lost* if each of its VMs starts from a current copy, and the pool keeps an admin
+ * key, a needed relay and a tunnel for phones. Machines that are down now count as gone too. */
+
+#include "placement/placement.h"
+
+#define WHAT_IF_NOWHERE UINT32_MAX
+
+enum { WHAT_IF_TEXT = 320 };
+
+struct what_if_vm {
+    const struct ppn_vm_info *info;
+    /* Indices of nodes, or WHAT_IF_NOWHERE. `backup_node` is the only one that reaches its backup. */
+    uint32_t node, copy_node, backup_node;
+    uint32_t requester_rights;
+};
+
+/* What a machine does for the pool besides running VMs. */
+struct what_if_duties {
+    uint32_t tunnels; /* of phones and laptops */
+    uint32_t ports;   /* published ports and domains that it answers for VMs of other machines */
+};
+
+struct what_if_pool {
+    const struct placement_node *nodes;
+    const struct what_if_duties *duties; /* one for each node */
+    uint32_t node_count;
+    const struct what_if_vm *vms; /* in the order of what_if_order */
+    uint32_t vm_count;
+    bool no_recovery; /* one root key, and no paper */
+    int64_t now_unix_ms;
+};
+
+enum what_if_kind {
+    /* of a VM of that machine */
+    WHAT_IF_RESTARTS, /* by its keepers */
+    WHAT_IF_TAKEOVER,
+    WHAT_IF_NO_ROOM,     /* it has a copy that cannot start where it is */
+    WHAT_IF_NO_OPERATOR, /* it has a copy, and no machine is left that may say `takeover` */
+    WHAT_IF_BACKUP,
+    WHAT_IF_LOST,
+    /* of the pool */
+    WHAT_IF_ADMIN_KEY,
+    WHAT_IF_RELAY,
+    WHAT_IF_TUNNELS,
+    WHAT_IF_PORTS,
+    WHAT_IF_COPIES,
+    WHAT_IF_BACKUPS,
+    WHAT_IF_KINDS
+};
+
+struct what_if_effect {
+    enum what_if_kind kind;
+    bool blocks;                  /* because of this, the machine cannot be lost */
+    const struct ppn_vm_info *vm; /* NULL: it is about the pool */
+    const char *node;             /* where the VM would run, or "" */
+    int64_t data_age_ms;          /* -1: no data is left, or it is about the pool */
+    char text[WHAT_IF_TEXT];      /* a sentence without its full stop */
+    char fix[WHAT_IF_TEXT];       /* what changes it; "" if nothing need */
+};
+
+/* The order in which a takeover starts VMs: the smallest first. For qsort. */
+int what_if_order(const void *a, const void *b);
+
+/* Fills at most `capacity` effects, those of VMs first. Returns how many there are. */
+uint32_t what_if(const struct what_if_pool *pool, uint32_t lost, struct what_if_effect *effects,
+                 uint32_t capacity);
+
+/* The word in JSON. */
+const char *what_if_kind_name(enum what_if_kind kind);

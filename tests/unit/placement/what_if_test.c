@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "placement/what_if.h"
+#include "pool.h"
+
+enum { NODES = 3, VMS = 4, EFFECTS = 16, NOW_MS = 1000000000 };
+
+static struct pool machines;
+static struct what_if_duties duties[NODES];
+static struct ppn_vm_info infos[VMS];
+static struct what_if_vm vms[VMS];
+static struct what_if_pool view;
+static struct what_if_effect effects[EFFECTS];
+
+static void three_machines(void)
+{
+    for (int i = 0; i < NODES; i++)
+        (void)pool_add(&machines, 4 * GIB, 2);
+    view = (struct what_if_pool){machines.nodes, duties, NODES, vms, 0, false, NOW_MS};
+}
+
+TestSuite(what_if, .init = three_machines);
+
+/* A VM of n1. Its copy is 20 s old. */
+static struct ppn_protection_status *add_vm(uint64_t memory_bytes, uint32_t copy_node)
+{
+    struct ppn_vm_info *info = &infos[view.vm_count];
+    (void)snprintf(info->config.name, sizeof(info->config.name), "vm%u", view.vm_count);
+    info->config.demand = demand_of(memory_bytes, 1);
+    info->status.state = PPN_VM_RUNNING;
+    if (copy_node != WHAT_IF_NOWHERE)
+        info->status.protection = (struct ppn_protection_status){.copy_state = PPN_COPY_CURRENT,
+                                                                 .copy_unix_ms = NOW_MS - 20000};
+    vms[view.vm_count++] = (struct what_if_vm){info, 0, copy_node, WHAT_IF_NOWHERE, PPN_RIGHTS_OWN};
+    return &info->status.protection;
+}
+
+static const struct what_if_effect *expect(uint32_t index, enum what_if_kind kind, bool blocks)
+{
+    cr_assert_gt(what_if(&view, 0, effects, EFFECTS), index);
+    const struct what_if_effect *effect = &effects[index];
+    cr_assert_eq(effect->kind, kind, "%s", effect->text);
+    cr_assert_eq(effect->blocks, blocks, "%s", effect->text);
+    cr_assert(!blocks || effect->fix[0] != '\0', "no next step for: %s", effect->text);
+    return effect;
+}
+
+Test(what_if, a_current_copy_starts_and_its_age_is_rounded_up)
+{
+    struct ppn_protection_status *status = add_vm(GIB, 1);
+    cr_assert_str_eq(expect(0, WHAT_IF_TAKEOVER, false)->text,
+                     "vm0 would start on n2 after ppn takeover n1, with data 21 s old");
+    cr_assert_eq(effects[0].data_age_ms, 20000);
+    status->automatic = true;
+    expect(0, WHAT_IF_RESTARTS, false);
+    status->copy_state = PPN_COPY_BEHIND;
+    expect(0, WHAT_IF_RESTARTS, true);
+}
+
+Test(what_if, only_a_whole_copy_on_a_living_machine_counts)
+{
+    struct ppn_protection_status *status = add_vm(GIB, 1);
+    status->copy_state = PPN_COPY_FIRST;
+    expect(0, WHAT_IF_LOST, true);
+    status->copy_state = PPN_COPY_DAMAGED;
+    expect(0, WHAT_IF_LOST, true);
+    status->copy_state = PPN_COPY_CURRENT;
+    machines.nodes[1].state = PLACEMENT_STATE_DEAD;
+    expect(0, WHAT_IF_LOST, true);
+}
+
+Test(what_if, a_backup_counts_unless_it_goes_with_the_machine)
+{
+    add_vm(GIB, WHAT_IF_NOWHERE)->backup_unix_ms = NOW_MS - 5 * 3600 * 1000;
+    cr_assert_eq(expect(0, WHAT_IF_BACKUP, true)->data_age_ms, 5LL * 3600 * 1000);
+    vms[0].backup_node = 0;
+    expect(0, WHAT_IF_LOST, true);
+    expect(1, WHAT_IF_BACKUPS, false);
+}
+
+Test(what_if, vms_compete_for_the_memory_at_their_copies)
+{
+    (void)add_vm(2 * GIB, 1);
+    (void)add_vm(2 * GIB, 2);
+    (void)add_vm(2 * GIB, 1);
+    expect(0, WHAT_IF_TAKEOVER, false);
+    expect(1, WHAT_IF_TAKEOVER, false);
+    expect(2, WHAT_IF_NO_ROOM, true);
+    infos[0].status.state = PPN_VM_STOPPED;
+    expect(2, WHAT_IF_TAKEOVER, false);
+}
+
+Test(what_if, rented_machines_cannot_take_over)
+{
+    (void)add_vm(GIB, 1);
+    machines.nodes[1].rights = PPN_RIGHTS_RENTED;
+    expect(0, WHAT_IF_TAKEOVER, false);
+    machines.nodes[2].rights = PPN_RIGHTS_RENTED | PPN_RIGHT_OPERATE;
+    expect(0, WHAT_IF_NO_OPERATOR, true);
+}
+
+Test(what_if, the_only_admin_key_blocks_without_a_paper)
+{
+    machines.loads[0].admin_key = true;
+    expect(0, WHAT_IF_ADMIN_KEY, false);
+    view.no_recovery = true;
+    expect(0, WHAT_IF_ADMIN_KEY, true);
+    cr_assert_eq(what_if(&view, 1, effects, EFFECTS), 0);
+}
+
+static void behind_router(uint32_t node, uint8_t router)
+{
+    machines.profiles[node].candidate_count = 1;
+    machines.profiles[node].candidates[0] =
+        (struct ppn_candidate){{.address = {router}}, PPN_ENDPOINT_OBSERVED};
+}
+
+Test(what_if, the_only_relay_blocks_where_two_routers_need_it)
+{
+    machines.nodes[0].rights |= PPN_RIGHT_RELAY;
+    machines.profiles[0].relay_port = 51821;
+    behind_router(1, 1);
+    behind_router(2, 1);
+    cr_assert_eq(what_if(&view, 0, effects, EFFECTS), 0);
+    behind_router(2, 2);
+    expect(0, WHAT_IF_RELAY, true);
+}
+
+Test(what_if, tunnels_block_if_no_other_machine_has_one)
+{
+    duties[0] = (struct what_if_duties){.tunnels = 2, .ports = 1};
+    expect(0, WHAT_IF_TUNNELS, true);
+    expect(1, WHAT_IF_PORTS, false);
+    duties[2].tunnels = 1;
+    expect(0, WHAT_IF_TUNNELS, false);
+}
+
+Test(what_if, a_members_note_stays_plain_text)
+{
+    struct ppn_protection_status *status = add_vm(GIB, WHAT_IF_NOWHERE);
+    infos[0].config.protection.copy = PPN_COPY_OWN;
+    (void)snprintf(status->copy_note, sizeof(status->copy_note), "a\033[2J\xc3");
+    cr_assert_str_eq(expect(0, WHAT_IF_LOST, true)->fix, "a?[2J?; see ppn protect vm0");
+}
+
+Test(what_if, counts_what_does_not_fit_into_the_list)
+{
+    (void)add_vm(GIB, 1);
+    (void)add_vm(GIB, 1);
+    cr_assert_eq(what_if(&view, 0, effects, 1), 2);
+    cr_assert_null(effects[1].vm);
+}
