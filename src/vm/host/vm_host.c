@@ -359,7 +359,7 @@ bool vm_host_uses_image(const struct vm_host *host, const struct ppn_hash *hash)
         if (ppn_hash_is_zero(&host->damaged[i].image_hash) ||
             ppn_hash_equal(&host->damaged[i].image_hash, hash))
             return true;
-    return host->surplus > 0;
+    return host->surplus > 0 || (host->replicas && host->replicas_need(host->replicas, hash));
 }
 
 static void count_expected(const struct vm_expected *expected, struct vm_host_usage *usage)
@@ -402,6 +402,8 @@ struct vm_host_usage vm_host_usage(const struct vm_host *host)
         usage.memory_bytes += host->damaged[i].memory_bytes;
     for (uint32_t i = 0; i < host->expected_count; i++)
         count_expected(host->expected[i], &usage);
+    if (host->replicas)
+        usage.disk_bytes += host->replicas_room(host->replicas);
     return usage;
 }
 

@@ -146,6 +146,9 @@ struct vm_host {
     struct vm_tracks *tracks;
     struct os_closure *track_look;
     void (*close_tracks)(struct vm_host *host);
+    struct vm_replicas *replicas; /* of other machines' VMs (vm/replica); NULL: not open */
+    bool (*replicas_need)(const struct vm_replicas *replicas, const struct ppn_hash *image);
+    uint64_t (*replicas_room)(const struct vm_replicas *replicas); /* by which they may grow */
     struct vm_hold *holds; /* a list; at most one for each task */
     /* NULL before the first hold. The instance is new, has made a step, or is being dropped. */
     void (*tell_hold)(struct vm_instance *instance);

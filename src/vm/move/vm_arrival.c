@@ -486,6 +486,15 @@ void vm_arrival_take(struct vm_arrival *arrival, uint32_t layer, vm_done_fn *don
                     &(struct vm_plan){.steps = steps, .done = done, .context = context});
 }
 
+void vm_arrival_take_checked(struct vm_arrival *arrival, vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {check_header, add_variables, vm_arrival_write_record,
+                                            count_layer,  delete_layer,  NULL};
+    arrival->layer = 0;
+    vm_script_begin(&arrival->script,
+                    &(struct vm_plan){.steps = steps, .done = done, .context = context});
+}
+
 /* ---- the pack ---- */
 
 static enum ppn_error unpack_files(struct vm_work *work)

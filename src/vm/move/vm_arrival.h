@@ -65,6 +65,8 @@ void vm_arrival_path(const struct vm_arrival *arrival, uint32_t layer,
 /* The layer is complete. Checks it, and makes it the disk (0) or commits it into the disk; then its
  * file is gone. In order, from 0. OK also if it was taken before. INVALID: it is no safe qcow2. */
 void vm_arrival_take(struct vm_arrival *arrival, uint32_t layer, vm_done_fn *done, void *context);
+/* As take(0), for a disk that this machine has checked already. It is neither read nor written. */
+void vm_arrival_take_checked(struct vm_arrival *arrival, vm_done_fn *done, void *context);
 /* How many layers were taken; durable. */
 uint32_t vm_arrival_layers(const struct vm_arrival *arrival);
 /* Checks the pack and writes its files and its record, durably. A later pack replaces them. */

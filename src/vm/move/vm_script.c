@@ -116,6 +116,7 @@ void vm_script_close(struct vm_script *script)
         script->work->script = NULL;
     json_decref(script->result);
     free(script->text);
+    free(script->data);
 }
 
 struct vm_qmp *vm_script_qmp(const struct vm_script *script)
@@ -273,11 +274,13 @@ static void on_work(void *context, bool cancelled)
     bool wanted = script && !work->unwanted && !cancelled;
     if (wanted) {
         free(script->text);
+        free(script->data);
         script->text = work->text;
+        script->data = work->data;
     } else {
         free(work->text);
+        free(work->data);
     }
-    free(work->data);
     free(work);
     if (!script)
         return;

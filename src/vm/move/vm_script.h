@@ -31,7 +31,7 @@ struct vm_work {
     uint64_t bytes;
     uid_t user;
     char *text;    /* is freed; what is here at the end becomes script->text */
-    uint8_t *data; /* is freed */
+    uint8_t *data; /* likewise script->data */
     struct ppn_failure failure;
     struct vm_script *script; /* NULL: it was closed */
     bool unwanted;
@@ -56,6 +56,7 @@ struct vm_script {
 
     json_t *result;             /* of the last command; NULL if QEMU refused it */
     char *text;                 /* of the last work */
+    uint8_t *data;              /* likewise */
     struct ppn_failure refusal; /* of the last command or job that was only tried */
     struct ppn_failure failure; /* the first one */
     uint32_t top;               /* for vm_steps.h */

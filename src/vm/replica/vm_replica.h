@@ -119,6 +119,8 @@ enum ppn_error vm_replica_open(struct vm_replicas *replicas, const struct ppn_re
 enum ppn_error vm_replica_remove(struct vm_replica *replica, struct ppn_failure *failure) PPN_CHECK;
 /* The caller goes away: no `done` with this context comes. A step that has begun goes on. */
 void vm_replica_detach(struct vm_replica *replica, const void *context);
+/* The same for all, also for one that was removed a moment ago. */
+void vm_replicas_detach(struct vm_replicas *replicas, const void *context);
 
 /* ---- increments ---- */
 
@@ -172,7 +174,8 @@ void vm_replica_check(struct vm_replica *replica, vm_done_fn *done, void *contex
 /* `check`, unless that has just passed, and then makes a whole vm_arrival with the VM's address,
  * login and ports: find it, and accept it with the new ownership. Both share one file, so nothing is
  * copied, and the arrival may be discarded. Once it is accepted, remove the replica. Repeatable; OK
- * also if the VM has been accepted. Errors also as for vm_arrival_open. */
+ * also if the VM has been accepted. Errors also as for vm_arrival_open. Keep no pointer to the arrival
+ * across `check` or `promote`: they discard one that is damaged or half made. */
 struct vm_promotion {
     bool kvm;
     enum ppn_isolation isolation;

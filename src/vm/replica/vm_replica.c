@@ -1,0 +1,499 @@
+// SPDX-License-Identifier: ISC
+/* The table of replicas, and whose turn it is. */
+
+#include "vm/replica/vm_replica.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/vm_fields.h"
+#include "vm/move/vm_move_internal.h"
+#include "vm/replica/vm_replica_internal.h"
+
+enum { FIRST_CARE_MS = 100 };
+
+const char *vm_replica_state_name(enum vm_replica_state state)
+{
+    static const char *const names[] = {"empty", "good", "damaged", "unreadable", "newer"};
+    _Static_assert(sizeof(names) / sizeof(names[0]) == VM_REPLICA_NEWER + 1, "a word for each");
+    return names[state];
+}
+
+struct vm_replica *vm_replicas_at(const struct vm_replicas *replicas, uint32_t index)
+{
+    for (uint32_t i = 0; i < replicas->count; i++)
+        if (!replicas->all[i]->removed && index-- == 0)
+            return replicas->all[i];
+    return NULL;
+}
+
+static struct vm_replica *find(const struct vm_replicas *replicas, const struct ppn_request_id *id,
+                               bool removed)
+{
+    for (uint32_t i = 0; i < replicas->count; i++)
+        if (replicas->all[i]->removed == removed &&
+            ppn_request_id_equal(&replicas->all[i]->script.id, id))
+            return replicas->all[i];
+    return NULL;
+}
+
+struct vm_replica *vm_replica_find(const struct vm_replicas *replicas,
+                                   const struct ppn_request_id *id)
+{
+    return find(replicas, id, false);
+}
+
+static const char *problem_of(const struct vm_replica *replica)
+{
+    if (replica->known == VM_REPLICA_NEWER)
+        return "a newer version of PPN wrote it; upgrade this machine";
+    if (replica->known == VM_REPLICA_UNREADABLE)
+        return "its file " VM_REPLICA_STATE " is missing or damaged";
+    return replica->facts.damage[0] ? replica->facts.damage : replica->holdup;
+}
+
+struct vm_replica_status vm_replica_status(const struct vm_replica *replica)
+{
+    const struct vm_replica_facts *facts = &replica->facts;
+    static const struct ppn_hash none;
+    bool good = vm_replica_state(replica) == VM_REPLICA_GOOD;
+    return (struct vm_replica_status){
+        .id = replica->script.id,
+        .state = vm_replica_state(replica),
+        .origin = facts->origin,
+        .record = replica->has_record ? &replica->record : NULL,
+        .name = replica->has_record ? replica->record.config.name : facts->name,
+        .image_hash = replica->known == VM_REPLICA_GOOD ? facts->image_hash : replica->wanted_image,
+        .pack_hash = good && replica->has_record ? facts->pack_hash : none,
+        .disk_bytes = facts->disk_bytes,
+        .used_bytes = replica->used_bytes,
+        .scrubbed_unix_ms = facts->scrubbed_unix_ms,
+        .busy = replica->request_count > 0,
+        .promoted = vm_replica_is_promoted(replica),
+        .problem = problem_of(replica)};
+}
+
+void vm_replica_path(const struct vm_replica *replica, enum vm_replica_file file,
+                     char path[static VM_PATH_MAX + 1])
+{
+    static const char *const names[] = {VM_REPLICA_IN_DISK, VM_REPLICA_IN_PACK, VM_REPLICA_TABLE};
+    vm_replica_file(replica->script.directory, names[file], path);
+}
+
+/* ---- turns ---- */
+
+static void end_script(struct vm_replica *replica)
+{
+    vm_script_cancel(&replica->script);
+    vm_sums_cancel(replica->sums);
+    vm_replica_forget_arrival(replica);
+    free(replica->received);
+    replica->sums = NULL;
+    replica->received = NULL;
+    replica->blame = VM_BLAME_NOTHING;
+    replica->serving = replica->fresh_journal = replica->surveying = false;
+    if (replica->replicas->scrubbing == replica)
+        replica->replicas->scrubbing = NULL;
+}
+
+static void drop_request(struct vm_replica *replica, uint32_t index)
+{
+    replica->request_count--;
+    memmove(&replica->requests[index], &replica->requests[index + 1],
+            (replica->request_count - index) * sizeof(replica->requests[0]));
+}
+
+static void on_done(void *context, const struct ppn_failure *failure);
+
+static void begin(struct vm_replica *replica, vm_script_step *const *steps)
+{
+    vm_script_begin(&replica->script, &(struct vm_plan){.steps = steps,
+                                                        .undo = vm_replica_undo,
+                                                        .done = on_done,
+                                                        .context = replica});
+}
+
+static void serve_next(struct vm_replica *replica)
+{
+    if (replica->script.active || replica->removed || replica->request_count == 0)
+        return;
+    replica->serving = true;
+    begin(replica, replica->requests[0].steps);
+}
+
+/* Our arrival must not be accepted with a damaged disk. Half of one would only hold up increments. */
+static void withdraw_arrival(const struct vm_replica *replica, bool promote_failed)
+{
+    struct vm_arrival *arrival = vm_arrival_find(replica->script.host, &replica->script.id);
+    if (!arrival || !replica->facts.promoting || arrival->accepting)
+        return;
+    if ((replica->facts.damage[0] && replica->shared) ||
+        (promote_failed && !vm_arrival_is_whole(arrival)))
+        vm_arrival_discard(arrival);
+}
+
+static void on_done(void *context, const struct ppn_failure *failure)
+{
+    struct vm_replica *replica = context;
+    const struct vm_replicas_config *config = &replica->replicas->config;
+    struct vm_replica_request request = {0};
+    bool cared = !replica->serving, damaged = replica->facts.damage[0] != 0;
+    bool changed = damaged != replica->told_damaged;
+    replica->told_damaged = damaged;
+    if (!cared) {
+        request = replica->requests[0];
+        drop_request(replica, 0);
+    }
+    end_script(replica);
+    withdraw_arrival(replica, failure && request.steps == vm_replica_promoting);
+    if (cared && replica->is_vm && replica->request_count == 0)
+        changed |= vm_replica_remove(replica, NULL) == PPN_OK;
+    serve_next(replica);
+    if (request.done)
+        request.done(request.context, failure);
+    if (changed && config->changed)
+        config->changed(config->context, &replica->script.id);
+}
+
+static void ask(struct vm_replica *replica, const struct vm_replica_request *request)
+{
+    PPN_ASSERT(!replica->removed && replica->request_count < VM_REPLICA_STEPS_MAX && request->done);
+    replica->requests[replica->request_count++] = *request;
+    /* Only while a child reads, so that nothing that the scrub has found is lost. */
+    if (request->urgent && replica->replicas->scrubbing == replica &&
+        (replica->sums || replica->script.img))
+        end_script(replica);
+    serve_next(replica);
+}
+
+void vm_replica_apply(struct vm_replica *replica, const struct vm_replica_increment *increment,
+                      vm_done_fn *done, void *context)
+{
+    ask(replica, &(struct vm_replica_request){.steps = vm_replica_applying,
+                                              .increment = *increment,
+                                              .done = done,
+                                              .context = context});
+}
+
+void vm_replica_offer_sums(struct vm_replica *replica, vm_done_fn *done, void *context)
+{
+    ask(replica, &(struct vm_replica_request){
+                     .steps = vm_replica_offering, .done = done, .context = context});
+}
+
+void vm_replica_check(struct vm_replica *replica, vm_done_fn *done, void *context)
+{
+    ask(replica,
+        &(struct vm_replica_request){
+            .steps = vm_replica_checking, .urgent = true, .done = done, .context = context});
+}
+
+void vm_replica_promote(struct vm_replica *replica, const struct vm_promotion *promotion,
+                        vm_done_fn *done, void *context)
+{
+    ask(replica, &(struct vm_replica_request){.steps = vm_replica_promoting,
+                                              .promotion = *promotion,
+                                              .urgent = true,
+                                              .done = done,
+                                              .context = context});
+}
+
+void vm_replica_detach(struct vm_replica *replica, const void *context)
+{
+    for (uint32_t i = replica->request_count; i-- > 0;) {
+        if (replica->requests[i].context != context)
+            continue;
+        if (i == 0 && replica->serving)
+            replica->requests[i].done = NULL;
+        else
+            drop_request(replica, i);
+    }
+}
+
+enum ppn_error vm_replica_confirm(struct vm_replica *replica,
+                                  const struct vm_replica_origin *origin)
+{
+    struct vm_replica_origin *own = &replica->facts.origin;
+    if (origin->epoch < own->epoch)
+        return PPN_ERROR_STALE;
+    if (vm_replica_state(replica) != VM_REPLICA_GOOD || vm_replica_is_promoted(replica) ||
+        !ppn_request_id_equal(&origin->point, &own->point) || origin->epoch > INT64_MAX ||
+        origin->data_unix_ms < 0)
+        return PPN_ERROR_CONFLICT;
+    /* Without this a holder that restarts could take the increments of an earlier owner. */
+    if (origin->epoch != own->epoch)
+        replica->saved_unix_ms = 0;
+    *own = *origin;
+    return PPN_OK;
+}
+
+/* One at a time, so that many replicas do not fill the worker's queue. */
+static void on_care(void *context)
+{
+    struct vm_replicas *replicas = context;
+    if (replicas->count == 0)
+        return;
+    struct vm_replica *replica = replicas->all[replicas->next_care++ % replicas->count];
+    os_timer_after(&replicas->care, ppn_ms(VM_REPLICA_LOOK_S * 1000 / replicas->count));
+    if (!replica->script.active && !replica->removed && replica->known == VM_REPLICA_GOOD)
+        begin(replica, vm_replica_caring);
+}
+
+/* ---- coming and going ---- */
+
+static struct vm_replica *add(struct vm_replicas *replicas, const struct ppn_request_id *id)
+{
+    char directory[VM_PATH_MAX + 1];
+    struct vm_replica *replica = calloc(1, sizeof(*replica));
+    if (!replica)
+        return NULL;
+    replica->replicas = replicas;
+    vm_move_directory(replicas->root, id, directory);
+    vm_script_init(&replica->script, replicas->config.host, id, directory, replica);
+    replicas->all[replicas->count++] = replica;
+    if (!os_timer_armed(&replicas->care))
+        os_timer_after(&replicas->care, ppn_ms(FIRST_CARE_MS));
+    return replica;
+}
+
+static void free_at(struct vm_replicas *replicas, uint32_t index)
+{
+    struct vm_replica *replica = replicas->all[index];
+    end_script(replica);
+    vm_script_close(&replica->script);
+    free(replica);
+    replicas->count--;
+    for (uint32_t i = index; i < replicas->count; i++)
+        replicas->all[i] = replicas->all[i + 1];
+}
+
+enum ppn_error vm_replica_open(struct vm_replicas *replicas, const struct ppn_request_id *id,
+                               const struct ppn_vm_config *config, struct vm_replica **out,
+                               struct ppn_failure *failure)
+{
+    char directory[VM_PATH_MAX + 1];
+    struct vm_replica *replica = find(replicas, id, false);
+    const struct vm_replica *old = find(replicas, id, true);
+    if (old && old->script.work) /* it would write into the new folder */
+        return ppn_fail(failure, PPN_ERROR_BUSY, "the VM's last copy is being removed; try again");
+    if (replica && replica->known == VM_REPLICA_NEWER)
+        return ppn_fail(failure, PPN_ERROR_VERSION, "the copy cannot be used: %s",
+                        problem_of(replica));
+    if (!replica && replicas->count == VM_REPLICAS_MAX)
+        return ppn_fail(failure, PPN_ERROR_FULL, "the machine holds %d copies already",
+                        VM_REPLICAS_MAX);
+    vm_move_directory(replicas->root, id, directory);
+    enum ppn_error error = PPN_OK;
+    if (!replica || !os_file_exists(directory)) {
+        error = os_directory_make(replicas->root, 0700, failure);
+        if (!error)
+            error = os_directory_make(directory, 0700, failure);
+    }
+    if (!error && !replica)
+        replica = add(replicas, id);
+    if (error || !replica)
+        return error ? error : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    replica->wanted_image = config->demand.image_hash;
+    replica->wanted_bytes = config->demand.disk_bytes;
+    *out = replica;
+    return PPN_OK;
+}
+
+static void on_sweep(void *context)
+{
+    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the copy was removed"};
+    struct vm_replicas *replicas = context;
+    for (uint32_t i = replicas->count; i-- > 0;) {
+        struct vm_replica *replica = replicas->all[i];
+        while (replica->removed && replica->request_count > 0) {
+            struct vm_replica_request request = replica->requests[0];
+            drop_request(replica, 0);
+            if (request.done)
+                request.done(request.context, &cancelled);
+        }
+        if (replica->removed && replica->script.work)
+            os_timer_after(&replicas->sweep, ppn_ms(VM_SCRIPT_POLL_MS));
+        else if (replica->removed)
+            free_at(replicas, i);
+    }
+}
+
+enum ppn_error vm_replica_remove(struct vm_replica *replica, struct ppn_failure *failure)
+{
+    if (replica->known == VM_REPLICA_UNREADABLE || replica->known == VM_REPLICA_NEWER)
+        return ppn_fail(failure, PPN_ERROR_REFUSED, "%s stays, since %s", replica->script.directory,
+                        problem_of(replica));
+    enum ppn_error error = vm_move_delete(replica->script.directory, failure);
+    if (error && os_file_exists(replica->script.directory))
+        return error;
+    end_script(replica);
+    replica->removed = true;
+    os_timer_after(&replica->replicas->sweep, ppn_ms(0));
+    return PPN_OK;
+}
+
+void vm_replicas_detach(struct vm_replicas *replicas, const void *context)
+{
+    for (uint32_t i = 0; i < replicas->count; i++)
+        vm_replica_detach(replicas->all[i], context);
+}
+
+/* ---- what the host asks ---- */
+
+static bool needs_image(const struct vm_replicas *replicas, const struct ppn_hash *hash)
+{
+    for (uint32_t i = 0; i < replicas->count; i++) {
+        const struct vm_replica *replica = replicas->all[i];
+        bool unknown = replica->known > VM_REPLICA_GOOD && !replica->has_record;
+        if (!replica->removed && (unknown || ppn_hash_equal(&replica->facts.image_hash, hash) ||
+                                  ppn_hash_equal(&replica->wanted_image, hash)))
+            return true;
+    }
+    return replicas->surplus;
+}
+
+static uint64_t room(const struct vm_replicas *replicas)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < replicas->count; i++) {
+        const struct vm_replica *replica = replicas->all[i];
+        uint64_t bytes = replica->facts.disk_bytes > replica->wanted_bytes
+                             ? replica->facts.disk_bytes
+                             : replica->wanted_bytes;
+        if (!replica->removed && !vm_replica_is_promoted(replica) && bytes > replica->used_bytes)
+            sum += bytes - replica->used_bytes;
+    }
+    return sum;
+}
+
+/* ---- the start and the end of the daemon ---- */
+
+/* Blocks. */
+static enum ppn_error work_now(const struct vm_replica *replica,
+                               enum ppn_error (*run)(struct vm_work *work),
+                               struct vm_replica_job *job, struct ppn_failure *failure)
+{
+    struct vm_work work = {.data = (uint8_t *)job};
+    memset(job, 0, sizeof(*job));
+    vm_replica_fill_job(replica, job);
+    memcpy(work.directory, replica->script.directory, sizeof(work.directory));
+    enum ppn_error error = run(&work);
+    if (failure)
+        *failure = work.failure;
+    return error;
+}
+
+static enum vm_replica_state read_facts(struct vm_replica *replica)
+{
+    char path[VM_PATH_MAX + 1];
+    uint8_t *text = NULL;
+    size_t size = 0;
+    vm_replica_file(replica->script.directory, VM_REPLICA_STATE, path);
+    enum ppn_error error = os_file_read(path, VM_REPLICA_FACTS_MAX, &text, &size, NULL);
+    if (!error)
+        error = vm_replica_facts_parse(ppn_slice(text, size), &replica->script.id, &replica->facts);
+    free(text);
+    vm_replica_file(replica->script.directory, VM_REPLICA_DISK, path);
+    if (error == PPN_ERROR_NOT_FOUND && !os_file_exists(path))
+        return VM_REPLICA_EMPTY;
+    if (error == PPN_ERROR_VERSION)
+        return VM_REPLICA_NEWER;
+    return error ? VM_REPLICA_UNREADABLE : VM_REPLICA_GOOD;
+}
+
+static void restore(struct vm_replica *replica)
+{
+    struct vm_replica_job job;
+    struct ppn_failure failure = {0};
+    replica->known = read_facts(replica);
+    replica->saved_unix_ms = replica->facts.origin.data_unix_ms;
+    (void)work_now(replica, vm_replica_work_look, &job, NULL);
+    replica->used_bytes = job.used_bytes;
+    replica->shared = job.shared;
+    replica->is_vm = job.is_vm;
+    if (replica->known <= VM_REPLICA_GOOD)
+        (void)work_now(replica, vm_replica_work_tidy, &job, NULL);
+    enum ppn_error error = work_now(replica, vm_replica_work_read_pack, &job, &failure);
+    /* Without facts there is no checksum; the record then only names the VM and its image. */
+    replica->has_record =
+        replica->known == VM_REPLICA_GOOD ? !error : !ppn_hash_is_zero(&job.pack_hash);
+    replica->record = job.record;
+    if (replica->has_record)
+        replica->wanted_image = job.record.config.demand.image_hash;
+    if (replica->known == VM_REPLICA_GOOD && error == PPN_ERROR_VERSION) {
+        replica->known = VM_REPLICA_NEWER;
+        replica->facts = (struct vm_replica_facts){0};
+    }
+    if (replica->known == VM_REPLICA_GOOD && error && !replica->facts.damage[0])
+        vm_replica_set_damage(replica, failure.text);
+    else if (problem_of(replica)[0])
+        ppn_log(PPN_LOG_WARN, "copy-damaged", "directory=%s cause=\"%s\"",
+                replica->script.directory, problem_of(replica));
+    replica->told_damaged = replica->facts.damage[0] != 0;
+}
+
+static bool restore_one(void *context, const char *name)
+{
+    struct vm_replicas *replicas = context;
+    struct ppn_request_id id;
+    char path[OS_PATH_MAX];
+    if (strstr(name, VM_GONE_SUFFIX) && !os_path_join(path, sizeof(path), replicas->root, name))
+        (void)!os_delete(path, NULL);
+    if (ppn_request_id_parse(name, &id) || find(replicas, &id, false))
+        return true;
+    struct vm_replica *replica = replicas->count < VM_REPLICAS_MAX ? add(replicas, &id) : NULL;
+    if (replica)
+        restore(replica);
+    else
+        replicas->surplus = true;
+    return true;
+}
+
+enum ppn_error vm_replicas_open(const struct vm_replicas_config *config, struct vm_replicas **out,
+                                struct ppn_failure *failure)
+{
+    struct vm_host *host = config->host;
+    struct vm_replicas *replicas = calloc(1, sizeof(*replicas));
+    if (!replicas)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    /* Beside the arrivals, and so on the file system of the VMs. Both names are equally long. */
+    const char *incoming = host->moves->incoming;
+    (void)snprintf(replicas->root, sizeof(replicas->root), "%.*s/replicas",
+                   (int)(strrchr(incoming, '/') - incoming), incoming);
+    replicas->config = *config;
+    os_timer_init(&replicas->care, host->loop, on_care, replicas);
+    os_timer_init(&replicas->sweep, host->loop, on_sweep, replicas);
+    enum ppn_error error = os_file_exists(replicas->root)
+                               ? os_directory_each(replicas->root, restore_one, replicas, failure)
+                               : PPN_OK;
+    if (error) {
+        vm_replicas_close(replicas);
+        return error;
+    }
+    host->replicas = replicas;
+    host->replicas_need = needs_image;
+    host->replicas_room = room;
+    *out = replicas;
+    return PPN_OK;
+}
+
+void vm_replicas_close(struct vm_replicas *replicas)
+{
+    struct vm_replica_job job;
+    if (!replicas)
+        return;
+    while (replicas->count > 0) {
+        const struct vm_replica *replica = replicas->all[replicas->count - 1];
+        if (replica->known == VM_REPLICA_GOOD && !replica->removed && !replica->script.work &&
+            (replica->unsaved || replica->saved_unix_ms != replica->facts.origin.data_unix_ms))
+            (void)work_now(replica, vm_replica_work_save, &job, NULL);
+        free_at(replicas, replicas->count - 1);
+    }
+    os_timer_stop(&replicas->care);
+    os_timer_stop(&replicas->sweep);
+    replicas->config.host->replicas = NULL;
+    free(replicas);
+}

@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: ISC
+/* Checks an increment, makes it the journal, and finishes that. */
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/disk.h"
+#include "base/vm_fields.h"
+#include "os/os_clock.h"
+#include "vm/replica/vm_replica_internal.h"
+
+/* For the qcow2 tables and the sums of an increment. */
+enum { SLACK_SHARE = 64, SLACK_MIN_BYTES = 1024 * 1024 };
+
+static const struct vm_replica_increment *increment_of(const struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    return &replica->requests[0].increment;
+}
+
+static bool is_full(const struct vm_script *script)
+{
+    return increment_of(script)->kind == VM_INCREMENT_FULL;
+}
+
+/* The record that the VM will have. */
+static const struct vm_record *record_of(const struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    return increment_of(script)->has_pack ? &replica->received->record : &replica->record;
+}
+
+static const struct ppn_hash *image_of(const struct vm_script *script)
+{
+    return &record_of(script)->config.demand.image_hash;
+}
+
+/* NULL: it fits. */
+static const char *misfit(const struct vm_replica *replica,
+                          const struct vm_replica_increment *increment)
+{
+    if (increment->kind == VM_INCREMENT_FULL)
+        return increment->has_disk && increment->has_pack ? NULL : "lacks the disk or the record";
+    if (replica->known != VM_REPLICA_GOOD)
+        return "needs a copy, and there is none";
+    if (!ppn_request_id_equal(&increment->from, &replica->facts.origin.point))
+        return "is for another state of the copy";
+    if (replica->facts.damage[0] && (increment->kind != VM_INCREMENT_RESYNC || !replica->offered))
+        return "cannot heal a damaged copy";
+    if (!increment->has_pack && (replica->facts.damage[0] || !replica->has_record))
+        return "lacks the VM's record";
+    return NULL;
+}
+
+static void check_fit(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    const struct vm_replica_origin *origin = &increment_of(script)->origin;
+    const char *problem = misfit(replica, increment_of(script));
+    if (!vm_replica_may_change(script))
+        return;
+    if (origin->epoch > INT64_MAX || origin->data_unix_ms < 0)
+        vm_script_fail(script, PPN_ERROR_INVALID, "the increment's epoch or time is impossible");
+    else if (origin->epoch < replica->facts.origin.epoch)
+        vm_script_fail(script, PPN_ERROR_STALE, "the copy is from a later owner of the VM");
+    else if (problem)
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "the increment %s", problem);
+}
+
+/* Only a full increment gets here with a damaged journal. */
+static void finish_last(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    if (!replica->facts.damage[0] || replica->facts.journal == VM_JOURNAL_NONE) {
+        vm_replica_step_finish(script);
+        return;
+    }
+    replica->facts.journal = VM_JOURNAL_NONE;
+    replica->facts.sums_given_up = true;
+    replica->unsaved = true;
+}
+
+static void receive(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    vm_replica_log_step(replica, "inspect");
+    replica->blame = VM_BLAME_INCREMENT;
+    vm_replica_work(script, vm_replica_work_receive);
+}
+
+static void check_record(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    const struct vm_replica_increment *increment = increment_of(script);
+    replica->received = (void *)script->data;
+    script->data = NULL;
+    if (!increment->has_disk)
+        replica->received->disk_bytes = replica->facts.disk_bytes;
+    if (replica->received->disk_bytes > ppn_vm_disk_rounded(&record_of(script)->config))
+        vm_script_fail(script, PPN_ERROR_INVALID,
+                       "the disk has %" PRIu64 " bytes, more than the VM's record says",
+                       replica->received->disk_bytes);
+    else if (!is_full(script) && !ppn_hash_equal(image_of(script), &replica->facts.image_hash))
+        vm_script_fail(script, PPN_ERROR_INVALID, "the VM's record names another base image");
+}
+
+static void ask_caller(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    const struct vm_replica_request *request = &replica->requests[0];
+    struct ppn_failure failure = {0};
+    replica->blame = VM_BLAME_NOTHING;
+    if (!request->increment.has_pack || !request->increment.admit)
+        return;
+    enum ppn_error error =
+        request->done ? request->increment.admit(request->context, record_of(script), &failure)
+                      : PPN_ERROR_CANCELLED;
+    if (error)
+        vm_script_fail(script, error, "%s", failure.text[0] ? failure.text : ppn_error_text(error));
+}
+
+/* ---- the disk ---- */
+
+static bool chain_of(struct vm_script *script, struct vm_replica_chain *chain)
+{
+    return vm_replica_chain(script, VM_REPLICA_NEXT_DISK, is_full(script) ? NULL : VM_REPLICA_DISK,
+                            image_of(script), chain);
+}
+
+static void check_tables(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    struct vm_replica_chain chain;
+    if (!chain_of(script, &chain))
+        return;
+    replica->blame = VM_BLAME_INCREMENT;
+    vm_replica_check_tables(script, VM_REPLICA_NEXT_DISK);
+}
+
+/* PPN never follows the name in the header, but a person's qemu-img does. */
+static void name_base(struct vm_script *script)
+{
+    struct vm_replica_chain chain = {0};
+    if (!is_full(script) || !chain_of(script, &chain))
+        return;
+    const char *const based[] = {
+        "rebase",        "-u",        "-F", image_format_name(chain.base.format), "-b",
+        chain.base.path, VM_IMG_DISK, NULL};
+    static const char *const alone[] = {"rebase", "-u", "-b", "", VM_IMG_DISK, NULL};
+    vm_replica_img(script, VM_REPLICA_NEXT_DISK, chain.base.path[0] ? based : alone);
+}
+
+/* The sums of a full increment will vouch for the base image, so that is checked once here. */
+static void sum(struct vm_script *script)
+{
+    struct vm_replica_chain chain;
+    if (!chain_of(script, &chain))
+        return;
+    if (is_full(script))
+        vm_replica_sum(script, &chain, NULL, VM_REPLICA_NEXT_LIST,
+                       (struct vm_sums_config){.base_hash = *image_of(script)});
+    else
+        vm_replica_sum(script, &chain, VM_REPLICA_TABLE, VM_REPLICA_NEXT_LIST,
+                       (struct vm_sums_config){.top_only = true});
+}
+
+static void judge_sums(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    const struct vm_sums_result *summed = &replica->summed;
+    if (summed->disk_bytes != replica->received->disk_bytes ||
+        (summed->unreadable > 0 && !summed->base_differs))
+        vm_script_fail(script, PPN_ERROR_INVALID, "a part of it cannot be read");
+    else if (summed->base_differs && vm_replica_state(replica) == VM_REPLICA_GOOD)
+        vm_script_fail(script, PPN_ERROR_INVALID, "its base image on this machine is damaged");
+}
+
+static void inspect_disk(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {check_tables, name_base, sum, judge_sums, NULL};
+    struct vm_replica *replica = script->owner;
+    replica->summed = (struct vm_sums_result){0};
+    if (increment_of(script)->has_disk)
+        vm_script_call(script, steps);
+}
+
+/* ---- the journal ---- */
+
+static void sync_files(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->blame = VM_BLAME_NOTHING;
+    vm_replica_work(script, vm_replica_work_sync);
+}
+
+/* A commit that ran out of room would leave a copy that cannot start until there is more. */
+static void check_room(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    const struct os_space *space = &vm_replica_found(script)->space;
+    uint64_t bytes = replica->summed.top_bytes;
+    if (bytes > 0 && bytes + (bytes / SLACK_SHARE) + SLACK_MIN_BYTES >
+                         ppn_disk_spare(space->total_bytes, space->free_bytes))
+        vm_script_fail(script, PPN_ERROR_NO_SPACE,
+                       "the disk of the machine with the copy is too full for the VM's changes; "
+                       "make room there");
+}
+
+static enum vm_journal journal_of(const struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    if (is_full(script))
+        return VM_JOURNAL_REPLACE;
+    if (!increment_of(script)->has_disk)
+        return VM_JOURNAL_PACK;
+    return replica->received->disk_bytes < replica->facts.disk_bytes ? VM_JOURNAL_SHRINK
+                                                                     : VM_JOURNAL_COMMIT;
+}
+
+static void open_journal(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    struct vm_replica_facts *facts = &replica->facts;
+    vm_replica_log_step(replica, "journal");
+    facts->journal = journal_of(script);
+    facts->origin = increment_of(script)->origin;
+    facts->disk_bytes = replica->received->disk_bytes;
+    facts->damage[0] = 0;
+    facts->sums_given_up = facts->promoting = false;
+    if (increment_of(script)->has_pack) {
+        replica->record = replica->received->record;
+        replica->has_record = true;
+        facts->pack_hash = replica->received->pack_hash;
+        facts->image_hash = replica->record.config.demand.image_hash;
+        memcpy(facts->name, replica->record.config.name, sizeof(facts->name));
+    }
+    if (is_full(script)) {
+        facts->scrubbed_unix_ms = os_clock_wall().unix_ms;
+        facts->scrub_block = 0;
+        replica->suspect = false;
+    }
+    replica->known = VM_REPLICA_GOOD;
+    replica->unsaved = replica->fresh_journal = true;
+    replica->offered = false;
+    /* A resync then lays the right blocks over the wrong ones. */
+    if (replica->summed.base_differs) {
+        vm_replica_set_damage(replica, "its base image differs from its checksum");
+        facts->sums_given_up = true;
+    }
+}
+
+static void conclude(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    if (replica->facts.damage[0])
+        vm_script_fail(script, PPN_ERROR_CORRUPT, "the copy is damaged: %s", replica->facts.damage);
+}
+
+vm_script_step *const vm_replica_applying[] = {
+    vm_replica_step_look, check_fit,    finish_last,
+    vm_replica_step_save, receive,      check_record,
+    ask_caller,           inspect_disk, sync_files,
+    check_room,           open_journal, vm_replica_step_finish,
+    vm_replica_step_tidy, conclude,     NULL};

@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: ISC
+/* Looks for damage in a replica: before a start, in the background, and for a resync. */
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "os/os_clock.h"
+#include "vm/replica/vm_replica_internal.h"
+
+enum {
+    SCRUB_SLICE_MS = 2000, /* an increment may wait this long */
+    CHECK_LASTS_S = 60,
+    JOURNAL_SLACK_BYTES = 4 * 1024 * 1024
+};
+
+/* Also if the clock was set back by that much. */
+static bool is_apart(int64_t a_ms, int64_t b_ms, int64_t seconds)
+{
+    return llabs(a_ms - b_ms) >= seconds * 1000;
+}
+
+static bool scrubbed_before(const struct vm_replica *replica, int64_t seconds)
+{
+    return replica->facts.scrubbed_unix_ms == 0 ||
+           is_apart(replica->facts.scrubbed_unix_ms, os_clock_wall().unix_ms, seconds);
+}
+
+/* ---- all but the data ---- */
+
+static void read_pack(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->blame = VM_BLAME_REPLICA;
+    vm_replica_work(script, vm_replica_work_read_pack);
+}
+
+static void keep_record(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->record = vm_replica_found(script)->record;
+    replica->has_record = true;
+}
+
+static void read_header(struct vm_script *script)
+{
+    vm_replica_work(script, vm_replica_work_read_header);
+}
+
+static void check_tables(struct vm_script *script)
+{
+    vm_replica_check_tables(script, VM_REPLICA_DISK);
+}
+
+static void check_files(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {read_pack, keep_record, read_header, check_tables,
+                                            NULL};
+    vm_script_call(script, steps);
+}
+
+/* ---- the data ---- */
+
+static void compare(struct vm_script *script, struct vm_sums_config config)
+{
+    struct vm_replica *replica = script->owner;
+    struct vm_replica_chain chain;
+    replica->blame = VM_BLAME_REPLICA;
+    if (vm_replica_chain(script, VM_REPLICA_DISK, NULL, &replica->facts.image_hash, &chain))
+        vm_replica_sum(script, &chain, VM_REPLICA_TABLE, NULL, config);
+}
+
+static void judge(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    const struct vm_sums_result *summed = &replica->summed;
+    if (summed->disk_bytes != replica->facts.disk_bytes)
+        vm_script_fail(script, PPN_ERROR_CORRUPT, "its disk has %" PRIu64 " bytes, not %" PRIu64,
+                       summed->disk_bytes, replica->facts.disk_bytes);
+    else if (summed->listed > 0)
+        vm_script_fail(script, PPN_ERROR_CORRUPT,
+                       "its disk or base image differs from its checksums at byte %" PRIu64,
+                       summed->first_block << VM_REPLICA_BLOCK_BITS);
+    else
+        replica->blame = VM_BLAME_NOTHING;
+}
+
+static void note_scrubbed(struct vm_replica *replica)
+{
+    replica->facts.scrubbed_unix_ms = os_clock_wall().unix_ms;
+    replica->facts.scrub_block = 0;
+    replica->suspect = false;
+    replica->unsaved = true;
+}
+
+/* The damage may have been a base image that is back now. */
+static void all_matched(struct vm_replica *replica)
+{
+    note_scrubbed(replica);
+    if (replica->facts.damage[0])
+        ppn_log(PPN_LOG_INFO, "copy-whole", "vm=%s", replica->facts.name);
+    replica->facts.damage[0] = 0;
+}
+
+/* ---- before a start ---- */
+
+static void need_content(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    if (replica->known == VM_REPLICA_EMPTY)
+        vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the first copy has not arrived");
+    else if (replica->known == VM_REPLICA_NEWER)
+        (void)vm_replica_may_change(script);
+    else if (replica->known == VM_REPLICA_UNREADABLE)
+        vm_script_fail(script, PPN_ERROR_CORRUPT, "the copy is damaged: its state cannot be read");
+    else if (replica->facts.sums_given_up)
+        vm_script_fail(script, PPN_ERROR_CORRUPT, "the copy is damaged: %s", replica->facts.damage);
+    else if (replica->is_vm)
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "the VM was started from this copy");
+    else
+        vm_replica_log_step(replica, "check");
+}
+
+static void compare_for_start(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    bool all = scrubbed_before(replica, VM_REPLICA_OVERDUE_S);
+    compare(script, (struct vm_sums_config){.slice = ppn_ms(all ? 0 : VM_REPLICA_CHECK_MS)});
+}
+
+static void pass_check(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    if (replica->summed.next_block == 0)
+        all_matched(replica);
+    replica->checked_until = ppn_after(os_now(script->host->loop), ppn_seconds(CHECK_LASTS_S));
+}
+
+vm_script_step *const vm_replica_checking[] = {vm_replica_step_look,
+                                               need_content,
+                                               vm_replica_step_finish,
+                                               check_files,
+                                               compare_for_start,
+                                               judge,
+                                               pass_check,
+                                               vm_replica_step_save,
+                                               vm_replica_step_tidy,
+                                               NULL};
+
+/* ---- in the background ---- */
+
+static void begin_pass(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    if (replica->facts.scrub_block == 0)
+        check_files(script);
+}
+
+static void compare_slice(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    compare(script, (struct vm_sums_config){.first_block = replica->facts.scrub_block,
+                                            .slice = ppn_ms(SCRUB_SLICE_MS),
+                                            .background = true});
+}
+
+/* A suspect replica goes on without a pause, since a start would have to wait for all its sums. */
+static void end_slice(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->facts.scrub_block = replica->summed.next_block;
+    if (replica->summed.next_block == 0)
+        all_matched(replica);
+    else if (replica->facts.scrubbed_unix_ms == 0 && replica->request_count == 0)
+        vm_script_back(script, 3);
+}
+
+static void scrub(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {begin_pass, compare_slice, judge, end_slice, NULL};
+    const struct vm_replica *replica = script->owner;
+    const struct vm_replica_facts *facts = &replica->facts;
+    bool due =
+        replica->suspect || (!facts->damage[0] && scrubbed_before(replica, VM_REPLICA_SCRUB_S));
+    if (!due || replica->known != VM_REPLICA_GOOD || facts->sums_given_up ||
+        facts->journal != VM_JOURNAL_NONE || vm_replica_is_promoted(replica) ||
+        replica->replicas->scrubbing)
+        return;
+    replica->replicas->scrubbing = replica;
+    vm_script_call(script, steps);
+}
+
+/* Not on a disk that is still full, whose last room the guests need. */
+static void retry_journal(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_replica_step_finish, vm_replica_step_tidy, NULL};
+    const struct vm_replica *replica = script->owner;
+    if (replica->facts.journal != VM_JOURNAL_NONE &&
+        replica->free_bytes > replica->journal_bytes + JOURNAL_SLACK_BYTES &&
+        ppn_due(replica->retry_at, os_now(script->host->loop)))
+        vm_script_call(script, steps);
+}
+
+static void save_time(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->unsaved |= is_apart(replica->facts.origin.data_unix_ms, replica->saved_unix_ms,
+                                 VM_REPLICA_TIME_WRITE_S);
+    vm_replica_step_save(script);
+}
+
+vm_script_step *const vm_replica_caring[] = {vm_replica_step_look, retry_journal, scrub, save_time,
+                                             NULL};
+
+/* ---- for a resync ---- */
+
+static void need_table(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    struct vm_replica_chain chain;
+    if (!vm_replica_may_change(script))
+        return;
+    if (replica->known != VM_REPLICA_GOOD)
+        vm_script_fail(script, PPN_ERROR_NOT_FOUND, "there is no copy to compare with");
+    else if (replica->facts.damage[0] && !replica->offered)
+        replica->surveying =
+            vm_replica_chain(script, VM_REPLICA_DISK, NULL, &replica->facts.image_hash, &chain);
+}
+
+static void begin_survey(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    vm_replica_log_step(replica, "survey");
+    replica->blame = VM_BLAME_NO_SUMS;
+}
+
+static void sum_all(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    struct vm_replica_chain chain;
+    if (vm_replica_chain(script, VM_REPLICA_DISK, NULL, &replica->facts.image_hash, &chain))
+        vm_replica_sum(script, &chain, NULL, VM_REPLICA_NEXT_LIST, (struct vm_sums_config){0});
+}
+
+static void give_up_sums(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->facts.sums_given_up = true;
+    replica->facts.disk_bytes = replica->summed.disk_bytes;
+    replica->unsaved = true;
+}
+
+static void write_table(struct vm_script *script)
+{
+    vm_replica_work(script, vm_replica_work_new_table);
+}
+
+static void end_survey(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    vm_replica_restamp(script);
+    note_scrubbed(replica);
+    replica->offered = true;
+}
+
+static void survey(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_replica_step_save, begin_survey, read_header,
+                                            check_tables,         sum_all,      give_up_sums,
+                                            vm_replica_step_save, write_table,  end_survey,
+                                            vm_replica_step_save, NULL};
+    const struct vm_replica *replica = script->owner;
+    if (replica->surveying)
+        vm_script_call(script, steps);
+}
+
+vm_script_step *const vm_replica_offering[] = {
+    vm_replica_step_look, need_table, vm_replica_step_finish, survey, vm_replica_step_tidy, NULL};

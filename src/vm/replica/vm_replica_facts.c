@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: ISC
+#include "vm/replica/vm_replica_facts.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/name.h"
+#include "vm/json/vm_json.h"
+
+#define FACT(member, key, type) PPN_FIELD(struct vm_replica_facts, member, key, type)
+
+enum { STORED = PPN_FIELD_STORED, CHECKSUM_BYTES = 16, CHECKSUM_TEXT = (2 * CHECKSUM_BYTES) + 1 };
+
+static const char *const journals[] = {"none", "pack", "commit", "shrink", "replace"};
+_Static_assert(sizeof(journals) / sizeof(journals[0]) == VM_JOURNAL_REPLACE + 1, "a word for each");
+
+static const struct ppn_field rows[] = {
+    {FACT(name, "name", TEXT), .flags = STORED},
+    {FACT(origin.source, "source", BYTES), .flags = STORED},
+    {FACT(origin.epoch, "epoch", NUMBER), .flags = STORED, .max = INT64_MAX},
+    {FACT(origin.point, "point", BYTES), .flags = STORED},
+    {FACT(origin.data_unix_ms, "data_unix_ms", NUMBER), .flags = STORED, .max = INT64_MAX},
+    {FACT(image_hash, "image_hash", BYTES), .flags = STORED},
+    {FACT(pack_hash, "pack_hash", BYTES), .flags = STORED},
+    {FACT(disk_bytes, "disk_bytes", NUMBER), .flags = STORED, .max = IMAGE_VIRTUAL_MAX},
+    {FACT(journal, "journal", WORD), .flags = STORED, .max = VM_JOURNAL_REPLACE, .words = journals},
+    {FACT(stamp, "stamp", BYTES), .flags = STORED},
+    {FACT(scrubbed_unix_ms, "scrubbed_unix_ms", NUMBER), .flags = STORED, .max = INT64_MAX},
+    {FACT(scrub_block, "scrub_block", NUMBER), .flags = STORED, .max = INT64_MAX},
+    {FACT(damage, "damage", TEXT), .flags = STORED | PPN_FIELD_EMPTY},
+    {FACT(sums_given_up, "sums_given_up", BOOL), .flags = STORED},
+    {FACT(promoting, "promoting", BOOL), .flags = STORED},
+};
+static const struct ppn_fields fields = {rows, sizeof(rows) / sizeof(rows[0])};
+
+/* Of all keys that the object has. False: out of memory. */
+static bool checksum(const json_t *root, char text[static CHECKSUM_TEXT])
+{
+    uint8_t sum[CHECKSUM_BYTES];
+    char *bytes = json_dumps(root, JSON_COMPACT | JSON_SORT_KEYS);
+    if (!bytes)
+        return false;
+    (void)crypto_generichash(sum, sizeof(sum), (const uint8_t *)bytes, strlen(bytes), NULL, 0);
+    free(bytes);
+    ppn_hex(sum, sizeof(sum), text);
+    return true;
+}
+
+char *vm_replica_facts_text(const struct ppn_request_id *id, const struct vm_replica_facts *facts)
+{
+    char uuid[PPN_UUID_TEXT], sum[CHECKSUM_TEXT];
+    ppn_request_id_text(id, uuid);
+    json_t *root = json_pack("{s:i, s:s}", "version", VM_REPLICA_FACTS_VERSION, "id", uuid);
+    bool whole = root && vm_json_store(&fields, facts, root) && checksum(root, sum) &&
+                 json_object_set_new(root, "checksum", json_string(sum)) == 0;
+    char *text = whole ? json_dumps(root, JSON_INDENT(2)) : NULL;
+    json_decref(root);
+    return text;
+}
+
+static bool read_root(json_t *root, const struct ppn_request_id *id, struct vm_replica_facts *facts)
+{
+    char stated[CHECKSUM_TEXT], sum[CHECKSUM_TEXT], uuid[PPN_UUID_TEXT];
+    const char *text = json_string_value(json_object_get(root, "checksum"));
+    if (!text || !ppn_text_copy(stated, sizeof(stated), text) ||
+        json_object_del(root, "checksum") != 0 || !checksum(root, sum) || strcmp(stated, sum) != 0)
+        return false;
+    ppn_request_id_text(id, uuid);
+    text = json_string_value(json_object_get(root, "id"));
+    return text && strcmp(text, uuid) == 0 && !vm_json_load(&fields, root, facts);
+}
+
+enum ppn_error vm_replica_facts_parse(struct ppn_slice text, const struct ppn_request_id *id,
+                                      struct vm_replica_facts *facts)
+{
+    json_t *root = json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, NULL);
+    json_int_t version = json_integer_value(json_object_get(root, "version"));
+    enum ppn_error error = PPN_ERROR_INVALID;
+    memset(facts, 0, sizeof(*facts));
+    if (version > VM_REPLICA_FACTS_VERSION)
+        error = PPN_ERROR_VERSION;
+    else if (version == VM_REPLICA_FACTS_VERSION && read_root(root, id, facts))
+        error = PPN_OK;
+    json_decref(root);
+    if (error)
+        memset(facts, 0, sizeof(*facts));
+    return error;
+}

@@ -1,0 +1,330 @@
+// SPDX-License-Identifier: ISC
+#include "vm/replica/vm_replica_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/hash.h"
+#include "vm/qemu/vm_uefi.h"
+#include "vm/replica/vm_replica_pack.h"
+#include "vm/replica/vm_sums.h"
+
+/* In the header of a qcow2 file. */
+enum { SNAPSHOTS_AT = 60, INCOMPATIBLE_AT = 72, AUTOCLEAR_AT = 88, FEATURE_DIRTY = 1 };
+/* A qcow2 file is at most this much larger than its disk. */
+enum { TABLES_SHARE = 8, TABLES_MIN_BYTES = 16 * 1024 * 1024 };
+
+struct path {
+    char text[VM_PATH_MAX + 1];
+};
+
+void vm_replica_file(const char *directory, const char *name, char path[static VM_PATH_MAX + 1])
+{
+    enum ppn_error error = os_path_join(path, VM_PATH_MAX + 1, directory, name);
+    PPN_ASSERT(!error);
+}
+
+static struct path path_in(const char *directory, const char *name)
+{
+    struct path path;
+    vm_replica_file(directory, name, path.text);
+    return path;
+}
+
+static struct path own(const struct vm_work *work, const char *name)
+{
+    return path_in(work->directory, name);
+}
+
+static struct vm_replica_job *job_of(const struct vm_work *work)
+{
+    return (void *)work->data;
+}
+
+static enum ppn_error fail_file(struct vm_work *work, const char *name)
+{
+    return ppn_fail(&work->failure, os_errno(errno), "%s: %s", name, strerror(errno));
+}
+
+/* Zeros if it is missing. */
+static struct stat about(const char *path)
+{
+    struct stat found;
+    return lstat(path, &found) == 0 ? found : (struct stat){0};
+}
+
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat first = about(a), second = about(b);
+    return first.st_nlink > 0 && first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
+static uint64_t add_to_stamp(uint64_t stamp, const char *path)
+{
+    struct stat file = about(path);
+    const int64_t numbers[] = {file.st_size, file.st_mtim.tv_sec, file.st_mtim.tv_nsec,
+                               file.st_ctim.tv_sec, file.st_ctim.tv_nsec};
+    return ppn_hash64((struct ppn_hash_key){stamp, 0}, ppn_slice(numbers, sizeof(numbers)));
+}
+
+enum ppn_error vm_replica_work_look(struct vm_work *work)
+{
+    struct vm_replica_job *job = job_of(work);
+    struct path disk = own(work, VM_REPLICA_DISK);
+    struct stat file = about(disk.text);
+    uint64_t stamp = add_to_stamp(add_to_stamp(0, disk.text), job->base);
+    stamp = add_to_stamp(stamp, own(work, VM_REPLICA_TABLE).text);
+    stamp = add_to_stamp(stamp, own(work, VM_REPLICA_OWN_PACK).text);
+    memcpy(job->stamp, &stamp, sizeof(job->stamp));
+    job->used_bytes = (uint64_t)file.st_blocks * 512;
+    job->journal_bytes = (uint64_t)about(own(work, VM_REPLICA_NEXT_DISK).text).st_blocks * 512;
+    job->shared = file.st_nlink > 1;
+    job->is_vm = is_same_file(disk.text, path_in(job->vm_directory, VM_REPLICA_DISK).text);
+    if (os_file_space(work->directory, &job->space, NULL))
+        job->space = (struct os_space){0};
+    return PPN_OK;
+}
+
+static enum ppn_error sync_parent(struct vm_work *work)
+{
+    return os_directory_sync(own(work, "..").text, &work->failure);
+}
+
+enum ppn_error vm_replica_work_save(struct vm_work *work)
+{
+    const struct vm_replica_job *job = job_of(work);
+    char *text = vm_replica_facts_text(&job->id, &job->facts);
+    if (!text)
+        return PPN_ERROR_NO_MEMORY;
+    enum ppn_error error =
+        os_file_exchange(own(work, VM_REPLICA_STATE).text, own(work, "state.old.json").text,
+                         ppn_slice(text, strlen(text)), 0600, &work->failure);
+    free(text);
+    /* The folder itself may be new. */
+    return !error && job->facts.journal == VM_JOURNAL_REPLACE ? sync_parent(work) : error;
+}
+
+/* ---- reading ---- */
+
+/* The caller frees *bytes, also after an error. */
+static enum ppn_error read_pack(struct vm_work *work, const char *name, uint8_t **bytes,
+                                struct vm_replica_pack *pack)
+{
+    struct vm_replica_job *job = job_of(work);
+    size_t size = 0;
+    enum ppn_error error =
+        os_file_read(own(work, name).text, VM_REPLICA_PACK_MAX, bytes, &size, &work->failure);
+    if (!error)
+        error = vm_replica_pack_parse(ppn_slice(*bytes, size), &job->id, pack, &work->failure);
+    if (error)
+        return error;
+    job->record = pack->record;
+    job->pack_hash = pack->hash;
+    return PPN_OK;
+}
+
+static enum ppn_error read_record(struct vm_work *work, const char *name)
+{
+    struct vm_replica_pack pack;
+    uint8_t *bytes = NULL;
+    enum ppn_error error = read_pack(work, name, &bytes, &pack);
+    free(bytes);
+    return error;
+}
+
+static enum ppn_error check_pack_hash(struct vm_work *work)
+{
+    const struct vm_replica_job *job = job_of(work);
+    if (ppn_hash_equal(&job->pack_hash, &job->facts.pack_hash))
+        return PPN_OK;
+    return ppn_fail(&work->failure, PPN_ERROR_CORRUPT,
+                    "the VM's record, seed or UEFI variables differ from their checksum");
+}
+
+enum ppn_error vm_replica_work_read_pack(struct vm_work *work)
+{
+    bool next = job_of(work)->facts.journal != VM_JOURNAL_NONE &&
+                os_file_exists(own(work, VM_REPLICA_NEXT_PACK).text);
+    enum ppn_error error = read_record(work, next ? VM_REPLICA_NEXT_PACK : VM_REPLICA_OWN_PACK);
+    return error ? error : check_pack_hash(work);
+}
+
+static enum ppn_error read_header(struct vm_work *work, const char *name)
+{
+    uint8_t header[VM_LAYER_HEADER] = {0};
+    int fd = open(own(work, name).text, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return fail_file(work, name);
+    ssize_t size = pread(fd, header, sizeof(header), 0);
+    enum ppn_error error = size < 0 ? fail_file(work, name) : PPN_OK;
+    close(fd);
+    if (!error)
+        error = vm_layer_check(ppn_slice(header, (size_t)size), &job_of(work)->disk_bytes,
+                               &work->failure);
+    if (!error && (ppn_read_u32(header + SNAPSHOTS_AT) != 0 ||
+                   (ppn_read_u64(header + INCOMPATIBLE_AT) & FEATURE_DIRTY) != 0 ||
+                   ppn_read_u64(header + AUTOCLEAR_AT) != 0))
+        error = ppn_fail(&work->failure, PPN_ERROR_INVALID,
+                         "the disk has snapshots or bitmaps, or was not closed");
+    return error;
+}
+
+enum ppn_error vm_replica_work_read_header(struct vm_work *work)
+{
+    return read_header(work, VM_REPLICA_DISK);
+}
+
+/* ---- the journal ---- */
+
+static enum ppn_error remove_next(struct vm_work *work)
+{
+    static const char *const names[] = {VM_REPLICA_NEXT_DISK, VM_REPLICA_NEXT_LIST,
+                                        VM_REPLICA_NEXT_PACK};
+    enum ppn_error error = PPN_OK;
+    for (size_t i = 0; !error && i < sizeof(names) / sizeof(names[0]); i++)
+        error = os_file_remove(own(work, names[i]).text, &work->failure);
+    return error;
+}
+
+static enum ppn_error move(struct vm_work *work, const char *from, const char *to)
+{
+    return rename(own(work, from).text, own(work, to).text) == 0 ? PPN_OK : fail_file(work, from);
+}
+
+static enum ppn_error receive_disk(struct vm_work *work)
+{
+    enum ppn_error error = move(work, VM_REPLICA_IN_DISK, VM_REPLICA_NEXT_DISK);
+    if (!error)
+        error = read_header(work, VM_REPLICA_NEXT_DISK);
+    uint64_t disk_bytes = job_of(work)->disk_bytes;
+    uint64_t file_bytes = (uint64_t)about(own(work, VM_REPLICA_NEXT_DISK).text).st_size;
+    if (!error && (disk_bytes == 0 || disk_bytes > IMAGE_VIRTUAL_MAX ||
+                   file_bytes > disk_bytes + (disk_bytes / TABLES_SHARE) + TABLES_MIN_BYTES))
+        error = ppn_fail(&work->failure, PPN_ERROR_INVALID,
+                         "a file of %" PRIu64 " bytes cannot be for a disk of %" PRIu64, file_bytes,
+                         disk_bytes);
+    return error;
+}
+
+enum ppn_error vm_replica_work_receive(struct vm_work *work)
+{
+    const struct vm_replica_job *job = job_of(work);
+    PPN_ASSERT(job->facts.journal == VM_JOURNAL_NONE);
+    enum ppn_error error = remove_next(work);
+    if (!error && job->has_pack)
+        error = move(work, VM_REPLICA_IN_PACK, VM_REPLICA_NEXT_PACK);
+    if (!error && job->has_pack)
+        error = read_record(work, VM_REPLICA_NEXT_PACK);
+    return !error && job->has_disk ? receive_disk(work) : error;
+}
+
+static enum ppn_error sync_file(struct vm_work *work, const char *name)
+{
+    int fd = open(own(work, name).text, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0)
+        return fail_file(work, name);
+    enum ppn_error error = fsync(fd) == 0 ? PPN_OK : fail_file(work, name);
+    close(fd);
+    return error;
+}
+
+enum ppn_error vm_replica_work_sync(struct vm_work *work)
+{
+    const struct vm_replica_job *job = job_of(work);
+    enum ppn_error error = job->has_pack ? sync_file(work, VM_REPLICA_NEXT_PACK) : PPN_OK;
+    if (!error && job->has_disk)
+        error = sync_file(work, VM_REPLICA_NEXT_DISK);
+    if (!error && job->has_disk)
+        error = sync_file(work, VM_REPLICA_NEXT_LIST);
+    if (!error)
+        error = os_directory_sync(work->directory, &work->failure);
+    return error ? error : vm_replica_work_look(work);
+}
+
+static enum ppn_error merge_sums(struct vm_work *work, bool anew)
+{
+    struct path table = own(work, VM_REPLICA_TABLE), list = own(work, VM_REPLICA_NEXT_LIST);
+    struct vm_sums_merging merging = {.table = table.text,
+                                      .list = list.text,
+                                      .block_bits = VM_REPLICA_BLOCK_BITS,
+                                      .disk_bytes = job_of(work)->facts.disk_bytes,
+                                      .anew = anew};
+    return vm_sums_merge(&merging, &work->failure);
+}
+
+/* A rename over a large file would free all its blocks at once (os_delete.h). */
+static enum ppn_error replace_disk(struct vm_work *work)
+{
+    if (!os_file_exists(own(work, VM_REPLICA_NEXT_DISK).text))
+        return PPN_OK;
+    enum ppn_error error = os_file_remove(own(work, VM_REPLICA_DISK).text, &work->failure);
+    return error ? error : move(work, VM_REPLICA_NEXT_DISK, VM_REPLICA_DISK);
+}
+
+enum ppn_error vm_replica_work_finish(struct vm_work *work)
+{
+    enum vm_journal journal = job_of(work)->facts.journal;
+    bool has_pack = os_file_exists(own(work, VM_REPLICA_NEXT_PACK).text);
+    enum ppn_error error = journal == VM_JOURNAL_REPLACE ? replace_disk(work) : PPN_OK;
+    if (!error && journal != VM_JOURNAL_PACK)
+        error = sync_file(work, VM_REPLICA_DISK);
+    if (!error && journal != VM_JOURNAL_PACK)
+        error = merge_sums(work, journal == VM_JOURNAL_REPLACE);
+    if (!error && has_pack)
+        error = move(work, VM_REPLICA_NEXT_PACK, VM_REPLICA_OWN_PACK);
+    if (!error)
+        error = os_directory_sync(work->directory, &work->failure);
+    return error ? error : vm_replica_work_look(work);
+}
+
+enum ppn_error vm_replica_work_tidy(struct vm_work *work)
+{
+    const struct vm_replica_job *job = job_of(work);
+    if (job->has_disk)
+        (void)!os_file_remove(own(work, VM_REPLICA_IN_DISK).text, NULL);
+    if (job->has_pack)
+        (void)!os_file_remove(own(work, VM_REPLICA_IN_PACK).text, NULL);
+    if (job->facts.journal == VM_JOURNAL_NONE)
+        (void)!remove_next(work); /* else before the next increment */
+    return PPN_OK;
+}
+
+enum ppn_error vm_replica_work_new_table(struct vm_work *work)
+{
+    enum ppn_error error = merge_sums(work, true);
+    return error ? error : vm_replica_work_look(work);
+}
+
+/* ---- promoting ---- */
+
+static enum ppn_error give(struct vm_work *work, const char *name, struct ppn_slice bytes)
+{
+    return os_file_replace(path_in(job_of(work)->arrival_directory, name).text, bytes, 0600,
+                           &work->failure);
+}
+
+enum ppn_error vm_replica_work_share(struct vm_work *work)
+{
+    struct path disk = own(work, VM_REPLICA_DISK);
+    struct path shared = path_in(job_of(work)->arrival_directory, VM_REPLICA_DISK);
+    struct vm_replica_pack pack;
+    uint8_t *bytes = NULL;
+    enum ppn_error error = read_pack(work, VM_REPLICA_OWN_PACK, &bytes, &pack);
+    if (!error)
+        error = check_pack_hash(work);
+    if (!error && !is_same_file(disk.text, shared.text) && link(disk.text, shared.text) != 0)
+        error = fail_file(work, shared.text);
+    if (!error && pack.variables.size > 0)
+        error = give(work, VM_UEFI_VARS, pack.variables);
+    if (!error)
+        error = give(work, "seed.img", pack.seed);
+    free(bytes);
+    return error ? error : vm_replica_work_look(work);
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: ISC
+/* Makes an arrival from a replica. The disk gets a second name instead of a new one, so that the
+ * replica stays whole until the VM has been accepted. */
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "vm/host/vm_file.h"
+#include "vm/move/vm_move_internal.h"
+#include "vm/replica/vm_replica_internal.h"
+
+static struct vm_arrival *arrival_of(const struct vm_script *script)
+{
+    return vm_arrival_find(script->host, &script->id);
+}
+
+void vm_replica_forget_arrival(struct vm_replica *replica)
+{
+    struct vm_arrival *arrival = arrival_of(&replica->script);
+    if (replica->placing && arrival && arrival->script.plan.context == replica)
+        vm_arrival_detach(arrival);
+    replica->placing = false;
+}
+
+static void check(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    const struct vm_arrival *arrival = arrival_of(script);
+    if (replica->is_vm || (arrival && replica->facts.promoting && arrival->accepting))
+        vm_script_return(script);
+    else if (arrival && !replica->facts.promoting)
+        vm_script_fail(script, PPN_ERROR_EXISTS, "this VM is arriving here in another way");
+    else if (ppn_due(replica->checked_until, os_now(script->host->loop)) ||
+             replica->facts.journal != VM_JOURNAL_NONE)
+        vm_script_call(script, vm_replica_checking);
+}
+
+static void mark(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    vm_replica_log_step(replica, "promote");
+    replica->unsaved |= !replica->facts.promoting;
+    replica->facts.promoting = true;
+}
+
+static void open_arrival(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    const struct vm_promotion *promotion = &replica->requests[0].promotion;
+    struct vm_arrival *arrival = arrival_of(script);
+    struct ppn_failure failure = {0};
+    if (arrival)
+        return;
+    char *text = vm_file_text(&replica->record);
+    if (!text) {
+        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    struct vm_arriving arriving = {script->id, ppn_slice(text, strlen(text)), promotion->kvm,
+                                   promotion->isolation};
+    if (vm_arrival_open(script->host, &arriving, &arrival, &failure))
+        vm_script_fail(script, failure.code, "%s", failure.text);
+    free(text);
+}
+
+static void share(struct vm_script *script)
+{
+    vm_replica_log_step(script->owner, "share");
+    vm_replica_work(script, vm_replica_work_share);
+}
+
+static void on_placed(void *context, const struct ppn_failure *failure)
+{
+    struct vm_replica *replica = context;
+    replica->placing = false;
+    if (failure)
+        vm_script_fail(&replica->script, failure->code, "%s", failure->text);
+    else
+        vm_script_sleep(&replica->script, ppn_ms(0));
+}
+
+static void place(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    struct vm_arrival *arrival = arrival_of(script);
+    vm_replica_log_step(replica, "place");
+    replica->placing = arrival && !arrival->accepting;
+    if (replica->placing)
+        vm_arrival_take_checked(arrival, on_placed, replica);
+}
+
+/* An arrival that is discarded does not call back. */
+static void await_place(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    if (!arrival_of(script))
+        vm_script_fail(script, PPN_ERROR_CANCELLED, "the start from the copy was given up");
+    else if (replica->placing)
+        vm_script_wait(script, "the VM's new folder cannot be written");
+}
+
+vm_script_step *const vm_replica_promoting[] = {vm_replica_step_look,
+                                                check,
+                                                mark,
+                                                vm_replica_step_save,
+                                                open_arrival,
+                                                share,
+                                                vm_replica_restamp,
+                                                vm_replica_step_save,
+                                                place,
+                                                await_place,
+                                                NULL};

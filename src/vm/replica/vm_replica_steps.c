@@ -1,0 +1,363 @@
+// SPDX-License-Identifier: ISC
+/* Steps that the scripts of a replica share: its files, its children, its journal and its failures. */
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/name.h"
+#include "os/os_random.h"
+#include "vm/move/vm_move_internal.h"
+#include "vm/replica/vm_replica_internal.h"
+
+enum { CHECK_FOUND_LEAKS = 3 }; /* an exit code of qemu-img; a kill in a commit leaves leaks */
+enum { DAMAGED_JOURNAL_RETRY_S = 300 };
+
+void vm_replica_log_step(const struct vm_replica *replica, const char *step)
+{
+    char uuid[PPN_UUID_TEXT];
+    ppn_request_id_text(&replica->script.id, uuid);
+    ppn_log(PPN_LOG_INFO, "task-step", "kind=copy step=%s id=%s", step, uuid);
+}
+
+bool vm_replica_is_promoted(const struct vm_replica *replica)
+{
+    return replica->is_vm ||
+           (replica->facts.promoting &&
+            (replica->shared || vm_arrival_find(replica->script.host, &replica->script.id)));
+}
+
+bool vm_replica_may_change(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    if (replica->known == VM_REPLICA_NEWER)
+        vm_script_fail(script, PPN_ERROR_VERSION,
+                       "a newer version of PPN wrote this copy; upgrade this machine");
+    else if (vm_replica_is_promoted(replica))
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "the VM is being started from this copy");
+    return !script->failure.code;
+}
+
+/* ---- work ---- */
+
+void vm_replica_fill_job(const struct vm_replica *replica, struct vm_replica_job *job)
+{
+    const struct vm_host *host = replica->script.host;
+    struct vm_image image;
+    job->id = replica->script.id;
+    job->facts = replica->facts;
+    if (!ppn_hash_is_zero(&job->facts.image_hash) &&
+        host->hooks.image(host->context, &job->facts.image_hash, &image))
+        memcpy(job->base, image.path, sizeof(job->base));
+    vm_host_directory(host, &job->id, job->vm_directory);
+    vm_move_directory(host->moves->incoming, &job->id, job->arrival_directory);
+    job->has_disk = replica->serving && replica->requests[0].increment.has_disk;
+    job->has_pack = replica->serving && replica->requests[0].increment.has_pack;
+}
+
+void vm_replica_work(struct vm_script *script, enum ppn_error (*run)(struct vm_work *work))
+{
+    struct vm_replica_job *job = calloc(1, sizeof(*job));
+    if (!job) {
+        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    vm_replica_fill_job(script->owner, job);
+    vm_script_work(script, &(struct vm_work){.run = run, .data = (uint8_t *)job});
+}
+
+const struct vm_replica_job *vm_replica_found(const struct vm_script *script)
+{
+    return (const void *)script->data;
+}
+
+static void suspect(struct vm_replica *replica)
+{
+    replica->facts.scrubbed_unix_ms = 0;
+    replica->facts.scrub_block = 0;
+    replica->checked_until = (struct ppn_instant){0};
+    replica->suspect = true;
+    replica->offered = false;
+}
+
+static void keep_look(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    const struct vm_replica_job *found = vm_replica_found(script);
+    replica->used_bytes = found->used_bytes;
+    replica->journal_bytes = found->journal_bytes;
+    replica->free_bytes = found->space.free_bytes;
+    replica->shared = found->shared;
+    replica->is_vm = found->is_vm;
+}
+
+void vm_replica_restamp(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    keep_look(script);
+    memcpy(replica->facts.stamp, vm_replica_found(script)->stamp, sizeof(replica->facts.stamp));
+    replica->unsaved = true;
+}
+
+static void start_look(struct vm_script *script)
+{
+    vm_replica_work(script, vm_replica_work_look);
+}
+
+/* The new stamp is stored only together with the wish for all sums, so it vouches for nothing. */
+static void compare_stamp(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    const uint8_t *stamp = vm_replica_found(script)->stamp;
+    keep_look(script);
+    /* An arrival that comes later is that of a move. */
+    if (replica->facts.promoting && !vm_replica_is_promoted(replica)) {
+        replica->facts.promoting = false;
+        replica->unsaved = true;
+    }
+    if (replica->known != VM_REPLICA_GOOD || replica->facts.journal != VM_JOURNAL_NONE ||
+        memcmp(stamp, replica->facts.stamp, sizeof(replica->facts.stamp)) == 0)
+        return;
+    memcpy(replica->facts.stamp, stamp, sizeof(replica->facts.stamp));
+    suspect(replica);
+}
+
+void vm_replica_step_look(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {start_look, compare_stamp, NULL};
+    vm_script_call(script, steps);
+}
+
+static void start_save(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->blame = VM_BLAME_NOTHING;
+    vm_replica_work(script, vm_replica_work_save);
+}
+
+static void note_saved(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->unsaved = false;
+    replica->saved_unix_ms = vm_replica_found(script)->facts.origin.data_unix_ms;
+}
+
+void vm_replica_step_save(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {start_save, note_saved, NULL};
+    const struct vm_replica *replica = script->owner;
+    if (replica->unsaved)
+        vm_script_call(script, steps);
+}
+
+/* state.json may still name a journal that the memory has finished. */
+void vm_replica_step_tidy(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    if (!replica->unsaved && (replica->known <= VM_REPLICA_GOOD || replica->received))
+        vm_replica_work(script, vm_replica_work_tidy);
+}
+
+/* ---- children ---- */
+
+bool vm_replica_chain(struct vm_script *script, const char *top, const char *lower,
+                      const struct ppn_hash *image, struct vm_replica_chain *chain)
+{
+    const struct vm_host *host = script->host;
+    const char *const names[] = {top, lower};
+    char hex[PPN_HEX_MAX];
+    for (chain->count = 0; chain->count < (lower ? 2 : 1); chain->count++) {
+        vm_replica_file(script->directory, names[chain->count], chain->paths[chain->count]);
+        chain->layers[chain->count] =
+            (struct vm_img_layer){.path = chain->paths[chain->count], .format = IMAGE_QCOW2};
+    }
+    if (ppn_hash_is_zero(image))
+        return true;
+    if (!host->hooks.image(host->context, image, &chain->base) ||
+        !os_file_exists(chain->base.path)) {
+        ppn_hex(image->bytes, sizeof(image->bytes), hex);
+        vm_script_fail(script, PPN_ERROR_NOT_FOUND, "its base image %.12s is missing", hex);
+        return false;
+    }
+    chain->layers[chain->count++] =
+        (struct vm_img_layer){.path = chain->base.path, .format = chain->base.format};
+    return true;
+}
+
+static void on_summed(void *context, const struct vm_sums_result *result,
+                      const struct ppn_failure *failure)
+{
+    struct vm_replica *replica = context;
+    replica->sums = NULL;
+    if (failure) {
+        vm_script_fail(&replica->script, failure->code, "%s", failure->text);
+        return;
+    }
+    replica->summed = *result;
+    vm_script_sleep(&replica->script, ppn_ms(0));
+}
+
+void vm_replica_sum(struct vm_script *script, const struct vm_replica_chain *chain,
+                    const char *table, const char *list, struct vm_sums_config config)
+{
+    struct vm_replica *replica = script->owner;
+    struct ppn_failure failure = {0};
+    char table_path[VM_PATH_MAX + 1], list_path[VM_PATH_MAX + 1];
+    if (table)
+        vm_replica_file(script->directory, table, table_path);
+    if (list)
+        vm_replica_file(script->directory, list, list_path);
+    memcpy(config.layers, chain->layers, chain->count * sizeof(chain->layers[0]));
+    config.layer_count = chain->count;
+    config.loop = script->host->loop;
+    config.block_bits = VM_REPLICA_BLOCK_BITS;
+    config.table = table ? table_path : NULL;
+    config.list = list ? list_path : NULL;
+    config.done = on_summed;
+    config.context = replica;
+    if (vm_sums_run(&config, &replica->sums, &failure))
+        vm_script_fail(script, failure.code, "%s", failure.text);
+    else
+        script->waiting = true;
+}
+
+static void run_on(struct vm_script *script, const char *name, const char *const *arguments,
+                   bool writable, int exit_tolerated)
+{
+    char path[VM_PATH_MAX + 1];
+    vm_replica_file(script->directory, name, path);
+    struct vm_img_config config = {
+        .arguments = arguments,
+        .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = writable}},
+        .layer_count = 1};
+    vm_script_img(script, &config, exit_tolerated);
+}
+
+void vm_replica_img(struct vm_script *script, const char *name, const char *const *arguments)
+{
+    run_on(script, name, arguments, true, 0);
+}
+
+void vm_replica_check_tables(struct vm_script *script, const char *name)
+{
+    static const char *const arguments[] = {"check", "-q", VM_IMG_DISK, NULL};
+    run_on(script, name, arguments, false, CHECK_FOUND_LEAKS);
+}
+
+/* ---- the journal ---- */
+
+static void shrink(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    char size[24];
+    const char *const arguments[] = {"resize", "-q", "--shrink", VM_IMG_DISK, size, NULL};
+    (void)snprintf(size, sizeof(size), "%" PRIu64, replica->facts.disk_bytes);
+    if (replica->facts.journal == VM_JOURNAL_SHRINK)
+        vm_replica_img(script, VM_REPLICA_DISK, arguments);
+}
+
+static void begin_journal(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->blame = replica->surveying ? VM_BLAME_NO_SUMS : VM_BLAME_REPLICA;
+    vm_replica_log_step(replica, "commit");
+}
+
+/* It also grows the disk. -d leaves the increment as it is, so that it can be repeated. */
+static void commit(struct vm_script *script)
+{
+    static const char *const arguments[] = {"commit", "-q", "-d", VM_IMG_DISK, NULL};
+    const struct vm_replica_facts *facts = &((struct vm_replica *)script->owner)->facts;
+    struct vm_replica_chain chain;
+    if ((facts->journal != VM_JOURNAL_COMMIT && facts->journal != VM_JOURNAL_SHRINK) ||
+        !vm_replica_chain(script, VM_REPLICA_NEXT_DISK, VM_REPLICA_DISK, &facts->image_hash,
+                          &chain))
+        return;
+    struct vm_img_config config = {.arguments = arguments, .layer_count = chain.count};
+    memcpy(config.layers, chain.layers, chain.count * sizeof(chain.layers[0]));
+    config.layers[0].writable = config.layers[1].writable = true;
+    vm_script_img(script, &config, 0);
+}
+
+static void finish_files(struct vm_script *script)
+{
+    vm_replica_log_step(script->owner, "sums");
+    vm_replica_work(script, vm_replica_work_finish);
+}
+
+static void close_journal(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    vm_replica_restamp(script);
+    replica->facts.journal = VM_JOURNAL_NONE;
+    replica->holdup[0] = 0;
+    /* No stamp has watched over the files since the journal was written. */
+    if (!replica->fresh_journal)
+        suspect(replica);
+    replica->fresh_journal = false;
+    vm_replica_log_step(replica, "settle");
+}
+
+void vm_replica_step_finish(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {
+        vm_replica_step_save, begin_journal,        shrink, commit, finish_files,
+        close_journal,        vm_replica_step_save, NULL};
+    const struct vm_replica *replica = script->owner;
+    if (replica->facts.journal != VM_JOURNAL_NONE)
+        vm_script_call(script, steps);
+}
+
+/* ---- failures ---- */
+
+void vm_replica_set_damage(struct vm_replica *replica, const char *text)
+{
+    struct vm_replica_facts *facts = &replica->facts;
+    char damage[sizeof(facts->damage)] = "";
+    for (size_t i = 0; i < sizeof(damage) - 1 && text[i]; i++)
+        damage[i] = (char)(text[i] >= ' ' && text[i] <= '~' ? text[i] : '?');
+    if (!facts->damage[0])
+        os_random_bytes(&facts->origin.point, sizeof(facts->origin.point));
+    if (strcmp(damage, facts->damage) != 0)
+        ppn_log(PPN_LOG_WARN, "copy-damaged", "vm=%s cause=\"%s\"", facts->name, damage);
+    memcpy(facts->damage, damage, sizeof(damage));
+    facts->scrubbed_unix_ms = 0;
+    facts->scrub_block = 0;
+    replica->suspect = replica->offered = false;
+    replica->checked_until = (struct ppn_instant){0};
+    replica->unsaved = true;
+}
+
+static bool is_passing(enum ppn_error error)
+{
+    return error == PPN_ERROR_NO_SPACE || error == PPN_ERROR_NO_MEMORY || error == PPN_ERROR_BUSY ||
+           error == PPN_ERROR_TIMEOUT || error == PPN_ERROR_READ_ONLY;
+}
+
+static void blame(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    struct ppn_failure cause = script->failure, *failure = &script->failure;
+    replica->fresh_journal = false;
+    if (replica->facts.journal != VM_JOURNAL_NONE && is_passing(cause.code))
+        (void)snprintf(replica->holdup, sizeof(replica->holdup), "the last increment waits: %.200s",
+                       cause.text);
+    if (is_passing(cause.code) || replica->blame == VM_BLAME_NOTHING)
+        return;
+    if (replica->blame == VM_BLAME_INCREMENT) {
+        /* The cause may also lie in the files below the increment. */
+        replica->suspect |= !replica->facts.damage[0];
+        (void)ppn_fail(failure, cause.code == PPN_ERROR_VERSION ? cause.code : PPN_ERROR_INVALID,
+                       "the increment is refused: %s", cause.text);
+        return;
+    }
+    replica->retry_at = ppn_after(os_now(script->host->loop), ppn_seconds(DAMAGED_JOURNAL_RETRY_S));
+    vm_replica_set_damage(replica, cause.text);
+    (void)ppn_fail(failure,
+                   replica->blame == VM_BLAME_NO_SUMS ? PPN_ERROR_NOT_FOUND : PPN_ERROR_CORRUPT,
+                   "the copy is damaged: %s", cause.text);
+}
+
+vm_script_step *const vm_replica_undo[] = {blame, vm_replica_step_save, vm_replica_step_tidy, NULL};
