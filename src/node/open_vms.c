@@ -18,6 +18,7 @@
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
+#include "node/vms/returning.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_origin.h"
 #include "node/vms/spawn/spawn_target.h"
@@ -44,7 +45,12 @@ static enum ppn_error open_ownership(struct node *node, struct ppn_failure *fail
                                            .peers = node->flows.peers,
                                            .context = node,
                                            .changed = node_notify_owners};
-    return node_ownership_open(&config, &node->flows.ownership, failure);
+    enum ppn_error error = node_ownership_open(&config, &node->flows.ownership, failure);
+    if (error != PPN_OK)
+        return error;
+    node->flows.returning = node_returning_open(&node->pool, node->flows.ownership);
+    return node->flows.returning != NULL ? PPN_OK
+                                         : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
 static bool has_room(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
@@ -344,6 +350,7 @@ void node_close_vms(struct node *node)
     node_spawn_close(node->flows.spawn);
     node_groups_close(node->flows.groups);
     node_directory_close(node->flows.directory);
+    node_returning_close(node->flows.returning);
     node_ownership_close(node->flows.ownership);
     node->flows.ownership = NULL;
     node_images_close(node->flows.images);

@@ -434,6 +434,15 @@ static void check_vms(struct doctor *doctor, const json_t *vms)
         if (problem[0] != '\0')
             find(doctor, PROBLEM, "vm-guest", "\"ppn logs VM\" shows what the guest printed",
                  "VM %s on %s: %s", cli_text(vm, "name"), cli_text(vm, "node"), problem);
+        const char *copy = cli_text(vm, "copy_state");
+        if (strcmp(state, "lost") == 0 &&
+            (strcmp(copy, "current") == 0 || strcmp(copy, "behind") == 0)) {
+            find(doctor, HINT, "vm",
+                 "if its machine is dead: ppn takeover NODE. Else it runs again when that is back",
+                 "VM %s on %s is lost, and has a copy on %s", cli_text(vm, "name"),
+                 cli_text(vm, "node"), cli_text(vm, "copy_node"));
+            continue;
+        }
         for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
             bool well = strcmp(state, "running") == 0 &&
                         (reason[0] == '\0' || strcmp(reason, problem) == 0);

@@ -67,7 +67,13 @@ static bool confirmed(const json_t *vms, const char *name, bool lost)
         bool off = strcmp(state, "stopped") == 0 || strcmp(state, "failed") == 0;
         if (!is_meant(vm, name))
             continue;
-        if (lost)
+        const char *copy = cli_text(vm, "copy_state");
+        if (lost && (strcmp(copy, "current") == 0 || strcmp(copy, "behind") == 0))
+            (void)fprintf(stderr,
+                          "%s has a copy, and \"ppn takeover %s\" starts it. Give up the VM and "
+                          "its copy all the same? [y/N] ",
+                          name, cli_text(vm, "node"));
+        else if (lost)
             (void)fprintf(
                 stderr,
                 "%s is %s on %s. Free its name? It stays off if that machine comes back. [y/N] ",

@@ -37,6 +37,7 @@ struct node_flows {
     struct node_groups *groups;
     struct node_routing *routing;
     struct node_moved *moved;
+    struct node_returning *returning;
     struct node_names *names;
     struct node_domains *domains;
     struct node_publish *publish;
@@ -46,6 +47,7 @@ struct node_flows {
     struct node_moves *moves;
     struct node_leases *leases;
     struct node_copies *copies;
+    struct node_takeovers *takeovers;
     struct node_alerts *alerts;
 
     struct node_events *events;

@@ -10,6 +10,7 @@
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/name_claims.h"
 #include "node/vms/spawn/spawn_origin.h"
+#include "vm/host/vm_aside.h"
 #include "vm/host/vm_host.h"
 
 /* Two nodes may have the same VM in their trash if its first attempt failed. Then the person must
@@ -37,6 +38,17 @@ static bool find_trashed(const struct node_flows *flows, struct api_request *req
     return error == PPN_OK && node_serve_is_here(flows, request, ref->vm.text, vm);
 }
 
+/* With a new name, a superseded disk comes back beside the VM that has taken its place. */
+static bool goes_aside(const struct node_flows *flows, const struct node_vm *vm, const char *name)
+{
+    struct node_vm other;
+    return vm->info.ownership.standing == PPN_STANDING_SUPERSEDED &&
+           strcmp(name, vm->info.config.name) != 0 &&
+           ((node_vm_by_id(flows->directory, &vm->info.id, &other) != PPN_ERROR_NOT_FOUND &&
+             node_vm_trusted(flows->pool, &other)) ||
+            node_moved_holder(flows->moved, &vm->info, &other.node));
+}
+
 /* False: the request got an error. */
 static bool may_restore(const struct node_flows *flows, struct api_request *request,
                         const struct node_vm *vm, const char *name)
@@ -57,22 +69,27 @@ static bool may_restore(const struct node_flows *flows, struct api_request *requ
                         vm->info.config.name);
         return false;
     }
+    if (goes_aside(flows, vm, name))
+        return true;
+    const char *beside = vm->info.ownership.standing == PPN_STANDING_SUPERSEDED
+                             ? ". With --name NAME this disk becomes a separate VM"
+                             : "";
     if (node_vm_by_id(flows->directory, &vm->info.id, &other) != PPN_ERROR_NOT_FOUND &&
         node_vm_trusted(flows->pool, &other)) {
         char scratch[PPN_FINGERPRINT_TEXT];
         api_reply_error(request, PPN_ERROR_CONFLICT,
                         "%s has this VM now, as %s; to go on with the copy here, remove that one "
-                        "first: ppn rm %s",
+                        "first: ppn rm %s%s",
                         node_member_name(flows->pool, &other.node, scratch), other.info.config.name,
-                        other.info.config.name);
+                        other.info.config.name, beside);
         return false;
     }
     if (node_moved_holder(flows->moved, &vm->info, &other.node)) {
         char scratch[PPN_FINGERPRINT_TEXT];
         api_reply_error(request, PPN_ERROR_CONFLICT,
                         "%s has this VM now; to go on with the copy here, delete that one first: "
-                        "ppn rm, and ppn trash empty",
-                        node_member_name(flows->pool, &other.node, scratch));
+                        "ppn rm, and ppn trash empty%s",
+                        node_member_name(flows->pool, &other.node, scratch), beside);
         return false;
     }
     return true;
@@ -107,6 +124,20 @@ static void on_gone(void *context, struct api_request *request)
 }
 
 /* False: the request got an error. */
+static bool set_aside(struct restoring *restoring, struct vm_host *host)
+{
+    struct ppn_vm_info *info = &restoring->vm.info;
+    struct ppn_request_id aside = vm_aside_id(&info->id, &info->ownership);
+    enum ppn_error error = vm_host_set_aside(host, &info->id);
+    if (error == PPN_OK && vm_host_find(host, &aside, info))
+        return true;
+    api_reply_error(restoring->request, error != PPN_OK ? error : PPN_ERROR_NOT_FOUND,
+                    "%s cannot leave the trash now (%s); try again", info->config.name,
+                    ppn_error_text(error));
+    return false;
+}
+
+/* False: the request got an error. */
 static bool restore(struct restoring *restoring)
 {
     const struct node_flows *flows = restoring->flows;
@@ -119,6 +150,8 @@ static bool restore(struct restoring *restoring)
         return false;
     }
     if (!may_restore(flows, restoring->request, vm, restoring->spec.config.name))
+        return false;
+    if (goes_aside(flows, vm, restoring->spec.config.name) && !set_aside(restoring, host))
         return false;
     api_request_watch(restoring->request,
                       &(struct api_watch){.context = restoring, .gone = on_gone});
@@ -162,6 +195,8 @@ void node_serve_trash_restore(void *context, struct api_request *request,
     }
     *restoring =
         (struct restoring){.flows = flows, .request = request, .vm = vm, .spec.id = vm.info.id};
+    if (goes_aside(flows, &vm, name))
+        restoring->spec.id = vm_aside_id(&vm.info.id, &vm.info.ownership);
     (void)ppn_text_copy(restoring->spec.config.name, sizeof(restoring->spec.config.name), name);
     api_request_watch(request, &(struct api_watch){.context = restoring, .gone = on_gone});
     node_name_claim(node_spawn_origin_names(flows->spawn_origin), &restoring->spec, on_name,

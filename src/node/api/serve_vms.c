@@ -40,10 +40,16 @@ bool node_serve_is_here(const struct node_flows *flows, struct api_request *requ
         member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE ||
         member.state == GOSSIP_LEFT) {
         const char *on = node_member_name(flows->pool, &vm->node, scratch);
-        api_reply_error(request, PPN_ERROR_UNREACHABLE,
-                        "VM %s is on %s, which cannot be reached; try again when it is back. If it "
-                        "is gone permanently, remove the VM: ppn rm --lost %s",
-                        name, on, name);
+        if (node_vm_has_copy(vm))
+            api_reply_error(request, PPN_ERROR_UNREACHABLE,
+                            "VM %s is on %s, which cannot be reached. If it is dead, start the VM "
+                            "from its copy: ppn takeover %s. To give the VM up: ppn rm --lost %s",
+                            name, on, on, name);
+        else
+            api_reply_error(request, PPN_ERROR_UNREACHABLE,
+                            "VM %s is on %s, which cannot be reached; try again when it is back. "
+                            "If it is gone permanently, remove the VM: ppn rm --lost %s",
+                            name, on, name);
         return false;
     }
     node_remote_forward(flows->remote, request, &vm->node);

@@ -26,6 +26,7 @@ struct question {
 struct node_survey {
     struct node_survey_config config;
     char path[WIRE_API_PATH_MAX + 1], query[WIRE_API_QUERY_MAX + 1];
+    char *body;
     uint32_t cursor;
     bool enough;
     struct ppn_instant until;
@@ -105,7 +106,7 @@ static bool ask_next(struct node_survey *survey, struct question *question, bool
         frame.api_request.method = survey->config.post ? WIRE_API_POST : WIRE_API_GET;
         frame.api_request.path = ppn_slice(survey->path, strlen(survey->path));
         frame.api_request.query = ppn_slice(survey->query, strlen(survey->query));
-        frame.api_request.body = ppn_slice("", 0);
+        frame.api_request.body = ppn_slice(survey->body, strlen(survey->body));
         *question = (struct question){
             .survey = survey,
             .member = member.id,
@@ -145,6 +146,11 @@ struct node_survey *node_survey_begin(const struct node_survey_config *config)
     struct node_survey *survey = calloc(1, sizeof(*survey));
     if (survey == NULL)
         return NULL;
+    survey->body = config->body != NULL ? json_dumps(config->body, JSON_COMPACT) : strdup("");
+    if (survey->body == NULL) {
+        free(survey);
+        return NULL;
+    }
     bool fits = ppn_text_copy(survey->path, sizeof(survey->path), config->path) &&
                 ppn_text_copy(survey->query, sizeof(survey->query), config->query);
     PPN_ASSERT(fits);
@@ -163,5 +169,6 @@ void node_survey_cancel(struct node_survey *survey)
         free(survey->questions[i].answer);
     }
     os_timer_stop(&survey->timer);
+    free(survey->body);
     free(survey);
 }

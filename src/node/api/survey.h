@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Sends one request of the API, without a body, to every other member or to one, in this node's
+/* Sends one request of the API to every other member or to one, in this node's
  * name, and gathers the answers. */
 
 #include <jansson.h>
@@ -17,6 +17,7 @@ struct node_survey_config {
     const char *query;       /* or ""; copied */
     uint32_t features;       /* members that are known to lack one are left out */
     bool post;               /* else GET */
+    const json_t *body;      /* of a POST, or NULL; copied */
     struct ppn_node_id only; /* zero: all */
     void *context;
     /* `answer` may hold an "error"; NULL: the member is down or gave none in time. False ends the

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
+#include "node/vms/assignment.h"
 #include "node/vms/ownership.h"
 #include "os/os_file.h"
 #include "vm/host/vm_host.h"
@@ -64,6 +65,17 @@ static void mark_trashed(const struct node_pool *pool, struct vm_host *host,
     if (info->ownership.standing == PPN_STANDING_HELD &&
         ownership_judge(&facts) == OWNERSHIP_TAKEN && !facts.record_here)
         (void)!vm_host_own(host, &info->id, &next);
+}
+
+/* A disk that was set aside has no assignment, and others would drop it from this node's list. */
+static void sign_aside(const struct node_pool *pool, struct vm_host *host,
+                       const struct ppn_vm_info *info)
+{
+    struct ppn_vm_ownership next = {.node = pool->identity.id, .standing = PPN_STANDING_SUPERSEDED};
+    struct node_assignment_about about = {&pool->network, &info->id, info->config.name,
+                                          info->config.group, &next.node};
+    node_assignment_sign(&about, &next.node, 0, pool->identity.secret_key, &next.assignment);
+    (void)!vm_host_own(host, &info->id, &next);
 }
 
 static bool lacks_folder(const struct node_pool *pool, const char *parent,
@@ -134,7 +146,11 @@ bool node_obey(const struct node_pool *pool, struct node_ownership *ownership, s
         enum ppn_vm_state state = infos[i].status.state;
         bool on_its_way =
             state == PPN_VM_STOPPING && infos[i].ownership.standing != PPN_STANDING_HELD;
-        if (state == PPN_VM_TRASHED)
+        bool aside = infos[i].ownership.standing == PPN_STANDING_SUPERSEDED &&
+                     ppn_node_id_is_zero(&infos[i].ownership.assignment.owner);
+        if (state == PPN_VM_TRASHED && aside && pool->phase == NODE_MEMBER)
+            sign_aside(pool, host, &infos[i]);
+        else if (state == PPN_VM_TRASHED)
             mark_trashed(pool, host, &infos[i]);
         else if (state != PPN_VM_DAMAGED && !on_its_way)
             done = obey_one(pool, host, &infos[i]) && done;

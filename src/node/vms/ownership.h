@@ -170,3 +170,6 @@ void node_ownership_meet(struct node_ownership *ownership, const struct ppn_node
 void node_ownership_members(struct node_ownership *ownership);
 /* Whether this node has all records of another member since it started, or has nobody to ask. */
 bool node_ownership_synced(const struct node_ownership *ownership);
+/* The same for this member. It may forget that after many others. */
+bool node_ownership_compared(const struct node_ownership *ownership,
+                             const struct ppn_node_id *member);

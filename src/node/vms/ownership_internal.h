@@ -10,7 +10,7 @@
 #include "ownership/ownership.h"
 #include "ownership/table.h"
 
-enum { NODE_OWNERSHIP_PULLS_MAX = 4 };
+enum { NODE_OWNERSHIP_PULLS_MAX = 4, NODE_OWNERSHIP_COMPARED_MAX = 64 };
 
 /* Asks one member for the records that this node lacks, a batch at a time. */
 struct node_ownership_pull {
@@ -31,6 +31,8 @@ struct node_ownership {
     struct node_ownership_pull pulls[NODE_OWNERSHIP_PULLS_MAX];
     struct os_timer compare;
     bool synced;
+    uint32_t compared_count; /* so far; new ones overwrite the oldest */
+    struct ppn_node_id compared[NODE_OWNERSHIP_COMPARED_MAX];
     struct ppn_instant complain_at;
 };
 

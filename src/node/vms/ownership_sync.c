@@ -149,6 +149,9 @@ static void on_answer(void *context, const struct wire_peer_frame *frame)
     take_all(ownership, &pull->member, &owners);
     if (!owners.more || owners.count == 0) {
         ownership->synced = ownership->synced || is_enough(ownership->config.pool, &pull->member);
+        if (!node_ownership_compared(ownership, &pull->member))
+            ownership->compared[ownership->compared_count++ % NODE_OWNERSHIP_COMPARED_MAX] =
+                pull->member;
         return;
     }
     pull->first = owners.records[owners.count - 1].vm;
@@ -218,6 +221,16 @@ void node_ownership_members(struct node_ownership *ownership)
 bool node_ownership_synced(const struct node_ownership *ownership)
 {
     return ownership->synced || is_enough(ownership->config.pool, NULL);
+}
+
+bool node_ownership_compared(const struct node_ownership *ownership,
+                             const struct ppn_node_id *member)
+{
+    for (uint32_t i = 0; i < NODE_OWNERSHIP_COMPARED_MAX; i++) {
+        if (ppn_node_id_equal(&ownership->compared[i], member))
+            return true;
+    }
+    return false;
 }
 
 /* ---- answering ---- */

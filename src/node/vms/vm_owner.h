@@ -22,6 +22,13 @@ struct node_vm {
     struct ppn_node_id node; /* that runs it */
 };
 
+/* Whether its node said that another one has a copy that can be started. */
+static inline bool node_vm_has_copy(const struct node_vm *vm)
+{
+    enum ppn_copy_state state = vm->info.status.protection.copy_state;
+    return state == PPN_COPY_CURRENT || state == PPN_COPY_BEHIND;
+}
+
 /* Whether a member may see and handle this VM: it asked for it, or has the right `operate`. */
 bool node_vm_allows(const struct node_pool *pool, const struct ppn_vm_info *info,
                     const struct ppn_node_id *member);

@@ -11,6 +11,7 @@
 #include "base/vm_fields.h"
 #include "os/os_file.h"
 #include "vm/disk/vm_layer.h"
+#include "vm/host/vm_aside.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_host.h"
 #include "vm/host/vm_instance.h"
@@ -123,6 +124,8 @@ static enum ppn_error read_one(struct vm_host *host, const struct ppn_request_id
         error = PPN_OK;
     if (error == PPN_ERROR_NOT_FOUND)
         return without_record(host, id, directory, failure);
+    if (!error)
+        vm_aside_record(&record, id);
     if (!error && !ppn_request_id_equal(&record.id, id))
         error = ppn_fail(&why, PPN_ERROR_INVALID, "its record.json is of another VM");
     if (!error && host->instance_count + host->damaged_count >= PPN_VMS_MAX)

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "os/os_delete.h"
 #include "vm/disk/vm_pack.h"
+#include "vm/host/vm_aside.h"
 #include "vm/move/vm_move_internal.h"
 #include "vm/move/vm_steps.h"
 
@@ -102,6 +103,11 @@ static void purge_old_copy(struct vm_script *script)
     struct vm_instance *old = vm_instance_find(script->host, &script->id);
     if (!old)
         return;
+    if (!old->vm.record.removing && old->vm.record.ownership.standing == PPN_STANDING_SUPERSEDED) {
+        if (vm_host_set_aside(script->host, &script->id) != PPN_OK)
+            vm_script_wait(script, "the older copy in the trash cannot be set aside");
+        return;
+    }
     if (!old->vm.record.removing) {
         ppn_log(PPN_LOG_INFO, "trash-early", "vm=%s cause=\"the VM has come back\"",
                 old->vm.record.config.name);

@@ -71,6 +71,14 @@ void vm_arrival_pin(struct vm_arrival *arrival, const char *node)
         (void)ppn_text_copy(demand->node, sizeof(demand->node), node);
 }
 
+void vm_arrival_amend(struct vm_arrival *arrival, const struct ppn_vm_config *config, bool wanted)
+{
+    struct vm_record *record = &arrival->expected.record;
+    record->config = *config;
+    record->want_running = wanted;
+    record->status.state = wanted ? PPN_VM_WAITING : PPN_VM_STOPPED;
+}
+
 static struct vm_arrival *add(struct vm_host *host, const struct vm_record *record)
 {
     char directory[VM_PATH_MAX + 1];
@@ -186,9 +194,8 @@ enum ppn_error vm_arrival_check_place(const struct vm_host *host, const struct p
     if (vm_damaged_find(host, id) || vm_preparation_find(host, id) ||
         (old && old->vm.record.status.state != PPN_VM_TRASHED))
         return ppn_fail(failure, PPN_ERROR_EXISTS, "the target still has a copy of this VM");
-    /* Only the data of a released copy is known to be in the one that comes. */
-    if (old && old->vm.record.ownership.standing != PPN_STANDING_RELEASED &&
-        !old->vm.record.removing)
+    /* The data of a released copy is in the one that comes, and a superseded one is set aside. */
+    if (old && old->vm.record.ownership.standing == PPN_STANDING_HELD && !old->vm.record.removing)
         return ppn_fail(failure, PPN_ERROR_EXISTS,
                         "the target's trash has a copy of this VM, which may hold data that this "
                         "one lacks; see ppn trash");

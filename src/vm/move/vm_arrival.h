@@ -32,7 +32,8 @@ enum ppn_error vm_arrival_check(const struct vm_host *host, const struct vm_reco
 
 /* A VM that moves here. `record` is from vm_departure_record. kvm and isolation are the caller's
  * decision, as is whether there is room. The base image may come later, before take(0). EXISTS: it
- * arrives already, or is here, unless as a released copy in the trash. INVALID, VERSION, FULL. */
+ * arrives already, or is here, unless as a released or superseded copy in the trash. INVALID,
+ * VERSION, FULL. */
 struct vm_arriving {
     struct ppn_request_id id;
     struct ppn_slice record;
@@ -85,10 +86,12 @@ bool vm_arrival_is_whole(const struct vm_arrival *arrival);
 bool vm_arrival_has_guest(const struct vm_arrival *arrival);
 /* Just before `accept`: a VM that is pinned to a node is pinned to this one from now on. */
 void vm_arrival_pin(struct vm_arrival *arrival, const char *node);
+/* Likewise: other published ports, and whether it is to start. */
+void vm_arrival_amend(struct vm_arrival *arrival, const struct ppn_vm_config *config, bool wanted);
 
 /* Only once this node durably owns the VM. A guest that came live goes on at once, if the hook `may_run` agrees; another one
- * starts if it is wanted. A released copy in the trash is deleted. At success the VM is durably one of
- * this host, and the arrival is freed. ownership NULL: the record has it already. */
+ * starts if it is wanted. A released copy in the trash is deleted, and a superseded one is set
+ * aside. At success the VM is durably one of this host, and the arrival is freed. ownership NULL: the record has it already. */
 void vm_arrival_accept(struct vm_arrival *arrival, const struct ppn_vm_ownership *ownership,
                        vm_done_fn *done, void *context);
 /* At any time but in `accept`: ends its step without `done`, and its QEMU, and deletes the folder in

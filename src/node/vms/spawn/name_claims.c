@@ -51,6 +51,11 @@ enum ppn_error node_name_check_listed(const struct node_name_claims *claims,
             failure, PPN_ERROR_EXISTS,
             "a VM named %s exists on %s; choose another --name, or remove it: ppn rm %s",
             spec->config.name, where, spec->config.name);
+    if (node_vm_has_copy(vm))
+        return ppn_fail(failure, PPN_ERROR_EXISTS,
+                        "a VM named %s exists on %s, which is offline; choose another --name, or "
+                        "start that VM from its copy: ppn takeover %s",
+                        spec->config.name, where, where);
     return ppn_fail(failure, PPN_ERROR_EXISTS,
                     "a VM named %s exists on %s, which is offline; choose another --name. If that "
                     "machine is gone permanently, this frees the name: ppn rm --lost %s",

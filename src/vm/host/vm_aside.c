@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: ISC
+#include "vm/host/vm_aside.h"
+
+#include <errno.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "vm/host/vm_instance.h"
+
+struct ppn_request_id vm_aside_id(const struct ppn_request_id *id,
+                                  const struct ppn_vm_ownership *ownership)
+{
+    uint8_t hash[crypto_hash_sha256_BYTES];
+    int64_t made_unix_ms = 0;
+    crypto_hash_sha256_state state;
+    crypto_hash_sha256_init(&state);
+    crypto_hash_sha256_update(&state, id->bytes, sizeof(id->bytes));
+    crypto_hash_sha256_update(&state, ownership->assignment.signature, PPN_ASSIGNMENT_SIGNATURE);
+    for (unsigned shift = 0; shift < 64; shift += 8)
+        crypto_hash_sha256_update(&state, &(uint8_t){(uint8_t)(ppn_vm_epoch(ownership) >> shift)},
+                                  1);
+    crypto_hash_sha256_final(&state, hash);
+    (void)ppn_request_id_time(id, &made_unix_ms);
+    return ppn_request_id_make(made_unix_ms, hash);
+}
+
+void vm_aside_record(struct vm_record *record, const struct ppn_request_id *folder)
+{
+    struct ppn_request_id aside = vm_aside_id(&record->id, &record->ownership);
+    if (!ppn_request_id_equal(&aside, folder))
+        return;
+    record->id = aside;
+    record->ownership = (struct ppn_vm_ownership){.standing = PPN_STANDING_SUPERSEDED};
+    record->config.demand.lan = false;
+    record->config.publication_count = 0;
+    memset(record->config.publications, 0, sizeof(record->config.publications));
+    record->config.protection = (struct ppn_protection){0};
+    record->status.address = (struct vm_address){0};
+}
+
+enum ppn_error vm_host_set_aside(struct vm_host *host, const struct ppn_request_id *id)
+{
+    char directory[VM_PATH_MAX + 1];
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (instance == NULL)
+        return PPN_ERROR_NOT_FOUND;
+    struct vm_record *record = &instance->vm.record;
+    if (record->status.state != PPN_VM_TRASHED || record->removing ||
+        record->ownership.standing != PPN_STANDING_SUPERSEDED)
+        return PPN_ERROR_CONFLICT;
+    if (!vm_instance_written(instance) || instance->job != NULL || instance->vm.hold[0] != '\0' ||
+        instance->find_tries > 0)
+        return PPN_ERROR_BUSY;
+    struct ppn_request_id aside = vm_aside_id(id, &record->ownership);
+    vm_host_directory(host, &aside, directory);
+    if (rename(instance->directory, directory) != 0)
+        return os_errno(errno);
+    vm_aside_record(record, &aside);
+    memcpy(instance->directory, directory, sizeof(directory));
+    ppn_request_id_text(&aside, instance->uuid);
+    ppn_log(PPN_LOG_INFO, "vm-aside", "name=%s id=%s", record->config.name, instance->uuid);
+    if (host->nic != NULL)
+        vm_nic_guest(host->nic, record->slot, &record->status.address);
+    vm_instances_sort(host);
+    instance->pending |= 1u << VM_UPDATE_PUBLISH;
+    vm_instance_continue(instance);
+    return PPN_OK;
+}
