@@ -75,7 +75,7 @@ static const struct ppn_field config_rows[] = {
     {CONFIG(protection.copy_on, "copy_on", TEXT), .flags = ADDED | ASKED | SHOWN | EMPTY,
      .change = PPN_CHANGE_NOW, .tag = 12, .valid = ppn_name_valid, .rule = name_rule},
     {CONFIG(protection.copy_every_s, "copy_every_s", NUMBER), .flags = ADDED | ASKED | SHOWN,
-     .change = PPN_CHANGE_NOW, .tag = 13, .max = 7 * 24 * 3600},
+     .change = PPN_CHANGE_NOW, .tag = 13, .max = 7ULL * 24 * 3600},
     {CONFIG(protection.restart_elsewhere, "restart_elsewhere", BOOL),
      .flags = ADDED | ASKED | SHOWN, .change = PPN_CHANGE_NOW, .tag = 14},
     {CONFIG(protection.no_backup, "no_backup", BOOL), .flags = ADDED | ASKED | SHOWN,

@@ -137,10 +137,10 @@ static const char *blindness(const struct survey *s)
         return "this machine is in no pool";
     if (!node_member_operates(pool, &pool->identity.id))
         return "this machine sees only its own VMs; ask on one with the right `operate`";
-    if (!node_settled(pool))
-        return "this machine has just started";
     for (uint32_t i = 0; i < s->pool.node_count; i++) {
         const struct ppn_node_id *id = &s->nodes[i].id;
+        if (is_down(&s->nodes[i]) && node_member_may_hear(pool, id) && !node_settled(pool))
+            return "this machine has just started";
         if (node_directory_newer(s->flows->directory, id))
             return "a machine runs a newer version; upgrade this one";
         if (!ppn_node_id_equal(id, &pool->identity.id) && !is_down(&s->nodes[i]) &&
