@@ -41,6 +41,7 @@ extern const struct cli_command cli_drain;
 extern const struct cli_command cli_what_if;
 extern const struct cli_command cli_move;
 extern const struct cli_command cli_clone, cli_export, cli_import;
+extern const struct cli_command cli_backup, cli_backups;
 extern const struct cli_command cli_restart;
 extern const struct cli_command cli_start;
 extern const struct cli_command cli_stop;
@@ -117,6 +118,8 @@ const struct cli_command *const cli_commands[] = {
     &cli_clone,
     &cli_export,
     &cli_import,
+    &cli_backup,
+    &cli_backups,
     &cli_tasks,
     &cli_snapshot,
     &cli_snapshots,

@@ -40,9 +40,13 @@ if(sources)
 else()
     add_library(ppn_node_copies INTERFACE)
 endif()
+file(GLOB sources CONFIGURE_DEPENDS backup/*.c)
+ppn_library(node_backup SOURCES ${sources}
+    LINK ppn_node_copies ppn_restic)
+set_source_files_properties(backup/restic.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(node_api SOURCES ${sources}
-    LINK ppn_node_membership ppn_node_mesh ppn_node_spawn ppn_node_reach ppn_node_copies ppn_api)
+    LINK ppn_node_membership ppn_node_mesh ppn_node_spawn ppn_node_reach ppn_node_copies ppn_node_backup ppn_api)
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(node SOURCES ${sources}
@@ -50,6 +54,6 @@ ppn_library(node SOURCES ${sources}
 
 add_executable(ppn-node main.c)
 target_link_libraries(ppn-node PRIVATE ppn_node)
-add_dependencies(ppn-node ppn-confine ppn-freeze ppn-sums)
+add_dependencies(ppn-node ppn-confine ppn-freeze ppn-backup ppn-sums)
 set_target_properties(ppn-node PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-node RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

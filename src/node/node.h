@@ -83,6 +83,12 @@ enum ppn_error node_open_copies(struct node *node, struct ppn_failure *failure) 
 /* Before node_close_vms. Also closes the tasks. */
 void node_close_copies(struct node *node);
 
+/* ---- open_backups.c: opens the flows in node/backup; open_copies.c calls it ---- */
+
+enum ppn_error node_open_backups(struct node *node, struct ppn_failure *failure) PPN_CHECK;
+/* After the tasks have closed. */
+void node_close_backups(struct node *node);
+
 /* ---- open_host_facts.c: opens host_facts.c and implements its hooks ---- */
 
 /* Call it after node_open_vms. */

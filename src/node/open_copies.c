@@ -55,6 +55,7 @@ typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 static open_fn *const openers[] = {
     open_growth,
     open_moves_and_copies,
+    node_open_backups,
     NULL,
 };
 
@@ -77,6 +78,7 @@ void node_close_copies(struct node *node)
     node->flows.growth = NULL;
     node_tasks_close(node->flows.tasks);
     node->flows.tasks = NULL;
+    node_close_backups(node);
     node_copies_close(node->flows.copies);
     node->flows.copies = NULL;
     node_moves_close(node->flows.moves);

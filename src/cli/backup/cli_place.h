@@ -7,11 +7,13 @@
 #include "restic/restic_place.h"
 
 struct cli_place {
-    const char *text;          /* as typed; NULL: the pool's only place */
-    bool create;               /* make a repository if there is none, and print its page */
-    bool yes;                  /* --yes: trust the host key that an SFTP server shows */
-    bool system_disk;          /* --system-disk */
-    const char *password_file; /* --password-file, "-": standard input; else the terminal is asked */
+    const char *text; /* as typed; NULL: the pool's only place */
+    bool create;      /* make a repository if there is none, and print its page */
+    bool yes;         /* --yes: trust the host key that an SFTP server shows */
+    bool system_disk; /* --system-disk */
+    bool new_keys;    /* --new-keys: of a known place, for S3 or SFTP */
+    const char
+        *password_file; /* --password-file, "-": standard input; else the terminal is asked */
 };
 
 #define CLI_PLACE_PASSWORD_HELP                                                                    \
@@ -21,3 +23,9 @@ struct cli_place {
 /* Gives the location, which routes take as "place". Returns the exit code; an error is printed. */
 int cli_place_resolve(struct cli *cli, const struct cli_place *place,
                       char location[static RESTIC_LOCATION_MAX + 1]);
+
+/* Prints the page of a known place. Returns the exit code. */
+int cli_place_page(struct cli *cli, const char *location, FILE *out);
+
+/* How long a request that runs restic may take. */
+enum { CLI_PLACE_TIMEOUT_S = 20 * 60 };

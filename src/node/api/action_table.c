@@ -23,6 +23,13 @@
     X(clone)                                                                                       \
     X(export)                                                                                      \
     X(import)                                                                                      \
+    X(backup)                                                                                      \
+    X(backups)                                                                                     \
+    X(increment)                                                                                   \
+    X(places)                                                                                      \
+    X(place_add)                                                                                   \
+    X(place_forget)                                                                                \
+    X(page)                                                                                        \
     X(files)                                                                                       \
     X(files_remove)                                                                                \
     X(file_get)                                                                                    \

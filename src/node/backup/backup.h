@@ -5,17 +5,18 @@
  * an increment from the *source*, the VM's node. The two may be the same.
  *
  *   wait    for the runner's other backups: it makes one at a time
- *   look    find the VM's last complete backup in the place, its point and its sums
- *   take    the source writes what changed since that point; on doubt it compares the sums
+ *   look    find the VM's last complete backup in the place, and its point
+ *   take    the source writes what changed since that point
+ *   sums    only if the source does not know it: take again, by the sums of that backup
  *   fetch   the runner pulls that file
  *   store   restic stores the changed pieces, and takes all others from the last backup;
- *           then the snapshot is tagged complete, and the source is told
+ *           then the snapshot is tagged complete
  *
  * Invariants:
  * 1. Only the repository says what it has. Runner and source keep nothing that a backup depends on.
  * 2. Each complete snapshot is a whole VM at one moment, and needs no other snapshot.
  * 3. A snapshot is tagged complete only after restic has stored all of it.
- * 4. The source forgets a change only after that tag.
+ * 4. The source is asked for the changes since the point of a complete snapshot, and no other.
  * 5. The task does not hold the VM: it may be stopped, changed or moved meanwhile.
  *
  *   what fails                        then
@@ -24,26 +25,29 @@
  *                                     incomplete snapshot are removed
  *   the source, or the link to it     the task waits for NODE_BACKUP_PATIENCE_S, and takes a new increment
  *   the runner is silent              the source drops its increment after the same time
- *   the word after the tag is lost    the points differ next time, and the sums are compared
+ *   the source has lost its bitmap    it compares its disk with the sums of the last backup
  *   the last backup lacks data        restic fails on that piece; the task stores the whole disk once
  *   a disk of the three is full       the task fails, and what it wrote is removed */
 
+#include "node/backup/backup_source.h"
 #include "node/backup/place.h"
 #include "node/backup/restic.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/copies/move_parts.h"
 
-enum { NODE_BACKUP_PATIENCE_S = 120 };
+struct node_shared;
 
 #define NODE_BACKUP_KIND "backup"
 
 /* Registers the kind of task. NULL: out of memory. */
-struct node_backups *node_backups_open(const struct node_move_parts *parts);
+struct node_backups *node_backups_open(const struct node_move_parts *parts,
+                                       struct node_shared *shared);
 /* After node_tasks_close. NULL is allowed. */
 void node_backups_close(struct node_backups *backups);
 
 const struct node_move_parts *node_backups_parts(const struct node_backups *backups);
 struct node_restics *node_backups_restics(const struct node_backups *backups);
+struct node_backup_sources *node_backups_sources(const struct node_backups *backups);
 
 /* Fills in a task of this node, for node_task_begin, but for its id and asker. `name` must live as
  * long as the request. */

@@ -64,7 +64,11 @@ struct node_restic *node_restic_order(struct node_restics *restics,
 /* `done` does not come. NULL is allowed. */
 void node_restic_cancel(struct node_restic *job);
 
+/* Reads an error's name and its text from these keys. False: there is no error. */
+bool node_restic_failure_read(const json_t *object, const char *code_key, const char *text_key,
+                              struct ppn_failure *failure);
+
 /* NULL: out of memory. */
 struct node_restics *node_restics_open(const struct node_pool *pool);
-/* After the owners of jobs have closed. NULL is allowed. */
+/* Jobs that are left get CLOSED. NULL is allowed. */
 void node_restics_close(struct node_restics *restics);

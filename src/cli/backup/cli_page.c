@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: ISC
+/* The page that, with the repository, brings everything back. */
+
+#include <string.h>
+
+#include "cli/backup/cli_place.h"
+#include "cli/common/cli_print.h"
+
+static void print_field(FILE *out, const char *name, const char *value)
+{
+    char text[RESTIC_SECRET_MAX + 1];
+    (void)ppn_text_copy(text, sizeof(text), value);
+    cli_clean(text);
+    if (text[0] != '\0')
+        (void)fprintf(out, "  %-11s %s\n", name, text);
+}
+
+static void print_page(FILE *out, const json_t *page, const struct restic_location *location)
+{
+    const char *where = location->kind == RESTIC_FOLDER ? location->path : location->text;
+    static const char *const needs[] = {
+        [RESTIC_FOLDER] = "Mount the disk on that machine. If its path is now another, use that.",
+        [RESTIC_SFTP] = "You need your own login to that server.",
+        [RESTIC_S3] = "It also asks for the key id and the secret key."};
+    (void)fputs("==== PPN backups: print this page, and keep it in another building ====\n\n", out);
+    print_field(out, "Pool", cli_text(page, "pool"));
+    print_field(out, "Place", location->text);
+    print_field(out, "Password", cli_text(page, "password"));
+    print_field(out, "Key id", cli_text(page, "s3_key_id"));
+    print_field(out, "Secret key", cli_text(page, "s3_secret"));
+    print_field(out, "Region", cli_text(page, "s3_region"));
+    (void)fprintf(
+        out,
+        "\nWithout the password nobody can read these backups, not even you.\n"
+        "With it, whoever has them can read all your VMs.\n\n"
+        "To bring all VMs back, install PPN and restic on any machine, and run:\n\n"
+        "  sudo ppn setup\n"
+        "  sudo ppn restore --all --from '%s'\n\n"
+        "It asks for the password. %s\n\n"
+        "Without PPN: this is a restic repository, and each snapshot with the tag\n"
+        "\"complete\" is one VM. Its file disk/*/N.* is the Nth MiB of the raw disk; all\n"
+        "other MiB are zeros. manifest.json has the disk's size.\n\n"
+        "==== ppn backups --page prints it again ====\n",
+        where, needs[location->kind]);
+}
+
+int cli_place_page(struct cli *cli, const char *location, FILE *out)
+{
+    char key[RESTIC_PLACE_KEY_TEXT], target[128];
+    struct restic_location parsed;
+    struct ppn_failure failure;
+    int code = CLI_OK;
+    if (restic_location_parse(location, "", &parsed, &failure) != PPN_OK)
+        return cli_admin_failed(cli, failure.code, &failure);
+    restic_place_key(parsed.text, key);
+    (void)snprintf(target, sizeof(target), "/v1/backup-places/%s/page", key);
+    json_t *page = cli_call(cli, API_POST, target, NULL, NULL, &code);
+    if (page != NULL && cli->json && out == stdout)
+        cli_print_json(json_incref(page));
+    else if (page != NULL)
+        print_page(out, page, &parsed);
+    json_decref(page);
+    return code;
+}

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: ISC
+#include "cli/backup/cli_place.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/backup/cli_sftp.h"
+#include "cli/common/cli_print.h"
+#include "cli/setup/program.h"
+#include "cli/sign/cli_ask.h"
+
+enum { KNOWN_TRIES = 150, KNOWN_PAUSE_MS = 200, PASSWORD_TRIES = 3 };
+
+#define PLACES "/v1/backup-places"
+
+static bool set_line(json_t *body, const char *key, char *text)
+{
+    text[strcspn(text, "\r\n")] = '\0';
+    return text[0] != '\0' && json_object_set_new(body, key, json_string(text)) == 0;
+}
+
+/* False without a terminal. */
+static bool ask_secret(const char *question, const char *key, json_t *body)
+{
+    char line[ADMISSION_PASSPHRASE_MAX + 1];
+    return isatty(STDIN_FILENO) && cli_ask(question, true, line) && set_line(body, key, line);
+}
+
+static bool add_variable(const char *name, const char *key, json_t *body)
+{
+    const char *value = getenv(name);
+    return value != NULL && value[0] != '\0' &&
+           json_object_set_new(body, key, json_string(value)) == 0;
+}
+
+static int add_keys(struct cli *cli, const struct cli_place *place,
+                    const struct restic_location *location, json_t *body)
+{
+    char *password = NULL;
+    size_t size;
+    if (place->password_file != NULL) {
+        if (!cli_read_file(place->password_file, RESTIC_SECRET_MAX, &password, &size))
+            return CLI_FAILED;
+        bool set = set_line(body, "password", password);
+        free(password);
+        if (!set)
+            return cli_usage(cli, "the first line of --password-file must be the password");
+    }
+    if (location->kind == RESTIC_SFTP)
+        return cli_sftp_keys(cli, location, place->yes, body);
+    if (location->kind != RESTIC_S3)
+        return CLI_OK;
+    (void)add_variable("AWS_DEFAULT_REGION", "s3_region", body);
+    if ((add_variable("AWS_ACCESS_KEY_ID", "s3_key_id", body) ||
+         ask_secret("Key id for S3: ", "s3_key_id", body)) &&
+        (add_variable("AWS_SECRET_ACCESS_KEY", "s3_secret", body) ||
+         ask_secret("Secret key for S3: ", "s3_secret", body)))
+        return CLI_OK;
+    return cli_usage(cli, "S3 needs its keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+                          "run this on a terminal");
+}
+
+/* Each refusal that the person can mend is followed by another try. */
+static int add_place(struct cli *cli, const struct cli_place *place,
+                     const struct restic_location *location, json_t *body, bool *created)
+{
+    struct api_client_call call = {.method = API_POST, .target = PLACES, .body = body};
+    struct api_client_failure failure;
+    bool installed = false;
+    for (int passwords = 0;;) {
+        char *text = NULL;
+        api_client_timeout(cli_api(cli), CLI_PLACE_TIMEOUT_S);
+        enum ppn_error error = api_client_do(cli_api(cli), &call, &text, &failure);
+        api_client_timeout(cli_api(cli), API_CLIENT_TIMEOUT_S);
+        json_t *answer = error == PPN_OK ? json_loads(text, 0, NULL) : NULL;
+        *created = cli_flag(answer, "created");
+        json_decref(answer);
+        free(text);
+        if (error == PPN_OK)
+            return CLI_OK;
+        const char *why = failure.failure.text;
+        if (!installed && error == PPN_ERROR_UNAUTHORIZED && strstr(why, "Permission denied (")) {
+            int code = cli_sftp_install(cli, location, place->yes, cli_text(body, "host_key"));
+            if (code != CLI_OK)
+                return code;
+            installed = true;
+        } else if ((!strstr(why, "--password-file") && !strstr(why, "wrong password")) ||
+                   place->password_file != NULL || passwords++ == PASSWORD_TRIES ||
+                   !ask_secret(passwords == 1 ? "Password from the printed page: "
+                                              : "That was wrong. Password: ",
+                               "password", body)) {
+            return cli_failed(cli, &failure);
+        }
+    }
+}
+
+static bool is_listed(const json_t *answer, const char *location)
+{
+    const json_t *places = json_object_get(answer, "places");
+    for (size_t i = 0; i < json_array_size(places); i++)
+        if (strcmp(cli_text(json_array_get(places, i), "location"), location) == 0)
+            return true;
+    return false;
+}
+
+/* The folder's machine tells the pool, and so this node. */
+static void wait_until_known(struct cli *cli, const char *location)
+{
+    bool known = false;
+    int code;
+    for (int tries = 0; !known && tries < KNOWN_TRIES; tries++) {
+        if (tries > 0)
+            setup_pause_ms(KNOWN_PAUSE_MS);
+        json_t *answer = cli_call(cli, API_GET, PLACES, NULL, NULL, &code);
+        known = answer == NULL || is_listed(answer, location);
+        json_decref(answer);
+    }
+}
+
+static int introduce(struct cli *cli, const struct cli_place *place,
+                     const struct restic_location *location)
+{
+    json_t *body = json_pack("{s:s, s:b, s:b}", "place", location->text, "create", place->create,
+                             "system_disk", place->system_disk);
+    bool created = false;
+    int code = add_keys(cli, place, location, body);
+    if (code == CLI_OK)
+        code = add_place(cli, place, location, body, &created);
+    json_decref(body);
+    if (code == CLI_OK)
+        wait_until_known(cli, location->text);
+    if (code != CLI_OK || !created)
+        return code;
+    /* Standard output is for the command's own result. */
+    return cli_place_page(cli, location->text, stderr);
+}
+
+static int only_place(struct cli *cli, const json_t *places,
+                      char location[static RESTIC_LOCATION_MAX + 1])
+{
+    if (json_array_size(places) == 0)
+        return cli_usage(cli, "the pool knows no place for backups yet: name one, such as "
+                              "/media/usb/ppn, sftp:USER@HOST:PATH or s3:https://HOST/BUCKET");
+    if (json_array_size(places) > 1)
+        return cli_usage(cli, "the pool has several places for backups: name one; see ppn backups");
+    (void)ppn_text_copy(location, RESTIC_LOCATION_MAX + 1,
+                        cli_text(json_array_get(places, 0), "location"));
+    return CLI_OK;
+}
+
+int cli_place_resolve(struct cli *cli, const struct cli_place *place,
+                      char location[static RESTIC_LOCATION_MAX + 1])
+{
+    struct restic_location parsed;
+    struct ppn_failure failure;
+    int code = CLI_OK;
+    json_t *answer = cli_call(cli, API_GET, PLACES, NULL, NULL, &code);
+    if (answer == NULL)
+        return code;
+    if (place->text == NULL)
+        code = only_place(cli, json_object_get(answer, "places"), location);
+    if (code == CLI_OK && restic_location_parse(place->text != NULL ? place->text : location,
+                                                cli_text(answer, "node"), &parsed, &failure))
+        code = cli_usage(cli, "%s", failure.text);
+    if (code == CLI_OK && (place->new_keys || !is_listed(answer, parsed.text)))
+        code = introduce(cli, place, &parsed);
+    if (code == CLI_OK)
+        (void)ppn_text_copy(location, RESTIC_LOCATION_MAX + 1, parsed.text);
+    json_decref(answer);
+    return code;
+}

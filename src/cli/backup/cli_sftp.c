@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: ISC
+#include "cli/backup/cli_sftp.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/common/cli_task.h"
+#include "cli/setup/program.h"
+
+enum { SCAN_S = 40, PORT_TEXT = sizeof("65535"), NAME_TEXT = PPN_DOMAIN_MAX + 16 };
+
+static struct setup_result result;
+
+static void home_path(const char *rest, char path[static PATH_MAX])
+{
+    const char *home = getenv("HOME");
+    (void)snprintf(path, PATH_MAX, "%s/%s", home != NULL ? home : "/root", rest);
+}
+
+static int run(const char *const *argv, const char *input)
+{
+    return setup_run(&(struct setup_program){.argv = argv,
+                                             .input = ppn_slice(input, strlen(input)),
+                                             .timeout_s = SCAN_S},
+                     &result);
+}
+
+/* Not in ~/.ssh, whose public keys `ppn run` puts into VMs. */
+#define KEY ".config/ppn/backup-ssh-key"
+
+static int add_own_key(struct cli *cli, json_t *body)
+{
+    char path[PATH_MAX], *text = NULL;
+    size_t size;
+    home_path(".config", path);
+    (void)mkdir(path, 0700);
+    home_path(".config/ppn", path);
+    (void)mkdir(path, 0700);
+    home_path(KEY, path);
+    if (access(path, F_OK) != 0 && run(SETUP_ARGV("ssh-keygen", "-q", "-t", "ed25519", "-N", "",
+                                                  "-C", "ppn-backup", "-f", path),
+                                       "") != 0) {
+        (void)fprintf(stderr, "ppn %s: ssh-keygen cannot make %s; is openssh-client installed?\n",
+                      cli->command->name, path);
+        setup_show(&result.err, 2);
+        return CLI_FAILED;
+    }
+    if (!cli_read_file(path, RESTIC_SSH_TEXT_MAX, &text, &size))
+        return CLI_FAILED;
+    (void)json_object_set_new(body, "ssh_key", json_string(text));
+    free(text);
+    return CLI_OK;
+}
+
+static bool scan(const struct restic_location *location, char key[static RESTIC_SSH_TEXT_MAX + 1])
+{
+    static const char *const types[] = {" ssh-ed25519 ", " ecdsa-sha2-", " ssh-rsa "};
+    char port[PORT_TEXT];
+    (void)snprintf(port, sizeof(port), "%u", (unsigned)location->port);
+    (void)run(SETUP_ARGV("ssh-keyscan", "-T", "20", "-t", "ed25519,ecdsa,rsa", "-p", port,
+                         location->host),
+              "");
+    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
+        const char *at = strstr(result.out.text, types[i]);
+        size_t length = at != NULL ? strcspn(at + 1, "\n") : 0;
+        if (length > 0 && length <= RESTIC_SSH_TEXT_MAX) {
+            (void)snprintf(key, RESTIC_SSH_TEXT_MAX + 1, "%.*s", (int)length, at + 1);
+            return true;
+        }
+    }
+    return false;
+}
+
+static int trust(struct cli *cli, const struct restic_location *location, bool yes, const char *key)
+{
+    char name[NAME_TEXT], known[PATH_MAX];
+    (void)snprintf(name, sizeof(name), location->port == 22 ? "%s" : "[%s]:%u", location->host,
+                   (unsigned)location->port);
+    home_path(".ssh/known_hosts", known);
+    bool listed = run(SETUP_ARGV("ssh-keygen", "-F", name, "-f", known), "") == 0;
+    if (listed && strstr(result.out.text, key) != NULL &&
+        strstr(result.out.text, "@revoked") == NULL)
+        return CLI_OK;
+    if (listed)
+        (void)fprintf(stderr, "%s does not have this key for %s.\n", known, location->host);
+    const char *print = run(SETUP_ARGV("ssh-keygen", "-l", "-f", "-"), key) == 0
+                            ? strstr(result.out.text, "SHA256:")
+                            : NULL;
+    if (print == NULL) {
+        (void)fprintf(stderr, "ppn %s: %s shows no valid key\n", cli->command->name,
+                      location->host);
+        return CLI_FAILED;
+    }
+    (void)fprintf(stderr, "%s shows the key %.*s.\n", location->host, (int)strcspn(print, " \n"),
+                  print);
+    return cli_confirm(cli, yes, "Is that your server?");
+}
+
+int cli_sftp_keys(struct cli *cli, const struct restic_location *location, bool yes, json_t *body)
+{
+    char key[RESTIC_SSH_TEXT_MAX + 1];
+    int code = add_own_key(cli, body);
+    if (code != CLI_OK)
+        return code;
+    if (!scan(location, key)) {
+        (void)fprintf(stderr, "ppn %s: no SSH server answers at %s, port %u\n", cli->command->name,
+                      location->host, (unsigned)location->port);
+        return CLI_FAILED;
+    }
+    (void)json_object_set_new(body, "host_key", json_string(key));
+    return trust(cli, location, yes, key);
+}
+
+/* First through the account's shell; then by SFTP alone, which is all that many servers offer. */
+static bool copy_key(const struct restic_location *location, const char *host_key)
+{
+    char key[PATH_MAX], folder[PATH_MAX], port[PORT_TEXT], account[NAME_TEXT + PPN_NAME_MAX];
+    char hosts[] = "/tmp/ppn-host-XXXXXX", option[sizeof(hosts) + 32];
+    int fd = mkstemp(hosts);
+    if (fd < 0)
+        return false;
+    bool ready = dprintf(fd, "server %s\n", host_key) > 0, copied = false;
+    close(fd);
+    home_path(KEY ".pub", key);
+    home_path(".ssh", folder);
+    (void)mkdir(folder, 0700);
+    (void)snprintf(port, sizeof(port), "%u", (unsigned)location->port);
+    (void)snprintf(account, sizeof(account), "%s@%s", location->user, location->host);
+    (void)snprintf(option, sizeof(option), "UserKnownHostsFile=%s", hosts);
+    for (int sftp = 0; ready && !copied && sftp < 2; sftp++)
+        copied = setup_run(
+                     &(struct setup_program){
+                         .argv = SETUP_ARGV("ssh-copy-id", "-f", sftp ? "-s" : "-f", "-i", key,
+                                            "-p", port, "-o", option, "-o", "HostKeyAlias=server",
+                                            "-o", "StrictHostKeyChecking=yes", account)},
+                     &result) == 0;
+    (void)unlink(hosts);
+    return copied;
+}
+
+int cli_sftp_install(struct cli *cli, const struct restic_location *location, bool yes,
+                     const char *host_key)
+{
+    char path[PATH_MAX], *text = NULL;
+    size_t size;
+    if ((yes || isatty(STDIN_FILENO)) &&
+        cli_confirm(cli, yes, "Log in as %s@%s once, to add PPN's key there?", location->user,
+                    location->host) == CLI_OK) {
+        if (copy_key(location, host_key))
+            return CLI_OK;
+        setup_show(&result.err, 2);
+    }
+    home_path(KEY ".pub", path);
+    if (cli_read_file(path, RESTIC_SSH_TEXT_MAX, &text, &size))
+        (void)fprintf(
+            stderr,
+            "ppn %s: %s does not know PPN's key. Add this line to .ssh/authorized_keys of "
+            "%s there, and run this command again:\n%s",
+            cli->command->name, location->host, location->user, text);
+    free(text);
+    return CLI_REFUSED;
+}

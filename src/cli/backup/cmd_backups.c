@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "cli/backup/cli_place.h"
+#include "cli/common/cli_print.h"
+#include "cli/common/cli_task.h"
+
+enum { FROM = CLI_LONG, PAGE, FORGET, PASSWORD_FILE };
+
+static const struct option options[] = {{"from", required_argument, NULL, FROM},
+                                        {"page", no_argument, NULL, PAGE},
+                                        {"forget", required_argument, NULL, FORGET},
+                                        {"password-file", required_argument, NULL, PASSWORD_FILE},
+                                        {"yes", no_argument, NULL, CLI_OPTION_YES},
+                                        CLI_COMMON_OPTIONS};
+
+/* The backups of one place, and of `vm` unless that is NULL, go into `all`. */
+static int gather(struct cli *cli, const json_t *place, const char *vm, json_t *all)
+{
+    char target[128];
+    int code = CLI_OK;
+    (void)snprintf(target, sizeof(target), "/v1/backups?place=%s", cli_text(place, "key"));
+    api_client_timeout(cli_api(cli), CLI_PLACE_TIMEOUT_S);
+    json_t *answer = cli_call(cli, API_GET, target, NULL, NULL, &code);
+    api_client_timeout(cli_api(cli), API_CLIENT_TIMEOUT_S);
+    const json_t *backups = json_object_get(answer, "backups");
+    for (size_t i = 0; i < json_array_size(backups); i++) {
+        json_t *backup = json_array_get(backups, i);
+        if (vm != NULL && strcmp(vm, cli_text(backup, "name")) != 0 &&
+            strcmp(vm, cli_text(backup, "vm")) != 0)
+            continue;
+        (void)json_object_set(backup, "place", json_object_get(place, "location"));
+        (void)json_array_append(all, backup);
+    }
+    json_decref(answer);
+    return code;
+}
+
+static void print_backups(const struct cli *cli, const json_t *all)
+{
+    static const char *const heads[] = {"VM", "TIME", ">AGE", ">DATA", "ID", "PLACE"};
+    struct cli_table table;
+    cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *backup = json_array_get(all, i);
+        int64_t unix_ms = cli_number(backup, "time_unix_ms", 0);
+        char when[CLI_TEXT_MAX] = "", age[CLI_TEXT_MAX], size[CLI_TEXT_MAX];
+        time_t seconds = (time_t)(unix_ms / 1000);
+        struct tm parts;
+        if (localtime_r(&seconds, &parts) != NULL)
+            (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M", &parts);
+        cli_age_text(cli_now_ms() - unix_ms, age);
+        cli_size_text((uint64_t)cli_number(backup, "data_bytes", 0), size);
+        cli_cell(&table, CLI_BOLD, "%s", cli_text(backup, "name"));
+        cli_cell(&table, CLI_PLAIN, "%s", when);
+        cli_cell(&table, CLI_PLAIN, "%s", age);
+        cli_cell(&table, CLI_PLAIN, "%s", size);
+        cli_cell(&table, CLI_DIM, "%.8s", cli_text(backup, "id"));
+        cli_cell(&table, CLI_PLAIN, "%s%s", cli_text(backup, "place"),
+                 cli_flag(backup, "this_pool") ? "" : " (of another pool)");
+    }
+    cli_table_print(cli, &table, stdout);
+}
+
+/* A place that is away does not hide the others. `only` is a location, or "". */
+static int show(struct cli *cli, const char *only, const char *vm, bool pages)
+{
+    int code = CLI_OK;
+    json_t *answer = cli_call(cli, API_GET, "/v1/backup-places", NULL, NULL, &code);
+    json_t *places = json_object_get(answer, "places"), *all = json_array();
+    for (size_t i = 0; i < json_array_size(places); i++) {
+        const json_t *place = json_array_get(places, i);
+        const char *location = cli_text(place, "location");
+        if (only[0] != '\0' && strcmp(only, location) != 0)
+            continue;
+        int one = pages ? cli_place_page(cli, location, stdout) : gather(cli, place, vm, all);
+        code = code != CLI_OK ? code : one;
+    }
+    if (answer != NULL && !pages && cli->json)
+        cli_print_json(json_pack("{s:O, s:O, s:O}", "schema", json_object_get(answer, "schema"),
+                                 "places", places, "backups", all));
+    else if (json_array_size(all) > 0)
+        print_backups(cli, all);
+    else if (code == CLI_OK && (!pages || json_array_size(places) == 0))
+        (void)fputs("There is no backup yet. Make one: ppn backup VM --to PLACE\n", stderr);
+    json_decref(all);
+    json_decref(answer);
+    return code;
+}
+
+static int forget(struct cli *cli, const char *text, bool yes)
+{
+    char key[RESTIC_PLACE_KEY_TEXT], target[128];
+    struct restic_location location;
+    struct ppn_failure failure;
+    int code = CLI_OK;
+    json_t *answer = cli_call(cli, API_GET, "/v1/backup-places", NULL, NULL, &code);
+    if (answer != NULL &&
+        restic_location_parse(text, cli_text(answer, "node"), &location, &failure))
+        code = cli_usage(cli, "%s", failure.text);
+    json_decref(answer);
+    if (answer == NULL || code != CLI_OK)
+        return code;
+    code = cli_confirm(cli, yes,
+                       "Forget %s and its password? Its backups stay, but only its printed page "
+                       "opens them then.",
+                       location.text);
+    restic_place_key(location.text, key);
+    (void)snprintf(target, sizeof(target), "/v1/backup-places/%s", key);
+    return code != CLI_OK ? code : cli_simple(cli, API_DELETE, target, NULL, NULL);
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    char location[RESTIC_LOCATION_MAX + 1] = "";
+    struct cli_place place = {0};
+    const char *forgotten = NULL;
+    bool pages = false;
+    for (int option; (option = cli_getopt(cli, argc, argv, "", options)) != -1;) {
+        if (option == FROM)
+            place.text = optarg;
+        else if (option == PAGE)
+            pages = true;
+        else if (option == FORGET)
+            forgotten = optarg;
+        else if (option == PASSWORD_FILE)
+            place.password_file = optarg;
+        else if (option == CLI_OPTION_YES)
+            place.yes = true;
+    }
+    if (!cli_arguments(cli, argc, 0, pages || forgotten != NULL ? 0 : 1))
+        return cli->exit;
+    if (forgotten != NULL && (pages || place.text != NULL))
+        return cli_usage(cli, "--forget goes with neither --page nor --from");
+    if (forgotten != NULL)
+        return forget(cli, forgotten, place.yes);
+    int code = place.text != NULL ? cli_place_resolve(cli, &place, location) : CLI_OK;
+    return code != CLI_OK ? code : show(cli, location, argv[optind], pages);
+}
+
+const struct cli_command cli_backups = {
+    .name = "backups",
+    .synopsis = "[VM] [--from PLACE] [--page | --forget PLACE]",
+    .summary = "Lists the complete backups",
+    .options =
+        "  --from PLACE     only those in this place\n"
+        "  --page           print the page with the password, to restore after a fire\n"
+        "  --forget PLACE   the pool forgets this place; its backups stay\n" CLI_PLACE_PASSWORD_HELP
+            CLI_YES_HELP,
+    .run = run,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn backups web\nppn backups --page\n",
+    .complete = "/v1/vms"};

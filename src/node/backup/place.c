@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: ISC
+#include "node/backup/place.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/features.h"
+#include "node/backup/backup_internal.h"
+#include "node/backup/restic.h"
+#include "node/pool/shared_settings.h"
+
+#define PREFIX "backup-place/"
+
+enum { NAME_TEXT = sizeof(PREFIX) + RESTIC_PLACE_KEY_TEXT, PASSWORD_GROUPS = 6, GROUP_LETTERS = 5 };
+
+static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+
+static void setting_name(const char *location, char name[static NAME_TEXT])
+{
+    (void)ppn_text_copy(name, NAME_TEXT, PREFIX);
+    restic_place_key(location, name + strlen(PREFIX));
+}
+
+/* A folder belongs to whichever member has that name now. */
+static bool read_place(const struct node_backups *backups, const json_t *value,
+                       struct restic_place *place)
+{
+    struct node_member member;
+    if (!restic_place_read(value, place))
+        return false;
+    if (place->location.kind == RESTIC_FOLDER &&
+        node_member_by_name(backups->parts.pool, place->location.host, &member))
+        place->node = member.id;
+    return true;
+}
+
+bool node_place_next(const struct node_backups *backups, uint32_t *cursor,
+                     struct restic_place *place)
+{
+    struct node_shared_entry entry;
+    while (node_shared_next(backups->shared, PREFIX, cursor, &entry))
+        if (read_place(backups, entry.value, place) && place->repository[0] != '\0')
+            return true;
+    return false;
+}
+
+static enum ppn_error find_only(const struct node_backups *backups, struct restic_place *place,
+                                struct ppn_failure *failure)
+{
+    struct restic_place other;
+    uint32_t cursor = 0;
+    if (!node_place_next(backups, &cursor, place))
+        return ppn_fail(
+            failure, PPN_ERROR_NOT_FOUND,
+            "the pool knows no place for backups yet: name one, such as /media/usb/ppn");
+    if (node_place_next(backups, &cursor, &other))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "the pool has several places for backups: name one; see ppn backups");
+    return PPN_OK;
+}
+
+enum ppn_error node_place_find(const struct node_backups *backups, const char *text,
+                               struct restic_place *place, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = backups->parts.pool;
+    struct restic_location location = {0};
+    char name[NAME_TEXT];
+    if (!node_shared_trusted(pool, &pool->identity.id))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "only your own machines with the right `operate` know the places of "
+                        "backups: run this on one of them");
+    if (text[0] == '\0')
+        return find_only(backups, place, failure);
+    if (strlen(text) == RESTIC_PLACE_KEY_TEXT - 1 && text[strspn(text, "0123456789abcdef")] == '\0')
+        (void)snprintf(name, sizeof(name), PREFIX "%s", text);
+    else if (restic_location_parse(text, pool->name, &location, failure) != PPN_OK)
+        return PPN_ERROR_INVALID;
+    else
+        setting_name(location.text, name);
+    if (read_place(backups, node_shared_get(backups->shared, name), place) &&
+        place->repository[0] != '\0')
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the pool knows no place %s; see ppn backups",
+                    location.text[0] != '\0' ? location.text : text);
+}
+
+enum ppn_error node_place_check_runner(const struct node_pool *pool,
+                                       const struct restic_place *place,
+                                       const struct ppn_node_id *member,
+                                       struct ppn_failure *failure)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const char *name = node_member_name(pool, member, scratch);
+    struct ppn_profile profile;
+    if (place->location.kind == RESTIC_FOLDER && strcmp(name, place->location.host) != 0)
+        return ppn_fail(failure, PPN_ERROR_REFUSED, "%s is a folder of another machine than %s",
+                        place->location.text, name);
+    if (!node_profile_by_id(pool, member, &profile))
+        return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
+                        "%s was not heard yet; try again when ppn nodes shows it alive", name);
+    if (!ppn_node_id_equal(member, &pool->identity.id) &&
+        (profile.features & PPN_FEATURE_BACKUPS) == 0)
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
+                        "%s runs an older version of PPN, so it cannot %s: upgrade %s", name,
+                        ppn_feature_text(PPN_FEATURE_BACKUPS), name);
+    if (!node_shared_trusted(pool, member))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "%s is rented or lacks the right `operate`, so it may not open backups; "
+                        "see ppn rights",
+                        name);
+    return PPN_OK;
+}
+
+enum ppn_error node_place_runner(const struct node_pool *pool, const struct restic_place *place,
+                                 const struct ppn_node_id *wished, struct ppn_node_id *runner,
+                                 struct ppn_failure *failure)
+{
+    struct node_member member;
+    *runner = pool->identity.id;
+    if (place->location.kind == RESTIC_FOLDER) {
+        if (!node_member_by_name(pool, place->location.host, &member))
+            return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
+                            "the pool has no machine %s; see ppn nodes", place->location.host);
+        *runner = member.id;
+    } else if (wished != NULL && node_member_alive(pool, wished) &&
+               node_place_check_runner(pool, place, wished, NULL) == PPN_OK) {
+        *runner = *wished;
+    }
+    return node_place_check_runner(pool, place, runner, failure);
+}
+
+/* ---- adding and forgetting ---- */
+
+enum stage { PROBE, KEEP_PASSWORD, CREATE, PUBLISH, FORGET };
+
+struct node_place_change {
+    struct node_place_change *next;
+    struct node_backups *backups;
+    struct restic_place place;
+    enum stage stage;
+    bool create, created, guessed;
+    struct node_restic *job;
+    node_place_fn *done;
+    void *context;
+};
+
+static void free_change(struct node_place_change *change)
+{
+    struct node_place_change **at = &change->backups->changes;
+    while (*at != change)
+        at = &(*at)->next;
+    *at = change->next;
+    node_restic_cancel(change->job);
+    node_shared_forget(change->backups->shared, change);
+    sodium_memzero(change, sizeof(*change));
+    free(change);
+}
+
+static void end_change(struct node_place_change *change, const struct ppn_failure *failure)
+{
+    change->done(change->context,
+                 failure == NULL && change->stage != FORGET ? &change->place : NULL,
+                 change->created, failure);
+    free_change(change);
+}
+
+static void on_prepared(void *context, const struct node_restic_result *result,
+                        const struct ppn_failure *failure);
+
+static bool run_prepare(struct node_place_change *change, enum stage stage)
+{
+    struct node_restic_request request = {&change->place, change, on_prepared, NULL};
+    change->stage = stage;
+    change->job = node_restic_order(change->backups->restics, &request,
+                                    json_pack("{s:s, s:b, s:b}", "verb", "prepare", "create",
+                                              change->create, "probe", stage == PROBE));
+    return change->job != NULL;
+}
+
+static void on_stored(void *context, const struct ppn_failure *failure)
+{
+    struct node_place_change *change = context;
+    if (failure != NULL || change->stage != KEEP_PASSWORD)
+        end_change(change, failure);
+    else if (!run_prepare(change, CREATE))
+        end_change(change, &no_memory);
+}
+
+static enum ppn_error store(struct node_place_change *change, enum stage stage,
+                            struct ppn_failure *failure)
+{
+    char name[NAME_TEXT];
+    json_t *value = stage != FORGET ? restic_place_json(&change->place) : NULL;
+    if (value == NULL && stage != FORGET)
+        return ppn_fail(failure, no_memory.code, "%s", no_memory.text);
+    change->stage = stage;
+    setting_name(change->place.location.text, name);
+    enum ppn_error error = node_shared_set(change->backups->shared, name, value,
+                                           NODE_SHARED_PRIVATE, on_stored, change, failure);
+    json_decref(value);
+    return error;
+}
+
+static void on_prepared(void *context, const struct node_restic_result *result,
+                        const struct ppn_failure *failure)
+{
+    struct node_place_change *change = context;
+    struct restic_place *place = &change->place;
+    struct ppn_failure own;
+    change->job = NULL;
+    if (failure != NULL && change->guessed && strstr(failure->text, "wrong password") != NULL) {
+        (void)ppn_fail(&own, PPN_ERROR_EXISTS,
+                       "%s has a repository: give the password from its page with --password-file",
+                       place->location.text);
+        failure = &own;
+    }
+    if (failure != NULL) {
+        end_change(change, failure);
+        return;
+    }
+    const char *id = json_string_value(json_object_get(result->answer, "repository"));
+    (void)ppn_text_copy(place->repository, sizeof(place->repository), id != NULL ? id : "");
+    change->created = change->created || id == NULL;
+    if (store(change, id != NULL ? PUBLISH : KEEP_PASSWORD, &own) != PPN_OK)
+        end_change(change, &own);
+}
+
+/* 150 bits, in letters and digits that cannot be mistaken for each other on paper. */
+static void draw_password(char password[static RESTIC_SECRET_MAX + 1])
+{
+    static const char alphabet[] = "0123456789abcdefghjkmnpqrstvwxyz";
+    enum { LENGTH = PASSWORD_GROUPS * (GROUP_LETTERS + 1) - 1 };
+    for (size_t i = 0; i < LENGTH; i++)
+        password[i] = (char)(i % (GROUP_LETTERS + 1) == GROUP_LETTERS
+                                 ? '-'
+                                 : alphabet[randombytes_uniform(sizeof(alphabet) - 1)]);
+    password[LENGTH] = '\0';
+}
+
+static struct node_place_change *new_change(struct node_backups *backups,
+                                            const struct restic_place *place, node_place_fn *done,
+                                            void *context, struct ppn_failure *failure)
+{
+    for (struct node_place_change *other = backups->changes; other != NULL; other = other->next) {
+        if (strcmp(other->place.location.text, place->location.text) == 0) {
+            (void)ppn_fail(failure, PPN_ERROR_BUSY, "%s is being set up; try again in a moment",
+                           place->location.text);
+            return NULL;
+        }
+    }
+    struct node_place_change *change = calloc(1, sizeof(*change));
+    if (change == NULL) {
+        *failure = no_memory;
+        return NULL;
+    }
+    *change = (struct node_place_change){.next = backups->changes,
+                                         .backups = backups,
+                                         .place = *place,
+                                         .done = done,
+                                         .context = context};
+    backups->changes = change;
+    return change;
+}
+
+static uint32_t count_places(const struct node_backups *backups)
+{
+    struct restic_place place;
+    uint32_t cursor = 0, count = 0;
+    while (node_place_next(backups, &cursor, &place))
+        count++;
+    return count;
+}
+
+enum ppn_error node_place_add(struct node_backups *backups, const struct restic_place *place,
+                              bool create, node_place_fn *done, void *context,
+                              struct ppn_failure *failure)
+{
+    struct restic_place known;
+    char name[NAME_TEXT];
+    setting_name(place->location.text, name);
+    bool stored = read_place(backups, node_shared_get(backups->shared, name), &known);
+    bool ready = stored && known.repository[0] != '\0';
+    if (!ready && count_places(backups) >= NODE_PLACES_MAX)
+        return ppn_fail(failure, PPN_ERROR_FULL,
+                        "the pool has %d places: forget one with ppn backups --forget",
+                        NODE_PLACES_MAX);
+    struct node_place_change *change = new_change(backups, place, done, context, failure);
+    if (change == NULL)
+        return failure->code;
+    /* Where a repository was, a missing one means the wrong disk. */
+    change->create = create && !ready;
+    change->guessed = place->password[0] == '\0';
+    change->created = change->guessed && stored && !ready;
+    change->place.system_disk = place->system_disk || (stored && known.system_disk);
+    if (change->guessed && stored)
+        memcpy(change->place.password, known.password, sizeof(known.password));
+    else if (change->guessed)
+        draw_password(change->place.password);
+    if (run_prepare(change, PROBE))
+        return PPN_OK;
+    free_change(change);
+    return ppn_fail(failure, no_memory.code, "%s", no_memory.text);
+}
+
+enum ppn_error node_place_forget(struct node_backups *backups, const struct restic_place *place,
+                                 node_place_fn *done, void *context, struct ppn_failure *failure)
+{
+    struct node_place_change *change = new_change(backups, place, done, context, failure);
+    if (change == NULL)
+        return failure->code;
+    enum ppn_error error = store(change, FORGET, failure);
+    if (error != PPN_OK)
+        free_change(change);
+    return error;
+}
+
+void node_places_close(struct node_backups *backups)
+{
+    while (backups->changes != NULL)
+        end_change(backups->changes, &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
+}

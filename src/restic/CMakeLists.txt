@@ -1,0 +1,9 @@
+ppn_library(restic SOURCES restic_place.c restic_snapshot.c LINK ppn_base PkgConfig::JANSSON)
+ppn_library(restic_job
+    SOURCES restic_child.c restic_enter.c restic_fetch.c restic_folder.c restic_pieces.c restic_store.c
+    LINK ppn_restic ppn_vm_shell ppn_os PkgConfig::SODIUM)
+
+add_executable(ppn-backup main.c)
+target_link_libraries(ppn-backup PRIVATE ppn_restic_job)
+set_target_properties(ppn-backup PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+install(TARGETS ppn-backup RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
