@@ -162,6 +162,8 @@ enum ppn_error ppn_vm_config_settle(struct ppn_vm_config *config, uint64_t given
         memset(config->group, 0, sizeof(config->group));
     if (config->demand.lan && config->no_network)
         return ppn_fail(failure, PPN_ERROR_INVALID, "\"lan\" needs a network");
+    if (config->protection.restart_elsewhere && config->protection.copy == PPN_COPY_OFF)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "\"restart_elsewhere\" needs a copy");
     /* A VM on the LAN must never run on a rented machine. */
     config->demand.private_only |= config->demand.lan;
     return settle_isolation(&config->demand, given, failure);

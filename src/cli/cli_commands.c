@@ -27,6 +27,9 @@
     "  --isolation MIN  kvm, kvm+sandbox, sev-snp, tdx\n"                                          \
     "  --uefi           boot with UEFI firmware, also if the image does not ask for it\n"          \
     "  --bios           boot with a BIOS, also if the image asks for UEFI\n"                       \
+    "  --no-copy        keep no copy of it on a second machine\n"                                  \
+    "  --copy-on NODE, --copy-every TIME, --allow-rented, --restart-elsewhere\n"                   \
+    "                   as --on, --every and the other two of ppn protect\n"                       \
     "  --request-id ID  repeat an earlier request without making a second VM\n"
 
 #define FORCE_OPTION                                                                               \
@@ -40,6 +43,7 @@ extern const struct cli_command cli_kill;
 extern const struct cli_command cli_drain;
 extern const struct cli_command cli_what_if;
 extern const struct cli_command cli_move;
+extern const struct cli_command cli_protect, cli_copies;
 extern const struct cli_command cli_clone, cli_export, cli_import;
 extern const struct cli_command cli_backup, cli_backups;
 extern const struct cli_command cli_restart;
@@ -114,6 +118,8 @@ const struct cli_command *const cli_commands[] = {
     COMMAND("console", "VM", "Opens a VM's serial console; Ctrl-] leaves it", "", cmd_console,
             CLI_GROUP_VMS, "ppn console web\n"),
     &cli_kill,
+    &cli_protect,
+    &cli_copies,
     &cli_move,
     &cli_clone,
     &cli_export,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "input/size.h"
 
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "input/text.h"
@@ -84,4 +86,22 @@ enum ppn_error input_size_plausible(const char *text, uint64_t bytes, enum input
     bool gib = number <= (use == INPUT_SIZE_DISK ? DISK_GIB_LIKELY : MEMORY_GIB_LIKELY);
     return ppn_fail(failure, PPN_ERROR_INVALID, "%u without a unit is %u bytes; did you mean %u%c?",
                     number, number, number, gib ? 'G' : 'M');
+}
+
+bool input_seconds(const char *text, uint32_t *seconds)
+{
+    char *end;
+    if (*text < '0' || *text > '9')
+        return false;
+    errno = 0;
+    unsigned long value = strtoul(text, &end, 10);
+    unsigned long scale = 1;
+    if (*end != '\0') {
+        scale = *end == 's' ? 1 : *end == 'm' ? 60 : *end == 'h' ? 3600 : *end == 'd' ? 86400 : 0;
+        end++;
+    }
+    if (errno != 0 || scale == 0 || *end != '\0' || value > UINT32_MAX / scale)
+        return false;
+    *seconds = (uint32_t)(value * scale);
+    return true;
 }

@@ -4,6 +4,7 @@
 /* Sizes: "512M", "2 GiB", "2gb", "1.5G", "1048576". K, M, G, T and P are powers of 1024, however
  * they are spelled. A number without a unit counts bytes. A part of a byte is dropped. */
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/error.h"
@@ -17,3 +18,6 @@ enum input_size_use { INPUT_SIZE_MEMORY, INPUT_SIZE_DISK };
  * unit, the sentence suggests the likely one. */
 enum ppn_error input_size_plausible(const char *text, uint64_t bytes, enum input_size_use use,
                                     struct ppn_failure *failure) PPN_CHECK;
+
+/* A time: "90", "90s", "15m", "1h", "2d". */
+bool input_seconds(const char *text, uint32_t *seconds);

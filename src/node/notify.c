@@ -22,6 +22,7 @@
 #include "node/reach/names.h"
 #include "node/reach/publish.h"
 #include "node/reach/routing.h"
+#include "node/replica/replicas.h"
 #include "node/transfer/transfer.h"
 #include "node/vms/copies/move.h"
 #include "node/vms/directory.h"
@@ -75,6 +76,7 @@ static void state_changed(struct node *node, const struct node_change *change)
         remember_path(node, &change->node);
     }
     node_spawn_member(node->flows.spawn, &change->node, fleet_state(change->state));
+    node_replicas_touch(node->flows.replicas);
     node_names_touch(node->flows.names);
 }
 
@@ -124,6 +126,7 @@ void node_notify_owners(void *context)
     node_names_touch(node->flows.names);
     node_directory_judge_again(node->flows.directory);
     node_moves_owners_changed(node->flows.moves);
+    node_replicas_touch(node->flows.replicas);
 }
 
 void node_notify_members(void *context, const struct ppn_node_id *added, uint32_t added_count,
@@ -143,6 +146,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     node_ownership_members(node->flows.ownership);
     node_shared_sync_members(node->flows.shared_sync);
     node_relay_members(node->flows.relay);
+    node_replicas_touch(node->flows.replicas);
     for (uint32_t i = 0; i < removed_count; i++) {
         node_peers_drop(node->flows.peers, &removed[i]);
         node_transfers_drop(node->flows.transfers, &removed[i]);
@@ -185,6 +189,8 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_SHARED:
     case WIRE_PEER_SHARED_SUMMARY:
         return node_shared_sync_frame(node->flows.shared_sync, node_link_peer(link), frame);
+    case WIRE_PEER_REPLICA:
+        return node_replicas_frame(node->flows.replicas, link, frame);
     case WIRE_PEER_FLEET:
         return node_spawn_frame(node->flows.spawn, node_link_peer(link), frame);
     case WIRE_PEER_VM_CHANGED:

@@ -2,6 +2,8 @@
 #include "node/api/action_table.h"
 #include "node/api/events.h"
 #include "node/node.h"
+#include "node/replica/replica_link.h"
+#include "node/replica/replicas.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/copies/copy.h"
 #include "node/vms/copies/move.h"
@@ -49,11 +51,28 @@ static enum ppn_error open_moves_and_copies(struct node *node, struct ppn_failur
     return node_moves_open(&parts, &flows->moves, failure);
 }
 
+static enum ppn_error open_replicas(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    struct node_replica_parts parts = {.pool = &node->pool,
+                                       .time = flows->time,
+                                       .peers = flows->peers,
+                                       .transfers = flows->transfers,
+                                       .images = flows->images,
+                                       .ownership = flows->ownership,
+                                       .directory = flows->directory,
+                                       .spawn_target = flows->spawn_target,
+                                       .own_vms = flows->own_vms,
+                                       .host = node_own_vms_host(flows->own_vms)};
+    return node_replicas_open(&parts, &flows->replicas, failure);
+}
+
 typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* Each flow of node/vms/copies, in the order of opening. It registers its kinds of tasks. */
 static open_fn *const openers[] = {
     open_growth,
+    open_replicas,
     open_moves_and_copies,
     node_open_backups,
     NULL,
@@ -83,4 +102,6 @@ void node_close_copies(struct node *node)
     node->flows.copies = NULL;
     node_moves_close(node->flows.moves);
     node->flows.moves = NULL;
+    node_replicas_close(node->flows.replicas);
+    node->flows.replicas = NULL;
 }

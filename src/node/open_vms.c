@@ -13,6 +13,7 @@
 #include "node/reach/names.h"
 #include "node/reach/publish.h"
 #include "node/reach/routing.h"
+#include "node/replica/replicas.h"
 #include "node/vms/autostart.h"
 #include "node/vms/directory.h"
 #include "node/vms/moved.h"
@@ -73,6 +74,9 @@ static void on_own_vm(void *context, const struct node_vm *vm, bool removed)
     const struct node *node = context;
     node_events_vm(node->flows.events, vm, removed);
     node_names_touch(node->flows.names);
+    if (removed)
+        node_replicas_removed(node->flows.replicas, &vm->info.id);
+    node_replicas_touch(node->flows.replicas);
     if (node->flows.spawn_target != NULL)
         node_spawn_target_vm(node->flows.spawn_target, &vm->info.id, removed ? NULL : &vm->info);
 }

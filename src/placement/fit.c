@@ -32,6 +32,11 @@ void placement_features(const struct ppn_vm_spec *spec, struct placement_request
         strcmp(spec->config.user, "root") == 0 ? PPN_FEATURE_ROOT_LOGIN : 0u;
     if (spec->config.demand.firmware == PPN_FIRMWARE_UEFI)
         request->features_required |= PPN_FEATURE_UEFI;
+    /* The default copy is no demand: ppn run says if there is none. */
+    const struct ppn_protection *protection = &spec->config.protection;
+    if (protection->copy == PPN_COPY_ANY || protection->copy_on[0] != '\0' ||
+        protection->copy_every_s != 0 || protection->restart_elsewhere)
+        request->features_required |= PPN_FEATURE_COPIES;
     /* An older node takes any other request, but serves the guest worse
      * (docs/reference/versions.md). */
     request->features_preferred = PPN_FEATURES_ALL;

@@ -97,7 +97,7 @@ struct replica_order {
     uint64_t epoch;
     uint64_t round;  /* a new number for each ASK that is no repetition */
     uint64_t ticket; /* SUMS, UPDATE, DROP */
-    /* UPDATE. The two are equal if the disk has not changed. */
+    /* UPDATE. The two are equal if nothing has changed. With a base of zeros it replaces all. */
     struct replica_point base, point;
     int64_t before_ms; /* the data is from at most this long before the source had the ticket */
 };
@@ -106,6 +106,7 @@ enum replica_answer {
     REPLICA_IDLE,
     REPLICA_WORKING, /* on the order of this ticket, or on ending earlier work */
     REPLICA_SUMMED,  /* the table can be pulled */
+    REPLICA_NO_SUMS, /* it needs all of the disk */
     REPLICA_UPDATED, /* the UPDATE of this ticket is done */
     REPLICA_FAILED,  /* the order of this ticket; see `failure` */
     REPLICA_REFUSED, /* the ASK of this round; see `failure` */

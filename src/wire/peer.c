@@ -188,6 +188,9 @@ static void payload(struct wire_codec *c, struct wire_peer_frame *frame)
     case WIRE_PEER_LOG_PUSH:
         wire_bin(c, &frame->batch, 1, WIRE_LOG_BATCH_MAX);
         return;
+    case WIRE_PEER_REPLICA:
+        wire_bin(c, &frame->replica, 1, WIRE_OPAQUE_MAX);
+        break;
     case WIRE_PEER_MOVE:
     case WIRE_PEER_MOVE_ASK:
     case WIRE_PEER_MOVE_ANSWER:

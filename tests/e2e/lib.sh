@@ -60,10 +60,10 @@ leave() {
 trap leave EXIT
 trap 'exit 1' INT TERM
 
-up() { # NODES [OPTION...]
+up() { # NODES [OPTION...]; with --copies yes, VMs get their copies
     nodes=$1
     shift
-    PPN_LAB_LATE=$late_status lab up --nodes "$nodes" --bin "$PPN_BIN" --timeout 90 "$@" && return
+    PPN_LAB_LATE=$late_status lab up --nodes "$nodes" --bin "$PPN_BIN" --timeout 90 --copies no "$@" && return
     [ $? != $late_status ] || late "the lab did not come up in time"
     fail "the lab did not come up"
 }

@@ -49,6 +49,10 @@ node_launch() {
         [ ! -s "$directory/address6" ] || cmp -s "$directory/address" "$directory/address6" ||
             advertise+=(--advertise "$(cat "$directory/address6")")
     fi
+    # Earlier releases lack the option.
+    if [ -s "$lab/copies" ] && grep -qF copy-grace "$lab/bin/ppn-node"; then
+        set -- --copies "$(cat "$lab/copies")" "$@"
+    fi
     rm -f "$directory/pid"
     (
         trap - INT TERM EXIT

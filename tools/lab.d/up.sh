@@ -2,11 +2,11 @@
 
 lab_up() {
     local count="" mesh=auto bin="" daemons=1 admit=1 limit=60 kvm=() variables=()
-    local behind=() ips=() mtus=() relays=() udp_timeout=""
+    local behind=() ips=() mtus=() relays=() udp_timeout="" copies=yes
     while [ $# -gt 0 ]; do
         case $1 in
         --nodes | --mesh | --bin | --timeout | --kvm | --env | --behind | --ip | --udp-timeout | --mtu | \
-            --relay)
+            --relay | --copies)
             [ $# -ge 2 ] || usage
             case $1 in
             --nodes) count=$2 ;;
@@ -19,6 +19,7 @@ lab_up() {
             --udp-timeout) udp_timeout=$2 ;;
             --mtu) mtus+=("$2") ;;
             --relay) relays+=("$2") ;;
+            --copies) copies=$2 ;;
             --env) variables+=("$2") ;;
             esac
             shift 2 ;;
@@ -31,6 +32,7 @@ lab_up() {
         die "up needs --nodes N, 1 to 200"
     [[ $limit =~ ^[0-9]+$ ]] || die "--timeout is a whole number of seconds"
     case $mesh in auto | kernel | userspace | plain) ;; *) usage ;; esac
+    case $copies in yes | no) ;; *) usage ;; esac
     need_tools
     [ ! -e "$lab" ] || die "a lab named '$name' exists; tools/lab down --name $name removes it"
     deadline=$(($(seconds) + limit))
@@ -39,6 +41,7 @@ lab_up() {
     trap 'exit 130' INT TERM
     trap 'say "up failed, taking it down"; keep_logs; lab_down' EXIT
     lab_make "$count" "$mesh"
+    [ "$copies" = yes ] || echo no >"$lab/copies"
     if [ $daemons = 1 ] || [ -n "$bin" ]; then
         find_binaries "$bin"
         node_environments

@@ -9,6 +9,7 @@
 #include "base/id.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
+#include "input/size.h"
 
 enum { USAGE_TEXT_MAX = 1024 };
 
@@ -97,20 +98,7 @@ bool cli_arguments(struct cli *cli, int argc, int min, int max)
 
 bool cli_parse_seconds(const char *text, uint32_t *seconds)
 {
-    char *end;
-    if (*text < '0' || *text > '9')
-        return false;
-    errno = 0;
-    unsigned long value = strtoul(text, &end, 10);
-    unsigned long scale = 1;
-    if (*end != '\0') {
-        scale = *end == 's' ? 1 : *end == 'm' ? 60 : *end == 'h' ? 3600 : *end == 'd' ? 86400 : 0;
-        end++;
-    }
-    if (errno != 0 || scale == 0 || *end != '\0' || value > UINT32_MAX / scale)
-        return false;
-    *seconds = (uint32_t)(value * scale);
-    return true;
+    return input_seconds(text, seconds);
 }
 
 bool cli_parse_count(const char *text, uint32_t min, uint32_t max, uint32_t *count)

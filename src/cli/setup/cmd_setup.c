@@ -34,7 +34,7 @@ static const char *const keys[] = {
     "found",     "admin-key",     "recovery-key", "guest-range", "seed",       "token",
     "name",      "state-dir",     "listen",       "advertise",   "interface",  "mesh",
     "open",      "label",         "relay-ports",  "relay-tcp",   "relay-rate", "memory-reserve",
-    "log-level", "vcpus-per-cpu", "transfer-rate"};
+    "log-level", "vcpus-per-cpu", "transfer-rate", "copies", "copy-grace"};
 enum { KEY_COUNT = sizeof(keys) / sizeof(keys[0]) };
 
 struct setup {

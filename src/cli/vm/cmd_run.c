@@ -12,6 +12,7 @@
 #include "cli/image/http.h"
 #include "cli/image/image_stream.h"
 #include "cli/image/pull.h"
+#include "cli/vm/cli_protect.h"
 #include "cli/vm/cli_publish.h"
 #include "cli/vm/run_explain.h"
 #include "cli/vm/run_request.h"
@@ -236,6 +237,7 @@ static int run(struct cli *cli, struct run_request *ask)
         if (!cli->json)
             tell_vm(cli, running.vm);
         tell_disk(cli, ask, running.vm);
+        cli_protect_tell_new(cli, ask->body, running.vm);
         int code = publish(cli, ask, running.vm);
         int guest = check_guest(cli, ask, running.vm);
         if (cli->terminal && !cli->json)

@@ -8,6 +8,7 @@
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/vm/cli_fields.h"
+#include "cli/vm/cli_protect.h"
 #include "cli/vm/cli_publish.h"
 #include "input/name.h"
 
@@ -32,8 +33,8 @@ static void note_cell(struct cli_table *table, const json_t *vm)
 
 int cmd_ps(struct cli *cli, int argc, char **argv)
 {
-    static const char *const heads[] = {"NAME",  "STATE", "NODE", "IMAGE",     ">MEMORY",
-                                        ">CPUS", ">DISK", ">AGE", "ISOLATION", "NOTE"};
+    static const char *const heads[] = {"NAME",  "STATE", "NODE",      "IMAGE", ">MEMORY", ">CPUS",
+                                        ">DISK", ">AGE",  "ISOLATION", "COPY",  "NOTE"};
     struct cli_table table;
     json_t *answer, *vm;
     size_t index;
@@ -63,6 +64,7 @@ int cmd_ps(struct cli *cli, int argc, char **argv)
         bool emulated = strcmp(cli_text(vm, "isolation"), "tcg") == 0;
         cli_cell(&table, emulated ? CLI_YELLOW : CLI_PLAIN, "%s",
                  emulated ? "emulated" : cli_text(vm, "isolation"));
+        cli_protect_cell(&table, vm);
         note_cell(&table, vm);
     }
     if (!cli->json && json_array_size(vms) > 0)
@@ -179,6 +181,7 @@ static void show(const struct cli *cli, const struct all *all, const json_t *vm)
     if (strcmp(cli_text(vm, "firmware"), "uefi") == 0)
         cli_fact(cli, "firmware", CLI_PLAIN, "uefi");
     cli_fields_show(cli, vm);
+    cli_protect_show(cli, vm);
     cli_fact(cli, "age", CLI_PLAIN, "%s", age);
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         if (strcmp(texts[i][1], "ipv6") == 0 && cli_flag(vm, "no_cloud_init"))

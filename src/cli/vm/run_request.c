@@ -11,6 +11,7 @@
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_guest_files.h"
 #include "cli/vm/cli_login.h"
+#include "cli/vm/cli_protect.h"
 #include "cli/vm/cli_publish.h"
 #include "input/name.h"
 
@@ -41,6 +42,11 @@ static const struct option own_options[] = {
     {"dry-run", no_argument, NULL, OPTION_DRY},
     {"uefi", no_argument, NULL, OPTION_UEFI},
     {"bios", no_argument, NULL, OPTION_BIOS},
+    {"no-copy", no_argument, NULL, CLI_PROTECT_OFF},
+    {"copy-on", required_argument, NULL, CLI_PROTECT_ON},
+    {"copy-every", required_argument, NULL, CLI_PROTECT_EVERY},
+    {"allow-rented", no_argument, NULL, CLI_PROTECT_RENTED},
+    {"restart-elsewhere", no_argument, NULL, CLI_PROTECT_RESTART},
     {"publish", required_argument, NULL, 'p'},
     CLI_COMMON_OPTIONS};
 
@@ -122,6 +128,8 @@ static int take_option(struct cli *cli, struct run_request *ask, int letter)
     case 'p':
         return add_port(cli, ask);
     default:
+        if (letter >= CLI_PROTECT_OFF)
+            return cli_protect_take(cli, letter, ask->body);
         return cli_field_take(cli, letter, ask->body);
     }
 }

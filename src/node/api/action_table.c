@@ -11,6 +11,10 @@
     X(start)                                                                                       \
     X(restart)                                                                                     \
     X(change)                                                                                      \
+    X(protect)                                                                                     \
+    X(copy_update)                                                                                 \
+    X(copies)                                                                                      \
+    X(copy_discard)                                                                                \
     X(remove)                                                                                      \
     X(snapshots)                                                                                   \
     X(snapshot)                                                                                    \

@@ -16,6 +16,7 @@
 #include "input/text.h"
 #include "node/pool/guest_range.h"
 #include "node/pool/options_file.h"
+#include "replica/replica.h"
 
 enum { KEY_MAX = 63, VALUE_MAX = 4095, PLACE_MAX = NODE_PATH_MAX + 16 };
 
@@ -216,6 +217,22 @@ static enum ppn_error add_host(const char *key, const char *value, struct node_h
     return error;
 }
 
+static enum ppn_error set_copies(struct node_options *options, const char *key, const char *value,
+                                 struct ppn_failure *failure)
+{
+    static const char *const words[] = {"no", "yes", NULL};
+    int choice = options->copies;
+    if (strcmp(key, "copies") == 0) {
+        enum ppn_error error = parse_choice(key, value, words, &choice, failure);
+        options->copies = choice != 0;
+        return error;
+    }
+    if (input_seconds(value, &options->copy_grace_s) && options->copy_grace_s > 0)
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_INVALID, "%s: '%s' is not a time such as 15m or 12h", key,
+                    value);
+}
+
 static const char *const mesh_words[] = {"auto", "kernel", "userspace", "plain", NULL};
 static const char *const level_words[] = {"debug", "info", "warn", "error", NULL};
 
@@ -267,6 +284,8 @@ enum ppn_error node_options_set(struct node_options *o, const char *key, const c
         return parse_size(key, value, &o->memory_reserve_bytes, failure);
     if (strcmp(key, "vcpus-per-cpu") == 0)
         return parse_vcpus_per_cpu(value, o, failure);
+    if (strcmp(key, "copies") == 0 || strcmp(key, "copy-grace") == 0)
+        return set_copies(o, key, value, failure);
     if (strcmp(key, "mesh") == 0) {
         error = parse_choice(key, value, mesh_words, &choice, failure);
         o->mesh = (enum node_mesh_mode)choice;
@@ -449,6 +468,8 @@ static const struct option long_options[] = {
     {"transfer-rate", required_argument, NULL, OPTION_KEYED},
     {"memory-reserve", required_argument, NULL, OPTION_KEYED},
     {"vcpus-per-cpu", required_argument, NULL, OPTION_KEYED},
+    {"copies", required_argument, NULL, OPTION_KEYED},
+    {"copy-grace", required_argument, NULL, OPTION_KEYED},
     {"log-level", required_argument, NULL, OPTION_KEYED},
     {"config", required_argument, NULL, OPTION_CONFIG},
     {"rejoin", no_argument, NULL, OPTION_REJOIN},
@@ -462,7 +483,8 @@ static const struct option long_options[] = {
 
 static void set_defaults(struct node_options *options)
 {
-    *options = (struct node_options){.log_level = PPN_LOG_INFO};
+    *options = (struct node_options){
+        .log_level = PPN_LOG_INFO, .copies = true, .copy_grace_s = REPLICA_GRACE_S};
     (void)ppn_text_copy(options->state_dir, sizeof(options->state_dir), "/var/lib/ppn");
     (void)ppn_text_copy(options->socket, sizeof(options->socket), "/run/ppn/ppn.sock");
     (void)ppn_text_copy(options->interface, sizeof(options->interface), "ppn0");

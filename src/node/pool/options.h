@@ -57,6 +57,8 @@ struct node_options {
     uint64_t transfer_rate_bytes;  /* bytes per second for all large files sent; 0: no limit */
     uint64_t memory_reserve_bytes; /* kept for the machine itself; 0: the default rule of host */
     uint8_t vcpus_per_cpu;         /* 0: the default */
+    bool copies;                   /* whether this machine holds copies of others' VMs */
+    uint32_t copy_grace_s;         /* until a copy on a silent machine is made anew elsewhere */
     enum ppn_log_level log_level;
     char config[NODE_PATH_MAX + 1]; /* the file that was read; "": none, or a pipe or device */
     bool found_in_file; /* `found` comes from the file: it works only once (founded.h) */

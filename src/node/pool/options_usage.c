@@ -34,6 +34,8 @@ static const char usage_text[] =
     "limit)\n"
     "  --memory-reserve SIZE   memory never given to VMs, e.g. 512M\n"
     "  --vcpus-per-cpu N       vCPUs that all VMs together may have for each CPU (default: 4)\n"
+    "  --copies yes|no         whether this machine holds copies of others' VMs (default: yes)\n"
+    "  --copy-grace TIME       until a copy on a silent machine is made elsewhere (default: 15m)\n"
     "  --log-level LEVEL       debug, info, warn or error\n"
     "  --config FILE           flat KEY = VALUE lines, the same keys without the dashes\n"
     "                          (default: /etc/ppn/ppn-node.conf if it exists)\n"

@@ -17,20 +17,23 @@ struct node_link;
 struct node_replica_parts;
 struct node_replicas;
 struct vm_record;
+struct vm_replicas;
 struct wire_peer_frame;
 
 /* ---- the copies that this node holds ---- */
 
 struct node_replica {
     struct ppn_request_id vm;
-    const struct vm_record *record; /* as its source sent it; valid until control returns */
+    /* These three are valid until control returns to the loop. */
+    const char *name, *problem;     /* may be "" */
+    const struct vm_record *record; /* as its source sent it; NULL: it has none yet */
     struct ppn_node_id source;      /* that had the VM at `epoch` */
     uint64_t epoch;
     enum ppn_copy_state state; /* FIRST, CURRENT or DAMAGED */
     /* It has all that the guest wrote before this. Both are 0 for FIRST. The age is counted by this
      * machine's own clock, and may be too high, never too low. */
     int64_t data_unix_ms, age_ms;
-    uint64_t used_bytes;
+    uint64_t disk_bytes, used_bytes;
     bool seized;
 };
 
@@ -39,6 +42,9 @@ bool node_replicas_next(const struct node_replicas *replicas, uint32_t *cursor,
                         struct node_replica *replica);
 bool node_replicas_find(const struct node_replicas *replicas, const struct ppn_request_id *vm,
                         struct node_replica *replica);
+
+/* Their files, for vm_replica_find. */
+struct vm_replicas *node_replicas_store(const struct node_replicas *replicas);
 
 /* For a takeover: from this call on the copy takes no increment and is not dropped. `done` comes
  * once, when no work on it is left; its data is then at least as new as it was at the call.
@@ -51,7 +57,7 @@ enum ppn_error node_replicas_seize(struct node_replicas *replicas, const struct 
  * more. */
 void node_replicas_release(struct node_replicas *replicas, const struct ppn_request_id *vm);
 
-/* A person removes a copy. CONFLICT: its VM's machine still updates it. */
+/* A person removes a copy. CONFLICT: a member still has its VM. */
 enum ppn_error node_replicas_discard(struct node_replicas *replicas,
                                      const struct ppn_request_id *vm,
                                      struct ppn_failure *failure) PPN_CHECK;
@@ -61,15 +67,11 @@ enum ppn_error node_replicas_discard(struct node_replicas *replicas,
 /* The member that has the newest whole copy. False: none has. */
 bool node_replicas_holder(const struct node_replicas *replicas, const struct ppn_request_id *vm,
                           struct ppn_node_id *holder);
-/* Fills the fields `copy_*` of info->status.protection. NULL for `replicas` is allowed. */
+/* Fills the fields `copy_*` of info->status.protection, as node_own_vms_list does. */
 void node_replicas_mark(const struct node_replicas *replicas, struct ppn_vm_info *info);
-/* Whether the VM could have a copy with this config; if not, why. */
-enum ppn_error node_replicas_check(const struct node_replicas *replicas,
-                                   const struct ppn_vm_info *info,
-                                   struct ppn_failure *failure) PPN_CHECK;
 /* Begins a round now, and publishes its time when it ends. For a person who waits, and before a
- * planned shutdown. */
-void node_replicas_hurry(struct node_replicas *replicas, const struct ppn_request_id *vm);
+ * planned shutdown. Returns the time that copy_unix_ms will reach. */
+int64_t node_replicas_hurry(struct node_replicas *replicas, const struct ppn_request_id *vm);
 
 /* ---- for the top of the daemon ---- */
 
@@ -80,5 +82,7 @@ enum ppn_error node_replicas_open(const struct node_replica_parts *parts,
 void node_replicas_close(struct node_replicas *replicas);
 /* An own VM, a member or an ownership record changed. NULL is allowed. */
 void node_replicas_touch(struct node_replicas *replicas);
+/* An own VM went into the trash, or left. NULL is allowed. */
+void node_replicas_removed(struct node_replicas *replicas, const struct ppn_request_id *vm);
 enum ppn_error node_replicas_frame(struct node_replicas *replicas, struct node_link *link,
                                    const struct wire_peer_frame *frame) PPN_CHECK;

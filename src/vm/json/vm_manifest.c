@@ -126,6 +126,7 @@ void vm_config_of_copy(struct ppn_vm_config *config)
     config->demand.image_hash = (struct ppn_hash){0};
     config->demand.image_bytes = 0;
     memset(config->demand.node, 0, sizeof(config->demand.node));
+    config->protection = (struct ppn_protection){.copy = PPN_COPY_OWN};
 }
 
 void vm_config_of_import(struct ppn_vm_config *config)

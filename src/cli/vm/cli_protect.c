@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: ISC
+#include "cli/vm/cli_protect.h"
+
+#include <string.h>
+#include <time.h>
+
+#include "base/features.h"
+#include "base/vm_fields.h"
+#include "input/name.h"
+
+enum { NEW_POLL_MS = 50, NEW_POLLS_MAX = 20, LINE_MAX_BYTES = 256 };
+
+static int put(json_t *body, const char *key, json_t *value)
+{
+    return json_object_set_new(body, key, value) == 0 ? CLI_OK : CLI_FAILED;
+}
+
+static int take_node(struct cli *cli, json_t *body)
+{
+    char name[PPN_NAME_MAX + 1];
+    if (!input_known_name(optarg, name))
+        return cli_usage(cli, "\"%.40s\" is not the name of a node; see ppn nodes", optarg);
+    return put(body, "copy_on", json_string(name));
+}
+
+static int take_every(struct cli *cli, json_t *body)
+{
+    uint64_t most_s = ppn_field_by_key(&ppn_vm_config_fields, "copy_every_s")->max;
+    uint32_t seconds = 0;
+    if (strcmp(optarg, "auto") != 0 &&
+        (!cli_parse_seconds(optarg, &seconds) || seconds == 0 || seconds > most_s))
+        return cli_usage(cli, "the time between updates is auto, or from 1s to 7d, such as 10m");
+    return put(body, "copy_every_s", json_integer(seconds));
+}
+
+static int take(struct cli *cli, int letter, json_t *body)
+{
+    switch (letter) {
+    case CLI_PROTECT_OFF:
+        return put(body, "copy", json_string("off"));
+    case CLI_PROTECT_ON:
+        return take_node(cli, body);
+    case CLI_PROTECT_ANYWHERE:
+        return put(body, "copy_on", json_string(""));
+    case CLI_PROTECT_EVERY:
+        return take_every(cli, body);
+    case CLI_PROTECT_RENTED:
+    case CLI_PROTECT_NO_RENTED:
+        return put(body, "copy", json_string(letter == CLI_PROTECT_RENTED ? "any" : "own"));
+    default:
+        return put(body, "restart_elsewhere", json_boolean(letter == CLI_PROTECT_RESTART));
+    }
+}
+
+static bool is_off(const json_t *object)
+{
+    return strcmp(cli_text(object, "copy"), "off") == 0;
+}
+
+int cli_protect_take(struct cli *cli, int letter, json_t *body)
+{
+    bool wanted = (cli_text(body, "copy")[0] != '\0' && !is_off(body)) ||
+                  json_object_get(body, "copy_on") != NULL ||
+                  json_object_get(body, "copy_every_s") != NULL ||
+                  cli_flag(body, "restart_elsewhere");
+    if (letter == CLI_PROTECT_OFF ? wanted : is_off(body) && letter != CLI_PROTECT_NO_RESTART)
+        return cli_usage(cli, "one option asks for a copy, and another for none");
+    return take(cli, letter, body);
+}
+
+json_t *cli_protect_listed(struct cli *cli, const char *id)
+{
+    json_t *vms = cli_fetch_list(cli, "/v1/vms"), *found = NULL;
+    for (size_t i = 0; found == NULL && i < json_array_size(vms); i++)
+        if (strcmp(cli_text(json_array_get(vms, i), "id"), id) == 0)
+            found = json_incref(json_array_get(vms, i));
+    json_decref(vms);
+    return found;
+}
+
+static bool is_in(const json_t *vm, const char *state)
+{
+    return strcmp(cli_text(vm, "copy_state"), state) == 0;
+}
+
+static bool wants_copy(const json_t *vm)
+{
+    return cli_text(vm, "copy")[0] != '\0' && !is_off(vm);
+}
+
+/* False: it has no whole copy. */
+static bool age_of(const json_t *vm, char age[static CLI_TEXT_MAX])
+{
+    /* Rounded up to a second, and never "now". */
+    int64_t ms = cli_now_ms() - cli_number(vm, "copy_unix_ms", 0);
+    cli_age_text((ms > 0 ? ms : 1) + 999, age);
+    return is_in(vm, "current") || is_in(vm, "behind");
+}
+
+static enum cli_colour colour_of(const json_t *vm)
+{
+    if (!wants_copy(vm))
+        return CLI_DIM;
+    return is_in(vm, "current") ? CLI_PLAIN : is_in(vm, "damaged") ? CLI_RED : CLI_YELLOW;
+}
+
+void cli_protect_cell(struct cli_table *table, const json_t *vm)
+{
+    char age[CLI_TEXT_MAX];
+    if (!wants_copy(vm))
+        cli_cell(table, colour_of(vm), "off");
+    else if (is_in(vm, "none"))
+        cli_cell(table, colour_of(vm), "none");
+    else
+        cli_cell(table, colour_of(vm), "%s@%s",
+                 age_of(vm, age)      ? age
+                 : is_in(vm, "first") ? "coming"
+                                      : "damaged",
+                 cli_text(vm, "copy_node"));
+}
+
+static void describe(const json_t *vm, char text[static LINE_MAX_BYTES])
+{
+    const char *node = cli_text(vm, "copy_node");
+    char age[CLI_TEXT_MAX];
+    if (!wants_copy(vm))
+        (void)snprintf(text, LINE_MAX_BYTES, "off; ppn protect %s makes one", cli_text(vm, "name"));
+    else if (age_of(vm, age))
+        (void)snprintf(text, LINE_MAX_BYTES, "on %s, %s old", node, age);
+    else if (is_in(vm, "first"))
+        (void)snprintf(text, LINE_MAX_BYTES, "the first one is on its way to %s", node);
+    else
+        (void)snprintf(text, LINE_MAX_BYTES, "%s", is_in(vm, "none") ? "none" : "damaged");
+}
+
+void cli_protect_show(const struct cli *cli, const json_t *vm)
+{
+    const char *note = cli_text(vm, "copy_note"), *named = cli_text(vm, "copy_on");
+    int64_t every_s = cli_number(vm, "copy_every_s", 0);
+    char text[LINE_MAX_BYTES], every[CLI_TEXT_MAX];
+    describe(vm, text);
+    cli_fact(cli, "copy", colour_of(vm), "%s%s%s", text, note[0] != '\0' ? "; " : "", note);
+    if (!wants_copy(vm))
+        return;
+    cli_age_text(every_s * 1000, every);
+    if (every_s != 0)
+        cli_fact(cli, "copy", CLI_PLAIN, "updated every %s", every);
+    if (named[0] != '\0')
+        cli_fact(cli, "copy", CLI_PLAIN, "only on %s", named);
+    if (strcmp(cli_text(vm, "copy"), "any") == 0)
+        cli_fact(cli, "copy", CLI_PLAIN, "may be on a rented machine, whose provider can read it");
+}
+
+void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *vm)
+{
+    static const struct timespec pause = {0, NEW_POLL_MS * 1000000L};
+    const char *name = cli_text(vm, "name");
+    char note[LINE_MAX_BYTES] = "";
+    if (is_off(request))
+        return;
+    if (!cli_host_has(cli, vm, PPN_FEATURE_COPIES) || is_off(vm)) {
+        (void)fprintf(stderr,
+                      "%s has no copy: an older version of PPN has made it. When your machines are "
+                      "upgraded, run: ppn protect %s\n",
+                      name, name);
+        return;
+    }
+    /* Its node chooses the second machine at about the time that it starts the VM. */
+    for (int polls = 0; polls < NEW_POLLS_MAX && note[0] == '\0'; polls++) {
+        json_t *listed = cli_protect_listed(cli, cli_text(vm, "id"));
+        bool has_one = listed != NULL && !is_in(listed, "none");
+        (void)snprintf(note, sizeof(note), "%s", cli_text(listed, "copy_note"));
+        json_decref(listed);
+        if (has_one)
+            return;
+        if (note[0] == '\0')
+            (void)nanosleep(&pause, NULL);
+    }
+    cli_clean(note);
+    if (note[0] != '\0')
+        (void)fprintf(stderr, "%s has no copy yet: %s\n", name, note);
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A VM's copy on a second machine, in the options and the output of several commands. */
+
+#include "cli/common/cli_print.h"
+
+enum {
+    CLI_PROTECT_OFF = 4 * CLI_LONG, /* above the options of the table of fields */
+    CLI_PROTECT_ON,
+    CLI_PROTECT_ANYWHERE,
+    CLI_PROTECT_EVERY,
+    CLI_PROTECT_RENTED,
+    CLI_PROTECT_NO_RENTED,
+    CLI_PROTECT_RESTART,
+    CLI_PROTECT_NO_RESTART
+};
+
+/* Puts one of these options, with its optarg, into a request. Returns the exit code. */
+int cli_protect_take(struct cli *cli, int letter, json_t *body);
+
+/* The VM as this machine lists it now; the caller releases it. NULL: it is not listed. */
+json_t *cli_protect_listed(struct cli *cli, const char *id);
+
+void cli_protect_cell(struct cli_table *table, const json_t *vm);
+void cli_protect_show(const struct cli *cli, const json_t *vm);
+/* After ppn run: says so if the VM has no copy, and why. */
+void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *vm);

@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: ISC
+/* ppn protect: what a VM asks for. ppn copies: what a machine holds. */
+
+#include <string.h>
+#include <time.h>
+
+#include "base/name.h"
+#include "cli/vm/cli_protect.h"
+#include "input/name.h"
+
+enum {
+    TARGET_MAX = 512,
+    POLL_MS = 200,
+    /* Its node tries other machines after a refusal, and a holder may be starting. */
+    TROUBLE_PATIENCE_MS = 30 * 1000,
+    NO_HOLDER_PATIENCE_MS = 6 * 1000,
+    OPTION_NO_WAIT = CLI_LONG,
+    OPTION_NODE,
+    OPTION_YES
+};
+
+/* ---- ppn protect ---- */
+
+static bool has_arrived(const json_t *vm, const json_t *changed, int64_t asked_unix_ms)
+{
+    const char *named = cli_text(vm, "copy_on");
+    return cli_number(vm, "revision", 0) >= cli_number(changed, "revision", 0) &&
+           cli_number(vm, "copy_unix_ms", 0) >= asked_unix_ms &&
+           (named[0] == '\0' || strcmp(named, cli_text(vm, "copy_node")) == 0 ||
+            strcmp(named, cli_text(vm, "node")) == 0);
+}
+
+/* Why it gets no further; "": it does. */
+static const char *trouble_of(const json_t *vm)
+{
+    if (vm == NULL)
+        return "this machine does not list it any more";
+    if (strcmp(cli_text(vm, "state"), "lost") == 0)
+        return "its machine does not answer";
+    if (strcmp(cli_text(vm, "copy"), "off") == 0)
+        return "its copy was switched off";
+    /* A note that the holder could not start the VM is no reason to stop waiting. */
+    return strstr(cli_text(vm, "copy_note"), " could not start it") != NULL
+               ? ""
+               : cli_text(vm, "copy_note");
+}
+
+static int give_up(struct cli *cli, const json_t *changed, const json_t *vm)
+{
+    struct api_client_failure failed = {0};
+    (void)ppn_fail(&failed.failure, PPN_ERROR_NO_CANDIDATE,
+                   "%s has no %scopy yet: %s. Its machine keeps trying",
+                   cli_text(changed, "name"), cli_number(vm, "copy_unix_ms", 0) != 0 ? "new " : "",
+                   trouble_of(vm));
+    return cli_failed(cli, &failed);
+}
+
+/* *vm: as it is listed at the end. */
+static int wait_for_copy(struct cli *cli, const json_t *changed, json_t **vm)
+{
+    static const struct timespec pause = {0, POLL_MS * 1000000L};
+    struct cli_progress progress = {.cli = cli};
+    char target[TARGET_MAX];
+    int code = CLI_FAILED;
+    json_t *asked = cli_target(target, sizeof(target), "vms", cli_text(changed, "id"), "/copy")
+                        ? cli_call(cli, API_POST, target, NULL, NULL, &code)
+                        : NULL;
+    if (asked == NULL)
+        return code;
+    int64_t asked_unix_ms = cli_number(asked, "asked_unix_ms", 0);
+    json_decref(asked);
+    for (int64_t trouble_ms = 0;; (void)nanosleep(&pause, NULL)) {
+        json_decref(*vm);
+        *vm = cli_protect_listed(cli, cli_text(changed, "id"));
+        const char *state = cli_text(*vm, "copy_state");
+        bool arrived = has_arrived(*vm, changed, asked_unix_ms);
+        trouble_ms = trouble_of(*vm)[0] != '\0' ? trouble_ms + POLL_MS : 0;
+        if (arrived ||
+            trouble_ms > (strcmp(state, "none") == 0 ? NO_HOLDER_PATIENCE_MS : TROUBLE_PATIENCE_MS)) {
+            cli_progress_clear(&progress);
+            return arrived ? CLI_OK : give_up(cli, changed, *vm);
+        }
+        if (strcmp(state, "first") == 0 && !cli->json)
+            cli_progress_show(&progress, -1, "copying %s to %s; Ctrl-C ends only the waiting",
+                              cli_text(*vm, "name"), cli_text(*vm, "copy_node"));
+        cli_progress_tick(&progress);
+    }
+}
+
+static int protect(struct cli *cli, const char *typed, json_t *body, bool waits)
+{
+    char target[TARGET_MAX];
+    int code = CLI_OK;
+    if (!cli_target(target, sizeof(target), "vms", typed, "/protect"))
+        return cli_usage(cli, "\"%.40s...\" is too long for a name", typed);
+    json_t *answer = cli_call(cli, API_POST, target, json_incref(body), NULL, &code);
+    if (answer == NULL)
+        return code;
+    const json_t *changed = json_object_get(answer, "vm");
+    json_t *vm = json_incref(json_object_get(answer, "vm"));
+    bool off = strcmp(cli_text(vm, "copy"), "off") == 0;
+    if (waits && !off)
+        code = wait_for_copy(cli, changed, &vm);
+    if (code == CLI_OK && cli->json)
+        cli_print_json(json_pack("{s:i, s:O}", "schema", 1, "vm", vm));
+    else if (code == CLI_OK && off)
+        (void)printf("%s has no copy any more: it is lost if %s dies\n", cli_text(vm, "name"),
+                     cli_text(vm, "node"));
+    else if (code == CLI_OK && !waits)
+        (void)printf("%s gets its copy in the background; see ppn ps\n", cli_text(vm, "name"));
+    else if (code == CLI_OK)
+        cli_protect_show(cli, vm);
+    json_decref(vm);
+    json_decref(answer);
+    return cli_finish(code);
+}
+
+static int cmd_protect(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {
+        {"off", no_argument, NULL, CLI_PROTECT_OFF},
+        {"on", required_argument, NULL, CLI_PROTECT_ON},
+        {"anywhere", no_argument, NULL, CLI_PROTECT_ANYWHERE},
+        {"every", required_argument, NULL, CLI_PROTECT_EVERY},
+        {"allow-rented", no_argument, NULL, CLI_PROTECT_RENTED},
+        {"no-allow-rented", no_argument, NULL, CLI_PROTECT_NO_RENTED},
+        {"restart-elsewhere", no_argument, NULL, CLI_PROTECT_RESTART},
+        {"no-restart-elsewhere", no_argument, NULL, CLI_PROTECT_NO_RESTART},
+        {"no-wait", no_argument, NULL, OPTION_NO_WAIT},
+        CLI_COMMON_OPTIONS};
+    json_t *body = json_object();
+    bool waits = true;
+    int code = CLI_OK, letter = 0;
+    while (code == CLI_OK && (letter = cli_getopt(cli, argc, argv, "h", options)) != -1) {
+        waits = waits && letter != OPTION_NO_WAIT;
+        code = letter == OPTION_NO_WAIT ? CLI_OK : cli_protect_take(cli, letter, body);
+    }
+    if (strcmp(cli_text(body, "copy"), "off") == 0)
+        (void)json_object_set_new(body, "restart_elsewhere", json_false());
+    if (code == CLI_OK)
+        code = cli_arguments(cli, argc, 1, 1) ? protect(cli, argv[optind], body, waits) : cli->exit;
+    json_decref(body);
+    return code;
+}
+
+const struct cli_command cli_protect = {
+    .name = "protect",
+    .synopsis = "VM [OPTION]...",
+    .summary = "Keeps a copy of a VM on a second machine, and updates it now",
+    .options = "  --on NODE        only on this machine\n"
+               "  --anywhere       on any machine that suits (the default)\n"
+               "  --every TIME     between updates; auto is 30s, or minutes on battery or a thin "
+               "line\n"
+               "  --allow-rented   also on a rented machine: its provider can read the copy\n"
+               "  --no-allow-rented   only on your own machines (the default)\n"
+               "  --restart-elsewhere   start it from its copy, without a person, when its machine "
+               "dies\n"
+               "  --no-restart-elsewhere   only ppn takeover does that (the default)\n"
+               "  --off            keep no copy, and delete the one that there is\n"
+               "  --no-wait        do not wait until the copy is up to date\n",
+    .run = cmd_protect,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn protect web\nppn protect web --on attic --every 5m\n",
+    .complete = "/v1/vms",
+};
+
+/* ---- ppn copies ---- */
+
+static void add_copy(struct cli_table *table, const json_t *copy)
+{
+    char age[CLI_TEXT_MAX], used[CLI_TEXT_MAX], disk[CLI_TEXT_MAX];
+    const char *state = cli_text(copy, "state");
+    cli_age_text(cli_number(copy, "age_ms", 0) + 999, age);
+    cli_size_text((uint64_t)cli_number(copy, "used_bytes", 0), used);
+    cli_size_text((uint64_t)cli_number(copy, "disk_bytes", 0), disk);
+    cli_cell(table, CLI_BOLD, "%s", cli_text(copy, cli_text(copy, "name")[0] ? "name" : "id"));
+    cli_cell(table, CLI_PLAIN, "%s", cli_text(copy, "source"));
+    if (strcmp(state, "current") == 0)
+        cli_cell(table, CLI_PLAIN, "%s", age);
+    else
+        cli_cell(table, CLI_YELLOW, "%s", strcmp(state, "first") == 0 ? "coming" : state);
+    cli_cell(table, CLI_PLAIN, "%s", used);
+    cli_cell(table, CLI_PLAIN, "%s", disk);
+    cli_cell(table, CLI_DIM, "%s", cli_text(copy, "problem"));
+}
+
+static int list(struct cli *cli, const char *query)
+{
+    static const char *const heads[] = {"NAME", "FROM", ">AGE", ">USED", ">DISK", "NOTE"};
+    char target[TARGET_MAX];
+    struct cli_table table;
+    json_t *answer = NULL;
+    (void)snprintf(target, sizeof(target), "/v1/copies%s", query);
+    int code = cli_simple(cli, API_GET, target, NULL, &answer);
+    const json_t *copies = json_object_get(answer, "copies");
+    if (answer != NULL && !cli->json && json_array_size(copies) == 0) {
+        (void)fprintf(stderr, "%s holds no copies. \"ppn ps\" shows where each VM has its copy.\n",
+                      cli_text(answer, "node"));
+    } else if (answer != NULL && !cli->json) {
+        cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+        for (size_t i = 0; i < json_array_size(copies); i++)
+            add_copy(&table, json_array_get(copies, i));
+        cli_table_print(cli, &table, stdout);
+    }
+    json_decref(answer);
+    return cli_finish(code);
+}
+
+static int remove_copy(struct cli *cli, const char *typed, const char *query, bool sure)
+{
+    char target[TARGET_MAX];
+    if (!cli_target(target, sizeof(target), "copies", typed, query))
+        return cli_usage(cli, "\"%.40s...\" is too long for a name", typed);
+    if (!sure)
+        return cli_usage(cli, "this copy may be all that is left of %.64s. To delete it for ever, "
+                              "add --yes", typed);
+    return cli_finish(cli_simple(cli, API_DELETE, target, NULL, NULL));
+}
+
+static int cmd_copies(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"node", required_argument, NULL, OPTION_NODE},
+                                            {"yes", no_argument, NULL, OPTION_YES},
+                                            CLI_COMMON_OPTIONS};
+    char query[PPN_NAME_MAX + 8] = "", name[PPN_NAME_MAX + 1];
+    bool sure = false;
+    for (int letter; (letter = cli_getopt(cli, argc, argv, "h", options)) != -1;) {
+        sure = sure || letter == OPTION_YES;
+        if (letter == OPTION_NODE && !input_known_name(optarg, name))
+            return cli_usage(cli, "--node: that is not the name of a node; see ppn nodes");
+        if (letter == OPTION_NODE)
+            (void)snprintf(query, sizeof(query), "?node=%s", name);
+    }
+    if (!cli_arguments(cli, argc, 0, 2))
+        return cli->exit;
+    if (optind == argc)
+        return list(cli, query);
+    if (optind + 2 != argc || strcmp(argv[optind], "rm") != 0)
+        return cli_usage(cli, "write ppn copies, or ppn copies rm VM");
+    return remove_copy(cli, argv[optind + 1], query, sure);
+}
+
+const struct cli_command cli_copies = {
+    .name = "copies",
+    .synopsis = "[rm VM] [--node NODE]",
+    .summary = "Lists the copies of other machines' VMs that a machine holds",
+    .options = "  --node NODE      on this machine; the default is the one that you are at\n"
+               "  rm VM --yes      deletes the copy of a VM that no machine has any more\n",
+    .run = cmd_copies,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn copies --node attic\n",
+};
