@@ -1,0 +1,32 @@
+# SPDX-License-Identifier: ISC
+# shellcheck shell=bash
+# Sourced after counter.sh, by the tests of copies on a second machine.
+# shellcheck disable=SC2154 # counter.sh sets work and lab_folder
+has_said() { grep -qE -- "$1" "$work/said"; }
+asks_protect() { on "$1" timeout 300 ppn protect "${@:2}" >"$work/said" 2>&1; } # FROM ARGUMENT...
+protects() { asks_protect "$@" || fail "protect ${*:2}: $(cat "$work/said")"; }
+is_refused() { # PATTERN FROM ARGUMENT...
+    asks_protect "${@:2}" && fail "protect ${*:3} is not refused: $(cat "$work/said")"
+    has_said "$1" || fail "protect ${*:3} does not say \"$1\": $(cat "$work/said")"
+}
+copy_is() { # FROM NAME STATE [WHERE]
+    vms "$1" | jq -e --arg n "$2" --arg s "$3" --arg w "${4-}" \
+        '.vms[] | select(.name == $n) | .copy_state == $s and ($w == "" or .copy_node == $w)'
+}
+note_has() { vm_field "$1" "$2" copy_note | grep -qE -- "$3"; } # FROM NAME PATTERN
+held_field() { # NODE NAME FIELD
+    on "$1" ppn copies --json | jq -er --arg n "$2" --arg f "$3" '.copies[] | select(.name == $n) | .[$f]'
+}
+holds() { [ "$(held_field "$1" "$2" state)" = current ]; } # NODE NAME
+holds_nothing() { [ -z "$(find "$lab_folder/nodes/$1/state/replicas" -mindepth 1 2>/dev/null)" ]; }
+held_disk() { echo "$lab_folder/nodes/$1/state/replicas/$(held_field "$1" "$2" id)/disk.qcow2"; } # NODE NAME
+# The kinds and sizes of the large updates that a node has sent, one a line.
+updates() { lab logs "$1" | sed -n 's/.*event=copy-updated .* kind=\([a-z]*\) bytes=\([0-9]*\).*/\1 \2/p'; }
+# Both files lie on the same image, so they are compared without it.
+is_same_disk() { # FILE FILE
+    local layer='driver=qcow2,backing=,file.locking=off,file.filename'
+    qemu-img compare -q --image-opts "$layer=$1" "$layer=$2"
+}
+# Of a VM that is off.
+copy_equals() { is_same_disk "$(vm_folder "$1" "$2")/disk.qcow2" "$(held_disk "$3" "$2")"; } # FROM NAME HOLDER
+write_disk() { qemu-io -f qcow2 -c "write -P $3 $4 $5" "$(vm_folder "$1" "$2")/disk.qcow2" >/dev/null; } # FROM NAME BYTE AT SIZE
