@@ -86,7 +86,7 @@ bool run(const char *const *argv)
 {
     struct os_child_result result;
     struct os_child_config config = {
-        .argv = argv, .output = OS_CHILD_INHERIT, .timeout = ppn_seconds(200)};
+        .argv = argv, .directory = ".", .output = OS_CHILD_INHERIT, .timeout = ppn_seconds(200)};
     CHECK(!os_child_run_sync(&config, &result, &rig.failure));
     bool ok = os_child_ok(&result);
     os_child_result_free(&result);

@@ -1,0 +1,7 @@
+add_executable(vm_holder holder_main.c holder_rig.c damage_test.c faults_test.c increments_test.c sums_test.c
+               ../vm/move_rig.c)
+target_link_libraries(vm_holder PRIVATE ppn_vm_shell)
+add_dependencies(vm_holder ppn-confine ppn-sums)
+# Its helpers are found beside the program.
+set_target_properties(vm_holder PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:ppn-confine>)
+ppn_check(vm_holder COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-holder $<TARGET_FILE:vm_holder>)

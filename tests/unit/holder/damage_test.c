@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: ISC
+/* Each kind of damage is noticed, keeps the replica from a start, and is healed. */
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "holder_rig.h"
+#include "os/os_clock.h"
+#include "os/os_file.h"
+#include "vm/replica/vm_replica_internal.h"
+
+static const struct vm_promotion promotion = {.isolation = PPN_ISOLATION_TCG};
+
+enum how { FLIP, CUT, REMOVE };
+static const struct damage {
+    const char *file; /* NULL: the base image */
+    enum how how;
+    int64_t offset; /* below 0: from the end */
+    enum vm_increment_kind cure;
+} damages[] = {
+    {"disk.qcow2", FLIP, -1, VM_INCREMENT_RESYNC},
+    {"disk.qcow2", CUT, -100, VM_INCREMENT_RESYNC},
+    {"disk.qcow2", FLIP, (3 * BLOCK) + 3, VM_INCREMENT_FULL}, /* the L1 table */
+    {"disk.qcow2", FLIP, 29, VM_INCREMENT_RESYNC},            /* the size of the disk */
+    {"disk.qcow2", REMOVE, 0, VM_INCREMENT_FULL},
+    {"pack", FLIP, -100, VM_INCREMENT_RESYNC},
+    {"sums", FLIP, VM_SUMS_HEADER, VM_INCREMENT_RESYNC},
+    {"sums", REMOVE, 0, VM_INCREMENT_RESYNC},
+    {NULL, FLIP, 5, VM_INCREMENT_RESYNC},
+};
+
+static void inflict(const struct damage *damage)
+{
+    const char *path = damage->file ? replica_file(damage->file) : "base.raw";
+    int64_t offset = damage->offset + (damage->offset < 0 ? (int64_t)file_size(path) : 0);
+    if (damage->how == FLIP)
+        flip(path, (uint64_t)offset);
+    else
+        CHECK((damage->how == CUT ? truncate(path, offset) : unlink(path)) == 0);
+}
+
+static void is_not_started(enum ppn_error expected)
+{
+    CHECK(STEP(vm_replica_promote, replica(), &promotion) == expected);
+    CHECK(!vm_arrival_find(holder.host, &holder.record.id) && status().problem[0]);
+}
+
+static void notices_and_heals(const struct damage *damage, bool by_itself)
+{
+    struct ppn_request_id point = holder.origin.point;
+    uint32_t changes = holder.changes;
+    inflict(damage);
+    if (by_itself) {
+        holder_restart();
+        UNTIL(status().state == VM_REPLICA_DAMAGED);
+    }
+    is_not_started(PPN_ERROR_CORRUPT);
+    CHECK(status().state == VM_REPLICA_DAMAGED && holder.changes > changes);
+    CHECK(vm_replica_confirm(replica(), &holder.origin) == PPN_ERROR_CONFLICT);
+    holder_restart();
+    struct vm_replica_status damaged = status();
+    CHECK(damaged.state == VM_REPLICA_DAMAGED &&
+          !ppn_request_id_equal(&damaged.origin.point, &point));
+
+    if (damage->cure == VM_INCREMENT_FULL)
+        CHECK(STEP(vm_replica_offer_sums, replica()) == PPN_ERROR_NOT_FOUND);
+    struct vm_replica_increment cure = send_increment(damage->cure);
+    /* Its sums match now, and it is still no state of the VM. */
+    CHECK(STEP(vm_replica_check, replica()) == PPN_ERROR_CORRUPT);
+    CHECK(apply(cure) == PPN_OK);
+    replica_is_true();
+}
+
+/* The increment moves the stamp on, and must not make the damage look like our own write. */
+static void notices_damage_under_an_increment(void)
+{
+    inflict(&damages[0]);
+    guest_writes(0, 1, false);
+    enum ppn_error error = apply(send_increment(VM_INCREMENT_CHANGES));
+    CHECK((error == PPN_OK || error == PPN_ERROR_CONFLICT) && status().scrubbed_unix_ms == 0);
+    is_not_started(PPN_ERROR_CORRUPT);
+    CHECK(apply(send_increment(VM_INCREMENT_CHANGES)) == PPN_ERROR_CONFLICT);
+    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+}
+
+/* A failing disk changes no time of a file. */
+static void rot(int64_t scrubbed_ago_s)
+{
+    struct vm_replica_job job = {0};
+    struct vm_work work = {.data = (uint8_t *)&job};
+    holder_restart();
+    inflict(&damages[0]);
+    vm_replica_fill_job(replica(), &job);
+    memcpy(work.directory, replica()->script.directory, sizeof(work.directory));
+    CHECK(!vm_replica_work_look(&work));
+    memcpy(replica()->facts.stamp, job.stamp, sizeof(job.stamp));
+    replica()->facts.scrubbed_unix_ms = os_clock_wall().unix_ms - (scrubbed_ago_s * 1000);
+}
+
+static void notices_rot(void)
+{
+    rot(VM_REPLICA_SCRUB_S);
+    UNTIL(status().state == VM_REPLICA_DAMAGED);
+    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    rot(0);
+    is_not_started(PPN_ERROR_CORRUPT);
+    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+}
+
+static void is_good_again_when_its_image_is_back(void)
+{
+    int64_t time = status().origin.data_unix_ms;
+    CHECK(rename("base.raw", "away.raw") == 0);
+    is_not_started(PPN_ERROR_CORRUPT);
+    CHECK(strstr(status().problem, "base image") && strstr(status().problem, "missing"));
+    CHECK(STEP(vm_replica_offer_sums, replica()) == PPN_ERROR_NOT_FOUND);
+    CHECK(rename("away.raw", "base.raw") == 0);
+    holder_restart();
+    UNTIL(status().state == VM_REPLICA_GOOD);
+    CHECK(status().origin.data_unix_ms == time && replica_equals("truth.raw"));
+}
+
+static void does_not_vouch_for_an_image_that_was_damaged_before(void)
+{
+    struct vm_replica *opened = NULL;
+    flip("base.raw", BASE_BYTES - 1);
+    CHECK(apply(send_increment(VM_INCREMENT_FULL)) != PPN_OK);
+    CHECK(!vm_replica_remove(replica(), &rig.failure));
+    UNTIL(
+        !vm_replica_open(holder.replicas, &holder.record.id, &holder.record.config, &opened, NULL));
+    CHECK(apply(send_increment(VM_INCREMENT_FULL)) == PPN_ERROR_CORRUPT);
+    is_not_started(PPN_ERROR_CORRUPT);
+    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    replica_is_true();
+}
+
+static void restart_with_state(const char *text)
+{
+    holder_stop();
+    CHECK(!os_file_replace(replica_file("state.json"), ppn_slice(text, strlen(text)), 0600, NULL));
+    holder_start();
+}
+
+static void keeps_what_it_cannot_read(void)
+{
+    struct vm_replica *opened = NULL;
+    CHECK(RUN("cp", "base.good", "base.raw"));
+    restart_with_state("{\"version\": 1");
+    CHECK(status().state == VM_REPLICA_UNREADABLE && strcmp(status().name, "web") == 0);
+    CHECK(vm_host_uses_image(holder.host, &holder.record.config.demand.image_hash));
+    CHECK(vm_replica_remove(replica(), NULL) == PPN_ERROR_REFUSED);
+    is_not_started(PPN_ERROR_CORRUPT);
+    CHECK(STEP(vm_replica_offer_sums, replica()) == PPN_ERROR_NOT_FOUND);
+    CHECK(apply(send_increment(VM_INCREMENT_FULL)) == PPN_OK);
+    replica_is_true();
+
+    struct vm_replica_increment full = send_increment(VM_INCREMENT_FULL);
+    write_random(replica_file("next.qcow2"), 0, 1);
+    restart_with_state("{\"version\": 2}");
+    CHECK(RUN("cp", "-a", replica_file(""), "newer"));
+    CHECK(status().state == VM_REPLICA_NEWER && apply(full) == PPN_ERROR_VERSION);
+    CHECK(vm_replica_open(holder.replicas, &holder.record.id, &holder.record.config, &opened,
+                          NULL) == PPN_ERROR_VERSION);
+    CHECK(vm_replica_remove(replica(), NULL) == PPN_ERROR_REFUSED);
+    is_not_started(PPN_ERROR_VERSION);
+    holder_restart();
+    CHECK(RUN("diff", "-r", replica_file(""), "newer"));
+}
+
+void test_damage(void)
+{
+    for (size_t i = 0; i < sizeof(damages) / sizeof(damages[0]); i++) {
+        printf("damage %zu\n", i);
+        if (i == 0 || i == 3)
+            begin_anew();
+        notices_and_heals(&damages[i], i % 2 == 0);
+    }
+    begin_anew();
+    notices_damage_under_an_increment();
+    notices_rot();
+    is_good_again_when_its_image_is_back();
+    does_not_vouch_for_an_image_that_was_damaged_before();
+    keeps_what_it_cannot_read();
+}

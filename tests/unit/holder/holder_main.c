@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: ISC
+/* vm_holder FOLDER [all-kills|full-disk]: the store of replicas, with real qemu-img and ppn-sums. */
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "holder_rig.h"
+
+int main(int argc, char **argv)
+{
+    char *program = realpath(argv[0], NULL);
+    if (argc < 2 || !program || chdir(argv[1]) != 0)
+        abort();
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    ppn_log_level_set(PPN_LOG_ERROR);
+    holder_open();
+    if (argc == 4) {
+        free(program);
+        return work_until_killed(argv[2], (uint32_t)strtoul(argv[3], NULL, 10));
+    }
+    if (argc == 2) {
+        test_sums(3);
+        test_increments();
+        test_damage();
+        test_promotion();
+        test_kills(program, 5);
+    } else if (strcmp(argv[2], "full-disk") == 0) {
+        test_full_disk();
+    } else {
+        test_sums(60);
+        test_kills(program, 1);
+    }
+    holder_close();
+    free(program);
+    puts("vm_holder: ok");
+    return 0;
+}

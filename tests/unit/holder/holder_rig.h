@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A holder with real qemu-img and ppn-sums, and a source that is only a raw file: the truth. Each
+ * increment is cut from it. The test runs in its own folder, and the holder's state is in ./holder. */
+
+#include "../vm/move_rig.h"
+#include "base/random.h"
+#include "vm/replica/vm_replica.h"
+#include "vm/replica/vm_sums.h"
+
+enum { KIB = 1024, MIB = 1024 * KIB, BLOCK = 64 * KIB, BASE_BYTES = MIB, DISK_BYTES = 8 * MIB };
+
+struct holder {
+    struct vm_host *host;
+    struct vm_replicas *replicas;
+    struct vm_record record; /* of the source's VM */
+    struct ppn_random random;
+    struct vm_replica_origin origin; /* of the last increment that was made */
+    uint32_t changes;                /* calls of the hook */
+};
+extern struct holder holder;
+
+/* Makes the loop and the record, and the base image unless it is there. */
+void holder_open(void);
+void holder_close(void);
+void holder_start(void);
+void holder_stop(void);
+void holder_restart(void);
+
+struct vm_replica *replica(void);
+struct vm_replica_status status(void);
+/* Valid until the fourth call after it. "": the folder. */
+const char *replica_file(const char *name);
+bool at_point(const struct ppn_request_id *point);
+
+/* Writes random bytes or zeros, and notes the blocks for the next increment. */
+void guest_writes(uint64_t offset, size_t size, bool zeros);
+void guest_resizes(uint64_t bytes);
+/* A pack of holder.record: at this path, or where the holder expects it. */
+void write_pack(const char *path);
+void send_pack(void);
+/* Puts the files there, and describes them. A resync asks for the sums first. */
+struct vm_replica_increment send_increment(enum vm_increment_kind kind);
+enum ppn_error apply(struct vm_replica_increment increment);
+/* A new source, and a GOOD replica of it with data in its disk. */
+void begin_anew(void);
+
+/* Whether plain qemu-img reads this raw file in the replica's disk. */
+bool replica_equals(const char *raw);
+/* It is GOOD at the last point, passes `check`, and equals the truth. */
+void replica_is_true(void);
+
+void write_random(const char *path, uint64_t offset, size_t size);
+void flip(const char *path, uint64_t offset);
+uint64_t file_size(const char *path);
+/* Waits for ppn-sums; rig.failure has its failure. */
+struct vm_sums_result run_sums(struct vm_sums_config config);
+
+void test_sums(uint32_t rounds);
+void test_increments(void);
+void test_damage(void);
+void test_promotion(void);
+void test_kills(const char *program, uint32_t stride);
+void test_full_disk(void);
+/* In a process of its own, which kills itself after so many turns of its loop. */
+int work_until_killed(const char *work, uint32_t turns);
