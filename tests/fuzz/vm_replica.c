@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+
+#include "fuzz.h"
+#include "vm/replica/vm_replica_facts.h"
+#include "vm/replica/vm_replica_pack.h"
+#include "vm/replica/vm_sums.h"
+#include "vm/replica/vm_sums_chain.h"
+
+enum { PIECE = 4096, PIECES = 16, SMALL_DISK = 64 * 1024 * 1024 };
+
+static const struct ppn_request_id id = {{7}};
+
+static bool read_input(void *context, uint64_t offset, uint8_t *bytes, size_t size)
+{
+    const struct ppn_slice *input = context;
+    PPN_ASSERT(size > 0 && offset < input->size && size <= input->size - offset);
+    memcpy(bytes, input->data + offset, size);
+    return true;
+}
+
+/* What a scan skips must read as zeros. */
+static void disk(struct ppn_slice input)
+{
+    struct vm_chain_file file = {{read_input, &input, input.size}, IMAGE_QCOW2, NULL};
+    struct vm_chain *chain = NULL;
+    uint8_t piece[PIECE];
+    if (vm_chain_open(&file, 1, NULL, &chain, NULL))
+        return;
+    for (uint64_t offset = 0; offset < (uint64_t)PIECES * PIECE; offset += PIECE) {
+        struct vm_chain_cover cover = vm_chain_cover(chain, offset, PIECE);
+        bool zeros = vm_chain_read(chain, 0, offset, piece, PIECE) && ppn_all_zero(piece, PIECE);
+        PPN_ASSERT(cover.data || zeros);
+        if (vm_chain_disk_bytes(chain) > SMALL_DISK)
+            continue;
+        uint64_t next = vm_chain_next(chain, 0, offset, false);
+        PPN_ASSERT(next >= offset && cover.data == (next < offset + PIECE));
+        PPN_ASSERT(vm_chain_next(chain, 0, offset, true) <= next);
+    }
+    free(chain);
+}
+
+static void state(struct ppn_slice input)
+{
+    struct vm_replica_facts facts;
+    if (vm_replica_facts_parse(input, &id, &facts))
+        return;
+    char *text = vm_replica_facts_text(&id, &facts);
+    PPN_ASSERT(vm_replica_facts_parse(ppn_slice(text, strlen(text)), &id, &facts) == PPN_OK);
+    free(text);
+}
+
+/* The files of a replica: a disk or an increment, a pack, its state, a table of sums. */
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static struct vm_replica_pack pack;
+    struct ppn_slice input = ppn_slice(data, size);
+    uint8_t header[VM_SUMS_HEADER];
+    uint32_t bits = 0;
+    disk(input);
+    state(input);
+    if (!vm_replica_pack_parse(input, &id, &pack, NULL))
+        PPN_ASSERT(pack.seed.data > data && pack.seed.data + pack.seed.size < data + size);
+    if (!vm_sums_header_parse(input, &bits)) {
+        vm_sums_header(bits, header);
+        PPN_ASSERT(memcmp(header, data, sizeof(header)) == 0);
+    }
+    return 0;
+}

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: ISC
+/* The formats of a replica. The samples are the seeds of its fuzzer, and show what version 1 is. */
+
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "../../fuzz/fuzz.h"
+#include "base/random.h"
+#include "os/os_file.h"
+#include "vm/replica/vm_replica_facts.h"
+#include "vm/replica/vm_replica_pack.h"
+#include "vm/replica/vm_sums.h"
+
+static const struct ppn_request_id id = {{7}}, other_id = {{8}};
+
+struct sample {
+    uint8_t *bytes;
+    size_t size;
+};
+
+static struct sample sample(const char *name)
+{
+    char path[OS_PATH_MAX];
+    struct sample file = {0};
+    cr_assert(!os_path_join(path, sizeof(path), SAMPLES, name));
+    cr_assert(!os_file_read(path, 1 << 20, &file.bytes, &file.size, NULL));
+    return file;
+}
+
+Test(replica_formats, no_flipped_bit_changes_the_state_unnoticed)
+{
+    struct sample file = sample("state");
+    struct ppn_slice text = ppn_slice(file.bytes, file.size);
+    struct vm_replica_facts facts;
+    cr_assert_eq(vm_replica_facts_parse(text, &other_id, &facts), PPN_ERROR_INVALID);
+    cr_assert_eq(vm_replica_facts_parse(text, &id, &facts), PPN_OK);
+    cr_assert(facts.origin.epoch == 2 && facts.disk_bytes == 8 << 20);
+    cr_assert_str_eq(facts.name, "web");
+    char *again = vm_replica_facts_text(&id, &facts);
+    cr_assert_str_eq(again, (const char *)file.bytes);
+    for (size_t bit = 0; bit < 8 * file.size; bit++) {
+        file.bytes[bit / 8] ^= 1 << (bit % 8);
+        cr_assert_neq(vm_replica_facts_parse(text, &id, &facts), PPN_OK, "bit %zu", bit);
+        file.bytes[bit / 8] ^= 1 << (bit % 8);
+    }
+    free(again);
+    free(file.bytes);
+}
+
+Test(replica_formats, a_pack_must_be_whole_and_of_this_vm)
+{
+    static struct vm_replica_pack pack;
+    struct sample file = sample("pack");
+    cr_assert(!vm_replica_pack_parse(ppn_slice(file.bytes, file.size), &id, &pack, NULL));
+    cr_assert(pack.seed.size == 4 && pack.variables.size == 0);
+    cr_assert_str_eq(pack.record.config.name, "web");
+    cr_assert(vm_replica_pack_parse(ppn_slice(file.bytes, file.size), &other_id, &pack, NULL));
+    for (size_t size = 0; size <= file.size + 1; size++)
+        cr_assert_eq(vm_replica_pack_parse(ppn_slice(file.bytes, size), &id, &pack, NULL),
+                     size == file.size ? PPN_OK : PPN_ERROR_INVALID);
+    free(file.bytes);
+}
+
+Test(replica_formats, a_sum_is_blake2b_or_one_of_two_marks)
+{
+    static const uint8_t zeros[100];
+    char hex[(2 * VM_SUM_BYTES) + 1];
+    struct vm_sum abc = vm_sum_of(ppn_slice("abc", 3)), unreadable = vm_sum_unreadable();
+    struct vm_sum nothing = vm_sum_of(ppn_slice(zeros, sizeof(zeros)));
+    ppn_hex(abc.bytes, sizeof(abc.bytes), hex);
+    cr_assert_str_eq(hex, "cf4ab791c62b8d2b2109c90275287816"); /* b2sum -l 128 */
+    cr_assert(vm_sum_is_zero(&nothing) && vm_sum_matches(&nothing, &nothing));
+    cr_assert(!vm_sum_matches(&abc, &nothing) && !vm_sum_matches(&unreadable, &unreadable));
+}
+
+Test(replica_formats, a_newer_table_is_told_from_a_damaged_one)
+{
+    struct sample file = sample("sums");
+    struct ppn_slice header = ppn_slice(file.bytes, file.size);
+    uint32_t bits = 0;
+    cr_assert(!vm_sums_header_parse(header, &bits) && bits == VM_REPLICA_BLOCK_BITS);
+    file.bytes[VM_SUMS_HEADER - 1] = VM_SUMS_BITS_MAX + 1;
+    cr_assert_eq(vm_sums_header_parse(header, &bits), PPN_ERROR_INVALID);
+    file.bytes[VM_SUMS_HEADER - 5] = 2;
+    cr_assert_eq(vm_sums_header_parse(header, &bits), PPN_ERROR_VERSION);
+    free(file.bytes);
+}
+
+static enum ppn_error count_entry(void *context, const struct vm_sums_entry *entry)
+{
+    *(uint64_t *)context += entry->block;
+    return PPN_OK;
+}
+
+/* A ppn-sums that was taken over can write any list. */
+Test(replica_formats, a_list_must_rise_and_stay_inside_the_disk)
+{
+    enum { BLOCKS = 6, ENTRIES = 3 };
+    char path[] = "/tmp/ppn-list.XXXXXX";
+    int fd = mkstemp(path);
+    struct ppn_random random;
+    ppn_random_init(&random, 1);
+    for (uint32_t round = 0; round < 1000; round++) {
+        uint8_t bytes[ENTRIES * VM_SUMS_ENTRY];
+        uint64_t blocks[ENTRIES], sum = 0;
+        for (size_t i = 0; i < ENTRIES; i++) {
+            blocks[i] = ppn_random_below(&random, BLOCKS + 1);
+            vm_sums_entry_encode(&(struct vm_sums_entry){.block = blocks[i]},
+                                 bytes + (i * VM_SUMS_ENTRY));
+        }
+        size_t size = sizeof(bytes) - (round % 4 == 0);
+        cr_assert(pwrite(fd, bytes, size, 0) == (ssize_t)size && ftruncate(fd, (off_t)size) == 0);
+        bool valid = size == sizeof(bytes) && blocks[0] < blocks[1] && blocks[1] < blocks[2] &&
+                     blocks[2] < BLOCKS;
+        cr_assert_eq(vm_sums_each(path, BLOCKS, count_entry, &sum, NULL),
+                     valid ? PPN_OK : PPN_ERROR_INVALID);
+        cr_assert(!valid || sum == blocks[0] + blocks[1] + blocks[2]);
+    }
+    cr_assert(close(fd) == 0 && unlink(path) == 0);
+}
+
+Test(replica_formats, the_properties_of_the_fuzzer_hold_for_spoiled_samples)
+{
+    static const char *const names[] = {"disk", "compressed", "pack", "state"};
+    struct ppn_random random;
+    ppn_random_init(&random, 2);
+    for (uint32_t round = 0; round < 600; round++) {
+        struct sample file = sample(names[round % 4]);
+        /* The header and the tables of these disks begin at sectors. */
+        for (uint32_t i = 0; i < 3; i++) {
+            size_t at =
+                (ppn_random_below(&random, 16) * 512) + ppn_random_below(&random, i ? 16 : 112);
+            file.bytes[at % file.size] ^= 1 << ppn_random_below(&random, 8);
+        }
+        cr_assert_eq(LLVMFuzzerTestOneInput(file.bytes, file.size - (round % 7)), 0);
+        free(file.bytes);
+    }
+}
