@@ -131,6 +131,9 @@ enum vm_hold_guest vm_hold_guest(const struct vm_hold *hold)
 
 void vm_hold_allow_start(struct vm_hold *hold, bool allowed)
 {
+    struct vm_instance *instance = vm_instance_find(hold->host, &hold->id);
+    if (instance && allowed && !hold->may_start)
+        instance->shared_at = os_now(hold->host->loop);
     hold->may_start = allowed;
     tell_core(hold);
 }

@@ -57,6 +57,7 @@ struct vm_instance {
     struct vm_console *console;
     struct vm_console *channel;      /* one viewer at a time */
     struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */
+    struct ppn_instant shared_at;    /* when its hold last allowed starts */
     char growth_problem[PPN_REASON_MAX + 1]; /* why its disk did not grow (vm_growth.c) */
     uint64_t log_base;
     bool log_trimming; /* log_base is about to rise */

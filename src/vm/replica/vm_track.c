@@ -18,7 +18,8 @@ enum {
     /* Of each of these at one time, so that short rounds never wait for other VMs' long ones. */
     WHOLE_DISKS_MAX = 2,
     OWN_QEMUS_MAX = 3,
-    DEATHS_MAX = 3 /* of QEMU in one request */
+    HEAD_START_S = 10,
+    TRIES_MAX = 3 /* of one request, if QEMU ends or refuses */
 };
 
 struct stamp {
@@ -33,7 +34,7 @@ struct vm_track_round {
     char sums_path[VM_PATH_MAX + 1];
     struct vm_track_request request; /* without `done`: none is open. `vm` is always set */
     uint64_t turn;
-    uint32_t deaths;
+    uint32_t tries;
     bool gone, forgotten; /* its bitmaps are to go; they have gone */
     /* Of a VM that is off: the point that its disk had with this stamp. */
     struct stamp stamp;
@@ -78,11 +79,20 @@ static struct vm_instance *living(const struct vm_host *host, const struct ppn_r
     return instance;
 }
 
+/* A task that allows starts only reads the disk, which may take hours. Its qemu-img gets a head start,
+ * because it cannot open a disk whose list of bitmaps is being written. */
+static bool is_held(const struct vm_instance *instance)
+{
+    struct ppn_instant from = ppn_after(instance->shared_at, ppn_seconds(HEAD_START_S));
+    return instance->vm.kept_off ||
+           (instance->vm.hold[0] && !ppn_due(from, os_now(instance->host->loop)));
+}
+
 static bool others_go_first(const struct vm_instance *instance)
 {
     const struct vm *vm = &instance->vm;
     const struct vm_transit *transit = &vm->record.transit;
-    if (vm->hold[0] || instance->departing || transit->overlays > 0 || transit->merging ||
+    if (is_held(instance) || instance->departing || transit->overlays > 0 || transit->merging ||
         transit->sealed || (instance->host->growth_look && vm_disk_due(vm)))
         return true;
     if (instance->find_tries > 0 || vm->record.status.state == PPN_VM_PREPARED)
@@ -248,6 +258,16 @@ static void release(const struct job *job, struct vm_instance *instance)
     vm_instance_continue(instance);
 }
 
+/* A QEMU that is ending answers with all kinds of errors. */
+static bool tries_again(const struct job *job, enum ppn_error error)
+{
+    const struct vm_instance *instance = living(job->tracks->host, &job->session.script.id);
+    if (!instance || error == PPN_ERROR_CANCELLED || others_go_first(instance))
+        return true;
+    return (error == PPN_ERROR_CLOSED || error == PPN_ERROR_REFUSED || !job->session.tidy) &&
+           ++job->sink->tries < TRIES_MAX;
+}
+
 static void on_done(void *context, const struct ppn_failure *failure)
 {
     struct job *job = context;
@@ -256,26 +276,27 @@ static void on_done(void *context, const struct ppn_failure *failure)
     const struct vm_session *session = &job->session;
     struct vm_increment increment = session->increment;
     struct vm_instance *instance = vm_instance_find(tracks->host, &session->script.id);
-    enum ppn_error error = failure ? failure->code : PPN_OK;
-    bool takes = job->takes;
+    struct ppn_failure why = failure ? *failure : (struct ppn_failure){0};
+    bool takes = job->takes, again = sink && failure && tries_again(job, why.code);
+    if (why.code == PPN_ERROR_NOT_FOUND) /* the VM is still here, or `again` is set */
+        why.code = PPN_ERROR_IO;
     if (session->off)
         note_stamps(job, stamp_of(instance),
-                    takes && sink && !error && increment.outcome != VM_TRACK_UNKNOWN_POINT);
-    if (takes && (error || !sink))
+                    takes && sink && !failure && increment.outcome != VM_TRACK_UNKNOWN_POINT);
+    if (takes && (failure || !sink))
         delete_files(tracks->host, &session->script.id, session->sink);
-    if (instance && !takes && error && error != PPN_ERROR_CANCELLED && error != PPN_ERROR_CLOSED)
-        ppn_log(PPN_LOG_WARN, "vm-bitmaps", "vm=%s %s", instance->vm.record.config.name,
-                failure->text);
+    if (instance && !takes && failure && !again && why.code != PPN_ERROR_CLOSED)
+        ppn_log(PPN_LOG_WARN, "vm-bitmaps", "vm=%s %s", instance->vm.record.config.name, why.text);
     if (instance)
         release(job, instance);
     free_job(job);
     look_soon(tracks);
-    if (!sink || error == PPN_ERROR_CANCELLED)
+    if (!sink || again)
         return;
-    if (!takes)
+    if (takes)
+        answer(sink, failure ? NULL : &increment, failure ? &why : NULL);
+    else
         sink->forgotten = sink->gone;
-    else if (error != PPN_ERROR_CLOSED || ++sink->deaths >= DEATHS_MAX)
-        answer(sink, error ? NULL : &increment, failure);
 }
 
 /* sink NULL: it tidies up. */
@@ -431,7 +452,7 @@ enum ppn_error vm_track_take(struct vm_host *host, const struct vm_track_request
     sink->request.sums_path = sink->sums_path;
     sink->request.block_bytes = block;
     sink->turn = ++host->tracks->turns;
-    sink->deaths = 0;
+    sink->tries = 0;
     sink->gone = sink->forgotten = false;
     look_soon(host->tracks);
     *round = sink;

@@ -20,7 +20,8 @@
  *   its receipt may be lost at any moment.
  * - A sink has at most one increment here. Its next request deletes it.
  * - A round leaves VM_TRACK_RESERVE times the room at which paused guests go on (vm_start.h).
- * - No round runs while a task holds the VM (vm_hold.h), or it moves or grows; requests wait.
+ * - No round runs while a task keeps the VM from starting (vm_hold.h), or it moves or grows.
+ *   Requests wait.
  *
  *   what happens                           then
  *   the sink hangs, or is away for weeks   one file waits, and the bitmaps collect the rest
@@ -28,7 +29,7 @@
  *                                          the bitmaps of a running guest are still good
  *   QEMU is killed, or the power fails     UNKNOWN_POINT
  *   revert, move, takeover                 UNKNOWN_POINT
- *   snapshot, resize, clone, start, stop   the round is given up, and begins again by itself
+ *   snapshot, resize, move, start, stop    the round is given up, and begins again by itself
  *   the disk fills up                      NO_SPACE; the file is deleted, the bitmaps stay */
 
 #include <stdbool.h>

@@ -111,10 +111,17 @@ void vm_session_connect(struct vm_script *script)
         vm_script_call(script, steps);
 }
 
+/* Until it answers, SIGTERM would kill it with its bitmaps in use. */
+static void await_start(struct vm_script *script)
+{
+    vm_session_of(script)->closing = true;
+    if (script->qmp)
+        await_monitor(script);
+}
+
 static void quit(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
-    session->closing = true;
     vm_qmp_close(script->qmp);
     script->qmp = NULL;
     if (session->qemu)
@@ -129,7 +136,7 @@ static void await_exit(struct vm_script *script)
 
 void vm_session_disconnect(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {quit, await_exit, NULL};
+    static vm_script_step *const steps[] = {await_start, quit, await_exit, NULL};
     vm_script_call(script, steps);
 }
 

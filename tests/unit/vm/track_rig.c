@@ -26,11 +26,11 @@ static void on_reply(void *context, json_t *result, const struct ppn_failure *fa
 {
     if (failure)
         rig.failure = *failure;
-    CHECK(!failure);
-    *(json_t **)context = json_incref(result);
+    *(json_t **)context = failure ? json_null() : json_incref(result);
 }
 
-json_t *qmp(const char *name, json_t *arguments)
+/* null: QEMU has refused it. */
+static json_t *try_qmp(const char *name, json_t *arguments)
 {
     struct vm_qmp_call call = {0};
     json_t *result = NULL;
@@ -41,6 +41,13 @@ json_t *qmp(const char *name, json_t *arguments)
             .name = name, .arguments = arguments, .done = on_reply, .context = (void *)&result});
     while (!result)
         os_loop_turn(rig.loop);
+    return result;
+}
+
+json_t *qmp(const char *name, json_t *arguments)
+{
+    json_t *result = try_qmp(name, arguments);
+    CHECK(!json_is_null(result));
     return result;
 }
 
@@ -179,6 +186,32 @@ void sink_ask(struct sink *sink, enum vm_track_kind kind)
                                        .done = on_increment,
                                        .context = sink};
     CHECK(!vm_track_take(here->host, &request, &sink->round, &rig.failure) && sink->round);
+}
+
+static void set_speed(int bytes_per_s)
+{
+    json_decref(try_qmp("block-job-set-speed",
+                        json_pack("{s:s, s:i}", "device", "increment", "speed", bytes_per_s)));
+}
+
+/* The job may be quicker than this process; then it is tried again. */
+void sink_ask_for_ever(struct sink *sink, const char *change)
+{
+    for (json_int_t left = 0; left < (json_int_t)(16 * MIB);) {
+        if (!sink->round) {
+            guest_io("%s", change);
+            sink_ask(sink, VM_TRACK_CHANGES);
+        }
+        set_speed(1);
+        json_t *jobs = qmp("query-block-jobs", NULL), *job = json_array_get(jobs, 0);
+        bool slow = json_integer_value(json_object_get(job, "speed")) == 1;
+        left = slow ? json_integer_value(json_object_get(job, "len")) -
+                          json_integer_value(json_object_get(job, "offset"))
+                    : 0;
+        json_decref(jobs);
+        if (slow && left < (json_int_t)(16 * MIB))
+            set_speed(0);
+    }
 }
 
 enum vm_track_outcome sink_wait(struct sink *sink)

@@ -37,6 +37,8 @@ void guest_pauses(bool paused);
 size_t bitmap_count(void);
 
 void sink_ask(struct sink *sink, enum vm_track_kind kind);
+/* Makes a large change with guest_io, and begins a round whose job does not end by itself. */
+void sink_ask_for_ever(struct sink *sink, const char *change);
 enum vm_track_outcome sink_wait(struct sink *sink);
 void sink_apply(struct sink *sink);
 /* The three above; it applies only what was taken. */

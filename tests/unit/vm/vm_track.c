@@ -86,6 +86,8 @@ static void snapshot(enum vm_snapshot_verb verb, const char *name)
     rig.ended = false;
     CHECK(!vm_snapshot_begin(hold, &request, &op, &rig.failure) && rig_outcome() == PPN_OK);
     vm_hold_release(hold);
+    if (verb == VM_SNAPSHOT_REVERT) /* the guest's numbers go back */
+        CHECK(truncate(node_file(here, "vms", "console.log"), 0) == 0);
 }
 
 static uint64_t grow(uint64_t more_bytes)
@@ -97,18 +99,6 @@ static uint64_t grow(uint64_t more_bytes)
     UNTIL(vm_growth_outcome(growth, &rig.spec.id, &rig.failure) != PPN_ERROR_BUSY);
     CHECK(vm_growth_outcome(growth, &rig.spec.id, &rig.failure) == PPN_OK);
     return record.config.demand.disk_bytes;
-}
-
-/* Begins a round whose job does not end by itself, and returns when that runs. */
-static void ask_for_ever(void)
-{
-    sink_ask(&copy, VM_TRACK_CHANGES);
-    for (bool runs = false; !runs;) {
-        json_t *jobs = qmp("query-jobs", NULL);
-        runs = json_array_size(jobs) > 0;
-        json_decref(jobs);
-        CHECK(copy.round);
-    }
 }
 
 /* Begins a round, and returns once it has made its file, or has begun if the VM is off. */
@@ -281,6 +271,20 @@ static void grows(void)
     puts("a disk grows, running or not, also with broken bitmaps");
 }
 
+static void goes_on_beside_an_export(void)
+{
+    struct vm_hold *hold = NULL;
+    guest_writes(5);
+    CHECK(!vm_hold_take(here->host, &rig.spec.id, "a test", NULL, NULL, &hold, &rig.failure));
+    sink_ask(&copy, VM_TRACK_CHANGES);
+    guest_counts(here);
+    CHECK(copy.round && !has_increments());
+    vm_hold_allow_start(hold, true);
+    CHECK(sink_wait(&copy) == VM_TRACK_TAKEN && sink_follows(&copy));
+    vm_hold_release(hold);
+    puts("rounds wait for a task, unless that only reads the disk");
+}
+
 static void reverts_with_broken_bitmaps(void)
 {
     stop_guest(SIGTERM);
@@ -438,7 +442,7 @@ static bool strike(enum fault fault, bool off)
         stop_guest(fault == KILL ? SIGKILL : SIGTERM);
         start_guest();
     }
-    return fault != KILL;
+    return fault != KILL && !(fault == RESTART && off); /* its QEMU may have just begun */
 }
 
 /* One fault after the other, each one turn of the loop later. */
@@ -472,10 +476,7 @@ static void survives_each_turn(enum vm_track_kind kind, bool off)
 
 static void ends_the_job_of_a_dead_daemon(void)
 {
-    guest_io("write -q -P 8 1025M 200M");
-    ask_for_ever();
-    json_decref(
-        qmp("block-job-set-speed", json_pack("{s:s, s:i}", "device", "increment", "speed", 1)));
+    sink_ask_for_ever(&copy, "write -q -P 8 1025M 100M");
     guest_counts(here);
     restart_daemon();
     snapshot(VM_SNAPSHOT_TAKE, "after");
@@ -503,12 +504,12 @@ static void never_fills_the_disk(void)
     UNTIL(!copy.round);
     CHECK(copy.failure.code == PPN_ERROR_NO_SPACE && strstr(copy.failure.text, "MiB more"));
     CHECK(!has_increments() && ftruncate(filler, 0) == 0);
-    ask_for_ever();
-    json_decref(
-        qmp("block-job-set-speed", json_pack("{s:s, s:i}", "device", "increment", "speed", 1)));
+    sink_ask_for_ever(&copy, "write -q -P 8 1025M 100M");
     fill_disk(filler, -(int64_t)MIB);
     UNTIL(!copy.round);
-    CHECK(copy.failure.code == PPN_ERROR_NO_SPACE && !has_increments() && bitmap_count() == 2);
+    rig.failure = copy.failure;
+    CHECK(copy.failure.code == PPN_ERROR_NO_SPACE && !has_increments());
+    CHECK(bitmap_count() == 1);
     guest_counts(here);
     close(filler);
     CHECK(sink_follows(&copy));
@@ -538,10 +539,11 @@ int main(int argc, char **argv)
         lets_a_snapshot_go_first();
         grows();
         costs_what_changed();
+        goes_on_beside_an_export();
         reverts_with_broken_bitmaps();
         ends_the_job_of_a_dead_daemon();
         snapshot(VM_SNAPSHOT_REMOVE, "after");
-        guest_io("discard -q 1025M 200M");
+        guest_io("discard -q 1025M 100M");
         forgets_sinks();
         goes_into_the_trash();
     } else if (strcmp(argv[2], "moves") == 0) {
