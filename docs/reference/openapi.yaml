@@ -194,6 +194,87 @@ paths:
                         text: { type: string }
                         fix: { type: string }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/takeover:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    post:
+      operationId: node_takeover
+      summary: Starts the VMs of a dead machine from their copies
+      description: |
+        Makes a plan, and without "dry_run" begins a task for each VM that has no problem, on the node that has its copy.
+        The machine may have been revoked. Fails with `conflict` while any member reaches it, and with `busy` until it is
+        certain that none does. The node that is asked needs the right `operate`, and must not be rented. Repeating the
+        request takes no VM twice.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                dry_run: { type: boolean }
+                stopped: { type: boolean, description: start none of them }
+                vms: { type: array, items: { type: string }, description: 'only these, by name or id; "VM@NODE" means the copy on that node' }
+      responses:
+        "200":
+          description: The plan
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, node, node_id, dry_run, vms, silent]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  node: { type: string }
+                  node_id: { type: string }
+                  dry_run: { type: boolean }
+                  silent: { type: array, items: { type: string }, description: members that did not answer }
+                  vms:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, name, problem, fix]
+                      properties:
+                        id: { type: string }
+                        name: { type: string }
+                        problem: { type: string, description: why it cannot come back; empty if it can }
+                        fix: { type: string }
+                        warning: { type: string }
+                        node: { type: string, description: that has the copy }
+                        node_id: { type: string }
+                        rented: { type: boolean }
+                        data_age_ms: { type: integer, description: the copy has all that the guest wrote before this long ago }
+                        start: { type: boolean }
+                        task: { $ref: '#/components/schemas/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+    get:
+      operationId: node_takeover_report
+      x-from: members
+      summary: For members; what this node hears of that machine, and the copies of its VMs here
+      responses:
+        "200":
+          description: The report
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, life, offers]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  life: { type: string, enum: [none, unsure, machine, daemon] }
+                  offers: { type: array, items: { type: object } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/takeovers:
+    post:
+      operationId: takeover_order
+      x-from: members
+      summary: For members; begins the takeover of one VM that the asker has signed
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [order], properties: { order: { type: object } } }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/nodes/{who}/cordon:
     parameters:
       - { $ref: '#/components/parameters/who' }
@@ -1237,7 +1318,7 @@ components:
       type: object
       required: [code, text, fix]
       properties:
-        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-domains, disk-low, disk-failed, peer-refuses, newer-version, vm-doubted, clock-off] }
+        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, clock-off] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
     Node:

@@ -41,6 +41,7 @@
 /* Commands that are defined beside their options. */
 extern const struct cli_command cli_kill;
 extern const struct cli_command cli_drain;
+extern const struct cli_command cli_takeover;
 extern const struct cli_command cli_what_if;
 extern const struct cli_command cli_move;
 extern const struct cli_command cli_protect, cli_copies;
@@ -221,6 +222,7 @@ const struct cli_command *const cli_commands[] = {
     COMMAND("uncordon", "NODE", "Lets a node take new VMs again", "", cmd_uncordon,
             CLI_GROUP_MACHINES, "ppn uncordon attic\n"),
     &cli_drain,
+    &cli_takeover,
     &cli_what_if,
     COMMAND("vms-off", "",
             "Shuts down all VMs of this machine and waits; they start again with ppn-node", "",

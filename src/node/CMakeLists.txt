@@ -36,6 +36,9 @@ ppn_library(node_reach SOURCES ${sources}
 file(GLOB sources CONFIGURE_DEPENDS replica/*.c)
 ppn_library(node_replica SOURCES ${sources}
     LINK ppn_node_membership ppn_node_spawn ppn_replica)
+file(GLOB sources CONFIGURE_DEPENDS takeover/*.c)
+ppn_library(node_takeover SOURCES ${sources}
+    LINK ppn_node_replica ppn_node_reach ppn_node_tasks)
 file(GLOB sources CONFIGURE_DEPENDS vms/copies/*.c)
 if(sources)
     ppn_library(node_copies SOURCES ${sources}
@@ -49,7 +52,7 @@ ppn_library(node_backup SOURCES ${sources}
 set_source_files_properties(backup/restic.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(node_api SOURCES ${sources}
-    LINK ppn_node_membership ppn_node_mesh ppn_node_spawn ppn_node_reach ppn_node_replica ppn_node_copies ppn_node_backup ppn_api)
+    LINK ppn_node_membership ppn_node_mesh ppn_node_spawn ppn_node_reach ppn_node_replica ppn_node_takeover ppn_node_copies ppn_node_backup ppn_api)
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(node SOURCES ${sources}

@@ -89,6 +89,10 @@ enum ppn_error node_open_backups(struct node *node, struct ppn_failure *failure)
 /* After the tasks have closed. */
 void node_close_backups(struct node *node);
 
+/* ---- open_takeovers.c: one of the openers of open_copies.c, after the replicas ---- */
+
+enum ppn_error node_open_takeovers(struct node *node, struct ppn_failure *failure) PPN_CHECK;
+
 /* ---- open_host_facts.c: opens host_facts.c and implements its hooks ---- */
 
 /* Call it after node_open_vms. */

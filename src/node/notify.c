@@ -75,6 +75,7 @@ static void state_changed(struct node *node, const struct node_change *change)
         node_shared_sync_meet(node->flows.shared_sync, &change->node);
         remember_path(node, &change->node);
     }
+    node_tell_alarms(&node->pool);
     node_spawn_member(node->flows.spawn, &change->node, fleet_state(change->state));
     node_replicas_touch(node->flows.replicas);
     node_names_touch(node->flows.names);

@@ -4,6 +4,7 @@
 #include "node/node.h"
 #include "node/replica/replica_link.h"
 #include "node/replica/replicas.h"
+#include "node/takeover/takeover.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/copies/copy.h"
 #include "node/vms/copies/move.h"
@@ -74,6 +75,7 @@ static open_fn *const openers[] = {
     open_growth,
     open_replicas,
     open_moves_and_copies,
+    node_open_takeovers,
     node_open_backups,
     NULL,
 };
@@ -102,6 +104,8 @@ void node_close_copies(struct node *node)
     node->flows.copies = NULL;
     node_moves_close(node->flows.moves);
     node->flows.moves = NULL;
+    node_takeovers_close(node->flows.takeovers);
+    node->flows.takeovers = NULL;
     node_replicas_close(node->flows.replicas);
     node->flows.replicas = NULL;
 }

@@ -1,6 +1,7 @@
 """The host's side of counter-guest.sh.
 
-counter.py collect LAB-FOLDER OUT-FOLDER   until ended: appends what each VM acknowledges, on any node, to OUT/ID
+counter.py collect LAB-FOLDER OUT-FOLDER   until ended: appends what each VM acknowledges, on any node, to OUT/ID,
+                                           and with the time in ms to OUT/ID.times
 counter.py holds DISK LINES [--snapshots]  fails unless the disk (or one of its snapshots) has each of the lines"""
 
 import contextlib
@@ -36,6 +37,8 @@ def collect(lab, out):
                     seen.add((vm, found[0]))
                     with (out / vm).open("ab") as lines:
                         lines.write(found[0] + b"\n")
+                    with (out / f"{vm}.times").open("ab") as times:
+                        times.write(b"%d %s\n" % (time.time() * 1000, found[0]))
             if deleted:
                 logs.pop(key)[0].close()
         time.sleep(0.1)

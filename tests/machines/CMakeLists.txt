@@ -21,9 +21,11 @@ if(NOT PPN_SANITIZE AND NOT PPN_COVERAGE)
     add_test(NAME machines_kernel_trixie COMMAND ${limit} 5280 ${CMAKE_CURRENT_SOURCE_DIR}/kernel trixie --long)
     add_test(NAME machines_kernel_nginx COMMAND ${limit} 5280 ${CMAKE_CURRENT_SOURCE_DIR}/kernel trixie --nginx)
     add_test(NAME machines_kernel_move COMMAND ${limit} 5280 ${CMAKE_CURRENT_SOURCE_DIR}/kernel trixie --move)
+    add_test(NAME machines_kernel_takeover COMMAND ${limit} 5280 ${CMAKE_CURRENT_SOURCE_DIR}/kernel trixie --takeover)
     add_test(NAME e2e_debian_trixie COMMAND ${limit} 2580 ${PROJECT_SOURCE_DIR}/tests/e2e/debian trixie)
     add_test(NAME machines_boot-faults_trixie COMMAND ${limit} 2580 env PPN_SUITE=trixie ${CMAKE_CURRENT_SOURCE_DIR}/boot-faults)
-    set(long machines_kernel_trixie machines_kernel_nginx machines_kernel_move e2e_debian_trixie machines_boot-faults_trixie)
+    set(long machines_kernel_trixie machines_kernel_nginx machines_kernel_move machines_kernel_takeover
+        e2e_debian_trixie machines_boot-faults_trixie)
     set_tests_properties(machines_kernel_bookworm ${long} PROPERTIES
         TIMEOUT 2700 SKIP_RETURN_CODE 77 COST 5000 LABELS "system;machines"
         ENVIRONMENT "PPN_BIN=${CMAKE_BINARY_DIR}/bin;PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images")

@@ -23,6 +23,9 @@
     X(what_if)                                                                                     \
     X(what_if_node)                                                                                \
     X(drain)                                                                                       \
+    X(takeover)                                                                                    \
+    X(takeover_report)                                                                             \
+    X(takeover_order)                                                                              \
     X(move)                                                                                        \
     X(clone)                                                                                       \
     X(export)                                                                                      \

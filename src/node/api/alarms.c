@@ -14,6 +14,7 @@
 #include "node/peers/refusals.h"
 #include "node/reach/domains.h"
 #include "node/reach/names.h"
+#include "node/takeover/takeover.h"
 #include "node/vms/directory.h"
 
 static void add(struct node_alarms *alarms, const char *code, const char *fix, const char *format,
@@ -186,6 +187,25 @@ static void add_disk_low(const struct node_pool *pool, struct node_alarms *alarm
         pool->options.state_dir);
 }
 
+static void add_orphans(const struct node_flows *flows, struct node_alarms *alarms)
+{
+    struct node_orphans orphans[NODE_ORPHANS_MAX];
+    uint32_t count = flows->takeovers != NULL
+                         ? node_takeover_orphans(node_takeovers_parts(flows->takeovers), orphans)
+                         : 0;
+    for (uint32_t i = 0; i < count; i++) {
+        char scratch[PPN_FINGERPRINT_TEXT], fix[NODE_ALARM_TEXT];
+        const char *name = node_member_name(flows->pool, &orphans[i].node, scratch);
+        (void)snprintf(fix, sizeof(fix), "if that machine is dead: ppn takeover %s", name);
+        if (orphans[i].count == 1)
+            add(alarms, "takeover", fix, "node %s is gone, and its VM %s can start from a copy",
+                name, orphans[i].first);
+        else
+            add(alarms, "takeover", fix, "node %s is gone, and %u of its VMs can start from copies",
+                name, orphans[i].count);
+    }
+}
+
 void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms)
 {
     struct admission_alarms found;
@@ -232,6 +252,7 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
             "check that haproxy is installed, and that no other program has TCP port 443 or 80: "
             "sudo apt install haproxy",
             "this machine does not pass on connections for published domains: %s", domains);
+    add_orphans(flows, alarms);
     add_disk_low(flows->pool, alarms);
     add_disks(flows, alarms);
     add_refusing(flows, alarms);

@@ -9,6 +9,7 @@
 #include "api/api_views.h"
 #include "node/membership/clocks.h"
 #include "node/membership/gossip.h"
+#include "node/takeover/takeover_orphans.h"
 
 struct node_flows;
 
@@ -20,7 +21,7 @@ enum {
     NODE_ALARMS_SINGLE = 7,       /* kinds of alarm that appear at most once */
     NODE_ALARMS_MAX = ADMISSION_CONTRADICTED_MAX + NODE_ALARMS_SINGLE + NODE_CLONES_MAX +
                       NODE_ALARMS_REFUSING_MAX + NODE_ALARMS_NEWER_MAX + NODE_ALARMS_DISKS_MAX +
-                      NODE_ALARMS_DOUBTED_MAX + NODE_CLOCKS_OFF_MAX,
+                      NODE_ALARMS_DOUBTED_MAX + NODE_CLOCKS_OFF_MAX + NODE_ORPHANS_MAX,
     NODE_ALARM_TEXT = 320
 };
 

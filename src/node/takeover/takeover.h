@@ -31,19 +31,28 @@
 
 #include "base/error.h"
 #include "base/vm.h"
+#include "node/tasks/tasks.h"
 
-struct node_move_parts;
-struct node_replicas;
+struct node_takeover_order;
+struct node_takeover_parts;
 struct node_takeovers;
-struct node_task_request;
 
 #define NODE_TAKEOVER_KIND "takeover"
 
 /* Registers the kind of task. `parts` is copied. NULL: out of memory. */
-struct node_takeovers *node_takeovers_open(const struct node_move_parts *parts,
-                                           struct node_replicas *replicas);
+struct node_takeovers *node_takeovers_open(const struct node_takeover_parts *parts);
 /* After node_tasks_close. NULL is allowed. */
 void node_takeovers_close(struct node_takeovers *takeovers);
+
+const struct node_takeover_parts *node_takeovers_parts(const struct node_takeovers *takeovers);
+
+/* Checks the order against the replica and the room here, and begins its task, whose id the grant
+ * names. `done` and the errors are as for node_task_begin. */
+enum ppn_error node_takeover_begin(struct node_takeovers *takeovers,
+                                   const struct node_takeover_order *order, node_task_fn *done,
+                                   void *context, struct ppn_failure *failure) PPN_CHECK;
+/* A new id for such a task. */
+struct ppn_request_id node_takeover_new_id(void);
 
 /* ---- by lease: neither function asks whether the VM's machine is alive ---- */
 

@@ -55,7 +55,7 @@ static const char *launches(void)
         {"a superseded copy runs after its machine lost its store",
          {SAYS(.standing = PPN_STANDING_SUPERSEDED), HERE},
          OWNERSHIP_TAKEN},
-        {"a VM with keepers runs without asking them",
+        {"a VM runs against terms that this version does not know",
          {SAYS(.epoch = 2), HERE, .record = &kept, .record_here = true},
          OWNERSHIP_TOO_NEW},
     };
@@ -139,9 +139,32 @@ static const char *attempts(void)
     return NULL;
 }
 
+static const char *takeovers(void)
+{
+    const struct ownership_signers own = {.issuer_rights = PPN_RIGHTS_OWN};
+    struct ppn_ownership_record taken = claimed, failed_over = claimed;
+    struct ppn_vm_ownership old = {0};
+    taken.kind = PPN_OWNERSHIP_TAKEOVER;
+    failed_over.kind = PPN_OWNERSHIP_FAILOVER;
+    taken.node = failed_over.node = moved.from;
+    if (!counts(&taken, own))
+        return "a person cannot give a VM to the holder of its copy";
+    if (counts(&failed_over, own))
+        return "a VM goes to another machine without a person";
+    if (counts(&taken, (struct ownership_signers){.issuer_rights = PPN_RIGHTS_ALL}))
+        return "a rented machine signs a takeover";
+    if (ownership_takeover_attempt(&old, &moved) <= moved.attempt)
+        return "the list of the dead machine is as good as that of the new one";
+    taken.attempt = ownership_takeover_attempt(&old, NULL);
+    if (ownership_judge(&(struct ownership_copy){.says = &old, HERE, .record = &taken}) !=
+        OWNERSHIP_TAKEN)
+        return "a machine that returns runs its old disk";
+    return NULL;
+}
+
 const char *stories_play(void)
 {
-    const char *(*const parts[])(void) = {launches, claims, signers, attempts};
+    const char *(*const parts[])(void) = {launches, claims, signers, attempts, takeovers};
     const char *broken = NULL;
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]) && broken == NULL; i++)
         broken = parts[i]();

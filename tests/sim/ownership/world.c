@@ -145,7 +145,7 @@ static void lie(struct node *node)
     if (kind == PPN_OWNERSHIP_MOVE) {
         record.from = record.issuer;
         record.node = id_of(below(world, RENTED));
-    } else if (kind == PPN_OWNERSHIP_CLAIM) {
+    } else if (kind != PPN_OWNERSHIP_LOST) {
         record.node = record.issuer;
     } else {
         record.ended_unix_ms = record.granted_unix_ms;
@@ -164,6 +164,30 @@ static void claim(struct node *node)
     node->world->outcome.forces += begin_write(node, WRITE_CLAIM, &record);
 }
 
+/* The holder of a replica may be the rented machine. Its disk is a foreign copy until the record is
+ * written. */
+static void take_over(struct node *asker, struct node *holder)
+{
+    struct world *world = asker->world;
+    const struct ppn_vm_ownership *says = &world->backup.says;
+    const struct ppn_ownership_record *had = highest(asker);
+    enum ppn_ownership_kind kind =
+        asker == holder && chance(world, 2) ? PPN_OWNERSHIP_FAILOVER : PPN_OWNERSHIP_TAKEOVER;
+    struct ppn_ownership_record record = sign(asker, kind, ownership_next_epoch(says, had));
+    record.node = id_of(holder->index);
+    record.attempt = ownership_takeover_attempt(says, had);
+    if (!holder->on || !reaches(asker, holder->index) || holder->disk.takes ||
+        holder->memory.takes || holder->memory.gives ||
+        (holder->disk.copy.present && !holder->disk.copy.trashed) ||
+        ownership_grant_state(&record, highest(holder)) != OWNERSHIP_GRANT_OPEN)
+        return;
+    expect(world, is_sound(&record, false), "the holder refuses a person's takeover");
+    if (!begin_write(holder, WRITE_CLAIM, &record))
+        return;
+    holder->disk.copy = (struct copy){.present = true, .data = world->backup.data};
+    world->outcome.forces++;
+}
+
 /* People force whether or not it is wise: the old holder may be off, cut off, or there. */
 static void force(struct node *node)
 {
@@ -174,7 +198,9 @@ static void force(struct node *node)
     if (node->index == RENTED || node->memory.gives || node->disk.takes || node->memory.takes ||
         node->memory.writing != WRITE_NONE)
         return;
-    if (what == 0) {
+    if (chance(world, 4)) {
+        take_over(node, &world->nodes[below(world, NODES)]);
+    } else if (what == 0) {
         struct ppn_ownership_record record = sign(
             node, PPN_OWNERSHIP_LOST,
             ownership_next_epoch(&world->nodes[below(world, NODES)].disk.copy.says, highest(node)));

@@ -20,6 +20,7 @@
 #include "os/os_loop.h"
 #include "os/os_process.h"
 #include "os/os_worker.h"
+#include "vm/host/vm_aside.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_host.h"
 #include "vm/host/vm_instance.h"
@@ -447,4 +448,36 @@ Test(trash, a_slot_belongs_to_one)
         vm_file_read(at("01890000-0000-7000-8000-000000000002"), VM_FILE_NAME, &second, &failure),
         PPN_OK);
     cr_expect_neq(first.slot, second.slot);
+}
+
+Test(trash, a_disk_that_is_set_aside_needs_no_write)
+{
+    struct ppn_vm_ownership superseded = {.epoch = 3, .standing = PPN_STANDING_SUPERSEDED};
+    struct ppn_request_id id;
+    struct ppn_vm_info info;
+    char uuid[PPN_UUID_TEXT], file[PPN_UUID_TEXT + 16], text[sizeof(disk) + 1];
+    cr_assert_eq(ppn_request_id_parse(VM, &id), PPN_OK);
+    make_vm();
+    open_host();
+    cr_assert_eq(vm_host_disown(t.host, &id, NULL), PPN_OK);
+    cr_expect_eq(vm_host_set_aside(t.host, &id), PPN_ERROR_CONFLICT, "it is not superseded");
+    cr_assert_eq(vm_host_own(t.host, &id, &superseded), PPN_OK);
+    while (!vm_host_written(t.host, &id))
+        os_loop_turn(t.loop);
+    struct ppn_request_id aside = vm_aside_id(&id, &superseded);
+    cr_assert_eq(vm_host_set_aside(t.host, &id), PPN_OK);
+    for (int start = 0; start < 2; start++) {
+        cr_expect_not(vm_host_find(t.host, &id, &info));
+        cr_assert(vm_host_find(t.host, &aside, &info));
+        cr_expect_eq(info.status.state, PPN_VM_TRASHED);
+        cr_expect_eq(info.ownership.standing, PPN_STANDING_SUPERSEDED);
+        cr_expect_eq(info.status.address.ipv6[0], 0, "it has the address of the other one");
+        close_host();
+        open_host();
+    }
+    close_host();
+    ppn_request_id_text(&aside, uuid);
+    (void)snprintf(file, sizeof(file), "%s/disk.qcow2", uuid);
+    cr_assert_eq(os_file_read_text(at(file), text, sizeof(text)), PPN_OK);
+    cr_expect_str_eq(text, disk);
 }

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "cli/common/cli_print.h"
+#include "cli/common/cli_task.h"
+
+/* A node that has just started needs a minute to know that another one is gone. */
+enum { UNSURE_PATIENCE_MS = 75000 };
+
+static bool has_problem(const json_t *vm)
+{
+    return cli_text(vm, "problem")[0] != '\0';
+}
+
+/* The texts may come from any member. */
+static void print_line(FILE *out, const char *start, const char *middle, const char *end)
+{
+    char line[2 * PPN_FAILURE_TEXT_MAX];
+    (void)snprintf(line, sizeof(line), "%s%s%s", start, middle, end);
+    cli_clean(line);
+    (void)fprintf(out, "%s.\n", line);
+}
+
+static void print_vm(FILE *out, const json_t *vm)
+{
+    const char *name = cli_text(vm, "name");
+    int64_t age_ms = cli_number(vm, "data_age_ms", 0), age_s = age_ms / 1000 + 1;
+    char age[2 * CLI_TEXT_MAX];
+    if (has_problem(vm)) {
+        print_line(out, name, " cannot come back: ", cli_text(vm, "problem"));
+        if (cli_text(vm, "fix")[0] != '\0')
+            print_line(out, "  ", "Way out: ", cli_text(vm, "fix"));
+        return;
+    }
+    /* Rounded up, because the age is a promise. */
+    if (age_s < 120)
+        (void)snprintf(age, sizeof(age), "%lld s", (long long)age_s);
+    else if (age_s < 7200)
+        (void)snprintf(age, sizeof(age), "%lld minutes", (long long)(age_s + 59) / 60);
+    else
+        (void)snprintf(age, sizeof(age), "%lld hours", (long long)(age_s + 3599) / 3600);
+    (void)fprintf(out, "%s will %s on %s%s, with data that is at most %s old.\n", name,
+                  cli_flag(vm, "start") ? "run" : "be stopped", cli_text(vm, "node"),
+                  cli_flag(vm, "rented") ? ", a rented machine" : "", age);
+    if (cli_text(vm, "warning")[0] != '\0')
+        print_line(out, "  ", "But ", cli_text(vm, "warning"));
+}
+
+/* "ID@NODE" for each VM that can come back, so that no other copy is started than the one shown. */
+static json_t *choose(const json_t *plan)
+{
+    const json_t *vms = json_object_get(plan, "vms");
+    json_t *chosen = json_array();
+    for (size_t i = 0; i < json_array_size(vms); i++) {
+        const json_t *vm = json_array_get(vms, i);
+        if (!has_problem(vm))
+            (void)json_array_append_new(
+                chosen, json_sprintf("%s@%s", cli_text(vm, "id"), cli_text(vm, "node")));
+    }
+    return chosen;
+}
+
+static void print_plan(FILE *out, const json_t *plan, size_t chosen)
+{
+    const json_t *vms = json_object_get(plan, "vms"), *silent = json_object_get(plan, "silent");
+    const char *node = cli_text(plan, "node");
+    for (size_t i = 0; i < json_array_size(vms); i++)
+        print_vm(out, json_array_get(vms, i));
+    if (json_array_size(vms) == 0)
+        (void)fprintf(out, "No VM of %s is left to take over.\n", node);
+    for (size_t i = 0; i < json_array_size(silent); i++)
+        (void)fprintf(out, "%s did not answer. It may have other copies, or still reach %s.\n",
+                      json_string_value(json_array_get(silent, i)), node);
+    if (chosen > 0)
+        (void)fprintf(out,
+                      "Make sure that %s is off. Do not switch it on again without a network: it "
+                      "would not hear of this, and would start the same VMs.\n",
+                      node);
+}
+
+/* NULL: the error was printed. */
+static json_t *ask(struct cli *cli, const char *target, json_t *body, int *code)
+{
+    struct api_client_call call = {.method = API_POST, .target = target, .body = body};
+    struct api_client_failure failure = {0};
+    int64_t until_ms = cli_now_ms() + UNSURE_PATIENCE_MS;
+    char *text = NULL;
+    enum ppn_error error;
+    for (bool first = true;
+         (error = api_client_do(cli_api(cli), &call, &text, &failure)) == PPN_ERROR_BUSY &&
+         cli_now_ms() < until_ms;
+         first = false) {
+        if (first)
+            (void)fputs("Waiting until it is certain that the machine is gone.\n", stderr);
+        (void)nanosleep(&(struct timespec){.tv_nsec = 500000000}, NULL);
+    }
+    json_t *answer = error == PPN_OK ? json_loads(text, 0, NULL) : NULL;
+    free(text);
+    if (error == PPN_OK && answer == NULL)
+        (void)ppn_fail(&failure.failure, PPN_ERROR_INVALID, "the answer of ppn-node is no JSON");
+    if (answer == NULL)
+        *code = cli_failed(cli, &failure);
+    return answer;
+}
+
+/* Replaces the task of the VM by its last state. */
+static int follow(struct cli *cli, const struct cli_task *task, json_t *vm)
+{
+    struct cli_task quiet = *task;
+    json_t *finished = NULL;
+    if (has_problem(vm)) {
+        print_vm(stderr, vm);
+        return CLI_REFUSED;
+    }
+    quiet.quiet = cli->json;
+    if (task->detach && cli->json)
+        return CLI_OK;
+    int code = cli_task_follow(cli, &quiet, json_object_get(vm, "task"), &finished);
+    if (finished != NULL)
+        (void)json_object_set_new(vm, "task", finished);
+    return code;
+}
+
+/* Brings the outcome of each VM into the plan. */
+static int carry_out(struct cli *cli, const struct cli_task *task, const char *target, json_t *body,
+                     json_t *plan)
+{
+    int code = CLI_OK;
+    json_t *answer = ask(cli, target, body, &code);
+    json_t *begun = json_object_get(answer, "vms"), *planned = json_object_get(plan, "vms");
+    for (size_t i = 0; i < json_array_size(begun); i++) {
+        json_t *vm = json_array_get(begun, i);
+        int one = follow(cli, task, vm);
+        code = code != CLI_OK ? code : one;
+        for (size_t k = 0; k < json_array_size(planned); k++) {
+            if (strcmp(cli_text(json_array_get(planned, k), "id"), cli_text(vm, "id")) == 0)
+                (void)json_array_set(planned, k, vm);
+        }
+    }
+    (void)json_object_set_new(plan, "dry_run", json_false());
+    if (answer != NULL && cli->json)
+        cli_print_json(json_incref(plan));
+    json_decref(answer);
+    return code;
+}
+
+static int go(struct cli *cli, const struct cli_task *task, const char *target, json_t *body,
+              bool dry_run)
+{
+    int code = CLI_OK;
+    json_t *plan = ask(cli, target, body, &code);
+    if (plan == NULL)
+        return code;
+    json_t *chosen = choose(plan);
+    size_t count = json_array_size(chosen), all = json_array_size(json_object_get(plan, "vms"));
+    if (!dry_run || !cli->json)
+        print_plan(dry_run ? stdout : stderr, plan, count);
+    if (!dry_run && count > 0) {
+        code = cli_confirm(cli, task->yes, "Take over %zu %s?", count, count == 1 ? "VM" : "VMs");
+        (void)json_object_set(body, "vms", chosen);
+        (void)json_object_del(body, "dry_run");
+        if (code == CLI_OK)
+            code = carry_out(cli, task, target, body, plan);
+    } else if (cli->json) {
+        cli_print_json(json_incref(plan));
+    }
+    json_decref(chosen);
+    json_decref(plan);
+    return code == CLI_OK && !dry_run && count < all ? CLI_REFUSED : code;
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    enum { DRY_RUN = CLI_LONG, STOPPED };
+    static const struct option options[] = {{"dry-run", no_argument, NULL, DRY_RUN},
+                                            {"stopped", no_argument, NULL, STOPPED},
+                                            CLI_TASK_OPTIONS};
+    struct cli_task task = {0};
+    char target[API_TARGET_MAX];
+    bool dry_run = false, stopped = false;
+    for (int option; (option = cli_task_getopt(cli, &task, argc, argv, "", options)) != -1;) {
+        dry_run |= option == DRY_RUN;
+        stopped |= option == STOPPED;
+    }
+    if (!cli_arguments(cli, argc, 1, PPN_VMS_MAX + 1))
+        return cli->exit;
+    if (!cli_target(target, sizeof(target), "nodes", argv[optind], "/takeover"))
+        return cli_usage(cli, "give the name of a node");
+    json_t *body = json_pack("{sb sb}", "dry_run", true, "stopped", stopped), *vms = json_array();
+    bool named = true;
+    for (int i = optind + 1; i < argc; i++)
+        named = json_array_append_new(vms, json_string(argv[i])) == 0 && named;
+    if (json_array_size(vms) > 0)
+        (void)json_object_set(body, "vms", vms);
+    int code = named ? go(cli, &task, target, body, dry_run)
+                     : cli_usage(cli, "give the names of VMs after the node");
+    json_decref(vms);
+    json_decref(body);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_takeover = {
+    .name = "takeover",
+    .synopsis = "NODE [VM...] [--dry-run] [--stopped] [--yes] [--detach]",
+    .summary = "Starts the VMs of a dead machine from their copies",
+    .options = "  --dry-run        only say where each VM would run, and how old its data is\n"
+               "  --stopped        take them without starting them\n" CLI_YES_HELP CLI_DETACH_HELP,
+    .run = run,
+    .group = CLI_GROUP_MACHINES,
+    .examples = "ppn takeover attic --dry-run\nppn takeover attic\nppn takeover attic web db\n",
+    .complete = "/v1/nodes|/v1/vms|..."};

@@ -1,0 +1,361 @@
+// SPDX-License-Identifier: ISC
+#include "node/api/takeover_plan.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/endpoint.h"
+#include "node/takeover/takeover.h"
+#include "node/takeover/takeover_offer.h"
+#include "node/vms/copies/copy_order.h"
+#include "node/vms/directory.h"
+#include "node/vms/ownership.h"
+#include "vm/replica/vm_replica.h"
+
+enum { OFFERS_MAX = 4 * VM_REPLICAS_MAX, TEXT_MAX = 2 * PPN_FAILURE_TEXT_MAX };
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+static int64_t number_of(const json_t *object, const char *key)
+{
+    int64_t number = json_integer_value(json_object_get(object, key));
+    return number > 0 ? number : 0;
+}
+
+static bool has(const json_t *object, const char *key)
+{
+    return text_of(object, key)[0] != '\0';
+}
+
+/* ---- reports ---- */
+
+static json_t *offer_json(const struct node_takeover_offer *offer)
+{
+    struct ppn_vm_info info = node_takeover_info(&offer->replica);
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&info.id, id);
+    return json_pack("{ss ss ss sI so so so so sI sb sI sI sI ss ss}", "id", id, "name",
+                     info.config.name, "group", info.config.group, "epoch",
+                     (json_int_t)info.ownership.epoch, "source",
+                     node_takeover_hex(offer->replica.source.bytes, PPN_ID_SIZE), "requester",
+                     node_takeover_hex(ppn_vm_requester(&info.ownership)->bytes, PPN_ID_SIZE),
+                     "assignment", node_copy_assignment_json(&info.ownership.assignment), "ipv6",
+                     node_takeover_hex(info.status.address.ipv6, sizeof(info.status.address.ipv6)),
+                     "age_ms", (json_int_t)offer->replica.age_ms, "wanted", offer->wanted,
+                     "memory_bytes", (json_int_t)info.config.demand.memory_bytes, "need_bytes",
+                     (json_int_t)offer->need_bytes, "free_bytes", (json_int_t)offer->free_bytes,
+                     "problem", offer->problem, "no_room", offer->no_room);
+}
+
+static bool read_offer(const json_t *offer, struct ppn_vm_info *info, struct ppn_node_id *source)
+{
+    struct ppn_vm_config *config = &info->config;
+    *info = (struct ppn_vm_info){.ownership.epoch = (uint64_t)number_of(offer, "epoch")};
+    return ppn_request_id_parse(text_of(offer, "id"), &info->id) == PPN_OK &&
+           ppn_text_copy(config->name, sizeof(config->name), text_of(offer, "name")) &&
+           ppn_text_copy(config->group, sizeof(config->group), text_of(offer, "group")) &&
+           ppn_name_valid(config->name) &&
+           node_takeover_unhex(offer, "source", source->bytes, PPN_ID_SIZE) &&
+           node_takeover_unhex(offer, "requester", info->ownership.requester.bytes, PPN_ID_SIZE) &&
+           node_copy_assignment_read(json_object_get(offer, "assignment"),
+                                     &info->ownership.assignment) &&
+           node_takeover_unhex(offer, "ipv6", info->status.address.ipv6,
+                               sizeof(info->status.address.ipv6));
+}
+
+json_t *node_takeover_report(const struct node_takeover_parts *parts,
+                             const struct ppn_node_id *dead, enum node_life life)
+{
+    json_t *offers = json_array();
+    struct node_replica replica;
+    struct node_takeover_offer offer;
+    for (uint32_t cursor = 0; node_replicas_next(parts->replicas, &cursor, &replica);) {
+        if (node_takeover_offer(parts, &replica.vm, &offer) &&
+            node_member_was(parts->pool, dead, &offer.owner))
+            (void)json_array_append_new(offers, offer_json(&offer));
+    }
+    return json_pack("{s:s, s:o}", "life", node_life_words[life], "offers", offers);
+}
+
+void node_takeover_hear(const struct node_pool *pool, struct node_takeover_survey *survey,
+                        const struct ppn_node_id *member, json_t *report)
+{
+    json_t *offers = json_object_get(report, "offers");
+    struct ppn_vm_info info;
+    struct ppn_node_id source;
+    struct node_member holder;
+    if (!node_member_by_id(pool, member, &holder))
+        return;
+    if (!json_is_array(offers) || json_array_size(offers) > VM_REPLICAS_MAX ||
+        json_array_size(survey->offers) + json_array_size(offers) > OFFERS_MAX) {
+        (void)json_array_append_new(survey->silent, json_string(holder.name));
+        return;
+    }
+    for (enum node_life life = NODE_LIFE_NONE; life < NODE_LIFE_KINDS; life++) {
+        if (life > survey->life && strcmp(text_of(report, "life"), node_life_words[life]) == 0) {
+            survey->life = life;
+            (void)ppn_text_copy(survey->witness, sizeof(survey->witness), holder.name);
+        }
+    }
+    for (size_t i = 0; i < json_array_size(offers); i++) {
+        json_t *offer = json_array_get(offers, i);
+        if (read_offer(offer, &info, &source) &&
+            json_object_update_new(offer, json_pack("{ss so sb}", "node", holder.name, "node_id",
+                                                    node_takeover_hex(member->bytes, PPN_ID_SIZE),
+                                                    "rented",
+                                                    (holder.rights & PPN_RIGHT_RENTED) != 0)) == 0)
+            (void)json_array_append(survey->offers, offer);
+    }
+}
+
+/* ---- the plan ---- */
+
+struct planning {
+    const struct node_takeover_parts *parts;
+    const struct node_takeover_wish *wish;
+    json_t *rows; /* by the VM's id */
+};
+
+/* Whether the word is "VM" or "VM@NODE" for this VM. *node is "" or NODE. */
+static bool names(const json_t *word, const char *id, const char *name, const char **node)
+{
+    const char *text = json_string_value(word);
+    size_t size = strcspn(text, "@");
+    *node = text + size + (text[size] == '@');
+    return (strlen(id) == size && strncmp(text, id, size) == 0) ||
+           (strlen(name) == size && strncmp(text, name, size) == 0);
+}
+
+/* NULL: the wish leaves the VM out. */
+static json_t *row_for(struct planning *planning, const char *id, const char *name,
+                       const char **node)
+{
+    const json_t *vms = planning->wish->vms;
+    bool wished = json_array_size(vms) == 0;
+    *node = "";
+    for (size_t i = 0; !wished && i < json_array_size(vms); i++)
+        wished = names(json_array_get(vms, i), id, name, node);
+    if (wished && json_object_get(planning->rows, id) == NULL)
+        (void)json_object_set_new(planning->rows, id, json_pack("{ss ss}", "id", id, "name", name));
+    return wished ? json_object_get(planning->rows, id) : NULL;
+}
+
+static void refuse(json_t *row, const char *problem, const char *fix)
+{
+    (void)json_object_update_new(row, json_pack("{ss ss}", "problem", problem, "fix", fix));
+}
+
+static void explain_lack(json_t *row, const struct ppn_vm_info *info)
+{
+    const struct ppn_protection_status *status = &info->status.protection;
+    char problem[TEXT_MAX] = "it has no copy", fix[TEXT_MAX];
+    (void)snprintf(fix, sizeof(fix),
+                   status->backup_unix_ms != 0
+                       ? "it has a backup: ppn restore %s"
+                       : "%s runs again when its machine, or that machine's disk, is back",
+                   info->config.name);
+    if (status->copy_state == PPN_COPY_CURRENT || status->copy_state == PPN_COPY_BEHIND) {
+        (void)snprintf(problem, sizeof(problem), "its copy was on %s, which does not offer it",
+                       status->copy_node);
+        (void)snprintf(fix, sizeof(fix), "try again when %s is on; see ppn nodes",
+                       status->copy_node);
+    }
+    refuse(row, problem, fix);
+}
+
+static bool add_listed(void *context, const struct node_vm *vm)
+{
+    struct planning *planning = context;
+    char id[PPN_UUID_TEXT];
+    const char *node;
+    if (vm->info.status.state == PPN_VM_TRASHED ||
+        !ppn_node_id_equal(&vm->node, &planning->wish->dead))
+        return true;
+    ppn_request_id_text(&vm->info.id, id);
+    json_t *row = row_for(planning, id, vm->info.config.name, &node);
+    if (row != NULL && json_object_get(row, "offer") == NULL)
+        explain_lack(row, &vm->info);
+    return true;
+}
+
+/* A usable copy, then the later epoch, then the newer data. A rented machine could make up all
+ * three, so it comes after the owner's own. */
+static bool is_better(const json_t *offer, const json_t *other)
+{
+    bool rented = json_is_true(json_object_get(offer, "rented"));
+    if (has(offer, "problem") != has(other, "problem"))
+        return has(other, "problem");
+    if (rented != json_is_true(json_object_get(other, "rented")))
+        return !rented;
+    if (number_of(offer, "epoch") != number_of(other, "epoch"))
+        return number_of(offer, "epoch") > number_of(other, "epoch");
+    return number_of(offer, "age_ms") < number_of(other, "age_ms");
+}
+
+/* A member may offer a VM that a living machine has, from an old copy or as a lie. */
+static bool is_elsewhere(const struct planning *planning, const json_t *offer)
+{
+    struct ppn_request_id id;
+    struct node_vm vm;
+    return ppn_request_id_parse(text_of(offer, "id"), &id) != PPN_OK ||
+           (node_vm_by_id(planning->parts->directory, &id, &vm) == PPN_OK &&
+            !ppn_node_id_equal(&vm.node, &planning->wish->dead) &&
+            node_vm_trusted(planning->parts->pool, &vm));
+}
+
+static void add_offer(struct planning *planning, json_t *offer)
+{
+    const char *node;
+    json_t *row = is_elsewhere(planning, offer)
+                      ? NULL
+                      : row_for(planning, text_of(offer, "id"), text_of(offer, "name"), &node);
+    if (row == NULL)
+        return;
+    const json_t *other = json_object_get(row, "offer");
+    if (node[0] != '\0' && strcmp(node, text_of(offer, "node")) != 0)
+        refuse(row, "the machine that you named has no copy of it", "leave out @NODE");
+    else if (other == NULL || is_better(offer, other))
+        (void)json_object_set(row, "offer", offer);
+}
+
+static const char *warning_for(const struct node_takeover_parts *parts,
+                               const struct ppn_vm_info *offered,
+                               const struct ppn_vm_info *believed)
+{
+    struct node_vm other;
+    if (!ppn_address_is_zero(offered->status.address.ipv6) &&
+        ppn_address_is_zero(believed->status.address.ipv6))
+        return "other machines will not reach it, because its addresses are not its own any more; "
+               "a clone gets new ones";
+    if (node_vm_by_name(parts->directory, offered->config.name, &other) == PPN_OK &&
+        !ppn_request_id_equal(&other.info.id, &offered->id))
+        return "another VM has its name by now; afterwards, give one of them a new one: ppn rename";
+    return "";
+}
+
+/* used: the memory that earlier rows take, by node. */
+static void judge(const struct planning *planning, json_t *row, json_t *used)
+{
+    const json_t *offer = json_object_get(row, "offer");
+    const char *node = text_of(offer, "node"), *no_room = text_of(offer, "no_room");
+    bool start = json_is_true(json_object_get(offer, "wanted")) && !planning->wish->stopped;
+    int64_t need = number_of(offer, "need_bytes"), taken = number_of(used, node);
+    char problem[TEXT_MAX], fix[TEXT_MAX];
+    struct ppn_vm_info offered, info;
+    struct ppn_node_id source;
+    struct ppn_failure failure;
+    if (offer == NULL || !read_offer(offer, &offered, &source))
+        return;
+    info = offered;
+    enum ppn_error error = node_takeover_believe(planning->parts, &source, &info, &failure);
+    (void)json_object_update_new(
+        row,
+        json_pack("{ss sO sO sI sb ss ss ss}", "node", node, "node_id",
+                  json_object_get(offer, "node_id"), "rented", json_object_get(offer, "rented"),
+                  "data_age_ms", (json_int_t)number_of(offer, "age_ms"), "start", start, "warning",
+                  warning_for(planning->parts, &offered, &info), "problem", "", "fix", ""));
+    if (no_room[0] == '\0' && need > number_of(offer, "free_bytes") - taken)
+        no_room = "the other VMs take its memory";
+    if (has(offer, "problem") || error != PPN_OK) {
+        (void)snprintf(problem, sizeof(problem), "on %s: %s", node,
+                       has(offer, "problem") ? text_of(offer, "problem") : failure.text);
+        refuse(row, problem, "if that cannot be mended, see ppn backups");
+    } else if (start && no_room[0] != '\0') {
+        (void)snprintf(problem, sizeof(problem), "%s cannot start it: %s", node, no_room);
+        (void)snprintf(fix, sizeof(fix),
+                       "stop other VMs on %s. Or take it without a start, and then resize or move "
+                       "it: ppn takeover %s %s --stopped",
+                       node, planning->wish->dead_name, info.config.name);
+        refuse(row, problem, fix);
+    } else if (start) {
+        (void)json_object_set_new(used, node, json_integer(taken + need));
+    }
+}
+
+static int compare(const void *one, const void *two)
+{
+    const json_t *a = *(json_t *const *)one, *b = *(json_t *const *)two;
+    int64_t x = number_of(json_object_get(a, "offer"), "memory_bytes"),
+            y = number_of(json_object_get(b, "offer"), "memory_bytes");
+    return x != y ? (x > y) - (x < y) : strcmp(text_of(a, "id"), text_of(b, "id"));
+}
+
+/* In the order of what_if_order, so that `ppn what-if` has said the same. */
+static json_t *judge_all(const struct planning *planning)
+{
+    json_t **sorted = (json_t **)calloc(json_object_size(planning->rows) + 1, sizeof(*sorted));
+    size_t count = 0;
+    if (sorted == NULL)
+        return NULL;
+    json_t *rows = json_array(), *used = json_object();
+    for (void *at = json_object_iter(planning->rows); at != NULL;
+         at = json_object_iter_next(planning->rows, at))
+        sorted[count++] = json_object_iter_value(at);
+    qsort((void *)sorted, count, sizeof(*sorted), compare);
+    for (size_t i = 0; i < count; i++) {
+        judge(planning, sorted[i], used);
+        (void)json_array_append(rows, sorted[i]);
+    }
+    json_decref(used);
+    free((void *)sorted);
+    return rows;
+}
+
+static enum ppn_error check_wish(const struct node_takeover_wish *wish, const json_t *rows,
+                                 struct ppn_failure *failure)
+{
+    for (size_t i = 0; i < json_array_size(wish->vms); i++) {
+        const json_t *word = json_array_get(wish->vms, i);
+        const char *node;
+        bool found = false;
+        for (size_t k = 0; !found && k < json_array_size(rows); k++)
+            found = names(word, text_of(json_array_get(rows, k), "id"),
+                          text_of(json_array_get(rows, k), "name"), &node);
+        if (!found)
+            return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
+                            "%s has no VM %.*s, or it was taken over already; see ppn ps",
+                            wish->dead_name, (int)strcspn(json_string_value(word), "@"),
+                            json_string_value(word));
+    }
+    return PPN_OK;
+}
+
+enum ppn_error node_takeover_plan(const struct node_takeover_parts *parts,
+                                  const struct node_takeover_wish *wish,
+                                  const struct node_takeover_survey *survey, json_t **rows,
+                                  struct ppn_failure *failure)
+{
+    struct planning planning = {parts, wish, json_object()};
+    for (size_t i = 0; i < json_array_size(survey->offers); i++)
+        add_offer(&planning, json_array_get(survey->offers, i));
+    node_vm_each(parts->directory, add_listed, &planning);
+    *rows = planning.rows != NULL ? judge_all(&planning) : NULL;
+    json_decref(planning.rows);
+    if (*rows == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    return check_wish(wish, *rows, failure);
+}
+
+enum ppn_error node_takeover_sign(const struct node_takeover_parts *parts,
+                                  const struct ppn_node_id *dead, const json_t *row,
+                                  struct node_takeover_order *order, struct ppn_failure *failure)
+{
+    struct ppn_request_id task = node_takeover_new_id();
+    struct ppn_node_id source, holder;
+    struct ppn_vm_info info;
+    *order = (struct node_takeover_order){.dead = *dead,
+                                          .start = json_is_true(json_object_get(row, "start"))};
+    if (!read_offer(json_object_get(row, "offer"), &info, &source) ||
+        !node_takeover_unhex(row, "node_id", holder.bytes, PPN_ID_SIZE))
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    enum ppn_error error = node_takeover_believe(parts, &source, &info, failure);
+    return error != PPN_OK
+               ? error
+               : node_ownership_grant_takeover(parts->pool, &info, PPN_OWNERSHIP_TAKEOVER, &holder,
+                                               &task, &order->grant, failure);
+}

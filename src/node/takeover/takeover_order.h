@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What a takeover is to do: as the asker sends it to the holder, and as the task stores it. */
+
+#include <jansson.h>
+
+#include "base/ownership.h"
+
+struct node_takeover_order {
+    struct ppn_vm_grant grant;
+    struct ppn_node_id dead; /* the machine that had the VM */
+    bool start;
+};
+
+/* NULL: out of memory. */
+json_t *node_takeover_order_json(const struct node_takeover_order *order);
+bool node_takeover_order_read(const json_t *object, struct node_takeover_order *order);
+
+json_t *node_takeover_hex(const uint8_t *bytes, size_t size);
+bool node_takeover_unhex(const json_t *object, const char *key, uint8_t *bytes, size_t size);

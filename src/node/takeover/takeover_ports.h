@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The published ports and domains of a VM that is taken over. Those at which the dead machine
+ * answered come to this one, where they are free. Those that it signed are signed again, so that
+ * they outlast its revocation. */
+
+#include "base/vm.h"
+#include "node/takeover/takeover_parts.h"
+
+struct node_task;
+
+/* Changes the publications in *config, and tells people by notes of the task. */
+void node_takeover_ports(const struct node_takeover_parts *parts, const struct ppn_node_id *dead,
+                         struct ppn_vm_config *config, struct node_task *task);
