@@ -1081,6 +1081,98 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/alerts:
+    get:
+      operationId: alerts
+      x-from: local
+      summary: The channels for alerts, without their secrets
+      responses:
+        "200":
+          description: A channel that this node does not get has only `name` and `private`
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, alerts, trusted_count, untrusted]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  trusted_count: { type: integer, description: members that get private channels }
+                  untrusted: { type: array, items: { type: string }, description: the names of the others }
+                  alerts:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, private]
+                      properties:
+                        name: { type: string }
+                        private: { type: boolean }
+                        type: { type: string, enum: [mail, ntfy, webhook] }
+                        where: { type: string, description: "for people: recipient and server" }
+                        silent_after_s: { type: integer }
+                        last_try: { type: object, description: 'unix_ms, node, and error, which is "" after a success' }
+                        open: { type: array, items: { type: object }, description: "told and not over: kind, name, text, told_unix_ms" }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/alerts/{channel}:
+    parameters:
+      - { name: channel, in: path, required: true, schema: { type: string }, description: "small letters, digits and dashes" }
+    put:
+      operationId: alert_add
+      x-from: local
+      summary: Adds a channel for the whole pool; only on a node with `operate` that is not rented; 409 if the name is taken
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [channel]
+              properties:
+                private: { type: boolean, description: "only nodes with `operate` that are not rented get it" }
+                channel:
+                  type: object
+                  required: [type, url]
+                  properties:
+                    type: { type: string, enum: [mail, ntfy, webhook] }
+                    url: { type: string, description: "http or https; for mail smtp://HOST:PORT (STARTTLS) or smtps://HOST:PORT" }
+                    secret: { type: string, description: "the password for mail, or a bearer token" }
+                    to: { type: string, description: needed for mail }
+                    from: { type: string, description: needed for mail }
+                    user: { type: string }
+                    ca: { type: string, description: "PEM, in place of the system's authorities" }
+                    silent_after_s: { type: integer, minimum: 5, maximum: 604800, default: 600 }
+      responses:
+        "200":
+          description: It is on this node's disk
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+    delete:
+      operationId: alert_remove
+      x-from: local
+      summary: Removes a channel; only on a node with `operate` that is not rented
+      responses:
+        "200":
+          description: Removed
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/alerts/{channel}/test:
+    parameters:
+      - { name: channel, in: path, required: true, schema: { type: string }, description: "small letters, digits and dashes" }
+    post:
+      operationId: alert_test
+      x-from: members
+      summary: Sends a test message, and waits up to 25 s; it needs `operate`
+      parameters:
+        - { name: node, in: query, schema: { type: string }, description: "the node that sends, unless it is this one" }
+      responses:
+        "200":
+          description: The server has taken it
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/tasks/{task}/cancel:
     parameters:
       - { name: task, in: path, required: true, schema: { $ref: '#/components/schemas/TaskId' } }
@@ -1312,7 +1404,7 @@ components:
         relay: { type: object, description: 'while a relay runs here: port, members, mailboxes, binds; forwarded_packets, forwarded_bytes; dropped_unbound, dropped_one_sided, dropped_over_rate, dropped_forged, dropped_not_taken (packets), since the relay started; while it serves nodes without UDP: tcp_port, tcp_connections now, tcp_refused, tcp_bytes, tcp_dropped_packets' }
         udp_blocked: { type: boolean, description: 'relays answer over TCP and not by UDP: this network lets no UDP out' }
         alarms: { type: array, items: { $ref: '#/components/schemas/Alarm' }, description: "faults that the admission log proves or this node sees; absent if there are none" }
-        findings: { type: array, items: { type: object }, description: 'what the daemon found about KVM and power on its machine: code, severity (ok, hint, problem), text, fix' }
+        findings: { type: array, items: { type: object }, description: 'what the daemon found about KVM, power, disks and alerts: code, severity (ok, hint, problem), text, fix' }
         problem: { type: string }
     Alarm:
       type: object

@@ -39,6 +39,7 @@
     "                   at:KEY names a key on another machine (ppn sign)\n" FORCE_OPTION
 
 /* Commands that are defined beside their options. */
+extern const struct cli_command cli_alerts;
 extern const struct cli_command cli_kill;
 extern const struct cli_command cli_drain;
 extern const struct cli_command cli_takeover;
@@ -224,6 +225,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_drain,
     &cli_takeover,
     &cli_what_if,
+    &cli_alerts,
     COMMAND("vms-off", "",
             "Shuts down all VMs of this machine and waits; they start again with ppn-node", "",
             cmd_vms_off, CLI_GROUP_MACHINES, "ppn vms-off\n"),

@@ -2,6 +2,7 @@
 
 #include "base/endpoint.h"
 #include "base/log.h"
+#include "node/alerts/alerts.h"
 #include "node/api/events.h"
 #include "node/api/remote.h"
 #include "node/images/images.h"
@@ -192,6 +193,8 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
         return node_shared_sync_frame(node->flows.shared_sync, node_link_peer(link), frame);
     case WIRE_PEER_REPLICA:
         return node_replicas_frame(node->flows.replicas, link, frame);
+    case WIRE_PEER_ALERTS:
+        return node_alerts_frame(node->flows.alerts, node_link_peer(link), frame);
     case WIRE_PEER_FLEET:
         return node_spawn_frame(node->flows.spawn, node_link_peer(link), frame);
     case WIRE_PEER_VM_CHANGED:
@@ -223,7 +226,6 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_PONG:
         node_time_frame(node->flows.time, link, frame);
         return PPN_OK;
-    case WIRE_PEER_ALERTS:
     case WIRE_PEER_LEASE:
     case WIRE_PEER_HELLO:
     case WIRE_PEER_PROOF:

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+#include "node/alerts/alerts.h"
 #include "node/api/action_table.h"
 #include "node/api/events.h"
 #include "node/node.h"
@@ -68,6 +69,14 @@ static enum ppn_error open_replicas(struct node *node, struct ppn_failure *failu
     return node_replicas_open(&parts, &flows->replicas, failure);
 }
 
+static enum ppn_error open_alerts(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    struct node_alerts_config config = {&node->pool, flows->peers, flows->shared, flows->directory};
+    flows->alerts = node_alerts_open(&config);
+    return flows->alerts ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
 typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* Each flow of node/vms/copies, in the order of opening. It registers its kinds of tasks. */
@@ -77,6 +86,7 @@ static open_fn *const openers[] = {
     open_moves_and_copies,
     node_open_takeovers,
     node_open_backups,
+    open_alerts,
     NULL,
 };
 
@@ -95,6 +105,8 @@ enum ppn_error node_open_copies(struct node *node, struct ppn_failure *failure)
 /* A flow that was never opened is NULL. */
 void node_close_copies(struct node *node)
 {
+    node_alerts_close(node->flows.alerts);
+    node->flows.alerts = NULL;
     vm_growth_close(node->flows.growth);
     node->flows.growth = NULL;
     node_tasks_close(node->flows.tasks);

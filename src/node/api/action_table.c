@@ -41,6 +41,10 @@
     X(files_remove)                                                                                \
     X(file_get)                                                                                    \
     X(file_put)                                                                                    \
+    X(alerts)                                                                                      \
+    X(alert_add)                                                                                   \
+    X(alert_remove)                                                                                \
+    X(alert_test)                                                                                  \
     X(tasks)                                                                                       \
     X(task)                                                                                        \
     X(task_cancel)

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The two jobs of the program ppn-alert. */
+
+#include <jansson.h>
+
+#include "base/error.h"
+
+/* Sends {"channel":{...},"message":{"subject","body","urgent",...}}. A webhook gets the whole
+ * message. The failure has neither the secret nor the path of the URL. */
+enum ppn_error alert_deliver(const json_t *order, struct ppn_failure *failure) PPN_CHECK;
+
+/* Asks smartctl about the disks in the folder `block`, as /sys/block lists them, and replaces the
+ * report at `path`. */
+enum ppn_error alert_check_disks(const char *block, const char *path,
+                                 struct ppn_failure *failure) PPN_CHECK;

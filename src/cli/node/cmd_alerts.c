@@ -1,0 +1,316 @@
+// SPDX-License-Identifier: ISC
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "alert/send/channel.h"
+#include "cli/common/cli_print.h"
+#include "cli/sign/cli_ask.h"
+
+enum { TARGET_MAX = 512, TEST_S = 60 };
+
+/* The options, by their order in the table. */
+enum { NAME, PRIVATE, SILENT, CA, SECRET, TOKEN, SERVER, TLS, USER, FROM, ON, OPTIONS };
+
+/* ---- the list ---- */
+
+static void add_row(struct cli_table *table, const json_t *channel)
+{
+    const json_t *last = json_object_get(channel, "last_try");
+    bool failed = cli_text(last, "error")[0] != '\0';
+    char age[CLI_TEXT_MAX];
+    cli_cell(table, CLI_BOLD, "%s", cli_text(channel, "name"));
+    cli_cell(table, CLI_PLAIN, "%s", cli_text(channel, "type"));
+    cli_cell(table, CLI_PLAIN, "%s", cli_text(channel, "where"));
+    cli_cell(table, CLI_PLAIN, "%s", cli_flag(channel, "private") ? "your own" : "all");
+    cli_age_text(cli_now_ms() - cli_number(last, "unix_ms", 0), age);
+    if (last == NULL)
+        cli_cell(table, CLI_DIM, "%s", "");
+    else
+        cli_cell(table, failed ? CLI_RED : CLI_GREEN, "%s on %s, %s%s", failed ? "failed" : "sent",
+                 cli_text(last, "node"), age, strcmp(age, "now") != 0 ? " ago" : "");
+}
+
+static void print_details(const struct cli *cli, const json_t *channels)
+{
+    json_t *seen = json_object();
+    for (size_t i = 0; i < json_array_size(channels); i++) {
+        const json_t *channel = json_array_get(channels, i);
+        const json_t *open = json_object_get(channel, "open");
+        const char *error = cli_text(json_object_get(channel, "last_try"), "error");
+        if (error[0] != '\0')
+            cli_fact(cli, "failed", CLI_RED, "%s: %s", cli_text(channel, "name"), error);
+        for (size_t k = 0; k < json_array_size(open); k++) {
+            const char *text = cli_text(json_array_get(open, k), "text");
+            if (json_object_get(seen, text) == NULL)
+                cli_fact(cli, "told", CLI_YELLOW, "%s", text);
+            (void)json_object_set_new(seen, text, json_true());
+        }
+    }
+    json_decref(seen);
+}
+
+static int list(struct cli *cli)
+{
+    static const char *const heads[] = {"NAME", "TYPE", "TO", "MACHINES", "LAST MESSAGE"};
+    struct cli_table table;
+    json_t *answer = NULL;
+    int code = cli_simple(cli, API_GET, "/v1/alerts", NULL, &answer);
+    const json_t *channels = json_object_get(answer, "alerts");
+    if (code == CLI_OK && !cli->json && json_array_size(channels) == 0) {
+        (void)fputs("Nobody is told when something fails. To change that: ppn alerts --help\n",
+                    stderr);
+    } else if (code == CLI_OK && !cli->json) {
+        cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+        for (size_t i = 0; i < json_array_size(channels); i++)
+            add_row(&table, json_array_get(channels, i));
+        cli_table_print(cli, &table, stdout);
+        print_details(cli, channels);
+    }
+    json_decref(answer);
+    return code;
+}
+
+/* ---- adding ---- */
+
+static int put_text(struct cli *cli, json_t *channel, const char *key, const char *text)
+{
+    if (text != NULL && json_object_set_new(channel, key, json_string(text)) != 0)
+        return cli_usage(cli, "the channel's \"%s\" is not UTF-8 text", key);
+    return CLI_OK;
+}
+
+/* Without the newline at its end. */
+static int put_file(struct cli *cli, json_t *channel, const char *key, const char *path)
+{
+    char *bytes = NULL;
+    size_t size = 0;
+    if (path == NULL)
+        return CLI_OK;
+    if (!cli_read_file(path, ALERT_CA_MAX, &bytes, &size))
+        return CLI_USAGE;
+    while (size > 0 && (bytes[size - 1] == '\n' || bytes[size - 1] == '\r'))
+        bytes[--size] = '\0';
+    int code = size > 0 && strlen(bytes) == size
+                   ? put_text(cli, channel, key, bytes)
+                   : cli_usage(cli, "%.200s is empty, or is not text", path);
+    sodium_memzero(bytes, size);
+    free(bytes);
+    return code;
+}
+
+static int put_server(struct cli *cli, json_t *channel, const char *const *said)
+{
+    char url[ALERT_URL_MAX + 2];
+    const char *colon = strrchr(said[SERVER], ':');
+    bool has_port = colon != NULL && strchr(colon, ']') == NULL;
+    bool tls = said[TLS] != NULL || (has_port && strcmp(colon, ":465") == 0);
+    (void)snprintf(url, sizeof(url), "%s://%s%s", tls ? "smtps" : "smtp", said[SERVER],
+                   has_port ? ""
+                   : tls    ? ":465"
+                            : ":587");
+    return put_text(cli, channel, "url", url);
+}
+
+static int put_mail(struct cli *cli, json_t *channel, const char *to, const char *const *said)
+{
+    char password[ADMISSION_PASSPHRASE_MAX + 1];
+    bool user_is_address = said[USER] != NULL && strchr(said[USER], '@') != NULL;
+    if (said[SERVER] == NULL)
+        return cli_usage(cli, "mail needs --server HOST[:PORT], and usually --user");
+    int code = put_server(cli, channel, said);
+    if (code == CLI_OK)
+        code = put_text(cli, channel, "to", to);
+    if (code == CLI_OK)
+        code = put_text(cli, channel, "user", said[USER]);
+    if (code == CLI_OK)
+        code = put_text(cli, channel, "from",
+                        said[FROM] != NULL ? said[FROM] : (user_is_address ? said[USER] : to));
+    if (code != CLI_OK || said[USER] == NULL || said[SECRET] != NULL)
+        return code == CLI_OK ? put_file(cli, channel, "secret", said[SECRET]) : code;
+    if (!cli_ask("Password at the mail server: ", true, password))
+        return cli_usage(cli, "there is no terminal to ask for the password; use --password-file");
+    code = put_text(cli, channel, "secret", password);
+    sodium_memzero(password, sizeof(password));
+    return code;
+}
+
+static int put_channel(struct cli *cli, json_t *channel, const char *type, const char *where,
+                       const char *const *said)
+{
+    bool mail = strcmp(type, "mail") == 0;
+    uint32_t seconds = 0;
+    if (!mail && strcmp(type, "ntfy") != 0 && strcmp(type, "webhook") != 0)
+        return cli_usage(cli, "a channel is mail, ntfy or webhook");
+    if (mail ? said[TOKEN] != NULL
+             : said[SERVER] || said[TLS] || said[USER] || said[FROM] || said[SECRET])
+        return cli_usage(cli, "--token-file is for ntfy and webhook; --server, --tls, --user, "
+                              "--password-file and --from are for mail");
+    if (said[SILENT] != NULL && !cli_parse_seconds(said[SILENT], &seconds))
+        return cli_usage(cli, "--silent-after needs a time, such as 10m or 12h");
+    if (said[SILENT] != NULL)
+        (void)json_object_set_new(channel, "silent_after_s", json_integer(seconds));
+    (void)json_object_set_new(channel, "type", json_string(type));
+    int code = put_file(cli, channel, "ca", said[CA]);
+    if (code != CLI_OK || mail)
+        return code == CLI_OK ? put_mail(cli, channel, where, said) : code;
+    code = strcmp(where, "-") == 0 ? put_file(cli, channel, "url", "-")
+                                   : put_text(cli, channel, "url", where);
+    return code == CLI_OK ? put_file(cli, channel, "secret", said[TOKEN]) : code;
+}
+
+/* Before the secret is typed or sent, so that the person can still stop. */
+static void tell_who_gets_it(const json_t *pool, bool private)
+{
+    const json_t *others = json_object_get(pool, "untrusted");
+    const char *first = json_string_value(json_array_get(others, 0));
+    if (private && cli_number(pool, "trusted_count", 0) < 2)
+        (void)fputs("Only this machine gets the channel, so its own death is not told.\n", stderr);
+    if (private)
+        return;
+    (void)fprintf(stderr,
+                  "Every machine gets the channel's address and secret, so that any can tell you "
+                  "when the others are dead.\nThat includes rented ones%s%s%s%s, whose provider "
+                  "could read them. To refuse that: --private\n",
+                  first != NULL ? " (now " : "", first != NULL ? first : "",
+                  json_array_size(others) > 1 ? " and more" : "", first != NULL ? ")" : "");
+}
+
+static int add(struct cli *cli, const char *type, const char *where, const char *const *said)
+{
+    const char *name = said[NAME] != NULL ? said[NAME] : type;
+    char target[TARGET_MAX];
+    int code = CLI_OK;
+    json_t *pool = cli_call(cli, API_GET, "/v1/alerts", NULL, NULL, &code);
+    if (pool == NULL)
+        return code;
+    tell_who_gets_it(pool, said[PRIVATE] != NULL);
+    json_decref(pool);
+    if (name[0] == '\0' || !cli_target(target, sizeof(target), "alerts", name, ""))
+        return cli_usage(cli, "the name of a channel has 1 to 63 small letters, digits and dashes");
+    json_t *channel = json_object();
+    code = put_channel(cli, channel, type, where, said);
+    bool plain = strncmp(cli_text(channel, "url"), "http:", 5) == 0;
+    if (code == CLI_OK)
+        code = cli_simple(
+            cli, API_PUT, target,
+            json_pack("{s:O,s:b}", "channel", channel, "private", said[PRIVATE] != NULL), NULL);
+    json_decref(channel);
+    if (code == CLI_OK && plain)
+        (void)fputs("With http, anybody on the way can read the messages and the secret.\n",
+                    stderr);
+    if (code == CLI_OK && !cli->json)
+        (void)printf("Added the channel %s. Try it now: ppn alerts test\n", name);
+    return code;
+}
+
+/* ---- removing and testing ---- */
+
+static int remove_channel(struct cli *cli, const char *name)
+{
+    char target[TARGET_MAX];
+    if (name[0] == '\0' || !cli_target(target, sizeof(target), "alerts", name, ""))
+        return cli_usage(cli, "that is not the name of a channel; see ppn alerts");
+    int code = cli_simple(cli, API_DELETE, target, NULL, NULL);
+    if (code == CLI_OK && !cli->json)
+        (void)printf("Removed the channel %s. A machine that had its secret may have kept it.\n",
+                     name);
+    return code;
+}
+
+static int test_one(struct cli *cli, const char *name, const char *node)
+{
+    char target[TARGET_MAX], rest[TARGET_MAX / 2];
+    if (node != NULL && !ppn_name_valid(node))
+        return cli_usage(cli, "--on needs the name of a node; see ppn nodes");
+    (void)snprintf(rest, sizeof(rest), "/test%s%s", node != NULL ? "?node=" : "",
+                   node != NULL ? node : "");
+    if (name[0] == '\0' || !cli_target(target, sizeof(target), "alerts", name, rest))
+        return cli_usage(cli, "that is not the name of a channel; see ppn alerts");
+    api_client_timeout(cli_api(cli), TEST_S);
+    int code = cli_simple(cli, API_POST, target, NULL, NULL);
+    if (code == CLI_OK && !cli->json)
+        (void)printf("%s: the server has taken a test message\n", name);
+    return code;
+}
+
+static int test_all(struct cli *cli, const char *node)
+{
+    struct api_client_failure none = {0};
+    int code = CLI_OK;
+    json_t *answer = cli_call(cli, API_GET, "/v1/alerts", NULL, NULL, &code);
+    const json_t *channels = json_object_get(answer, "alerts");
+    (void)ppn_fail(&none.failure, PPN_ERROR_NOT_FOUND,
+                   "the pool has no channel; ppn alerts --help shows how to add one");
+    if (answer != NULL && json_array_size(channels) == 0)
+        code = cli_failed(cli, &none);
+    for (size_t i = 0; i < json_array_size(channels); i++) {
+        int one = test_one(cli, cli_text(json_array_get(channels, i), "name"), node);
+        code = code != CLI_OK ? code : one;
+    }
+    json_decref(answer);
+    return code;
+}
+
+static int run_alerts(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {
+        {"name", required_argument, NULL, CLI_LONG + NAME},
+        {"private", no_argument, NULL, CLI_LONG + PRIVATE},
+        {"silent-after", required_argument, NULL, CLI_LONG + SILENT},
+        {"ca", required_argument, NULL, CLI_LONG + CA},
+        {"password-file", required_argument, NULL, CLI_LONG + SECRET},
+        {"token-file", required_argument, NULL, CLI_LONG + TOKEN},
+        {"server", required_argument, NULL, CLI_LONG + SERVER},
+        {"tls", no_argument, NULL, CLI_LONG + TLS},
+        {"user", required_argument, NULL, CLI_LONG + USER},
+        {"from", required_argument, NULL, CLI_LONG + FROM},
+        {"on", required_argument, NULL, CLI_LONG + ON},
+        CLI_COMMON_OPTIONS};
+    const char *said[OPTIONS] = {0};
+    bool for_add = false;
+    for (int option; (option = cli_getopt(cli, argc, argv, "h", options)) != -1;) {
+        said[option - CLI_LONG] = optarg != NULL ? optarg : "";
+        for_add = for_add || option != CLI_LONG + ON;
+    }
+    if (!cli_arguments(cli, argc, 0, 3))
+        return cli->exit;
+    int count = argc - optind;
+    const char *word = count > 0 ? argv[optind] : "";
+    if ((for_add && strcmp(word, "add") != 0) || (said[ON] != NULL && strcmp(word, "test") != 0))
+        return cli_usage(cli, "--on belongs to test, and the other options to add");
+    if (count == 0)
+        return cli_finish(list(cli));
+    if (count == 3 && strcmp(word, "add") == 0)
+        return cli_finish(add(cli, argv[optind + 1], argv[optind + 2], said));
+    if (count == 2 && (strcmp(word, "remove") == 0 || strcmp(word, "rm") == 0))
+        return cli_finish(remove_channel(cli, argv[optind + 1]));
+    if (count < 3 && strcmp(word, "test") == 0)
+        return cli_finish(count == 1 ? test_all(cli, said[ON])
+                                     : test_one(cli, argv[optind + 1], said[ON]));
+    return cli_usage(cli, "write add mail ADDRESS, add ntfy URL, add webhook URL, remove NAME or "
+                          "test [NAME]");
+}
+
+const struct cli_command cli_alerts = {
+    .name = "alerts",
+    .synopsis = "[add TYPE TO [OPTION]... | remove NAME | test [NAME] [--on NODE]]",
+    .summary = "Tells you by mail, ntfy or webhook when a machine, copy, backup or disk fails",
+    .options = "  add mail ADDRESS, add ntfy URL, add webhook URL; the URL - is standard input\n"
+               "  --name NAME      of the channel (default: its type)\n"
+               "  --private        rented machines do not get its secret, so they cannot tell you\n"
+               "  --silent-after TIME   how long a machine may be away untold (default 10m)\n"
+               "  --ca FILE        trust only this certificate authority, for your own server\n"
+               "  --server HOST[:PORT]   the mail server (default port 587, with STARTTLS)\n"
+               "  --tls            TLS from the start, as on port 465\n"
+               "  --user NAME      log in at the mail server; it asks for the password\n"
+               "  --password-file FILE   read the password from FILE\n"
+               "  --from ADDRESS   the sender (default: the user, or else the recipient)\n"
+               "  --token-file FILE   ntfy and webhook: send this bearer token\n"
+               "  --on NODE        with test: that machine sends it\n",
+    .run = run_alerts,
+    .group = CLI_GROUP_MACHINES,
+    .examples = "ppn alerts add mail me@example.org --server smtp.example.org --user ppn\n"
+                "ppn alerts add ntfy https://ntfy.example.org/my-secret-topic\n"
+                "ppn alerts test\n",
+    .complete = "add remove test|mail ntfy webhook /v1/alerts"};

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Finds the troubles in what this node knows: gossip, the members' disks, the lists of VMs and the
+ * ownership records. Without `operate` it sees too little of the VMs, and leaves them to others. */
+
+#include "alert/teller.h"
+
+struct node_directory;
+struct node_health;
+struct node_pool;
+
+enum { NODE_TROUBLES_MAX = 2 * ALERT_LEDGER_MAX };
+
+/* Zero but for the first three at first. */
+struct node_observer {
+    const struct node_pool *pool;
+    const struct node_directory *directory;
+    const struct node_health *health;
+    struct alert_trouble *troubles;
+    uint32_t count, capacity;
+};
+
+/* The view lacks its rank, and is valid until the next call. */
+struct alert_view node_observe(struct node_observer *observer);
+void node_observer_free(struct node_observer *observer);

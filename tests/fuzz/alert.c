@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: ISC
+/* The frames of alerts and of shared settings, a channel, and the output of smartctl. */
+
+#include <string.h>
+
+#include "alert/message.h"
+#include "alert/send/channel.h"
+#include "alert/send/smart.h"
+#include "fuzz.h"
+#include "wire/alert.h"
+#include "wire/shared.h"
+
+static void assert_one_line(const char *text)
+{
+    for (; *text != '\0'; text++)
+        PPN_ASSERT(*text >= ' ' && *text <= '~');
+}
+
+static bool all_is_well(const void *context, const struct alert_key *key)
+{
+    (void)context;
+    (void)key;
+    return true;
+}
+
+/* Whatever a member puts into its ledger, the teller can work with it. */
+static void fuzz_frame(struct ppn_slice input)
+{
+    static struct alert_ledger ledger;
+    static struct alert_teller teller;
+    static uint8_t bytes[WIRE_ALERT_MAX];
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    struct alert_view view = {.wall = {1700000000000}, .is_well = all_is_well};
+    struct alert_message message;
+    struct wire_alert alert;
+    if (wire_alert_decode(input, &alert, &ledger) != PPN_OK || alert.type == WIRE_ALERT_LATER)
+        return;
+    PPN_ASSERT(wire_alert_encode(&alert, &ledger, ledger.count, &writer) == PPN_OK);
+    PPN_ASSERT(wire_alert_decode(ppn_written(&writer), &alert, &ledger) == PPN_OK);
+    memset(&teller, 0, offsetof(struct alert_teller, ledger.entries));
+    alert_teller_init(&teller, &(struct ppn_node_id){{1}}, ALERT_SILENT_DEFAULT_S, view.now);
+    if (alert.has_ledger)
+        (void)alert_ledger_merge(&teller.ledger, &ledger, true, view.wall);
+    for (int day = 0; day < 3; day++) {
+        (void)alert_teller_step(&teller, &view);
+        view.now = ppn_after(view.now, ppn_seconds(ALERT_EVENT_S));
+    }
+    if (teller.phase != ALERT_SENDING)
+        return;
+    alert_message_of(&teller, "pool", "node", &message);
+    assert_one_line(message.subject);
+    alert_teller_sent(&teller, "node", "", view.now, view.wall);
+    (void)alert_teller_step(&teller, &view);
+    PPN_ASSERT(teller.news_count == 0);
+}
+
+static void fuzz_json(struct ppn_slice input)
+{
+    json_t *json = json_loadb((const char *)input.data, input.size, JSON_ALLOW_NUL, NULL);
+    struct alert_channel channel;
+    char where[ALERT_WHERE_MAX + 1];
+    if (alert_channel_read(json, true, &channel, NULL) == PPN_OK) {
+        alert_channel_where(&channel, where);
+        assert_one_line(where);
+        assert_one_line(channel.url);
+        assert_one_line(channel.from);
+        PPN_ASSERT(strpbrk(channel.secret, "\r\n") == NULL &&
+                   strpbrk(channel.user, "\r\n") == NULL);
+    }
+    json_t *report = json_pack("{s:[o]}", "disks", alert_smart_row("sda", input, json));
+    struct alert_disks disks = alert_disks_of(report);
+    PPN_ASSERT(disks.count == 1);
+    assert_one_line(disks.note);
+    json_decref(report);
+    json_decref(json);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct ppn_slice input = ppn_slice(data, size);
+    FUZZ_ROUND_TRIP(struct wire_shared, wire_shared_decode, wire_shared_encode,
+                    WIRE_SHARED_RECORD_MAX, input);
+    FUZZ_ROUND_TRIP(struct wire_shared_summary, wire_shared_summary_decode,
+                    wire_shared_summary_encode, WIRE_SHARED_SUMMARY_MAX, input);
+    fuzz_frame(input);
+    fuzz_json(input);
+    return 0;
+}

@@ -1,0 +1,1 @@
+ppn_fuzz(alert SOURCES alert.c LINK ppn_alert_json ppn_wire)

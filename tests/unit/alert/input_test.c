@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "alert/send/channel.h"
+#include "alert/send/smart.h"
+
+static json_t *parse(const char *quoted)
+{
+    char text[1024];
+    strcpy(text, quoted);
+    for (char *at = text; (at = strchr(at, '\'')) != NULL;)
+        *at = '"';
+    json_t *json = json_loads(text, JSON_ALLOW_NUL, NULL);
+    cr_assert_not_null(json, "%s", text);
+    return json;
+}
+
+#define MAIL "{'type':'mail','from':'a@b.c',"
+
+Test(channel, shows_no_secret_and_refuses_what_could_become_a_header)
+{
+    static const struct {
+        const char *json, *said;
+    } cases[] = {
+        {MAIL "'url':'smtps://[::1]:465','to':'x+y@b.c'}", "x+y@b.c by [::1]:465"},
+        {"{'type':'ntfy','url':'https://n.test/hush','secret':'hush'}", "https://n.test"},
+        {"{'type':'webhook','url':'http://n.test:81?k=hush'}", "http://n.test:81"},
+        {MAIL "'url':'smtp://h','to':'x@b.c\\r\\nBcc: e@f'}", "recipient and sender"},
+        {MAIL "'url':'smtp://h','to':'x@b.c\\u0000y'}", "\"to\" must be a text"},
+        {MAIL "'url':'smtp://h','to':'x@b.c,y@b.c'}", "recipient and sender"},
+        {MAIL "'url':'smtp://h/hush','to':'x@b.c'}", "the mail server"},
+        {MAIL "'url':'smtp://h','to':'x@b.c','user':'u'}", "a login needs"},
+        {MAIL "'url':'smtp://h','to':'x@b.c','user':'u','secret':'hush\\n'}", "the user and"},
+        {"{'type':'ntfy','url':'https://n.test/'}", "the URL must end with a topic"},
+        {"{'type':'ntfy','url':'https://n.test'}", "the URL must end with a topic"},
+        {"{'type':'ntfy','url':'https://n.test/t','secret':'hush\\r\\nX: y'}", "the token"},
+        {"{'type':'webhook','url':'file:///hush'}", "the URL must begin"},
+        {"{'type':'webhook','url':'https://u:hush@n.test/'}", "the URL must begin"},
+        {"{'type':'webhook','url':'https://n.test/a b'}", "the URL must begin"},
+        {"{'type':'webhook','url':'https://n.test','silent_after_s':4}", "the time"},
+        {"{'type':'webhook','url':'https://n.test','ca':'hush'}", "the authority"},
+        {"{'type':'webhook','url':'https://n.test','colour':1}", "a channel has only"},
+        {"{'type':'pigeon'}", "the type"},
+        {"[]", "the type"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        json_t *json = parse(cases[i].json);
+        struct alert_channel channel;
+        struct ppn_failure failure = {0};
+        char where[ALERT_WHERE_MAX + 1];
+        bool good = alert_channel_read(json, true, &channel, &failure) == PPN_OK;
+        if (good)
+            alert_channel_where(&channel, where);
+        const char *said = good ? where : failure.text;
+        cr_expect_eq(good, i < 3, "%s", cases[i].json);
+        cr_expect_eq(strstr(said, cases[i].said), said, "%s: %s", cases[i].json, said);
+        cr_expect_null(strstr(said, "hush"), "%s", said);
+        json_decref(json);
+    }
+}
+
+/* Replaces *report by the next one. */
+static enum alert_verdict judge(const char *quoted, json_t **report)
+{
+    json_t *answer = parse(quoted);
+    char *text = json_dumps(answer, 0);
+    json_t *row = alert_smart_row("sda", ppn_slice(text, strlen(text)), *report);
+    json_decref(*report);
+    *report = json_pack("{s:[o]}", "disks", row);
+    free(text);
+    json_decref(answer);
+    return alert_disks_of(*report).verdict;
+}
+
+#define NVME(warning)                                                                              \
+    "{'smart_status':{'passed':false},"                                                            \
+    "'nvme_smart_health_information_log':{'critical_warning':" warning "}}"
+
+Test(smart, a_verdict_lasts_until_the_disk_gives_another)
+{
+    static const char asleep[] = "{'smartctl':{'exit_status':3}}";
+    json_t *report = NULL;
+    cr_expect_eq(alert_disks_of(NULL).verdict, ALERT_UNKNOWN);
+    cr_expect_eq(judge(asleep, &report), ALERT_UNKNOWN);
+    cr_expect_eq(judge("{'smartctl':{'exit_status':4}}", &report), ALERT_WELL, "a virtual disk");
+    cr_expect_eq(judge(NVME("2"), &report), ALERT_WELL, "it is only hot");
+    cr_expect_eq(judge(NVME("6"), &report), ALERT_TROUBLE);
+    cr_expect_eq(judge(asleep, &report), ALERT_TROUBLE);
+    cr_expect_eq(judge("[]", &report), ALERT_TROUBLE);
+    cr_expect_eq(judge("{'smart_status':{'passed':true}}", &report), ALERT_WELL);
+    json_decref(report);
+}
+
+Test(trouble, follows_the_status_of_a_vm)
+{
+    struct ppn_protection asked = {.copy = PPN_COPY_OWN}, off = {0};
+    struct ppn_protection_status status = {.copy_state = PPN_COPY_FIRST, .copy_unix_ms = 1000};
+    struct ppn_wall now = {1000 + 3 * 3600 * 1000};
+    struct alert_trouble trouble = {.name = "web"};
+    cr_expect_eq(alert_judge_vm(ALERT_COPY, &asked, &status, now, &trouble), ALERT_UNKNOWN);
+    strcpy(status.copy_note, "bee has no room");
+    cr_expect_eq(alert_judge_vm(ALERT_COPY, &asked, &status, now, &trouble), ALERT_TROUBLE);
+    cr_expect_eq(trouble.level, ALERT_COPY_MISSING);
+    cr_expect_eq(alert_judge_vm(ALERT_COPY, &off, &status, now, &trouble), ALERT_WELL);
+    status.copy_state = PPN_COPY_BEHIND;
+    cr_expect_eq(alert_judge_vm(ALERT_COPY, &asked, &status, now, &trouble), ALERT_TROUBLE);
+    cr_expect_str_eq(trouble.text,
+                     "bee has no room. The last copy is 3 hours old. To see more: ppn show web");
+    strcpy(status.proof_note, "it did not boot");
+    cr_expect_eq(alert_judge_vm(ALERT_BACKUP, &asked, &status, now, &trouble), ALERT_WELL);
+    cr_expect_eq(alert_judge_vm(ALERT_PROOF, &asked, &status, now, &trouble), ALERT_TROUBLE);
+}
+
+Test(trouble, a_disk_at_the_limit_does_not_flap)
+{
+    const uint64_t gib = 1 << 30;
+    cr_expect(alert_is_nearly_full(100 * gib, 9 * gib, false));
+    cr_expect_not(alert_is_nearly_full(100 * gib, 11 * gib, false));
+    cr_expect(alert_is_nearly_full(100 * gib, 11 * gib, true));
+    cr_expect_not(alert_is_nearly_full(4000 * gib, 25 * gib, true));
+}

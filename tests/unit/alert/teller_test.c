@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "alert/message.h"
+#include "base/random.h"
+#include "wire/alert.h"
+
+enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, MANY = 2 * ALERT_LEDGER_MAX };
+
+static struct alert_teller teller;
+static struct alert_trouble troubles[MANY];
+static uint32_t trouble_count;
+static struct alert_message message;
+static int64_t now_s;
+static bool knows = true;
+static const char *error = "";
+
+static void begin(void)
+{
+    alert_teller_init(&teller, &(struct ppn_node_id){{1}}, ALERT_SILENT_DEFAULT_S,
+                      (struct ppn_instant){0});
+}
+
+TestSuite(teller, .init = begin);
+
+static bool is_well(const void *context, const struct alert_key *key)
+{
+    (void)context;
+    for (uint32_t i = 0; i < trouble_count; i++) {
+        if (memcmp(&troubles[i].key, key, sizeof(*key)) == 0)
+            return false;
+    }
+    return knows;
+}
+
+static struct ppn_wall wall(void)
+{
+    return (struct ppn_wall){1700000000000 + now_s * 1000};
+}
+
+/* Returns the number of tries. */
+static uint32_t pass(int64_t seconds)
+{
+    uint32_t tries = 0;
+    for (int64_t end = now_s + seconds; now_s < end; now_s += 5) {
+        struct alert_view view = {{ppn_seconds(now_s).ns}, wall(), 0,      troubles,
+                                  trouble_count,           NULL,   is_well};
+        if (!alert_teller_step(&teller, &view) || teller.phase != ALERT_SENDING)
+            continue;
+        alert_message_of(&teller, "shop", "ant", &message);
+        alert_teller_sent(&teller, "ant", error, view.now, view.wall);
+        tries++;
+    }
+    return tries;
+}
+
+static void wrong(enum alert_kind kind, uint32_t subject, uint64_t level)
+{
+    troubles[trouble_count++] =
+        (struct alert_trouble){{kind, {(uint8_t)subject, (uint8_t)(subject >> 8)}},
+                               level,
+                               "web",
+                               "Details. To see more: ppn show web"};
+}
+
+Test(teller, a_reboot_is_not_told_and_a_death_once)
+{
+    wrong(ALERT_SILENT, 1, 1);
+    cr_expect_eq(pass(9 * MINUTE), 0);
+    trouble_count = 0;
+    cr_expect_eq(pass(MINUTE), 0);
+    trouble_count = 1;
+    cr_expect_eq(pass(9 * MINUTE), 0);
+    cr_expect_eq(pass(2 * MINUTE), 1);
+    cr_expect_str_eq(message.subject, "PPN shop: web is silent");
+    cr_expect_eq(pass(2 * DAY), 0);
+    trouble_count = 0;
+    knows = false;
+    cr_expect_eq(pass(HOUR), 0, "what is not known to be well is not over");
+    knows = true;
+    cr_expect_eq(pass(HOUR), 1);
+    cr_expect_str_eq(message.subject, "PPN shop: over: web was silent");
+    cr_expect_not(message.urgent);
+}
+
+Test(teller, flapping_ends_after_a_few_messages)
+{
+    uint32_t messages = 0;
+    wrong(ALERT_DISK_FULL, 1, 1);
+    for (uint32_t i = 0; i < 3 * 24 * 2; i++) {
+        trouble_count = i % 2 == 0;
+        messages += pass(30 * MINUTE);
+    }
+    cr_expect_eq(messages, 5);
+    cr_expect_eq(pass(DAY), 1, "and its end is still told");
+    cr_expect_not(message.urgent);
+}
+
+Test(teller, a_dead_server_is_tried_once_an_hour_and_loses_nothing)
+{
+    error = "no route";
+    wrong(ALERT_BACKUP, 1, 1);
+    cr_expect_eq(pass(10 * MINUTE), 4);
+    (void)pass(2 * HOUR);
+    cr_expect_leq(pass(DAY), 24);
+    cr_expect_eq(teller.ledger.count, 0);
+    error = "";
+    cr_expect_eq(pass(HOUR + MINUTE), 1);
+    cr_expect_str_eq(teller.ledger.attempt.error, "");
+}
+
+Test(teller, only_a_worse_copy_and_a_new_restart_are_news_again)
+{
+    wrong(ALERT_COPY, 1, ALERT_COPY_MISSING);
+    wrong(ALERT_RESTARTED, 1, 2);
+    cr_expect_eq(pass(HOUR), 2);
+    troubles[0].level = ALERT_COPY_OLD;
+    cr_expect_eq(pass(HOUR), 0);
+    troubles[0].level = ALERT_COPY_DAMAGED;
+    cr_expect_eq(pass(HOUR), 1);
+    cr_expect_str_eq(message.subject, "PPN shop: the copy of web is damaged");
+    troubles[1].level = 3;
+    cr_expect_eq(pass(MINUTE), 1);
+    trouble_count = 1;
+    cr_expect_eq(pass(HOUR), 0, "a restart is never over");
+}
+
+Test(teller, a_thousand_troubles_are_one_message_and_leave_room_for_machines)
+{
+    for (uint32_t i = 0; i + 1 < MANY; i++)
+        wrong(i % 2 ? ALERT_BACKUP : ALERT_PROOF, i, 1);
+    cr_expect_eq(pass(5 * MINUTE), 1);
+    cr_expect_not_null(strstr(message.subject, "(and 447 more)"), "%s", message.subject);
+    cr_expect_not_null(strstr(message.body, "more; \"ppn alerts\""));
+    wrong(ALERT_DISK_FAILING, 1, 1);
+    cr_expect_eq(pass(5 * MINUTE), 1);
+    cr_expect_str_eq(message.subject, "PPN shop: a disk of web is failing");
+    uint8_t *bytes = malloc(WIRE_ALERT_MAX);
+    struct ppn_writer writer = ppn_writer(bytes, WIRE_ALERT_MAX);
+    static struct alert_ledger copy;
+    struct wire_alert alert = {.type = WIRE_ALERT_TELLER, .channel = "a", .has_ledger = true};
+    cr_assert_eq(wire_alert_encode(&alert, &teller.ledger, teller.ledger.count, &writer), PPN_OK);
+    cr_assert_eq(wire_alert_decode(ppn_written(&writer), &alert, &copy), PPN_OK);
+    cr_expect_eq(alert_ledger_digest(&copy, true), alert_ledger_digest(&teller.ledger, true));
+    free(bytes);
+}
+
+Test(teller, words_of_members_stay_on_their_line)
+{
+    wrong(ALERT_DISK_FULL, 1, 1);
+    strcpy(troubles[0].name, "a\r\nBcc: x");
+    strcpy(troubles[0].text, "b\r\n.\r\nMAIL FROM:\xff\x1b");
+    cr_assert_eq(pass(HOUR), 1);
+    cr_expect_str_eq(message.subject, "PPN shop: the disk of a??Bcc: x is nearly full");
+    cr_expect_str_eq(message.body, "the disk of a??Bcc: x is nearly full\nb??.??MAIL FROM:??\n\n"
+                                   "Sent by ant of the pool shop.\n");
+}
+
+static void random_ledger(struct ppn_random *random, struct alert_ledger *ledger)
+{
+    ledger->count = 0;
+    for (uint32_t i = 0; i < 20; i++) {
+        uint64_t bits = ppn_random_u64(random);
+        struct alert_entry entry = {{(uint8_t)(bits % 9), {bits >> 8 & 1}},
+                                    bits >> 10 & 3,
+                                    bits >> 12 & 1,
+                                    bits >> 13 & 1,
+                                    bits >> 14 & 1,
+                                    bits >> 15 & 1,
+                                    "x"};
+        (void)alert_ledger_put(ledger, &entry, wall());
+    }
+}
+
+Test(teller, the_order_of_merging_does_not_matter)
+{
+    static struct alert_ledger a, b, c, forward, backward;
+    struct ppn_random random;
+    ppn_random_init(&random, 1);
+    for (uint32_t i = 0; i < 500; i++) {
+        random_ledger(&random, &a);
+        random_ledger(&random, &b);
+        random_ledger(&random, &c);
+        forward = a;
+        backward = c;
+        (void)alert_ledger_merge(&forward, &b, true, wall());
+        (void)alert_ledger_merge(&forward, &c, true, wall());
+        (void)alert_ledger_merge(&backward, &b, true, wall());
+        (void)alert_ledger_merge(&backward, &a, true, wall());
+        cr_assert_eq(alert_ledger_digest(&forward, true), alert_ledger_digest(&backward, true));
+        cr_assert_not(alert_ledger_merge(&forward, &backward, true, wall()));
+    }
+}
+
+Test(teller, a_rented_member_cannot_silence_a_vm_or_use_up_the_numbers)
+{
+    static struct alert_ledger lies = {.attempt = {1, INT64_MAX, "cloud", ""},
+                                       .count = 2,
+                                       .entries = {{{ALERT_SILENT, {1}}, UINT64_MAX, 1, false},
+                                                   {{ALERT_BACKUP, {1}}, 1, 1, true}}};
+    cr_expect_not(alert_ledger_merge(&teller.ledger, &lies, false, wall()));
+    cr_expect_eq(alert_ledger_count(&lies, false), 1);
+}
