@@ -171,16 +171,16 @@ static bool waits(const struct vm_track_round *sink)
     return sink->request.done || (sink->gone && !sink->forgotten);
 }
 
-static void free_sink(struct vm_track_round *sink)
+static void free_sink(struct vm_tracks *tracks, struct vm_track_round *sink)
 {
-    struct vm_track_round **link = &sink->tracks->sinks;
+    struct vm_track_round **link = &tracks->sinks;
     while (*link != sink)
         link = &(*link)->next;
     *link = sink->next;
-    for (struct job *job = sink->tracks->jobs; job; job = job->next)
+    for (struct job *job = tracks->jobs; job; job = job->next)
         if (job->sink == sink)
             job->sink = NULL;
-    delete_files(sink->tracks->host, &sink->request.vm, sink->name);
+    delete_files(tracks->host, &sink->request.vm, sink->name);
     free(sink);
 }
 
@@ -202,7 +202,7 @@ static struct vm_track_round *get_sink(struct vm_tracks *tracks, const struct pp
     if (count >= VM_TRACK_SINKS_MAX && !oldest)
         return NULL;
     if (count >= VM_TRACK_SINKS_MAX)
-        free_sink(oldest);
+        free_sink(tracks, oldest);
     sink = calloc(1, sizeof(*sink));
     if (!sink)
         return NULL;
@@ -224,9 +224,9 @@ static void answer(struct vm_track_round *sink, const struct vm_increment *incre
 
 /* ---- sessions ---- */
 
-static void free_job(struct job *job)
+static void free_job(struct vm_tracks *tracks, struct job *job)
 {
-    struct job **link = &job->tracks->jobs;
+    struct job **link = &tracks->jobs;
     while (*link != job)
         link = &(*link)->next;
     *link = job->next;
@@ -289,7 +289,7 @@ static void on_done(void *context, const struct ppn_failure *failure)
         ppn_log(PPN_LOG_WARN, "vm-bitmaps", "vm=%s %s", instance->vm.record.config.name, why.text);
     if (instance)
         release(job, instance);
-    free_job(job);
+    free_job(tracks, job);
     look_soon(tracks);
     if (!sink || again)
         return;
@@ -401,7 +401,7 @@ static void serve(struct vm_track_round *sink)
     if (!instance && sink->request.done)
         answer(sink, NULL, &removed);
     else if (!instance)
-        free_sink(sink);
+        free_sink(sink->tracks, sink);
     else if (is_unchanged(sink, instance))
         answer(sink, &same, NULL);
     else if (!sink->request.done && !may_have_bitmaps(instance))
@@ -497,10 +497,10 @@ static void close_tracks(struct vm_host *host)
         struct vm_instance *instance = vm_instance_find(host, &tracks->jobs->session.script.id);
         if (instance)
             instance->tracking = false;
-        free_job(tracks->jobs);
+        free_job(tracks, tracks->jobs);
     }
     while (tracks->sinks)
-        free_sink(tracks->sinks);
+        free_sink(tracks, tracks->sinks);
     os_timer_stop(&tracks->again);
     os_defer_cancel(host->loop, &tracks->look);
     host->tracks = NULL;

@@ -91,7 +91,7 @@ static enum ppn_error add_cluster(struct walk *walk, uint64_t offset, uint64_t e
 
 static enum ppn_error walk_table(struct walk *walk, uint64_t offset, uint64_t l1_entry)
 {
-    uint8_t table[1 << BITS_MAX];
+    uint8_t table[1 << BITS_MAX] = {0};
     uint64_t at = l1_entry & ~COPIED_FLAG;
     if (at == 0 || at % walk->cluster != 0 || walk->tables_left-- == 0)
         return damaged(walk);
@@ -107,7 +107,7 @@ static enum ppn_error walk_table(struct walk *walk, uint64_t offset, uint64_t l1
 
 static enum ppn_error walk_tables(struct walk *walk, uint64_t l1_at, uint64_t l1_entries)
 {
-    uint8_t entries[4096];
+    uint8_t entries[4096] = {0};
     uint64_t span = walk->cluster / ENTRY * walk->cluster;
     uint64_t size = parts(walk->disk_bytes, span) * ENTRY;
     enum ppn_error error = PPN_OK;

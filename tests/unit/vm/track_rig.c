@@ -16,7 +16,7 @@
 #include "vm/replica/vm_track_bitmaps.h"
 #include "vm/replica/vm_track_file.h"
 
-enum { TEXT = 2048, NUMBERS_MAX = 8000 };
+enum { TEXT = 2048, NUMBERS_MAX = 8000, LONG_JOB_BYTES = 16 << 20 };
 #define NUMBER_BYTES (128 * KIB) /* from one number of the guest to the next */
 #define FREE_FROM    (NUMBERS_MAX * NUMBER_BYTES)
 
@@ -197,7 +197,7 @@ static void set_speed(int bytes_per_s)
 /* The job may be quicker than this process; then it is tried again. */
 void sink_ask_for_ever(struct sink *sink, const char *change)
 {
-    for (json_int_t left = 0; left < (json_int_t)(16 * MIB);) {
+    for (json_int_t left = 0; left < LONG_JOB_BYTES;) {
         if (!sink->round) {
             guest_io("%s", change);
             sink_ask(sink, VM_TRACK_CHANGES);
@@ -209,7 +209,7 @@ void sink_ask_for_ever(struct sink *sink, const char *change)
                           json_integer_value(json_object_get(job, "offset"))
                     : 0;
         json_decref(jobs);
-        if (slow && left < (json_int_t)(16 * MIB))
+        if (slow && left < LONG_JOB_BYTES)
             set_speed(0);
     }
 }

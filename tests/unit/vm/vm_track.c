@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: ISC
 
-/* vm_track DIRECTORY [commands|moves|faults|full]: increments with real QEMU (track_rig.h). The words
+/* vm_track DIRECTORY [commands|moves|faults|resync|full]: increments with real QEMU (track_rig.h). The words
  * choose long tests; the last needs a DIRECTORY on a small disk of its own. */
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -166,11 +167,11 @@ static void costs_what_changed(void)
     CHECK(ppn_before(before, copy.increment.taken));
     CHECK(untouched("disk.qcow2", disk) && untouched("", folder));
     for (uint64_t i = 0; i < 32; i++)
-        guest_io("write -q -P 7 %llu 4k",
-                 (unsigned long long)(copy.increment.disk_bytes / 32 * i / MIB * MIB + 64 * KIB));
+        guest_io("write -q -P 7 %" PRIu64 " 4k",
+                 copy.increment.disk_bytes / 32 * i / MIB * MIB + 64 * KIB);
     CHECK(sink_take(&copy, VM_TRACK_CHANGES) == VM_TRACK_TAKEN && !copy.increment.pack_path[0]);
-    printf("32 scattered blocks of a disk of %llu MiB: a file of %.3f times their size\n",
-           (unsigned long long)(copy.increment.disk_bytes / MIB),
+    printf("32 scattered blocks of a disk of %" PRIu64 " MiB: a file of %.3f times their size\n",
+           copy.increment.disk_bytes / MIB,
            (double)copy.increment.file_bytes / (double)copy.data_bytes);
     CHECK(copy.data_bytes == 2 * MIB && copy.increment.file_bytes <= 2 * MIB * 12 / 10);
     guest_pauses(false);
@@ -206,7 +207,7 @@ static void takes_only_differences(void)
     guest_writes(3);
     uint32_t had = sink_count(&copy), before = guest_count(here, "vms").last;
     CHECK(sink_catch_up(&copy) && sink_count(&copy) >= before && copy.zero_bytes >= MIB);
-    CHECK(copy.data_bytes <= 2 * MIB + (sink_count(&copy) - had + 1) * 64 * KIB);
+    CHECK(copy.data_bytes <= 2 * MIB + (sink_count(&copy) - had + 1) * (64 * KIB));
     CHECK(sink_follows(&copy) && !sink_follows(&backup));
     puts("after QEMU was killed only differences are taken");
 }
@@ -252,7 +253,7 @@ static void grows(void)
     ask_and_return();
     uint64_t bytes = grow(GIB);
     CHECK(sink_wait(&copy) == VM_TRACK_TAKEN && copy.increment.disk_bytes == bytes);
-    guest_io("write -q -P 4 %llu 1M", (unsigned long long)(bytes - MIB));
+    guest_io("write -q -P 4 %" PRIu64 " 1M", bytes - MIB);
     CHECK(sink_follows(&copy));
     stop_guest(SIGTERM);
     ask_and_return();
@@ -557,6 +558,7 @@ int main(int argc, char **argv)
     } else if (strcmp(argv[2], "faults") == 0) {
         survives_each_turn(VM_TRACK_CHANGES, false);
         survives_each_turn(VM_TRACK_CHANGES, true);
+    } else if (strcmp(argv[2], "resync") == 0) {
         survives_each_turn(VM_TRACK_DIFFERENCES, false);
     } else {
         (void)grow(GIB);
