@@ -581,6 +581,115 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/restores:
+    post:
+      operationId: vm_restore
+      x-from: members
+      summary: Begins a task that makes a new VM from a backup, on a machine that opens the place; the VM gets the task's id
+      description: |
+        It also takes the fields of vm_change, for the new VM. The task's result is as for vm_clone, and has
+        "old_ports" if the original had published any: "8080:80/tcp example.org". They are not published.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, backup]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                backup: { type: string, description: the whole id of the backup }
+                place: { type: string, description: "without it, the only one" }
+                name: { type: string, description: "without it, the old name, or NAME-restored if that is taken" }
+                stopped: { type: boolean }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/proofs:
+    post:
+      operationId: backup_prove
+      x-from: members
+      summary: Begins a task that boots a VM's newest backup without a network, and throws it away
+      description: |
+        The task fails with `corrupt` if the backup is damaged or does not boot. Its result has "backup", "boot_s" and
+        "sign". `no_candidate` says why no machine can boot it.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, vm]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                vm: { type: string, description: name or id }
+                place: { type: string, description: "without it, that of the schedule, or the only one" }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/backup-schedule:
+    get:
+      operationId: backup_schedule
+      summary: The pool's schedule, and the last backup and proof of each VM; it needs no place to answer
+      responses:
+        "200":
+          description: Times are 0 for never; a note says what is wrong, or is empty
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, schedule, vms]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  schedule:
+                    type: object
+                    nullable: true
+                    properties:
+                      place: { type: string }
+                      every: { type: string }
+                      at: { type: string }
+                      keep: { type: string }
+                      prove_every: { type: string }
+                      since_unix_ms: { type: integer }
+                      next_unix_ms: { type: integer }
+                      runner: { type: string, description: "the node that makes the backups; empty: none is alive" }
+                      retention_note: { type: string }
+                  vms:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: { type: string }
+                        name: { type: string }
+                        no_backup: { type: boolean, description: set it with vm_change }
+                        backup_unix_ms: { type: integer }
+                        backup_note: { type: string }
+                        proof_unix_ms: { type: integer }
+                        proof_boot_s: { type: integer }
+                        proof_sign: { type: string, enum: [none, disk, login, cloud-init] }
+                        proof_note: { type: string }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: backup_schedule_set
+      summary: Makes or changes the schedule; a field that is left out stays as it is
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                place: { type: string, description: one that the pool knows }
+                every: { type: string, description: "hour, day (at first), week, or like 6h, 2d, 4w" }
+                at: { type: string, description: "the runner's local time; at first 03:00" }
+                keep: { type: string, description: "at first 7d,4w,12m; or all" }
+                prove_every: { type: string, description: "as every, or never; at first week" }
+      responses:
+        "200": { description: It is stored }
+        default: { $ref: '#/components/responses/Failure' }
+    delete:
+      operationId: backup_schedule_off
+      summary: Ends the schedule; all backups stay
+      responses:
+        "200": { description: It is stored }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/move:
     parameters:
       - { $ref: '#/components/parameters/vm' }
@@ -1410,7 +1519,7 @@ components:
       type: object
       required: [code, text, fix]
       properties:
-        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, clock-off] }
+        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, proof-failed, clock-off] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
     Node:

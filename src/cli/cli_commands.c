@@ -47,7 +47,7 @@ extern const struct cli_command cli_what_if;
 extern const struct cli_command cli_move;
 extern const struct cli_command cli_protect, cli_copies;
 extern const struct cli_command cli_clone, cli_export, cli_import;
-extern const struct cli_command cli_backup, cli_backups;
+extern const struct cli_command cli_backup, cli_backups, cli_restore, cli_prove;
 extern const struct cli_command cli_restart;
 extern const struct cli_command cli_start;
 extern const struct cli_command cli_stop;
@@ -128,6 +128,8 @@ const struct cli_command *const cli_commands[] = {
     &cli_import,
     &cli_backup,
     &cli_backups,
+    &cli_restore,
+    &cli_prove,
     &cli_tasks,
     &cli_snapshot,
     &cli_snapshots,

@@ -52,7 +52,7 @@ else()
 endif()
 file(GLOB sources CONFIGURE_DEPENDS backup/*.c)
 ppn_library(node_backup SOURCES ${sources}
-    LINK ppn_node_copies ppn_restic)
+    LINK ppn_node_copies ppn_backup ppn_restic)
 set_source_files_properties(backup/restic.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(node_api SOURCES ${sources}

@@ -37,6 +37,11 @@
     X(place_add)                                                                                   \
     X(place_forget)                                                                                \
     X(page)                                                                                        \
+    X(restore)                                                                                     \
+    X(proof)                                                                                       \
+    X(schedule)                                                                                    \
+    X(schedule_set)                                                                                \
+    X(schedule_off)                                                                                \
     X(files)                                                                                       \
     X(files_remove)                                                                                \
     X(file_get)                                                                                    \

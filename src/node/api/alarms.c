@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/backup/schedule.h"
 #include "node/membership/log.h"
 #include "node/membership/time.h"
 #include "node/mesh/filter.h"
@@ -206,6 +207,20 @@ static void add_orphans(const struct node_flows *flows, struct node_alarms *alar
     }
 }
 
+static void add_backups(const struct node_flows *flows, struct node_alarms *alarms)
+{
+    char text[NODE_ALARM_TEXT];
+    if (node_schedule_problem(flows->schedule, false, text, sizeof(text)))
+        add(alarms, "backup-failed",
+            "see ppn backups. It is tried again by itself; \"ppn backup VM\" tries at once", "%s",
+            text);
+    if (node_schedule_problem(flows->schedule, true, text, sizeof(text)))
+        add(alarms, "proof-failed",
+            "check that the VM itself boots. Then: ppn backup VM; ppn prove VM. If a backup is "
+            "damaged, back up to a new place",
+            "%s", text);
+}
+
 void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms)
 {
     struct admission_alarms found;
@@ -259,6 +274,7 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
     add_newer(flows, alarms);
     add_doubted(flows, alarms);
     add_clocks(flows, alarms);
+    add_backups(flows, alarms);
 }
 
 bool node_alarms_has(const struct node_alarms *alarms, const struct api_alarm_view *alarm)

@@ -49,6 +49,7 @@ struct node_flows {
     struct node_copies *copies;
     struct node_takeovers *takeovers;
     struct node_backups *backups;
+    struct node_schedule *schedule;
     struct node_replicas *replicas;
     struct node_alerts *alerts;
 

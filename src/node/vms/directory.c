@@ -68,7 +68,7 @@ static struct node_vm heard(const struct list *list, const struct ppn_vm_info *i
     struct node_member member = {0};
     (void)node_member_by_id(list->directory->pool, &list->id, &member);
     node_vm_own_addresses(list->directory->pool, &member, &vm.info);
-    return vm;
+    return node_directory_described(list->directory, &vm);
 }
 
 /* Replaces a member's list and reports the changes. infos is taken over; NULL: the member is gone,

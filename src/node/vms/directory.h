@@ -34,6 +34,12 @@ enum ppn_error node_directory_open(const struct node_directory_config *config,
                                    struct ppn_failure *failure) PPN_CHECK;
 void node_directory_close(struct node_directory *directory);
 
+/* Lets one flow fill in what this node knows better about the VMs of members than their lists do,
+ * which may be those of dead or rented machines. NULL: none. */
+void node_directory_describe(struct node_directory *directory,
+                             void (*describe)(void *context, struct ppn_vm_info *info),
+                             void *context);
+
 /* ---- finding a VM ---- */
 
 /* By id or by name, without those in the trash: NOT_FOUND, or CONFLICT when there are several of

@@ -78,3 +78,11 @@ enum ppn_error node_vm_trashed(const struct node_directory *directory, const str
     search.name = ref->text;
     return find_vm(&search);
 }
+
+void node_directory_describe(struct node_directory *directory,
+                             void (*describe)(void *context, struct ppn_vm_info *info),
+                             void *context)
+{
+    directory->describe = describe;
+    directory->describe_context = context;
+}

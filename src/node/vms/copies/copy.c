@@ -16,7 +16,7 @@ enum {
     PATIENCE_S = 30 /* for the new VM to run, and for a daemon that has just started */
 };
 
-enum step { SNAPSHOT, COPY, TIDY, SUM, RECEIVE, CHECK, TAKE, ACCEPT, START, UNDO, STEPS };
+enum step { SNAPSHOT, COPY, TIDY, SUM, RECEIVE, CHECK, FETCH, TAKE, ACCEPT, START, UNDO, STEPS };
 
 static const struct {
     const char *name, *text;
@@ -27,6 +27,7 @@ static const struct {
     [SUM] = {"sum", "Computing the checksums"},
     [RECEIVE] = {"receive", "Receiving the disk"},
     [CHECK] = {"check", "Checking the files"},
+    [FETCH] = {"fetch", "Restoring the disk"},
     [TAKE] = {"take", "Checking the disk"},
     [ACCEPT] = {"accept", "Making the VM"},
     [START] = {"start", "Finishing the VM"},
@@ -39,6 +40,7 @@ struct node_copies {
     struct node_move_parts parts;
     struct node_name_claims *names;
     struct node_exports exports;
+    struct node_copy_fetcher fetcher;
     struct copy *first;
 };
 
@@ -58,9 +60,17 @@ struct copy {
     struct vm_arrival *arrival;
     struct node_spool *spool;
     struct node_job *job;
+    void *fetch;
 };
 
 static const struct node_task_kind kinds[NODE_COPY_KINDS];
+
+static void stop_fetching(struct copy *copy)
+{
+    if (copy->fetch != NULL)
+        copy->copies->fetcher.cancel(copy->fetch);
+    copy->fetch = NULL;
+}
 
 static void close_copy(void *context, struct node_task *task)
 {
@@ -76,6 +86,7 @@ static void close_copy(void *context, struct node_task *task)
     node_source_close(copy->source);
     node_spool_close(copy->spool);
     node_job_drop(copy->job);
+    stop_fetching(copy);
     if (copy->arrival != NULL)
         vm_arrival_detach(copy->arrival);
     node_task_set_work(task, NULL);
@@ -120,6 +131,7 @@ static void delete_files(struct copy *copy)
 {
     node_spool_close(copy->spool);
     node_job_drop(copy->job);
+    stop_fetching(copy);
     vm_arrival_discard(copy->arrival);
     copy->spool = NULL;
     copy->job = NULL;
@@ -166,11 +178,12 @@ static void step_done(void *context, const struct ppn_failure *failure)
 {
     struct copy *copy = context;
     copy->source_works = false;
+    copy->fetch = NULL;
     if (copy->step == UNDO)
         end(copy, NULL);
     else if (failure != NULL || copy->failure.code != PPN_OK)
         fail(copy, failure != NULL ? failure : &copy->failure);
-    else if (copy->step == TIDY && copy->kind == NODE_CLONE)
+    else if (copy->step == CHECK || (copy->step == TIDY && copy->kind == NODE_CLONE))
         go_to(copy, TAKE, NULL);
     else
         go_to(copy, copy->step + 1, NULL);
@@ -216,6 +229,16 @@ static void receive(struct copy *copy)
     copy->spool = node_spool_open(&config);
     if (copy->spool == NULL)
         fail(copy, &no_memory);
+}
+
+static void fetch(struct copy *copy, const char *folder)
+{
+    const struct node_copy_fetcher *fetcher = &copy->copies->fetcher;
+    struct node_copy_fetch request = {&copy->order, folder, copy, on_progress, step_done};
+    struct ppn_failure failure = no_memory;
+    copy->fetch = fetcher->begin(fetcher->context, &request, &failure);
+    if (copy->fetch == NULL)
+        fail(copy, &failure);
 }
 
 static void on_summed(void *context, const struct vm_manifest *found,
@@ -297,10 +320,11 @@ static json_t *result_of(const struct copy *copy, const struct ppn_vm_info *info
     const char *state = ppn_vm_state_name(info->status.state);
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(&info->id, id);
-    return json_pack("{s:o, s:{s:s, s:s, s:s, s:s}}", "message",
+    return json_pack("{s:o, s:s*, s:{s:s, s:s, s:s, s:s}}", "message",
                      json_sprintf("%s is %s on %s%s%s", info->config.name, state, node,
                                   reason[0] != '\0' ? ": " : "", reason),
-                     "vm", "id", id, "name", info->config.name, "node", node, "state", state);
+                     "old_ports", copy->order.ports[0] != '\0' ? copy->order.ports : NULL, "vm",
+                     "id", id, "name", info->config.name, "node", node, "state", state);
 }
 
 static void start_vm(struct copy *copy)
@@ -337,7 +361,8 @@ static enum ppn_error need_folder(struct copy *copy, struct ppn_failure *failure
         return node_export_make(&copy->copies->exports, node_task_id(copy->task), failure);
     if (copy->arrival != NULL)
         return PPN_OK;
-    if (copy->step != SNAPSHOT && copy->step != COPY && copy->step != RECEIVE)
+    if (copy->step != SNAPSHOT && copy->step != COPY && copy->step != RECEIVE &&
+        copy->step != FETCH)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the unfinished copy is gone; try again");
     enum ppn_error error = make_arrival(copy, failure);
     /* A daemon that has just started does not know the addresses of its guests yet. */
@@ -358,6 +383,8 @@ static void work_in_folder(struct copy *copy)
         node_source_tidy(copy->source);
     else if (copy->step == RECEIVE)
         receive(copy);
+    else if (copy->step == FETCH)
+        fetch(copy, folder);
     else if (copy->step == SUM || copy->step == CHECK)
         sum(copy, folder);
     else if (copy->step == TAKE)
@@ -395,31 +422,6 @@ static void do_step(void *context)
 
 /* ---- the kinds ---- */
 
-static void read_failure(const json_t *state, struct ppn_failure *failure)
-{
-    const char *text = json_string_value(json_object_get(state, "text"));
-    const char *name = json_string_value(json_object_get(state, "error"));
-    (void)ppn_fail(failure, PPN_ERROR_IO, "%s", text != NULL ? text : "the copy failed");
-    for (enum ppn_error code = PPN_OK + 1; name != NULL && code < PPN_ERROR_COUNT; code++)
-        if (strcmp(name, ppn_error_name(code)) == 0)
-            failure->code = code;
-}
-
-static void add_notes(const struct copy *copy)
-{
-    const char *name = copy->order.manifest.config.name;
-    if (copy->kind != NODE_EXPORT && copy->order.manifest.no_cloud_init)
-        node_task_note(copy->task,
-                       "The guest has no cloud-init, so %s keeps the host name, machine id and SSH "
-                       "host keys of the original. Change them in the guest.",
-                       name);
-    if (copy->kind == NODE_IMPORT && copy->order.isolation == PPN_ISOLATION_TCG)
-        node_task_note(copy->task,
-                       "%s is emulated: slow, and not isolated from its host. Run nothing in it "
-                       "that you do not trust.",
-                       name);
-}
-
 static void take_up(struct node_copies *copies, struct node_task *task, bool resumed)
 {
     struct os_loop *loop = copies->parts.pool->loop;
@@ -446,9 +448,9 @@ static void take_up(struct node_copies *copies, struct node_task *task, bool res
     if (!node_copy_order_read(node_task_state(task), &copy->order))
         copy->step = UNDO;
     if (copy->step == UNDO)
-        read_failure(node_task_state(task), &copy->failure);
-    add_notes(copy);
-    if (copy->kind != NODE_IMPORT && (copy->step <= TIDY || copy->step == UNDO) &&
+        node_copy_failure_read(node_task_state(task), &copy->failure);
+    node_copy_add_notes(task, copy->kind, &copy->order);
+    if (copy->kind < NODE_IMPORT && (copy->step <= TIDY || copy->step == UNDO) &&
         node_source_open(&copies->parts, task, copy->order.snapshot, step_done, copy, &copy->source,
                          &failure) != PPN_OK)
         fail(copy, &failure);
@@ -483,13 +485,17 @@ static void cancel_copy(void *context, struct node_task *task)
      .resume = resume_copy,                                                                        \
      .cancel = cancel_copy,                                                                        \
      .close = close_copy}
-static const struct node_task_kind kinds[NODE_COPY_KINDS] = {
-    [NODE_CLONE] = KIND("clone"), [NODE_EXPORT] = KIND("export"), [NODE_IMPORT] = KIND("import")};
+static const struct node_task_kind kinds[NODE_COPY_KINDS] = {[NODE_CLONE] = KIND("clone"),
+                                                             [NODE_EXPORT] = KIND("export"),
+                                                             [NODE_IMPORT] = KIND("import"),
+                                                             [NODE_RESTORE] = KIND("restore")};
 
 void node_copy_describe(enum node_copy_kind kind, const struct node_copy_order *order,
                         struct node_task_request *request)
 {
-    enum step first = kind == NODE_IMPORT ? RECEIVE : order->snapshot[0] != '\0' ? COPY : SNAPSHOT;
+    enum step first = order->snapshot[0] != '\0' ? COPY : SNAPSHOT;
+    if (kind >= NODE_IMPORT)
+        first = kind == NODE_IMPORT ? RECEIVE : FETCH;
     request->kind = &kinds[kind];
     request->step = (struct node_task_step){
         .name = steps[first].name, .text = steps[first].text, .state = node_copy_order_json(order)};
@@ -537,6 +543,7 @@ static void discard_left_arrivals(const struct node_move_parts *parts)
         if (task != NULL && node_task_finished(task) &&
             strcmp(node_task_step_name(task), steps[UNDO].name) == 0 &&
             (strcmp(node_task_kind_name(task), kinds[NODE_CLONE].name) == 0 ||
+             strcmp(node_task_kind_name(task), kinds[NODE_RESTORE].name) == 0 ||
              strcmp(node_task_kind_name(task), kinds[NODE_IMPORT].name) == 0))
             vm_arrival_discard(vm_arrival_find(parts->host, &ids[i]));
     }
@@ -567,6 +574,11 @@ void node_copies_close(struct node_copies *copies)
     copies->names->held = NULL;
     node_exports_close(&copies->exports);
     free(copies);
+}
+
+void node_copies_fetch_by(struct node_copies *copies, const struct node_copy_fetcher *fetcher)
+{
+    copies->fetcher = *fetcher;
 }
 
 const struct node_move_parts *node_copies_parts(const struct node_copies *copies)

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The tasks that copy a VM. Each lives on one node: that of the source, or for an import that of
- * the new VM. A new VM has the id of its task, and grows as an arrival (vm/move/vm_arrival.h).
+/* The tasks that copy a VM. Each lives on one node: that of the source, or for an import or
+ * a restore that of the new VM. A new VM has the id of its task, and grows as an arrival (vm/move/vm_arrival.h).
  *
  *   clone    snapshot -> copy -> tidy -> take -> accept -> start
  *   export   snapshot -> copy -> tidy -> sum; the files then wait (copy_exports.h)
  *   import   receive -> check -> take -> accept -> start
+ *   restore  fetch -> take -> accept -> start
  *   any      a failure or a cancellation before `accept` -> undo
  *
  * Invariants: the source is only read, and may run all the time. Each step can be repeated, and
@@ -33,6 +34,23 @@ struct node_copies *node_copies_open(const struct node_move_parts *parts,
                                      struct node_name_claims *names);
 /* After node_tasks_close. NULL is allowed. */
 void node_copies_close(struct node_copies *copies);
+
+/* The step `fetch`, which belongs to node/backup. `done` comes once, from the loop. */
+struct node_copy_fetch {
+    const struct node_copy_order *order;
+    const char *folder;
+    void *context;
+    void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
+    void (*done)(void *context, const struct ppn_failure *failure);
+};
+struct node_copy_fetcher {
+    void *context;
+    /* Returns what `cancel` takes until `done`, or NULL after a failure. */
+    void *(*begin)(void *context, const struct node_copy_fetch *fetch, struct ppn_failure *failure);
+    void (*cancel)(void *job);
+};
+/* Before node_tasks_resume. */
+void node_copies_fetch_by(struct node_copies *copies, const struct node_copy_fetcher *fetcher);
 
 const struct node_move_parts *node_copies_parts(const struct node_copies *copies);
 struct node_exports *node_copies_exports(struct node_copies *copies);

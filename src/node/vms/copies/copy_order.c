@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/features.h"
+#include "node/tasks/tasks.h"
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
@@ -23,6 +24,9 @@ static const struct ppn_fields signed_fields = {signed_rows,
 
 static const struct ppn_field order_rows[] = {
     {ORDER(snapshot, "snapshot", TEXT)},
+    {ORDER(place, "place", TEXT)},
+    {ORDER(backup, "backup", TEXT)},
+    {ORDER(ports, "ports", TEXT)},
     {ORDER(stopped, "stopped", BOOL)},
     {ORDER(isolation, "isolation", WORD), .max = PPN_ISOLATION_TDX, .words = ppn_isolation_words},
     {ORDER(manifest.no_cloud_init, "no_cloud_init", BOOL)},
@@ -66,6 +70,32 @@ bool node_copy_order_read(const json_t *state, struct node_copy_order *order)
            node_copy_assignment_read(json_object_get(state, "assignment"), &order->assignment) &&
            vm_config_from_json(json_object_get(state, "config"), &order->manifest.config, NULL) ==
                PPN_OK;
+}
+
+void node_copy_failure_read(const json_t *state, struct ppn_failure *failure)
+{
+    const char *text = json_string_value(json_object_get(state, "text"));
+    const char *name = json_string_value(json_object_get(state, "error"));
+    (void)ppn_fail(failure, PPN_ERROR_IO, "%s", text != NULL ? text : "the copy failed");
+    for (enum ppn_error code = PPN_OK + 1; name != NULL && code < PPN_ERROR_COUNT; code++)
+        if (strcmp(name, ppn_error_name(code)) == 0)
+            failure->code = code;
+}
+
+void node_copy_add_notes(struct node_task *task, enum node_copy_kind kind,
+                         const struct node_copy_order *order)
+{
+    const char *name = order->manifest.config.name;
+    if (kind != NODE_EXPORT && order->manifest.no_cloud_init)
+        node_task_note(task,
+                       "The guest has no cloud-init, so %s keeps the host name, machine id and SSH "
+                       "host keys of the original. Change them in the guest.",
+                       name);
+    if (kind >= NODE_IMPORT && order->isolation == PPN_ISOLATION_TCG)
+        node_task_note(task,
+                       "%s is emulated: slow, and not isolated from its host. Run nothing in it "
+                       "that you do not trust.",
+                       name);
 }
 
 /* A VM that stays off needs only a machine that is large enough, and room on its disk. */

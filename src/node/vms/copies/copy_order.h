@@ -7,7 +7,9 @@
 #include "node/vms/copies/move_parts.h"
 #include "vm/json/vm_manifest.h"
 
-enum node_copy_kind { NODE_CLONE, NODE_EXPORT, NODE_IMPORT, NODE_COPY_KINDS };
+enum node_copy_kind { NODE_CLONE, NODE_EXPORT, NODE_IMPORT, NODE_RESTORE, NODE_COPY_KINDS };
+
+struct node_task;
 
 struct node_copy_order {
     /* The config is that of the new VM, whose id is the task's. Only an import has files yet. */
@@ -16,6 +18,9 @@ struct node_copy_order {
     struct ppn_vm_assignment assignment;
     enum ppn_isolation isolation;
     bool stopped;
+    /* Of a restore: where from, and what the original had published ("80:8080/tcp example.org"). */
+    char place[256], backup[65];
+    char ports[PPN_PUBLICATIONS_OF_VM_MAX * (PPN_DOMAIN_MAX + 1)];
 };
 
 /* NULL: out of memory. */
@@ -23,6 +28,12 @@ json_t *node_copy_order_json(const struct node_copy_order *order);
 bool node_copy_order_read(const json_t *state, struct node_copy_order *order);
 json_t *node_copy_assignment_json(const struct ppn_vm_assignment *assignment);
 bool node_copy_assignment_read(const json_t *object, struct ppn_vm_assignment *assignment);
+
+/* Reads why a task is being undone. */
+void node_copy_failure_read(const json_t *state, struct ppn_failure *failure);
+/* Tells the asker what to know about the new VM. */
+void node_copy_add_notes(struct node_task *task, enum node_copy_kind kind,
+                         const struct node_copy_order *order);
 
 /* At the node that is asked: the best node for an import. NO_CANDIDATE says why there is none. */
 enum ppn_error node_copy_place(const struct node_move_parts *parts, const struct ppn_request_id *id,

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: ISC
+#include "backup/backup_keep.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PLAUSIBLE_MS INT64_C(1735689600000) /* 2025-01-01: no backup is older */
+
+static const char letters[BACKUP_PERIODS + 1] = "hdwmy";
+
+/* ---- words ---- */
+
+static enum ppn_error refuse(struct ppn_failure *failure, const char *cause)
+{
+    return ppn_fail(failure, PPN_ERROR_INVALID,
+                    "%s; write it like 7d,4w,12m (h hours, d days, w weeks, m months, y years), or "
+                    "\"all\"",
+                    cause);
+}
+
+enum ppn_error backup_keep_parse(const char *text, struct backup_keep *keep,
+                                 struct ppn_failure *failure)
+{
+    struct backup_keep read = {0};
+    for (bool more = strcmp(text, "all") != 0; more; text++) {
+        uint32_t count = 0;
+        while (*text >= '0' && *text <= '9' && count <= BACKUP_KEEP_MAX)
+            count = count * 10 + (uint32_t)(*text++ - '0');
+        if (count == 0 || count > BACKUP_KEEP_MAX)
+            return refuse(failure, "each count of backups to keep is from 1 to 999");
+        const char *letter = *text != '\0' ? strchr(letters, *text++) : NULL;
+        if (letter == NULL || (*text != ',' && *text != '\0'))
+            return refuse(failure, "a count of backups to keep needs one letter for its period");
+        if (read.counts[letter - letters] != 0)
+            return refuse(failure, "a period of backups to keep is named twice");
+        read.counts[letter - letters] = count;
+        more = *text == ',';
+    }
+    *keep = read;
+    return PPN_OK;
+}
+
+void backup_keep_text(const struct backup_keep *keep, char text[static BACKUP_KEEP_TEXT])
+{
+    size_t size = 0;
+    (void)snprintf(text, BACKUP_KEEP_TEXT, "all");
+    for (size_t i = 0; i < BACKUP_PERIODS && size < BACKUP_KEEP_TEXT; i++)
+        if (keep->counts[i] != 0)
+            size += (size_t)snprintf(text + size, BACKUP_KEEP_TEXT - size, "%s%u%c",
+                                     size > 0 ? "," : "", keep->counts[i], letters[i]);
+}
+
+/* ---- the calendar ---- */
+
+static bool is_leap(int64_t year)
+{
+    return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+}
+
+/* Months since the year 0. */
+static int64_t month_of(int64_t day)
+{
+    static const uint8_t lengths[12] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+    int64_t year = 1970, month = 0;
+    for (; day >= 365 + is_leap(year); year++)
+        day -= 365 + is_leap(year);
+    for (; day >= lengths[month] + (month == 1 && is_leap(year)); month++)
+        day -= lengths[month] + (month == 1 && is_leap(year));
+    return year * 12 + month;
+}
+
+int64_t backup_period_of(enum backup_period period, int64_t unix_ms, int32_t utc_offset_s)
+{
+    enum { THURSDAY = 3 }; /* the first day of 1970 */
+    int64_t local_s = unix_ms / 1000 + utc_offset_s;
+    local_s = local_s > 0 ? local_s : 0;
+    int64_t day = local_s / BACKUP_DAY_S;
+    if (period == BACKUP_HOURS)
+        return local_s / BACKUP_HOUR_S;
+    if (period == BACKUP_DAYS)
+        return day;
+    if (period == BACKUP_WEEKS)
+        return (day + THURSDAY) / 7;
+    return period == BACKUP_MONTHS ? month_of(day) : month_of(day) / 12;
+}
+
+/* ---- dates that cannot be believed ---- */
+
+static int compare(const void *left, const void *right)
+{
+    const struct backup_item *a = left, *b = right;
+    if (a->sequence != b->sequence)
+        return a->sequence < b->sequence ? -1 : 1;
+    if (a->unix_ms != b->unix_ms)
+        return a->unix_ms < b->unix_ms ? -1 : 1;
+    return (a->index > b->index) - (a->index < b->index);
+}
+
+/* The backups between two neighbours may have been forgotten; their numbers tell how many. */
+static bool jumps(const struct backup_retention *retention, const struct backup_item *before,
+                  const struct backup_item *after)
+{
+    int64_t gap_s = (after->unix_ms - before->unix_ms) / 1000;
+    uint64_t steps = after->sequence - before->sequence;
+    return after->unix_ms < before->unix_ms ||
+           (gap_s > 2 * (int64_t)BACKUP_DAY_S &&
+            (uint64_t)gap_s / (steps > 0 ? steps : 1) > 2 * (uint64_t)retention->every_s);
+}
+
+/* The first backup after the oldest recent jump; `count` if there was none. */
+static size_t first_on_trial(const struct backup_retention *retention,
+                             const struct backup_item *items, size_t count)
+{
+    const struct backup_item *newest = &items[count - 1];
+    size_t first = count;
+    for (size_t i = count - 1; i > 0; i--) {
+        if (newest->sequence - items[i].sequence >= BACKUP_DOUBT_COUNT &&
+            newest->unix_ms - items[i].unix_ms >= (int64_t)BACKUP_DOUBT_DAYS * BACKUP_DAY_S * 1000)
+            break;
+        if (jumps(retention, &items[i - 1], &items[i]))
+            first = i;
+    }
+    return first;
+}
+
+/* Of two dates in the wrong order both are doubted, unless one of them is plainly the wrong one. */
+static void doubt(const struct backup_retention *retention, struct backup_item *items, size_t count)
+{
+    size_t first = first_on_trial(retention, items, count);
+    int64_t newest_ms = items[count - 1].unix_ms, latest_ms = 0, earliest_ms = newest_ms;
+    for (size_t i = 0; i < count; i++) {
+        items[i].doubted = i >= first || items[i].unix_ms < latest_ms;
+        if (items[i].unix_ms > latest_ms && items[i].unix_ms <= newest_ms)
+            latest_ms = items[i].unix_ms;
+    }
+    for (size_t i = count; i-- > 0;) {
+        items[i].doubted |= items[i].unix_ms > earliest_ms;
+        if (items[i].unix_ms < earliest_ms && items[i].unix_ms >= PLAUSIBLE_MS)
+            earliest_ms = items[i].unix_ms;
+    }
+}
+
+/* ---- the rule ---- */
+
+/* Returns the oldest item that it keeps, or 0 if it has room for more. */
+static size_t keep_periods(const struct backup_retention *retention, enum backup_period period,
+                           struct backup_item *items, size_t count)
+{
+    uint32_t left = retention->keep.counts[period];
+    int64_t last = -1;
+    for (size_t i = count; i-- > 0;) {
+        if (items[i].doubted)
+            continue;
+        int64_t number = backup_period_of(period, items[i].unix_ms, retention->utc_offset_s);
+        if (number == last)
+            continue;
+        last = number;
+        items[i].forget = false;
+        if (--left == 0)
+            return i;
+    }
+    return 0;
+}
+
+size_t backup_retain(const struct backup_retention *retention, struct backup_item *items,
+                     size_t count)
+{
+    if (count == 0)
+        return 0;
+    qsort(items, count, sizeof(*items), compare);
+    doubt(retention, items, count);
+    for (size_t i = 0; i < count; i++)
+        items[i].forget = i + 1 < count && !items[i].pinned;
+    size_t oldest = count, forgotten = 0;
+    for (enum backup_period period = 0; period < BACKUP_PERIODS; period++) {
+        if (retention->keep.counts[period] == 0)
+            continue;
+        size_t reached = keep_periods(retention, period, items, count);
+        oldest = reached < oldest ? reached : oldest;
+    }
+    for (size_t i = 0; i < count; i++) {
+        /* A date after the newest one may be right, if it is the newest that is wrong. */
+        bool later = items[i].unix_ms > items[count - 1].unix_ms;
+        if (oldest == count || (items[i].doubted && (i >= oldest || later)))
+            items[i].forget = false;
+        forgotten += items[i].forget;
+    }
+    return forgotten;
+}

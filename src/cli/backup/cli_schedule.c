@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: ISC
+#include "cli/backup/cli_schedule.h"
+
+#include <string.h>
+#include <time.h>
+
+#include "backup/backup_plan.h"
+
+#define TARGET "/v1/backup-schedule"
+
+/* ---- showing ---- */
+
+void cli_when_text(int64_t unix_ms, char text[static CLI_TEXT_MAX])
+{
+    static const char *const days[] = {"yesterday", "today", "tomorrow"};
+    time_t then = unix_ms / 1000, now = cli_now_ms() / 1000;
+    struct tm date = {0}, today = {0};
+    (void)localtime_r(&then, &date);
+    (void)localtime_r(&now, &today);
+    int64_t day = (then + date.tm_gmtoff) / BACKUP_DAY_S - (now + today.tm_gmtoff) / BACKUP_DAY_S;
+    if (day >= -1 && day <= 1)
+        (void)snprintf(text, CLI_TEXT_MAX, "%s %02d:%02d", days[day + 1], date.tm_hour,
+                       date.tm_min);
+    else if (strftime(text, CLI_TEXT_MAX, "%Y-%m-%d %H:%M", &date) == 0)
+        text[0] = '\0';
+}
+
+static void print_setting(const struct cli *cli, const json_t *schedule)
+{
+    const char *runner = cli_text(schedule, "runner"), *prove = cli_text(schedule, "prove_every");
+    char next[CLI_TEXT_MAX];
+    if (!json_is_object(schedule)) {
+        (void)puts("There is no schedule. To make one: ppn backup --to PLACE --every day");
+        return;
+    }
+    cli_when_text(cli_number(schedule, "next_unix_ms", 0), next);
+    cli_fact(cli, "schedule", CLI_PLAIN, "every %s to %s, next %s", cli_text(schedule, "every"),
+             cli_text(schedule, "place"), next);
+    cli_fact(cli, "keeps", CLI_PLAIN, "%s", cli_text(schedule, "keep"));
+    cli_fact(cli, "proofs", CLI_PLAIN, "%s%s", strcmp(prove, "never") != 0 ? "every " : "", prove);
+    if (runner[0] != '\0')
+        cli_fact(cli, "runs on", CLI_PLAIN, "%s", runner);
+    else
+        cli_fact(cli, "runs on", CLI_RED, "nothing: no machine that opens the place is on");
+    if (cli_text(schedule, "retention_note")[0] != '\0')
+        cli_fact(cli, "problem", CLI_RED, "old backups cannot be removed: %s",
+                 cli_text(schedule, "retention_note"));
+}
+
+static void add_row(struct cli_table *table, const json_t *vm)
+{
+    const char *backup_note = cli_text(vm, "backup_note"), *proof_note = cli_text(vm, "proof_note");
+    int64_t backup_ms = cli_number(vm, "backup_unix_ms", 0);
+    int64_t proof_ms = cli_number(vm, "proof_unix_ms", 0);
+    char when[CLI_TEXT_MAX];
+    cli_cell(table, CLI_PLAIN, "%s", cli_text(vm, "name"));
+    cli_when_text(backup_ms, when);
+    cli_cell(table, backup_note[0] != '\0' ? CLI_RED : CLI_PLAIN, "%s%s",
+             backup_ms != 0 ? when : "none", cli_flag(vm, "no_backup") ? " (left out)" : "");
+    cli_when_text(proof_ms, when);
+    if (proof_note[0] != '\0')
+        cli_cell(table, CLI_RED, "failed%s%s", proof_ms != 0 ? "; last proven " : "",
+                 proof_ms != 0 ? when : "");
+    else if (proof_ms != 0)
+        cli_cell(table, CLI_GREEN, "proven %s, up in %lld s%s", when,
+                 (long long)cli_number(vm, "proof_boot_s", 0),
+                 strcmp(cli_text(vm, "proof_sign"), "disk") == 0 ? " (by its disk alone)" : "");
+    else
+        cli_cell(table, CLI_PLAIN, "not proven");
+}
+
+static void print_note(const json_t *vm, const char *key, const char *what)
+{
+    char line[2 * CLI_CELL_MAX];
+    (void)snprintf(line, sizeof(line), "The %s of %s failed: %s", what, cli_text(vm, "name"),
+                   cli_text(vm, key));
+    cli_clean(line);
+    if (cli_text(vm, key)[0] != '\0')
+        (void)puts(line);
+}
+
+static bool is_wanted(const json_t *vm, const char *name)
+{
+    return name == NULL || strcmp(cli_text(vm, "name"), name) == 0 ||
+           strcmp(cli_text(vm, "id"), name) == 0;
+}
+
+static void print_all(const struct cli *cli, const json_t *answer, const char *vm)
+{
+    static const char *const heads[] = {"VM", "LAST BACKUP", "PROOF"};
+    const json_t *vms = json_object_get(answer, "vms");
+    struct cli_table table;
+    bool any = false;
+    print_setting(cli, json_object_get(answer, "schedule"));
+    for (size_t i = 0; i < json_array_size(vms); i++)
+        any |= is_wanted(json_array_get(vms, i), vm);
+    if (!any)
+        return;
+    cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < json_array_size(vms); i++)
+        if (is_wanted(json_array_get(vms, i), vm))
+            add_row(&table, json_array_get(vms, i));
+    (void)putchar('\n');
+    cli_table_print(cli, &table, stdout);
+    for (size_t i = 0; i < json_array_size(vms); i++) {
+        if (!is_wanted(json_array_get(vms, i), vm))
+            continue;
+        print_note(json_array_get(vms, i), "backup_note", "backup");
+        print_note(json_array_get(vms, i), "proof_note", "proof");
+    }
+}
+
+json_t *cli_schedule_add(struct cli *cli, json_t *object)
+{
+    int code = CLI_OK;
+    (void)json_object_update_new(object, cli_call(cli, API_GET, TARGET, NULL, NULL, &code));
+    return object;
+}
+
+void cli_schedule_print(struct cli *cli, const char *vm)
+{
+    json_t *answer = cli_schedule_add(cli, json_object());
+    (void)putchar('\n');
+    if (json_object_size(answer) > 0)
+        print_all(cli, answer, vm);
+    json_decref(answer);
+}
+
+/* ---- changing ---- */
+
+void cli_schedule_take(struct cli_schedule *schedule, int letter)
+{
+    const char **texts[] = {&schedule->every, &schedule->at, &schedule->keep,
+                            &schedule->prove_every};
+    if (letter >= CLI_SCHEDULE_EVERY && letter <= CLI_SCHEDULE_PROVE)
+        *texts[letter - CLI_SCHEDULE_EVERY] = optarg;
+    schedule->off |= letter == CLI_SCHEDULE_OFF;
+    schedule->on |= letter == CLI_SCHEDULE_ON;
+}
+
+static bool has_words(const struct cli_schedule *schedule)
+{
+    return schedule->every != NULL || schedule->at != NULL || schedule->keep != NULL ||
+           schedule->prove_every != NULL;
+}
+
+bool cli_schedule_given(const struct cli_schedule *schedule)
+{
+    return has_words(schedule) || schedule->off || schedule->on;
+}
+
+/* Before a repository is made for a command that cannot work. */
+static int check_words(struct cli *cli, const struct cli_schedule *given)
+{
+    struct backup_plan plan;
+    struct ppn_failure failure;
+    if (given->every && backup_every_parse(given->every, false, &plan.every_s, &failure) != PPN_OK)
+        return cli_usage(cli, "--every: %s", failure.text);
+    if (given->at && backup_hour_parse(given->at, &plan.at_s, &failure) != PPN_OK)
+        return cli_usage(cli, "--at: %s", failure.text);
+    if (given->keep && backup_keep_parse(given->keep, &plan.keep, &failure) != PPN_OK)
+        return cli_usage(cli, "--keep: %s", failure.text);
+    if (given->prove_every &&
+        backup_every_parse(given->prove_every, true, &plan.prove_s, &failure) != PPN_OK)
+        return cli_usage(cli, "--prove-every: %s", failure.text);
+    return CLI_OK;
+}
+
+static int set(struct cli *cli, const struct cli_schedule *given, const struct cli_place *place)
+{
+    char location[RESTIC_LOCATION_MAX + 1] = "";
+    json_t *answer = NULL;
+    int code = check_words(cli, given);
+    if (code == CLI_OK && place->text != NULL)
+        code = cli_place_resolve(cli, place, location);
+    if (code != CLI_OK)
+        return code;
+    json_t *body =
+        json_pack("{s:s, s:s*, s:s*, s:s*, s:s*}", "place", location, "every", given->every, "at",
+                  given->at, "keep", given->keep, "prove_every", given->prove_every);
+    json_decref(cli_call(cli, API_POST, TARGET, body, NULL, &code));
+    if (code == CLI_OK)
+        code = cli_simple(cli, API_GET, TARGET, NULL, &answer);
+    if (code == CLI_OK && !cli->json) {
+        print_setting(cli, json_object_get(answer, "schedule"));
+        (void)puts("VMs without a recent backup there get one now. See: ppn backups");
+    }
+    json_decref(answer);
+    return code;
+}
+
+static int leave_out(struct cli *cli, const char *vm, bool out)
+{
+    char target[API_TARGET_MAX];
+    if (!cli_target(target, sizeof(target), "vms", vm, "/change"))
+        return cli_usage(cli, "that is no name of a VM; see ppn ls");
+    int code = cli_simple(cli, API_POST, target, json_pack("{s:b}", "no_backup", out), NULL);
+    if (code == CLI_OK && !cli->json)
+        (void)printf(out ? "The schedule leaves %s out. Its backups are kept.\n"
+                         : "The schedule no longer leaves %s out.\n",
+                     vm);
+    return code;
+}
+
+int cli_schedule_run(struct cli *cli, const struct cli_schedule *schedule, const char *vm,
+                     const struct cli_place *place)
+{
+    bool more = has_words(schedule) || place->text != NULL;
+    if ((schedule->on && schedule->off) || ((schedule->on || schedule->off) && more))
+        return cli_usage(cli, "--on and --off go with no other option");
+    if (vm != NULL && more)
+        return cli_usage(cli, "the schedule is one for all VMs: name no VM");
+    if (vm != NULL)
+        return leave_out(cli, vm, schedule->off);
+    if (schedule->on)
+        return cli_usage(cli, "--on needs a VM; a schedule begins with --to PLACE --every day");
+    if (!schedule->off)
+        return set(cli, schedule, place);
+    int code = cli_simple(cli, API_DELETE, TARGET, NULL, NULL);
+    if (code == CLI_OK && !cli->json)
+        (void)puts("The schedule is off. All backups are kept.");
+    return code;
+}

@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "backup/backup_keep.h"
+#include "cli/backup/cli_schedule.h"
+#include "cli/vm/cli_fields.h"
+#include "cli/vm/cli_publish.h"
+#include "cli/vm/copy_link.h"
+
+enum { ID_MIN = 8 }; /* digits of a backup's id, as `ppn backups` shows them */
+#define RETIRED_MS (INT64_C(1000) * BACKUP_WEEK_S)
+
+struct restore {
+    struct cli *cli;
+    struct cli_task task;
+    struct cli_place place;
+    char location[RESTIC_LOCATION_MAX + 1];
+    bool all;
+    const char *id;   /* --at: the start of one, or "" */
+    int64_t until_ms; /* --at: a time */
+    json_t *body;
+    const json_t *backups; /* oldest first */
+    json_t *vms;           /* that the pool has */
+};
+
+/* A day or a minute means its end. */
+static bool read_at(struct restore *restore, const char *text)
+{
+    struct tm date = {.tm_hour = 23, .tm_min = 59, .tm_sec = 59, .tm_isdst = -1};
+    size_t size = strlen(text);
+    if (size >= ID_MIN && strspn(text, "0123456789abcdef") == size) {
+        restore->id = text;
+        return true;
+    }
+    const char *rest = strptime(text, "%Y-%m-%d", &date);
+    if (rest != NULL && (*rest == ' ' || *rest == 'T'))
+        rest = strptime(rest + 1, "%H:%M", &date);
+    int day = date.tm_mday;
+    restore->until_ms = (int64_t)mktime(&date) * 1000 + 999;
+    return rest != NULL && *rest == '\0' && date.tm_mday == day;
+}
+
+static int read_options(struct restore *restore, int argc, char **argv)
+{
+    enum { FROM = CLI_LONG, AT, ALL, STOPPED, PASSWORD };
+    static const struct option own[] = {{"from", required_argument, NULL, FROM},
+                                        {"at", required_argument, NULL, AT},
+                                        {"all", no_argument, NULL, ALL},
+                                        {"stopped", no_argument, NULL, STOPPED},
+                                        {"password-file", required_argument, NULL, PASSWORD},
+                                        CLI_TASK_OPTIONS};
+    struct cli *cli = restore->cli;
+    struct cli_field_options options;
+    int code = CLI_OK, letter = 0;
+    cli_field_options(&options, CLI_FIELDS_CHANGE, own);
+    while (code == CLI_OK &&
+           (letter = cli_task_getopt(cli, &restore->task, argc, argv, "hm:", options.list)) != -1) {
+        if (letter == FROM)
+            restore->place.text = optarg;
+        else if (letter == PASSWORD)
+            restore->place.password_file = optarg;
+        else if (letter == ALL)
+            restore->all = true;
+        else if (letter == STOPPED)
+            (void)json_object_set_new(restore->body, "stopped", json_true());
+        else if (letter != AT)
+            code = cli_field_take(cli, letter, restore->body);
+        else if (!read_at(restore, optarg))
+            code = cli_usage(cli, "--at takes 2026-01-31, \"2026-01-31 14:00\", or the id of a "
+                                  "backup; see ppn backups");
+    }
+    restore->place.yes = restore->task.yes;
+    if (code != CLI_OK)
+        return code;
+    if (!cli_arguments(cli, argc, !restore->all, !restore->all))
+        return cli->exit;
+    if (restore->all && (json_object_get(restore->body, "name") || restore->id[0] != '\0'))
+        return cli_usage(cli, "--all goes with neither --name nor the id of one backup");
+    return -1;
+}
+
+/* ---- choosing ---- */
+
+static int64_t time_of(const json_t *backup)
+{
+    return cli_number(backup, "time_unix_ms", 0);
+}
+
+static bool is_allowed(const struct restore *restore, const json_t *backup, const char *key,
+                       const char *value)
+{
+    return strcmp(cli_text(backup, key), value) == 0 && time_of(backup) <= restore->until_ms &&
+           strncmp(cli_text(backup, "id"), restore->id, strlen(restore->id)) == 0;
+}
+
+/* The newest that --at allows, among those whose `key` has this value. Within one VM the sequence
+ * numbers decide, since a date may be wrong. */
+static const json_t *newest(const struct restore *restore, const char *key, const char *value)
+{
+    const json_t *found = NULL;
+    for (size_t i = json_array_size(restore->backups); i-- > 0;) {
+        const json_t *backup = json_array_get(restore->backups, i);
+        if (is_allowed(restore, backup, key, value) &&
+            (found == NULL ||
+             (strcmp(cli_text(backup, "vm"), cli_text(found, "vm")) == 0 &&
+              cli_number(backup, "sequence", 0) > cli_number(found, "sequence", 0))))
+            found = backup;
+    }
+    return found;
+}
+
+static const json_t *vm_with(const struct restore *restore, const char *key, const char *value)
+{
+    for (size_t i = 0; i < json_array_size(restore->vms); i++)
+        if (strcmp(cli_text(json_array_get(restore->vms, i), key), value) == 0)
+            return json_array_get(restore->vms, i);
+    return NULL;
+}
+
+/* A VM of the pool may have had another name, and its name may have been another VM's. */
+static const json_t *choose(const struct restore *restore, const char *text)
+{
+    const json_t *vm = vm_with(restore, "name", text);
+    const json_t *backup = newest(restore, "vm", vm != NULL ? cli_text(vm, "id") : text);
+    return backup != NULL ? backup : newest(restore, "name", text);
+}
+
+/* ---- restoring ---- */
+
+/* Ports are published again only for a VM that stands in for one that is gone. */
+static void publish_again(const struct restore *restore, const json_t *result, bool alone)
+{
+    const char *name = cli_text(json_object_get(result, "vm"), "name");
+    char *ports = strdup(cli_text(result, "old_ports")), *rest = ports;
+    for (char *port = NULL; rest != NULL && (port = strsep(&rest, " "))[0] != '\0';) {
+        bool domain = strchr(port, '/') == NULL;
+        char advice[2 * PPN_DOMAIN_MAX];
+        json_t *body = json_object();
+        (void)snprintf(advice, sizeof(advice), "ppn publish %s %s%s", name,
+                       domain ? "--domain " : "", port);
+        cli_clean(advice);
+        if (!alone || domain || restore->cli->json || !cli_publish_parse(port, body) ||
+            cli_publish(restore->cli, name, json_incref(body)) != CLI_OK)
+            (void)fprintf(stderr, "To publish it as the original was: %s\n", advice);
+        json_decref(body);
+    }
+    free(ports);
+}
+
+static int restore_one(const struct restore *restore, const json_t *backup, bool retired)
+{
+    json_t *body = json_deep_copy(restore->body), *finished = NULL;
+    char when[CLI_TEXT_MAX];
+    cli_when_text(time_of(backup), when);
+    (void)fprintf(stderr, "Restoring %s as it was %s (backup %.8s).\n", cli_text(backup, "name"),
+                  when, cli_text(backup, "id"));
+    if (retired) {
+        (void)fputs("Its backups ended long before those of the others, so it is not started.\n",
+                    stderr);
+        (void)json_object_set_new(body, "stopped", json_true());
+    }
+    (void)json_object_set_new(body, "place", json_string(restore->location));
+    (void)json_object_set_new(body, "backup", json_string(cli_text(backup, "id")));
+    int code = cli_task_run(restore->cli, &restore->task, "/v1/restores", body, &finished);
+    copy_wait_listed(restore->cli, finished);
+    if (code == CLI_OK)
+        publish_again(restore, json_object_get(finished, "result"),
+                      !retired && vm_with(restore, "id", cli_text(backup, "vm")) == NULL &&
+                          vm_with(restore, "name", cli_text(backup, "name")) == NULL);
+    json_decref(finished);
+    return code;
+}
+
+static int none_found(const struct restore *restore, const char *what)
+{
+    struct ppn_failure failure;
+    bool limited = restore->id[0] != '\0' || restore->until_ms < INT64_MAX;
+    (void)ppn_fail(&failure, PPN_ERROR_NOT_FOUND, "%s has no backup of %.64s%s; see ppn backups",
+                   restore->location, what, limited ? " that fits --at" : "");
+    return cli_admin_failed(restore->cli, failure.code, &failure);
+}
+
+/* It can be repeated, since it skips the names that the pool has. */
+static int restore_all(const struct restore *restore)
+{
+    int64_t last_ms = -1;
+    int code = CLI_OK;
+    for (size_t i = json_array_size(restore->backups); i-- > 0;) {
+        const json_t *backup = json_array_get(restore->backups, i);
+        const char *name = cli_text(backup, "name"), *vm = cli_text(backup, "vm");
+        if (backup != newest(restore, "vm", vm) || backup != newest(restore, "name", name))
+            continue;
+        /* A date in the future is wrong, and would make all others look old. */
+        if (last_ms <= 0)
+            last_ms = time_of(backup) <= cli_now_ms() ? time_of(backup) : 0;
+        int one = CLI_OK;
+        if (vm_with(restore, "id", vm) != NULL || vm_with(restore, "name", name) != NULL)
+            (void)fprintf(stderr, "The pool has %s already.\n", name);
+        else
+            one = restore_one(restore, backup, time_of(backup) < last_ms - RETIRED_MS);
+        code = code != CLI_OK ? code : one;
+    }
+    return last_ms >= 0 ? code : none_found(restore, "any VM");
+}
+
+static int restore_from_place(struct restore *restore, const char *vm)
+{
+    struct cli *cli = restore->cli;
+    char key[RESTIC_PLACE_KEY_TEXT], target[64];
+    int code = CLI_OK;
+    restic_place_key(restore->location, key);
+    (void)snprintf(target, sizeof(target), "/v1/backups?place=%s", key);
+    api_client_timeout(cli_api(cli), CLI_PLACE_TIMEOUT_S);
+    json_t *listed = cli_call(cli, API_GET, target, NULL, NULL, &code);
+    json_t *pool = listed != NULL ? cli_call(cli, API_GET, "/v1/vms", NULL, NULL, &code) : NULL;
+    restore->backups = json_object_get(listed, "backups");
+    restore->vms = json_object_get(pool, "vms");
+    if (pool != NULL && restore->all)
+        code = restore_all(restore);
+    else if (pool != NULL && choose(restore, vm) != NULL)
+        code = restore_one(restore, choose(restore, vm), false);
+    else if (pool != NULL)
+        code = none_found(restore, vm);
+    json_decref(listed);
+    json_decref(pool);
+    return code;
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    struct restore restore = {.cli = cli, .id = "", .until_ms = INT64_MAX, .body = json_object()};
+    int code = read_options(&restore, argc, argv);
+    if (code < 0 && (code = cli_place_resolve(cli, &restore.place, restore.location)) == CLI_OK)
+        code = restore_from_place(&restore, argv[optind]);
+    json_decref(restore.body);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_restore = {
+    .name = "restore",
+    .synopsis = "VM|--all [--from PLACE] [--at WHEN] [--name NAME] [OPTION...]",
+    .summary = "Makes a new VM from a backup; the old VM is not touched",
+    .options =
+        "  --all            every VM of the place that the pool lacks\n"
+        "  --from PLACE     without it, the pool's only place\n"
+        "  --at WHEN        the last backup up to 2026-01-31 or \"2026-01-31 14:00\", or an id\n"
+        "  --name NAME      without it, its old name, or NAME-restored if that is taken\n"
+        "  --node NODE      where it is to run\n" COPY_OPTIONS_HELP CLI_PLACE_PASSWORD_HELP
+        "  --yes            trust the host key that an SFTP server shows\n" CLI_DETACH_HELP,
+    .run = run,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn restore web\nppn restore web --at 2026-01-31 --name web-january\n"
+                "ppn restore --all --from /media/usb/ppn\n",
+    .complete = "/v1/vms"};

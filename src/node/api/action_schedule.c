@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: ISC
+/* The pool's schedule of backups, and a proof that a person asks for. */
+
+#include <string.h>
+
+#include "node/api/action.h"
+#include "node/api/remote.h"
+#include "node/api/serve_internal.h"
+#include "node/backup/schedule.h"
+#include "node/membership/time.h"
+#include "node/pool/shared_settings.h"
+#include "node/vms/directory.h"
+
+/* ---- the schedule ---- */
+
+static void run_show(const struct node_call *call)
+{
+    const struct node_pool *pool = call->flows->pool;
+    if (node_shared_trusted(pool, &pool->identity.id))
+        api_reply_json(call->request, node_schedule_json(call->flows->schedule));
+    else
+        api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
+                        "only the owner's machines with the right `operate` know of backups; ask "
+                        "one of them");
+}
+
+const struct node_action node_action_schedule = {
+    .route = {.method = API_GET, .path = "backup-schedule", .local = true},
+    .no_vm = true,
+    .run = run_show};
+
+static void on_stored(void *context, const struct ppn_failure *failure)
+{
+    if (failure != NULL)
+        api_reply_failure(context, failure);
+    else
+        api_reply_json(context, json_object());
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    node_shared_forget(context, request);
+}
+
+static void store(const struct node_call *call, const json_t *value)
+{
+    struct node_shared *shared = call->flows->shared;
+    struct ppn_failure failure;
+    if (node_shared_set(shared, SCHEDULE_SETTING_NAME, value, NODE_SHARED_PRIVATE, on_stored,
+                        call->request, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        api_request_watch(call->request, &(struct api_watch){.context = shared, .gone = on_gone});
+}
+
+static void read_schedule(struct api_fields *fields, void *context)
+{
+    static const char *const words[] = {"every", "at", "keep", "prove_every"};
+    api_field_text(fields, "place", context, RESTIC_LOCATION_MAX + 1);
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+        json_decref(api_field_take(fields, words[i]));
+}
+
+static void run_set(const struct node_call *call)
+{
+    const struct node_flows *flows = call->flows;
+    const char *named = call->arguments;
+    struct schedule_setting setting;
+    struct restic_place place;
+    struct ppn_failure failure;
+    if (!schedule_setting_read(node_shared_get(flows->shared, SCHEDULE_SETTING_NAME), &setting))
+        setting = (struct schedule_setting){.plan = backup_plan_default()};
+    if (schedule_plan_change(call->body, &setting.plan, &failure) != PPN_OK ||
+        node_place_find(flows->backups, named[0] != '\0' ? named : setting.place, &place,
+                        &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    if (strcmp(setting.place, place.location.text) != 0)
+        setting.since_ms = node_time_now(flows->time).unix_ms;
+    memcpy(setting.place, place.location.text, sizeof(setting.place));
+    json_t *value = schedule_setting_json(&setting);
+    if (value != NULL)
+        store(call, value);
+    else
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+    json_decref(value);
+}
+
+const struct node_action node_action_schedule_set = {
+    .route = {.method = API_POST, .path = "backup-schedule", .local = true},
+    .no_vm = true,
+    .arguments_size = RESTIC_LOCATION_MAX + 1,
+    .read = read_schedule,
+    .run = run_set};
+
+static void run_off(const struct node_call *call)
+{
+    store(call, NULL);
+}
+
+const struct node_action node_action_schedule_off = {
+    .route = {.method = API_DELETE, .path = "backup-schedule", .local = true},
+    .no_vm = true,
+    .run = run_off};
+
+/* ---- a proof ---- */
+
+struct proof_arguments {
+    char vm[PPN_NAME_MAX + 1], place[RESTIC_LOCATION_MAX + 1];
+};
+
+static void read_proof(struct api_fields *fields, void *context)
+{
+    struct proof_arguments *arguments = context;
+    if (!api_fields_has(fields, "vm"))
+        api_fields_fail(fields, "field \"vm\" is missing");
+    api_field_text(fields, "vm", arguments->vm, sizeof(arguments->vm));
+    api_field_text(fields, "place", arguments->place, sizeof(arguments->place));
+}
+
+static enum ppn_error find_prover(const struct node_call *call, const struct node_vm *vm,
+                                  struct restic_place *place, struct ppn_node_id *prover,
+                                  struct ppn_failure *failure)
+{
+    const struct node_flows *flows = call->flows;
+    const struct schedule_setting *setting = node_schedule_setting(flows->schedule);
+    const char *named = ((struct proof_arguments *)call->arguments)->place;
+    *prover = flows->pool->identity.id;
+    if (node_place_find(flows->backups, named[0] == '\0' && setting ? setting->place : named, place,
+                        failure) != PPN_OK)
+        return failure->code;
+    if (!api_request_asker(call->request).local)
+        return node_place_check_runner(flows->pool, place, prover, failure);
+    if (node_proof_choose(flows->backups, place, &vm->info, BACKUP_PROOF_WHEN_IDLE, prover,
+                          failure) == PPN_OK)
+        return PPN_OK;
+    return node_proof_choose(flows->backups, place, &vm->info, BACKUP_PROOF_NOW, prover, failure);
+}
+
+static void run_proof(const struct node_call *call)
+{
+    const struct node_flows *flows = call->flows;
+    struct node_task_request task = {.id = call->task, .asker = call->asker};
+    struct restic_place place;
+    struct ppn_failure failure;
+    struct ppn_node_id prover;
+    struct api_vm_ref ref;
+    struct node_vm vm;
+    if (api_vm_ref_parse(((struct proof_arguments *)call->arguments)->vm, &ref, &failure) !=
+        PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    if (!node_serve_which(flows, call->request, &ref, &vm))
+        return;
+    if (find_prover(call, &vm, &place, &prover, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+    } else if (!ppn_node_id_equal(&prover, &flows->pool->identity.id)) {
+        node_remote_forward(flows->remote, call->request, &prover);
+    } else {
+        node_proof_describe(&vm.info, &place, &task);
+        node_serve_begin_task(flows, call->request, &task);
+    }
+}
+
+const struct node_action node_action_proof = {.route = {.method = API_POST, .path = "proofs"},
+                                              .operators = true,
+                                              .task = true,
+                                              .no_vm = true,
+                                              .arguments_size = sizeof(struct proof_arguments),
+                                              .read = read_proof,
+                                              .run = run_proof};

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: ISC
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "node/backup/schedule_state.h"
+#include "node/membership/time.h"
+#include "node/pool/shared_settings.h"
+#include "node/vms/directory.h"
+
+struct backup_clock schedule_clock(const struct node_schedule *schedule)
+{
+    int64_t unix_ms = node_time_now(schedule->parts->time).unix_ms;
+    unix_ms = unix_ms < 1 ? 1 : unix_ms > BACKUP_TIME_MAX_MS ? BACKUP_TIME_MAX_MS : unix_ms;
+    time_t seconds = unix_ms / 1000;
+    struct tm local = {0};
+    (void)localtime_r(&seconds, &local);
+    return (struct backup_clock){unix_ms, (int32_t)local.tm_gmtoff};
+}
+
+bool schedule_covers(const struct ppn_vm_info *vm)
+{
+    return !vm->config.protection.no_backup && vm->status.state != PPN_VM_TRASHED &&
+           vm->status.state != PPN_VM_PREPARED;
+}
+
+bool schedule_runner(const struct node_schedule *schedule, struct ppn_node_id *runner)
+{
+    const struct node_pool *pool = schedule->parts->pool;
+    struct backup_machine pair[2] = {{.alive = false}, {.alive = true}};
+    struct node_member member;
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
+        pair[1].id = member.id;
+        if ((ppn_node_id_equal(&member.id, &pool->identity.id) ||
+             node_member_alive(pool, &member.id)) &&
+            node_place_check_runner(pool, &schedule->place, &member.id, NULL) == PPN_OK)
+            pair[0] = pair[backup_choose_runner(pair, 2)];
+    }
+    *runner = pair[0].id;
+    return pair[0].alive;
+}
+
+static const struct report_event *later(const struct report_event *a, const struct report_event *b)
+{
+    return a->order >= b->order ? a : b;
+}
+
+const struct report_event *schedule_verdict(const struct node_schedule *schedule,
+                                            const struct ppn_request_id *vm, const char *place)
+{
+    return later(node_report_find(schedule->report, vm, REPORT_PROVEN, place),
+                 node_report_find(schedule->report, vm, REPORT_DISPROVEN, place));
+}
+
+/* ---- one VM ---- */
+
+static void explain_overdue(const struct node_schedule *schedule, const struct ppn_vm_info *info,
+                            char note[static PPN_PROTECTION_NOTE_MAX + 1])
+{
+    const struct node_pool *pool = schedule->parts->pool;
+    struct ppn_node_id runner;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    if (!schedule_runner(schedule, &runner))
+        report_note(note, "overdue: no machine that opens %s is on", schedule->setting.place);
+    else if (!ppn_node_id_equal(&info->ownership.node, &pool->identity.id) &&
+             !node_member_alive(pool, &info->ownership.node))
+        report_note(note, "overdue: its machine %s is off",
+                    node_member_name(pool, &info->ownership.node, scratch));
+    /* A pool that was off is about to catch up, and that is no fault. */
+    else if (ppn_due(ppn_after(pool->started, ppn_seconds(schedule->setting.plan.every_s / 4)),
+                     os_now(pool->loop)))
+        report_note(note, "overdue: %s has not made it yet; see ppn tasks",
+                    node_member_name(pool, &runner, scratch));
+}
+
+static void explain_backup(const struct node_schedule *schedule, struct ppn_vm_info *info)
+{
+    const struct node_report *report = schedule->report;
+    const char *key = schedule->key;
+    const struct report_event *made = node_report_find(report, &info->id, REPORT_MADE, key);
+    const struct report_event *failed = node_report_find(report, &info->id, REPORT_FAILED, key);
+    const struct report_event *away = node_report_find(report, NULL, REPORT_FAILED, key);
+    char *note = info->status.protection.backup_note;
+    int64_t since_ms = made->at_ms != 0 ? made->at_ms : info->status.created_unix_ms;
+    if (since_ms < schedule->setting.since_ms || since_ms > BACKUP_TIME_MAX_MS)
+        since_ms = schedule->setting.since_ms;
+    if (away->order > failed->order && away->order > node_report_last_made(report, key))
+        failed = away;
+    if (failed->order > made->order)
+        report_note(note, "%s", failed->note);
+    else if (node_settled(schedule->parts->pool) &&
+             backup_overdue(&schedule->setting.plan, schedule_clock(schedule), since_ms))
+        explain_overdue(schedule, info, note);
+}
+
+void schedule_describe(void *context, struct ppn_vm_info *info)
+{
+    const struct node_schedule *schedule = context;
+    const struct node_pool *pool = schedule->parts->pool;
+    struct ppn_protection_status *status = &info->status.protection;
+    struct node_member member;
+    if (!node_shared_trusted(pool, &pool->identity.id))
+        return;
+    const struct report_event *made =
+        node_report_find(schedule->report, &info->id, REPORT_MADE, NULL);
+    const struct report_event *proven =
+        node_report_find(schedule->report, &info->id, REPORT_PROVEN, NULL);
+    const struct report_event *untried =
+        node_report_find(schedule->report, &info->id, REPORT_UNTRIED, NULL);
+    const struct report_event *verdict = schedule_verdict(schedule, &info->id, NULL);
+    status->backup_unix_ms = made->data_ms;
+    status->backup_node[0] = status->backup_note[0] = '\0';
+    for (uint32_t i = 0; i < schedule->folder_count; i++)
+        if (strcmp(schedule->folders[i].key, made->place) == 0 &&
+            node_member_now(pool, &schedule->folders[i].node, &member))
+            (void)ppn_text_copy(status->backup_node, sizeof(status->backup_node), member.name);
+    status->proof_unix_ms = proven->at_ms;
+    status->proof_boot_s = proven->boot_s;
+    bool covered = schedule->on && schedule_covers(info);
+    if (verdict->kind != REPORT_DISPROVEN && covered && schedule->setting.plan.prove_s != 0)
+        verdict = later(verdict, untried);
+    report_note(status->proof_note, "%s", verdict->note);
+    if (covered)
+        explain_backup(schedule, info);
+}
+
+/* ---- all VMs ---- */
+
+struct view {
+    const struct node_schedule *schedule;
+    json_t *vms;
+    bool proofs;
+    uint32_t count; /* of VMs with a note */
+    char name[PPN_NAME_MAX + 1], note[PPN_PROTECTION_NOTE_MAX + 1];
+};
+
+static bool add_vm(void *context, const struct node_vm *vm)
+{
+    const struct view *view = context;
+    const struct ppn_protection_status *status = &vm->info.status.protection;
+    enum vm_proof_sign sign =
+        node_report_find(view->schedule->report, &vm->info.id, REPORT_PROVEN, NULL)->sign;
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&vm->info.id, id);
+    if (vm->info.status.state != PPN_VM_TRASHED)
+        (void)json_array_append_new(
+            view->vms,
+            json_pack("{s:s, s:s, s:b, s:I, s:s, s:I, s:I, s:s, s:s}", "id", id, "name",
+                      vm->info.config.name, "no_backup", vm->info.config.protection.no_backup,
+                      "backup_unix_ms", (json_int_t)status->backup_unix_ms, "backup_note",
+                      status->backup_note, "proof_unix_ms", (json_int_t)status->proof_unix_ms,
+                      "proof_boot_s", (json_int_t)status->proof_boot_s, "proof_sign",
+                      vm_proof_sign_words[sign], "proof_note", status->proof_note));
+    return true;
+}
+
+/* Why old backups are not removed; "": they are. */
+static const char *retention_note(const struct node_schedule *schedule)
+{
+    const char *note =
+        node_report_find(schedule->report, NULL, REPORT_THINNED, schedule->key)->note;
+    return note[0] != '\0'
+               ? note
+               : node_report_find(schedule->report, NULL, REPORT_PRUNED, schedule->key)->note;
+}
+
+static json_t *setting_json(const struct node_schedule *schedule)
+{
+    json_t *object = schedule_setting_json(&schedule->setting);
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct ppn_node_id runner;
+    const char *name = schedule_runner(schedule, &runner)
+                           ? node_member_name(schedule->parts->pool, &runner, scratch)
+                           : "";
+    int64_t next_ms = backup_next_slot_ms(&schedule->setting.plan, schedule_clock(schedule));
+    (void)json_object_del(object, "version");
+    (void)json_object_update_new(object, json_pack("{s:s, s:I, s:s}", "runner", name,
+                                                   "next_unix_ms", (json_int_t)next_ms,
+                                                   "retention_note", retention_note(schedule)));
+    return object;
+}
+
+json_t *node_schedule_json(const struct node_schedule *schedule)
+{
+    struct view view = {.schedule = schedule, .vms = json_array()};
+    node_vm_each(schedule->parts->directory, add_vm, &view);
+    return json_pack("{s:o, s:o}", "schedule", schedule->on ? setting_json(schedule) : json_null(),
+                     "vms", view.vms);
+}
+
+static bool count_note(void *context, const struct node_vm *vm)
+{
+    struct view *view = context;
+    const struct ppn_protection_status *status = &vm->info.status.protection;
+    const char *note = view->proofs ? status->proof_note : status->backup_note;
+    if (note[0] != '\0' && vm->info.status.state != PPN_VM_TRASHED && view->count++ == 0) {
+        memcpy(view->name, vm->info.config.name, sizeof(view->name));
+        memcpy(view->note, note, sizeof(view->note));
+    }
+    return true;
+}
+
+bool node_schedule_problem(const struct node_schedule *schedule, bool proofs, char *text,
+                           size_t capacity)
+{
+    struct view view = {.proofs = proofs};
+    char others[32] = "";
+    if (schedule == NULL || (!schedule->on && node_report_empty(schedule->report)))
+        return false;
+    node_vm_each(schedule->parts->directory, count_note, &view);
+    if (view.count > 1)
+        (void)snprintf(others, sizeof(others), " and %u more", view.count - 1);
+    if (view.count > 0)
+        (void)snprintf(text, capacity, "the %s of %s%s failed: %s", proofs ? "proof" : "backup",
+                       view.name, others, view.note);
+    else if (!proofs && schedule->on && retention_note(schedule)[0] != '\0')
+        (void)snprintf(text, capacity, "old backups cannot be removed: %s",
+                       retention_note(schedule));
+    else
+        return false;
+    return true;
+}

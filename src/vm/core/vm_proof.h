@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Whether a guest without a network card has come up. Pure. The signs, best first:
+ *
+ *   cloud-init   it finished, and our script said so: the system and its services have started
+ *   login        a prompt on the serial console: the root file system is mounted, and init runs
+ *   disk         the guest wrote to its disk, and then stopped reading it. Boot loaders and rescue
+ *                shells write next to nothing, so a system runs; but it may only show an error
+ *
+ * A weaker sign counts only when a better one is no longer to be expected. No sign says that an
+ * application works, or that its data is right. */
+
+#include "vm/core/vm_boot.h"
+
+enum {
+    VM_PROOF_WRITTEN_BYTES = 64 * 1024,
+    VM_PROOF_CONSOLE_BYTES = 64 * 1024 * 1024,
+    /* These are VM_BOOT_EMULATED times longer without KVM. */
+    VM_PROOF_CALM_S = 30,
+    VM_PROOF_CLOUD_INIT_S = 180, /* from the prompt on; the guest's units may wait for a network */
+    VM_PROOF_LIMIT_S = 600
+};
+
+enum vm_proof_sign { VM_PROOF_NONE, VM_PROOF_DISK, VM_PROOF_LOGIN, VM_PROOF_CLOUD_INIT };
+extern const char *const vm_proof_sign_words[];
+
+struct vm_proof {
+    struct vm_boot boot;
+    bool kvm;
+    bool reports; /* the guest is known to have cloud-init */
+    struct ppn_instant began, prompted;
+    /* The verdict is one of these two. */
+    enum vm_proof_sign sign;
+    const char *failure; /* for people */
+    uint32_t boot_s;     /* with a sign */
+};
+
+struct vm_proof vm_proof_begin(struct ppn_instant now, bool kvm, bool reports);
+/* cloud-init has finished. Its errors do not count: without a network some are to be expected. */
+void vm_proof_ready(struct vm_proof *proof, struct ppn_instant now);
+void vm_proof_sample(struct vm_proof *proof, struct ppn_instant now,
+                     const struct vm_boot_sample *sample);
+
+static inline bool vm_proof_decided(const struct vm_proof *proof)
+{
+    return proof->sign != VM_PROOF_NONE || proof->failure != NULL;
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Boots the disk of an arrival that will never be accepted, to see whether it comes up
+ * (vm/core/vm_proof.h). QEMU is confined as for a VM, and gets no network card. Discarding the
+ * arrival ends it, also under a later daemon. */
+
+#include "vm/core/vm_proof.h"
+#include "vm/move/vm_arrival.h"
+
+struct vm_trial;
+
+/* From now on the guest's memory counts as taken. */
+void vm_trial_reserve(struct vm_arrival *arrival);
+
+/* Once, from the loop. Either `proof` has a verdict, or `failure` says why this machine could not
+ * find one. */
+typedef void vm_trial_fn(void *context, const struct vm_proof *proof,
+                         const struct ppn_failure *failure);
+
+/* After vm_arrival_take. reports: the guest is known to have cloud-init. */
+enum ppn_error vm_trial_begin(struct vm_arrival *arrival, bool reports, vm_trial_fn *done,
+                              void *context, struct vm_trial **trial,
+                              struct ppn_failure *failure) PPN_CHECK;
+/* Before the arrival is discarded; allowed inside `done`. NULL is allowed. */
+void vm_trial_close(struct vm_trial *trial);

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "backup/backup_keep.h"
+#include "base/random.h"
+
+#define DAY_MS   ((int64_t)BACKUP_DAY_S * 1000)
+#define START_MS INT64_C(1767236400000) /* 2026-01-01 03:00 UTC */
+enum { NIGHTS = 800, WORLDS = 40 };
+
+/* A repository, and all backups that were ever made, by their sequence number. */
+struct world {
+    struct backup_retention retention;
+    struct backup_item items[NIGHTS];
+    size_t count, made;
+    int64_t true_ms[NIGHTS], shown_ms[NIGHTS];
+};
+
+static struct world *new_world(const char *keep)
+{
+    static struct world world;
+    world = (struct world){.retention.every_s = BACKUP_DAY_S};
+    cr_assert_eq(backup_keep_parse(keep, &world.retention.keep, NULL), PPN_OK);
+    return &world;
+}
+
+static void back_up(struct world *world, int64_t true_ms, int64_t shown_ms)
+{
+    world->true_ms[world->made] = true_ms;
+    world->shown_ms[world->made] = shown_ms;
+    world->items[world->count++] =
+        (struct backup_item){.sequence = world->made++, .unix_ms = shown_ms};
+    size_t kept = 0, forgotten = backup_retain(&world->retention, world->items, world->count);
+    for (size_t i = 0; i < world->count; i++)
+        if (!world->items[i].forget)
+            world->items[kept++] = world->items[i];
+    cr_assert_eq(kept + forgotten, world->count);
+    world->count = kept;
+    cr_assert_eq(world->items[kept - 1].sequence, world->made - 1, "the newest is gone");
+}
+
+static bool has(const struct world *world, size_t sequence)
+{
+    for (size_t i = 0; i < world->count; i++)
+        if (world->items[i].sequence == sequence)
+            return true;
+    return false;
+}
+
+/* Its own date is wrong, or a later backup stands in for it: that one is dated too early, but still
+ * in order, as by a clock that stood still during a holiday. Nothing can tell that from the truth. */
+static bool excused(const struct world *world, size_t i)
+{
+    bool replaced = false;
+    for (size_t next = i + 1; next <= i + BACKUP_DOUBT_COUNT && next < world->made; next++)
+        replaced |= world->shown_ms[next] >= world->shown_ms[i] &&
+                    world->shown_ms[next] < world->true_ms[next];
+    return replaced || world->shown_ms[i] != world->true_ms[i];
+}
+
+/* The rule a second time, by the true dates and the calendar of libc. Returns how many it wants. */
+static size_t check_wanted(const struct world *world, uint64_t seed)
+{
+    struct backup_keep left = world->retention.keep;
+    long last[BACKUP_PERIODS] = {0};
+    size_t wanted = 0;
+    for (size_t i = world->made; i-- > 0;) {
+        time_t seconds = world->true_ms[i] / 1000 + world->retention.utc_offset_s;
+        struct tm date;
+        char week[16];
+        bool wants = false;
+        gmtime_r(&seconds, &date);
+        (void)strftime(week, sizeof(week), "%G%V", &date);
+        long day = date.tm_year * 400L + date.tm_yday;
+        long names[] = {day * 24 + date.tm_hour, day, strtol(week, NULL, 10),
+                        date.tm_year * 12L + date.tm_mon, date.tm_year};
+        for (size_t period = 0; period < BACKUP_PERIODS; period++) {
+            if (left.counts[period] == 0 || names[period] == last[period])
+                continue;
+            last[period] = names[period];
+            left.counts[period]--;
+            wants = true;
+        }
+        if (wants && !has(world, i) && !excused(world, i))
+            cr_assert_fail("seed %lu: after %zu backups, number %zu is gone", seed, world->made, i);
+        wanted += wants;
+    }
+    return wanted;
+}
+
+Test(keep, words)
+{
+    static const char *const bad[] = {"",    "7",   "d",     "0d",     "1000d",
+                                      "7d,", ",7d", "7d,1d", "7dd",    "7d, 4w",
+                                      "7s",  "-1d", "7D",    "all,1d", "4294967297d"};
+    struct backup_keep keep;
+    struct ppn_failure failure;
+    char text[BACKUP_KEEP_TEXT];
+    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+        cr_assert_eq(backup_keep_parse(bad[i], &keep, &failure), PPN_ERROR_INVALID, "%s", bad[i]);
+        cr_assert(strstr(failure.text, "7d,4w,12m"));
+    }
+    cr_assert_eq(backup_keep_parse("999y,12m,999h,4w,7d", &keep, NULL), PPN_OK);
+    backup_keep_text(&keep, text);
+    cr_assert_str_eq(text, "999h,7d,4w,12m,999y");
+    cr_assert_eq(backup_keep_parse("all", &keep, NULL), PPN_OK);
+    backup_keep_text(&keep, text);
+    cr_assert_str_eq(text, "all");
+}
+
+Test(keep, years_of_nights_keep_exactly_what_the_rule_says)
+{
+    struct world *world = new_world("7d,4w,12m,3y");
+    world->retention.utc_offset_s = -8 * BACKUP_HOUR_S;
+    for (int64_t night = 0; night < NIGHTS; night++) {
+        back_up(world, START_MS + night * DAY_MS, START_MS + night * DAY_MS);
+        cr_assert_eq(check_wanted(world, 0), world->count, "night %ld", night);
+    }
+}
+
+Test(keep, all_keeps_all)
+{
+    struct world *world = new_world("all");
+    for (int64_t minute = 0; minute < 50; minute++)
+        back_up(world, START_MS + minute * 60000, START_MS + minute * 60000);
+    cr_assert_eq(world->count, 50);
+}
+
+Test(keep, a_pinned_backup_stays)
+{
+    struct world *world = new_world("1d");
+    back_up(world, START_MS, START_MS);
+    world->items[0].pinned = true;
+    for (int64_t night = 1; night < 20; night++)
+        back_up(world, START_MS + night * DAY_MS, START_MS + night * DAY_MS);
+    cr_assert(world->count == 2 && has(world, 0));
+}
+
+/* Years or weeks ahead, behind, or back at 1970. */
+static int64_t wrong_offset_ms(struct ppn_random *random, int64_t true_ms)
+{
+    int64_t days = 3 + (int64_t)ppn_random_below(random, ppn_random_below(random, 2) ? 60 : 4000);
+    uint64_t kind = ppn_random_below(random, 5);
+    return kind == 0 ? 1000 - true_ms : kind <= 2 ? days * DAY_MS : -days * DAY_MS;
+}
+
+Test(keep, jumps_and_holidays_cost_no_good_backup_and_little_room)
+{
+    static const char *const rules[] = {"7d,4w,12m", "2d", "3d,6m", "4w"};
+    for (uint64_t seed = 1; seed <= WORLDS; seed++) {
+        struct world *world = new_world(rules[seed % 4]);
+        struct ppn_random random;
+        int64_t true_ms = START_MS, offset_ms = 0;
+        uint64_t wrong_nights = 0, right_nights = 0, wrong_total = 0;
+        ppn_random_init(&random, seed);
+        while (world->made < NIGHTS / 2) {
+            true_ms += DAY_MS * (1 + (ppn_random_below(&random, 30) == 0
+                                          ? (int64_t)ppn_random_below(&random, 20)
+                                          : 0));
+            if (wrong_nights == 0 && right_nights > 0 && ppn_random_below(&random, 40) == 0)
+                wrong_nights = 1 + ppn_random_below(&random, BACKUP_DOUBT_COUNT);
+            if (wrong_nights > 0 && (offset_ms == 0 || ppn_random_below(&random, 3) == 0))
+                offset_ms = wrong_offset_ms(&random, true_ms);
+            offset_ms = wrong_nights > 0 ? offset_ms : 0;
+            right_nights = wrong_nights > 0 ? 0 : right_nights + 1;
+            wrong_total += wrong_nights > 0;
+            wrong_nights -= wrong_nights > 0;
+            back_up(world, true_ms, true_ms + offset_ms);
+            size_t wanted = check_wanted(world, seed);
+            if (right_nights > 30)
+                cr_assert_leq(world->count, wanted + 3 * wrong_total + 40, "seed %lu", seed);
+        }
+    }
+}
+
+Test(keep, a_clock_that_stays_ahead_is_believed_after_a_week)
+{
+    struct world *world = new_world("3d");
+    for (int64_t night = 0; night < 5 + BACKUP_DOUBT_COUNT; night++)
+        back_up(world, 0, START_MS + (night + (night < 5 ? 0 : 3650)) * DAY_MS);
+    cr_assert(has(world, 2) && world->count == 3 + BACKUP_DOUBT_COUNT);
+    back_up(world, 0, START_MS + (5 + BACKUP_DOUBT_COUNT + 3650) * DAY_MS);
+    cr_assert_eq(world->count, 3);
+}
+
+Test(keep, many_backups_in_one_wrong_day_end_no_doubt)
+{
+    struct world *world = new_world("3d");
+    for (int64_t night = 0; night < 3; night++)
+        back_up(world, 0, START_MS + night * DAY_MS);
+    for (int64_t minute = 0; minute < 30; minute++)
+        back_up(world, 0, START_MS + 400 * DAY_MS + minute * 60000);
+    cr_assert(has(world, 0));
+}
