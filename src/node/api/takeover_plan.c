@@ -8,7 +8,6 @@
 #include "base/endpoint.h"
 #include "node/takeover/takeover.h"
 #include "node/takeover/takeover_offer.h"
-#include "node/vms/copies/copy_order.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
 #include "vm/replica/vm_replica.h"
@@ -34,6 +33,23 @@ static bool has(const json_t *object, const char *key)
 
 /* ---- reports ---- */
 
+static json_t *assignment_json(const struct ppn_vm_assignment *assignment)
+{
+    return json_pack("{so sI so}", "signer",
+                     node_takeover_hex(assignment->owner.bytes, PPN_ID_SIZE), "attempt",
+                     (json_int_t)assignment->attempt, "signature",
+                     node_takeover_hex(assignment->signature, PPN_ASSIGNMENT_SIGNATURE));
+}
+
+static bool read_assignment(const json_t *object, struct ppn_vm_assignment *assignment)
+{
+    assignment->attempt = (uint32_t)number_of(object, "attempt");
+    return number_of(object, "attempt") <= PPN_ATTEMPT_MAX &&
+           node_takeover_unhex(object, "signer", assignment->owner.bytes, PPN_ID_SIZE) &&
+           node_takeover_unhex(object, "signature", assignment->signature,
+                               PPN_ASSIGNMENT_SIGNATURE);
+}
+
 static json_t *offer_json(const struct node_takeover_offer *offer)
 {
     struct ppn_vm_info info = node_takeover_info(&offer->replica);
@@ -44,7 +60,7 @@ static json_t *offer_json(const struct node_takeover_offer *offer)
                      (json_int_t)info.ownership.epoch, "source",
                      node_takeover_hex(offer->replica.source.bytes, PPN_ID_SIZE), "requester",
                      node_takeover_hex(ppn_vm_requester(&info.ownership)->bytes, PPN_ID_SIZE),
-                     "assignment", node_copy_assignment_json(&info.ownership.assignment), "ipv6",
+                     "assignment", assignment_json(&info.ownership.assignment), "ipv6",
                      node_takeover_hex(info.status.address.ipv6, sizeof(info.status.address.ipv6)),
                      "age_ms", (json_int_t)offer->replica.age_ms, "wanted", offer->wanted,
                      "memory_bytes", (json_int_t)info.config.demand.memory_bytes, "need_bytes",
@@ -62,8 +78,7 @@ static bool read_offer(const json_t *offer, struct ppn_vm_info *info, struct ppn
            ppn_name_valid(config->name) &&
            node_takeover_unhex(offer, "source", source->bytes, PPN_ID_SIZE) &&
            node_takeover_unhex(offer, "requester", info->ownership.requester.bytes, PPN_ID_SIZE) &&
-           node_copy_assignment_read(json_object_get(offer, "assignment"),
-                                     &info->ownership.assignment) &&
+           read_assignment(json_object_get(offer, "assignment"), &info->ownership.assignment) &&
            node_takeover_unhex(offer, "ipv6", info->status.address.ipv6,
                                sizeof(info->status.address.ipv6));
 }
