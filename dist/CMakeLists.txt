@@ -16,6 +16,7 @@ install(FILES ppn.connman
     DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/system/connman.service.d RENAME 00-ppn.conf)
 install(FILES ppn.network DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/network RENAME 00-ppn.network)
 install(FILES ppn.logind DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/logind.conf.d RENAME ppn.conf)
+install(PROGRAMS ppn.sleep DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/system-sleep RENAME ppn)
 install(FILES ppn.bash-completion
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME ppn)
 # Debian's zsh reads site-functions only below /usr/local.

@@ -390,6 +390,21 @@ paths:
             application/json:
               schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/thaw:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_thaw
+      x-from: members
+      summary: Runs a frozen VM without its keepers
+      description: The caller vouches that the VM was not started elsewhere. A VM that does not wait for its keepers is a conflict. The VM's node needs the feature leases.
+      responses:
+        "200":
+          description: The VM
+          content:
+            application/json:
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/change:
     parameters:
       - { $ref: '#/components/parameters/vm' }

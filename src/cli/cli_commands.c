@@ -48,6 +48,7 @@ extern const struct cli_command cli_move;
 extern const struct cli_command cli_protect, cli_copies;
 extern const struct cli_command cli_clone, cli_export, cli_import;
 extern const struct cli_command cli_backup, cli_backups, cli_restore, cli_prove;
+extern const struct cli_command cli_thaw;
 extern const struct cli_command cli_restart;
 extern const struct cli_command cli_start;
 extern const struct cli_command cli_stop;
@@ -122,6 +123,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_kill,
     &cli_protect,
     &cli_copies,
+    &cli_thaw,
     &cli_move,
     &cli_clone,
     &cli_export,

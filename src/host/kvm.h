@@ -86,6 +86,8 @@ bool host_kvm_retry(const struct host_kvm_report *report, uint32_t probes,
 
 /* Explains the report to people. root: as in host/facts.h. */
 struct ppn_finding host_kvm_finding(const char *root, const struct host_kvm_report *report);
+/* Whether this machine is a VM itself. */
+bool host_is_virtual(const char *root);
 
 /* Kills a running child and frees the probe. No on_done follows. It must also be called after
  * on_done. */

@@ -34,6 +34,14 @@ static bool has_flag(const char *flags, const char *flag)
     return false;
 }
 
+bool host_is_virtual(const char *root)
+{
+    char cpuinfo[HOST_TEXT_MAX];
+    const char *line =
+        host_read_start(root, "/proc/cpuinfo", cpuinfo) ? strstr(cpuinfo, "\nflags") : NULL;
+    return line != NULL && has_flag(line + 1, "hypervisor");
+}
+
 /* The firmware is suspect only if a physical x86 CPU does not offer virtualisation. */
 static const char *missing_device_fix(const char *root)
 {

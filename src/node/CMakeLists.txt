@@ -34,6 +34,9 @@ file(GLOB sources CONFIGURE_DEPENDS alerts/*.c)
 ppn_library(node_alerts SOURCES ${sources}
     LINK ppn_node_vms ppn_alert_json)
 set_source_files_properties(alerts/outlet.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
+file(GLOB sources CONFIGURE_DEPENDS lease/*.c)
+ppn_library(node_lease SOURCES ${sources}
+    LINK ppn_node_vms ppn_lease)
 file(GLOB sources CONFIGURE_DEPENDS reach/*.c)
 ppn_library(node_reach SOURCES ${sources}
     LINK ppn_node_vms)
@@ -56,7 +59,7 @@ ppn_library(node_backup SOURCES ${sources}
 set_source_files_properties(backup/restic.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(node_api SOURCES ${sources}
-    LINK ppn_node_alerts ppn_node_membership ppn_node_mesh ppn_node_spawn ppn_node_reach ppn_node_replica ppn_node_takeover ppn_node_copies ppn_node_backup ppn_api)
+    LINK ppn_node_alerts ppn_node_lease ppn_node_membership ppn_node_mesh ppn_node_spawn ppn_node_reach ppn_node_replica ppn_node_takeover ppn_node_copies ppn_node_backup ppn_api)
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(node SOURCES ${sources}
@@ -64,6 +67,6 @@ ppn_library(node SOURCES ${sources}
 
 add_executable(ppn-node main.c)
 target_link_libraries(ppn-node PRIVATE ppn_node)
-add_dependencies(ppn-node ppn-alert ppn-confine ppn-freeze ppn-backup ppn-sums)
+add_dependencies(ppn-node ppn-alert ppn-fence ppn-confine ppn-freeze ppn-backup ppn-sums)
 set_target_properties(ppn-node PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-node RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

@@ -21,7 +21,7 @@ static void on_signal(void *context, int number)
 {
     struct node *node = context;
     if (number != SIGHUP)
-        os_loop_stop(node->pool.loop);
+        node_leave(node);
 }
 
 static int run(struct node *node)

@@ -74,6 +74,14 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure) PPN
 /* Leaves the VMs running. */
 void node_close_vms(struct node *node);
 
+/* ---- open_leases.c: opens node/lease and implements its hooks ---- */
+
+/* node_open_vms and node_close_vms call these. */
+enum ppn_error node_open_leases(struct node *node, struct ppn_failure *failure) PPN_CHECK;
+void node_close_leases(struct node *node);
+/* Stops the loop once the keepers know that this is planned; at a second call at once. */
+void node_leave(struct node *node);
+
 /* ---- open_copies.c: opens the tasks, and the flows in node/vms/copies that work for them ---- */
 
 /* Before the flows that register kinds of tasks. */

@@ -6,6 +6,7 @@
 #include "node/api/events.h"
 #include "node/api/remote.h"
 #include "node/images/images.h"
+#include "node/lease/leases.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_server.h"
 #include "node/membership/joins.h"
@@ -195,6 +196,8 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
         return node_replicas_frame(node->flows.replicas, link, frame);
     case WIRE_PEER_ALERTS:
         return node_alerts_frame(node->flows.alerts, node_link_peer(link), frame);
+    case WIRE_PEER_LEASE:
+        return node_leases_frame(node->flows.leases, node_link_peer(link), frame);
     case WIRE_PEER_FLEET:
         return node_spawn_frame(node->flows.spawn, node_link_peer(link), frame);
     case WIRE_PEER_VM_CHANGED:
@@ -226,7 +229,6 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_PONG:
         node_time_frame(node->flows.time, link, frame);
         return PPN_OK;
-    case WIRE_PEER_LEASE:
     case WIRE_PEER_HELLO:
     case WIRE_PEER_PROOF:
     case WIRE_PEER_VM_LIST:

@@ -2,6 +2,7 @@
 #include "node/api/events.h"
 #include "node/api/views.h"
 #include "node/images/images.h"
+#include "node/lease/leases.h"
 #include "node/membership/log.h"
 #include "node/mesh/mesh.h"
 #include "node/mesh/relay.h"
@@ -82,6 +83,7 @@ static void on_own_vm(void *context, const struct node_vm *vm, bool removed)
     if (removed)
         node_replicas_removed(node->flows.replicas, &vm->info.id);
     node_replicas_touch(node->flows.replicas);
+    node_leases_touch(node->flows.leases, &vm->info);
     if (node->flows.spawn_target != NULL)
         node_spawn_target_vm(node->flows.spawn_target, &vm->info.id, removed ? NULL : &vm->info);
 }
@@ -316,6 +318,8 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
     if (error == PPN_OK)
         error = open_own_vms(node, failure);
     if (error == PPN_OK)
+        error = node_open_leases(node, failure);
+    if (error == PPN_OK)
         error = open_autostart(node, failure);
     if (error == PPN_OK)
         error = node_power_open(&node->pool, node_own_vms_host(node->flows.own_vms), &node->power,
@@ -341,6 +345,7 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
  * while it closes, and its hooks still call those flows. */
 void node_close_vms(struct node *node)
 {
+    node_close_leases(node);
     node_power_close(node->power);
     node_autostart_close(node->autostart);
     node_moved_close(node->flows.moved);

@@ -6,6 +6,7 @@
 
 #include "base/features.h"
 #include "base/vm_fields.h"
+#include "cli/vm/cli_keepers.h"
 #include "input/name.h"
 
 enum { NEW_POLL_MS = 50, NEW_POLLS_MAX = 20, LINE_MAX_BYTES = 256 };
@@ -149,6 +150,7 @@ void cli_protect_show(const struct cli *cli, const json_t *vm)
         cli_fact(cli, "copy", CLI_PLAIN, "only on %s", named);
     if (strcmp(cli_text(vm, "copy"), "any") == 0)
         cli_fact(cli, "copy", CLI_PLAIN, "may be on a rented machine, whose provider can read it");
+    cli_keepers_show(cli, vm);
 }
 
 void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *vm)
@@ -165,6 +167,7 @@ void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *
                       name, name);
         return;
     }
+    cli_keepers_tell_new(cli, vm);
     /* Its node chooses the second machine at about the time that it starts the VM. */
     for (int polls = 0; polls < NEW_POLLS_MAX && note[0] == '\0'; polls++) {
         json_t *listed = cli_protect_listed(cli, cli_text(vm, "id"));

@@ -100,6 +100,31 @@ const struct cli_command cli_kill = {.name = "kill",
                                      .examples = "ppn kill web\n",
                                      .complete = "/v1/vms|..."};
 
+static int run_thaw(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"yes", no_argument, NULL, CLI_OPTION_YES},
+                                            CLI_COMMON_OPTIONS};
+    bool yes = false;
+    while (cli_getopt(cli, argc, argv, "h", options) == CLI_OPTION_YES)
+        yes = true;
+    if (!cli_arguments(cli, argc, 1, 1))
+        return cli->exit;
+    int code = cli_confirm(cli, yes,
+                           "If the machine with its copy is on, %.64s may run there already, and "
+                           "what it writes here is set aside later. Is that machine off?",
+                           argv[optind]);
+    return cli_finish(code == CLI_OK ? post(cli, argv[optind], "/thaw", NULL) : code);
+}
+
+const struct cli_command cli_thaw = {.name = "thaw",
+                                     .synopsis = "VM [--yes]",
+                                     .summary = "Runs a frozen VM whose other keepers are off",
+                                     .options = CLI_YES_HELP,
+                                     .run = run_thaw,
+                                     .group = CLI_GROUP_VMS,
+                                     .examples = "ppn thaw web\n",
+                                     .complete = "/v1/vms"};
+
 static int start_one(struct cli *cli, const char *vm, void *context)
 {
     (void)context;

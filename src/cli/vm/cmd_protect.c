@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/name.h"
+#include "cli/vm/cli_keepers.h"
 #include "cli/vm/cli_protect.h"
 #include "input/name.h"
 
@@ -101,6 +102,8 @@ static int protect(struct cli *cli, const char *typed, json_t *body, bool waits)
     bool off = strcmp(cli_text(vm, "copy"), "off") == 0;
     if (waits && !off)
         code = wait_for_copy(cli, changed, &vm);
+    if (waits && code == CLI_OK)
+        cli_keepers_wait(cli, &vm);
     if (code == CLI_OK && cli->json)
         cli_print_json(json_pack("{s:i, s:O}", "schema", 1, "vm", vm));
     else if (code == CLI_OK && off)

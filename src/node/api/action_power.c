@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/api/action.h"
 #include "node/api/serve_internal.h"
+#include "node/lease/leases.h"
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
@@ -18,6 +19,18 @@ static void answer(const struct node_call *call, enum ppn_error error)
     node_serve_outcome(call->flows, call->request, &call->vm, error, NULL);
 }
 
+/* A frozen guest can neither shut down nor go on. */
+static bool refuse_frozen(const struct node_call *call)
+{
+    char why[PPN_REASON_MAX + 1];
+    bool frozen = call->vm.info.status.state == PPN_VM_PAUSED &&
+                  node_leases_stalled(call->flows->leases, &call->vm.info.id, why);
+    if (frozen)
+        api_reply_error(call->request, PPN_ERROR_CONFLICT, "VM %s is %s", call->vm.info.config.name,
+                        why);
+    return frozen;
+}
+
 static void read_grace(struct api_fields *fields, void *seconds)
 {
     api_field_u32(fields, "grace_seconds", 0, API_GRACE_SECONDS_MAX, seconds);
@@ -26,7 +39,8 @@ static void read_grace(struct api_fields *fields, void *seconds)
 static void run_stop(const struct node_call *call)
 {
     const uint32_t *seconds = call->arguments;
-    answer(call, vm_host_stop(host_of(call), &call->vm.info.id, ppn_seconds(*seconds)));
+    if (!refuse_frozen(call))
+        answer(call, vm_host_stop(host_of(call), &call->vm.info.id, ppn_seconds(*seconds)));
 }
 
 const struct node_action node_action_stop = {.route = {.method = API_POST, .path = "vms/*/stop"},
@@ -52,6 +66,8 @@ static void run_start(const struct node_call *call)
 {
     char why[PPN_REASON_MAX + 1] = "";
     node_returning_vouch(call->flows->returning, &call->vm.info.id);
+    if (refuse_frozen(call))
+        return;
     enum node_moved_start copy = node_moved_start(call->flows->moved, &call->vm.info, why);
     if (copy == NODE_MOVED_WAITS)
         answer(call, vm_host_want(host_of(call), &call->vm.info.id));

@@ -9,6 +9,7 @@
     X(stop)                                                                                        \
     X(kill)                                                                                        \
     X(start)                                                                                       \
+    X(thaw)                                                                                        \
     X(restart)                                                                                     \
     X(change)                                                                                      \
     X(protect)                                                                                     \

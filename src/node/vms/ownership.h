@@ -157,6 +157,9 @@ enum ppn_error node_ownership_lose(struct node_ownership *ownership, const struc
 /* This node has the VM by its record, and no copy of it any more. */
 void node_ownership_end(struct node_ownership *ownership, const struct ppn_request_id *vm);
 
+/* Whether the VM's highest record is on this node's disk. */
+bool node_ownership_stored(const struct node_ownership *ownership, const struct ppn_request_id *vm);
+
 /* Cancels the callbacks with this context. Their writes go on. */
 void node_ownership_forget(struct node_ownership *ownership, const void *context);
 

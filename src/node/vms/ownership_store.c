@@ -43,6 +43,16 @@ bool node_ownership_writing(const struct node_ownership *ownership, const struct
     return false;
 }
 
+bool node_ownership_stored(const struct node_ownership *ownership, const struct ppn_request_id *vm)
+{
+    const struct ownership_row *row = ownership_table_row(&ownership->table, vm);
+    for (const struct node_ownership_write *at = ownership->writes; at != NULL; at = at->next) {
+        if (ppn_request_id_equal(&at->record.vm, vm))
+            return false;
+    }
+    return row != NULL && !row->unwritten;
+}
+
 static void write_later(struct node_ownership *ownership, const struct ppn_request_id *vm,
                         struct ppn_duration delay)
 {

@@ -77,7 +77,7 @@ static void on_start(void *context)
     uint32_t count = collect(host, vms), booting = 0;
     host->looked = now;
     for (uint32_t i = 0; i < count; i++) {
-        if (!vm_boots(vms[i], now))
+        if (!vm_boots(vms[i], now) || (host->instances[i]->fenced && !host->instances[i]->qmp))
             continue;
         booting++;
         if (host->instances[i]->qmp) /* to see soon that it has become quiet */
@@ -87,7 +87,9 @@ static void on_start(void *context)
     for (uint32_t i = 0; i < due_count && booting < VM_STARTS_MAX; i++) {
         struct vm_instance *instance = vm_instance_find(host, &due[i]->record.id);
         char why[PPN_REASON_MAX + 1] = "";
-        if (host->hooks.room(host->context, &due[i]->record, why)) {
+        if (instance->fenced) {
+            vm_instance_event(instance, VM_EVENT_NO_ROOM, VM_FENCED_TEXT);
+        } else if (host->hooks.room(host->context, &due[i]->record, why)) {
             vm_instance_event(instance, VM_EVENT_AUTOSTART, NULL);
             booting++;
         } else {

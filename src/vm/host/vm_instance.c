@@ -208,6 +208,10 @@ static void launch(struct vm_instance *instance)
         vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, why);
         return;
     }
+    if (instance->fenced) {
+        vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, VM_FENCED_TEXT);
+        return;
+    }
     if (!vm_host_image(host, &instance->vm.record, &image)) {
         without_image(instance);
         return;
@@ -340,6 +344,10 @@ static bool pends(const struct vm_instance *instance, enum vm_update_kind kind)
 static bool may_carry(const struct vm_instance *instance, enum vm_update_kind kind)
 {
     if (instance->merging && (kind == VM_UPDATE_CONTINUE || kind == VM_UPDATE_LAUNCH))
+        return false;
+    /* A launch that nobody wants any more does not wait: it fails. */
+    if (instance->fenced && kind == VM_UPDATE_LAUNCH && instance->vm.record.want_running &&
+        !instance->vm.host_off)
         return false;
     if (kind < VM_UPDATE_REMOVE_FILES)
         return true;

@@ -24,6 +24,8 @@ enum {
     VM_LAST_EVENTS_MS = 1000 /* wait for the last QMP events after the exit */
 };
 
+#define VM_FENCED_TEXT "it waits for its keepers"
+
 /* Where an adopted guest's boot began is not known. If it gave up, that is its last output. */
 enum { VM_ADOPTED_LOG_BYTES = 4096 };
 
@@ -40,6 +42,7 @@ struct vm_instance {
     bool carrying;    /* vm_instance_continue runs and also handles new updates */
     bool wants_tap;   /* the launch waits for the network's rules */
     bool merging;     /* a merge must end before the launch, or before the guest goes on */
+    bool fenced;      /* no guest is launched until vm_fence_lift */
     bool departing;   /* its departure is open */
     bool tracking;    /* an increment is being taken (vm/replica/vm_track.h) */
     bool tidied;      /* its QEMU has no job and no broken bitmap of an earlier round */

@@ -10,6 +10,7 @@
 #include "wire/fleet.h"
 #include "wire/gossip.h"
 #include "wire/join.h"
+#include "wire/lease.h"
 #include "wire/log.h"
 #include "wire/move.h"
 #include "wire/ownership.h"
@@ -433,6 +434,32 @@ static void add_moves(struct samples *samples, bool maximal)
     add(samples, "move", "row", maximal, decode_move_row, error, ppn_written(&writer));
 }
 
+static enum ppn_error decode_lease(struct ppn_slice bytes)
+{
+    struct lease_message message;
+    return wire_lease_decode(bytes, &message);
+}
+
+static enum ppn_error decode_lease_row(struct ppn_slice bytes)
+{
+    struct lease_row row;
+    return wire_lease_row_decode(bytes, &row);
+}
+
+static void add_leases(struct samples *samples, bool maximal)
+{
+    uint64_t number = maximal ? UINT64_MAX : 1;
+    struct lease_term term = {{{1}}, number, number, {{1}}, {{2}}, {{3}}};
+    struct lease_message message = {LEASE_VOTE, term, number, {maximal ? INT64_MAX : 1}, number, true};
+    uint8_t bytes[WIRE_LEASE_MAX];
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    enum ppn_error error = wire_lease_encode(&message, &writer);
+    add(samples, "lease", "message", maximal, decode_lease, error, ppn_written(&writer));
+    writer = ppn_writer(bytes, sizeof(bytes));
+    error = wire_lease_row_encode(&(struct lease_row){term, true, true}, &writer);
+    add(samples, "lease", "row", maximal, decode_lease_row, error, ppn_written(&writer));
+}
+
 static void add_fleet(struct samples *samples, bool maximal)
 {
     struct ppn_writer writer = start();
@@ -700,6 +727,7 @@ void samples_make(struct samples *samples)
         add_gossip(samples, maximal);
         add_fleet(samples, maximal);
         add_moves(samples, maximal);
+        add_leases(samples, maximal);
         add_frames(samples, maximal);
         add_lists(samples, maximal);
         add_joins(samples, maximal);

@@ -13,10 +13,13 @@
 #include "node/vms/copies/move_state.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
+#include "vm/host/vm_fence.h"
 
 enum {
     PROGRESS_MS = 100,
     SEND_BASE_S = 120, /* a live switch may take this long, and as long as its memory needs at: */
+    KEEPER_WAIT_MS = 20,
+    KEEPER_WAITS_MAX = 250,
     SEND_BYTES_PER_S = 1 << 20
 };
 
@@ -30,7 +33,8 @@ struct move {
     struct vm_departure *departure; /* NULL: the VM is not here any more */
     struct node_move_tunnels tunnels;
     struct vm_machine machine;
-    struct os_timer timer;
+    struct os_timer timer, keepers;
+    uint32_t keeper_waits;
     char target[PPN_NAME_MAX + 1];
     uint32_t paused_ms;
     bool pumping, awaits_tunnels, sending;
@@ -248,13 +252,22 @@ static void on_released(void *context, const struct ppn_ownership_record *record
     done(move, failure);
 }
 
-static void release(struct move *move)
+/* Its keepers could start a VM that has been given away, so their term must have ended. */
+static void release(void *context)
 {
+    struct move *move = context;
+    bool kept = vm_host_fenced(move->parts->host, &granted(move)->vm);
     struct ppn_vm_info info;
     struct ppn_failure failure;
+    if (kept && move->keeper_waits++ < KEEPER_WAITS_MAX) {
+        os_timer_after(&move->keepers, ppn_ms(KEEPER_WAIT_MS));
+        return;
+    }
     node_task_log_step(NODE_MOVE_KIND, "release", &granted(move)->task);
     if (!vm_host_find(move->parts->host, &granted(move)->vm, &info) || move->departure == NULL)
         fail(move, PPN_ERROR_NOT_FOUND, "the VM is not here any more");
+    else if (kept)
+        fail(move, PPN_ERROR_CONFLICT, "none of its other keepers answers; see ppn ps");
     else if (vm_departure_status(move->departure).wanted != move->stored.wanted ||
              info.config.revision != move->stored.revision)
         fail(move, PPN_ERROR_CONFLICT,
@@ -320,6 +333,7 @@ static void stay(struct move *move)
 static void free_move(struct move *move)
 {
     node_ownership_forget(move->parts->ownership, move);
+    os_timer_stop(&move->keepers);
     os_timer_stop(&move->timer);
     withdraw(move);
     vm_departure_close(move->departure);
@@ -499,6 +513,7 @@ static void start(void *context, struct node_task *task)
     move->tunnels = (struct node_move_tunnels){.ready = send_guest, .context = move};
     node_task_set_work(task, move);
     os_timer_init(&move->timer, parts->pool->loop, pump, move);
+    os_timer_init(&move->keepers, parts->pool->loop, release, move);
     (void)ppn_text_copy(move->target, sizeof(move->target),
                         node_member_name(parts->pool, &granted(move)->node, scratch));
     bool released =

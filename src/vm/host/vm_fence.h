@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Freezes a guest at a deadline, also if this daemon hangs or is dead.
+ *
+ * The program ppn-fence has a pidfd of QEMU and a timer on CLOCK_BOOTTIME. It sends SIGSTOP at the
+ * deadline, and SIGCONT when it gets a later one. It ends with QEMU, or when the fence is lifted. It
+ * outlives the daemon, and the next one finds it at the socket STATE/fences/UUID. If it is killed,
+ * the kernel sends the SIGSTOP.
+ *
+ * Each message is one int64_t: a deadline in ns or VM_FENCE_LIFT to the fence, and its deadline
+ * back when a daemon connects. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/id.h"
+#include "os/os_loop.h"
+
+struct vm_host;
+
+enum { VM_FENCE_FD_GUEST = 3, VM_FENCE_FD_LISTENER = 4, VM_FENCE_LIFT = -1 };
+
+/* Embedded in its owner, who only reads it. */
+struct vm_fence {
+    struct vm_host *host;
+    struct ppn_request_id vm;
+    os_fn *changed;
+    void *context;
+    int fd; /* -1: none */
+    struct os_io io;
+    bool holds;   /* a ppn-fence has answered, and is not being lifted */
+    bool lifting; /* it has been told to end */
+    bool needed;  /* the guest may be frozen */
+    struct ppn_instant until, spawn_at;
+    struct ppn_failure failure; /* why ppn-fence does not start */
+};
+
+/* Whether a ppn-fence may be left from an earlier daemon. */
+bool vm_fence_exists(const struct vm_host *host, const struct ppn_request_id *vm);
+/* Connects to that one, if it lives. `changed` comes from the loop, after `holds` or `fd` did. */
+void vm_fence_open(struct vm_fence *fence, struct vm_host *host, const struct ppn_request_id *vm,
+                   os_fn *changed, void *context);
+/* Leaves ppn-fence running. */
+void vm_fence_close(struct vm_fence *fence);
+
+/* The guest that runs now may do so until then; an earlier time than before changes nothing. No other
+ * guest of this VM is launched until the fence is lifted. Call it again at least every few seconds:
+ * it replaces a ppn-fence that has died. */
+void vm_fence_hold(struct vm_fence *fence, struct ppn_instant until);
+/* Thaws the guest, and allows launches. Repeatable. */
+void vm_fence_lift(struct vm_fence *fence);
+/* Whether the VM has a guest that a fence could freeze. */
+bool vm_fence_guards(const struct vm_fence *fence);
+bool vm_fence_frozen(const struct vm_fence *fence, struct ppn_instant now);
+
+/* Whether the VM is between vm_fence_hold and vm_fence_lift. */
+bool vm_host_fenced(const struct vm_host *host, const struct ppn_request_id *vm);

@@ -1,0 +1,1 @@
+ppn_fuzz(wire_lease SOURCES wire_lease.c LINK ppn_wire)

@@ -1,0 +1,304 @@
+// SPDX-License-Identifier: ISC
+/* Each story leads one core to a moment that random worlds seldom reach, or that needs a liar. */
+
+#include <stddef.h>
+
+#include "world.h"
+
+enum { OWNER, HOLDER, WITNESS, STRANGER };
+enum { RUN = 7, TICKET = 100 };
+
+static const char *broken;
+static struct ppn_instant now;
+static struct lease_term term;
+static struct lease_updates updates;
+static struct lease_owner owner;
+static struct lease_owner_facts owner_facts;
+static struct lease_keeper keeper;
+static struct lease_keeper_facts keeper_facts;
+
+static void expect(bool holds, const char *text)
+{
+    if (!holds && broken == NULL)
+        broken = text;
+}
+
+static void wait_s(int64_t seconds)
+{
+    now = ppn_after(now, ppn_seconds(seconds));
+}
+
+static bool sent(enum lease_kind kind)
+{
+    return updates.count > 0 && updates.sends[0].message.kind == kind;
+}
+
+static void begin(void)
+{
+    now = (struct ppn_instant){ppn_seconds(100).ns};
+    term = (struct lease_term){.epoch = 1,
+                               .id = 1,
+                               .owner = machine_id(OWNER),
+                               .holder = machine_id(HOLDER),
+                               .witness = machine_id(WITNESS)};
+    owner_facts = (struct lease_owner_facts){.wanted = term, .fenced = true};
+    keeper_facts = (struct lease_keeper_facts){.willing = true};
+}
+
+/* ---- a keeper ---- */
+
+static void tell_keeper(int from, enum lease_kind kind, uint64_t ticket)
+{
+    struct ppn_node_id sender = machine_id(from);
+    struct lease_message message = {.kind = kind, .term = term, .ticket = ticket};
+    lease_keeper_hear(&keeper, now, &sender, &message, &keeper_facts, &updates);
+}
+
+static void step_keeper(void)
+{
+    lease_keeper_step(&keeper, now, &keeper_facts, &updates);
+}
+
+static void let_keeper_write(void)
+{
+    step_keeper();
+    if (!keeper.disk.writing)
+        return;
+    lease_stored(&keeper.disk, now, true);
+    step_keeper();
+}
+
+static void new_keeper(int index, const struct lease_row *stored)
+{
+    struct ppn_node_id self = machine_id(index);
+    lease_keeper_init(&keeper, &self, stored, TICKET, now);
+}
+
+static void armed_keeper(int index)
+{
+    begin();
+    new_keeper(index, NULL);
+    tell_keeper(OWNER, LEASE_ARM, TICKET);
+    expect(sent(LEASE_PROMISED), "a term counts as kept before it is on the disk");
+    let_keeper_write();
+}
+
+/* Returns whether a vote came. */
+static bool claim_for(int from, int64_t seconds)
+{
+    for (int64_t i = 0; i < seconds; i++) {
+        wait_s(1);
+        tell_keeper(from, LEASE_CLAIM, 0);
+        let_keeper_write();
+        if (sent(LEASE_VOTE))
+            return true;
+    }
+    return false;
+}
+
+static void late_arms(void)
+{
+    begin();
+    new_keeper(WITNESS, NULL);
+    tell_keeper(OWNER, LEASE_RENEW, TICKET);
+    expect(sent(LEASE_UNKNOWN), "a renewal begins a term");
+    tell_keeper(OWNER, LEASE_RETIRE, 0);
+    tell_keeper(OWNER, LEASE_ARM, TICKET);
+    expect(sent(LEASE_UNKNOWN), "an ARM that is overtaken by its RETIRE begins the term");
+}
+
+static void writes_come_first(void)
+{
+    armed_keeper(WITNESS);
+    tell_keeper(OWNER, LEASE_RETIRE, 0);
+    step_keeper();
+    tell_keeper(OWNER, LEASE_RETIRE, 0);
+    expect(sent(LEASE_PROMISED), "a term ends while the disk still has it");
+    lease_stored(&keeper.disk, now, false);
+    tell_keeper(OWNER, LEASE_RETIRE, 0);
+    expect(sent(LEASE_PROMISED), "a term ends although the disk is full");
+
+    armed_keeper(WITNESS);
+    for (int i = 0; i < 2 * LEASE_PROMISE_S; i++) {
+        wait_s(1);
+        tell_keeper(HOLDER, LEASE_CLAIM, 0);
+        step_keeper();
+        expect(!sent(LEASE_VOTE), "a vote is sent before it is on the disk");
+    }
+}
+
+static void a_witness_takes_its_time(void)
+{
+    armed_keeper(WITNESS);
+    expect(!claim_for(HOLDER, LEASE_HOLD_S + 2), "a vote comes before the guest surely stands");
+    expect(claim_for(HOLDER, 2), "no vote comes");
+
+    armed_keeper(WITNESS);
+    wait_s(60);
+    expect(!claim_for(HOLDER, 5), "after an outage the first claim wins");
+
+    begin();
+    new_keeper(WITNESS, &(struct lease_row){.term = term});
+    expect(!claim_for(HOLDER, 120), "after a power cut the owner has no time to boot");
+    expect(claim_for(HOLDER, LEASE_GRACE_S), "a witness that restarted never votes");
+}
+
+static void a_vote_stays(void)
+{
+    armed_keeper(WITNESS);
+    (void)claim_for(HOLDER, 30);
+    term.id++;
+    tell_keeper(OWNER, LEASE_FORGET, 0);
+    expect(!claim_for(HOLDER, 30), "a vote counts for another term");
+    term.id--;
+    wait_s(2 * (int64_t)LEASE_ABANDON_S);
+    let_keeper_write();
+    keeper_facts.later = LEASE_LATER_KNOWN;
+    let_keeper_write();
+    expect(keeper.row.voted, "a vote is forgotten too early");
+    keeper_facts.later = LEASE_LATER_STORED;
+    let_keeper_write();
+    tell_keeper(OWNER, LEASE_RETIRE, 0);
+    expect(keeper.row.term.id == 0 && sent(LEASE_REFUSED), "an old owner is set free");
+}
+
+static void strangers_count_for_nothing(void)
+{
+    armed_keeper(WITNESS);
+    tell_keeper(STRANGER, LEASE_RETIRE, 0);
+    expect(!claim_for(STRANGER, 30) && keeper.row.term.id != 0, "a witness obeys a stranger");
+    armed_keeper(HOLDER);
+    wait_s(30);
+    tell_keeper(STRANGER, LEASE_VOTE, 0);
+    expect(!updates.take, "a stranger's vote counts");
+}
+
+static void a_witness_lies(void)
+{
+    armed_keeper(HOLDER);
+    wait_s(LEASE_HOLD_S + 2);
+    tell_keeper(WITNESS, LEASE_VOTE, 0);
+    expect(!updates.take, "a vote alone takes the VM");
+    wait_s(2);
+    term.id++;
+    tell_keeper(WITNESS, LEASE_VOTE, 0);
+    expect(!updates.take, "the vote of another term takes the VM");
+    term.id--;
+    keeper_facts.willing = false;
+    tell_keeper(WITNESS, LEASE_VOTE, 0);
+    expect(!updates.take, "a holder that is not able takes the VM");
+    keeper_facts.willing = true;
+    tell_keeper(WITNESS, LEASE_VOTE, 0);
+    expect(updates.take, "the holder does not take the VM");
+    tell_keeper(OWNER, LEASE_RENEW, 0);
+    expect(sent(LEASE_REFUSED), "the holder promises while it takes the VM");
+}
+
+/* ---- the owner ---- */
+
+static void step_owner(void)
+{
+    lease_owner_step(&owner, now, &owner_facts, &updates);
+}
+
+static void answer(int from, enum lease_kind kind, uint64_t run, struct ppn_instant asked)
+{
+    struct ppn_node_id sender = machine_id(from);
+    struct lease_message message = {kind, term, run, asked, TICKET, true};
+    lease_owner_hear(&owner, now, &sender, &message, &updates);
+    step_owner();
+}
+
+static void arming_owner(void)
+{
+    begin();
+    lease_owner_init(&owner, NULL, RUN, now);
+    step_owner();
+    answer(HOLDER, LEASE_UNKNOWN, RUN, now);
+    answer(WITNESS, LEASE_UNKNOWN, RUN, now);
+    expect(updates.store && !sent(LEASE_ARM), "keepers are armed before the owner has stored that");
+    expect(ppn_before(now, owner.until), "a new fence freezes the guest at once");
+    if (owner.disk.writing)
+        lease_stored(&owner.disk, now, true);
+}
+
+static void armed_owner(void)
+{
+    arming_owner();
+    wait_s(1);
+    owner_facts.fenced = false;
+    step_owner();
+    expect(!sent(LEASE_ARM), "keepers are armed before there is a fence");
+    wait_s(LEASE_RENEW_S);
+    owner_facts.fenced = true;
+    step_owner();
+    answer(HOLDER, LEASE_KEPT, RUN, now);
+    expect(!lease_owner_in_force(&owner), "one keeper is said to be enough");
+    answer(WITNESS, LEASE_KEPT, RUN, now);
+    expect(lease_owner_in_force(&owner), "a term does not come into force");
+}
+
+static void false_promises(void)
+{
+    armed_owner();
+    struct ppn_instant until = owner.until, asked = now;
+    wait_s(5);
+    answer(HOLDER, LEASE_KEPT, RUN, asked);
+    answer(HOLDER, LEASE_KEPT, RUN + 1, now);
+    answer(HOLDER, LEASE_KEPT, RUN, ppn_after(now, ppn_seconds(1000)));
+    answer(STRANGER, LEASE_KEPT, RUN, now);
+    answer(HOLDER, LEASE_UNKNOWN, RUN, now);
+    expect(owner.until.ns == until.ns, "something else than a fresh promise renews the lease");
+    expect(!lease_owner_in_force(&owner), "a keeper that has lost the term still counts");
+    term.id++;
+    answer(HOLDER, LEASE_ENDED, RUN, now);
+    expect(lease_owner_bound(&owner), "the end of another term frees the guest");
+}
+
+static void keepers_go(void)
+{
+    armed_owner();
+    owner_facts.wanted.holder = machine_id(STRANGER);
+    step_owner();
+    expect(sent(LEASE_RETIRE), "an old copy could still be started");
+
+    armed_owner();
+    for (int i = 0; i < LEASE_HOLD_S; i++) {
+        wait_s(1);
+        answer(HOLDER, LEASE_KEPT, RUN, now);
+    }
+    expect(owner.state == LEASE_ENDING, "a dead witness stays a keeper");
+}
+
+static void an_owner_stays_bound(void)
+{
+    armed_owner();
+    owner_facts.holder_removed = true;
+    owner_facts.later = LEASE_LATER_KNOWN;
+    step_owner();
+    expect(lease_owner_bound(&owner), "the owner forgets its term too early");
+    owner_facts.later = LEASE_LATER_STORED;
+    step_owner();
+    expect(owner.state == LEASE_FREE && updates.store, "the owner keeps an old term");
+
+    armed_owner();
+    lease_owner_force(&owner, now);
+    step_owner();
+    expect(!lease_owner_bound(&owner) && sent(LEASE_RETIRE),
+           "after force the guest is frozen, or the keepers stay armed");
+    owner_facts.holder_removed = true;
+    step_owner();
+    expect(owner.state == LEASE_FREE, "a holder that was removed keeps the VM from new keepers");
+}
+
+const char *stories_play(void)
+{
+    static void (*const stories[])(void) = {
+        late_arms,      writes_come_first, a_witness_takes_its_time,
+        a_vote_stays,   a_witness_lies,    strangers_count_for_nothing,
+        false_promises, keepers_go,        an_owner_stays_bound};
+    broken = NULL;
+    for (size_t i = 0; i < sizeof(stories) / sizeof(stories[0]); i++)
+        stories[i]();
+    return broken;
+}
