@@ -94,7 +94,7 @@ static void end_script(struct vm_replica *replica)
     replica->sums = NULL;
     replica->received = NULL;
     replica->blame = VM_BLAME_NOTHING;
-    replica->serving = replica->fresh_journal = replica->surveying = false;
+    replica->serving = replica->fresh_journal = replica->surveying = replica->base_differs = false;
     if (replica->replicas->scrubbing == replica)
         replica->replicas->scrubbing = NULL;
 }

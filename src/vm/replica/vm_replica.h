@@ -54,6 +54,9 @@ struct vm_replicas_config {
     struct vm_host *host; /* after vm_moves_open */
     /* A replica has become damaged or good by itself, or has removed itself. May be NULL. */
     void (*changed)(void *context, const struct ppn_request_id *id);
+    /* This base image differs from its hash and cannot be opened, so it serves nobody, and a source
+     * that has it is sending an increment: remove it, and fetch it again. May be NULL. */
+    void (*image_ruined)(void *context, const struct ppn_hash *image);
     void *context;
 };
 /* Reads the folders, which blocks. From then on vm_host_uses_image counts their base images, and

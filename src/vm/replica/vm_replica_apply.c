@@ -128,6 +128,70 @@ static bool chain_of(struct vm_script *script, struct vm_replica_chain *chain)
                             image_of(script), chain);
 }
 
+static bool base_alone(struct vm_script *script, struct vm_replica_chain *chain)
+{
+    if (!chain_of(script, chain))
+        return false;
+    chain->layers[0] = chain->layers[1];
+    chain->count = 1;
+    return true;
+}
+
+/* As a raw file, whatever its header says. */
+static void hash_base(struct vm_script *script)
+{
+    struct vm_replica_chain chain;
+    if (!base_alone(script, &chain))
+        return;
+    chain.layers[0].format = IMAGE_RAW;
+    vm_replica_sum(
+        script, &chain, NULL, NULL,
+        (struct vm_sums_config){.first_block = UINT64_MAX, .base_hash = *image_of(script)});
+}
+
+static void open_base_for_sums(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    struct vm_replica_chain chain;
+    replica->base_differs = replica->summed.base_differs;
+    if (!replica->base_differs) {
+        vm_script_return(script);
+    } else if (base_alone(script, &chain)) {
+        replica->blame = VM_BLAME_IMAGE;
+        vm_replica_sum(script, &chain, NULL, NULL,
+                       (struct vm_sums_config){.first_block = UINT64_MAX});
+    }
+}
+
+static void open_base_for_qemu(struct vm_script *script)
+{
+    static const char *const arguments[] = {"map", "--output=json", "-l", "512", VM_IMG_DISK, NULL};
+    struct vm_replica_chain chain;
+    if (base_alone(script, &chain))
+        vm_script_img(script,
+                      &(struct vm_img_config){
+                          .arguments = arguments, .layers = {chain.layers[0]}, .layer_count = 1},
+                      0);
+}
+
+/* A damaged state does not replace a good one. */
+static void keep_good_state(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->blame = VM_BLAME_INCREMENT;
+    if (vm_replica_state(replica) == VM_REPLICA_GOOD)
+        vm_script_fail(script, PPN_ERROR_INVALID, "its base image on this machine is damaged");
+}
+
+/* The sums of a full increment will vouch for the base image, so that is checked once here. */
+static void check_base(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {hash_base, open_base_for_sums, open_base_for_qemu,
+                                            keep_good_state, NULL};
+    if (is_full(script) && !ppn_hash_is_zero(image_of(script)))
+        vm_script_call(script, steps);
+}
+
 static void check_tables(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
@@ -135,7 +199,7 @@ static void check_tables(struct vm_script *script)
     if (!chain_of(script, &chain))
         return;
     replica->blame = VM_BLAME_INCREMENT;
-    vm_replica_check_tables(script, VM_REPLICA_NEXT_DISK);
+    vm_replica_check_tables(script, &chain);
 }
 
 /* PPN never follows the name in the header, but a person's qemu-img does. */
@@ -151,15 +215,13 @@ static void name_base(struct vm_script *script)
     vm_replica_img(script, VM_REPLICA_NEXT_DISK, chain.base.path[0] ? based : alone);
 }
 
-/* The sums of a full increment will vouch for the base image, so that is checked once here. */
 static void sum(struct vm_script *script)
 {
     struct vm_replica_chain chain;
     if (!chain_of(script, &chain))
         return;
     if (is_full(script))
-        vm_replica_sum(script, &chain, NULL, VM_REPLICA_NEXT_LIST,
-                       (struct vm_sums_config){.base_hash = *image_of(script)});
+        vm_replica_sum(script, &chain, NULL, VM_REPLICA_NEXT_LIST, (struct vm_sums_config){0});
     else
         vm_replica_sum(script, &chain, VM_REPLICA_TABLE, VM_REPLICA_NEXT_LIST,
                        (struct vm_sums_config){.top_only = true});
@@ -170,15 +232,14 @@ static void judge_sums(struct vm_script *script)
     struct vm_replica *replica = script->owner;
     const struct vm_sums_result *summed = &replica->summed;
     if (summed->disk_bytes != replica->received->disk_bytes ||
-        (summed->unreadable > 0 && !summed->base_differs))
+        (summed->unreadable > 0 && !replica->base_differs))
         vm_script_fail(script, PPN_ERROR_INVALID, "a part of it cannot be read");
-    else if (summed->base_differs && vm_replica_state(replica) == VM_REPLICA_GOOD)
-        vm_script_fail(script, PPN_ERROR_INVALID, "its base image on this machine is damaged");
 }
 
 static void inspect_disk(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {check_tables, name_base, sum, judge_sums, NULL};
+    static vm_script_step *const steps[] = {check_base, check_tables, name_base,
+                                            sum,        judge_sums,   NULL};
     struct vm_replica *replica = script->owner;
     replica->summed = (struct vm_sums_result){0};
     if (increment_of(script)->has_disk)
@@ -244,7 +305,7 @@ static void open_journal(struct vm_script *script)
     replica->unsaved = replica->fresh_journal = true;
     replica->offered = false;
     /* A resync then lays the right blocks over the wrong ones. */
-    if (replica->summed.base_differs) {
+    if (replica->base_differs) {
         vm_replica_set_damage(replica, "its base image differs from its checksum");
         facts->sums_given_up = true;
     }

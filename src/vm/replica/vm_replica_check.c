@@ -49,7 +49,10 @@ static void read_header(struct vm_script *script)
 
 static void check_tables(struct vm_script *script)
 {
-    vm_replica_check_tables(script, VM_REPLICA_DISK);
+    const struct vm_replica *replica = script->owner;
+    struct vm_replica_chain chain;
+    if (vm_replica_chain(script, VM_REPLICA_DISK, NULL, &replica->facts.image_hash, &chain))
+        vm_replica_check_tables(script, &chain);
 }
 
 static void check_files(struct vm_script *script)

@@ -21,6 +21,7 @@ struct vm_replica_request {
 enum vm_blame {
     VM_BLAME_NOTHING,
     VM_BLAME_INCREMENT,
+    VM_BLAME_IMAGE,   /* of the increment; it differs from its hash */
     VM_BLAME_REPLICA, /* it is damaged */
     VM_BLAME_NO_SUMS  /* it is too damaged for a resync */
 };
@@ -55,6 +56,7 @@ struct vm_replica {
     enum vm_blame blame;
     bool fresh_journal; /* no crash and no failure came after it */
     bool surveying;     /* it looks for the sums that a damaged disk really has */
+    bool base_differs;  /* from its hash */
     struct vm_sums *sums;
     struct vm_sums_result summed;
     struct vm_replica_job *received;
@@ -106,7 +108,7 @@ void vm_replica_sum(struct vm_script *script, const struct vm_replica_chain *cha
                     const char *table, const char *list, struct vm_sums_config config);
 /* Runs qemu-img on one file of the folder. */
 void vm_replica_img(struct vm_script *script, const char *name, const char *const *arguments);
-void vm_replica_check_tables(struct vm_script *script, const char *name);
+void vm_replica_check_tables(struct vm_script *script, const struct vm_replica_chain *chain);
 
 void vm_replica_set_damage(struct vm_replica *replica, const char *text);
 

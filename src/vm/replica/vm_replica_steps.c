@@ -223,27 +223,24 @@ void vm_replica_sum(struct vm_script *script, const struct vm_replica_chain *cha
         script->waiting = true;
 }
 
-static void run_on(struct vm_script *script, const char *name, const char *const *arguments,
-                   bool writable, int exit_tolerated)
+void vm_replica_img(struct vm_script *script, const char *name, const char *const *arguments)
 {
     char path[VM_PATH_MAX + 1];
     vm_replica_file(script->directory, name, path);
     struct vm_img_config config = {
         .arguments = arguments,
-        .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = writable}},
+        .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = true}},
         .layer_count = 1};
-    vm_script_img(script, &config, exit_tolerated);
+    vm_script_img(script, &config, 0);
 }
 
-void vm_replica_img(struct vm_script *script, const char *name, const char *const *arguments)
-{
-    run_on(script, name, arguments, true, 0);
-}
-
-void vm_replica_check_tables(struct vm_script *script, const char *name)
+/* It checks the top layer, and opens the others. */
+void vm_replica_check_tables(struct vm_script *script, const struct vm_replica_chain *chain)
 {
     static const char *const arguments[] = {"check", "-q", VM_IMG_DISK, NULL};
-    run_on(script, name, arguments, false, CHECK_FOUND_LEAKS);
+    struct vm_img_config config = {.arguments = arguments, .layer_count = chain->count};
+    memcpy(config.layers, chain->layers, chain->count * sizeof(chain->layers[0]));
+    vm_script_img(script, &config, CHECK_FOUND_LEAKS);
 }
 
 /* ---- the journal ---- */
@@ -346,6 +343,15 @@ static void blame(struct vm_script *script)
                        cause.text);
     if (is_passing(cause.code) || replica->blame == VM_BLAME_NOTHING)
         return;
+    if (replica->blame == VM_BLAME_IMAGE) {
+        const struct vm_replicas_config *config = &replica->replicas->config;
+        if (config->image_ruined)
+            config->image_ruined(config->context,
+                                 &replica->received->record.config.demand.image_hash);
+        (void)ppn_fail(failure, PPN_ERROR_CORRUPT, "the VM's base image is damaged: %s",
+                       cause.text);
+        return;
+    }
     if (replica->blame == VM_BLAME_INCREMENT) {
         /* The cause may also lie in the files below the increment. */
         replica->suspect |= !replica->facts.damage[0];

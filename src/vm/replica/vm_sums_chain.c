@@ -55,7 +55,7 @@ struct vm_chain {
     vm_chain_unzstd_fn *unzstd;
     const struct layer *unpacked_layer; /* NULL: `unpacked` has nothing */
     uint64_t unpacked_entry;
-    uint8_t packed[2 << BITS_MAX], unpacked[1 << BITS_MAX];
+    uint8_t *unpacked, *packed; /* room for one and for two of the largest clusters */
 };
 
 /* What a layer has from some address on. */
@@ -116,6 +116,7 @@ enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
                              struct ppn_failure *failure)
 {
     PPN_ASSERT(count >= 1 && count <= VM_CHAIN_LAYERS_MAX);
+    uint32_t bits = BITS_MIN;
     struct vm_chain *chain = calloc(1, sizeof(*chain));
     if (!chain)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
@@ -132,8 +133,16 @@ enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
                             "file %u of the disk's %u has no header that can be used", i + 1,
                             count);
         }
+        bits = layer->cluster_bits > bits ? layer->cluster_bits : bits;
     }
-    *out = chain;
+    size_t cluster_bytes = (size_t)1 << bits;
+    *out = realloc(chain, sizeof(*chain) + (3 * cluster_bytes));
+    if (!*out) {
+        free(chain);
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    (*out)->unpacked = (uint8_t *)(*out + 1);
+    (*out)->packed = (*out)->unpacked + cluster_bytes;
     return PPN_OK;
 }
 

@@ -135,6 +135,26 @@ static void does_not_vouch_for_an_image_that_was_damaged_before(void)
     replica_is_true();
 }
 
+/* No block of a resync can cover that. The flipped bytes are the magic, and the number of snapshots, which only QEMU reads. */
+static void gives_up_an_image_that_cannot_be_opened(void)
+{
+    static const uint64_t offsets[] = {0, 60};
+    CHECK(holder.ruined_images == 0);
+    holder.base_format = IMAGE_QCOW2;
+    for (uint32_t i = 0; i < 2; i++) {
+        CHECK(RUN("qemu-img", "convert", "-O", "qcow2", "base.good", "base.raw"));
+        flip("base.raw", offsets[i]);
+        is_not_started(PPN_ERROR_CORRUPT);
+        CHECK(STEP(vm_replica_offer_sums, replica()) == PPN_ERROR_NOT_FOUND);
+        CHECK(apply(send_increment(VM_INCREMENT_FULL)) == PPN_ERROR_CORRUPT);
+        CHECK(holder.ruined_images == i + 1);
+    }
+    holder.base_format = IMAGE_RAW;
+    CHECK(RUN("cp", "base.good", "base.raw"));
+    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    replica_is_true();
+}
+
 static void restart_with_state(const char *text)
 {
     holder_stop();
@@ -145,7 +165,6 @@ static void restart_with_state(const char *text)
 static void keeps_what_it_cannot_read(void)
 {
     struct vm_replica *opened = NULL;
-    CHECK(RUN("cp", "base.good", "base.raw"));
     restart_with_state("{\"version\": 1");
     CHECK(status().state == VM_REPLICA_UNREADABLE && strcmp(status().name, "web") == 0);
     CHECK(vm_host_uses_image(holder.host, &holder.record.config.demand.image_hash));
@@ -181,5 +200,6 @@ void test_damage(void)
     notices_rot();
     is_good_again_when_its_image_is_back();
     does_not_vouch_for_an_image_that_was_damaged_before();
+    gives_up_an_image_that_cannot_be_opened();
     keeps_what_it_cannot_read();
 }

@@ -85,7 +85,7 @@ struct vm_sums_result run_sums(struct vm_sums_config config)
 static bool find_image(void *context, const struct ppn_hash *hash, struct vm_image *image)
 {
     (void)context;
-    *image = (struct vm_image){.format = IMAGE_RAW, .virtual_bytes = BASE_BYTES};
+    *image = (struct vm_image){.format = holder.base_format, .virtual_bytes = BASE_BYTES};
     memcpy(image->path, base, sizeof(base));
     return ppn_hash_equal(hash, &holder.record.config.demand.image_hash);
 }
@@ -111,6 +111,13 @@ static void on_change(void *context, const struct ppn_request_id *id)
     holder.changes++;
 }
 
+static void on_ruined(void *context, const struct ppn_hash *image)
+{
+    (void)context;
+    CHECK(ppn_hash_equal(image, &holder.record.config.demand.image_hash));
+    holder.ruined_images++;
+}
+
 void holder_start(void)
 {
     static const struct vm_host_hooks hooks = {
@@ -120,7 +127,8 @@ void holder_start(void)
     CHECK(!os_directory_make(state, 0700, &rig.failure));
     CHECK(!vm_host_open(&config, &holder.host, &rig.failure));
     CHECK(!vm_host_restore(holder.host, &rig.failure) && !vm_moves_open(holder.host, &rig.failure));
-    struct vm_replicas_config replicas = {.host = holder.host, .changed = on_change};
+    struct vm_replicas_config replicas = {
+        .host = holder.host, .changed = on_change, .image_ruined = on_ruined};
     CHECK(!vm_replicas_open(&replicas, &holder.replicas, &rig.failure));
 }
 

@@ -17,7 +17,9 @@ struct holder {
     struct vm_record record; /* of the source's VM */
     struct ppn_random random;
     struct vm_replica_origin origin; /* of the last increment that was made */
-    uint32_t changes;                /* calls of the hook */
+    enum image_format base_format;
+    uint32_t ruined_images; /* calls of that hook */
+    uint32_t changes;       /* likewise */
 };
 extern struct holder holder;
 
