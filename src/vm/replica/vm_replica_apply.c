@@ -165,13 +165,9 @@ static void open_base_for_sums(struct vm_script *script)
 
 static void open_base_for_qemu(struct vm_script *script)
 {
-    static const char *const arguments[] = {"map", "--output=json", "-l", "512", VM_IMG_DISK, NULL};
     struct vm_replica_chain chain;
     if (base_alone(script, &chain))
-        vm_script_img(script,
-                      &(struct vm_img_config){
-                          .arguments = arguments, .layers = {chain.layers[0]}, .layer_count = 1},
-                      0);
+        vm_replica_try_open(script, &chain);
 }
 
 /* A damaged state does not replace a good one. */

@@ -55,10 +55,18 @@ static void check_tables(struct vm_script *script)
         vm_replica_check_tables(script, &chain);
 }
 
+static void try_open(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    struct vm_replica_chain chain;
+    if (vm_replica_chain(script, VM_REPLICA_DISK, NULL, &replica->facts.image_hash, &chain))
+        vm_replica_try_open(script, &chain);
+}
+
 static void check_files(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {read_pack, keep_record, read_header, check_tables,
-                                            NULL};
+    static vm_script_step *const steps[] = {read_pack,    keep_record, read_header,
+                                            check_tables, try_open,    NULL};
     vm_script_call(script, steps);
 }
 
@@ -268,10 +276,18 @@ static void end_survey(struct vm_script *script)
 
 static void survey(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_replica_step_save, begin_survey, read_header,
-                                            check_tables,         sum_all,      give_up_sums,
-                                            vm_replica_step_save, write_table,  end_survey,
-                                            vm_replica_step_save, NULL};
+    static vm_script_step *const steps[] = {vm_replica_step_save,
+                                            begin_survey,
+                                            read_header,
+                                            check_tables,
+                                            try_open,
+                                            sum_all,
+                                            give_up_sums,
+                                            vm_replica_step_save,
+                                            write_table,
+                                            end_survey,
+                                            vm_replica_step_save,
+                                            NULL};
     const struct vm_replica *replica = script->owner;
     if (replica->surveying)
         vm_script_call(script, steps);

@@ -108,7 +108,10 @@ void vm_replica_sum(struct vm_script *script, const struct vm_replica_chain *cha
                     const char *table, const char *list, struct vm_sums_config config);
 /* Runs qemu-img on one file of the folder. */
 void vm_replica_img(struct vm_script *script, const char *name, const char *const *arguments);
+/* Those of the top layer. */
 void vm_replica_check_tables(struct vm_script *script, const struct vm_replica_chain *chain);
+/* Opens all layers as a start does, which is stricter than a check. */
+void vm_replica_try_open(struct vm_script *script, const struct vm_replica_chain *chain);
 
 void vm_replica_set_damage(struct vm_replica *replica, const char *text);
 

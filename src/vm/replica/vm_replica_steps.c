@@ -234,13 +234,24 @@ void vm_replica_img(struct vm_script *script, const char *name, const char *cons
     vm_script_img(script, &config, 0);
 }
 
-/* It checks the top layer, and opens the others. */
+static void read_with(struct vm_script *script, const struct vm_replica_chain *chain,
+                      const char *const *arguments, int exit_tolerated)
+{
+    struct vm_img_config config = {.arguments = arguments, .layer_count = chain->count};
+    memcpy(config.layers, chain->layers, chain->count * sizeof(chain->layers[0]));
+    vm_script_img(script, &config, exit_tolerated);
+}
+
 void vm_replica_check_tables(struct vm_script *script, const struct vm_replica_chain *chain)
 {
     static const char *const arguments[] = {"check", "-q", VM_IMG_DISK, NULL};
-    struct vm_img_config config = {.arguments = arguments, .layer_count = chain->count};
-    memcpy(config.layers, chain->layers, chain->count * sizeof(chain->layers[0]));
-    vm_script_img(script, &config, CHECK_FOUND_LEAKS);
+    read_with(script, chain, arguments, CHECK_FOUND_LEAKS);
+}
+
+void vm_replica_try_open(struct vm_script *script, const struct vm_replica_chain *chain)
+{
+    static const char *const arguments[] = {"map", "--output=json", "-l", "512", VM_IMG_DISK, NULL};
+    read_with(script, chain, arguments, 0);
 }
 
 /* ---- the journal ---- */
