@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include "node/replica/held.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "node/images/images.h"
@@ -98,18 +100,32 @@ static void on_image(void *context, const struct ppn_failure *failure)
         proceed(held, NULL);
         return;
     }
-    (void)ppn_fail(&missing, failure->code == PPN_ERROR_NO_SPACE ? failure->code : PPN_ERROR_TIMEOUT,
-                   "%s", failure->text);
+    (void)ppn_fail(&missing,
+                   failure->code == PPN_ERROR_NO_SPACE ? failure->code : PPN_ERROR_TIMEOUT, "%s",
+                   failure->text);
     proceed(held, &missing);
+}
+
+/* An image whose file is gone is taken off the list, so that it can be fetched. */
+static bool has_image(const struct node_held *held)
+{
+    struct image_store *store = node_images_store(held->parts->images);
+    const struct image *image = image_store_by_hash(store, &held->image_hash);
+    char path[IMAGE_PATH_MAX + 1];
+    if (image == NULL)
+        return false;
+    image_store_path(store, image, path);
+    return access(path, F_OK) == 0 || errno != ENOENT ||
+           image_store_remove(store, &held->image_hash, false, NULL) != PPN_OK;
 }
 
 static void fetch_image(struct node_held *held)
 {
     struct node_fetch_caller caller = {.context = held,
                                        .done = on_image,
-                                       .keep = node_member_operates(held->parts->pool, &held->source)};
-    if (ppn_hash_is_zero(&held->image_hash) ||
-        image_store_by_hash(node_images_store(held->parts->images), &held->image_hash) != NULL) {
+                                       .keep =
+                                           node_member_operates(held->parts->pool, &held->source)};
+    if (ppn_hash_is_zero(&held->image_hash) || has_image(held)) {
         proceed(held, NULL);
         return;
     }

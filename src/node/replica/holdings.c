@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "node/images/images.h"
 #include "node/pool/owners.h"
 #include "node/replica/replica_fit.h"
 #include "node/vms/directory.h"
@@ -41,9 +42,10 @@ static struct node_held *add(struct node_holdings *holdings, const struct ppn_re
 /* ---- orders ---- */
 
 /* `shown`: the VM as the member describes it, or NULL. */
-static enum replica_right judge(const struct node_replica_parts *parts, const struct node_held *held,
-                                const struct ppn_node_id *member, const struct ppn_request_id *vm,
-                                uint64_t epoch, const struct node_vm *shown)
+static enum replica_right judge(const struct node_replica_parts *parts,
+                                const struct node_held *held, const struct ppn_node_id *member,
+                                const struct ppn_request_id *vm, uint64_t epoch,
+                                const struct node_vm *shown)
 {
     const struct node_pool *pool = parts->pool;
     const struct ppn_ownership_record *record = node_owner_of(pool, vm);
@@ -118,7 +120,8 @@ static bool read_listed(const struct wire_replica *message, struct ppn_vm_info *
     static struct ppn_publications publications;
     uint64_t digest;
     uint32_t count = 0;
-    return wire_vm_list_decode(message->listed, &digest, info, 1, &count, &publications) == PPN_OK &&
+    return wire_vm_list_decode(message->listed, &digest, info, 1, &count, &publications) ==
+               PPN_OK &&
            count == 1 && ppn_request_id_equal(&info->id, &message->vm) &&
            ppn_vm_epoch(&info->ownership) == message->order.epoch;
 }
@@ -259,12 +262,21 @@ static void on_changed(void *context, const struct ppn_request_id *id)
     node_holdings_touch(holdings);
 }
 
+/* The next round fetches it again. */
+static void on_image_ruined(void *context, const struct ppn_hash *image)
+{
+    const struct node_holdings *holdings = context;
+    (void)!image_store_remove(node_images_store(holdings->parts->images), image, false, NULL);
+}
+
 enum ppn_error node_holdings_open(struct node_holdings *holdings,
                                   const struct node_replica_parts *parts,
                                   struct ppn_failure *failure)
 {
-    struct vm_replicas_config config = {
-        .host = parts->host, .changed = on_changed, .context = holdings};
+    struct vm_replicas_config config = {.host = parts->host,
+                                        .changed = on_changed,
+                                        .image_ruined = on_image_ruined,
+                                        .context = holdings};
     const struct vm_replica *replica;
     holdings->parts = parts;
     os_timer_init(&holdings->tick, parts->pool->loop, on_tick, holdings);

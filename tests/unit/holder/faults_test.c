@@ -92,6 +92,13 @@ void test_promotion(void)
 
 /* ---- kills ---- */
 
+static bool has_journal(void)
+{
+    char text[4 * KIB];
+    CHECK(!os_file_read_text(replica_file("state.json"), text, sizeof(text)));
+    return !strstr(text, "\"journal\": \"none\"");
+}
+
 int work_until_killed(const char *work, uint32_t turns)
 {
     struct vm_replica_increment increment;
@@ -102,6 +109,8 @@ int work_until_killed(const char *work, uint32_t turns)
         vm_replica_promote(replica(), &promotion, rig_done, NULL);
     else
         vm_replica_apply(replica(), &increment, rig_done, NULL);
+    while (strcmp(work, "finish") == 0 && !rig.ended && !has_journal())
+        os_loop_turn(rig.loop);
     for (; !rig.ended; turns--) {
         /* What the last turn has begun is killed at some point of its work. */
         if (turns == 0 && usleep((useconds_t)getpid() * 7919 % 8 * 3000) == 0)
@@ -134,37 +143,45 @@ static bool kill_in(const char *program, const char *work, uint32_t turns,
     return killed;
 }
 
+enum outcome { OLD_STATE, NEW_STATE, NOT_KILLED };
+
+static enum outcome survives_a_kill(const char *program, const char *work, uint32_t turns,
+                                    enum vm_increment_kind kind)
+{
+    struct vm_replica_status before = status();
+    CHECK(RUN("cp", "truth.raw", "before.raw"));
+    guest_resizes(file_size("truth.raw") + BLOCK);
+    guest_writes(ppn_random_below(&holder.random, DISK_BYTES / 2), (size_t)3 * MIB, false);
+    struct vm_replica_increment increment = send_increment(kind);
+    increment.has_pack = true;
+    send_pack();
+    enum outcome outcome = kill_in(program, work, turns, &increment) ? NEW_STATE : NOT_KILLED;
+    if (outcome == NEW_STATE && at_point(&before.origin.point)) {
+        outcome = OLD_STATE;
+        MUST(vm_replica_check, replica());
+        CHECK(replica_equals("before.raw"));
+        CHECK(status().origin.data_unix_ms == before.origin.data_unix_ms);
+        CHECK(status().record->config.demand.disk_bytes == before.disk_bytes);
+        CHECK(RUN("cp", "increment.qcow2", replica_file("in.qcow2")));
+        send_pack();
+        CHECK(apply(increment) == PPN_OK);
+    }
+    replica_is_true();
+    CHECK(status().record->config.demand.disk_bytes == file_size("truth.raw"));
+    return outcome;
+}
+
 static void survives_kills_in(const char *program, enum vm_increment_kind kind, uint32_t stride)
 {
     uint32_t old = 0, finished = 0;
-    bool killed = true;
+    enum outcome outcome = OLD_STATE;
     begin_anew();
-    for (uint32_t turns = 1; killed; turns += stride) {
-        struct vm_replica_status before = status();
-        CHECK(RUN("cp", "truth.raw", "before.raw"));
-        guest_resizes(file_size("truth.raw") + BLOCK);
-        guest_writes(ppn_random_below(&holder.random, DISK_BYTES / 2), (size_t)3 * MIB, false);
-        struct vm_replica_increment increment = send_increment(kind);
-        increment.has_pack = true;
-        send_pack();
-        killed = kill_in(program, "apply", turns, &increment);
-        if (at_point(&before.origin.point)) {
-            old++;
-            MUST(vm_replica_check, replica());
-            CHECK(killed && replica_equals("before.raw"));
-            CHECK(status().origin.data_unix_ms == before.origin.data_unix_ms);
-            CHECK(status().record->config.demand.disk_bytes == before.disk_bytes);
-            CHECK(RUN("cp", "increment.qcow2", replica_file("in.qcow2")));
-            send_pack();
-            CHECK(apply(increment) == PPN_OK);
-        } else {
-            finished += killed;
-        }
-        replica_is_true();
-        CHECK(status().record->config.demand.disk_bytes == file_size("truth.raw"));
-    }
+    while (survives_a_kill(program, "apply", old * stride, kind) == OLD_STATE)
+        old++;
+    while ((outcome = survives_a_kill(program, "finish", finished * stride, kind)) == NEW_STATE)
+        finished++;
     printf("kills left the old state %u times, and the new one %u times\n", old, finished);
-    CHECK(old > 0 && finished > 0);
+    CHECK(old > 0 && finished > 0 && outcome == NOT_KILLED);
 }
 
 void test_kills(const char *program, uint32_t stride)

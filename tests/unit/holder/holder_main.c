@@ -22,11 +22,11 @@ int main(int argc, char **argv)
         return work_until_killed(argv[2], (uint32_t)strtoul(argv[3], NULL, 10));
     }
     if (argc == 2) {
-        test_sums(3);
+        test_sums(6);
         test_increments();
         test_damage();
         test_promotion();
-        test_kills(program, 5);
+        test_kills(program, 4);
     } else if (strcmp(argv[2], "full-disk") == 0) {
         test_full_disk();
     } else {

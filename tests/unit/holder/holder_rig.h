@@ -65,5 +65,6 @@ void test_damage(void);
 void test_promotion(void);
 void test_kills(const char *program, uint32_t stride);
 void test_full_disk(void);
-/* In a process of its own, which kills itself after so many turns of its loop. */
+/* In a process of its own, which kills itself after so many turns of its loop. The work is "promote",
+ * "apply", or "finish", which is "apply" with the turns counted from the journal. */
 int work_until_killed(const char *work, uint32_t turns);
