@@ -596,6 +596,127 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/backups:
+    get:
+      operationId: backups
+      x-from: members
+      summary: Lists the complete backups in a place, oldest first
+      description: |
+        Like all routes about backups, it is only for the owner's machines with `operate`. It runs restic, on the folder's
+        machine for a folder, and may take minutes.
+      parameters:
+        - { name: place, in: query, schema: { type: string }, description: "its key or location; without it, the only place" }
+      responses:
+        "200":
+          description: '"place", and "backups" with "id", "vm", "name", "sequence", "time_unix_ms", "data_bytes" and "this_pool"'
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: backup
+      x-from: members
+      summary: Begins a backup of a VM, as a task on the machine that runs restic
+      description: |
+        The task does not hold the VM. Its result has "backup", with "id", "place", "time_unix_ms", "data_bytes" and
+        "new_bytes".
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, vm]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                vm: { type: string, description: name or id }
+                place: { type: string, description: "the key or location of a known place; without it, the only one" }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/backup-places:
+    get:
+      operationId: backup_places
+      summary: Lists the places that the pool knows
+      responses:
+        "200":
+          description: '"node", which is this one, and "places" with "key", "location", "kind" and "repository"'
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: backup_place_add
+      x-from: members
+      summary: Opens or makes the repository of a place, and tells the pool; for a known place it replaces the keys
+      description: |
+        `exists`: the place has a repository, and its password is needed.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [place]
+              properties:
+                place: { type: string, description: "its location, as for ppn backup --to" }
+                create: { type: boolean, description: make a repository if there is none }
+                system_disk: { type: boolean, description: allow a folder on the machine's own disk }
+                password: { type: string, description: "without it, the known one or a new one" }
+                s3_key_id: { type: string }
+                s3_secret: { type: string }
+                s3_region: { type: string }
+                ssh_key: { type: string, description: a private key of OpenSSH without a passphrase }
+                host_key: { type: string, description: "the server's key, as TYPE BASE64" }
+      responses:
+        "200":
+          description: '"place", and "created" if nobody has seen its page yet'
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/backup-places/{key}:
+    parameters:
+      - { name: key, in: path, required: true, schema: { type: string } }
+    delete:
+      operationId: backup_place_forget
+      summary: The pool forgets a place and its password; the repository stays
+      responses:
+        "200":
+          description: It is forgotten
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/backup-places/{key}/page:
+    parameters:
+      - { name: key, in: path, required: true, schema: { type: string } }
+    post:
+      operationId: backup_place_page
+      summary: The secrets that open a place; no other answer has them
+      responses:
+        "200":
+          description: '"pool", "place", "password", "s3_key_id", "s3_secret" and "s3_region"'
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/increment:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_increment
+      x-from: members
+      summary: Between nodes, for a backup (docs/internals/backup-format.md); refused for people
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [question], properties: { question: { type: object } } }
+      responses:
+        "200":
+          description: How far the round is
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/restores:
     post:
       operationId: vm_restore

@@ -10,21 +10,25 @@
 
 enum { DIGITS_MAX = 18 };
 
-/* What follows `start` in the first tag that begins with it, or NULL. */
-static const char *find_tag(const json_t *tags, const char *start)
+/* What follows `start` in the first tag that begins with it, or "". */
+static const char *text_of(const json_t *tags, const char *start)
 {
     for (size_t i = 0; i < json_array_size(tags); i++) {
         const char *tag = json_string_value(json_array_get(tags, i));
         if (tag != NULL && strncmp(tag, start, strlen(start)) == 0)
             return tag + strlen(start);
     }
-    return NULL;
+    return "";
 }
 
-static const char *text_of(const json_t *tags, const char *start)
+static bool has_tag(const json_t *tags, const char *wanted)
 {
-    const char *text = find_tag(tags, start);
-    return text != NULL ? text : "";
+    for (size_t i = 0; i < json_array_size(tags); i++) {
+        const char *tag = json_string_value(json_array_get(tags, i));
+        if (tag != NULL && strcmp(tag, wanted) == 0)
+            return true;
+    }
+    return false;
 }
 
 static bool read_number(const char *text, uint64_t *number)
@@ -43,13 +47,13 @@ bool restic_snapshot_read(const json_t *entry, struct restic_snapshot *snapshot)
 {
     const json_t *tags = json_object_get(entry, "tags");
     const char *id = json_string_value(json_object_get(entry, "id"));
-    const char *after_complete = find_tag(tags, "complete");
     struct ppn_hash hash;
     uint64_t format, unix_ms;
     memset(snapshot, 0, sizeof(*snapshot));
     if (id == NULL || !read_hash(id, &hash) || !read_number(text_of(tags, "ppn="), &format) ||
         format == 0 || format > UINT32_MAX || !read_number(text_of(tags, "taken="), &unix_ms) ||
         !read_number(text_of(tags, "bytes="), &snapshot->data_bytes) ||
+        !read_number(text_of(tags, "seq="), &snapshot->sequence) ||
         !read_hash(text_of(tags, "pool="), &snapshot->pool) ||
         !read_hash(text_of(tags, "sums="), &snapshot->sums) ||
         ppn_request_id_parse(text_of(tags, "vm="), &snapshot->vm) != PPN_OK ||
@@ -60,7 +64,7 @@ bool restic_snapshot_read(const json_t *entry, struct restic_snapshot *snapshot)
     (void)ppn_text_copy(snapshot->name, sizeof(snapshot->name), text_of(tags, "name="));
     snapshot->format = (uint32_t)format;
     snapshot->unix_ms = (int64_t)unix_ms;
-    snapshot->complete = after_complete != NULL && *after_complete == '\0';
+    snapshot->complete = has_tag(tags, "complete");
     return true;
 }
 
@@ -75,9 +79,9 @@ void restic_snapshot_tags(const struct restic_snapshot *snapshot,
     int length =
         snprintf(tags, RESTIC_TAGS_TEXT,
                  "name=%s,ppn=%" PRIu32 ",vm=%s,pool=%s,point=%s,sums=%s,taken=%" PRId64
-                 ",bytes=%" PRIu64 "%s",
+                 ",bytes=%" PRIu64 ",seq=%" PRIu64 "%s",
                  snapshot->name, snapshot->format, vm, pool, point, sums, snapshot->unix_ms,
-                 snapshot->data_bytes, snapshot->complete ? ",complete" : "");
+                 snapshot->data_bytes, snapshot->sequence, snapshot->complete ? ",complete" : "");
     PPN_ASSERT(length > 0 && length < RESTIC_TAGS_TEXT);
 }
 

@@ -16,6 +16,8 @@ struct restic_snapshot {
     struct ppn_request_id point; /* of the increment that it ends with (vm_track.h) */
     struct ppn_hash sums;        /* the digest of its pieces (restic_pieces.h) */
     uint64_t data_bytes;         /* in these pieces */
+    uint64_t
+        sequence; /* counts the VM's backups there: it orders them, also if a clock was wrong */
     uint32_t format;
     bool complete; /* else it is under way or was cut: never offer or count it */
 };
@@ -23,7 +25,7 @@ struct restic_snapshot {
 /* An entry of `restic snapshots --json`; only "id" and "tags" are read. False: not one of PPN. */
 bool restic_snapshot_read(const json_t *entry, struct restic_snapshot *snapshot);
 /* Its tags with commas between them, as `restic backup --tag` takes them. */
-enum { RESTIC_TAGS_TEXT = 448 };
+enum { RESTIC_TAGS_TEXT = 480 };
 void restic_snapshot_tags(const struct restic_snapshot *snapshot,
                           char tags[static RESTIC_TAGS_TEXT]);
 /* What restic_snapshot_read reads. NULL: out of memory. */

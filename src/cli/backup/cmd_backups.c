@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "cli/backup/cli_place.h"
+#include "cli/backup/cli_schedule.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 
@@ -79,12 +80,15 @@ static int show(struct cli *cli, const char *only, const char *vm, bool pages)
         code = code != CLI_OK ? code : one;
     }
     if (answer != NULL && !pages && cli->json)
-        cli_print_json(json_pack("{s:O, s:O, s:O}", "schema", json_object_get(answer, "schema"),
-                                 "places", places, "backups", all));
+        cli_print_json(cli_schedule_add(cli, json_pack("{s:O, s:O, s:O}", "schema",
+                                                       json_object_get(answer, "schema"), "places",
+                                                       places, "backups", all)));
     else if (json_array_size(all) > 0)
         print_backups(cli, all);
     else if (code == CLI_OK && (!pages || json_array_size(places) == 0))
         (void)fputs("There is no backup yet. Make one: ppn backup VM --to PLACE\n", stderr);
+    if (!pages && !cli->json && json_array_size(places) > 0)
+        cli_schedule_print(cli, vm);
     json_decref(all);
     json_decref(answer);
     return code;
@@ -143,7 +147,7 @@ static int run(struct cli *cli, int argc, char **argv)
 const struct cli_command cli_backups = {
     .name = "backups",
     .synopsis = "[VM] [--from PLACE] [--page | --forget PLACE]",
-    .summary = "Lists the complete backups",
+    .summary = "Lists the complete backups, the schedule and the proofs",
     .options =
         "  --from PLACE     only those in this place\n"
         "  --page           print the page with the password, to restore after a fire\n"

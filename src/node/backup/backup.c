@@ -197,11 +197,12 @@ static void choose_parent(struct node_backup *backup, const struct node_restic_r
         if (!ppn_request_id_equal(&snapshot->vm, &backup->made.vm) ||
             snapshot->format != RESTIC_FORMAT)
             continue;
-        if (snapshot->complete)
-            backup->parent = *snapshot;
-        else
+        if (!snapshot->complete)
             backup->sweep = true;
+        else if (snapshot->sequence >= backup->parent.sequence)
+            backup->parent = *snapshot;
     }
+    backup->made.sequence = backup->parent.sequence + 1;
     backup->kind = backup->parent.complete ? VM_TRACK_CHANGES : VM_TRACK_FLAT;
 }
 

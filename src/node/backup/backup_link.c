@@ -101,6 +101,7 @@ static bool send_question(struct node_backup_link *link)
     frame.api_request.path = ppn_slice(path, strlen(path));
     frame.api_request.query = ppn_slice("", 0);
     frame.api_request.body = ppn_slice(body, strlen(body));
+    frame.api_request.content_length = strlen(body);
     link->exchange =
         (struct node_exchange){.context = link, .on_frame = on_frame, .on_end = on_end};
     enum ppn_error error = node_exchange_open(link->parts->peers, &link->source, &link->exchange,

@@ -1,0 +1,1 @@
+ppn_fuzz(restic SOURCES restic.c LINK ppn_restic_job)

@@ -1,0 +1,1 @@
+ppn_test(unit_restic SOURCES restic_test.c LINK ppn_restic_job)

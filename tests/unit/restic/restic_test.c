@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/hash.h"
+#include "restic/restic_pieces.h"
+
+enum { ROUNDS = 20000 };
+
+static uint64_t draw(void)
+{
+    static uint64_t count;
+    count++;
+    return ppn_hash64((struct ppn_hash_key){1, 2}, ppn_slice(&count, sizeof(count)));
+}
+
+static void fill(void *bytes, size_t size)
+{
+    for (size_t i = 0; i < size; i++)
+        ((uint8_t *)bytes)[i] = (uint8_t)draw();
+}
+
+Test(location, each_place_has_one_spelling)
+{
+    static const char *const cases[][2] = {
+        {"/media/usb/ppn", "here:/media/usb/ppn"},
+        {"attic:/media//./usb/Büro 2/", "attic:/media/usb/Büro 2"},
+        {"sftp:anna@nas:backups/", "sftp:anna@nas:backups"},
+        {"sftp://anna@nas//srv/b", "sftp:anna@nas:/srv/b"},
+        {"sftp://anna@nas:22/b", "sftp:anna@nas:b"},
+        {"sftp://anna@nas:2222//b", "sftp://anna@nas:2222//b"},
+        {"sftp:anna@[fd00::1]:b", "sftp://anna@[fd00::1]/b"},
+        {"s3:s3.example.com/bucket/", "s3:https://s3.example.com/bucket"},
+        {"s3:https://nas:443/b/c", "s3:https://nas/b/c"},
+        {"s3:http://nas:9000/b", "s3:http://nas:9000/b"}};
+    struct restic_location location;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        cr_assert_eq(restic_location_parse(cases[i][0], "here", &location, NULL), PPN_OK, "%s",
+                     cases[i][0]);
+        cr_assert_str_eq(location.text, cases[i][1]);
+    }
+}
+
+Test(location, options_secrets_and_other_backends_are_refused)
+{
+    static const char *const cases[] = {"",
+                                        "/",
+                                        "usb",
+                                        "./usb",
+                                        "/media/../etc",
+                                        "/a\nb",
+                                        "/a'b",
+                                        "/a\xff",
+                                        "sftp:nas:b",
+                                        "sftp:-oProxyCommand@nas:b",
+                                        "sftp:anna@-nas:b",
+                                        "sftp:a b@nas:b",
+                                        "sftp:anna@nas:",
+                                        "sftp:anna@nas:~/b",
+                                        "sftp://anna:hunter2@nas/b",
+                                        "sftp://anna@nas:65536/b",
+                                        "s3:https://nas",
+                                        "s3:https://key:hunter2@nas/b",
+                                        "s3:https://nas/b?x",
+                                        "rclone:remote:b",
+                                        "rest:http://nas/b",
+                                        "https://nas/b"};
+    struct restic_location location;
+    struct ppn_failure failure;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        cr_assert_eq(restic_location_parse(cases[i], "here", &location, &failure),
+                     PPN_ERROR_INVALID, "%s", cases[i]);
+        cr_assert_null(strstr(failure.text, "hunter2"));
+    }
+}
+
+Test(location, its_spelling_reads_back_the_same)
+{
+    static const char *const starts[] = {"/", "n:/", "sftp:a@b", "sftp://a@", "s3:", "s3:http://"};
+    static const char *const parts[] = {"/", "/", ".", ":", "a", "b", "22", "7", "[::1]", "~", " "};
+    unsigned valid = 0;
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        struct restic_location first, second;
+        char text[128];
+        size_t size = (size_t)snprintf(text, sizeof(text), "%s", starts[draw() % 6]);
+        for (uint64_t count = draw() % 8; count > 0; count--)
+            size += (size_t)snprintf(text + size, sizeof(text) - size, "%s", parts[draw() % 11]);
+        if (restic_location_parse(text, "here", &first, NULL) != PPN_OK)
+            continue;
+        valid++;
+        cr_assert_eq(restic_location_parse(first.text, "", &second, NULL), PPN_OK, "%s", text);
+        cr_assert_arr_eq(&first, &second, sizeof(first), "%s", text);
+    }
+    cr_assert_gt(valid, ROUNDS / 10);
+}
+
+Test(snapshot, tags_keep_everything_and_each_is_needed)
+{
+    struct restic_snapshot made = {.format = 1,
+                                   .unix_ms = 1790000000123,
+                                   .data_bytes = 5 << 20,
+                                   .sequence = 3},
+                           read;
+    fill(&made.pool, sizeof(made.pool));
+    fill(&made.vm, sizeof(made.vm));
+    fill(&made.point, sizeof(made.point));
+    fill(&made.sums, sizeof(made.sums));
+    memset(made.id, 'a', RESTIC_ID_TEXT - 1);
+    memset(made.name, 'w', PPN_NAME_MAX);
+    json_t *entry = restic_snapshot_json(&made), *tags = json_object_get(entry, "tags");
+    cr_assert(restic_snapshot_read(entry, &read));
+    cr_assert_arr_eq(&made, &read, offsetof(struct restic_snapshot, complete) + 1);
+    for (size_t i = 0; i < json_array_size(tags); i++) {
+        json_t *without = json_deep_copy(entry);
+        json_array_remove(json_object_get(without, "tags"), i);
+        cr_assert_not(restic_snapshot_read(without, &read));
+        json_decref(without);
+    }
+    json_array_append_new(tags, json_string("completely-broken"));
+    cr_assert(restic_snapshot_read(entry, &read) && !read.complete);
+    json_array_append_new(tags, json_string("complete"));
+    cr_assert(restic_snapshot_read(entry, &read) && read.complete);
+    json_decref(entry);
+}
+
+Test(pieces, a_path_names_one_piece)
+{
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        uint32_t number = round == 0 ? RESTIC_UEFI_PIECE : (uint32_t)(draw() % RESTIC_PIECES_MAX),
+                 again;
+        char path[RESTIC_PIECE_PATH];
+        struct vm_sum sum, read;
+        fill(&sum, sizeof(sum));
+        restic_piece_path(number, &sum, path);
+        cr_assert(restic_piece_parse(path, &again, &read));
+        cr_assert(again == number && vm_sum_matches(&sum, &read));
+        char *changed = &path[draw() % strlen(path)];
+        *changed = (char)(*changed ^ (1 << draw() % 7));
+        cr_assert(!restic_piece_parse(path, &again, &read) || again != number ||
+                  !vm_sum_matches(&sum, &read));
+    }
+}
+
+/* The values are those of b2sum. Stored backups depend on them. */
+Test(pieces, sums_are_as_the_format_says)
+{
+    struct restic_pieces *pieces = calloc(1, sizeof(*pieces));
+    struct vm_sum sum = vm_sum_of(ppn_slice("abc", 3));
+    char hex[PPN_HEX_MAX], path[RESTIC_PIECE_PATH];
+    uint32_t count;
+    restic_piece_path(1025, &sum, path);
+    cr_assert_str_eq(path, "disk/1/1025.cf4ab791c62b8d2b2109c90275287816");
+    restic_pieces_set(pieces, RESTIC_UEFI_PIECE, &sum);
+    restic_pieces_set(pieces, 1025, &sum);
+    restic_pieces_set(pieces, 2000, &sum);
+    restic_pieces_cut(pieces, 2000);
+    struct ppn_hash digest = restic_pieces_digest(pieces, &count);
+    ppn_hex(digest.bytes, sizeof(digest.bytes), hex);
+    cr_assert_eq(count, 2);
+    cr_assert_str_eq(hex, "f66e22a6c930655fb7ab63d52ce079e6eb2293b5ab57e959b6ae35a8c5946fb7");
+    free(pieces);
+}
