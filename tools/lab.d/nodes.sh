@@ -10,7 +10,7 @@ inside() {
     shift
     export PPN_LAB=1 PPN_LAB_NAME=$name PPN_LAB_NODE=$node PPN_LAB_DIR=$lab \
         PPN_SOCKET=$lab/nodes/$node/ppn.sock PATH=$lab/bin:$PATH
-    exec nsenter --net="/run/netns/$(namespace "$node")" unshare --mount sh -c \
+    exec nsenter --net="/run/netns/$(namespace "$node")" unshare --mount --propagation slave sh -c \
         'mount --bind "$1/wireguard" /run/wireguard && mount --bind "$1/resolv.conf" /etc/resolv.conf &&
          { [ -z "${PPN_LAB_SBIN-}" ] || mount --bind "$PPN_LAB_SBIN" /usr/local/sbin; } &&
          { [ ! -d "$1/net" ] || mount --bind "$1/net" /sys/class/net; } && shift && exec "$@"' lab "$lab/nodes/$node" "$@"
