@@ -1,4 +1,5 @@
 # Shared by the tests of alerts: the servers, their inbox, and disks for smartctl. After lib.sh.
+# shellcheck disable=SC2034,SC2154 # lib.sh sets root, and the tests use ca
 
 # Starts the servers on one more machine of the lab. Sets $post (their folder), $server and $ca.
 post_office() { # MACHINE

@@ -11,6 +11,7 @@ checkout=$work/ppn # the same path on the machines
 router=203.0.113.1
 declare -A address=([office]=203.0.113.7 [laptop]=203.0.113.8) memory=([office]=1G [laptop]=4G)
 step_max_s=600
+more_devices=() # arguments of QEMU
 clock_rate=1 # of the machines, against the real time
 # shellcheck source=/dev/null disable=SC2034 # own_suite is for the script that sources this
 own_suite=$(. /etc/os-release && echo "${VERSION_CODENAME-}")
@@ -116,7 +117,7 @@ power_on() { # NAME
     in_lab nice -n -5 env "${clock[@]}" \
         qemu-system-x86_64 -nodefaults -display none -no-reboot -daemonize -pidfile "$work/$1.pid" \
         -machine q35,accel=tcg -cpu $cpu -m "${memory[$1]}" -serial "file:$work/$1.console" \
-        -kernel "$work/vmlinuz" -initrd "$work/initrd" -append "$arguments" \
+        -kernel "$work/vmlinuz" -initrd "$work/initrd" -append "$arguments" "${more_devices[@]}" \
         -drive "if=virtio,cache=unsafe,file=$work/$1.qcow2" -netdev "tap,id=lan,ifname=$1,script=no,downscript=no" \
         -device "virtio-net-pci,netdev=lan,romfile=,mac=02:00:00:00:00:0${address[$1]##*.}" || fail "QEMU for $1"
     # This is the longest test, and it cannot use a second core. Linux shares the CPU by session, where it is set so.

@@ -127,15 +127,17 @@ static bool put(struct node_shared *shared, struct row *row)
     uint32_t at = seek(shared, row->record.name);
     struct row *had = find(shared, row->record.name);
     if (had == NULL) {
-        struct row **rows = shared->count < NODE_SHARED_NAMES_MAX
-                                ? reallocarray(shared->rows, shared->count + 1, sizeof(*rows))
-                                : NULL;
-        if (rows == NULL) {
+        void *grown =
+            shared->count < NODE_SHARED_NAMES_MAX
+                ? reallocarray((void *)shared->rows, shared->count + 1, sizeof(struct row *))
+                : NULL;
+        if (grown == NULL) {
             free_row(row);
             return false;
         }
-        memmove(rows + at + 1, rows + at, (shared->count++ - at) * sizeof(*rows));
-        shared->rows = rows;
+        shared->rows = (struct row **)grown;
+        for (uint32_t i = shared->count++; i > at; i--)
+            shared->rows[i] = shared->rows[i - 1];
     }
     free_row(had);
     shared->rows[at] = row;

@@ -11,7 +11,12 @@
 #include "os/os_file.h"
 #include "wire/peer.h"
 
-enum { ANT, BEE, CAT, RENTED, MACHINES, FIRST_KEY = 10, QUEUE_MAX = 256 };
+#define REPLACES(type, name, ...)                                                                  \
+    type __wrap_##name(__VA_ARGS__);                                                               \
+    type __wrap_##name(__VA_ARGS__)
+
+enum { ANT, BEE, CAT, RENTED, MACHINES };
+enum { FIRST_KEY = 10, QUEUE_MAX = 256 };
 
 static struct machine {
     struct node_pool pool;
@@ -46,13 +51,8 @@ static bool is_machine(const struct ppn_node_id *id)
     return found;
 }
 
-enum ppn_error __wrap_node_peers_send(struct machine *from, const struct ppn_node_id *id,
-                                      const struct wire_peer_frame *frame);
-bool __wrap_node_member_alive(const struct node_pool *pool, const struct ppn_node_id *id);
-bool __wrap_node_member_may_hear(const struct node_pool *pool, const struct ppn_node_id *id);
-
-enum ppn_error __wrap_node_peers_send(struct machine *from, const struct ppn_node_id *id,
-                                      const struct wire_peer_frame *frame)
+REPLACES(enum ppn_error, node_peers_send, struct machine *from, const struct ppn_node_id *id,
+         const struct wire_peer_frame *frame)
 {
     struct machine *to = machine_of(id);
     struct ppn_slice bytes = frame->shared;
@@ -67,13 +67,13 @@ enum ppn_error __wrap_node_peers_send(struct machine *from, const struct ppn_nod
     return PPN_OK;
 }
 
-bool __wrap_node_member_alive(const struct node_pool *pool, const struct ppn_node_id *id)
+REPLACES(bool, node_member_alive, const struct node_pool *pool, const struct ppn_node_id *id)
 {
     (void)pool;
     return is_machine(id) && !machine_of(id)->off;
 }
 
-bool __wrap_node_member_may_hear(const struct node_pool *pool, const struct ppn_node_id *id)
+REPLACES(bool, node_member_may_hear, const struct node_pool *pool, const struct ppn_node_id *id)
 {
     return __wrap_node_member_alive(pool, id);
 }

@@ -40,7 +40,7 @@ static struct ppn_wall wall(void)
 }
 
 /* Returns the number of tries. */
-static uint32_t pass(int64_t seconds)
+static uint32_t pass(int seconds)
 {
     uint32_t tries = 0;
     for (int64_t end = now_s + seconds; now_s < end; now_s += 5) {
@@ -167,7 +167,7 @@ static void random_ledger(struct ppn_random *random, struct alert_ledger *ledger
                                     bits >> 12 & 1,
                                     bits >> 13 & 1,
                                     bits >> 14 & 1,
-                                    bits >> 15 & 1,
+                                    (int64_t)(bits >> 15 & 1),
                                     "x"};
         (void)alert_ledger_put(ledger, &entry, wall());
     }
