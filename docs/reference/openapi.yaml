@@ -244,6 +244,7 @@ paths:
                         rented: { type: boolean }
                         data_age_ms: { type: integer, description: the copy has all that the guest wrote before this long ago }
                         start: { type: boolean }
+                        unconfirmed_task: { type: string, description: the id of a task that may have begun although its node did not answer in time }
                         task: { $ref: '#/components/schemas/Task' }
         default: { $ref: '#/components/responses/Failure' }
     get:

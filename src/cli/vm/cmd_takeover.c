@@ -110,6 +110,11 @@ static int follow(struct cli *cli, const struct cli_task *task, json_t *vm)
 {
     struct cli_task quiet = *task;
     json_t *finished = NULL;
+    if (!task->detach && json_object_get(vm, "unconfirmed_task") != NULL)
+        (void)json_object_update_new(vm, json_pack("{ss s{ss ss ss}}", "problem", "", "task", "id",
+                                                   cli_text(vm, "unconfirmed_task"), "node",
+                                                   cli_text(vm, "node"), "node_id",
+                                                   cli_text(vm, "node_id")));
     if (has_problem(vm)) {
         print_vm(stderr, vm);
         return CLI_REFUSED;

@@ -136,6 +136,7 @@ struct asking {
     struct node_knock *knock;
     json_t *vms, *rows;
     size_t next; /* the row whose order is sent */
+    char task[PPN_UUID_TEXT];
 };
 
 static void free_asking(struct asking *asking)
@@ -203,11 +204,15 @@ static void on_begun_here(void *context, struct node_task *task, const struct pp
 
 static bool on_begun_there(void *context, const struct ppn_node_id *member, json_t *reply)
 {
+    struct asking *asking = context;
     json_t *task = json_object_get(reply, "task");
     const char *text =
         json_string_value(json_object_get(json_object_get(reply, "error"), "message"));
     (void)member;
-    note_outcome(context, json_is_object(task) ? json_incref(task) : NULL,
+    if (reply == NULL) /* the task may have begun all the same */
+        (void)json_object_set_new(json_array_get(asking->rows, asking->next), "unconfirmed_task",
+                                  json_string(asking->task));
+    note_outcome(asking, json_is_object(task) ? json_incref(task) : NULL,
                  text != NULL ? text : "its holder did not answer; see ppn tasks");
     return false;
 }
@@ -234,6 +239,7 @@ static enum ppn_error send_order(struct asking *asking, const json_t *row,
         asking->beginning = error == PPN_OK;
         return error;
     }
+    ppn_request_id_text(&order.grant.record.task, asking->task);
     json_t *body = json_pack("{so}", "order", node_takeover_order_json(&order));
     if (body != NULL)
         asking->survey = node_survey_begin(&(struct node_survey_config){.flows = asking->flows,

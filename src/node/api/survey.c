@@ -107,6 +107,7 @@ static bool ask_next(struct node_survey *survey, struct question *question, bool
         frame.api_request.path = ppn_slice(survey->path, strlen(survey->path));
         frame.api_request.query = ppn_slice(survey->query, strlen(survey->query));
         frame.api_request.body = ppn_slice(survey->body, strlen(survey->body));
+        frame.api_request.content_length = frame.api_request.body.size;
         *question = (struct question){
             .survey = survey,
             .member = member.id,
