@@ -24,6 +24,7 @@ set(sanitized e2e/life e2e/moved e2e/publish e2e/rekey e2e/rights chaos/broken-i
 file(GLOB scripts RELATIVE ${PROJECT_SOURCE_DIR}/tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/e2e/*
      ${PROJECT_SOURCE_DIR}/tests/chaos/* ${PROJECT_SOURCE_DIR}/tests/long/*)
 list(FILTER scripts EXCLUDE REGEX "\\.|__pycache__")
+list(REMOVE_ITEM scripts long/takeover-faults) # it runs in shards
 if(PPN_SANITIZE)
     set(scripts ${sanitized})
 endif()
@@ -57,6 +58,11 @@ system_test(long_asleep chaos/asleep 3600 PPN_SLEEP_S=600)
 ppn_check(long_admission COMMAND ppn-admission-property --dags 100000 --mutants TIMEOUT 7200)
 ppn_check(long_fuzz COMMAND ${PROJECT_SOURCE_DIR}/tools/fuzz TIMEOUT 7200)
 set_property(TEST long_outages long_asleep long_admission long_fuzz APPEND PROPERTY LABELS long)
+
+foreach(first RANGE 0 80 20)
+    system_test(long_takeover-faults_${first} long/takeover-faults 3600 PPN_FIRST_ROUND=${first} PPN_ROUNDS=20)
+    set_property(TEST long_takeover-faults_${first} APPEND PROPERTY LABELS long)
+endforeach()
 
 # The daemon of a later version: VM lists, VM records and admission entries have raised numbers (the store's:
 # tests/unit/store).

@@ -193,7 +193,7 @@ static bool add_listed(void *context, const struct node_vm *vm)
         return true;
     ppn_request_id_text(&vm->info.id, id);
     json_t *row = row_for(planning, id, vm->info.config.name, &node);
-    if (row != NULL && json_object_get(row, "offer") == NULL)
+    if (row != NULL && json_object_get(row, "offer") == NULL && !has(row, "problem"))
         explain_lack(row, &vm->info);
     return true;
 }

@@ -288,13 +288,11 @@ struct ppn_vm_ownership node_ownership_of_grant(const struct node_pool *pool,
 
 /* ---- takeovers ---- */
 
-enum ppn_error node_ownership_grant_takeover(const struct node_pool *pool,
-                                             const struct ppn_vm_info *info,
-                                             enum ppn_ownership_kind kind,
-                                             const struct ppn_node_id *holder,
-                                             const struct ppn_request_id *task,
-                                             struct ppn_vm_grant *grant,
-                                             struct ppn_failure *failure)
+enum ppn_error
+node_ownership_grant_takeover(const struct node_pool *pool, const struct ppn_vm_info *info,
+                              enum ppn_ownership_kind kind, const struct ppn_node_id *holder,
+                              const struct ppn_request_id *task, struct ppn_vm_grant *grant,
+                              struct ppn_failure *failure)
 {
     const struct ppn_ownership_record *highest = node_owner_highest(pool, &info->id);
     struct ppn_ownership_record *record = &grant->record;
