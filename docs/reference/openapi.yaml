@@ -448,6 +448,101 @@ paths:
             application/json:
               schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/protect:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_protect
+      x-from: members
+      summary: Gives a VM a copy on a second machine, or changes the rules for it
+      description: Without the field copy, a VM that has none gets one. The VM's node needs the feature copies.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
+                copy_on: { type: string, description: "the only node for the copy; empty: any" }
+                copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
+                restart_elsewhere: { type: boolean }
+            example: { copy_every_s: 300 }
+      responses:
+        "200":
+          description: The VM, once that is stored
+          content:
+            application/json:
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/copy:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_copy_update
+      x-from: members
+      summary: Begins an update of the VM's copy now
+      responses:
+        "200":
+          description: The update is done when the VM's copy_unix_ms has reached asked_unix_ms
+          content:
+            application/json:
+              schema: { type: object, required: [schema, asked_unix_ms], properties: { schema: { type: integer, enum: [1] }, asked_unix_ms: { type: integer } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/copies:
+    get:
+      operationId: copies
+      x-from: members
+      summary: The copies of other machines' VMs that a node holds
+      parameters:
+        - { name: node, in: query, schema: { type: string }, description: "that holds them; default: the node that is asked" }
+      responses:
+        "200":
+          description: A member gets those whose VMs it may handle
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, node, copies]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  node: { type: string }
+                  copies:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, name, source, source_id, epoch, state, problem, data_unix_ms, age_ms, used_bytes, disk_bytes, memory_bytes, vcpus]
+                      properties:
+                        id: { type: string, description: of the VM }
+                        name: { type: string }
+                        source: { type: string, description: the node that had the VM at this epoch }
+                        source_id: { type: string }
+                        epoch: { type: integer }
+                        state: { type: string, enum: [first, current, damaged], description: only a current one can be started }
+                        problem: { type: string }
+                        data_unix_ms: { type: integer, description: "it has all that the guest wrote before this; 0: no data yet" }
+                        age_ms: { type: integer, description: "by the holder's own clock; it may be too high" }
+                        used_bytes: { type: integer }
+                        disk_bytes: { type: integer }
+                        memory_bytes: { type: integer }
+                        vcpus: { type: integer }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/copies/{vm}:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    delete:
+      operationId: copy_discard
+      x-from: members
+      summary: Deletes the copy of a VM that no member has any more
+      parameters:
+        - { name: node, in: query, schema: { type: string }, description: "that holds it; default: the node that is asked" }
+      responses:
+        "200":
+          description: Deleted
+          content:
+            application/json:
+              schema: { type: object, required: [schema, done], properties: { schema: { type: integer, enum: [1] }, done: { type: string } } }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/start:
     parameters:
       - { $ref: '#/components/parameters/vm' }

@@ -49,7 +49,7 @@ ppn_library(node_takeover SOURCES ${sources}
 file(GLOB sources CONFIGURE_DEPENDS vms/copies/*.c)
 if(sources)
     ppn_library(node_copies SOURCES ${sources}
-        LINK ppn_node_membership ppn_node_spawn ppn_node_reach ppn_node_tasks ppn_move)
+        LINK ppn_node_membership ppn_node_spawn ppn_node_reach ppn_node_replica ppn_node_tasks ppn_move)
 else()
     add_library(ppn_node_copies INTERFACE)
 endif()

@@ -43,6 +43,7 @@ static enum ppn_error open_moves_and_copies(struct node *node, struct ppn_failur
                                     .images = flows->images,
                                     .ownership = flows->ownership,
                                     .directory = flows->directory,
+                                    .replicas = flows->replicas,
                                     .spawn = flows->spawn,
                                     .spawn_target = flows->spawn_target,
                                     .own_vms = flows->own_vms,

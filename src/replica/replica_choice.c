@@ -107,8 +107,8 @@ void replica_choose(struct replica_source *source, const struct replica_candidat
         source->trouble_ms = now_ms;
     }
     /* Only an answer ends that trouble, and the next round may be a day away. */
-    source->hurry |= holder->alive && source->trouble == REPLICA_SILENT &&
-                     source->phase == REPLICA_RESTING;
+    source->hurry |=
+        holder->alive && source->trouble == REPLICA_SILENT && source->phase == REPLICA_RESTING;
     bool troubled = source->trouble != REPLICA_FINE;
     bool counts = spare != NULL && troubled && step_ms <= STEP_MAX_MS;
     source->spare_ms = counts ? source->spare_ms + step_ms : 0;

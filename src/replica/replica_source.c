@@ -7,7 +7,8 @@
 enum {
     PROBE_AGAIN_MS = 20 * 1000,
     SAVE_AGAIN_MS = 5 * 1000,
-    SAVE_TIME_MS = 3600 * 1000, /* a stored time only serves until the first round after a restart */
+    SAVE_TIME_MS =
+        3600 * 1000, /* a stored time only serves until the first round after a restart */
     BUSY_MS = 1000
 };
 
@@ -344,8 +345,8 @@ static struct replica_action next_for_strays(struct replica_source *source, int6
 /* A round begins so early that the copy is not older than `every_ms` when it ends. */
 static bool is_due(const struct replica_source *source, int64_t now_ms)
 {
-    int64_t lead_ms = source->lasted_ms < source->every_ms / 4 ? source->lasted_ms
-                                                               : source->every_ms / 4;
+    int64_t lead_ms =
+        source->lasted_ms < source->every_ms / 4 ? source->lasted_ms : source->every_ms / 4;
     return now_ms >= source->rest_until_ms &&
            (source->hurry || now_ms >= source->round_ms + source->every_ms - lead_ms);
 }

@@ -14,12 +14,12 @@ enum {
 /* A member that has or may have a copy, or has refused one. */
 struct replica_place {
     struct ppn_node_id node;
-    bool used;      /* it was asked, so it may have files */
-    bool whole;     /* as it last said */
-    bool forbidden; /* its copy goes, even if it is the only one */
-    bool refused;   /* the last time that it was the holder */
-    bool away;      /* it was replaced for its silence, and has not spoken since */
-    bool dropping;   /* DROP was sent since the last PROBE */
+    bool used;              /* it was asked, so it may have files */
+    bool whole;             /* as it last said */
+    bool forbidden;         /* its copy goes, even if it is the only one */
+    bool refused;           /* the last time that it was the holder */
+    bool away;              /* it was replaced for its silence, and has not spoken since */
+    bool dropping;          /* DROP was sent since the last PROBE */
     uint64_t round, ticket; /* of that PROBE; that it has just given out */
     int64_t avoided_until_ms, probe_ms;
 };
@@ -70,11 +70,12 @@ struct replica_source {
     struct replica_point held; /* by the holder, in this round */
     bool has_sums;
     int64_t ticket_ms, repeat_ms, heard_ms;
-    int64_t round_ms, rest_until_ms; /* when the last good round took its increment; after a failure */
-    int64_t lasted_ms;               /* that round */
-    bool hurry, confirmed;           /* the last round of this run ended well */
-    uint32_t failures;               /* in a row */
-    struct ppn_failure failure;      /* the last one */
+    int64_t round_ms,
+        rest_until_ms;          /* when the last good round took its increment; after a failure */
+    int64_t lasted_ms;          /* that round */
+    bool hurry, confirmed;      /* the last round of this run ended well */
+    uint32_t failures;          /* in a row */
+    struct ppn_failure failure; /* the last one */
 
     enum replica_trouble trouble;
     int64_t trouble_ms, spare_ms, chosen_ms; /* since when; how long another would have taken it */

@@ -24,8 +24,8 @@ held_disk() { echo "$lab_folder/nodes/$1/state/replicas/$(held_field "$1" "$2" i
 updates() { lab logs "$1" | sed -n 's/.*event=copy-updated .* kind=\([a-z]*\) bytes=\([0-9]*\).*/\1 \2/p'; }
 # Both files lie on the same image, so they are compared without it.
 is_same_disk() { # FILE FILE
-    local layer='driver=qcow2,backing=,file.locking=off,file.filename'
-    qemu-img compare -q --image-opts "$layer=$1" "$layer=$2"
+    local layer='json:{"driver": "qcow2", "backing": null, "file.filename": "'
+    qemu-img compare -q -U "$layer$1\"}" "$layer$2\"}"
 }
 # Of a VM that is off.
 copy_equals() { is_same_disk "$(vm_folder "$1" "$2")/disk.qcow2" "$(held_disk "$3" "$2")"; } # FROM NAME HOLDER

@@ -50,9 +50,8 @@ static int give_up(struct cli *cli, const json_t *changed, const json_t *vm)
 {
     struct api_client_failure failed = {0};
     (void)ppn_fail(&failed.failure, PPN_ERROR_NO_CANDIDATE,
-                   "%s has no %scopy yet: %s. Its machine keeps trying",
-                   cli_text(changed, "name"), cli_number(vm, "copy_unix_ms", 0) != 0 ? "new " : "",
-                   trouble_of(vm));
+                   "%s has no %scopy yet: %s. Its machine keeps trying", cli_text(changed, "name"),
+                   cli_number(vm, "copy_unix_ms", 0) != 0 ? "new " : "", trouble_of(vm));
     return cli_failed(cli, &failed);
 }
 
@@ -76,8 +75,8 @@ static int wait_for_copy(struct cli *cli, const json_t *changed, json_t **vm)
         const char *state = cli_text(*vm, "copy_state");
         bool arrived = has_arrived(*vm, changed, asked_unix_ms);
         trouble_ms = trouble_of(*vm)[0] != '\0' ? trouble_ms + POLL_MS : 0;
-        if (arrived ||
-            trouble_ms > (strcmp(state, "none") == 0 ? NO_HOLDER_PATIENCE_MS : TROUBLE_PATIENCE_MS)) {
+        if (arrived || trouble_ms > (strcmp(state, "none") == 0 ? NO_HOLDER_PATIENCE_MS
+                                                                : TROUBLE_PATIENCE_MS)) {
             cli_progress_clear(&progress);
             return arrived ? CLI_OK : give_up(cli, changed, *vm);
         }
@@ -215,8 +214,10 @@ static int remove_copy(struct cli *cli, const char *typed, const char *query, bo
     if (!cli_target(target, sizeof(target), "copies", typed, query))
         return cli_usage(cli, "\"%.40s...\" is too long for a name", typed);
     if (!sure)
-        return cli_usage(cli, "this copy may be all that is left of %.64s. To delete it for ever, "
-                              "add --yes", typed);
+        return cli_usage(cli,
+                         "this copy may be all that is left of %.64s. To delete it for ever, "
+                         "add --yes",
+                         typed);
     return cli_finish(cli_simple(cli, API_DELETE, target, NULL, NULL));
 }
 

@@ -35,10 +35,11 @@ static enum ppn_error check_holder(const struct node_pool *pool, const struct pp
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "it runs on %s, and its copy needs another machine", name);
     if ((member.rights & PPN_RIGHT_RENTED) != 0 && next->protection.copy != PPN_COPY_ANY)
-        return ppn_fail(failure, PPN_ERROR_REFUSED,
-                        "%s is rented, so its provider could read the copy; if you accept that, add "
-                        "--allow-rented",
-                        name);
+        return ppn_fail(
+            failure, PPN_ERROR_REFUSED,
+            "%s is rented, so its provider could read the copy; if you accept that, add "
+            "--allow-rented",
+            name);
     return node_check_features(pool, &member.id, PPN_FEATURE_COPIES, failure);
 }
 
@@ -211,9 +212,10 @@ static enum ppn_error find(const struct node_call *call, struct ppn_request_id *
     if (found > 1)
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "several copies are named %s; give an id of ppn copies --json", ref.text);
-    return found == 1 ? PPN_OK
-                      : ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no copy of %s; see ppn copies",
-                                 call->flows->pool->name, ref.text);
+    return found == 1
+               ? PPN_OK
+               : ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no copy of %s; see ppn copies",
+                          call->flows->pool->name, ref.text);
 }
 
 static void discard(const struct node_call *call)

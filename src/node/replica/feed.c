@@ -217,14 +217,14 @@ static void fetch(struct node_feed *feed, const struct ppn_vm_info *info)
     char path[VM_PATH_MAX + 1];
     struct ppn_failure failure;
     sums_path(feed, path);
-    struct node_pull_config config = {
-        .key = node_replica_key(NODE_REPLICA_SUMS, &feed->vm, NULL),
-        .from = feed->core.holder,
-        .path = path,
-        .patience = ppn_seconds(SUMS_PATIENCE_S),
-        .max_bytes = info->config.demand.disk_bytes / SUMS_SHARE + SUMS_MIN_BYTES,
-        .context = feed,
-        .done = on_fetched};
+    struct node_pull_config config = {.key = node_replica_key(NODE_REPLICA_SUMS, &feed->vm, NULL),
+                                      .from = feed->core.holder,
+                                      .path = path,
+                                      .patience = ppn_seconds(SUMS_PATIENCE_S),
+                                      .max_bytes = info->config.demand.disk_bytes / SUMS_SHARE +
+                                                   SUMS_MIN_BYTES,
+                                      .context = feed,
+                                      .done = on_fetched};
     node_replica_log_step(feed->name, "fetch", false);
     if (node_pull_start(feed->parts->transfers, &config, &feed->pull, &failure) != PPN_OK)
         on_fetched(feed, &failure);

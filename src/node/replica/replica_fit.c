@@ -140,8 +140,8 @@ static void explain(const struct ppn_vm_config *config, const struct wish *wish,
     if (is_forbidden(config, row->node) && config->demand.private_only)
         (void)snprintf(why, sizeof(why), "it is rented, and the VM is private");
     else if (is_forbidden(config, row->node))
-        (void)snprintf(why, sizeof(why), "it is rented; to allow that: ppn protect %s --allow-rented",
-                       config->name);
+        (void)snprintf(why, sizeof(why),
+                       "it is rented; to allow that: ppn protect %s --allow-rented", config->name);
     else if (row->verdict.reason == PLACEMENT_FITS)
         (void)snprintf(why, sizeof(why), "it does not answer");
     else
@@ -191,8 +191,8 @@ bool node_replica_survey(const struct node_replica_parts *parts, const struct pp
     struct placement_node *nodes = node_placement_view(parts->pool, parts->peers, &members);
     struct placement_row *rows = calloc(members + 1, sizeof(*rows));
     struct rating *ratings = calloc(members + 1, sizeof(*ratings));
-    *survey = (struct node_replica_survey){
-        .candidates = calloc(members + 1, sizeof(*survey->candidates))};
+    *survey = (struct node_replica_survey){.candidates =
+                                               calloc(members + 1, sizeof(*survey->candidates))};
     bool made = nodes != NULL && rows != NULL && ratings != NULL && survey->candidates != NULL;
     if (!node_member_now(parts->pool, ppn_vm_requester(&info->ownership), &requester))
         requester.rights = node_rights(parts->pool);
@@ -280,7 +280,7 @@ enum ppn_error node_replica_admit(const struct node_replica_parts *parts,
         return refuse(pool->name, why, failure);
     }
     if (!is_within_share(pool, offer, verdict.disk_need_bytes))
-        return refuse(pool->name, "machines without the right operate may fill only half of its disk",
-                      failure);
+        return refuse(pool->name,
+                      "machines without the right operate may fill only half of its disk", failure);
     return PPN_OK;
 }

@@ -13,6 +13,7 @@
 #include "wire/lease.h"
 #include "wire/log.h"
 #include "wire/move.h"
+#include "wire/replica.h"
 #include "wire/ownership.h"
 #include "wire/peer.h"
 #include "wire/vm.h"
@@ -549,6 +550,7 @@ static void add_plain_frames(struct samples *samples, bool maximal)
         {.kind = WIRE_PEER_PUBLISH, .stream = 3, .publication = sample_publication(maximal)},
         {.kind = WIRE_PEER_PUBLISHED, .stream = 3, .publication = sample_publication(maximal)},
         {.kind = WIRE_PEER_TRANSFER, .transfer = {{{1, 2}}, true}},
+        {.kind = WIRE_PEER_REPLICA, .replica = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_MOVE, .move = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_SHARED, .shared = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_SHARED_SUMMARY, .shared = ppn_slice(filler, small)},
@@ -718,6 +720,39 @@ static void add_ownership(struct samples *samples, bool maximal)
     add(samples, "ownership", "owners", maximal, decode_owners, error, ppn_written(&writer));
 }
 
+static enum ppn_error decode_replica(struct ppn_slice bytes)
+{
+    struct wire_replica message;
+    return wire_replica_decode(bytes, &message);
+}
+
+static enum ppn_error decode_replica_row(struct ppn_slice bytes)
+{
+    struct wire_replica_row row;
+    return wire_replica_row_decode(bytes, &row);
+}
+
+static void add_replicas(struct samples *samples, bool maximal)
+{
+    struct wire_replica message = {
+        .order = {REPLICA_UPDATE, 1, UINT64_MAX, 7, {{1}}, {{2}}, 30000},
+        .state = {REPLICA_FAILED, 3, 7, {{1}}, true, {PPN_ERROR_NO_SPACE, "full"}},
+        .listed = ppn_slice(filler, maximal ? WIRE_REPLICA_VM_MAX : 20),
+        .has_pack = true};
+    struct wire_replica_row row = {
+        .epoch = 2, .place_count = maximal ? REPLICA_PLACES_MAX : 1, .data_unix_ms = 1};
+    for (int order = 0; order < 2; order++) {
+        struct ppn_writer writer = ppn_writer(scratch, sizeof(scratch));
+        message.is_order = order;
+        enum ppn_error error = wire_replica_encode(&message, &writer);
+        add(samples, "replica", order ? "order" : "state", maximal, decode_replica, error,
+            ppn_written(&writer));
+    }
+    struct ppn_writer writer = ppn_writer(scratch, sizeof(scratch));
+    enum ppn_error error = wire_replica_row_encode(&row, &writer);
+    add(samples, "replica", "row", maximal, decode_replica_row, error, ppn_written(&writer));
+}
+
 void samples_make(struct samples *samples)
 {
     samples->count = 0;
@@ -728,6 +763,7 @@ void samples_make(struct samples *samples)
         add_fleet(samples, maximal);
         add_moves(samples, maximal);
         add_leases(samples, maximal);
+        add_replicas(samples, maximal);
         add_frames(samples, maximal);
         add_lists(samples, maximal);
         add_joins(samples, maximal);

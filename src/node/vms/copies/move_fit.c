@@ -7,6 +7,7 @@
 
 #include "base/vm_fields.h"
 #include "node/images/images.h"
+#include "node/replica/replicas.h"
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
@@ -58,6 +59,14 @@ static void as_if_idle(struct ppn_load *load)
 {
     load->memory_reserved_bytes = load->vcpus_reserved = 0;
     load->memory_available_bytes = UINT64_MAX;
+}
+
+/* The VM's copy on the target goes when the VM is there, so the room by which it could grow is the
+ * VM's. */
+static void credit_copy(struct ppn_demand *demand, const struct wire_move_vm *vm)
+{
+    if (vm->disk_bytes < demand->disk_bytes)
+        demand->disk_bytes = vm->disk_bytes > 0 ? vm->disk_bytes : 1;
 }
 
 static size_t keep_targets(const struct node_pool *pool, const struct vm_record *record,
@@ -112,6 +121,10 @@ node_move_rank(const struct node_move_parts *parts, const struct vm_record *reco
     members = keep_targets(parts->pool, record, target, nodes, members);
     describe(parts->pool, record, vm, vm->named && members == 1 ? nodes->name : "", &demand,
              &request);
+    struct ppn_node_id holder;
+    if (members == 1 && node_replicas_holder(parts->replicas, &record->id, &holder) &&
+        ppn_node_id_equal(&holder, &nodes->id))
+        credit_copy(&demand, vm);
     size_t fitting = placement_rank(nodes, members, &request, rows);
     for (*count = 0; *count < fitting && *count < NODE_MOVE_CANDIDATES_MAX; ++*count)
         candidates[*count] = (struct node_move_candidate){
@@ -132,6 +145,10 @@ static bool has_room(const struct node_move_parts *parts, const struct wire_move
     struct placement_request request;
     struct placement_verdict verdict;
     describe(parts->pool, record, vm, vm->named ? parts->pool->name : "", &demand, &request);
+    struct node_replica copy;
+    if (node_replicas_find(parts->replicas, &record->id, &copy) &&
+        copy.disk_bytes >= record->config.demand.disk_bytes)
+        credit_copy(&demand, vm);
     node_spawn_target_describe(parts->spawn_target, &self, &profile, &load);
     /* The load is a moment old, and may lack an arrival that has just begun. */
     uint64_t unused = vm_host_disk_free(parts->host);

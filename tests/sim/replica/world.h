@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* One VM on four simulated machines. Each has its own clock, and may be source or holder. The seed
+ * decides all faults: lost, late and doubled messages, cuts, sleep, restarts, power loss, full
+ * disks, lost and damaged files, moves and takeovers, and a member that lies. It is checked that
+ *
+ *   - a whole copy equals the disk at its point, and never goes back;
+ *   - no copy is older than its holder shows, or than the source shows;
+ *   - no order of a former owner or a stranger is carried out, and none for a seized copy;
+ *   - a whole copy is dropped only after another one was whole, or if none is wanted there;
+ *   - a holder that is briefly away stays the holder, and a forbidden machine gets no data;
+ *   - when the faults have ended, exactly one copy is left, and it is current. */
+
+#include "base/random.h"
+#include "replica/replica_choice.h"
+#include "replica/replica_holder.h"
+
+struct tally {
+    uint64_t increments, resyncs, fulls, drops, handovers;
+};
+
+/* The invariant that did not hold; NULL: all did. */
+const char *world_play(uint64_t seed, struct tally *tally);
+
+/* ---- between the files of the simulator ---- */
+
+enum { MACHINES = 4, BLOCKS = 6, POINTS_MAX = 2048, MESSAGES_MAX = 128, GRACE_MS = 120 * 1000 };
+
+/* Each block has the number of the write that it got last. */
+struct disk {
+    uint32_t blocks[BLOCKS];
+};
+
+/* A point's id is its place in world.points; those of damaged copies lie beyond. */
+struct point {
+    struct disk disk;
+    int64_t true_until_ms; /* the disk was like this until then; INT64_MAX: it still is */
+    uint32_t base;
+    unsigned blocks; /* in its increment */
+    bool resync;
+};
+
+struct copy {
+    bool exists, whole;
+    struct disk disk;
+    uint32_t point;
+    uint64_t epoch;
+    int source;
+    int64_t stored_ms; /* data_ms, as it survives a restart */
+};
+
+struct row {
+    bool exists;
+    uint64_t epoch;
+    unsigned places;
+    int holder, good; /* -1: nobody */
+    int64_t data_ms;
+};
+
+struct machine {
+    int index;
+    int64_t asleep_until_ms, off_until_ms, full_until_ms, ran_ms, woke_ms;
+    int64_t clock_offset_ms, drift_ppm;
+    uint64_t known_epoch; /* the ownership record that it has */
+    int known_owner;
+
+    /* as a holder */
+    struct copy copy;
+    struct replica_holder holder;
+    int64_t held_work_ms, seized_until_ms;
+    struct replica_order done; /* last */
+    struct disk table;
+    bool offers_table, harmed; /* harmed: its files suffered since the source last confirmed */
+
+    /* as a source */
+    bool feeds;
+    struct replica_source source;
+    struct row row, writing;
+    int64_t work_ms, save_ms, choose_ms;
+    struct disk fetched;
+    uint32_t bitmaps[2], offered; /* points whose changes it knows; whose file it has */
+    int offered_to;
+};
+
+struct message {
+    int64_t due_ms;
+    int from, to;
+    bool is_order;
+    struct replica_order order;
+    struct replica_state state;
+};
+
+struct world {
+    struct ppn_random random;
+    struct tally *tally;
+    const char *broken;
+    int64_t now_ms, calm_ms;
+    unsigned loss_percent, late_percent;
+    struct machine machines[MACHINES];
+    int64_t cut_until_ms[MACHINES][MACHINES];
+    struct message messages[MESSAGES_MAX];
+    unsigned message_count;
+
+    int owner;
+    uint64_t epoch;
+    int owners[64]; /* by epoch */
+    struct disk disk;
+    uint32_t writes;
+    struct point points[POINTS_MAX];
+    uint32_t point_count, first_current, damages;
+    unsigned forbidden; /* machines */
+    int64_t every_ms;
+    int64_t completed_ms[MACHINES], unwanted_ms[MACHINES];
+};
+
+void check(struct world *world, bool holds, const char *otherwise);
+bool chance(struct world *world, unsigned percent);
+int64_t within(struct world *world, int64_t most_ms);
+bool is_calm(const struct world *world);
+bool is_awake(const struct world *world, int machine);
+bool can_talk(const struct world *world, int from, int to);
+int64_t clock_of(const struct world *world, const struct machine *machine);
+void post(struct world *world, const struct message *message);
+
+struct ppn_node_id id_of(int machine); /* -1: zeros */
+int machine_of(const struct ppn_node_id *id);
+struct replica_point point_of(uint32_t number);
+uint32_t number_of(const struct replica_point *point);
+
+void holder_start(struct world *world, struct machine *machine);
+void holder_step(struct world *world, struct machine *machine);
+void holder_order(struct world *world, struct machine *machine, const struct message *message);
+void holder_seize(struct world *world, struct machine *machine);
+
+void source_start(struct world *world, struct machine *machine);
+void source_step(struct world *world, struct machine *machine);
