@@ -42,6 +42,7 @@ static bool read_at(struct restore *restore, const char *text)
     return rest != NULL && *rest == '\0' && date.tm_mday == day;
 }
 
+/* Returns the exit code, or -1 to go on. */
 static int read_options(struct restore *restore, int argc, char **argv)
 {
     enum { FROM = CLI_LONG, AT, ALL, STOPPED, PASSWORD };
@@ -232,7 +233,10 @@ static int run(struct cli *cli, int argc, char **argv)
 {
     struct restore restore = {.cli = cli, .id = "", .until_ms = INT64_MAX, .body = json_object()};
     int code = read_options(&restore, argc, argv);
-    if (code < 0 && (code = cli_place_resolve(cli, &restore.place, restore.location)) == CLI_OK)
+    bool asked = code < 0;
+    if (asked)
+        code = cli_place_resolve(cli, &restore.place, restore.location);
+    if (asked && code == CLI_OK)
         code = restore_from_place(&restore, argv[optind]);
     json_decref(restore.body);
     return cli_finish(code);

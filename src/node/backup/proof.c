@@ -263,7 +263,8 @@ static void on_listed(void *context, const struct node_restic_result *result,
     for (size_t i = 0; failure == NULL && i < result->count; i++) {
         const struct restic_snapshot *snapshot = &result->snapshots[i];
         if (snapshot->complete && ppn_request_id_equal(&snapshot->vm, &proof->event.vm) &&
-            ppn_hash_equal(&snapshot->pool, &proof->parts->pool->network))
+            ppn_hash_equal(&snapshot->pool, &proof->parts->pool->network) &&
+            (newest == NULL || snapshot->sequence >= newest->sequence))
             newest = snapshot;
     }
     if (newest == NULL) {

@@ -76,7 +76,7 @@ static bool choose(void *context, const struct node_vm *vm)
             ppn_request_id_equal(&snapshot->vm, &vm->info.id) && snapshot->unix_ms >= 0 &&
             snapshot->unix_ms <= BACKUP_TIME_MAX_MS)
             choice->items[count++] = (struct backup_item){
-                .sequence = i,
+                .sequence = snapshot->sequence,
                 .unix_ms = snapshot->unix_ms,
                 .pinned = proven[0] != '\0' && strncmp(snapshot->id, proven, strlen(proven)) == 0,
                 .index = i};
@@ -100,8 +100,9 @@ static void on_listed(void *context, const struct node_restic_result *result,
     struct node_retention *retention = context;
     struct choice choice = {.retention = retention, .listed = result, .arguments = {"forget"}};
     retention->job = NULL;
-    if (failure == NULL &&
-        (choice.items = calloc(result->count + 1, sizeof(*choice.items))) == NULL)
+    if (failure == NULL)
+        choice.items = calloc(result->count + 1, sizeof(*choice.items));
+    if (failure == NULL && choice.items == NULL)
         failure = &no_memory;
     if (failure == NULL)
         node_vm_each(node_backups_parts(retention->backups)->directory, choose, &choice);

@@ -59,7 +59,7 @@ Test(proof, each_kind_of_guest_gets_its_verdict_in_time)
 Test(proof, an_emulated_guest_has_longer_and_a_verdict_stays)
 {
     struct vm_proof proof = vm_proof_begin(second(0), false, true);
-    cr_assert_eq(boot(&proof, 50 * MIB, MIB, ""), VM_BOOT_EMULATED * VM_PROOF_LIMIT_S);
+    cr_assert_eq(boot(&proof, 50 * MIB, MIB, ""), (int64_t)VM_BOOT_EMULATED * VM_PROOF_LIMIT_S);
     vm_proof_ready(&proof, second(9999));
     cr_assert_eq(proof.sign, VM_PROOF_NONE);
     proof = vm_proof_begin(second(5), false, true);
