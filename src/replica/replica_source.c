@@ -239,7 +239,9 @@ static void on_holder(struct replica_source *source, const struct replica_state 
     source->heard_ms = now_ms;
     if (source->trouble == REPLICA_SILENT)
         source->trouble = REPLICA_FINE;
-    if (state->answer == REPLICA_REFUSED) {
+    bool failed = state->answer == REPLICA_FAILED && source->phase != REPLICA_ASKING &&
+                  state->ticket == source->ticket;
+    if (state->answer == REPLICA_REFUSED || failed) {
         on_refusal(source, state, now_ms);
     } else if (source->phase == REPLICA_ASKING) {
         if (state->ticket != 0)
@@ -250,8 +252,6 @@ static void on_holder(struct replica_source *source, const struct replica_state 
     } else if (source->phase == REPLICA_SUMMING && state->answer == REPLICA_NO_SUMS) {
         source->held = (struct replica_point){{0}};
         source->phase = REPLICA_TAKING;
-    } else if (state->answer == REPLICA_FAILED) {
-        on_refusal(source, state, now_ms);
     } else if (source->phase == REPLICA_SUMMING && state->answer == REPLICA_SUMMED) {
         source->phase = REPLICA_FETCHING;
     } else if (source->phase == REPLICA_SENDING && state->answer == REPLICA_UPDATED) {

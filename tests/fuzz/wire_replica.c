@@ -5,8 +5,9 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct ppn_slice input = ppn_slice(data, size);
-    FUZZ_ROUND_TRIP(struct wire_replica, wire_replica_decode, wire_replica_encode, WIRE_REPLICA_MAX, input);
-    FUZZ_ROUND_TRIP(struct wire_replica_row, wire_replica_row_decode, wire_replica_row_encode, WIRE_REPLICA_MAX,
+    FUZZ_ROUND_TRIP(struct wire_replica, wire_replica_decode, wire_replica_encode, WIRE_REPLICA_MAX,
                     input);
+    FUZZ_ROUND_TRIP(struct wire_replica_row, wire_replica_row_decode, wire_replica_row_encode,
+                    WIRE_REPLICA_MAX, input);
     return 0;
 }

@@ -14,11 +14,10 @@ enum {
     POLL_MS = 200,
     /* Its node tries other machines after a refusal, and a holder may be starting. */
     TROUBLE_PATIENCE_MS = 30 * 1000,
-    NO_HOLDER_PATIENCE_MS = 6 * 1000,
-    OPTION_NO_WAIT = CLI_LONG,
-    OPTION_NODE,
-    OPTION_YES
+    NO_HOLDER_PATIENCE_MS = 6 * 1000
 };
+
+enum { OPTION_NO_WAIT = CLI_LONG, OPTION_NODE, OPTION_YES };
 
 /* ---- ppn protect ---- */
 

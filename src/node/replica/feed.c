@@ -89,8 +89,9 @@ static void save(struct node_feed *feed)
     for (uint32_t i = 0; i < core->place_count; i++)
         if (core->places[i].used)
             row.places[row.place_count++] = core->places[i].node;
-    if (wire_replica_row_encode(&row, &writer) != PPN_OK ||
-        (feed->write = malloc(sizeof(*feed->write))) == NULL) {
+    if (wire_replica_row_encode(&row, &writer) == PPN_OK)
+        feed->write = malloc(sizeof(*feed->write));
+    if (feed->write == NULL) {
         replica_source_saved(&feed->core, false, node_replica_now_ms());
         return;
     }
@@ -451,6 +452,8 @@ void node_feed_free(struct node_feed *feed, bool forget)
     node_pull_forget(feed->pull);
     withdraw(feed);
     os_defer_cancel(feed->parts->pool->loop, &feed->pump);
+    if (!forget && feed->write == NULL && !ppn_node_id_is_zero(&feed->core.good))
+        save(feed); /* its time, for the next start */
     if (feed->write != NULL)
         feed->write->feed = NULL;
     if (forget) {

@@ -168,7 +168,9 @@ void node_feeds_state(struct node_feeds *feeds, const struct ppn_node_id *from,
 {
     struct node_feed *feed = node_feeds_find(feeds, &message->vm);
     bool told = message->state.round == 0;
-    if (feed == NULL && (!told || (feed = add_for_stray(feeds, &message->vm)) == NULL))
+    if (feed == NULL && told)
+        feed = add_for_stray(feeds, &message->vm);
+    if (feed == NULL)
         return;
     enum replica_trouble before = feed->core.trouble;
     replica_source_state(&feed->core, from, &message->state, node_replica_now_ms());

@@ -98,7 +98,9 @@ static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm
         return failure->code;
     if (vm_replica_open(holdings->store, &message->vm, config, &replica, &cause) != PPN_OK)
         return ppn_fail(failure, cause.code, "%s takes no copy: %s", pool->name, cause.text);
-    if (held == NULL && (held = add(holdings, &message->vm)) == NULL)
+    if (held == NULL)
+        held = add(holdings, &message->vm);
+    if (held == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "%s is out of memory", pool->name);
     if (!ppn_node_id_equal(&held->source, &shown->node))
         node_held_void(held);

@@ -46,15 +46,15 @@ static bool is_admitted(struct world *world, struct machine *machine, const stru
 {
     struct copy *copy = &machine->copy;
     bool recorded = machine->known_epoch > 1, knows_list = machine->index % 2 == 0;
-    struct replica_claim claim = {
-        .epoch = message->order.epoch,
-        .record_epoch = recorded ? machine->known_epoch : 0,
-        .recorded = machine->known_owner == message->from,
-        .assigned = message->order.kind == REPLICA_ASK,
-        .listed = knows_list && machine->known_owner == message->from,
-        .listed_elsewhere = knows_list && machine->known_owner != message->from,
-        .copy_epoch = copy->exists ? copy->epoch : 0,
-        .is_source = copy->exists && copy->source == message->from};
+    struct replica_claim claim = {.epoch = message->order.epoch,
+                                  .record_epoch = recorded ? machine->known_epoch : 0,
+                                  .recorded = machine->known_owner == message->from,
+                                  .assigned = message->order.kind == REPLICA_ASK,
+                                  .listed = knows_list && machine->known_owner == message->from,
+                                  .listed_elsewhere =
+                                      knows_list && machine->known_owner != message->from,
+                                  .copy_epoch = copy->exists ? copy->epoch : 0,
+                                  .is_source = copy->exists && copy->source == message->from};
     enum replica_right right = replica_judge(&claim);
     struct replica_state state = {.answer = REPLICA_REFUSED, .round = message->order.round};
     state.failure.code = right == REPLICA_TOO_EARLY ? PPN_ERROR_BUSY : PPN_ERROR_REFUSED;

@@ -111,9 +111,9 @@ static void choose(struct world *world, struct machine *machine, int64_t clock_m
         if (forbidden)
             world->unwanted_ms[i] = world->now_ms;
         if (i != machine->index)
-            candidates[count++] = (struct replica_candidate){
-                id_of(i), forbidden ? REPLICA_FORBIDDEN : REPLICA_FITS,
-                can_talk(world, i, machine->index)};
+            candidates[count++] =
+                (struct replica_candidate){id_of(i), forbidden ? REPLICA_FORBIDDEN : REPLICA_FITS,
+                                           can_talk(world, i, machine->index)};
     }
     int before = machine_of(&source->holder);
     bool had_copy = before >= 0 && before == machine_of(&source->good);

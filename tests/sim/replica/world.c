@@ -81,7 +81,8 @@ uint32_t number_of(const struct replica_point *point)
 void post(struct world *world, const struct message *message)
 {
     bool calm = is_calm(world);
-    if (!can_talk(world, message->from, message->to) || (!calm && chance(world, world->loss_percent)))
+    if (!can_talk(world, message->from, message->to) ||
+        (!calm && chance(world, world->loss_percent)))
         return;
     for (int copies = !calm && chance(world, world->late_percent) ? 2 : 1;
          copies > 0 && world->message_count < MESSAGES_MAX; copies--) {
@@ -146,8 +147,9 @@ static void learn_owner(struct world *world, struct machine *machine)
 static void change_hands(struct world *world, struct machine *next)
 {
     bool moves = can_talk(world, world->owner, next->index);
-    if (next->index == world->owner || !is_awake(world, next->index) || world->epoch == EPOCHS_MAX ||
-        (!moves && !next->copy.whole) || next->holder.work != REPLICA_HOLDER_NOTHING)
+    if (next->index == world->owner || !is_awake(world, next->index) ||
+        world->epoch == EPOCHS_MAX || (!moves && !next->copy.whole) ||
+        next->holder.work != REPLICA_HOLDER_NOTHING)
         return;
     struct machine *before = &world->machines[world->owner];
     if (!moves) {
@@ -191,11 +193,12 @@ static void harm(struct world *world, struct machine *machine)
 static void lie(struct world *world, const struct machine *liar)
 {
     struct machine *victim = &world->machines[within(world, MACHINES)];
-    struct message message = {.from = liar->index,
-                              .to = victim->index,
-                              .is_order = true,
-                              .order = {.epoch = 1 + (uint64_t)within(world, (int64_t)world->epoch + 1),
-                                        .round = 1 + (uint64_t)world->now_ms}};
+    struct message message = {
+        .from = liar->index,
+        .to = victim->index,
+        .is_order = true,
+        .order = {.epoch = 1 + (uint64_t)within(world, (int64_t)world->epoch + 1),
+                  .round = 1 + (uint64_t)world->now_ms}};
     if (!victim->copy.exists || !is_awake(world, victim->index) || victim == liar ||
         world->owners[message.order.epoch] == liar->index)
         return;
@@ -207,7 +210,8 @@ static void lie(struct world *world, const struct machine *liar)
 
 static void fault(struct world *world)
 {
-    struct machine *machine = &world->machines[chance(world, 30) ? world->owner : within(world, MACHINES)];
+    struct machine *machine =
+        &world->machines[chance(world, 30) ? world->owner : within(world, MACHINES)];
     int other = (int)within(world, MACHINES);
     switch (within(world, 12)) {
     case 0:
@@ -253,7 +257,8 @@ static void end_faults(struct world *world)
 {
     world->forbidden = 0;
     memset(world->cut_until_ms, 0, sizeof(world->cut_until_ms));
-    for (struct machine *machine = world->machines; machine < world->machines + MACHINES; machine++) {
+    for (struct machine *machine = world->machines; machine < world->machines + MACHINES;
+         machine++) {
         machine->asleep_until_ms = machine->full_until_ms = 0;
         machine->off_until_ms = machine->off_until_ms != 0;
     }
@@ -328,7 +333,7 @@ static void create(struct world *world, uint64_t seed, struct tally *tally)
         machine->index = i;
         machine->woke_ms = -GRACE_MS;
         machine->clock_offset_ms = within(world, INT32_MAX);
-        machine->drift_ppm = within(world, 2 * DRIFT_MAX_PPM) - DRIFT_MAX_PPM;
+        machine->drift_ppm = within(world, DRIFT_MAX_PPM + DRIFT_MAX_PPM) - DRIFT_MAX_PPM;
         world->unwanted_ms[i] = -1;
         learn_owner(world, machine);
     }

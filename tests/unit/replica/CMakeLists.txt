@@ -1,0 +1,1 @@
+ppn_test(unit_replica SOURCES choice_test.c LINK ppn_replica)

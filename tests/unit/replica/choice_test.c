@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+
+#include "replica/replica_choice.h"
+
+static const struct ppn_node_id first = {{1}}, second = {{2}};
+
+Test(choice, the_time_between_updates)
+{
+    cr_assert_eq(replica_every_ms(0, false, false), 30000);
+    cr_assert_eq(replica_every_ms(0, false, true), 180000);
+    cr_assert_eq(replica_every_ms(0, true, true), 300000);
+    cr_assert_eq(replica_every_ms(5, true, true), 5000);
+}
+
+Test(choice, only_a_large_increment_measures_the_line)
+{
+    cr_assert(replica_line_is_thin(false, 10 << 20, 80000));
+    cr_assert_not(replica_line_is_thin(true, 10 << 20, 2000));
+    cr_assert_not(replica_line_is_thin(false, 1 << 20, 80000));
+    cr_assert(replica_line_is_thin(true, 1 << 20, 10));
+}
+
+Test(choice, a_whole_copy_comes_before_a_better_machine)
+{
+    struct replica_source source;
+    const struct replica_candidate candidates[] = {{first, REPLICA_FITS, true},
+                                                   {second, REPLICA_KEEPS, true}};
+    replica_source_init(&source, 2, 7, 0);
+    replica_choose(&source, candidates, 2, 0);
+    cr_assert(ppn_node_id_equal(&source.holder, &first));
+    replica_source_state(&source, &second, &(struct replica_state){.point = {{9}}, .whole = true},
+                         1);
+    replica_choose(&source, candidates, 2, 1);
+    cr_assert(ppn_node_id_equal(&source.holder, &second));
+}
+
+Test(choice, a_holder_that_suits_no_more_stays_until_there_is_another)
+{
+    struct replica_source source;
+    struct replica_candidate candidates[] = {{first, REPLICA_FITS, true},
+                                             {second, REPLICA_FITS, false}};
+    replica_source_init(&source, 1, 7, 0);
+    replica_choose(&source, candidates, 2, 0);
+    source.good = first;
+    candidates[0].fit = REPLICA_UNSUITED;
+    replica_choose(&source, candidates, 2, 1);
+    cr_assert(ppn_node_id_equal(&source.holder, &first));
+    candidates[1].alive = true;
+    replica_choose(&source, candidates, 2, 2);
+    cr_assert(ppn_node_id_equal(&source.holder, &second));
+    cr_assert(ppn_node_id_equal(&source.good, &first));
+}
+
+Test(choice, a_copy_is_behind_after_three_rounds_and_half_a_minute)
+{
+    struct replica_source source;
+    replica_source_init(&source, 1, 7, 0);
+    source.every_ms = 30000;
+    cr_assert_eq(replica_shown(&source, 0), PPN_COPY_NONE);
+    replica_source_switch(&source, &first, 0);
+    cr_assert_eq(replica_shown(&source, 0), PPN_COPY_FIRST);
+    source.good = first;
+    cr_assert_eq(replica_shown(&source, 120000), PPN_COPY_CURRENT);
+    cr_assert_eq(replica_shown(&source, 120001), PPN_COPY_BEHIND);
+}
