@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "input/size.h"
 
-#include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "input/text.h"
@@ -90,17 +88,17 @@ enum ppn_error input_size_plausible(const char *text, uint64_t bytes, enum input
 
 bool input_seconds(const char *text, uint32_t *seconds)
 {
-    char *end;
-    if (*text < '0' || *text > '9')
-        return false;
-    errno = 0;
-    unsigned long value = strtoul(text, &end, 10);
-    unsigned long scale = 1;
-    if (*end != '\0') {
-        scale = *end == 's' ? 1 : *end == 'm' ? 60 : *end == 'h' ? 3600 : *end == 'd' ? 86400 : 0;
-        end++;
-    }
-    if (errno != 0 || scale == 0 || *end != '\0' || value > UINT32_MAX / scale)
+    const char *unit = text;
+    uint64_t value = 0;
+    for (; *unit >= '0' && *unit <= '9' && value <= UINT32_MAX; unit++)
+        value = value * 10 + (uint64_t)(*unit - '0');
+    uint64_t scale = *unit == '\0' || *unit == 's' ? 1
+                     : *unit == 'm'                ? 60
+                     : *unit == 'h'                ? 3600
+                     : *unit == 'd'                ? 86400
+                                                   : 0;
+    if (unit == text || scale == 0 || (*unit != '\0' && unit[1] != '\0') ||
+        value > UINT32_MAX / scale)
         return false;
     *seconds = (uint32_t)(value * scale);
     return true;
