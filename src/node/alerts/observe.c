@@ -141,9 +141,18 @@ static void observe_node(struct node_observer *observer, const struct node_membe
 static bool is_current(const struct node_observer *observer, const struct node_vm *vm)
 {
     const struct node_pool *pool = observer->pool;
-    return !vm->info.partial && is_alive(pool, &vm->node) &&
-           (ppn_node_id_equal(&vm->node, &pool->identity.id) ||
-            node_directory_confirm(observer->directory, &vm->node));
+    return is_alive(pool, &vm->node) && (ppn_node_id_equal(&vm->node, &pool->identity.id) ||
+                                         node_directory_confirm(observer->directory, &vm->node));
+}
+
+/* A partial list lacks the fields of the copy. Those of backups come from the shared settings. */
+static enum alert_verdict judge_vm(enum alert_kind kind, const struct ppn_vm_info *info,
+                                   struct alert_trouble *trouble)
+{
+    if (kind == ALERT_COPY && info->partial)
+        return ALERT_UNKNOWN;
+    return alert_judge_vm(kind, &info->config.protection, &info->status.protection, os_clock_wall(),
+                          trouble);
 }
 
 static void observe_restart(struct node_observer *observer, const struct node_vm *vm,
@@ -181,8 +190,7 @@ static bool observe_vm(void *context, const struct node_vm *vm)
     observe_restart(observer, vm, &trouble);
     for (enum alert_kind kind = ALERT_COPY; kind <= ALERT_PROOF; kind++) {
         trouble.key = alert_vm_key(kind, &info->id);
-        if (alert_judge_vm(kind, &info->config.protection, &info->status.protection,
-                           os_clock_wall(), &trouble) == ALERT_TROUBLE)
+        if (judge_vm(kind, info, &trouble) == ALERT_TROUBLE)
             add(observer, &trouble);
     }
     /* Of two nodes that list one VM, only one is believed. The search is slow, so it comes last. */
@@ -224,9 +232,7 @@ static bool is_well(const void *context, const struct alert_key *key)
     enum ppn_error error = node_vm_by_id(observer->directory, &id, &vm);
     if (error != PPN_OK)
         return error == PPN_ERROR_NOT_FOUND && has_all_lists(observer);
-    return is_current(observer, &vm) &&
-           alert_judge_vm(key->kind, &vm.info.config.protection, &vm.info.status.protection,
-                          os_clock_wall(), &unused) == ALERT_WELL;
+    return is_current(observer, &vm) && judge_vm(key->kind, &vm.info, &unused) == ALERT_WELL;
 }
 
 struct alert_view node_observe(struct node_observer *observer)
