@@ -144,7 +144,5 @@ enum ppn_copy_state replica_shown(const struct replica_source *source, int64_t n
                    : PPN_COPY_CURRENT;
     if (source->damaged)
         return PPN_COPY_DAMAGED;
-    return ppn_node_id_is_zero(&source->holder) || source->trouble == REPLICA_REFUSING
-               ? PPN_COPY_NONE
-               : PPN_COPY_FIRST;
+    return source->accepted && source->trouble != REPLICA_REFUSING ? PPN_COPY_FIRST : PPN_COPY_NONE;
 }

@@ -88,7 +88,7 @@ void replica_source_switch(struct replica_source *source, const struct ppn_node_
     end_round(source);
     source->holder = *holder;
     source->dirty = source->hurry = true;
-    source->confirmed = source->damaged = false;
+    source->confirmed = source->accepted = source->damaged = false;
     source->trouble = REPLICA_FINE;
     source->failures = 0;
     source->spare_ms = 0;
@@ -204,6 +204,7 @@ static void on_refusal(struct replica_source *source, const struct replica_state
 static void on_ticket(struct replica_source *source, const struct replica_state *state,
                       int64_t now_ms)
 {
+    source->accepted = true;
     source->ticket = state->ticket;
     source->ticket_ms = now_ms;
     source->held = state->point;
@@ -360,7 +361,7 @@ static struct replica_action repeat(struct replica_source *source, int64_t now_m
     source->repeat_ms = now_ms + REPLICA_REPEAT_MS;
     if (source->phase == REPLICA_ASKING)
         return send(source, &source->holder, REPLICA_ASK, source->round, 0);
-    if (source->phase == REPLICA_SUMMING)
+    if (source->phase != REPLICA_SENDING)
         return send(source, &source->holder, REPLICA_SUMS, source->round, source->ticket);
     struct replica_action update =
         send(source, &source->holder, REPLICA_UPDATE, source->round, source->ticket);
@@ -373,6 +374,9 @@ static struct replica_action repeat(struct replica_source *source, int64_t now_m
 
 static struct replica_action next_for_holder(struct replica_source *source, int64_t now_ms)
 {
+    /* A holder that starts again offers its table no more, and only its answer tells. */
+    if (source->work == REPLICA_SOURCE_FETCH && !source->unwanted)
+        return repeat(source, now_ms);
     if (source->work != REPLICA_SOURCE_NOTHING || ppn_node_id_is_zero(&source->holder))
         return (struct replica_action){REPLICA_SOURCE_NOTHING};
     if (source->phase == REPLICA_RESTING) {

@@ -61,6 +61,7 @@ struct replica_source {
     struct ppn_node_id holder; /* that gets the increments; zero: nobody */
     struct ppn_node_id good;   /* that has the copy which is shown; zero: nobody */
     int64_t data_ms;           /* that copy has all writes before this */
+    bool accepted;             /* the holder has given a ticket */
     bool damaged;              /* the holder says so of its copy */
     bool dirty, saving;
     int64_t saved_ms, save_again_ms;

@@ -9,7 +9,7 @@
 #include "cli/vm/cli_keepers.h"
 #include "input/name.h"
 
-enum { NEW_POLL_MS = 50, NEW_POLLS_MAX = 20, LINE_MAX_BYTES = 256 };
+enum { NEW_POLL_MS = 10, NEW_POLLS_MAX = 100, LINE_MAX_BYTES = 256 };
 
 static int put(json_t *body, const char *key, json_t *value)
 {

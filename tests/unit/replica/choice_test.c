@@ -59,6 +59,8 @@ Test(choice, a_copy_is_behind_after_three_rounds_and_half_a_minute)
     source.every_ms = 30000;
     cr_assert_eq(replica_shown(&source, 0), PPN_COPY_NONE);
     replica_source_switch(&source, &first, 0);
+    cr_assert_eq(replica_shown(&source, 0), PPN_COPY_NONE);
+    source.accepted = true;
     cr_assert_eq(replica_shown(&source, 0), PPN_COPY_FIRST);
     source.good = first;
     cr_assert_eq(replica_shown(&source, 120000), PPN_COPY_CURRENT);
