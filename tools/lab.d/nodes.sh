@@ -167,6 +167,15 @@ node_pause() {
     touch "$lab/nodes/$1/paused"
 }
 
+node_off() {
+    local pids
+    node_pause "$1"
+    mapfile -t pids < <(node_processes "$1")
+    node_kill "$1"
+    kill -KILL "${pids[@]}" 2>/dev/null
+    rm -f "$lab/nodes/$1/paused"
+}
+
 node_resume() {
     local pids
     mapfile -t pids < <(node_processes "$1")
