@@ -175,9 +175,9 @@ static void explain_lack(json_t *row, const struct ppn_vm_info *info)
                        : "%s runs again when its machine, or that machine's disk, is back",
                    info->config.name);
     if (status->copy_state == PPN_COPY_CURRENT || status->copy_state == PPN_COPY_BEHIND) {
-        (void)snprintf(problem, sizeof(problem), "its copy was on %s, which does not offer it",
-                       status->copy_node);
-        (void)snprintf(fix, sizeof(fix), "try again when %s is on; see ppn nodes",
+        (void)snprintf(problem, sizeof(problem),
+                       "its copy was on %s, which is away or cannot read it", status->copy_node);
+        (void)snprintf(fix, sizeof(fix), "try again when %s is on, or see ppn copies there",
                        status->copy_node);
     }
     refuse(row, problem, fix);
