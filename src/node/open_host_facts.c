@@ -8,7 +8,7 @@
 #include "node/offer.h"
 #include "node/vms/autostart.h"
 #include "node/vms/own_vms.h"
-#include "node/vms/spawn/spawn_target.h"
+#include "node/vms/spawn/spawn_room.h"
 
 static bool observed_endpoint(void *context, struct ppn_endpoint *endpoint)
 {

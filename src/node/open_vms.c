@@ -23,6 +23,7 @@
 #include "node/vms/returning.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_origin.h"
+#include "node/vms/spawn/spawn_room.h"
 #include "node/vms/spawn/spawn_target.h"
 
 static bool is_image_used(void *context, const struct ppn_hash *image)

@@ -11,7 +11,7 @@
 #include "node/vms/ownership.h"
 #include "node/vms/spawn/name_claims.h"
 #include "node/vms/spawn/spawn_origin.h"
-#include "node/vms/spawn/spawn_target.h"
+#include "node/vms/spawn/spawn_room.h"
 #include "vm/core/vm.h"
 #include "vm/host/vm_growth.h"
 #include "vm/json/vm_json.h"

@@ -10,7 +10,7 @@
 #include "node/pool/owners.h"
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/share.h"
-#include "node/vms/spawn/spawn_target.h"
+#include "node/vms/spawn/spawn_room.h"
 #include "placement/placement.h"
 #include "vm/core/vm.h"
 

@@ -9,7 +9,7 @@
 #include "node/pool/loans.h"
 #include "node/pool/owners.h"
 #include "node/vms/directory.h"
-#include "node/vms/spawn/spawn_target.h"
+#include "node/vms/spawn/spawn_room.h"
 #include "placement/placement.h"
 #include "vm/move/vm_arrival.h"
 #include "vm/move/vm_terms.h"

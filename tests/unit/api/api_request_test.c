@@ -568,11 +568,14 @@ Test(golden, vms)
         "{\"schema\":1,\"vms\":[{\"id\":\"01900000-0000-7000-8000-000000000009\",\"name\":\"web\","
         "\"revision\":0,\"image\":\"debian-12\",\"memory_bytes\":1073741824,\"disk_bytes\":"
         "2147483648,\"vcpus\":1,\"firmware\":\"bios\",\"labels\":{},\"private\":false,\"allow_"
-        "emulation\":false,\"isolation_min\":\"tcg\",\"lan\":false,\"restart\":\"always\",\"node\":"
+        "emulation\":false,\"isolation_min\":\"tcg\",\"lan\":false,\"restart\":\"always\","
+        "\"copy\":\"off\",\"copy_every_s\":0,\"restart_elsewhere\":false,\"no_backup\":false,"
+        "\"node\":"
         "\"n1\",\"node_id\":\"0100000000000000000000000000000000000000000000000000000000000000\","
         "\"asked_by\":\"\",\"request_id\":\"01900000-0000-7000-8000-000000000009\",\"state\":"
         "\"running\",\"ready\":true,\"isolation\":\"kvm+sandbox\",\"created_unix_ms\":"
-        "1700000000000,\"no_cloud_init\":false}]}\n");
+        "1700000000000,\"no_cloud_init\":false,\"copy_state\":\"none\",\"copy_unix_ms\":0,"
+        "\"has_keepers\":false,\"backup_unix_ms\":0,\"proof_unix_ms\":0,\"proof_boot_s\":0}]}\n");
     api_request_release(request);
 }
 

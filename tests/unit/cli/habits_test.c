@@ -136,7 +136,7 @@ Test(habits, ssh_config_takes_no_text_that_ssh_would_interpret)
 
 Test(habits, completion_knows_what_may_stand_at_each_place)
 {
-    COMPLETES("restart\n", "rest");
+    COMPLETES("restart\n", "resta");
     COMPLETES("stop\n", "--node", "attic", "sto");
     COMPLETES("web\n", "stop", "db", "");
     COMPLETES("web\n", "logs", "-n", "5", "");

@@ -9,7 +9,7 @@
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
-#include "node/vms/spawn/spawn_target.h"
+#include "node/vms/spawn/spawn_room.h"
 #include "vm/json/vm_json.h"
 
 #define SIGNED(member, type)                                                                       \

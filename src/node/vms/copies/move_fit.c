@@ -11,7 +11,7 @@
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
-#include "node/vms/spawn/spawn_target.h"
+#include "node/vms/spawn/spawn_room.h"
 #include "vm/host/vm_file.h"
 #include "vm/move/vm_arrival.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "node/vms/spawn/spawn_room.h"
+#include "node/vms/spawn/spawn_room_internal.h"
 
 #include <stdio.h>
 

@@ -1,23 +1,25 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The part of the spawn target that counts room: what VMs and open requests hold on this node, and
- * whether more fits. Its public functions are in spawn_target.h. */
+/* What VMs and open requests hold on this node, and whether more fits. */
 
-#include "node/vms/spawn/share.h"
-#include "node/vms/spawn/spawn_target.h"
-#include "placement/placement.h"
+#include "fleet/fleet.h"
+#include "vm/host/vm_host.h"
 
-struct node_spawn_target {
-    struct node_pool *pool;
-    struct node_images *images;
-    struct vm_host *host;
-    struct node_spawn *spawn;
-    struct work *works;
-};
+struct node_spawn_target;
+struct placement_node;
 
-struct fleet_reserve node_room_need(const struct placement_verdict *verdict,
-                                    const struct ppn_demand *demand);
-bool node_room_fits_share(const struct node_spawn_target *target, const struct node_share_ask *ask,
-                          char why[static PPN_REASON_MAX + 1]);
-uint64_t node_room_default_disk(const struct node_spawn_target *target, struct node_share_ask ask);
+/* Resources reserved for requests whose VM does not exist here yet. Existing VMs are counted
+ * separately. */
+struct fleet_reserve node_spawn_target_reserved(const struct node_spawn_target *target);
+/* This node as placement sees it, with the reservations as they are this very moment. */
+void node_spawn_target_describe(struct node_spawn_target *target, struct placement_node *self,
+                                struct ppn_profile *profile, struct ppn_load *load);
+/* Whether this VM of this node may start now; if not, why, for people. */
+bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_record *record,
+                            char why[static PPN_REASON_MAX + 1]);
+/* Whether this node and the requester's share have room for what grows from the VM's sizes to
+ * those of `next`; if not, why. Memory and CPUs of a VM that is off only have to fit the machine. */
+bool node_spawn_target_may_resize(struct node_spawn_target *target, const struct ppn_vm_info *info,
+                                  const struct ppn_demand *next,
+                                  char why[static PPN_REASON_MAX + 1]);

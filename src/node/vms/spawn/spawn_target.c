@@ -11,7 +11,7 @@
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
 #include "node/vms/spawn/spawn.h"
-#include "node/vms/spawn/spawn_room.h"
+#include "node/vms/spawn/spawn_room_internal.h"
 #include "os/os_clock.h"
 #include "placement/placement.h"
 #include "vm/core/vm.h"

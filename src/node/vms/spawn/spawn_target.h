@@ -12,7 +12,6 @@ struct node_images;
 struct node_pool;
 struct node_spawn;
 struct node_spawn_target;
-struct placement_node;
 
 struct node_spawn_target_config {
     struct node_pool *pool;
@@ -29,20 +28,6 @@ void node_spawn_target_close(struct node_spawn_target *target);
 /* See struct node_spawn_hooks. */
 void node_spawn_target_act(struct node_spawn_target *target, const struct fleet_action *action);
 
-/* Resources reserved for requests whose VM does not exist here yet. Existing VMs are counted
- * separately. */
-struct fleet_reserve node_spawn_target_reserved(const struct node_spawn_target *target);
-/* This node as placement sees it, with the reservations as they are this very moment. */
-void node_spawn_target_describe(struct node_spawn_target *target, struct placement_node *self,
-                                struct ppn_profile *profile, struct ppn_load *load);
-/* Whether this VM of this node may start now; if not, why, for people. */
-bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_record *record,
-                            char why[static PPN_REASON_MAX + 1]);
-/* Whether this node and the requester's share have room for what grows from the VM's sizes to
- * those of `next`; if not, why. Memory and CPUs of a VM that is off only have to fit the machine. */
-bool node_spawn_target_may_resize(struct node_spawn_target *target, const struct ppn_vm_info *info,
-                                  const struct ppn_demand *next,
-                                  char why[static PPN_REASON_MAX + 1]);
 /* A VM of this node changed (info) or is gone (NULL). */
 void node_spawn_target_vm(struct node_spawn_target *target, const struct ppn_request_id *id,
                           const struct ppn_vm_info *info);

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What spawn_target.c shares with spawn_room.c. */
+
+#include "node/vms/spawn/share.h"
+#include "node/vms/spawn/spawn_room.h"
+#include "placement/placement.h"
+
+struct node_spawn_target {
+    struct node_pool *pool;
+    struct node_images *images;
+    struct vm_host *host;
+    struct node_spawn *spawn;
+    struct work *works;
+};
+
+struct fleet_reserve node_room_need(const struct placement_verdict *verdict,
+                                    const struct ppn_demand *demand);
+bool node_room_fits_share(const struct node_spawn_target *target, const struct node_share_ask *ask,
+                          char why[static PPN_REASON_MAX + 1]);
+uint64_t node_room_default_disk(const struct node_spawn_target *target, struct node_share_ask ask);
