@@ -14,9 +14,9 @@ static const struct vm_promotion promotion = {.isolation = PPN_ISOLATION_TCG};
 
 enum how { FLIP, CUT, REMOVE };
 static const struct damage {
-    const char *file; /* NULL: the base image */
+    char file[16]; /* "": the base image */
     enum how how;
-    int64_t offset; /* below 0: from the end */
+    int32_t offset; /* below 0: from the end */
     enum vm_increment_kind cure;
 } damages[] = {
     {"disk.qcow2", FLIP, -1, VM_INCREMENT_RESYNC},
@@ -27,12 +27,12 @@ static const struct damage {
     {"pack", FLIP, -100, VM_INCREMENT_RESYNC},
     {"sums", FLIP, VM_SUMS_HEADER, VM_INCREMENT_RESYNC},
     {"sums", REMOVE, 0, VM_INCREMENT_RESYNC},
-    {NULL, FLIP, 5, VM_INCREMENT_RESYNC},
+    {"", FLIP, 5, VM_INCREMENT_RESYNC},
 };
 
 static void inflict(const struct damage *damage)
 {
-    const char *path = damage->file ? replica_file(damage->file) : "base.raw";
+    const char *path = damage->file[0] ? replica_file(damage->file) : "base.raw";
     int64_t offset = damage->offset + (damage->offset < 0 ? (int64_t)file_size(path) : 0);
     if (damage->how == FLIP)
         flip(path, (uint64_t)offset);

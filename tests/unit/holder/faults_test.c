@@ -206,7 +206,7 @@ static void fill_disk(void)
     static const uint8_t page[4 * KIB];
     int fd = open("holder/filler", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     for (uint32_t pages = 0; write(fd, page, sizeof(page)) > 0; pages++)
-        CHECK(pages < 64 * MIB / sizeof(page));
+        CHECK(pages < (size_t)64 * MIB / sizeof(page));
     close(fd);
 }
 
