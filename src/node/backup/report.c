@@ -20,7 +20,7 @@ struct node_report {
     struct node_shared_watch watch;
     void (*changed)(void *context);
     void *context;
-    bool wrote; /* own events are newer here than in the settings, until a write has ended */
+    bool wrote; /* from then on own events may be newer here than in the settings */
     struct report_event *events; /* by VM */
     size_t count, capacity;
 };
