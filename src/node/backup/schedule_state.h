@@ -3,8 +3,9 @@
 
 /* For schedule.c, which does the work, and schedule_view.c, which says how it stands. */
 
+#include "node/backup/proof.h"
 #include "node/backup/retention.h"
-#include "node/backup/schedule.h"
+#include "node/backup/schedule_setting.h"
 #include "node/vms/vm_owner.h"
 
 enum { SCHEDULE_WAITS_MAX = 256 }; /* with more failing VMs, some are tried again early */

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "node/backup/schedule.h"
 #include "node/backup/schedule_state.h"
 #include "node/membership/time.h"
 #include "node/pool/shared_settings.h"
