@@ -132,10 +132,10 @@ static enum ppn_error find_prover(const struct node_call *call, const struct nod
         return failure->code;
     if (!api_request_asker(call->request).local)
         return node_place_check_runner(flows->pool, place, prover, failure);
-    if (node_proof_choose(flows->backups, place, &vm->info, BACKUP_PROOF_WHEN_IDLE, prover,
-                          failure) == PPN_OK)
+    if (node_proof_choose(flows->backups, place, vm, BACKUP_PROOF_WHEN_IDLE, prover, failure) ==
+        PPN_OK)
         return PPN_OK;
-    return node_proof_choose(flows->backups, place, &vm->info, BACKUP_PROOF_NOW, prover, failure);
+    return node_proof_choose(flows->backups, place, vm, BACKUP_PROOF_NOW, prover, failure);
 }
 
 static void run_proof(const struct node_call *call)

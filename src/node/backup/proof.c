@@ -359,7 +359,7 @@ void node_proof_describe(const struct ppn_vm_info *vm, const struct restic_place
 
 static struct backup_machine judge(const struct placement_node *node,
                                    const struct placement_request *request,
-                                   const struct ppn_vm_info *vm, struct ppn_failure *failure)
+                                   const struct node_vm *vm, struct ppn_failure *failure)
 {
     struct placement_verdict verdict;
     char why[PPN_REASON_MAX + 1];
@@ -373,17 +373,17 @@ static struct backup_machine judge(const struct placement_node *node,
                                    .fits = true,
                                    .kvm = !verdict.emulated,
                                    .on_battery = node->load->power == PPN_POWER_BATTERY,
-                                   .runs_vm = ppn_node_id_equal(&node->id, &vm->ownership.node),
+                                   .runs_vm = ppn_node_id_equal(&node->id, &vm->node),
                                    .load_per_mille = node->load->load_per_mille};
 }
 
 enum ppn_error node_proof_choose(const struct node_backups *backups,
-                                 const struct restic_place *place, const struct ppn_vm_info *vm,
+                                 const struct restic_place *place, const struct node_vm *vm,
                                  enum backup_urge urge, struct ppn_node_id *prover,
                                  struct ppn_failure *failure)
 {
     const struct node_move_parts *parts = node_backups_parts(backups);
-    struct ppn_vm_config config = vm->config;
+    struct ppn_vm_config config = vm->info.config;
     struct placement_request request = {
         .demand = &config.demand, .arch = "", .asker_rights = node_rights(parts->pool)};
     size_t count = 0;

@@ -20,6 +20,8 @@
 #include "node/backup/backup.h"
 #include "node/backup/report_event.h"
 
+struct node_vm;
+
 #define NODE_PROOF_KIND "proof"
 
 /* The owner embeds it. It outlives the tasks. */
@@ -34,7 +36,7 @@ void node_proofs_register(struct node_proofs *proofs);
 
 /* The machine that should prove this VM's backup. NO_CANDIDATE says why there is none. */
 enum ppn_error node_proof_choose(const struct node_backups *backups,
-                                 const struct restic_place *place, const struct ppn_vm_info *vm,
+                                 const struct restic_place *place, const struct node_vm *vm,
                                  enum backup_urge urge, struct ppn_node_id *prover,
                                  struct ppn_failure *failure) PPN_CHECK;
 

@@ -286,8 +286,8 @@ static bool find_proof(void *context, const struct node_vm *vm)
     enum backup_urge urge = proof_urge(search, vm);
     if (urge == BACKUP_PROOF_NOT_DUE || must_wait(schedule, &vm->info.id, true))
         return true;
-    enum ppn_error error = node_proof_choose(schedule->backups, &schedule->place, &vm->info, urge,
-                                             &chosen, &search->failure);
+    enum ppn_error error =
+        node_proof_choose(schedule->backups, &schedule->place, vm, urge, &chosen, &search->failure);
     /* That no machine can do it is said by the runner, and only when it has waited a day. */
     if (error != PPN_OK && (urge != BACKUP_PROOF_NOW || !schedule_runner(schedule, &chosen)))
         return true;
@@ -410,7 +410,7 @@ struct node_schedule *node_schedule_open(struct node_backups *backups, struct no
     schedule->proofs = (struct node_proofs){backups, on_proof, schedule};
     node_proofs_register(&schedule->proofs);
     node_backups_listen(backups, on_backup, schedule);
-    node_own_vms_add_describer(parts->own_vms, schedule_describe, schedule);
+    node_own_vms_add_describer(parts->own_vms, schedule_describe_own, schedule);
     node_directory_describe(parts->directory, schedule_describe, schedule);
     os_timer_init(&schedule->timer, parts->pool->loop, look, schedule);
     read_settings(schedule);

@@ -51,4 +51,5 @@ bool schedule_runner(const struct node_schedule *schedule, struct ppn_node_id *r
 const struct report_event *schedule_verdict(const struct node_schedule *schedule,
                                             const struct ppn_request_id *vm, const char *place);
 /* Fills the backup and proof fields of status.protection; the context is the schedule. */
-void schedule_describe(void *context, struct ppn_vm_info *info);
+void schedule_describe(void *context, struct node_vm *vm);
+void schedule_describe_own(void *context, struct ppn_vm_info *info);

@@ -55,7 +55,7 @@ const struct report_event *schedule_verdict(const struct node_schedule *schedule
 
 /* ---- one VM ---- */
 
-static void explain_overdue(const struct node_schedule *schedule, const struct ppn_vm_info *info,
+static void explain_overdue(const struct node_schedule *schedule, const struct ppn_node_id *node,
                             char note[static PPN_PROTECTION_NOTE_MAX + 1])
 {
     const struct node_pool *pool = schedule->parts->pool;
@@ -63,10 +63,8 @@ static void explain_overdue(const struct node_schedule *schedule, const struct p
     char scratch[PPN_FINGERPRINT_TEXT];
     if (!schedule_runner(schedule, &runner))
         report_note(note, "overdue: no machine that opens %s is on", schedule->setting.place);
-    else if (!ppn_node_id_equal(&info->ownership.node, &pool->identity.id) &&
-             !node_member_alive(pool, &info->ownership.node))
-        report_note(note, "overdue: its machine %s is off",
-                    node_member_name(pool, &info->ownership.node, scratch));
+    else if (!ppn_node_id_equal(node, &pool->identity.id) && !node_member_alive(pool, node))
+        report_note(note, "overdue: its machine %s is off", node_member_name(pool, node, scratch));
     /* A pool that was off is about to catch up, and that is no fault. */
     else if (ppn_due(ppn_after(pool->started, ppn_seconds(schedule->setting.plan.every_s / 4)),
                      os_now(pool->loop)))
@@ -74,7 +72,8 @@ static void explain_overdue(const struct node_schedule *schedule, const struct p
                     node_member_name(pool, &runner, scratch));
 }
 
-static void explain_backup(const struct node_schedule *schedule, struct ppn_vm_info *info)
+static void explain_backup(const struct node_schedule *schedule, const struct ppn_node_id *node,
+                           struct ppn_vm_info *info)
 {
     const struct node_report *report = schedule->report;
     const char *key = schedule->key;
@@ -91,12 +90,12 @@ static void explain_backup(const struct node_schedule *schedule, struct ppn_vm_i
         report_note(note, "%s", failed->note);
     else if (node_settled(schedule->parts->pool) &&
              backup_overdue(&schedule->setting.plan, schedule_clock(schedule), since_ms))
-        explain_overdue(schedule, info, note);
+        explain_overdue(schedule, node, note);
 }
 
-void schedule_describe(void *context, struct ppn_vm_info *info)
+static void describe(const struct node_schedule *schedule, const struct ppn_node_id *node,
+                     struct ppn_vm_info *info)
 {
-    const struct node_schedule *schedule = context;
     const struct node_pool *pool = schedule->parts->pool;
     struct ppn_protection_status *status = &info->status.protection;
     struct node_member member;
@@ -122,7 +121,18 @@ void schedule_describe(void *context, struct ppn_vm_info *info)
         verdict = later(verdict, untried);
     report_note(status->proof_note, "%s", verdict->note);
     if (covered)
-        explain_backup(schedule, info);
+        explain_backup(schedule, node, info);
+}
+
+void schedule_describe(void *context, struct node_vm *vm)
+{
+    describe(context, &vm->node, &vm->info);
+}
+
+void schedule_describe_own(void *context, struct ppn_vm_info *info)
+{
+    const struct node_schedule *schedule = context;
+    describe(schedule, &schedule->parts->pool->identity.id, info);
 }
 
 /* ---- all VMs ---- */

@@ -37,7 +37,7 @@ void node_directory_close(struct node_directory *directory);
 /* Lets one flow fill in what this node knows better about the VMs of members than their lists do,
  * which may be those of dead or rented machines. NULL: none. */
 void node_directory_describe(struct node_directory *directory,
-                             void (*describe)(void *context, struct ppn_vm_info *info),
+                             void (*describe)(void *context, struct node_vm *vm),
                              void *context);
 
 /* ---- finding a VM ---- */

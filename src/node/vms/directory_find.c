@@ -80,7 +80,7 @@ enum ppn_error node_vm_trashed(const struct node_directory *directory, const str
 }
 
 void node_directory_describe(struct node_directory *directory,
-                             void (*describe)(void *context, struct ppn_vm_info *info),
+                             void (*describe)(void *context, struct node_vm *vm),
                              void *context)
 {
     directory->describe = describe;

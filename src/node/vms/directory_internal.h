@@ -13,7 +13,7 @@ struct node_directory {
     struct node_peers *peers;
     struct node_own_vms *own_vms;
     struct node_directory_hooks hooks;
-    void (*describe)(void *context, struct ppn_vm_info *info); /* may be NULL */
+    void (*describe)(void *context, struct node_vm *vm); /* may be NULL */
     void *describe_context;
     struct list *lists;
     uint32_t left_count; /* total so far; new ones overwrite the oldest */
@@ -25,6 +25,6 @@ static inline struct node_vm node_directory_described(const struct node_director
                                                       struct node_vm *vm)
 {
     if (directory->describe != NULL)
-        directory->describe(directory->describe_context, &vm->info);
+        directory->describe(directory->describe_context, vm);
     return *vm;
 }
