@@ -106,6 +106,8 @@ static enum ppn_error explain(struct restic_job *job, const struct os_child_resu
         return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer in time", place);
     if (result->exit_code == EXIT_UNREAD && error != PPN_ERROR_NO_SPACE)
         return ppn_fail(failure, PPN_ERROR_STALE, "restic could not read a piece: %s", words);
+    if (strstr(all, "wrong password") != NULL)
+        return ppn_fail(failure, error, "wrong password for %s; see its printed page", place);
     if (error == PPN_ERROR_BUSY)
         return ppn_fail(failure, error, "another restic keeps %s locked; try again later", place);
     if (error == PPN_ERROR_UNAUTHORIZED)
