@@ -13,7 +13,7 @@
 
 enum {
     FD_WORK = 3, /* as in RESTIC_WORK */
-    FD_FOLDER,
+    FD_FOLDER = 4,
     QUICK_S = 5 * 60,
     LONG_S = 48 * 3600,
     LOCK_PAUSE_S = 10,
@@ -55,7 +55,7 @@ static const struct {
     {"<data/", PPN_ERROR_CORRUPT},
 };
 
-enum ppn_error restic_child_judge(const char *words)
+static enum ppn_error judge(const char *words)
 {
     for (size_t i = 0; i < sizeof(meanings) / sizeof(meanings[0]); i++)
         if (strcasestr(words, meanings[i].words) != NULL)
@@ -95,7 +95,7 @@ static enum ppn_error explain(struct restic_job *job, const struct os_child_resu
     struct ppn_failure *failure = &job->failure;
     const char *place = job->place.location.text;
     const char *all = result->err.size > 0 ? (const char *)result->err.data : result->text;
-    enum ppn_error error = restic_child_judge(all);
+    enum ppn_error error = judge(all);
     char words[WORDS_MAX + 1];
     pick_words(&job->place, all, words);
     if (result->error == PPN_ERROR_NOT_FOUND)

@@ -30,9 +30,6 @@ enum ppn_error restic_child_run(struct restic_job *job, const struct restic_call
 enum ppn_error restic_child_list(struct restic_job *job, struct restic_snapshot **snapshots,
                                  size_t *count) PPN_CHECK;
 
-/* What the standard error of a failed restic means. Pure. */
-enum ppn_error restic_child_judge(const char *words);
-
 /* Tells ppn-node. */
 void restic_progress(uint64_t done_bytes, uint64_t total_bytes);
 /* For a failed system call on this machine's own disk. */

@@ -39,7 +39,8 @@ static enum ppn_error damaged(struct restic_job *job, const char *why)
 enum ppn_error restic_job_describe(struct restic_job *job)
 {
     const char *id = restic_job_text(job, "snapshot");
-    const char *const arguments[] = {"dump", "--no-lock", id, "/" RESTIC_MANIFEST, NULL};
+    static const char path[] = "/" RESTIC_MANIFEST;
+    const char *const arguments[] = {"dump", "--no-lock", id, path, NULL};
     struct os_child_result result;
     struct ppn_hash hash;
     if (ppn_unhex(id, hash.bytes, sizeof(hash.bytes)) != PPN_OK)
@@ -163,20 +164,17 @@ static enum ppn_error make_disk(struct fetch *fetch)
     return error;
 }
 
-/* Only this machine uses a folder, one job at a time; so it needs no lock, and may be full. */
+/* Only this machine uses a folder, one job at a time; so it needs no lock. A full server has no room for one. */
 static enum ppn_error restore_pieces(struct restic_job *job)
 {
-    const char *const arguments[] = {"restore",
-                                     restic_job_text(job, "snapshot"),
-                                     "--quiet",
-                                     "--target=" RESTIC_WORK "/scratch",
-                                     job->folder >= 0 ? "--no-lock" : "--no-lock=false",
-                                     NULL};
-    const char *const unlocked[] = {arguments[0], arguments[1], arguments[2],
-                                    arguments[3], "--no-lock",  NULL};
-    enum ppn_error error =
-        restic_child_run(job, &(struct restic_call){arguments, RESTIC_LONG, false}, NULL);
-    if (error == PPN_ERROR_NO_SPACE && job->folder < 0)
+    static const char target[] = "--target=" RESTIC_WORK "/scratch";
+    const char *id = restic_job_text(job, "snapshot");
+    const char *const locked[] = {"restore", id, "--quiet", target, NULL};
+    const char *const unlocked[] = {"restore", id, "--quiet", target, "--no-lock", NULL};
+    enum ppn_error error = PPN_OK;
+    if (job->folder < 0)
+        error = restic_child_run(job, &(struct restic_call){locked, RESTIC_LONG, false}, NULL);
+    if (job->folder >= 0 || error == PPN_ERROR_NO_SPACE)
         error = restic_child_run(job, &(struct restic_call){unlocked, RESTIC_LONG, false}, NULL);
     errno = ENOSPC;
     if (error == PPN_ERROR_NO_SPACE)
@@ -201,7 +199,8 @@ static enum ppn_error fetch_all(struct fetch *fetch)
         return restic_local_failure(job, RESTORE);
     if (restore_pieces(job) != PPN_OK)
         return job->failure.code;
-    if ((errno = restic_tree_read(&fetch->pieces)) != 0)
+    errno = restic_tree_read(&fetch->pieces);
+    if (errno != 0)
         return restic_local_failure(job, RESTORE);
     struct ppn_hash digest = restic_pieces_digest(&fetch->pieces, NULL);
     ppn_hex(digest.bytes, sizeof(digest.bytes), sums);

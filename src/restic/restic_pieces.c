@@ -98,9 +98,12 @@ static bool make_folders(const char *path)
 
 static bool write_all(int fd, const uint8_t *bytes, size_t size)
 {
-    for (ssize_t written; size > 0; size -= (size_t)written, bytes += written)
-        if ((written = write(fd, bytes, size)) < 0)
+    for (size_t done = 0; done < size;) {
+        ssize_t written = write(fd, bytes + done, size - done);
+        if (written < 0)
             return false;
+        done += (size_t)written;
+    }
     return true;
 }
 

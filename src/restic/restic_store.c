@@ -223,9 +223,10 @@ static enum ppn_error run_backup(struct store *store)
         return ppn_fail(&store->job->failure, PPN_ERROR_IO, "restic did not name its snapshot");
     store->stored_bytes += (uint64_t)store->staged_count << RESTIC_PIECE_BITS;
     restic_progress(store->read_bytes, store->total_bytes);
-    for (int failed; store->staged_count > 0; store->staged_count--) {
+    for (; store->staged_count > 0; store->staged_count--) {
         uint32_t number = store->staged[store->staged_count - 1];
-        if ((failed = restic_tree_put(number, &store->pieces.sums[number], NULL)) != 0)
+        int failed = restic_tree_put(number, &store->pieces.sums[number], NULL);
+        if (failed != 0)
             return local_result(store, failed);
     }
     return PPN_OK;

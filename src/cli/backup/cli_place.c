@@ -85,13 +85,15 @@ static int add_place(struct cli *cli, const struct cli_place *place,
             if (code != CLI_OK)
                 return code;
             installed = true;
-        } else if ((!strstr(why, "--password-file") && !strstr(why, "wrong password")) ||
-                   place->password_file != NULL || passwords++ == PASSWORD_TRIES ||
-                   !ask_secret(passwords == 1 ? "Password from the printed page: "
-                                              : "That was wrong. Password: ",
-                               "password", body)) {
-            return cli_failed(cli, &failure);
+            continue;
         }
+        bool needs_password = strstr(why, "--password-file") || strstr(why, "wrong password");
+        const char *question =
+            passwords == 0 ? "Password from the printed page: " : "That was wrong. Password: ";
+        if (!needs_password || place->password_file != NULL || passwords == PASSWORD_TRIES ||
+            !ask_secret(question, "password", body))
+            return cli_failed(cli, &failure);
+        passwords++;
     }
 }
 

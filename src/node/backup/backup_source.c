@@ -63,9 +63,11 @@ bool node_backup_question_read(const json_t *object, struct node_backup_question
     const char *texts[5];
     static const char *const keys[] = {"verb", "kind", "round", "point", "place"};
     uint8_t key[RESTIC_PLACE_KEY_TEXT / 2];
-    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-        if ((texts[i] = json_string_value(json_object_get(object, keys[i]))) == NULL)
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        texts[i] = json_string_value(json_object_get(object, keys[i]));
+        if (texts[i] == NULL)
             return false;
+    }
     int verb = index_of(verbs, texts[0]), kind = index_of(kinds, texts[1]);
     question->verb = (enum node_backup_verb)verb;
     question->kind = (enum vm_track_kind)kind;
@@ -289,7 +291,10 @@ struct node_backup_sources *node_backup_sources_open(const struct node_move_part
 
 void node_backup_sources_close(struct node_backup_sources *sources)
 {
-    while (sources != NULL && sources->first != NULL)
-        end_round(sources->first);
+    for (struct round *round = sources != NULL ? sources->first : NULL, *next; round != NULL;
+         round = next) {
+        next = round->next;
+        end_round(round);
+    }
     free(sources);
 }

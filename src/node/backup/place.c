@@ -318,6 +318,9 @@ enum ppn_error node_place_forget(struct node_backups *backups, const struct rest
 
 void node_places_close(struct node_backups *backups)
 {
-    while (backups->changes != NULL)
-        end_change(backups->changes, &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
+    for (struct node_place_change *change = backups->changes, *next; change != NULL;
+         change = next) {
+        next = change->next;
+        end_change(change, &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
+    }
 }

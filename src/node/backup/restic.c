@@ -42,13 +42,13 @@ struct node_restic {
     int progress;
 };
 
-static void free_job(struct node_restic *job)
+static void free_job(struct node_restics *restics, struct node_restic *job)
 {
-    struct node_restic **at = &job->restics->first;
+    struct node_restic **at = &restics->first;
     while (*at != job)
         at = &(*at)->next;
     *at = job->next;
-    os_timer_after(&job->restics->timer, ppn_ms(0));
+    os_timer_after(&restics->timer, ppn_ms(0));
     if (job->progress >= 0)
         close(job->progress);
     json_decref(job->order);
@@ -60,14 +60,14 @@ void node_restic_cancel(struct node_restic *job)
     if (job == NULL)
         return;
     os_child_kill(job->child);
-    free_job(job);
+    free_job(job->restics, job);
 }
 
 static void finish(struct node_restic *job, const struct node_restic_result *result,
                    const struct ppn_failure *failure)
 {
     struct node_restic_request request = job->request;
-    free_job(job);
+    free_job(job->restics, job);
     request.done(request.context, failure == NULL ? result : NULL, failure);
 }
 
@@ -288,8 +288,11 @@ void node_restics_close(struct node_restics *restics)
     if (restics == NULL)
         return;
     while (restics->first != NULL) {
+        struct node_restic_request request = restics->first->request;
         os_child_kill(restics->first->child);
-        finish(restics->first, NULL, &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
+        free_job(restics, restics->first);
+        request.done(request.context, NULL,
+                     &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
     }
     os_timer_stop(&restics->timer);
     free(restics);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/hash.h"
 #include "restic/restic_pieces.h"
+#include "restic/restic_snapshot.h"
 
 enum { ROUNDS = 20000 };
 
