@@ -418,8 +418,7 @@ static void restore(struct vm_replica *replica)
         (void)work_now(replica, vm_replica_work_tidy, &job, NULL);
     enum ppn_error error = work_now(replica, vm_replica_work_read_pack, &job, &failure);
     /* Without facts there is no checksum; the record then only names the VM and its image. */
-    replica->has_record =
-        replica->known == VM_REPLICA_GOOD ? !error : !ppn_hash_is_zero(&job.pack_hash);
+    replica->has_record = replica->known == VM_REPLICA_GOOD ? !error : job.has_record;
     replica->record = job.record;
     if (replica->has_record)
         replica->wanted_image = job.record.config.demand.image_hash;

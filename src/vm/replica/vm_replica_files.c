@@ -121,13 +121,13 @@ static enum ppn_error read_pack(struct vm_work *work, const char *name, uint8_t 
     size_t size = 0;
     enum ppn_error error =
         os_file_read(own(work, name).text, VM_REPLICA_PACK_MAX, bytes, &size, &work->failure);
-    if (!error)
-        error = vm_replica_pack_parse(ppn_slice(*bytes, size), &job->id, pack, &work->failure);
     if (error)
         return error;
+    error = vm_replica_pack_parse(ppn_slice(*bytes, size), &job->id, pack, &work->failure);
+    job->has_record = !error;
     job->record = pack->record;
     job->pack_hash = pack->hash;
-    return PPN_OK;
+    return error;
 }
 
 static enum ppn_error read_record(struct vm_work *work, const char *name)
@@ -153,7 +153,9 @@ enum ppn_error vm_replica_work_read_pack(struct vm_work *work)
     bool next = job_of(work)->facts.journal != VM_JOURNAL_NONE &&
                 os_file_exists(own(work, VM_REPLICA_NEXT_PACK).text);
     enum ppn_error error = read_record(work, next ? VM_REPLICA_NEXT_PACK : VM_REPLICA_OWN_PACK);
-    return error ? error : check_pack_hash(work);
+    /* A flipped bit can make a record look newer. */
+    return (!error || error == PPN_ERROR_VERSION) && check_pack_hash(work) ? PPN_ERROR_CORRUPT
+                                                                           : error;
 }
 
 static enum ppn_error read_header(struct vm_work *work, const char *name)

@@ -32,6 +32,7 @@ struct vm_replica_job {
     bool is_vm;  /* and that is in STATE/vms */
     struct os_space space;
     uint64_t disk_bytes; /* of the increment */
+    bool has_record;
     struct vm_record record;
     struct ppn_hash pack_hash;
 };

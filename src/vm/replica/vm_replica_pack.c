@@ -50,11 +50,11 @@ enum ppn_error vm_replica_pack_parse(struct ppn_slice bytes, const struct ppn_re
         (pack->variables.size > 0 && pack->variables.size != VM_UEFI_VARS_BYTES))
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the VM's record, seed or UEFI variables are damaged or cut off");
+    (void)crypto_generichash(pack->hash.bytes, PPN_HASH_SIZE, bytes.data, bytes.size, NULL, 0);
     enum ppn_error error = vm_file_parse(record, &pack->record, failure);
     if (error)
         return error;
     if (!ppn_request_id_equal(&pack->record.id, id))
         return ppn_fail(failure, PPN_ERROR_INVALID, "the record is of another VM");
-    (void)crypto_generichash(pack->hash.bytes, PPN_HASH_SIZE, bytes.data, bytes.size, NULL, 0);
     return PPN_OK;
 }

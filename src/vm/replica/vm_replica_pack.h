@@ -17,7 +17,7 @@ struct vm_replica_pack {
     struct ppn_hash hash;       /* BLAKE2b of the whole pack */
 };
 
-/* INVALID: it is damaged, or of another VM. VERSION: its record is of a newer PPN. */
+/* INVALID: it is damaged, or of another VM. VERSION: its record is of a newer PPN; only the hash is set. */
 enum ppn_error vm_replica_pack_parse(struct ppn_slice bytes, const struct ppn_request_id *id,
                                      struct vm_replica_pack *pack,
                                      struct ppn_failure *failure) PPN_CHECK;

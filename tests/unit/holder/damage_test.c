@@ -155,6 +155,15 @@ static void gives_up_an_image_that_cannot_be_opened(void)
     replica_is_true();
 }
 
+static void takes_no_damaged_record_for_a_newer_one(void)
+{
+    holder_stop();
+    CHECK(RUN("sed", "-i", "s/\"version\": 1/\"version\": 9/", replica_file("pack")));
+    holder_start();
+    CHECK(status().state == VM_REPLICA_DAMAGED && !status().record);
+    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+}
+
 static void restart_with_state(const char *text)
 {
     holder_stop();
@@ -201,5 +210,6 @@ void test_damage(void)
     is_good_again_when_its_image_is_back();
     does_not_vouch_for_an_image_that_was_damaged_before();
     gives_up_an_image_that_cannot_be_opened();
+    takes_no_damaged_record_for_a_newer_one();
     keeps_what_it_cannot_read();
 }
