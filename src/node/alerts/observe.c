@@ -8,6 +8,7 @@
 #include "node/alerts/health.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
+#include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
 #include "os/os_clock.h"
 
@@ -145,11 +146,12 @@ static bool is_current(const struct node_observer *observer, const struct node_v
                                          node_directory_confirm(observer->directory, &vm->node));
 }
 
-/* A partial list lacks the fields of the copy. Those of backups come from the shared settings. */
-static enum alert_verdict judge_vm(enum alert_kind kind, const struct ppn_vm_info *info,
-                                   struct alert_trouble *trouble)
+/* A partial list lacks the fields of the copy. Those of backups come from shared settings that only
+ * trusted members have. */
+static enum alert_verdict judge_vm(const struct node_pool *pool, enum alert_kind kind,
+                                   const struct ppn_vm_info *info, struct alert_trouble *trouble)
 {
-    if (kind == ALERT_COPY && info->partial)
+    if (kind == ALERT_COPY ? info->partial : !node_shared_trusted(pool, &pool->identity.id))
         return ALERT_UNKNOWN;
     return alert_judge_vm(kind, &info->config.protection, &info->status.protection, os_clock_wall(),
                           trouble);
@@ -190,7 +192,7 @@ static bool observe_vm(void *context, const struct node_vm *vm)
     observe_restart(observer, vm, &trouble);
     for (enum alert_kind kind = ALERT_COPY; kind <= ALERT_PROOF; kind++) {
         trouble.key = alert_vm_key(kind, &info->id);
-        if (judge_vm(kind, info, &trouble) == ALERT_TROUBLE)
+        if (judge_vm(observer->pool, kind, info, &trouble) == ALERT_TROUBLE)
             add(observer, &trouble);
     }
     /* Of two nodes that list one VM, only one is believed. The search is slow, so it comes last. */
@@ -232,7 +234,8 @@ static bool is_well(const void *context, const struct alert_key *key)
     enum ppn_error error = node_vm_by_id(observer->directory, &id, &vm);
     if (error != PPN_OK)
         return error == PPN_ERROR_NOT_FOUND && has_all_lists(observer);
-    return is_current(observer, &vm) && judge_vm(key->kind, &vm.info, &unused) == ALERT_WELL;
+    return is_current(observer, &vm) &&
+           judge_vm(observer->pool, key->kind, &vm.info, &unused) == ALERT_WELL;
 }
 
 struct alert_view node_observe(struct node_observer *observer)
