@@ -46,12 +46,14 @@ static void describe(struct alert_trouble *trouble, const char *note, const char
                      int64_t unix_ms, struct ppn_wall now)
 {
     char age[ALERT_SPAN_TEXT], last[96] = "";
+    size_t size = strlen(note);
+    const char *gap = size > 0 && strchr(".?", note[size - 1]) != NULL ? " " : ". ";
     if (unix_ms > 0) {
         alert_span_text(now.unix_ms - unix_ms, age);
         (void)snprintf(last, sizeof(last), "The last %s is %s old. ", what, age);
     }
     (void)snprintf(trouble->text, sizeof(trouble->text), "%.*s%s%sTo see more: ppn show %s",
-                   PPN_PROTECTION_NOTE_MAX, note, note[0] != '\0' ? ". " : "", last, trouble->name);
+                   PPN_PROTECTION_NOTE_MAX, note, size > 0 ? gap : "", last, trouble->name);
 }
 
 static enum alert_verdict judge_copy(const struct ppn_protection *asked,
