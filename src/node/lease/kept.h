@@ -5,6 +5,8 @@
 
 #include "node/lease/side.h"
 
+enum { NODE_KEPT_MAX = 8192 }; /* PPN_VMS_MAX of them for one owner */
+
 struct node_kept {
     struct node_lease_side *side;
     struct node_kept_term *first;

@@ -10,43 +10,13 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/vm.h"
+#include "node/lease/config.h"
 #include "os/os_loop.h"
 
 struct node_leases;
-struct node_own_vms;
-struct node_ownership;
-struct node_peers;
-struct node_pool;
 struct wire_peer_frame;
 
-enum {
-    NODE_KEPT_MAX = 8192, /* terms of others; PPN_VMS_MAX of one owner */
-    NODE_LEAVE_S = 5
-};
-
-struct node_leases_hooks {
-    void *context;
-    /* For a VM of this node: the member that has a current copy. False: none has. */
-    bool (*holder)(void *context, const struct ppn_request_id *vm, struct ppn_node_id *holder);
-    /* Whether a move of this VM is under way. */
-    bool (*moves)(void *context, const struct ppn_request_id *vm);
-    /* Whether this node could start its copy from that owner and epoch now. */
-    enum ppn_error (*can_take)(void *context, const struct ppn_request_id *vm,
-                               const struct ppn_node_id *owner, uint64_t epoch,
-                               struct ppn_failure *failure);
-    /* Begins that. If it fails later: node_leases_not_taken. */
-    enum ppn_error (*take)(void *context, const struct ppn_request_id *vm, uint64_t epoch,
-                           struct ppn_failure *failure);
-};
-
-struct node_leases_config {
-    const struct node_pool *pool;
-    struct node_peers *peers;
-    struct node_own_vms *own_vms;
-    struct node_ownership *ownership;
-    bool virtual_machine; /* this machine is one */
-    struct node_leases_hooks hooks;
-};
+enum { NODE_LEAVE_S = 5 };
 
 /* Before the loop runs: a stored term keeps its VM from starting. No hook is called from inside. */
 enum ppn_error node_leases_open(const struct node_leases_config *config,

@@ -4,8 +4,10 @@
 /* What the owner's side (owned.c) and the keeper's side (kept.c) share: their rows in the store,
  * their messages, and what they ask about the pool. */
 
+#include "base/vm.h"
 #include "lease/lease.h"
-#include "node/lease/leases.h"
+#include "node/lease/config.h"
+#include "os/os_loop.h"
 
 struct node_lease_side {
     struct node_leases_config config;

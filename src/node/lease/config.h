@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What leases need from the rest of the daemon. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/id.h"
+
+struct node_own_vms;
+struct node_ownership;
+struct node_peers;
+struct node_pool;
+
+struct node_leases_hooks {
+    void *context;
+    /* For a VM of this node: the member that has a current copy. False: none has. */
+    bool (*holder)(void *context, const struct ppn_request_id *vm, struct ppn_node_id *holder);
+    /* Whether a move of this VM is under way. */
+    bool (*moves)(void *context, const struct ppn_request_id *vm);
+    /* Whether this node could start its copy from that owner and epoch now. */
+    enum ppn_error (*can_take)(void *context, const struct ppn_request_id *vm,
+                               const struct ppn_node_id *owner, uint64_t epoch,
+                               struct ppn_failure *failure);
+    /* Begins that. If it fails later: node_leases_not_taken. */
+    enum ppn_error (*take)(void *context, const struct ppn_request_id *vm, uint64_t epoch,
+                           struct ppn_failure *failure);
+};
+
+struct node_leases_config {
+    const struct node_pool *pool;
+    struct node_peers *peers;
+    struct node_own_vms *own_vms;
+    struct node_ownership *ownership;
+    bool virtual_machine; /* this machine is one */
+    struct node_leases_hooks hooks;
+};
