@@ -15,12 +15,12 @@ takeover_once() { # WORK-FOLDER PROGRAM-FOLDER DATA-MIB -> ms
     local pids started disks
     lab up --nodes 3 --kvm none --bin "$2" >/dev/null 2>&1 || { echo "bench: the lab did not come up" >&2; return 1; }
     on n1 ppn image add "$1/halt.raw" --name halt >/dev/null 2>&1 &&
-        on n1 ppn run halt --memory 32M --disk $(($3 * 4))M --allow-emulation --name web --node n1 --copy-on n2 \
-            --restart-elsewhere >/dev/null 2>&1 && on n1 ppn kill web >/dev/null &&
+        on n1 ppn run halt --memory 32M --disk $(($3 * 4))M --allow-emulation --name web --node n1 --no-copy \
+            >/dev/null 2>&1 && on n1 ppn kill web >/dev/null &&
         takeover_wait n1 web '.state == "stopped"' || return 1
     disks=("/run/ppn-lab/$PPN_LAB_NAME"/nodes/n1/state/vms/*/disk.qcow2)
     qemu-io -c "write -P 7 1M $3M" "${disks[0]}" >/dev/null && on n1 ppn start web >/dev/null &&
-        on n1 ppn protect web >/dev/null && takeover_wait n1 web .has_keepers || return 1
+        on n1 ppn protect web --on n2 --restart-elsewhere >/dev/null && takeover_wait n1 web .has_keepers || return 1
     mapfile -t pids < <(ip netns pids "ppn-$PPN_LAB_NAME-n1")
     started=$(now_ms)
     kill -KILL "${pids[@]}"
