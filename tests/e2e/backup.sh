@@ -17,7 +17,7 @@ backup_end() {
 }
 trap 'backup_end; counter_end; leave' EXIT
 mount --bind --make-shared "$work/media" "$work/media" || fail "no mount"
-plug_usb() { mount -t tmpfs -o "size=${1:-1g}" none "$usb" || fail "no tmpfs"; }
+plug_usb() { mount -t tmpfs -o size=1g none "$usb" || fail "no tmpfs"; }
 
 says() { grep -qE -- "$1" <<<"$said" || fail "ppn does not say \"$1\": $said"; }
 # From the page that the last command printed.
@@ -58,7 +58,8 @@ staged() {
     find "$lab_folder"/nodes/*/state/vms -type f -name '*backup-*' 2>/dev/null
 }
 has_nothing_staged() { [ -z "$(staged)" ]; }
-nothing_is_staged() { within "${1:-60}" has_nothing_staged || fail "left behind: $(staged)"; }
+# A source keeps its increment for two minutes if the word of the runner is lost.
+nothing_is_staged() { within 150 has_nothing_staged || fail "left behind: $(staged)"; }
 # No log, task or list has the text in FILE.
 keeps_secret() { # FILE
     local node
