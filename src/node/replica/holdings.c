@@ -183,26 +183,26 @@ bool node_holdings_owner(const struct node_held *held, struct node_member *owner
     const struct ppn_ownership_record *record = node_owner_of(pool, &held->vm);
     struct node_vm listed;
     if (record != NULL)
-        return record->ended_unix_ms == 0 && node_member_now(pool, &record->node, owner);
+        return record->kind != PPN_OWNERSHIP_LOST && node_member_now(pool, &record->node, owner);
     if (node_vm_by_id(held->parts->directory, &held->vm, &listed) == PPN_OK &&
         node_vm_trusted(pool, &listed))
         return node_member_by_id(pool, &listed.node, owner);
     return node_member_now(pool, &held->source, owner);
 }
 
-/* NULL: it stays. After a claim the copy may be newer than the VM. */
+/* NULL: it stays. After a claim the copy may be newer than the VM. And a node also ends the record
+ * of a VM whose folder it has lost, so only its DROP says that a person removed the VM. */
 static const char *why_needless(const struct node_held *held, bool has_owner)
 {
     const struct node_replica_parts *parts = held->parts;
     const struct ppn_ownership_record *record = node_owner_of(parts->pool, &held->vm);
     struct vm_replica_status status = vm_replica_status(vm_replica_find(held->store, &held->vm));
     struct ppn_vm_info here;
-    if (status.state == VM_REPLICA_EMPTY && !has_owner)
+    bool ended = record != NULL && record->ended_unix_ms != 0;
+    if (status.state == VM_REPLICA_EMPTY && (!has_owner || ended))
         return "it was never finished";
-    if (record == NULL || record->kind == PPN_OWNERSHIP_LOST)
+    if (record == NULL || ended)
         return NULL;
-    if (record->ended_unix_ms != 0)
-        return "its VM was deleted";
     if (record->kind != PPN_OWNERSHIP_CLAIM && vm_host_find(parts->host, &held->vm, &here) &&
         ppn_vm_epoch(&here.ownership) == record->epoch && here.status.state != PPN_VM_DAMAGED &&
         node_member_was(parts->pool, &parts->pool->identity.id, &record->node))

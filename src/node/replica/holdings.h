@@ -26,5 +26,5 @@ void node_holdings_order(struct node_holdings *holdings, const struct ppn_node_i
                          const struct wire_replica *message);
 /* Looks at all copies soon. */
 void node_holdings_touch(struct node_holdings *holdings);
-/* The member that has the VM, as far as this node knows. False: nobody has. */
+/* The member that has the VM or had it last, as far as this node knows. False: nobody has. */
 bool node_holdings_owner(const struct node_held *held, struct node_member *owner);
