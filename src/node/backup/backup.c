@@ -9,8 +9,8 @@
 
 #include "base/features.h"
 #include "base/log.h"
-#include "node/backup/backup_internal.h"
 #include "node/backup/backup_link.h"
+#include "node/backup/flow.h"
 #include "node/transfer/transfer.h"
 #include "node/vms/directory.h"
 #include "os/os_clock.h"

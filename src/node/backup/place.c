@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/features.h"
-#include "node/backup/backup_internal.h"
+#include "node/backup/flow.h"
 #include "node/backup/restic.h"
 #include "node/pool/shared_settings.h"
 
