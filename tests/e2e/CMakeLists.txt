@@ -59,8 +59,8 @@ ppn_check(long_admission COMMAND ppn-admission-property --dags 100000 --mutants 
 ppn_check(long_fuzz COMMAND ${PROJECT_SOURCE_DIR}/tools/fuzz TIMEOUT 7200)
 set_property(TEST long_outages long_asleep long_admission long_fuzz APPEND PROPERTY LABELS long)
 
-foreach(first RANGE 0 80 20)
-    system_test(long_takeover-faults_${first} long/takeover-faults 3600 PPN_FIRST_ROUND=${first} PPN_ROUNDS=20)
+foreach(first RANGE 0 90 10)
+    system_test(long_takeover-faults_${first} long/takeover-faults 3600 PPN_FIRST_ROUND=${first} PPN_ROUNDS=10)
     set_property(TEST long_takeover-faults_${first} APPEND PROPERTY LABELS long)
 endforeach()
 
