@@ -340,7 +340,7 @@ static struct replica_action next_for_strays(struct replica_source *source, int6
         place->round = --source->probes;
         return send(source, &place->node, REPLICA_PROBE, place->round, 0);
     }
-    return (struct replica_action){REPLICA_SOURCE_NOTHING};
+    return (struct replica_action){.work = REPLICA_SOURCE_NOTHING};
 }
 
 /* A round begins so early that the copy is not older than `every_ms` when it ends. */
@@ -357,7 +357,7 @@ static struct replica_action repeat(struct replica_source *source, int64_t now_m
     if (now_ms - source->heard_ms >= (int64_t)REPLICA_SILENCE_S * 1000)
         note_trouble(source, REPLICA_SILENT, source->heard_ms);
     if (now_ms < source->repeat_ms)
-        return (struct replica_action){REPLICA_SOURCE_NOTHING};
+        return (struct replica_action){.work = REPLICA_SOURCE_NOTHING};
     source->repeat_ms = now_ms + REPLICA_REPEAT_MS;
     if (source->phase == REPLICA_ASKING)
         return send(source, &source->holder, REPLICA_ASK, source->round, 0);
@@ -378,10 +378,10 @@ static struct replica_action next_for_holder(struct replica_source *source, int6
     if (source->work == REPLICA_SOURCE_FETCH && !source->unwanted)
         return repeat(source, now_ms);
     if (source->work != REPLICA_SOURCE_NOTHING || ppn_node_id_is_zero(&source->holder))
-        return (struct replica_action){REPLICA_SOURCE_NOTHING};
+        return (struct replica_action){.work = REPLICA_SOURCE_NOTHING};
     if (source->phase == REPLICA_RESTING) {
         if (!is_due(source, now_ms))
-            return (struct replica_action){REPLICA_SOURCE_NOTHING};
+            return (struct replica_action){.work = REPLICA_SOURCE_NOTHING};
         source->round++;
         source->hurry = false;
         enter(source, REPLICA_ASKING, now_ms);
