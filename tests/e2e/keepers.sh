@@ -10,7 +10,13 @@ pids_named() { # NODE NAME
 }
 guest_pid() { pids_named "$1" qemu-system-x86; }
 stands() { grep -qs '^State:.T' "/proc/$(guest_pid "$1")/status"; } # NODE
-runs_on() { [ -n "$(guest_pid "$1")" ] && ! stands "$1"; }
+# One look at the process, which may be dying: it is then not stopped any more, but has SIGKILL (0x100) pending.
+runs_on() { # NODE
+    local pid status
+    pid=$(guest_pid "$1")
+    [ -n "$pid" ] && status=$(cat "/proc/$pid/status" 2>/dev/null) &&
+        ! grep -qE '^State:.[TZX]|^ShdPnd:.*[13579bdf]..$' <<<"$status"
+}
 has_no_guest() { [ -z "$(guest_pid "$1")" ]; }
 has_no_fence() { [ -z "$(pids_named "$1" ppn-fence)" ]; }
 web() { vm_field "$1" web "$2"; } # FROM FIELD
@@ -27,16 +33,18 @@ kept_on() { # NODE
         sed -n 's/.*event=vm-keepers step=armed .*holder=\([^ ]*\) witness=\([^ ]*\).*/\1 \2/p' | tail -n 1)
 }
 
+old_console_size() { stat -L -c %s "/proc/self/fd/$old_console"; }
 owner_stands_or_holder_runs() { ! runs_on "$owner" || ! has_no_guest "$holder"; }
 # The owner has just been struck. Its guest stands before the holder's starts, and never goes on.
 is_taken_over() {
-    local console size
+    local console
     console=$lab_folder/nodes/$owner/state/vms/$(web "$holder" id)/console.log
     within 60 owner_stands_or_holder_runs || fail "the guest on $owner is not frozen"
     ! runs_on "$owner" || fail "two copies run"
-    size=$(stat -c %s "$console")
+    exec {old_console}<"$console"
+    old_size=$(old_console_size)
     within 90 runs_on "$holder" || late "web does not start on $holder"
-    ! runs_on "$owner" && [ "$(stat -c %s "$console")" = "$size" ] || fail "the old guest has gone on"
+    ! runs_on "$owner" && [ "$(old_console_size)" = "$old_size" ] || fail "the old guest has gone on"
 }
 is_gone_and_never_runs() { # NODE
     ! runs_on "$1" || record_failure "the old guest on $1 runs again"
@@ -48,6 +56,10 @@ has_given_way() { # NODE
     within 90 is_gone_and_never_runs "$1" || late "$1 keeps its old guest"
     within 90 has_it_in_trash "$1" || late "the old disk is not in the trash of $1: $(on "$1" ppn trash)"
     has_no_guest "$1" || fail "$1 has started its old disk"
+    [ -n "${old_console-}" ] || return 0
+    [ "$(old_console_size)" = "$old_size" ] || fail "the old guest has written since it was frozen"
+    exec {old_console}<&-
+    unset old_console
 }
 # Updates the copy, and notes the lines that it must have from now on.
 note_copied_lines() {
