@@ -52,6 +52,7 @@ static const struct {
     {"invalid data returned", PPN_ERROR_CORRUPT},
     {"not found in ", PPN_ERROR_CORRUPT},
     {"is damaged", PPN_ERROR_CORRUPT},
+    {"unknown blob", PPN_ERROR_CORRUPT},
     {"<data/", PPN_ERROR_CORRUPT},
 };
 
