@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/limits.h"
+#include "base/name.h"
 
 enum { PPN_PROTECTION_NOTE_MAX = 119 };
 
@@ -37,9 +37,9 @@ struct ppn_protection_status {
     char copy_node[PPN_NAME_MAX + 1];
     int64_t copy_unix_ms; /* the copy has all that the guest wrote before this */
     char copy_note[PPN_PROTECTION_NOTE_MAX + 1];
-    bool automatic;         /* it has keepers, so it starts from its copy without a person */
+    bool automatic; /* it has keepers, so it starts from its copy without a person */
     char keeper_note[PPN_PROTECTION_NOTE_MAX + 1];
-    int64_t backup_unix_ms; /* the data of the newest complete backup */
+    int64_t backup_unix_ms;             /* the data of the newest complete backup */
     char backup_node[PPN_NAME_MAX + 1]; /* the only machine that reaches that backup, or "" */
     char backup_note[PPN_PROTECTION_NOTE_MAX + 1];
     int64_t proof_unix_ms; /* when a backup last booted */
