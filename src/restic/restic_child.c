@@ -23,6 +23,8 @@ enum {
     OPTIONS_MAX = 8,
     VARIABLES_MAX = 16,
     VARIABLE_MAX = 1024,
+    SSH_LOG_PATH = 32,
+    SSH_LOG_MAX = 8192,
     WORDS_MAX = 110
 };
 
@@ -91,11 +93,20 @@ static void pick_words(const struct restic_place *place, const char *all,
     words[length] = '\0';
 }
 
-static enum ppn_error explain(struct restic_job *job, const struct os_child_result *result)
+/* restic 0.14 sometimes loses the last words of ssh, so ssh writes them into a file. */
+static void ssh_log_path(const char *up, char path[static SSH_LOG_PATH])
+{
+    (void)snprintf(path, SSH_LOG_PATH, "%stmp/ssh.%d", up, (int)getpid());
+}
+
+static enum ppn_error explain(struct restic_job *job, const struct os_child_result *result,
+                              const char *ssh_words)
 {
     struct ppn_failure *failure = &job->failure;
     const char *place = job->place.location.text;
     const char *all = result->err.size > 0 ? (const char *)result->err.data : result->text;
+    if (judge(ssh_words) != PPN_ERROR_IO)
+        all = ssh_words;
     enum ppn_error error = judge(all);
     char words[WORDS_MAX + 1];
     pick_words(&job->place, all, words);
@@ -170,20 +181,23 @@ static void fill_environment(const struct restic_place *place, struct environmen
 static void ssh_command(const struct restic_location *location, const char *up,
                         char option[static VARIABLE_MAX])
 {
+    char log[SSH_LOG_PATH];
+    ssh_log_path(up, log);
     (void)snprintf(option, VARIABLE_MAX,
-                   "--option=sftp.command=ssh -F none -i %sssh-key -oIdentitiesOnly=yes "
+                   "--option=sftp.command=ssh -F none -E %s -i %sssh-key -oIdentitiesOnly=yes "
                    "-oBatchMode=yes -oUserKnownHostsFile=%sknown-hosts -oGlobalKnownHostsFile=none "
                    "-oHostKeyAlias=server -oStrictHostKeyChecking=yes -oUpdateHostKeys=no "
                    "-oConnectTimeout=20 -oServerAliveInterval=15 -oServerAliveCountMax=8 "
                    "-p %u -l %s %s -s sftp",
-                   up, up, (unsigned)location->port, location->user, location->host);
+                   log, up, up, (unsigned)location->port, location->user, location->host);
 }
 
 static enum ppn_error run_once(struct restic_job *job, const struct restic_call *call,
                                struct os_child_result *result)
 {
     struct environment environment = {0};
-    char ssh[VARIABLE_MAX];
+    const char *up = call->in_tree ? "../../" : "";
+    char ssh[VARIABLE_MAX], log[SSH_LOG_PATH], ssh_words[SSH_LOG_MAX];
     size_t count = 0, used = 0;
     while (call->arguments[count] != NULL)
         count++;
@@ -193,7 +207,7 @@ static enum ppn_error run_once(struct restic_job *job, const struct restic_call 
     argv[used++] = "restic";
     argv[used++] = job->folder >= 0 ? "--no-cache" : "--cache-dir=" RESTIC_WORK "/cache";
     if (job->place.location.kind == RESTIC_SFTP) {
-        ssh_command(&job->place.location, call->in_tree ? "../../" : "", ssh);
+        ssh_command(&job->place.location, up, ssh);
         argv[used++] = ssh;
     }
     memcpy((void *)(argv + used), (const void *)call->arguments, count * sizeof(*argv));
@@ -209,11 +223,15 @@ static enum ppn_error run_once(struct restic_job *job, const struct restic_call 
         .timeout = ppn_seconds(call->patience == RESTIC_QUICK ? QUICK_S : LONG_S)};
     enum ppn_error error = os_child_run_sync(&child, result, &job->failure);
     free((void *)argv);
+    ssh_log_path(up, log);
+    if (os_file_read_text(log, ssh_words, sizeof(ssh_words)) != PPN_OK)
+        ssh_words[0] = '\0';
+    (void)unlink(log);
     if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)
         return error;
     if (error != PPN_OK)
         result->error = error;
-    error = os_child_ok(result) ? PPN_OK : explain(job, result);
+    error = os_child_ok(result) ? PPN_OK : explain(job, result, ssh_words);
     if (error != PPN_OK)
         os_child_result_free(result);
     return error;
