@@ -171,6 +171,7 @@ paths:
                   unknown: { type: string, description: why the lists may be incomplete }
                   vms:
                     type: array
+                    description: its own, and those of a machine that is down whose copy it has
                     items:
                       type: object
                       required: [id, name, fate, node, blocks, text, fix]

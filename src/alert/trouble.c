@@ -43,7 +43,7 @@ void alert_span_text(int64_t ms, char text[static ALERT_SPAN_TEXT])
 }
 
 static void describe(struct alert_trouble *trouble, const char *note, const char *what,
-                     int64_t unix_ms, struct ppn_wall now)
+                     const char *command, int64_t unix_ms, struct ppn_wall now)
 {
     char age[ALERT_SPAN_TEXT], last[96] = "";
     size_t size = strlen(note);
@@ -52,8 +52,9 @@ static void describe(struct alert_trouble *trouble, const char *note, const char
         alert_span_text(now.unix_ms - unix_ms, age);
         (void)snprintf(last, sizeof(last), "The last %s is %s old. ", what, age);
     }
-    (void)snprintf(trouble->text, sizeof(trouble->text), "%.*s%s%sTo see more: ppn show %s",
-                   PPN_PROTECTION_NOTE_MAX, note, size > 0 ? gap : "", last, trouble->name);
+    (void)snprintf(trouble->text, sizeof(trouble->text), "%.*s%s%sTo see more: ppn %s %s",
+                   PPN_PROTECTION_NOTE_MAX, note, size > 0 ? gap : "", last, command,
+                   trouble->name);
 }
 
 static enum alert_verdict judge_copy(const struct ppn_protection *asked,
@@ -68,7 +69,7 @@ static enum alert_verdict judge_copy(const struct ppn_protection *asked,
     trouble->level = state == PPN_COPY_BEHIND    ? ALERT_COPY_OLD
                      : state == PPN_COPY_DAMAGED ? ALERT_COPY_DAMAGED
                                                  : ALERT_COPY_MISSING;
-    describe(trouble, status->copy_note, "copy",
+    describe(trouble, status->copy_note, "copy", "show",
              state == PPN_COPY_BEHIND ? status->copy_unix_ms : 0, now);
     return ALERT_TROUBLE;
 }
@@ -85,7 +86,7 @@ enum alert_verdict alert_judge_vm(enum alert_kind kind, const struct ppn_protect
     if (note[0] == '\0')
         return ALERT_WELL;
     trouble->level = 1;
-    describe(trouble, note, backup ? "good backup" : "good proof",
+    describe(trouble, note, backup ? "good backup" : "good proof", "backups",
              backup ? status->backup_unix_ms : status->proof_unix_ms, now);
     return ALERT_TROUBLE;
 }

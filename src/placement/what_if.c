@@ -186,7 +186,10 @@ static void say_how_to_copy(const struct loss *c, const struct what_if_vm *vm,
 {
     const struct ppn_protection_status *status = &vm->info->status.protection;
     const char *name = vm->info->config.name;
-    if (c->pool->node_count == 1)
+    if (vm->node != c->lost)
+        say(fix, "its machine is down; switch that on, or: ppn takeover %s",
+            c->pool->nodes[vm->node].name);
+    else if (c->pool->node_count == 1)
         say(fix, "add a second machine: sudo ppn enroll USER@HOST");
     else if (vm->info->partial)
         say(fix, "upgrade %s, then: ppn protect %s", c->name, name);
@@ -219,6 +222,14 @@ static void without_copy(struct loss *c, const struct what_if_vm *vm)
         say(e->text, "%s would have only its backup, with data %s old", vm->info->config.name,
             age_text(e->data_age_ms, age));
     }
+}
+
+/* The VM's machine is down already, so its copy is all that the pool has of it. */
+static bool has_only_this_copy(const struct loss *c, const struct what_if_vm *vm)
+{
+    const struct placement_node *nodes = c->pool->nodes;
+    return vm->copy_node == c->lost && nodes[c->lost].state <= PLACEMENT_STATE_SUSPECT &&
+           vm->node != WHAT_IF_NOWHERE && nodes[vm->node].state > PLACEMENT_STATE_SUSPECT;
 }
 
 /* ---- the pool ---- */
@@ -296,7 +307,7 @@ static void judge_stores(struct loss *c)
 {
     uint32_t copies = 0, backups = 0;
     for (uint32_t i = 0; i < c->pool->vm_count; i++) {
-        copies += c->pool->vms[i].copy_node == c->lost;
+        copies += c->pool->vms[i].copy_node == c->lost && !has_only_this_copy(c, &c->pool->vms[i]);
         backups += c->pool->vms[i].backup_node == c->lost;
     }
     if (copies > 0)
@@ -319,7 +330,7 @@ uint32_t what_if(const struct what_if_pool *pool, uint32_t lost, struct what_if_
     for (const struct what_if_vm *vm = pool->vms; vm < pool->vms + pool->vm_count; vm++) {
         if (vm->node == lost && has_copy(&c, vm))
             from_copy(&c, vm);
-        else if (vm->node == lost)
+        else if (vm->node == lost || has_only_this_copy(&c, vm))
             without_copy(&c, vm);
     }
     judge_roles(&c);

@@ -37,7 +37,7 @@ struct what_if_pool {
 };
 
 enum what_if_kind {
-    /* of a VM of that machine */
+    /* of a VM of that machine, or of a machine that is down and has its copy there */
     WHAT_IF_RESTARTS, /* by its keepers */
     WHAT_IF_TAKEOVER,
     WHAT_IF_NO_ROOM,     /* it has a copy that cannot start where it is */

@@ -394,6 +394,27 @@ static void name_asked_for(const json_t *vms, const char *node)
         (void)fprintf(stderr, "\n");
 }
 
+/* They leave all lists with their machine, so this is the last time that they are named here. */
+static void name_copied(const json_t *vms, const char *node)
+{
+    size_t index;
+    json_t *vm;
+    bool any = false;
+    json_array_foreach(vms, index, vm)
+    {
+        if (strcmp(cli_text(vm, "node"), node) != 0 || cli_text(vm, "copy_node")[0] == '\0')
+            continue;
+        if (!any)
+            (void)fprintf(stderr,
+                          "Once %s is off, \"ppn takeover %s\" starts these VMs from their copies:",
+                          node, node);
+        (void)fprintf(stderr, " %s", cli_text(vm, "name"));
+        any = true;
+    }
+    if (any)
+        (void)fprintf(stderr, "\n");
+}
+
 void cli_warn_unseen(struct cli *cli, const char *who)
 {
     char node[CLI_TEXT_MAX];
@@ -428,6 +449,7 @@ int cli_settle_vms(struct cli *cli, const char *who, const char *how)
     const json_t *vms = json_object_get(answer, "vms");
     json_array_foreach(vms, index, vm) any = any || runs_there(vm, node);
     name_asked_for(vms, node);
+    name_copied(vms, node);
     if (!all)
         (void)fprintf(stderr,
                       "Ports that were published from %s will close, but count again for a "

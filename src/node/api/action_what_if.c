@@ -8,6 +8,8 @@
 #include "node/api/action.h"
 #include "node/api/serve_internal.h"
 #include "node/api/views.h"
+#include "node/takeover/takeover.h"
+#include "node/takeover/takeover_orphans.h"
 #include "node/vms/directory.h"
 #include "node/vms/spawn/placement_view.h"
 #include "os/os_clock.h"
@@ -129,6 +131,14 @@ static bool is_down(const struct placement_node *node)
     return node->state > PLACEMENT_STATE_SUSPECT;
 }
 
+/* A list whose digest is the announced one is never asked for, and is as good as an answer. */
+static bool has_list(const struct survey *s, const struct ppn_node_id *id)
+{
+    static const struct ppn_request_id no_vm;
+    return node_directory_confirm(s->flows->directory, id) ||
+           node_directory_lacks(s->flows->directory, id, &no_vm);
+}
+
 /* Why this node cannot know the answer, or NULL. */
 static const char *blindness(const struct survey *s)
 {
@@ -139,12 +149,13 @@ static const char *blindness(const struct survey *s)
         return "this machine sees only its own VMs; ask on one with the right `operate`";
     for (uint32_t i = 0; i < s->pool.node_count; i++) {
         const struct ppn_node_id *id = &s->nodes[i].id;
-        if (is_down(&s->nodes[i]) && node_member_may_hear(pool, id) && !node_settled(pool))
+        if (is_down(&s->nodes[i]) && !node_settled(pool) &&
+            (pool->gossip == NULL || node_member_may_hear(pool, id)))
             return "this machine has just started";
         if (node_directory_newer(s->flows->directory, id))
             return "a machine runs a newer version; upgrade this one";
         if (!ppn_node_id_equal(id, &pool->identity.id) && !is_down(&s->nodes[i]) &&
-            !node_directory_confirm(s->flows->directory, id))
+            !has_list(s, id))
             return "a machine has not listed its VMs yet";
     }
     return NULL;
@@ -213,6 +224,44 @@ static int weight(const struct placement_node *node, const struct what_if_effect
     return effect->kind == WHAT_IF_LOST ? 3 : effect->vm != NULL ? 2 : 1;
 }
 
+/* Silence proves nothing: the machine may run behind a broken network, or this one is cut off. */
+static json_t *silence_json(const struct survey *s, const char *name)
+{
+    uint32_t heard = 0;
+    for (uint32_t i = 0; i < s->pool.node_count; i++)
+        heard += !is_down(&s->nodes[i]);
+    return json_pack(
+        "{so so}", "sentence", json_sprintf("%s does not answer, and neither do its VMs.", name),
+        "fix",
+        json_sprintf("%sswitch %s on, or if it is dead: ppn takeover %s",
+                     heard == 1 ? "check this machine's network: it reaches no other. Then " : "",
+                     name, name));
+}
+
+/* VMs of a revoked machine are in no list; only the holders of their copies know them. */
+static json_t *revoked_json(const struct survey *s)
+{
+    struct node_orphans orphans[NODE_ORPHANS_MAX];
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const struct node_flows *flows = s->flows;
+    uint32_t count = flows->takeovers != NULL
+                         ? node_takeover_orphans(node_takeovers_parts(flows->takeovers), orphans)
+                         : 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (index_of(s, &orphans[i].node) != WHAT_IF_NOWHERE)
+            continue;
+        return json_pack(
+            "{sb so so}", "safe", false, "sentence",
+            json_sprintf(
+                "You cannot lose %s: it has the only copy of %s, whose machine is revoked.",
+                flows->pool->name, orphans[i].first),
+            "fix",
+            json_sprintf("ppn takeover %s",
+                         node_member_name(flows->pool, &orphans[i].node, scratch)));
+    }
+    return NULL;
+}
+
 /* Returns the weight of the machine's worst effect, and its row in *row. */
 static int judge(struct survey *s, uint32_t index, json_t **row)
 {
@@ -228,14 +277,13 @@ static int judge(struct survey *s, uint32_t index, json_t **row)
     *row = json_pack("{ss sb}", "node", node->name, "safe", worst == NULL);
     if (worst == NULL)
         return 0;
-    bool down = worst->vm != NULL && is_down(node);
-    json_t *sentence = down ? json_sprintf("%s is down, and its VMs are not running.", node->name)
-                            : json_sprintf("You cannot lose %s: %s%s.", node->name, worst->text,
-                                           more > 0 ? ", and there is more" : "");
-    json_t *fix =
-        down ? json_sprintf("switch it on, or see what comes back: ppn takeover %s", node->name)
-             : json_string(worst->fix);
-    (void)json_object_update_new(*row, json_pack("{so so}", "sentence", sentence, "fix", fix));
+    (void)json_object_update_new(
+        *row, worst->vm != NULL && is_down(node)
+                  ? silence_json(s, node->name)
+                  : json_pack("{so ss}", "sentence",
+                              json_sprintf("You cannot lose %s: %s%s.", node->name, worst->text,
+                                           more > 0 ? ", and there is more" : ""),
+                              "fix", worst->fix));
     return weight(node, worst);
 }
 
@@ -255,6 +303,8 @@ static json_t *pool_json(struct survey *s)
                                "You can lose any one machine.", "fix", "", "nodes", rows);
     if (worst != NULL)
         (void)json_object_update(answer, worst);
+    else if (blind == NULL)
+        (void)json_object_update_new(answer, revoked_json(s));
     if (blind != NULL)
         (void)json_object_update_new(
             answer,

@@ -109,6 +109,7 @@ Test(trouble, follows_the_status_of_a_vm)
     strcpy(status.proof_note, "it did not boot");
     cr_expect_eq(alert_judge_vm(ALERT_BACKUP, &asked, &status, now, &trouble), ALERT_WELL);
     cr_expect_eq(alert_judge_vm(ALERT_PROOF, &asked, &status, now, &trouble), ALERT_TROUBLE);
+    cr_expect_str_eq(trouble.text, "it did not boot. To see more: ppn backups web");
 }
 
 Test(trouble, a_disk_at_the_limit_does_not_flap)

@@ -71,6 +71,16 @@ Test(what_if, only_a_whole_copy_on_a_living_machine_counts)
     expect(0, WHAT_IF_LOST, true);
 }
 
+Test(what_if, the_holder_of_a_dead_machines_copy_cannot_be_lost)
+{
+    (void)add_vm(GIB, 0);
+    vms[0].node = 1;
+    expect(0, WHAT_IF_COPIES, false);
+    machines.nodes[1].state = PLACEMENT_STATE_DEAD;
+    cr_assert_not_null(strstr(expect(0, WHAT_IF_LOST, true)->fix, "ppn takeover n2"));
+    cr_assert_eq(what_if(&view, 0, effects, EFFECTS), 1);
+}
+
 Test(what_if, a_backup_counts_unless_it_goes_with_the_machine)
 {
     add_vm(GIB, WHAT_IF_NOWHERE)->backup_unix_ms = NOW_MS - 5 * 3600 * 1000;
