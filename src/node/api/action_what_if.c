@@ -233,7 +233,7 @@ static json_t *silence_json(const struct survey *s, const char *name)
     return json_pack(
         "{so so}", "sentence", json_sprintf("%s does not answer, and neither do its VMs.", name),
         "fix",
-        json_sprintf("%sswitch %s on, or if it is dead: ppn takeover %s",
+        json_sprintf("%sswitch %s on, or see what comes back: ppn takeover %s",
                      heard == 1 ? "check this machine's network: it reaches no other. Then " : "",
                      name, name));
 }
