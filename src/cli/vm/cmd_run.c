@@ -237,7 +237,8 @@ static int run(struct cli *cli, struct run_request *ask)
         if (!cli->json)
             tell_vm(cli, running.vm);
         tell_disk(cli, ask, running.vm);
-        cli_protect_tell_new(cli, ask->body, running.vm);
+        if (!cli->json)
+            cli_protect_tell_new(cli, ask->body, running.vm);
         int code = publish(cli, ask, running.vm);
         int guest = check_guest(cli, ask, running.vm);
         if (cli->terminal && !cli->json)
