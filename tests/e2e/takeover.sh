@@ -26,11 +26,12 @@ launches() { lab logs "$1" | grep -c "event=vm name=$2 state=starting"; } # NODE
 
 # Reads the plan. $work/promised gets the writes that its age promises.
 note_promise() { # FROM DEAD NAME
-    local id age_ms
+    local id age_ms asked_ms
+    asked_ms=$(now_ms) # the age is that of some moment during the command
     outside "$1" takeover "$2" "$3" --dry-run --json >"$work/plan" 2>"$work/said" || fail "no plan: $(cat "$work/plan" "$work/said")"
     read -r id age_ms < <(jq -r '.vms[0] | select(.problem == "") | "\(.id) \(.data_age_ms)"' "$work/plan") ||
         fail "the plan: $(cat "$work/plan")"
-    awk -v until=$(($(now_ms) - age_ms)) '$1 <= until { sub(/^[0-9]+ /, ""); print }' "$work/acknowledged/$id.times" |
+    awk -v until=$((asked_ms - age_ms)) '$1 <= until { sub(/^[0-9]+ /, ""); print }' "$work/acknowledged/$id.times" |
         { grep -vxFf "$work/given-up" || true; } >"$work/promised"
     cp "$work/acknowledged/$id" "$work/before"
 }
