@@ -443,6 +443,13 @@ static void check_vms(struct doctor *doctor, const json_t *vms)
                  cli_text(vm, "node"), cli_text(vm, "copy_node"));
             continue;
         }
+        if (strncmp(reason, "frozen", strlen("frozen")) == 0) {
+            find(doctor, PROBLEM, "vm",
+                 "switch one of those machines on, or repair the network. Only if the machine "
+                 "with its copy is off: ppn thaw VM",
+                 "VM %s on %s is %s", cli_text(vm, "name"), cli_text(vm, "node"), reason);
+            continue;
+        }
         for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
             bool well = strcmp(state, "running") == 0 &&
                         (reason[0] == '\0' || strcmp(reason, problem) == 0);
