@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,6 +14,33 @@
 #include "os/os_process.h"
 
 enum { FIRST_PERSON = 1000, LAST_PERSON = 59999, DEPTH_MAX = 2 };
+
+#define WRITABLE "ppn-node may write only to disks below /media, /mnt and /srv"
+
+/* The service's /tmp and /var/tmp are mounts of folders that systemd deletes when it stops. */
+static bool is_in_private_tmp(int fd)
+{
+    struct statx about;
+    if (statx(fd, "", AT_EMPTY_PATH, STATX_MNT_ID, &about) != 0)
+        return false;
+    FILE *mounts = fopen("/proc/self/mountinfo", "re");
+    char *line = NULL;
+    size_t capacity = 0;
+    bool found = false;
+    while (mounts != NULL && !found && getline(&line, &capacity, mounts) > 0)
+        found = strtoull(line, NULL, 10) == about.stx_mnt_id &&
+                strstr(line, "/systemd-private-") != NULL;
+    free(line);
+    if (mounts != NULL)
+        (void)fclose(mounts);
+    return found;
+}
+
+static bool is_in_home(const char *path)
+{
+    return strncmp(path, "/home/", strlen("/home/")) == 0 ||
+           strncmp(path, "/root/", strlen("/root/")) == 0;
+}
 
 /* Where a path ends up when the disk that it should lead to is not mounted. */
 static bool is_on_system_disk(const struct restic_job *job, int fd)
@@ -31,6 +59,9 @@ static bool is_on_system_disk(const struct restic_job *job, int fd)
 
 static enum ppn_error check_disk(struct restic_job *job, int fd, bool create)
 {
+    if (is_in_private_tmp(fd))
+        return ppn_fail(&job->failure, PPN_ERROR_INVALID, "%s is a temporary folder: " WRITABLE,
+                        job->place.location.text);
     if (job->place.system_disk || !is_on_system_disk(job, fd))
         return PPN_OK;
     return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
@@ -44,9 +75,10 @@ static enum ppn_error cannot_use(struct restic_job *job)
 {
     const char *place = job->place.location.text;
     if (errno == EROFS)
-        return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY,
-                        "%s is read-only: ppn-node may write only to disks below /media, /mnt and "
-                        "/srv",
+        return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY, "%s is read-only: " WRITABLE, place);
+    /* The service sees empty folders there. */
+    if (errno == ENOENT && is_in_home(job->place.location.path))
+        return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE, "%s is in a home folder: " WRITABLE,
                         place);
     if (errno == ENOENT)
         return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
