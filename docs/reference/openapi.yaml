@@ -1820,6 +1820,7 @@ components:
         node: { type: string }
         node_id: { type: string }
         asked_by: { type: string, description: "the machine on which somebody asked for it" }
+        by_id_only: { type: boolean, description: "only if true: no machine with `operate` has signed its name, so requests here must use its id" }
         state: { type: string, enum: [prepared, starting, running, paused, stopping, stopped, waiting, failed, trashed, damaged, lost, unknown] }
         restart: { type: string, enum: [always, never] }
         trash_hours: { type: integer, description: "with trashed: until its disk is deleted" }

@@ -68,6 +68,8 @@ json_t *api_json_vm(const struct api_vm_view *vm)
     add(&m, "node", json_string(vm->node != NULL ? vm->node : ""));
     add_node_id(&m, "node_id", &vm->node_id);
     add(&m, "asked_by", json_string(vm->asked_by != NULL ? vm->asked_by : ""));
+    if (vm->by_id_only)
+        add(&m, "by_id_only", json_true());
     add_text(&m, "request_id", id);
     add_fields(&m, &ppn_vm_status_fields, status, vm->info.partial);
     if (vm->node_down) {

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "backup/backup_plan.h"
+#include "cli/common/cli_task.h"
 
 #define TARGET "/v1/backup-schedule"
 
@@ -166,11 +167,42 @@ static int check_words(struct cli *cli, const struct cli_schedule *given)
     return CLI_OK;
 }
 
+static bool keeps_less(const char *before, const char *after)
+{
+    struct backup_keep old, next;
+    bool fewer = false, old_has = false, next_has = false;
+    if (backup_keep_parse(before, &old, NULL) != PPN_OK ||
+        backup_keep_parse(after, &next, NULL) != PPN_OK)
+        return false;
+    for (size_t i = 0; i < BACKUP_PERIODS; i++) {
+        fewer |= next.counts[i] < old.counts[i];
+        old_has |= old.counts[i] > 0;
+        next_has |= next.counts[i] > 0;
+    }
+    return next_has && (fewer || !old_has);
+}
+
+/* One wrong letter would delete the backups of a year. */
+static int confirm_keep(struct cli *cli, const char *keep, bool yes)
+{
+    int code = CLI_OK;
+    json_t *answer = cli_call(cli, API_GET, TARGET, NULL, NULL, &code);
+    const char *before = cli_text(json_object_get(answer, "schedule"), "keep");
+    if (code == CLI_OK && keeps_less(before, keep))
+        code = cli_confirm(cli, yes,
+                           "The schedule keeps %s now. Delete the backups that %s does not keep?",
+                           before, keep);
+    json_decref(answer);
+    return code;
+}
+
 static int set(struct cli *cli, const struct cli_schedule *given, const struct cli_place *place)
 {
     char location[RESTIC_LOCATION_MAX + 1] = "";
     json_t *answer = NULL;
     int code = check_words(cli, given);
+    if (code == CLI_OK && given->keep != NULL)
+        code = confirm_keep(cli, given->keep, place->yes);
     if (code == CLI_OK && place->text != NULL)
         code = cli_place_resolve(cli, place, location);
     if (code != CLI_OK)

@@ -112,11 +112,15 @@ static const json_t *newest(const struct restore *restore, const char *key, cons
     return found;
 }
 
+/* A VM that is addressed only by its id holds no name. */
 static const json_t *vm_with(const struct restore *restore, const char *key, const char *value)
 {
-    for (size_t i = 0; i < json_array_size(restore->vms); i++)
-        if (strcmp(cli_text(json_array_get(restore->vms, i), key), value) == 0)
-            return json_array_get(restore->vms, i);
+    for (size_t i = 0; i < json_array_size(restore->vms); i++) {
+        const json_t *vm = json_array_get(restore->vms, i);
+        if (strcmp(cli_text(vm, key), value) == 0 &&
+            (strcmp(key, "name") != 0 || !cli_flag(vm, "by_id_only")))
+            return vm;
+    }
     return NULL;
 }
 
@@ -125,7 +129,12 @@ static const json_t *choose(const struct restore *restore, const char *text)
 {
     const json_t *vm = vm_with(restore, "name", text);
     const json_t *backup = newest(restore, "vm", vm != NULL ? cli_text(vm, "id") : text);
-    return backup != NULL ? backup : newest(restore, "name", text);
+    if (backup != NULL)
+        return backup;
+    backup = newest(restore, "name", text);
+    /* Its later backups have a longer name, if whoever asked for it has lost `operate`. */
+    const json_t *last = backup != NULL ? newest(restore, "vm", cli_text(backup, "vm")) : NULL;
+    return last != NULL && strncmp(cli_text(last, "name"), text, strlen(text)) == 0 ? last : backup;
 }
 
 /* ---- restoring ---- */

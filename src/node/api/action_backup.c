@@ -10,7 +10,6 @@
 #include "node/api/remote.h"
 #include "node/api/serve_internal.h"
 #include "node/backup/backup.h"
-#include "node/pool/shared_settings.h"
 
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
 
@@ -25,11 +24,10 @@ struct arguments {
 /* False: the request was answered. */
 static bool is_trusted(const struct node_call *call)
 {
-    if (node_shared_trusted(call->flows->pool, &call->asker))
+    struct ppn_failure failure;
+    if (node_place_check_asker(call->flows->pool, &call->asker, &failure) == PPN_OK)
         return true;
-    api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
-                    "only your own machines with the right `operate` handle backups: run this on "
-                    "one of them; see ppn rights");
+    api_reply_failure(call->request, &failure);
     return false;
 }
 

@@ -113,7 +113,9 @@ static void choose_name(const struct node_flows *flows, char name[static PPN_NAM
     struct node_vm other;
     (void)snprintf(stem, sizeof(stem), "%.*s", NAME_STEM_MAX, name);
     for (unsigned number = 1; number <= NAME_TRIES; number++) {
-        if (node_vm_by_name(flows->directory, name, &other) == PPN_ERROR_NOT_FOUND)
+        enum ppn_error error = node_vm_by_name(flows->directory, name, &other);
+        if (error == PPN_ERROR_NOT_FOUND ||
+            (error == PPN_OK && !node_vm_trusted(flows->pool, &other)))
             return;
         if (number == 1)
             (void)snprintf(name, PPN_NAME_MAX + 1, "%s-restored", stem);
@@ -205,8 +207,9 @@ static void run_restore(const struct node_call *call)
     struct restic_place place;
     struct ppn_failure failure;
     struct node_vm other;
-    enum ppn_error error =
-        node_place_find(call->flows->backups, arguments->place, &place, &failure);
+    enum ppn_error error = node_place_check_asker(pool, &call->asker, &failure);
+    if (error == PPN_OK)
+        error = node_place_find(call->flows->backups, arguments->place, &place, &failure);
     if (error == PPN_OK)
         error = api_request_asker(call->request).local
                     ? node_place_runner(pool, &place, NULL, &runner, &failure)

@@ -127,7 +127,8 @@ static enum ppn_error find_prover(const struct node_call *call, const struct nod
     const struct schedule_setting *setting = node_schedule_setting(flows->schedule);
     const char *named = ((struct proof_arguments *)call->arguments)->place;
     *prover = flows->pool->identity.id;
-    if (node_place_find(flows->backups, named[0] == '\0' && setting ? setting->place : named, place,
+    if (node_place_check_asker(flows->pool, &call->asker, failure) != PPN_OK ||
+        node_place_find(flows->backups, named[0] == '\0' && setting ? setting->place : named, place,
                         failure) != PPN_OK)
         return failure->code;
     if (!api_request_asker(call->request).local)

@@ -152,6 +152,7 @@ void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
         node_tasks_mark(flows->tasks, &view->info);
     view->asked_by =
         node_member_name(flows->pool, ppn_vm_requester(&vm->info.ownership), buffer->owner);
+    view->by_id_only = !node_vm_trusted(flows->pool, vm);
     if (!ppn_node_id_equal(&vm->node, &flows->pool->identity.id) &&
         node_gossip_member(flows->pool, &vm->node, &member) == PPN_OK)
         view->node_down = member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE;

@@ -10,6 +10,7 @@
 #include "base/features.h"
 #include "base/log.h"
 #include "node/backup/backup_link.h"
+#include "node/backup/backup_terms.h"
 #include "node/backup/flow.h"
 #include "node/transfer/transfer.h"
 #include "node/vms/directory.h"
@@ -50,7 +51,8 @@ struct node_backup {
     enum vm_track_kind kind;
     uint32_t rounds;
     struct node_backup_link link;
-    json_t *taken; /* the source's answer */
+    struct node_vm listed; /* when the round began */
+    json_t *taken;         /* the source's answer */
     enum node_backup_file pulled;
     char paths[NODE_BACKUP_SUMS + 1][FILE_PATH];
     struct node_restic *job;
@@ -329,14 +331,17 @@ static void fetch(struct node_backup *backup)
 static bool read_taken(struct node_backup *backup, const json_t *answer)
 {
     static struct ppn_vm_config config;
-    const json_t *manifest = json_object_get(answer, "manifest");
     const char *point = json_string_value(json_object_get(answer, "point"));
     backup->taken = json_deep_copy(answer);
     backup->pulled = NODE_BACKUP_INCREMENT;
-    return backup->taken != NULL && point != NULL &&
-           ppn_request_id_parse(point, &backup->made.point) == PPN_OK &&
-           vm_config_from_json(json_object_get(manifest, "config"), &config, NULL) == PPN_OK &&
-           (backup->kind == VM_TRACK_CHANGES || path_of(backup, NODE_BACKUP_INCREMENT) != NULL);
+    json_t *manifest = json_object_get(backup->taken, "manifest");
+    if (point == NULL || ppn_request_id_parse(point, &backup->made.point) != PPN_OK ||
+        vm_config_from_json(json_object_get(manifest, "config"), &config, NULL) != PPN_OK)
+        return false;
+    if (node_backup_terms(backup->backups->parts.pool, &backup->listed, &config) &&
+        json_object_set_new(manifest, "config", vm_config_to_json(&config)) != 0)
+        return false;
+    return backup->kind == VM_TRACK_CHANGES || path_of(backup, NODE_BACKUP_INCREMENT) != NULL;
 }
 
 static void on_news(void *context, const json_t *answer, const struct ppn_failure *failure)
@@ -363,6 +368,14 @@ static void on_news(void *context, const json_t *answer, const struct ppn_failur
     }
 }
 
+static bool is_off(const struct node_pool *pool, const struct ppn_node_id *node)
+{
+    struct gossip_member member;
+    return !ppn_node_id_equal(node, &pool->identity.id) &&
+           node_gossip_member(pool, node, &member) == PPN_OK &&
+           (member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE);
+}
+
 static void take(struct node_backup *backup)
 {
     const struct node_move_parts *parts = &backup->backups->parts;
@@ -377,6 +390,13 @@ static void take(struct node_backup *backup)
         wait_or_fail(backup, &failure);
         return;
     }
+    /* A machine that goes during the backup may be restarting, and gets more patience. */
+    if (backup->rounds == 0 && is_off(parts->pool, &vm.node)) {
+        (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT, "its machine %s is off; see ppn nodes",
+                       node_member_name(parts->pool, &vm.node, scratch));
+        wait_or_fail(backup, &failure);
+        return;
+    }
     if (node_profile_by_id(parts->pool, &vm.node, &profile) &&
         (profile.features & PPN_FEATURE_BACKUPS) == 0) {
         (void)ppn_fail(&failure, PPN_ERROR_UNSUPPORTED,
@@ -387,7 +407,8 @@ static void take(struct node_backup *backup)
     }
     /* By this clock, and before the source acts: so the data is never older than is said. */
     backup->made.unix_ms = os_clock_wall().unix_ms;
-    (void)ppn_text_copy(backup->made.name, sizeof(backup->made.name), vm.info.config.name);
+    backup->listed = vm;
+    node_backup_name(parts->pool, &vm, backup->made.name);
     restic_place_key(backup->place.location.text, question.place);
     if (node_backup_link_open(&backup->link, &vm.node, &backup->made.vm, &question, sums, &failure))
         fail(backup, &failure);

@@ -86,6 +86,16 @@ enum ppn_error node_place_find(const struct node_backups *backups, const char *t
                     location.text[0] != '\0' ? location.text : text);
 }
 
+enum ppn_error node_place_check_asker(const struct node_pool *pool, const struct ppn_node_id *asker,
+                                      struct ppn_failure *failure)
+{
+    if (node_shared_trusted(pool, asker))
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                    "only your own machines with the right `operate` handle backups: run this on "
+                    "one of them; see ppn rights");
+}
+
 enum ppn_error node_place_check_runner(const struct node_pool *pool,
                                        const struct restic_place *place,
                                        const struct ppn_node_id *member,

@@ -20,6 +20,9 @@ enum ppn_error node_place_find(const struct node_backups *backups, const char *t
 bool node_place_next(const struct node_backups *backups, uint32_t *cursor,
                      struct restic_place *place);
 
+/* UNAUTHORIZED for a member that is rented or lacks `operate`. */
+enum ppn_error node_place_check_asker(const struct node_pool *pool, const struct ppn_node_id *asker,
+                                      struct ppn_failure *failure) PPN_CHECK;
 /* Whether this member may run restic for the place, if it is alive: it has `operate`, is not
  * rented, has the feature `backups`, and the folder is its own. The failure says what it lacks. */
 enum ppn_error node_place_check_runner(const struct node_pool *pool,

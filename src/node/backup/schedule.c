@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/retry.h"
+#include "node/backup/backup_terms.h"
 #include "node/backup/schedule_state.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
@@ -272,7 +273,7 @@ static enum backup_urge proof_urge(const struct search *search, const struct nod
                                      .tried_ms = verdict->at_ms,
                                      .failed = verdict->kind == REPORT_DISPROVEN,
                                      .newer_backup = made->order > verdict->order};
-    if (!schedule_covers(&vm->info) ||
+    if (!schedule_covers(&vm->info) || node_backup_is_foreign(schedule->parts->pool, vm) ||
         (backup_is_due(search, vm) && vm->info.status.protection.backup_note[0] == '\0'))
         return BACKUP_PROOF_NOT_DUE;
     return backup_proof_due(&schedule->setting.plan, search->now, &past);
