@@ -64,11 +64,11 @@ static bool has_room(void *context, const struct vm_record *record, char why[PPN
         node_moved_explain(node->flows.moved, &record->id, why);
         return false;
     }
-    struct ppn_node_id holder;
-    if (node->flows.replicas != NULL &&
-        node_replicas_holder(node->flows.replicas, &record->id, &holder) &&
-        node_returning_waits(node->flows.returning, &record->id, &holder, why))
-        return false;
+    const struct node_replicas *replicas = node->flows.replicas;
+    const struct ppn_node_id *holder;
+    for (uint32_t i = 0; (holder = node_replicas_earlier(replicas, &record->id, i)) != NULL; i++)
+        if (node_returning_waits(node->flows.returning, &record->id, holder, why))
+            return false;
     if (node->pool.battery_low) {
         (void)ppn_text_copy(why, PPN_REASON_MAX + 1, NODE_BATTERY_LOW_TEXT);
         return false;

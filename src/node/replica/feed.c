@@ -432,8 +432,8 @@ struct node_feed *node_feed_new(const struct node_replica_parts *parts,
     os_closure_init(&feed->pump, pump, feed);
     replica_source_init(core, row->epoch, node_replica_seed(), now_ms);
     core->every_ms = replica_every_ms(0, false, false);
-    core->holder = row->holder;
-    core->good = row->good;
+    feed->earlier[0] = core->good = row->good;
+    feed->earlier[1] = core->holder = row->holder;
     feed->stamped_ms = core->data_ms = now_ms - (age_ms > 0 ? age_ms : 0);
     feed->data_unix_ms = row->data_unix_ms;
     for (uint32_t i = 0; i < row->place_count; i++) {

@@ -15,6 +15,8 @@ struct node_feed {
     struct replica_source core;
     bool removed; /* a person removed the VM, so all its copies go */
     bool active;  /* false: this node cannot speak for the VM now, and sends nothing */
+    /* `good` and `holder` as they were stored; zero: nobody. They may have taken the VM since. */
+    struct ppn_node_id earlier[2];
     struct os_closure pump;
     struct feed_write *write;
 

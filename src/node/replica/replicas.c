@@ -146,6 +146,16 @@ bool node_replicas_holder(const struct node_replicas *replicas, const struct ppn
     return true;
 }
 
+const struct ppn_node_id *node_replicas_earlier(const struct node_replicas *replicas,
+                                                const struct ppn_request_id *vm, uint32_t index)
+{
+    const struct node_feed *feed = replicas != NULL ? node_feeds_find(&replicas->feeds, vm) : NULL;
+    for (size_t i = 0; feed != NULL && i < sizeof(feed->earlier) / sizeof(feed->earlier[0]); i++)
+        if (!ppn_node_id_is_zero(&feed->earlier[i]) && index-- == 0)
+            return &feed->earlier[i];
+    return NULL;
+}
+
 void node_replicas_mark(const struct node_replicas *replicas, struct ppn_vm_info *info)
 {
     const struct node_feed *feed = node_feeds_find(&replicas->feeds, &info->id);

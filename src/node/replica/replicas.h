@@ -67,6 +67,10 @@ enum ppn_error node_replicas_discard(struct node_replicas *replicas,
 /* The member that has the newest whole copy. False: none has. */
 bool node_replicas_holder(const struct node_replicas *replicas, const struct ppn_request_id *vm,
                           struct ppn_node_id *holder);
+/* From index 0 on, the members that had or were getting the copy when this daemon started. NULL:
+ * there are no more. */
+const struct ppn_node_id *node_replicas_earlier(const struct node_replicas *replicas,
+                                                const struct ppn_request_id *vm, uint32_t index);
 /* Fills the fields `copy_*` of info->status.protection, as node_own_vms_list does. */
 void node_replicas_mark(const struct node_replicas *replicas, struct ppn_vm_info *info);
 /* Begins a round now, and publishes its time when it ends. For a person who waits, and before a
