@@ -12,7 +12,10 @@
 #include "vm/host/vm_host.h"
 #include "vm/json/vm_json.h"
 
-enum { RIVAL_S = 15 /* of silence, after which another runner may take over */ };
+enum {
+    RIVAL_S = 15,     /* of silence, after which another runner may take over */
+    OCCUPIED_S = 1800 /* then the backup fails, so that those of other VMs get their turn */
+};
 
 static const char *const verbs[] = {"begin", "look", "end", NULL};
 static const char *const kinds[] = {"changes", "differences", "overlay", "flat", NULL};
@@ -164,6 +167,7 @@ static void take(struct round *round, const char *sums)
                                        .point = round->question.point,
                                        .sums_path = sums,
                                        .freeze = true,
+                                       .patience = ppn_seconds(OCCUPIED_S),
                                        .done = on_taken,
                                        .context = round};
     if (vm_track_take(round->sources->parts->host, &request, &round->taking, &round->failure))

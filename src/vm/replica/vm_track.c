@@ -34,6 +34,7 @@ struct vm_track_round {
     char sums_path[VM_PATH_MAX + 1];
     struct vm_track_request request; /* without `done`: none is open. `vm` is always set */
     uint64_t turn;
+    struct ppn_instant free_at; /* when it was asked for, or no other work was in its way */
     uint32_t tries;
     bool gone, forgotten; /* its bitmaps are to go; they have gone */
     /* Of a VM that is off: the point that its disk had with this stamp. */
@@ -63,6 +64,8 @@ struct vm_tracks {
 
 static const struct ppn_failure gave_way = {PPN_ERROR_CANCELLED, "other work goes first"};
 static const struct ppn_failure removed = {PPN_ERROR_NOT_FOUND, "the VM is no longer on this node"};
+static const struct ppn_failure occupied = {
+    PPN_ERROR_TIMEOUT, "the VM is still being moved or changed, or it hangs; see ppn tasks"};
 
 static void look_soon(struct vm_tracks *tracks)
 {
@@ -410,6 +413,24 @@ static void serve(struct vm_track_round *sink)
         begin(sink->tracks, instance, sink);
 }
 
+/* Other work may take days, or never end if QEMU hangs. */
+static struct vm_track_round *impatient_sink(const struct vm_tracks *tracks)
+{
+    struct ppn_instant now = os_now(tracks->host->loop);
+    for (struct vm_track_round *sink = tracks->sinks; sink; sink = sink->next) {
+        if (!sink->request.done || sink->request.patience.ns == 0)
+            continue;
+        const struct vm_instance *instance = living(tracks->host, &sink->request.vm);
+        const struct job *job = job_of(tracks, &sink->request.vm);
+        if (!instance || !others_go_first(instance))
+            sink->free_at = now;
+        else if ((!job || job->sink != sink) &&
+                 ppn_due(ppn_after(sink->free_at, sink->request.patience), now))
+            return sink;
+    }
+    return NULL;
+}
+
 static void look(void *context)
 {
     struct vm_tracks *tracks = context;
@@ -419,8 +440,10 @@ static void look(void *context)
         if (vm_instance_untidy(instance) && !job_of(tracks, &instance->vm.record.id))
             begin(tracks, instance, NULL);
     }
-    struct vm_track_round *sink = next_sink(tracks);
-    if (sink)
+    struct vm_track_round *impatient = impatient_sink(tracks), *sink = next_sink(tracks);
+    if (impatient)
+        answer(impatient, NULL, &occupied);
+    else if (sink)
         serve(sink);
     for (sink = tracks->sinks; sink && !os_timer_armed(&tracks->again); sink = sink->next)
         if (waits(sink)) /* not every end of another's work is reported */
@@ -452,6 +475,7 @@ enum ppn_error vm_track_take(struct vm_host *host, const struct vm_track_request
     sink->request.sums_path = sink->sums_path;
     sink->request.block_bytes = block;
     sink->turn = ++host->tracks->turns;
+    sink->free_at = os_now(host->loop);
     sink->tries = 0;
     sink->gone = sink->forgotten = false;
     look_soon(host->tracks);

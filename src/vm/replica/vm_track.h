@@ -21,7 +21,7 @@
  * - A sink has at most one increment here. Its next request deletes it.
  * - A round leaves VM_TRACK_RESERVE times the room at which paused guests go on (vm_start.h).
  * - No round runs while a task keeps the VM from starting (vm_hold.h), or it moves or grows.
- *   Requests wait.
+ *   Requests wait, as long as their patience lasts.
  *
  *   what happens                           then
  *   the sink hangs, or is away for weeks   one file waits, and the bitmaps collect the rest
@@ -95,6 +95,7 @@ struct vm_track_request {
     struct ppn_request_id point;
     const char *sums_path; /* vm_sums.h; copied. The file stays the caller's, until `done`. */
     bool freeze;           /* the guest's file systems, if it has the agent */
+    struct ppn_duration patience; /* with other work on the VM, then TIMEOUT; 0: for ever */
     vm_track_done_fn *done;
     void *context;
 };

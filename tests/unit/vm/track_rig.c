@@ -183,6 +183,7 @@ void sink_ask(struct sink *sink, enum vm_track_kind kind)
                                        .point = sink->point,
                                        .sums_path = sink_file(sink, "sums"),
                                        .freeze = sink->freeze,
+                                       .patience = sink->patience,
                                        .done = on_increment,
                                        .context = sink};
     CHECK(!vm_track_take(here->host, &request, &sink->round, &rig.failure) && sink->round);

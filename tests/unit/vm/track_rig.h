@@ -17,6 +17,7 @@ struct sink {
     uint32_t block_bytes; /* 0: the least */
     bool flat;            /* it has no base image */
     bool freeze;
+    struct ppn_duration patience;
     struct ppn_request_id point;
     struct vm_track_round *round; /* NULL: it has ended */
     struct vm_increment increment;

@@ -277,8 +277,12 @@ static void goes_on_beside_an_export(void)
     struct vm_hold *hold = NULL;
     guest_writes(5);
     CHECK(!vm_hold_take(here->host, &rig.spec.id, "a test", NULL, NULL, &hold, &rig.failure));
+    struct sink hasty = {.name = "hasty", .patience = ppn_ms(1)};
     sink_ask(&copy, VM_TRACK_CHANGES);
+    sink_ask(&hasty, VM_TRACK_CHANGES);
     guest_counts(here);
+    UNTIL(!hasty.round);
+    CHECK(hasty.failure.code == PPN_ERROR_TIMEOUT);
     CHECK(copy.round && !has_increments());
     vm_hold_allow_start(hold, true);
     CHECK(sink_wait(&copy) == VM_TRACK_TAKEN && sink_follows(&copy));
