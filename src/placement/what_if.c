@@ -30,6 +30,8 @@ int what_if_order(const void *a, const void *b)
 {
     const struct ppn_vm_info *x = ((const struct what_if_vm *)a)->info;
     const struct ppn_vm_info *y = ((const struct what_if_vm *)b)->info;
+    if (x->status.protection.automatic != y->status.protection.automatic)
+        return x->status.protection.automatic ? -1 : 1;
     if (x->config.demand.memory_bytes != y->config.demand.memory_bytes)
         return x->config.demand.memory_bytes < y->config.demand.memory_bytes ? -1 : 1;
     return memcmp(&x->id, &y->id, sizeof(x->id));

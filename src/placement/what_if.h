@@ -64,7 +64,7 @@ struct what_if_effect {
     char fix[WHAT_IF_TEXT];       /* what changes it; "" if nothing need */
 };
 
-/* The order in which a takeover starts VMs: the smallest first. For qsort. */
+/* The order in which VMs start elsewhere: those with keepers, then the smallest. For qsort. */
 int what_if_order(const void *a, const void *b);
 
 /* Fills at most `capacity` effects, those of VMs first. Returns how many there are. */

@@ -8,6 +8,7 @@
 #include "node/api/action.h"
 #include "node/api/serve_internal.h"
 #include "node/api/views.h"
+#include "node/membership/time.h"
 #include "node/takeover/takeover.h"
 #include "node/takeover/takeover_orphans.h"
 #include "node/vms/directory.h"
@@ -61,6 +62,8 @@ static bool take_vm(void *context, const struct node_vm *vm)
         return true;
     struct ppn_vm_info *info = &s->infos[s->pool.vm_count];
     *info = vm->info;
+    info->status.protection.copy_unix_ms =
+        node_time_local_ms(s->flows->time, &vm->node, status->protection.copy_unix_ms);
     (void)node_member_now(s->flows->pool, ppn_vm_requester(&info->ownership), &requester);
     s->vms[s->pool.vm_count++] =
         (struct what_if_vm){.info = info,

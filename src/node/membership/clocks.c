@@ -99,6 +99,21 @@ void node_clocks_heard(struct node_clocks *clocks, const struct ppn_node_id *id,
     clocks->list[at].leased = leased;
 }
 
+int64_t node_clocks_lead_ms(const struct node_clocks *clocks, struct ppn_instant steady,
+                            const struct ppn_node_id *id)
+{
+    struct agreement now = agree(clocks, steady);
+    for (uint32_t i = 0; i < clocks->count; i++) {
+        int64_t zero_ms = clocks->list[i].zero_ms;
+        if (!ppn_node_id_equal(&clocks->list[i].id, id))
+            continue;
+        if (now.found && now.trusted && apart(now.zero_ms, zero_ms))
+            zero_ms = now.zero_ms;
+        return zero_ms - clocks->own.zero_ms;
+    }
+    return 0;
+}
+
 uint32_t node_clocks_off(const struct node_clocks *clocks, struct ppn_instant steady,
                          struct node_clock_off off[static NODE_CLOCKS_OFF_MAX])
 {

@@ -62,6 +62,11 @@ struct ppn_wall node_clocks_now(struct node_clocks *clocks, struct ppn_instant s
 void node_clocks_heard(struct node_clocks *clocks, const struct ppn_node_id *id, bool leased,
                        struct ppn_instant steady, struct ppn_wall wall);
 
+/* How far a time that this member has from its node_clocks_now is ahead of this machine's clock.
+ * 0: its clock was never read. An old reading counts, since the member may be dead by now. */
+int64_t node_clocks_lead_ms(const struct node_clocks *clocks, struct ppn_instant steady,
+                            const struct ppn_node_id *id);
+
 /* Clocks that are wrong, this machine's first; returns how many. */
 uint32_t node_clocks_off(const struct node_clocks *clocks, struct ppn_instant steady,
                          struct node_clock_off off[static NODE_CLOCKS_OFF_MAX]);

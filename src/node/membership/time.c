@@ -38,6 +38,15 @@ struct ppn_wall node_time_now(struct node_time *time)
     return node_clocks_now(&time->clocks, os_clock_boottime(), os_clock_wall());
 }
 
+int64_t node_time_local_ms(struct node_time *time, const struct ppn_node_id *id, int64_t unix_ms)
+{
+    int64_t own_lead_ms = node_time_now(time).unix_ms - os_clock_wall().unix_ms;
+    int64_t lead_ms = ppn_node_id_equal(id, &time->pool->identity.id)
+                          ? own_lead_ms
+                          : node_clocks_lead_ms(&time->clocks, os_clock_boottime(), id);
+    return lead_ms > 0 && unix_ms > lead_ms ? unix_ms - lead_ms : unix_ms;
+}
+
 void node_time_ask(struct node_time *time, const struct ppn_node_id *id)
 {
     struct wire_peer_frame frame = {.kind = WIRE_PEER_PING,

@@ -21,6 +21,10 @@ void node_time_free(struct node_time *time);
 /* The time of this machine's clock. If that clock is wrong, the time of the other members. */
 struct ppn_wall node_time_now(struct node_time *time);
 
+/* A time from node_time_now of a member, which may be this one, by this machine's clock. It
+ * is never made later, so that an age is rather too high than too low. */
+int64_t node_time_local_ms(struct node_time *time, const struct ppn_node_id *id, int64_t unix_ms);
+
 /* Asks a member for its time. */
 void node_time_ask(struct node_time *time, const struct ppn_node_id *id);
 /* Handles PING and PONG frames. */

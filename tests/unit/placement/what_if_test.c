@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "placement/what_if.h"
@@ -100,6 +101,15 @@ Test(what_if, vms_compete_for_the_memory_at_their_copies)
     expect(2, WHAT_IF_NO_ROOM, true);
     infos[0].status.state = PPN_VM_STOPPED;
     expect(2, WHAT_IF_TAKEOVER, false);
+}
+
+Test(what_if, a_vm_with_keepers_takes_its_memory_before_a_person_acts)
+{
+    (void)add_vm(2 * GIB - GIB / 4, 1);
+    add_vm(2 * GIB, 1)->automatic = true;
+    qsort(vms, view.vm_count, sizeof(*vms), what_if_order);
+    expect(0, WHAT_IF_RESTARTS, false);
+    expect(1, WHAT_IF_NO_ROOM, true);
 }
 
 Test(what_if, rented_machines_cannot_take_over)
