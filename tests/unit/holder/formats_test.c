@@ -41,9 +41,9 @@ Test(replica_formats, no_flipped_bit_changes_the_state_unnoticed)
     char *again = vm_replica_facts_text(&id, &facts);
     cr_assert_str_eq(again, (const char *)file.bytes);
     for (size_t bit = 0; bit < 8 * file.size; bit++) {
-        file.bytes[bit / 8] ^= 1 << (bit % 8);
+        file.bytes[bit / 8] ^= (uint8_t)(1U << (bit % 8));
         cr_assert_neq(vm_replica_facts_parse(text, &id, &facts), PPN_OK, "bit %zu", bit);
-        file.bytes[bit / 8] ^= 1 << (bit % 8);
+        file.bytes[bit / 8] ^= (uint8_t)(1U << (bit % 8));
     }
     free(again);
     free(file.bytes);
@@ -132,7 +132,7 @@ Test(replica_formats, the_properties_of_the_fuzzer_hold_for_spoiled_samples)
         for (uint32_t i = 0; i < 3; i++) {
             size_t at =
                 (ppn_random_below(&random, 16) * 512) + ppn_random_below(&random, i ? 16 : 112);
-            file.bytes[at % file.size] ^= 1 << ppn_random_below(&random, 8);
+            file.bytes[at % file.size] ^= (uint8_t)(1U << ppn_random_below(&random, 8));
         }
         cr_assert_eq(LLVMFuzzerTestOneInput(file.bytes, file.size - (round % 7)), 0);
         free(file.bytes);

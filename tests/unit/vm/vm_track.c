@@ -308,7 +308,7 @@ static void forgets_sinks(void)
     char name[16];
     struct sink other = {.name = name};
     for (int i = 0; i < 2 * VM_TRACK_SINKS_MAX + 2; i++) {
-        (void)snprintf(name, sizeof(name), "other-%d", i);
+        (void)snprintf(name, sizeof(name), "other-%d", (uint8_t)i);
         sink_ask(&other, VM_TRACK_OVERLAY);
         CHECK(sink_wait(&other) == VM_TRACK_TAKEN);
         vm_track_discard(here->host, &rig.spec.id, name);
@@ -316,7 +316,7 @@ static void forgets_sinks(void)
     CHECK(bitmap_count() <= 2 * (size_t)VM_TRACK_SINKS_MAX);
     stop_guest(SIGTERM);
     for (int i = 0; i < 2 * VM_TRACK_SINKS_MAX + 2; i++) {
-        (void)snprintf(name, sizeof(name), "other-%d", i);
+        (void)snprintf(name, sizeof(name), "other-%d", (uint8_t)i);
         vm_track_forget(here->host, &rig.spec.id, name);
         rig_nap();
         UNTIL(!instance()->tracking);
