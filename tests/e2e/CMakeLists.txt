@@ -17,7 +17,7 @@ endfunction()
 
 set(floods chaos/members chaos/relay-flood chaos/join-flood chaos/firewall)
 # These take longest, so they start first.
-set(slowest e2e/domain e2e/upgrade e2e/migrate e2e/reach e2e/ssh e2e/life
+set(slowest e2e/domain e2e/upgrade e2e/reach e2e/ssh e2e/life
     e2e/guest e2e/names chaos/spawn chaos/disk-full chaos/clocks)
 # tools/test runs these with the programs of the preset asan, and not a second time without.
 set(sanitized e2e/life e2e/moved e2e/publish e2e/rekey e2e/rights chaos/broken-into)
@@ -30,10 +30,10 @@ if(PPN_SANITIZE)
 endif()
 foreach(test ${scripts})
     string(REPLACE "/" "_" name ${test})
-    if(test MATCHES "^long/|^e2e/debian$")
+    if(test MATCHES "^long/|^e2e/(debian|migrate|schedule)$")
         system_test(${name} ${test} 7200)
         set_property(TEST ${name} APPEND PROPERTY LABELS long)
-    elseif(test MATCHES "^e2e/(upgrade|migrate)$") # they build earlier releases first
+    elseif(test STREQUAL "e2e/upgrade") # it builds an earlier release first
         system_test(${name} ${test} 2400)
     else()
         system_test(${name} ${test} 1200 PPN_SLEEP_S=15)
