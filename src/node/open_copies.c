@@ -82,13 +82,8 @@ typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* Each flow of node/vms/copies, in the order of opening. It registers its kinds of tasks. */
 static open_fn *const openers[] = {
-    open_growth,
-    open_replicas,
-    open_moves_and_copies,
-    node_open_takeovers,
-    node_open_backups,
-    open_alerts,
-    NULL,
+    open_growth, open_replicas, open_moves_and_copies, node_open_takeovers, node_open_backups,
+    open_alerts, NULL,
 };
 
 enum ppn_error node_open_copies(struct node *node, struct ppn_failure *failure)

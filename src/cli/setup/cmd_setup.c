@@ -31,10 +31,10 @@ enum { LOCK_WAIT_MS = 180000 };
 
 /* These are also options, as for ppn-node. */
 static const char *const keys[] = {
-    "found",     "admin-key",     "recovery-key", "guest-range", "seed",       "token",
-    "name",      "state-dir",     "listen",       "advertise",   "interface",  "mesh",
-    "open",      "label",         "relay-ports",  "relay-tcp",   "relay-rate", "memory-reserve",
-    "log-level", "vcpus-per-cpu", "transfer-rate", "copies", "copy-grace"};
+    "found",     "admin-key",     "recovery-key",  "guest-range", "seed",       "token",
+    "name",      "state-dir",     "listen",        "advertise",   "interface",  "mesh",
+    "open",      "label",         "relay-ports",   "relay-tcp",   "relay-rate", "memory-reserve",
+    "log-level", "vcpus-per-cpu", "transfer-rate", "copies",      "copy-grace"};
 enum { KEY_COUNT = sizeof(keys) / sizeof(keys[0]) };
 
 struct setup {

@@ -121,7 +121,8 @@ void vm_script_close(struct vm_script *script)
 
 struct vm_qmp *vm_script_qmp(const struct vm_script *script)
 {
-    return script->on_instance && !script->qmp ? vm_host_qmp(script->host, &script->id) : script->qmp;
+    return script->on_instance && !script->qmp ? vm_host_qmp(script->host, &script->id)
+                                               : script->qmp;
 }
 
 void vm_script_call(struct vm_script *script, vm_script_step *const *steps)
