@@ -19,6 +19,10 @@ static const struct words {
     {"leases", "take part in restarting a VM elsewhere"},
     {"backups", "back up or restore a VM"},
     {"alerts", "keep the pool's settings or send alerts"},
+    {"screen", "show a VM's screen or install from an ISO"},
+    {"tpm", "give a VM a TPM"},
+    {"figures", "report its figures or its history"},
+    {"web", "serve the page to a device"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");
