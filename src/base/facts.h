@@ -110,6 +110,7 @@ struct ppn_load {
     bool throttled;
     bool disk_failed;   /* the node cannot write its state */
     bool ovmf;          /* the UEFI firmware is installed; a person may do that at any time */
+    bool swtpm;         /* swtpm is installed; likewise */
     bool admin_key;     /* it holds an admin key that is valid */
     uint64_t vm_digest; /* changes with every visible change of the node's VM list */
 };

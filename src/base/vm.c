@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/assert.h"
+
 const char *const ppn_vm_state_words[] = {"prepared", "starting", "running", "paused",
                                           "stopping", "stopped",  "waiting", "failed",
                                           "trashed",  "damaged",  "lost",    "unknown"};
@@ -11,6 +13,31 @@ const char *const ppn_isolation_words[] = {"tcg", "kvm", "kvm+sandbox", "sev-snp
 
 _Static_assert(sizeof(ppn_vm_state_words) / sizeof(ppn_vm_state_words[0]) == PPN_VM_UNKNOWN + 1,
                "a word for each state");
+
+struct ppn_cd ppn_demand_file(const struct ppn_demand *demand, uint32_t number)
+{
+    PPN_ASSERT(number < PPN_DEMAND_FILES);
+    if (number > 0)
+        return demand->cds[number - 1];
+    struct ppn_cd base = {.hash = demand->image_hash, .bytes = demand->image_bytes};
+    memcpy(base.name, demand->image, sizeof(base.name));
+    return base;
+}
+
+bool ppn_demand_uses(const struct ppn_demand *demand, const struct ppn_hash *hash)
+{
+    for (uint32_t i = 0; i < PPN_CDS; i++)
+        if (ppn_hash_equal(&demand->cds[i].hash, hash))
+            return true;
+    return ppn_hash_equal(&demand->image_hash, hash);
+}
+
+uint32_t ppn_demand_features(const struct ppn_demand *demand)
+{
+    return (demand->firmware == PPN_FIRMWARE_UEFI ? PPN_FEATURE_UEFI : 0U) |
+           (ppn_demand_by_hand(demand) ? PPN_FEATURE_SCREEN : 0U) |
+           (demand->tpm ? PPN_FEATURE_TPM : 0U);
+}
 
 const char *ppn_vm_state_name(enum ppn_vm_state state)
 {

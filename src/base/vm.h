@@ -21,6 +21,16 @@ enum { PPN_USER_MAX = 31, PPN_PASSWORD_HASH_MAX = 127, PPN_REASON_MAX = 160, PPN
 /* Whether a node starts a VM again after a crash or a power cut. */
 enum ppn_restart { PPN_RESTART_ALWAYS, PPN_RESTART_NEVER };
 
+/* A VM that is installed by hand has two CD drives: for the installer, and for drivers. */
+enum { PPN_CDS = 2 };
+
+/* An ISO from the store of images, in a drive. All is zero if the drive is empty. */
+struct ppn_cd {
+    char name[PPN_NAME_MAX + 1];
+    struct ppn_hash hash; /* zero until the name is resolved */
+    uint64_t bytes;
+};
+
 /* The part of a request that placement and the target check. */
 struct ppn_demand {
     char image[PPN_NAME_MAX + 1];
@@ -40,7 +50,26 @@ struct ppn_demand {
     uint32_t label_count; /* every label must match the node's */
     struct ppn_label labels[PPN_LABELS_MAX];
     char node[PPN_NAME_MAX + 1]; /* only this node, or "" */
+    bool from_iso;               /* it began with an empty disk and an installer's CD */
+    bool windows;                /* devices that Windows knows without drivers */
+    bool tpm;                    /* a TPM 2.0, by swtpm */
+    struct ppn_cd cds[PPN_CDS];
 };
+
+/* Such a guest gets CD drives and no seed, and nobody waits for its cloud-init. */
+static inline bool ppn_demand_by_hand(const struct ppn_demand *demand)
+{
+    return demand->from_iso || demand->windows;
+}
+
+/* The files of the store of images that a VM uses: number 0 is the base of its disk, the others
+ * are its CDs. The hash is zero where there is none. */
+enum { PPN_DEMAND_FILES = 1 + PPN_CDS };
+struct ppn_cd ppn_demand_file(const struct ppn_demand *demand, uint32_t number);
+bool ppn_demand_uses(const struct ppn_demand *demand, const struct ppn_hash *hash);
+
+/* The PPN_FEATURE_* that a node needs for the devices of such a VM. */
+uint32_t ppn_demand_features(const struct ppn_demand *demand);
 
 /* All that was asked for. It goes wherever the VM goes. */
 struct ppn_vm_config {

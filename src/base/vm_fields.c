@@ -80,6 +80,21 @@ static const struct ppn_field config_rows[] = {
      .flags = ADDED | ASKED | SHOWN, .change = PPN_CHANGE_NOW, .tag = 14},
     {CONFIG(protection.no_backup, "no_backup", BOOL), .flags = ADDED | ASKED | SHOWN,
      .change = PPN_CHANGE_NOW, .tag = 15},
+    {CONFIG(demand.cds[0].name, "iso", TEXT), .flags = ADDED | ASKED | SHOWN | EMPTY,
+     .change = PPN_CHANGE_NOW, .tag = 16, .valid = ppn_image_name_valid, .rule = image_rule,
+     .heading = "CD"},
+    {CONFIG(demand.cds[0].hash, "iso_hash", BYTES), .flags = ADDED, .tag = 17},
+    {CONFIG(demand.cds[0].bytes, "iso_bytes", SIZE), .flags = ADDED, .tag = 18, .max = INT64_MAX},
+    {CONFIG(demand.cds[1].name, "iso2", TEXT), .flags = ADDED | ASKED | SHOWN | EMPTY,
+     .change = PPN_CHANGE_NOW, .tag = 19, .valid = ppn_image_name_valid, .rule = image_rule,
+     .heading = "second CD"},
+    {CONFIG(demand.cds[1].hash, "iso2_hash", BYTES), .flags = ADDED, .tag = 20},
+    {CONFIG(demand.cds[1].bytes, "iso2_bytes", SIZE), .flags = ADDED, .tag = 21, .max = INT64_MAX},
+    {CONFIG(demand.tpm, "tpm", BOOL), .flags = ADDED | ASKED | SHOWN, .tag = 22, .option = "tpm",
+     .heading = "TPM"},
+    {CONFIG(demand.from_iso, "from_iso", BOOL), .flags = ADDED | SHOWN, .tag = 24},
+    {CONFIG(demand.windows, "windows", BOOL), .flags = ADDED | ASKED | SHOWN, .tag = 25,
+     .option = "windows", .heading = "Windows"},
 };
 
 /* The address has a form of its own in each encoding, and so has no row. */

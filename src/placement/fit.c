@@ -30,8 +30,7 @@ void placement_features(const struct ppn_vm_spec *spec, struct placement_request
 {
     request->features_required =
         strcmp(spec->config.user, "root") == 0 ? PPN_FEATURE_ROOT_LOGIN : 0u;
-    if (spec->config.demand.firmware == PPN_FIRMWARE_UEFI)
-        request->features_required |= PPN_FEATURE_UEFI;
+    request->features_required |= ppn_demand_features(&spec->config.demand);
     /* The default copy is no demand: ppn run says if there is none. */
     const struct ppn_protection *protection = &spec->config.protection;
     if (protection->copy == PPN_COPY_ANY || protection->copy_on[0] != '\0' ||

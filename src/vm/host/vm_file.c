@@ -51,6 +51,8 @@ static const struct ppn_fields record_fields = {rows, sizeof(rows) / sizeof(rows
 uint32_t vm_file_version(const struct vm_record *record)
 {
     const struct vm_transit *transit = &record->transit;
+    if (ppn_demand_by_hand(&record->config.demand) || record->config.demand.tpm)
+        return VM_FILE_DEVICES_VERSION;
     if (ppn_vm_epoch(&record->ownership) > 1 || vm_standalone(record) || transit->overlays > 0 ||
         transit->merging || transit->sealed)
         return VM_FILE_MOVED_VERSION;
@@ -119,7 +121,7 @@ static enum ppn_error read_root(const json_t *root, struct vm_record *record,
     if (!error && wrong)
         error = ppn_fail(&cause, PPN_ERROR_INVALID, "\"%s\" is missing or wrong", wrong);
     /* A version above the one that we would write stands for something that we do not know. */
-    bool damaged = error && version <= VM_FILE_MOVED_VERSION;
+    bool damaged = error && version <= VM_FILE_DEVICES_VERSION;
     if (!damaged && version > vm_file_version(record))
         return ppn_fail(failure, PPN_ERROR_VERSION,
                         "a newer version of PPN wrote its record; upgrade this machine");
