@@ -1,0 +1,74 @@
+// Builds the page into the folder that is named, and replaces an earlier build there.
+import { build } from "esbuild";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
+
+const root = fileURLToPath(new URL("..", import.meta.url));
+const HASHED = /-[A-Z0-9]{8}\.(js|css|woff2)(\.gz)?$/;
+
+/** The licence of each package that went into the page. @param {string[]} inputs */
+function licenses(inputs) {
+  const names = new Set(inputs.flatMap((path) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? []));
+  const parts = [...names].sort().map((name) => {
+    const folder = join(root, "node_modules", name);
+    const version = /"version":\s*"([^"]+)"/.exec(readFileSync(join(folder, "package.json"), "utf8"))?.[1] ?? "";
+    const files = ["", "docs", "vendor/pako"]
+      .map((sub) => join(folder, sub))
+      .filter((sub) => existsSync(sub))
+      .flatMap((sub) => readdirSync(sub).filter((file) => /^licen[cs]e/i.test(file)).sort().map((file) => join(sub, file)));
+    if (files.length === 0) throw new Error(`${name} has no licence file`);
+    const texts = files.map((file) => readFileSync(file, "utf8").trim());
+    return [`==== ${name} ${version} (its source is the npm package of this name) ====`, ...texts].join("\n\n");
+  });
+  return `The page of PPN contains these works of others.\n\n${parts.join("\n\n\n")}\n`;
+}
+
+const target = process.argv[2];
+if (target === undefined) {
+  console.error("usage: npm run build -- OUTDIR");
+  process.exit(2);
+}
+// npm runs scripts in the package's folder; INIT_CWD is where the person stood.
+const out = resolve(process.env.INIT_CWD ?? ".", target);
+const assets = join(out, "assets");
+
+const { metafile, outputFiles } = await build({
+  absWorkingDir: root,
+  entryPoints: ["src/main.tsx"],
+  outdir: assets,
+  entryNames: "[name]-[hash]",
+  chunkNames: "[name]-[hash]",
+  assetNames: "[name]-[hash]",
+  loader: { ".woff2": "file" },
+  bundle: true,
+  splitting: true,
+  format: "esm",
+  target: "es2022",
+  minify: true,
+  legalComments: "none",
+  metafile: true,
+  write: false,
+});
+
+const main = Object.entries(metafile.outputs).find(([, output]) => output.entryPoint === "src/main.tsx");
+const style = main?.[1].cssBundle;
+if (main === undefined || style === undefined) throw new Error("esbuild made no script or no style sheet");
+
+/** @param {string} path @param {string | Uint8Array} content */
+function write(path, content) {
+  writeFileSync(path, content);
+  if (!path.endsWith(".woff2")) writeFileSync(`${path}.gz`, gzipSync(content, { level: 9 }));
+}
+
+mkdirSync(assets, { recursive: true });
+for (const file of readdirSync(assets).filter((name) => HASHED.test(name))) rmSync(join(assets, file));
+for (const file of outputFiles) {
+  // The main style sheet has the rules of the lazy chunks too.
+  if (!file.path.endsWith(".css") || basename(file.path) === basename(style)) write(file.path, file.contents);
+}
+const page = readFileSync(join(root, "src/index.html"), "utf8");
+write(join(out, "index.html"), page.replace("main.js", basename(main[0])).replace("main.css", basename(style)));
+write(join(out, "icon.svg"), readFileSync(join(root, "src/icon.svg")));
+write(join(out, "licenses.txt"), licenses(Object.keys(metafile.inputs)));

@@ -1,0 +1,158 @@
+// Requests to ppn-web, which passes those below /v1 to the daemon. Every failure is an ApiError.
+import { newId } from "../lib/id";
+import { LineReader } from "./lines";
+import type { Failure, Task } from "./types";
+
+export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
+
+export class ApiError extends Error {
+  /** `status` is 0 if no answer came, or if the error came within a stream. */
+  constructor(readonly code: string, message: string, readonly status = 0) {
+    super(message);
+  }
+}
+
+const offline = () =>
+  new ApiError("offline", "The machine that serves this page did not answer. The work may have begun: look under Activity before you try again.");
+
+export function toError(thrown: unknown): ApiError {
+  if (thrown instanceof ApiError) return thrown;
+  return new ApiError("page", thrown instanceof Error ? thrown.message : String(thrown));
+}
+
+let token = "";
+let onRefused = (): void => undefined;
+
+/** `refused` is called when ppn-web no longer knows the token. */
+export function setToken(value: string, refused: () => void): void {
+  token = value;
+  onRefused = refused;
+}
+
+/** A path with each value escaped: path`/v1/vms/${name}`. */
+export function path(parts: TemplateStringsArray, ...values: (string | number)[]): string {
+  return String.raw({ raw: parts }, ...values.map(encodeURIComponent));
+}
+
+function refusal(status: number, text: string): ApiError {
+  if (status === 401 && token !== "") onRefused();
+  try {
+    const { code, message } = (JSON.parse(text) as { error: Failure }).error;
+    return new ApiError(code, message, status);
+  } catch {
+    return new ApiError("http", `The answer had the status ${status} and no reason. Load the page again.`, status);
+  }
+}
+
+/** The answer as it comes, for bodies that are no JSON. */
+export async function send(method: Method, url: string, body?: object, signal?: AbortSignal): Promise<Response> {
+  const headers: Record<string, string> = token === "" ? {} : { Authorization: `Bearer ${token}` };
+  if (body !== undefined) headers["Content-Type"] = "application/json";
+  const response = await fetch(url, { method, headers, body: JSON.stringify(body), signal, cache: "no-store" }).catch(() => {
+    throw offline();
+  });
+  if (!response.ok) throw refusal(response.status, await response.text().catch(() => ""));
+  return response;
+}
+
+export async function request<T = unknown>(method: Method, url: string, body?: object, signal?: AbortSignal): Promise<T> {
+  const response = await send(method, url, body, signal);
+  return (await response.json().catch(() => {
+    throw offline();
+  })) as T;
+}
+
+/** Hands over the lines of each chunk together, until the stream ends. */
+export async function readLines<T>(response: Response, onLines: (lines: T[]) => void): Promise<void> {
+  const reader = response.body?.getReader();
+  const lines = new LineReader();
+  if (reader === undefined) return;
+  try {
+    for (let done = false; !done; ) {
+      let read: object[];
+      try {
+        const chunk = await reader.read();
+        done = chunk.done;
+        read = chunk.done ? lines.end() : lines.push(chunk.value);
+      } catch {
+        throw offline();
+      }
+      onLines(read as T[]);
+    }
+  } finally {
+    reader.cancel().catch(() => undefined);
+  }
+}
+
+/** A request that answers with lines. Gives the last one; a line with "error" is thrown. */
+export async function stream<T extends object>(
+  method: Method, url: string, body: object | undefined, onLine: (line: T) => void, signal?: AbortSignal,
+): Promise<T> {
+  let last: T | undefined;
+  await readLines<T & { error?: Failure }>(await send(method, url, body, signal), (lines) => {
+    for (const line of lines) {
+      if (line.error !== undefined) throw new ApiError(line.error.code, line.error.message);
+      last = line;
+      onLine(line);
+    }
+  });
+  if (last === undefined) throw offline();
+  return last;
+}
+
+/** Work that ppn does on the client's side; ppn-web has the table of them. */
+export async function command<T = unknown>(
+  name: string, fields: object = {}, onProgress?: (text: string, percent?: number) => void, signal?: AbortSignal,
+): Promise<T> {
+  const last = await stream<{ progress?: string; percent?: number; done?: boolean; result: T }>("POST", path`/web/commands/${name}`, fields, (line) => {
+    if (line.progress !== undefined) onProgress?.(line.progress, line.percent);
+  }, signal);
+  if (last.done !== true) throw offline();
+  return last.result;
+}
+
+/** Sends a file, and gives the last line of the answer. fetch() cannot tell how far an upload is. */
+export function upload<T>(url: string, file: Blob, onSent: (bytes: number) => void, signal?: AbortSignal): Promise<T> {
+  return new Promise<string>((resolve, reject) => {
+    const xhr = new XMLHttpRequest();
+    xhr.open("PUT", url);
+    xhr.setRequestHeader("Authorization", `Bearer ${token}`);
+    xhr.setRequestHeader("Content-Type", "application/octet-stream");
+    xhr.upload.onprogress = (event) => onSent(event.loaded);
+    xhr.onload = () => {
+      if (xhr.status === 200) resolve(xhr.responseText);
+      else reject(refusal(xhr.status, xhr.responseText));
+    };
+    xhr.onerror = () => reject(offline());
+    xhr.onabort = () => reject(new ApiError("cancelled", "The upload was cancelled."));
+    signal?.addEventListener("abort", () => xhr.abort());
+    xhr.send(file);
+  }).then((text) => {
+    const last = new LineReader().push(new TextEncoder().encode(`${text}\n`)).pop() as (T & { error?: Failure }) | undefined;
+    if (last === undefined) throw offline();
+    if (last.error !== undefined) throw new ApiError(last.error.code, last.error.message);
+    return last;
+  });
+}
+
+/** Waits for the end of a task on any node. Throws unless it is done. */
+export async function followTask(task: Task, onUpdate?: (task: Task) => void, signal?: AbortSignal): Promise<Task> {
+  onUpdate?.(task);
+  const url = path`/v1/tasks/${task.id}?follow=true&node=${task.node_id}`;
+  const last = task.finished ? task : (await stream<{ task: Task }>("GET", url, undefined, (line) => onUpdate?.(line.task), signal)).task;
+  if (!last.finished) throw offline();
+  if (last.state !== "done") throw new ApiError(last.error?.code ?? last.state, last.error?.message ?? "The task was cancelled.");
+  return last;
+}
+
+/** Begins a task with a new id, and waits for its end. */
+export async function runTask(url: string, body: object = {}, onUpdate?: (task: Task) => void, signal?: AbortSignal): Promise<Task> {
+  const { task } = await request<{ task: Task }>("POST", url, { id: newId(), ...body });
+  return followTask(task, onUpdate, signal);
+}
+
+/** The address of a WebSocket of ppn-web, good for one connection. */
+export async function socketUrl(url: string): Promise<string> {
+  const { ticket } = await request<{ ticket: string }>("POST", "/web/tickets", {});
+  return `ws://${location.host}${url}?ticket=${encodeURIComponent(ticket)}`;
+}

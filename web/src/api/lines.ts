@@ -1,0 +1,28 @@
+// Cuts a stream of bytes into JSON objects, one a line.
+
+/** Far above the longest line of the daemon, which is a VM with all its labels. */
+export const LINE_CHARACTERS_MAX = 1 << 20;
+
+export class LineReader {
+  private readonly decoder = new TextDecoder();
+  private rest = "";
+
+  /** The objects that this chunk completes. Throws on a line that is too long, or is no JSON object. */
+  push(chunk: Uint8Array): object[] {
+    const lines = (this.rest + this.decoder.decode(chunk, { stream: true })).split("\n");
+    if (lines.some((line) => line.length > LINE_CHARACTERS_MAX)) throw new SyntaxError("a line is too long");
+    this.rest = lines.pop() ?? "";
+    return lines.filter((line) => line.trim() !== "").map(parse);
+  }
+
+  /** The last object, if no newline followed it. Throws if the stream was cut within a line. */
+  end(): object[] {
+    return this.push(Uint8Array.of(10));
+  }
+}
+
+function parse(line: string): object {
+  const value: unknown = JSON.parse(line);
+  if (typeof value !== "object" || value === null || Array.isArray(value)) throw new SyntaxError("a line is no object");
+  return value;
+}

@@ -1,0 +1,240 @@
+// The JSON of docs/reference/openapi.yaml, as far as the page reads it. Older nodes leave out newer fields.
+
+export interface Failure {
+  code: string;
+  message: string;
+}
+
+export type Right = "owner" | "operate" | "look";
+
+export interface Session {
+  right: Right;
+  who: string;
+  node: string;
+}
+
+export interface Alarm {
+  code: string;
+  text: string;
+  fix: string;
+}
+
+export interface Finding extends Alarm {
+  severity: "ok" | "hint" | "problem";
+}
+
+export interface Status {
+  network: string;
+  id: string;
+  name: string;
+  version: string;
+  phase: string;
+  words?: string;
+  admin?: boolean;
+  no_recovery?: boolean;
+  alarms?: Alarm[];
+  findings?: Finding[];
+  problem?: string;
+}
+
+export interface Machine {
+  id: string;
+  name: string;
+  state: "alive" | "suspect" | "dead" | "left";
+  state_detail?: string;
+  fingerprint?: string;
+  address?: string;
+  self?: boolean;
+  rights?: string;
+  version?: string;
+  features?: string[];
+  ovmf?: boolean;
+  cpus?: number;
+  memory_total_bytes: number;
+  memory_free_bytes: number;
+  memory_reserved_bytes?: number;
+  disk_total_bytes?: number;
+  disk_free_bytes?: number;
+  kvm: "none" | "device" | "runs" | "fast" | "boots";
+  cloud?: string;
+  link?: "unknown" | "cable" | "wifi";
+  cordoned?: boolean;
+  vm_count?: number;
+  power?: "unknown" | "mains" | "battery";
+  battery_percent?: number;
+  lid_closed?: boolean;
+  throttled?: boolean;
+  disk_failed?: boolean;
+  labels: Record<string, string>;
+  labels_by_admin?: string[];
+  lease_until_unix_ms?: number;
+  seen_ms_ago?: number;
+  round_trip_us?: number;
+  path?: string;
+  public_endpoints?: { address: string; port: number }[];
+}
+
+export type VmState =
+  | "prepared" | "starting" | "running" | "paused" | "stopping" | "stopped"
+  | "waiting" | "failed" | "trashed" | "damaged" | "lost" | "unknown";
+
+export interface Vm {
+  id: string;
+  name: string;
+  node: string;
+  node_id?: string;
+  state: VmState;
+  last_state?: string;
+  image: string;
+  memory_bytes: number;
+  disk_bytes?: number;
+  vcpus?: number;
+  group?: string;
+  asked_by?: string;
+  by_id_only?: boolean;
+  restart?: "always" | "never";
+  trash_hours?: number;
+  ready?: boolean;
+  isolation?: string;
+  created_unix_ms?: number;
+  ipv4?: string;
+  ipv6?: string;
+  task?: string;
+  copy?: "off" | "own" | "any";
+  copy_on?: string;
+  copy_every_s?: number;
+  restart_elsewhere?: boolean;
+  no_backup?: boolean;
+  copy_state?: "none" | "first" | "current" | "behind" | "damaged";
+  copy_node?: string;
+  copy_unix_ms?: number;
+  copy_note?: string;
+  has_keepers?: boolean;
+  keeper_note?: string;
+  backup_unix_ms?: number;
+  backup_node?: string;
+  backup_note?: string;
+  proof_unix_ms?: number;
+  proof_boot_s?: number;
+  proof_note?: string;
+  reason?: string;
+  problem?: string;
+  firmware?: "bios" | "uefi";
+  no_cloud_init?: boolean;
+  private?: boolean;
+  revision?: number;
+  required_node?: string;
+  labels?: Record<string, string>;
+  allow_emulation?: boolean;
+  lan?: boolean;
+  user?: string;
+  iso?: string;
+  iso2?: string;
+  from_iso?: boolean;
+  windows?: boolean;
+  tpm?: boolean;
+  pending?: Record<string, { now: number; next: number }>;
+}
+
+export interface Task {
+  id: string;
+  kind: string;
+  subject: string;
+  vm_id?: string;
+  node: string;
+  node_id: string;
+  asked_by: string;
+  who?: string;
+  via?: Via;
+  created_unix_ms: number;
+  updated_unix_ms: number;
+  state: "running" | "cancelling" | "done" | "failed" | "cancelled";
+  finished: boolean;
+  cancellable: boolean;
+  step: string;
+  text: string;
+  done_bytes?: number;
+  total_bytes?: number;
+  notes: string[];
+  result?: { message?: string } & Record<string, unknown>;
+  error?: Failure;
+}
+
+export interface Join {
+  id: string;
+  name: string;
+  fingerprint: string;
+  address?: string;
+  asked_unix_ms?: number;
+  invited?: boolean;
+  lease_ended?: boolean;
+  words: string;
+}
+
+export type Via = "cli" | "web" | "device" | "pool";
+
+export interface HistoryEntry {
+  id: string;
+  time_unix_ms: number;
+  who: string;
+  via: Via;
+  node: string;
+  action: string;
+  subject: string;
+  result: "done" | "failed" | "cancelled" | "running" | "unknown";
+  error?: { code: string; message?: string };
+  task?: string;
+  on?: string;
+}
+
+export interface WhatIf {
+  safe: boolean;
+  sentence: string;
+  fix: string;
+  node?: string;
+  unknown?: string;
+  nodes: { node: string; safe: boolean; sentence?: string; fix?: string }[];
+}
+
+export type Column =
+  | "cpu_percent" | "memory_used_bytes" | "disk_used_bytes" | "disk_read_bytes_per_s" | "disk_write_bytes_per_s"
+  | "network_receive_bytes_per_s" | "network_transmit_bytes_per_s" | "temperature_celsius" | "battery_percent";
+
+/** The latest figures of a machine or a VM. What is not known is absent. */
+export interface Latest extends Partial<Record<Column, number>> {
+  id: string;
+  name: string;
+  status: "ok" | "waiting" | "silent" | "old" | "hidden";
+  memory_total_bytes?: number;
+  disk_total_bytes?: number;
+  disk_health?: "good" | "failing" | "unknown";
+  disk_note?: string;
+  disk_nearly_full?: boolean;
+}
+
+export interface Figures {
+  nodes: Latest[];
+  vms: Latest[];
+}
+
+export interface Day {
+  memory_total_bytes?: number;
+  disk_total_bytes?: number;
+  time: number[];
+  columns: Partial<Record<Column, (number | null)[]>>;
+}
+
+export interface PoolEvent {
+  type: string;
+  time_unix_ms: number;
+  node?: string;
+  node_id?: string;
+  detail?: Machine;
+  vm?: Vm;
+  join?: Join;
+  task?: Task;
+  status?: Status;
+  what_if?: WhatIf;
+  /** With the type "log-entry" it has another form, which the page does not read. */
+  entry?: HistoryEntry;
+}

@@ -1,0 +1,53 @@
+// Numbers, times and lists as people read them.
+
+export const MIB = 2 ** 20;
+export const GIB = 2 ** 30;
+
+/** "512 MiB", "1.5 GiB", "20 GiB" */
+export function bytes(count: number): string {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+  let unit = 0;
+  for (; count >= 1023.5 && unit < units.length - 1; unit++) count /= 1024;
+  return `${count < 10 && unit > 0 ? Number(count.toFixed(1)) : Math.round(count)} ${units[unit] ?? ""}`;
+}
+
+export const rate = (bytesPerSecond: number): string => `${bytes(bytesPerSecond)}/s`;
+export const percent = (value: number): string => `${Math.round(value)}%`;
+
+/** "1 VM", "1,200 VMs" */
+export function count(number: number, one: string, many = `${one}s`): string {
+  return `${number.toLocaleString("en")} ${number === 1 ? one : many}`;
+}
+
+/** "40 s", "5 min", "3 h", "2 days" */
+export function duration(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1000));
+  if (seconds < 60) return `${seconds} s`;
+  if (seconds < 5370) return `${Math.round(seconds / 60)} min`;
+  if (seconds < 171000) return `${Math.round(seconds / 3600)} h`;
+  return `${Math.round(seconds / 86400)} days`;
+}
+
+/** The API writes 0 for never. */
+export function ago(unixMs: number | undefined, now: number): string {
+  if (unixMs === undefined || unixMs === 0) return "never";
+  return now - unixMs < 10_000 ? "just now" : `${duration(now - unixMs)} ago`;
+}
+
+export const clock = (unixMs: number): string => new Date(unixMs).toLocaleTimeString([], { timeStyle: "short" });
+export const dateTime = (unixMs: number): string => new Date(unixMs).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
+
+/** "a, b and c", or "a, b and 7 more" */
+export function list(names: readonly string[], most = 3): string {
+  const shown = names.length > most ? [...names.slice(0, most - 1), `${names.length - most + 1} more`] : names;
+  return shown.length < 2 ? shown.join("") : `${shown.slice(0, -1).join(", ")} and ${shown.at(-1) ?? ""}`;
+}
+
+export const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** The daemon writes "cause; next step" or "Cause. Next step." */
+export function causeAndStep(message: string): [cause: string, step: string] {
+  const cut = /[;.]\s+|\n/.exec(message);
+  if (cut === null) return [message, ""];
+  return [`${message.slice(0, cut.index).replace(/\.$/, "")}.`, message.slice(cut.index + cut[0].length).trim()];
+}

@@ -1,0 +1,12 @@
+import "./ui/base.css";
+import "./ui/parts.css";
+import { render } from "preact";
+import { App } from "./frame/App";
+import { logIn } from "./store/session";
+
+// A new link that is pasted into this tab changes only the hash.
+addEventListener("hashchange", () => {
+  if (location.hash.startsWith("#code=")) void logIn();
+});
+void logIn();
+render(<App />, document.getElementById("app") ?? document.body);

@@ -1,0 +1,5 @@
+import { Page } from "../../ui";
+
+export function Settings({ route }: { route: string[] }) {
+  return <Page title="Settings" lead={route.join("/")} />;
+}

@@ -1,0 +1,5 @@
+import { Page } from "../../ui";
+
+export function VmList({ route }: { route: string[] }) {
+  return <Page title="VmList" lead={route.join("/")} />;
+}

@@ -1,0 +1,100 @@
+// What the events have told about the pool. Pure.
+import type { HistoryEntry, Join, Machine, PoolEvent, Status, Task, Vm, WhatIf } from "../api/types";
+
+export const FINISHED_TASKS_MAX = 200;
+export const HISTORY_MAX = 500;
+
+/** Lists keep their identity while nothing in them changes. */
+export interface Pool {
+  /** By name. */
+  machines: readonly Machine[];
+  /** By name, without the trash. */
+  vms: readonly Vm[];
+  joins: readonly Join[];
+  status: Status | undefined;
+  whatIf: WhatIf | undefined;
+  /** The unfinished ones, and those that ended since the connection began; the newest first. */
+  tasks: readonly Task[];
+  /** Only what came since the connection began; the newest first. */
+  history: readonly HistoryEntry[];
+  /** How many events of each type came. A screen asks again for what events only announce. */
+  seen: Readonly<Record<string, number>>;
+}
+
+export const EMPTY_POOL: Pool = { machines: [], vms: [], joins: [], status: undefined, whatIf: undefined, tasks: [], history: [], seen: {} };
+
+const collator = new Intl.Collator("en", { numeric: true });
+const byName = (a: { name: string }, b: { name: string }) => collator.compare(a.name, b.name);
+
+/** Changes by key; null removes. */
+type Changes<T> = Map<string, T | null>;
+
+function merge<T>(old: readonly T[], changes: Changes<T>, key: (item: T) => string, order?: (a: T, b: T) => number): readonly T[] {
+  if (changes.size === 0) return old;
+  const all: Changes<T> = new Map(old.map((item) => [key(item), item]));
+  for (const [id, item] of changes) all.set(id, item);
+  const items = [...all.values()].filter((item) => item !== null);
+  return order === undefined ? items : items.sort(order);
+}
+
+const idOf = (item: { id: string }) => item.id;
+
+export function mergeHistory(old: readonly HistoryEntry[], news: readonly HistoryEntry[]): readonly HistoryEntry[] {
+  return merge(old, new Map(news.map((entry) => [entry.id, entry])), idOf, (a, b) => b.time_unix_ms - a.time_unix_ms);
+}
+
+/** A late report of progress must not revive a task that has ended. */
+function mergeTasks(old: readonly Task[], news: readonly Task[]): readonly Task[] {
+  if (news.length === 0) return old;
+  const all = new Map(old.map((task) => [task.id, task]));
+  for (const task of news) {
+    const known = all.get(task.id);
+    if (task.finished || known?.finished !== true) all.set(task.id, task);
+  }
+  let finished = 0;
+  return [...all.values()]
+    .sort((a, b) => b.created_unix_ms - a.created_unix_ms)
+    .filter((task) => !task.finished || ++finished <= FINISHED_TASKS_MAX);
+}
+
+/** Events of a type that this page does not know are only counted. */
+export function applyEvents(pool: Pool, events: readonly PoolEvent[]): Pool {
+  const machines: Changes<Machine> = new Map();
+  const vms: Changes<Vm> = new Map();
+  const joins: Changes<Join> = new Map();
+  const entries: HistoryEntry[] = [];
+  const tasks: Task[] = [];
+  const seen = { ...pool.seen };
+  let { status, whatIf } = pool;
+  for (const event of events) {
+    const { type, detail, vm, join, task, entry } = event;
+    status = event.status ?? status;
+    whatIf = event.what_if ?? whatIf;
+    seen[type] = (seen[type] ?? 0) + 1;
+    if (detail) machines.set(detail.id, detail);
+    if (type === "node-removed") machines.set(event.node_id ?? "", null);
+    if (vm) vms.set(vm.id, type === "vm-removed" || vm.state === "trashed" ? null : vm);
+    if (join) joins.set(join.id, type === "join-ended" ? null : join);
+    if (entry && type === "history") entries.push(entry);
+    if (task) tasks.push(task);
+  }
+  return {
+    machines: merge(pool.machines, machines, idOf, byName),
+    vms: merge(pool.vms, vms, idOf, byName),
+    joins: merge(pool.joins, joins, idOf),
+    status,
+    whatIf,
+    history: entries.length === 0 ? pool.history : mergeHistory(pool.history, entries).slice(0, HISTORY_MAX),
+    tasks: mergeTasks(pool.tasks, tasks),
+    seen,
+  };
+}
+
+export function findVm(pool: Pool, nameOrId: string): Vm | undefined {
+  return pool.vms.find((vm) => vm.id === nameOrId) ?? pool.vms.find((vm) => vm.name === nameOrId);
+}
+
+/** What a link to the VM says: its name, unless that could mean another one. */
+export function vmKey(pool: Pool, vm: Vm): string {
+  return vm.by_id_only === true || pool.vms.some((other) => other.name === vm.name && other.id !== vm.id) ? vm.id : vm.name;
+}

@@ -1,0 +1,59 @@
+// The login. A link has a code for one use; a device is known by its address.
+import { request, setToken, toError } from "../api/client";
+import type { Session } from "../api/types";
+import { Cell, useCell } from "../lib/cell";
+
+export type Login =
+  | { state: "pending" }
+  | { state: "in"; session: Session }
+  | { state: "out"; why: "link" | "none" | "ended" | "offline"; message: string };
+
+const KEY = "ppn-token";
+
+export const login = new Cell<Login>({ state: "pending" });
+
+export function useSession(): Session {
+  const current = useCell(login);
+  return current.state === "in" ? current.session : { right: "look", who: "", node: "" };
+}
+
+/** operate: all about VMs, images, backups, takeover and alerts. own: also members, devices and keys. */
+export function useMay(): { operate: boolean; own: boolean } {
+  const { right } = useSession();
+  return { operate: right !== "look", own: right === "owner" };
+}
+
+async function resume(): Promise<Session | null> {
+  const token = sessionStorage.getItem(KEY);
+  if (token === null) return null;
+  setToken(token, () => undefined);
+  return request<Session>("GET", "/web/session").catch((thrown: unknown) => {
+    if (toError(thrown).status === 0) throw thrown;
+    return null;
+  });
+}
+
+async function begin(code: string | undefined): Promise<Session> {
+  setToken("", () => undefined);
+  const { token, ...session } = await request<Session & { token: string }>("POST", "/web/session", { code });
+  sessionStorage.setItem(KEY, token);
+  return session;
+}
+
+export async function logIn(): Promise<void> {
+  const code = /^#code=(.*)$/.exec(location.hash)?.[1];
+  const had = sessionStorage.getItem(KEY) !== null;
+  if (code !== undefined) history.replaceState(null, "", "#/");
+  try {
+    const session = (await resume()) ?? (await begin(code));
+    setToken(sessionStorage.getItem(KEY) ?? "", () => {
+      setToken("", () => undefined);
+      void logIn();
+    });
+    login.set({ state: "in", session });
+  } catch (thrown) {
+    const { status, message } = toError(thrown);
+    const why = status === 0 ? "offline" : code !== undefined ? "link" : had ? "ended" : "none";
+    login.set({ state: "out", why, message });
+  }
+}

@@ -1,0 +1,55 @@
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { toError } from "../api/client";
+import { Icon, type IconName } from "./Icon";
+import { toast } from "./Toasts";
+
+interface Look {
+  kind?: "primary" | "plain" | "quiet" | "danger";
+  small?: boolean;
+  icon?: IconName;
+  /** For screen readers, if the text alone does not say what the button does. */
+  label?: string;
+  children?: ComponentChildren;
+}
+
+interface ButtonProps extends Look {
+  /** While a promise that it returns is pending, the button is busy. Its failure is shown until it is closed. */
+  onClick?: () => unknown;
+  submit?: boolean;
+  busy?: boolean;
+  disabled?: boolean;
+}
+
+const classes = ({ kind = "plain", small }: Look) => `button ${kind}${small ? " small" : ""}`;
+
+export function Button(props: ButtonProps) {
+  const [working, setWorking] = useState(false);
+  const busy = working || props.busy === true;
+  const click = (event: Event) => {
+    // A busy button is not `disabled`, because it would lose the keyboard's focus.
+    if (busy) {
+      event.preventDefault();
+      return;
+    }
+    const result = props.onClick?.();
+    if (!(result instanceof Promise)) return;
+    setWorking(true);
+    result.catch((thrown: unknown) => toast(toError(thrown))).finally(() => setWorking(false));
+  };
+  return (
+    <button type={props.submit ? "submit" : "button"} class={classes(props)} disabled={props.disabled} aria-disabled={busy || undefined} aria-label={props.label} onClick={click}>
+      {busy ? <span class="spinner" /> : props.icon && <Icon name={props.icon} />}
+      {props.children}
+    </button>
+  );
+}
+
+export function LinkButton(props: Look & { href: string }) {
+  return (
+    <a class={classes(props)} href={props.href} aria-label={props.label}>
+      {props.icon && <Icon name={props.icon} />}
+      {props.children}
+    </a>
+  );
+}

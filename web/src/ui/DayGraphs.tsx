@@ -1,0 +1,42 @@
+import { useState } from "preact/hooks";
+import type { Column, Day } from "../api/types";
+import { bytes, percent, rate } from "../lib/format";
+import { useGet, useTick } from "../store/hooks";
+import { Button } from "./Button";
+import { Card, Loading } from "./Layout";
+import { lazy } from "./lazy";
+import { ErrorNote } from "./Note";
+import type { GraphProps } from "./Plot";
+
+export const Graph = lazy(async () => (await import("./Plot")).Plot);
+
+function graphs(day: Day): GraphProps[] {
+  const of = (...columns: [label: string, column: Column][]) => ({
+    times: day.time,
+    series: columns.map(([label, column]) => ({ label, values: day.columns[column] ?? [] })).filter(({ values }) => values.some((value) => value !== null)),
+  });
+  return [
+    { title: "CPU", format: percent, max: 100, ...of(["CPU", "cpu_percent"]) },
+    { title: "Memory", format: bytes, binary: true, max: day.memory_total_bytes, ...of(["Memory", "memory_used_bytes"]) },
+    { title: "Disk", format: rate, binary: true, ...of(["Write", "disk_write_bytes_per_s"], ["Read", "disk_read_bytes_per_s"]) },
+    { title: "Network", format: rate, binary: true, ...of(["In", "network_receive_bytes_per_s"], ["Out", "network_transmit_bytes_per_s"]) },
+    { title: "Temperature", format: (value: number) => `${Math.round(value)} °C`, max: 100, ...of(["Temperature", "temperature_celsius"]) },
+    { title: "Battery", format: percent, max: 100, ...of(["Battery", "battery_percent"]) },
+  ].filter(({ series }) => series.length > 0);
+}
+
+/** The graphs of a machine or a VM; `url` is its route for figures. */
+export function DayGraphs({ url }: { url: string }) {
+  const [minutes, setMinutes] = useState(1440);
+  const { data, error } = useGet<Day>(`${url}?minutes=${minutes}`, [useTick(60_000)]);
+  const shown = data && graphs(data);
+  const other = <Button small onClick={() => setMinutes(minutes === 60 ? 1440 : 60)}>{minutes === 60 ? "Show a day" : "Show an hour"}</Button>;
+  return (
+    <Card title={minutes === 60 ? "The last hour" : "The last day"} actions={other}>
+      <ErrorNote error={error} />
+      {shown === undefined && error === undefined && <Loading />}
+      {shown?.length === 0 && <p class="muted">There are no figures yet. The first ones come within a minute.</p>}
+      <div class="columns">{shown?.map((graph) => <Graph key={graph.title} {...graph} />)}</div>
+    </Card>
+  );
+}

@@ -1,0 +1,68 @@
+import type { ComponentChildren } from "preact";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { useAction } from "../store/hooks";
+import { Button } from "./Button";
+import { ErrorNote } from "./Note";
+
+interface DialogProps {
+  title: string;
+  onClose: () => void;
+  wide?: boolean;
+  children: ComponentChildren;
+}
+
+/** Open while it is rendered. The browser keeps the focus inside, and gives it back afterwards. */
+export function Dialog({ title, onClose, wide, children }: DialogProps) {
+  const element = useRef<HTMLDialogElement>(null);
+  const id = useId();
+  useLayoutEffect(() => {
+    const dialog = element.current;
+    const opener = document.activeElement;
+    dialog?.showModal();
+    dialog?.querySelector<HTMLElement>("input:not([type=checkbox], [type=radio]), textarea")?.focus();
+    return () => queueMicrotask(() => {
+      if (opener instanceof HTMLElement && document.activeElement === document.body) opener.focus();
+    });
+  }, []);
+  return (
+    <dialog ref={element} class={wide ? "wide" : undefined} aria-labelledby={id} onClose={onClose}>
+      <header>
+        <h2 id={id}>{title}</h2>
+        <Button kind="quiet" small icon="close" label="Close" onClick={onClose} />
+      </header>
+      <div class="stack">{children}</div>
+    </dialog>
+  );
+}
+
+interface FormDialogProps extends DialogProps {
+  /** The text of the button. */
+  action: string;
+  danger?: boolean;
+  disabled?: boolean;
+  /** The dialog closes after a success, unless this gives "stay". A failure is shown in it, and the fields stay. */
+  onSubmit: () => Promise<unknown>;
+}
+
+export function FormDialog({ action, danger, disabled, onSubmit, children, ...dialog }: FormDialogProps) {
+  const { busy, error, run } = useAction();
+  const submit = (event: Event) => {
+    event.preventDefault();
+    if (busy || disabled) return;
+    void run(async () => {
+      if ((await onSubmit()) !== "stay") dialog.onClose();
+    });
+  };
+  return (
+    <Dialog {...dialog}>
+      <form class="stack" onSubmit={submit}>
+        {children}
+        <ErrorNote error={error} />
+        <footer>
+          <Button onClick={dialog.onClose}>{busy ? "Close" : "Cancel"}</Button>
+          <Button submit kind={danger ? "danger" : "primary"} busy={busy} disabled={disabled}>{action}</Button>
+        </footer>
+      </form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,41 @@
+import type { Task } from "../api/types";
+import { bytes } from "../lib/format";
+import type { Shown, Tone } from "../lib/states";
+
+export function Badge({ tone, word }: Shown) {
+  return <span class={`badge ${tone}`}>{word}</span>;
+}
+
+const share = (value: number, max: number) => (max > 0 ? Math.min(100, Math.max(0, (100 * value) / max)) : 0);
+
+/** How full something is. `text` says it in words, so the bar is hidden from screen readers. */
+export function Meter({ label, value, max, text, tone }: { label: string; value: number; max: number; text: string; tone?: Tone }) {
+  const full = share(value, max);
+  return (
+    <div class="meter">
+      <span>{label}</span>
+      <span>{text}</span>
+      <div class={`bar ${tone ?? (full >= 92 ? "warn" : "busy")}`} aria-hidden="true"><div style={{ width: `${full}%` }} /></div>
+    </div>
+  );
+}
+
+/** Work under way. Without a total the bar only moves. */
+export function Progress({ label, done = 0, total = 0, text }: { label: string; done?: number; total?: number; text?: string }) {
+  const full = total > 0 ? Math.round(share(done, total)) : undefined;
+  return (
+    <div class="meter">
+      <span>{label}</span>
+      <span>{text ?? (full === undefined ? "" : `${full}%`)}</span>
+      <div class={`bar busy${full === undefined ? " endless" : ""}`} role="progressbar" aria-label={label} aria-valuenow={full}>
+        <div style={{ width: `${full ?? 30}%` }} />
+      </div>
+    </div>
+  );
+}
+
+export function TaskProgress({ task }: { task: Task | undefined }) {
+  if (task === undefined || task.finished) return null;
+  const { done_bytes: done = 0, total_bytes: total = 0 } = task;
+  return <Progress label={task.text || task.step} done={done} total={total} text={total > 0 ? `${bytes(done)} of ${bytes(total)}` : ""} />;
+}

@@ -1,0 +1,43 @@
+import type { ComponentChildren } from "preact";
+import type { Failure } from "../api/types";
+import { causeAndStep } from "../lib/format";
+import type { Tone } from "../lib/states";
+import { Icon } from "./Icon";
+
+/** A sentence of the daemon, which puts commands between backticks. */
+export function Prose({ text }: { text: string }) {
+  return <>{text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 1 ? <code>{part}</code> : part))}</>;
+}
+
+export function Note({ tone = "quiet", children }: { tone?: Tone; children: ComponentChildren }) {
+  return (
+    <div class={`note ${tone}`}>
+      <Icon name={tone === "good" ? "check" : tone === "warn" || tone === "bad" ? "warning" : "info"} />
+      <div>{children}</div>
+    </div>
+  );
+}
+
+/** For messages that name no next step themselves. */
+const STEPS: Partial<Record<string, string>> = {
+  busy: "Try again in a moment.",
+  timeout: "Look under Activity whether it was done, before you try again.",
+  unreachable: "See under Machines whether that machine is up.",
+  invalid: "Correct it and try again.",
+  not_found: "It may have been removed meanwhile.",
+};
+
+export function ErrorNote({ error }: { error: Failure | undefined }) {
+  if (error === undefined) return null;
+  const [cause, step] = causeAndStep(error.message);
+  const next = step || STEPS[error.code];
+  return (
+    <div class="note bad" role="alert">
+      <Icon name="warning" />
+      <div>
+        <strong><Prose text={cause} /></strong>
+        {next && <p><Prose text={next} /></p>}
+      </div>
+    </div>
+  );
+}
