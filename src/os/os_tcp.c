@@ -132,6 +132,12 @@ void os_tcp_limit_rate(int fd, uint64_t bytes_per_s)
     (void)setsockopt(fd, SOL_SOCKET, SO_MAX_PACING_RATE, &rate, sizeof(rate));
 }
 
+void os_tcp_slow_down_on_loss(int fd)
+{
+    static const char name[] = "cubic";
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name, sizeof(name) - 1);
+}
+
 void os_tcp_keep_alive(int fd, struct ppn_duration silence)
 {
     int step_s = (int)(ppn_to_ms(silence) / 1000 / (PROBES + 1));

@@ -47,6 +47,9 @@ struct os_tcp_state {
 bool os_tcp_state(int fd, struct os_tcp_state *state);
 /* The kernel spaces the packets. 0: no limit. */
 void os_tcp_limit_rate(int fd, uint64_t bytes_per_s);
+/* Chooses CUBIC, where the kernel has it. A machine's default may be BBR, which keeps its rate
+ * while a short queue overflows, and so sends many packets twice. */
+void os_tcp_slow_down_on_loss(int fd);
 /* An idle connection breaks when the peer is gone for `silence`. One whose peer is there but does
  * not read stays. */
 void os_tcp_keep_alive(int fd, struct ppn_duration silence);
