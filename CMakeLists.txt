@@ -6,6 +6,7 @@ option(PPN_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer"
 option(PPN_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(PPN_COVERAGE "Instrument for coverage" OFF)
 option(PPN_TESTS "Build the tests (needs Criterion)" ON)
+option(PPN_PAGE "Build the page of ppn web (needs npm and its registry)" ON)
 
 include(GNUInstallDirs)
 include(cmake/ppn.cmake)
@@ -20,6 +21,9 @@ foreach(folder base input wire gossip admission placement fleet ownership move r
 endforeach()
 
 add_subdirectory(dist)
+if(PPN_PAGE AND NOT PPN_SANITIZE)
+    add_subdirectory(web)
+endif()
 
 if(PPN_TESTS)
     foreach(folder unit cluster sim e2e machines)
@@ -28,6 +32,9 @@ if(PPN_TESTS)
         endif()
     endforeach()
 endif()
-if(PPN_FUZZ)
+if(PPN_FUZZ OR (PPN_TESTS AND PPN_SANITIZE))
     add_subdirectory(tests/fuzz)
+endif()
+if(PPN_TESTS)
+    ppn_target_without_unit_tests(all-but-unit-tests)
 endif()

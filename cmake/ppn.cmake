@@ -80,9 +80,29 @@ function(ppn_test name)
         target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/fork_guard.c)
         target_link_options(${name} PRIVATE -static-libasan)
     endif()
+    set_property(GLOBAL APPEND PROPERTY PPN_UNIT_TESTS ${name})
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES
         TIMEOUT ${ARG_TIMEOUT} FAIL_REGULAR_EXPRESSION "${PPN_TEST_FAILS}")
+endfunction()
+
+# A target for all but the programs of ppn_test, which tools/test runs only with the sanitizers. Call it last.
+function(ppn_target_without_unit_tests name)
+    get_property(unit_tests GLOBAL PROPERTY PPN_UNIT_TESTS)
+    add_custom_target(${name})
+    set(folders ${PROJECT_SOURCE_DIR})
+    while(folders)
+        list(POP_FRONT folders folder)
+        get_directory_property(below DIRECTORY ${folder} SUBDIRECTORIES)
+        get_directory_property(targets DIRECTORY ${folder} BUILDSYSTEM_TARGETS)
+        list(APPEND folders ${below})
+        foreach(target ${targets})
+            get_target_property(excluded ${target} EXCLUDE_FROM_ALL)
+            if(NOT excluded AND NOT target IN_LIST unit_tests)
+                add_dependencies(${name} ${target})
+            endif()
+        endforeach()
+    endwhile()
 endfunction()
 
 # ppn_check(NAME COMMAND ... [TIMEOUT S]) is any other program or script run by CTest. The limit finds a hang;
@@ -98,7 +118,8 @@ function(ppn_check name)
 endfunction()
 
 # ppn_fuzz(NAME SOURCES ... LINK ... [CORPUS NAME]) is a libFuzzer program fuzz_NAME; its seeds are in
-# tests/fuzz/corpus/NAME (or the CORPUS named). tools/fuzz runs them all.
+# tests/fuzz/corpus/NAME (or the CORPUS named). tools/fuzz runs them all. With the preset asan it is a test of
+# its seeds.
 function(ppn_fuzz name)
     cmake_parse_arguments(ARG "" "CORPUS" "SOURCES;LINK" ${ARGN})
     if(NOT ARG_CORPUS)
@@ -106,6 +127,12 @@ function(ppn_fuzz name)
     endif()
     add_executable(fuzz_${name} ${ARG_SOURCES})
     target_link_libraries(fuzz_${name} PRIVATE ppn_flags ${ARG_LINK})
+    if(NOT PPN_FUZZ)
+        target_link_libraries(fuzz_${name} PRIVATE fuzz_replay)
+        ppn_check(fuzz_${name} COMMAND find ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${ARG_CORPUS} -type f
+            -exec $<TARGET_FILE:fuzz_${name}> {} +)
+        return()
+    endif()
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/fuzz_${name}.corpus
         "${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${ARG_CORPUS}\n")

@@ -55,6 +55,9 @@ machine_unpack() {
     tar --zstd --numeric-owner --xattrs --xattrs-include='*' -xpf "$archive" -C "$1" || fail "cannot unpack $archive"
     rm -f "$1/etc/resolv.conf"
     cp -L /etc/resolv.conf "$1/etc/resolv.conf"
+    if [ -d /usr/local/share/ca-certificates ]; then # npm needs them behind a proxy
+        cp -r --parents /usr/local/share/ca-certificates "$1" && chroot "$1" update-ca-certificates >/dev/null
+    fi
     echo 'Acquire::Languages "none";' >"$1/etc/apt/apt.conf.d/99test" # nobody reads descriptions of packages here
     echo force-unsafe-io >"$1/etc/dpkg/dpkg.cfg.d/test" # no sync for each file: the machine is thrown away
 }
@@ -62,7 +65,7 @@ machine_unpack() {
 # machine_checkout DIRECTORY: this checkout as it is, without what was built.
 machine_checkout() {
     mkdir -p "$1"
-    tar -C "$root" --exclude=./build --exclude='./build-*' --exclude=./.cache -c . | tar -C "$1" -x --no-same-owner
+    tar -C "$root" --exclude=./build --exclude='./build-*' --exclude=./.cache --exclude=node_modules -c . | tar -C "$1" -x --no-same-owner
 }
 
 # machine_package SUITE: sets $deb, the package of this checkout for a machine of SUITE. tools/package builds it once

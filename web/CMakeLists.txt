@@ -1,0 +1,21 @@
+# The page is built from a copy, so that a build by root or for a package writes nothing into the sources.
+find_program(NPM npm REQUIRED)
+set(copy ${CMAKE_CURRENT_BINARY_DIR}/copy)
+set(page ${CMAKE_BINARY_DIR}/share/ppn/web)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS src/* scripts/*)
+file(MAKE_DIRECTORY ${copy})
+
+add_custom_command(OUTPUT ${copy}/installed
+    COMMAND ${CMAKE_COMMAND} -E copy package.json package-lock.json ${copy}
+    COMMAND ${NPM} --prefix ${copy} ci --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error
+    COMMAND ${CMAKE_COMMAND} -E touch ${copy}/installed
+    DEPENDS package.json package-lock.json WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+    COMMENT "Fetching the page's libraries with npm")
+add_custom_command(OUTPUT ${page}/index.html
+    COMMAND ${CMAKE_COMMAND} -E rm -rf ${copy}/src ${copy}/scripts
+    COMMAND cp -R src scripts tsconfig.json ${copy}
+    COMMAND ${NPM} --prefix ${copy} --silent run build -- ${page}
+    DEPENDS ${copy}/installed ${sources} tsconfig.json WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+    COMMENT "Building the page")
+add_custom_target(ppn-page ALL DEPENDS ${page}/index.html)
+install(DIRECTORY ${page} DESTINATION ${CMAKE_INSTALL_DATADIR}/ppn)
