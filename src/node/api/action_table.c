@@ -10,6 +10,7 @@
     X(kill)                                                                                        \
     X(start)                                                                                       \
     X(thaw)                                                                                        \
+    X(screen)                                                                                      \
     X(restart)                                                                                     \
     X(change)                                                                                      \
     X(protect)                                                                                     \

@@ -47,6 +47,9 @@ void node_serve_vm_logs(void *context, struct api_request *request, const struct
 void node_serve_vm_console(void *context, struct api_request *request, const struct api_vm_ref *vm);
 void node_serve_vm_login(void *context, struct api_request *request, const struct api_login *login);
 void node_serve_vm_ssh(void *context, struct api_request *request, const struct api_vm_ref *vm);
+/* Upgrades the request and joins it to a connected socket, which it takes over. A slow reader on
+ * either side makes the other side wait. */
+void node_serve_socket(struct os_loop *loop, struct api_request *request, int fd);
 void node_serve_vm_channel(void *context, struct api_request *request, const struct api_vm_ref *vm);
 
 void node_serve_path(void *context, struct api_request *request, const struct api_who *who);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "api/api_request.h"
 #include "base/endpoint.h"
@@ -178,12 +179,39 @@ static void on_close(void *context, enum ppn_error reason, const char *text)
                         session.name, text, session.name);
 }
 
+static const struct os_stream_handler handler = {
+    .on_connect = on_connect, .on_read = from_guest, .on_drain = guest_reads, .on_close = on_close};
+
+static void watch_person(struct session *session)
+{
+    struct api_watch watch = {.context = session,
+                              .body = from_person,
+                              .body_end = person_finished,
+                              .writable = person_reads,
+                              .gone = person_gone};
+    api_request_watch(session->request, &watch);
+}
+
+void node_serve_socket(struct os_loop *loop, struct api_request *request, int fd)
+{
+    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct session *session = calloc(1, sizeof(*session));
+    struct os_stream_config config = {.handler = &handler, .context = session};
+    if (session == NULL)
+        close(fd);
+    if (session == NULL ||
+        os_stream_adopt(loop, fd, &config, &session->stream, &failure) != PPN_OK) {
+        free(session);
+        api_reply_failure(request, &failure);
+        return;
+    }
+    session->request = request;
+    watch_person(session);
+    on_connect(session);
+}
+
 void node_serve_vm_ssh(void *context, struct api_request *request, const struct api_vm_ref *ref)
 {
-    static const struct os_stream_handler handler = {.on_connect = on_connect,
-                                                     .on_read = from_guest,
-                                                     .on_drain = guest_reads,
-                                                     .on_close = on_close};
     const struct node_flows *flows = context;
     struct ppn_failure failure = {0};
     struct vm_guest guest;
@@ -214,10 +242,5 @@ void node_serve_vm_ssh(void *context, struct api_request *request, const struct 
         api_reply_failure(request, &failure);
         return;
     }
-    struct api_watch watch = {.context = session,
-                              .body = from_person,
-                              .body_end = person_finished,
-                              .writable = person_reads,
-                              .gone = person_gone};
-    api_request_watch(request, &watch);
+    watch_person(session);
 }

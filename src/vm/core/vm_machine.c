@@ -113,7 +113,7 @@ bool vm_machine_fits(const struct vm_machine *guest, const struct vm_offer *offe
                      char why[static PPN_REASON_MAX + 1])
 {
     why[0] = 0;
-    if (guest->generation < VM_DEVICES_GENERATION)
+    if (guest->generation < VM_DEVICES_OLDEST)
         return refuse(why, "an older version of PPN started it, with other devices");
     if (guest->generation > VM_DEVICES_GENERATION)
         return refuse(why, "the target has an older version of PPN, with other devices");

@@ -22,8 +22,9 @@ enum {
     VM_MACHINE_BYTES_MAX = VM_FEATURES_TEXT + 512 /* encoded */
 };
 
-/* Raise it with any change to vm_argv.c that a running guest would notice. */
-enum { VM_DEVICES_GENERATION = 1 };
+/* Raise it with any change to vm_argv.c that a running guest would notice. A guest that moves live
+ * keeps its generation, so vm_argv.c can still make each one from VM_DEVICES_OLDEST on. */
+enum { VM_DEVICES_OLDEST = 1, VM_DEVICES_TABLET = 2, VM_DEVICES_GENERATION = 2 };
 
 struct vm_cpu {
     char vendor[13];

@@ -18,6 +18,7 @@
 
 static void forget_process(struct vm_instance *instance)
 {
+    vm_cds_forget(instance);
     vm_qmp_close(instance->qmp);
     instance->qmp = NULL;
     vm_console_close(instance->console);
@@ -239,8 +240,10 @@ static void launch(struct vm_instance *instance)
         instance->pending |= 1u << VM_UPDATE_LAUNCH;
         return;
     }
+    (void)vm_cds_open(host, &what, lacks);
     instance->log_boot = vm_log_end(instance->directory, instance->log_base);
     enum ppn_error error = vm_launch(&what, &instance->process, &failure);
+    vm_cds_close(&what);
     if (what.tap_fd >= 0)
         close(what.tap_fd);
     if (what.lan_fd >= 0)
@@ -371,6 +374,7 @@ void vm_instance_continue(struct vm_instance *instance)
         kind = UINT32_MAX; /* restart the loop: new updates may be pending */
     }
     instance->carrying = false;
+    vm_cds_look(instance);
     if (instance->host->growth_look && vm_disk_due(&instance->vm))
         os_defer(instance->host->loop, instance->host->growth_look);
     if (instance->host->track_look)

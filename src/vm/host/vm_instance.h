@@ -10,6 +10,7 @@
 #include "os/os_worker.h"
 #include "vm/core/vm.h"
 #include "vm/guest/vm_fat.h"
+#include "vm/host/vm_cds.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
 #include "vm/qemu/vm_console.h"
@@ -57,6 +58,7 @@ struct vm_instance {
     struct os_child *process;
     struct vm_files_job *job; /* the worker writes the record or removes the directory */
     struct vm_qmp *qmp;
+    struct vm_cds cds;
     struct vm_console *console;
     struct vm_console *channel;      /* one viewer at a time */
     struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */

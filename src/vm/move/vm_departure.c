@@ -142,14 +142,31 @@ static void ask_cards(struct vm_script *script)
         if (label && strncmp(label, prefix, strlen(prefix)) == 0)
             machine->generation = (uint32_t)strtoul(label + strlen(prefix), NULL, 10);
     }
-    vm_script_command(script, "query-rx-filter", NULL);
+    /* Only virtio cards have a filter that QEMU shows. */
+    if (script->instance->vm.record.config.demand.windows)
+        vm_script_command(script, "qom-list", json_pack("{s:s}", "path", "/machine/peripheral"));
+    else
+        vm_script_command(script, "query-rx-filter", NULL);
+}
+
+static size_t count_cards(const struct vm_script *script)
+{
+    size_t count = 0;
+    if (!script->instance->vm.record.config.demand.windows)
+        return json_array_size(script->result);
+    for (size_t i = 0; i < json_array_size(script->result); i++) {
+        const char *name =
+            json_string_value(json_object_get(json_array_get(script->result, i), "name"));
+        count += name && strncmp(name, VM_CARD_DEVICE, strlen(VM_CARD_DEVICE)) == 0;
+    }
+    return count;
 }
 
 static void read_cards(struct vm_script *script)
 {
     struct vm_machine *machine = ((struct vm_departure *)script->owner)->machine;
-    machine->network = json_array_size(script->result) >= 1;
-    machine->lan = json_array_size(script->result) >= 2;
+    machine->network = count_cards(script) >= 1;
+    machine->lan = count_cards(script) >= 2;
     if (machine->network && script->host->nic)
         (void)vm_nic_gateway_mac(script->host->nic, script->instance->vm.record.slot,
                                  machine->gateway_mac);

@@ -204,6 +204,7 @@ static void launch(struct vm_script *script)
                              .image = &image,
                              .program = host->program,
                              .incoming_cpu = arrival->cpu,
+                             .generation = arrival->machine.generation,
                              .tap_fd = -1,
                              .lan_fd = -1,
                              .uid = vm_host_uid(host, arrival->expected.record.slot)};
@@ -216,10 +217,13 @@ static void launch(struct vm_script *script)
         vm_script_wait(script, "the target's network for VMs is not ready");
         return;
     }
-    if (match_cards(arrival, &what, lacks, &failure) || vm_launch(&what, &child, &failure))
+    if (!vm_cds_open(host, &what, lacks))
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "on the target, %s", lacks);
+    else if (match_cards(arrival, &what, lacks, &failure) || vm_launch(&what, &child, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
     else
         os_child_abandon(child);
+    vm_cds_close(&what);
     close_fd(&what.tap_fd);
     close_fd(&what.lan_fd);
 }

@@ -14,6 +14,7 @@
 /* Guests name disks and cards by their PCI slot (addr=), so a device never changes its slot.
  * With any change to the devices, raise VM_DEVICES_GENERATION. */
 enum { FIRST_CARD_SLOT = 5 };
+enum { BASE_FD_SET = 1 };
 
 static void add(struct vm_argv *argv, const char *argument)
 {
@@ -81,13 +82,63 @@ static void add_monitor(struct vm_argv *argv)
     option(argv, "-mon", "chardev=qmp,mode=control");
 }
 
+static bool secure_boot(const struct vm_qemu *qemu)
+{
+    return qemu->windows && qemu->firmware == PPN_FIRMWARE_UEFI;
+}
+
+static uint32_t generation(const struct vm_qemu *qemu)
+{
+    return qemu->generation != 0 ? qemu->generation : VM_DEVICES_GENERATION;
+}
+
+/* The VNC server listens nowhere; vm/host/vm_screen.h hands it its viewers. */
+static void add_screen(struct vm_argv *argv, const struct vm_qemu *qemu)
+{
+    option(argv, "-display", "none");
+    add(argv, "-vnc");
+    addf(argv, "none,share=ignore,connections=%d", 2 * VM_SCREEN_VIEWERS_MAX);
+    /* Debian 13's boot loader hangs without a display. 16 MiB are enough for 2560x1600. */
+    add(argv, "-device");
+    addf(argv, "VGA,vgamem_mb=%d,addr=0x10", qemu->by_hand ? 16 : 4);
+    /* Every installer knows USB. Neither tablet is polled while nobody moves it. */
+    if (qemu->by_hand) {
+        option(argv, "-device", "qemu-xhci,addr=0x12");
+        option(argv, "-device", "usb-tablet");
+    } else if (generation(qemu) >= VM_DEVICES_TABLET) {
+        option(argv, "-device", "virtio-tablet-pci,addr=0x12");
+    }
+}
+
+static void add_boot(struct vm_argv *argv, const struct vm_qemu *qemu)
+{
+    if (!qemu->by_hand) {
+        /* ds-identify then knows NoCloud even before it sees the seed's disk. Without dsmode, this
+         * would make cloud-init read user-data before the network is up. */
+        add(argv, "-smbios");
+        addf(argv, "type=1,serial=ds=nocloud;i=%s;h=%s;dsmode=net", argv->uuid, qemu->name);
+        option(argv, "-boot", "strict=on");
+        return;
+    }
+    /* With Esc a person starts the CD although the disk boots. */
+    option(argv, "-boot", "strict=on,menu=on,splash-time=2000");
+    /* A desktop would go to sleep when it is idle, and nothing would wake it. */
+    option(argv, "-global", "ICH9-LPC.disable_s3=1");
+    option(argv, "-global", "ICH9-LPC.disable_s4=1");
+    if (qemu->windows)
+        option(argv, "-rtc", "base=localtime,driftfix=slew");
+    if (secure_boot(qemu))
+        option(argv, "-global", "driver=cfi.pflash01,property=secure,value=on");
+}
+
 static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     add(argv, "-name");
     addf(argv, "guest=%s", qemu->name);
     option(argv, "-uuid", argv->uuid);
     add(argv, "-machine");
-    addf(argv, "%s,usb=off,vmport=off,dump-guest-core=off%s", or_else(qemu->machine_type, "q35"),
+    addf(argv, "%s,usb=off,vmport=off,dump-guest-core=off%s%s", or_else(qemu->machine_type, "q35"),
+         secure_boot(qemu) ? ",smm=on" : "",
          qemu->firmware == PPN_FIRMWARE_UEFI ? ",pflash0=uefi-code,pflash1=uefi-vars" : "");
     add(argv, "-accel");
     if (qemu->kvm)
@@ -101,15 +152,9 @@ static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
     addf(argv, "size=%" PRIu64 "k", qemu->memory_bytes / 1024 + (qemu->kvm ? 0 : 8));
     add(argv, "-smp");
     addf(argv, "cpus=%" PRIu32, qemu->vcpus);
-    /* ds-identify then knows NoCloud even before it sees the seed's disk. Without dsmode, this
-     * would make cloud-init read user-data before the network is up. */
-    add(argv, "-smbios");
-    addf(argv, "type=1,serial=ds=nocloud;i=%s;h=%s;dsmode=net", argv->uuid, qemu->name);
-    option(argv, "-display", "none");
-    /* Debian 13's boot loader hangs without a display. */
-    option(argv, "-device", "VGA,vgamem_mb=4,addr=0x10");
+    add_screen(argv, qemu);
     option(argv, "-device", "virtio-balloon-pci,free-page-reporting=on,addr=0x11");
-    option(argv, "-boot", "strict=on");
+    add_boot(argv, qemu);
 }
 
 struct vm_layer vm_layer(uint32_t number)
@@ -148,7 +193,7 @@ void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
 static void add_base(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     add(argv, "-add-fd");
-    addf(argv, "fd=%d,set=1", VM_FD_BASE);
+    addf(argv, "fd=%d,set=%d", VM_FD_BASE, BASE_FD_SET);
     option(argv, "-blockdev",
            "{\"driver\":\"file\",\"node-name\":\"base-file\",\"filename\":\"/dev/fdset/1\","
            "\"read-only\":true,\"auto-read-only\":false}");
@@ -180,13 +225,46 @@ static struct vm_layer add_layers(struct vm_argv *argv, const struct vm_qemu *qe
     return below;
 }
 
+uint32_t vm_cd_set(const struct ppn_hash *hash, uint32_t drive)
+{
+    return BASE_FD_SET + 1 + (ppn_read_u32(hash->bytes) >> 3) * PPN_CDS + drive;
+}
+
+/* The disk comes first in the order of booting. While it has no boot loader, the firmware goes on
+ * to the CD. Unlike a -blockdev, the file of a -drive is closed when it is ejected. */
+static void add_cd(struct vm_argv *argv, uint32_t drive, uint32_t set)
+{
+    char file[sizeof(",format=raw,file=/dev/fdset/4294967295")] = "";
+    if (set != 0) {
+        add(argv, "-add-fd");
+        addf(argv, "fd=%" PRIu32 ",set=%" PRIu32, VM_FD_CD + drive, set);
+        (void)snprintf(file, sizeof(file), ",format=raw,file=/dev/fdset/%" PRIu32, set);
+    }
+    add(argv, "-drive");
+    addf(argv, "if=none,id=" VM_CD_DEVICE "%" PRIu32 "-medium,media=cdrom,readonly=on%s", drive,
+         file);
+    add(argv, "-device");
+    addf(argv,
+         "ide-cd,id=" VM_CD_DEVICE "%" PRIu32 ",drive=" VM_CD_DEVICE "%" PRIu32
+         "-medium,bus=ide.%" PRIu32 ",bootindex=%" PRIu32,
+         drive, drive, 1 + drive, 2 + drive);
+}
+
 static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     struct vm_layer below = add_layers(argv, qemu);
     /* Any failed write pauses the guest. If the guest saw the error, it would treat its file system
      * as broken. */
     add(argv, "-device");
-    addf(argv, "virtio-blk-pci,drive=%s,bootindex=1,werror=stop,addr=0x1", below.node);
+    if (qemu->windows)
+        addf(argv, "ide-hd,drive=%s,bootindex=1,werror=stop,bus=ide.0", below.node);
+    else
+        addf(argv, "virtio-blk-pci,drive=%s,bootindex=1,werror=stop,addr=0x1", below.node);
+    if (qemu->by_hand) {
+        for (uint32_t drive = 0; drive < PPN_CDS; drive++)
+            add_cd(argv, drive, qemu->cd_sets[drive]);
+        return;
+    }
     option(argv, "-blockdev",
            "{\"driver\":\"file\",\"node-name\":\"seed-file\",\"filename\":\"seed.img\","
            "\"read-only\":true}");
@@ -199,25 +277,29 @@ static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
          qemu->firmware == PPN_FIRMWARE_UEFI ? ",bootindex=2" : "");
 }
 
-static void add_flash(struct vm_argv *argv)
+static void add_flash(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
-    option(argv, "-blockdev",
-           "{\"driver\":\"file\",\"node-name\":\"uefi-code\",\"filename\":\"" PPN_OVMF_CODE "\","
-           "\"read-only\":true}");
+    add(argv, "-blockdev");
+    addf(argv,
+         "{\"driver\":\"file\",\"node-name\":\"uefi-code\",\"filename\":\"%s\",\"read-only\":true}",
+         secure_boot(qemu) ? PPN_OVMF_SECURE_CODE : PPN_OVMF_CODE);
     option(argv, "-blockdev",
            "{\"driver\":\"file\",\"node-name\":\"uefi-vars\",\"filename\":\"" VM_UEFI_VARS "\"}");
 }
 
-static void add_card(struct vm_argv *argv, unsigned number, int fd, bool vhost,
+static void add_card(struct vm_argv *argv, const struct vm_qemu *qemu, unsigned number, int fd,
                      const uint8_t m[static 6])
 {
     add(argv, "-netdev");
-    if (vhost)
+    if (qemu->vhost[number])
         addf(argv, "tap,id=net%u,fd=%d,vhost=on,vhostfd=%u", number, fd, VM_FD_VHOST + number);
     else
         addf(argv, "tap,id=net%u,fd=%d", number, fd);
     add(argv, "-device");
-    addf(argv, "virtio-net-pci,netdev=net%u,mac=%02x:%02x:%02x:%02x:%02x:%02x,romfile=,addr=0x%x",
+    char model[sizeof("e1000e,id=" VM_CARD_DEVICE "4294967295")] = "virtio-net-pci";
+    if (qemu->windows)
+        (void)snprintf(model, sizeof(model), "e1000e,id=" VM_CARD_DEVICE "%u", number);
+    addf(argv, "%s,netdev=net%u,mac=%02x:%02x:%02x:%02x:%02x:%02x,romfile=,addr=0x%x", model,
          number, m[0], m[1], m[2], m[3], m[4], m[5], FIRST_CARD_SLOT + number);
 }
 
@@ -241,9 +323,9 @@ static void add_ports(struct vm_argv *argv, const struct vm_qemu *qemu)
     addf(argv, "socket,id=agent,fd=%d,server=on,wait=off", VM_FD_AGENT);
     option(argv, "-device", "virtserialport,id=agent,chardev=agent,name=" VM_AGENT_PORT);
     if (qemu->network)
-        add_card(argv, 0, VM_FD_TAP, qemu->vhost[0], qemu->mac);
+        add_card(argv, qemu, 0, VM_FD_TAP, qemu->mac);
     if (qemu->lan)
-        add_card(argv, 1, VM_FD_LAN, qemu->vhost[1], qemu->lan_mac);
+        add_card(argv, qemu, 1, VM_FD_LAN, qemu->lan_mac);
 }
 
 enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu)
@@ -255,11 +337,11 @@ enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu)
     ppn_request_id_text(&qemu->id, argv->uuid);
     add_machine(argv, qemu);
     if (qemu->firmware == PPN_FIRMWARE_UEFI)
-        add_flash(argv);
+        add_flash(argv, qemu);
     add_disks(argv, qemu);
     add_ports(argv, qemu);
     add(argv, "-chardev");
-    addf(argv, "null,id=" VM_GENERATION_CHARDEV "%d", VM_DEVICES_GENERATION);
+    addf(argv, "null,id=" VM_GENERATION_CHARDEV "%" PRIu32, generation(qemu));
     if (qemu->incoming_cpu) {
         add(argv, "-S");
         option(argv, "-incoming", "defer");

@@ -28,6 +28,7 @@ enum {
     VM_FD_CHANNEL = 8,
     VM_FD_LAN = 9,
     VM_FD_AGENT = 10,
+    VM_FD_CD = 14,   /* of the first drive; that of the second follows */
     VM_FD_VHOST = 11 /* of the first card; that of the second follows */
 };
 
@@ -60,6 +61,17 @@ uint32_t vm_layer_of_node(const char *node);
 void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
                        char text[static VM_BLOCKDEV_TEXT]);
 
+enum { VM_SCREEN_VIEWERS_MAX = 4 };
+
+/* QEMU's names of the devices, each followed by a number from 0. Only the cards for Windows have
+ * one. */
+#define VM_CD_DEVICE   "cd"
+#define VM_CARD_DEVICE "card"
+
+/* QEMU knows an ISO as /dev/fdset/NUMBER. The number comes from the hash, so a later daemon can
+ * tell what is in a drive. Never 0. */
+uint32_t vm_cd_set(const struct ppn_hash *hash, uint32_t drive);
+
 struct vm_qemu {
     const char *program; /* "qemu-system-x86_64" */
     struct ppn_request_id id;
@@ -79,9 +91,12 @@ struct vm_qemu {
     bool lan; /* a second one comes as VM_FD_LAN */
     uint8_t lan_mac[6];
     bool vhost[VM_CARDS_MAX]; /* /dev/vhost-net comes open for this card */
+    uint32_t generation;      /* of the devices; 0: VM_DEVICES_GENERATION */
+    bool by_hand, windows;    /* as in struct ppn_demand */
+    uint32_t cd_sets[PPN_CDS]; /* vm_cd_set of the ISO that comes as VM_FD_CD; 0: an empty drive */
 };
 
-enum { VM_ARGV_MAX = 128, VM_ARGV_TEXT = 8192 };
+enum { VM_ARGV_MAX = 160, VM_ARGV_TEXT = 8192 };
 
 struct vm_argv {
     const char *list[VM_ARGV_MAX + 1]; /* NULL at the end */

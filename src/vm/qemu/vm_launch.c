@@ -165,7 +165,8 @@ static enum ppn_error open_all(const struct vm_launch *launch, struct handles *h
 /* With vhost-net the kernel moves a card's packets. -1: QEMU does it, with more CPU time. */
 static int open_vhost(const struct vm_launch *launch, int tap_fd)
 {
-    return launch->record->kvm && tap_fd >= 0 ? open("/dev/vhost-net", O_RDWR | O_CLOEXEC) : -1;
+    bool virtio = !launch->record->config.demand.windows;
+    return launch->record->kvm && virtio && tap_fd >= 0 ? open("/dev/vhost-net", O_RDWR | O_CLOEXEC) : -1;
 }
 
 static void pass(struct os_child_config *config, int fd, int child_fd)
@@ -216,6 +217,9 @@ static enum ppn_error spawn(const struct vm_launch *launch, const struct handles
     for (int card = 0; card < VM_CARDS_MAX; card++)
         if (h->vhost[card] >= 0)
             pass(&config, h->vhost[card], VM_FD_VHOST + card);
+    for (int drive = 0; drive < PPN_CDS; drive++)
+        if (launch->cd_fds[drive] > 0)
+            pass(&config, launch->cd_fds[drive], VM_FD_CD + drive);
     return os_child_spawn(launch->loop, &config, launch->on_exit, launch->context, child, failure);
 }
 
@@ -244,7 +248,13 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
         .network = launch->tap_fd >= 0,
         .lan = launch->lan_fd >= 0,
         .vhost = {h.vhost[0] >= 0, h.vhost[1] >= 0},
+        .generation = launch->generation,
+        .by_hand = ppn_demand_by_hand(&record->config.demand),
+        .windows = record->config.demand.windows,
     };
+    for (uint32_t drive = 0; drive < PPN_CDS; drive++)
+        if (launch->cd_fds[drive] > 0)
+            qemu.cd_sets[drive] = vm_cd_set(&record->config.demand.cds[drive].hash, drive);
     vm_address_mac(&record->status.address, qemu.mac);
     memcpy(qemu.lan_mac, record->status.address.lan_mac, sizeof(qemu.lan_mac));
     struct vm_argv argv;

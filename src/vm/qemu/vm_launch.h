@@ -22,6 +22,8 @@ struct vm_launch {
     const char *program;
     const char *cpu;
     const char *incoming_cpu; /* as in struct vm_qemu */
+    uint32_t generation;      /* likewise */
+    int cd_fds[PPN_CDS];      /* the ISOs; 0: an empty drive. They stay the caller's */
     int tap_fd; /* -1: no network card; stays the caller's */
     int lan_fd; /* likewise, of the card on the LAN */
     uid_t uid;  /* 0: our own user */

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Keeps in the CD drives of a VM what its config names. Only the config is stored. After a change,
+ * and with each new QEMU or daemon, this asks QEMU what the drives hold and mends a difference, one
+ * command at a time. So no crash leaves anything half done.
+ *
+ *   what goes wrong              then
+ *   the ISO is not on this node  the drive is empty, and the VM's note says so
+ *   the guest locked the tray    it is opened by force: the person asked for it
+ *   QEMU refuses or is silent    a line in the log, and another try after VM_CDS_RETRY_S */
+
+#include "base/vm.h"
+#include "vm/qemu/vm_qmp_call.h"
+
+struct vm_host;
+struct vm_instance;
+struct vm_launch;
+
+enum { VM_CDS_RETRY_S = 10 };
+
+/* Part of an instance; it starts as zeros. */
+struct vm_cds {
+    struct vm_qmp_call call;
+    bool busy;
+    bool known;             /* `sets` is what QEMU has */
+    uint32_t sets[PPN_CDS]; /* vm_cd_set; 0: empty */
+    uint32_t drive;         /* that is being changed */
+    uint32_t next_set;      /* for that drive */
+    struct ppn_instant retry_at;
+};
+
+/* Fills what->cd_fds. False: an ISO is missing, and `text` says so. */
+bool vm_cds_open(const struct vm_host *host, struct vm_launch *what,
+                 char text[static PPN_REASON_MAX + 1]);
+void vm_cds_close(struct vm_launch *what);
+
+/* Cheap if nothing is to be done. */
+void vm_cds_look(struct vm_instance *instance);
+/* Its process has ended, or the instance is freed. */
+void vm_cds_forget(struct vm_instance *instance);
