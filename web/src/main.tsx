@@ -1,5 +1,6 @@
 import "./ui/base.css";
 import "./ui/parts.css";
+import "./frame/frame.css";
 import { render } from "preact";
 import { App } from "./frame/App";
 import { logIn } from "./store/session";

@@ -32,6 +32,7 @@ export interface Status {
   words?: string;
   admin?: boolean;
   no_recovery?: boolean;
+  endpoints?: { address: string; port: number }[];
   alarms?: Alarm[];
   findings?: Finding[];
   problem?: string;

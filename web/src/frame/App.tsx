@@ -1,24 +1,131 @@
-import { useEffect } from "preact/hooks";
+import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import { useCell } from "../lib/cell";
-import { useRoute } from "../lib/route";
-import { useLink, watchPool } from "../store/live";
-import { login } from "../store/session";
-import { Loading } from "../ui";
+import { capital, clock, dateTime } from "../lib/format";
+import { href, useRoute } from "../lib/route";
+import { urgentCount } from "../screens/home/todos";
+import { useLink, usePool, watchPool } from "../store/live";
+import { login, useSession } from "../store/session";
+import { Badge, ErrorNote, Icon, type IconName, Loading, Page } from "../ui";
 import { Toasts } from "../ui/Toasts";
+import { Door, Refused } from "./Door";
 import { Screen } from "./screens";
+
+const PLACES: [first: string, text: string, icon: IconName][] = [
+  ["", "Home", "home"],
+  ["vms", "VMs", "vm"],
+  ["machines", "Machines", "machine"],
+  ["backups", "Backups", "backup"],
+  ["activity", "Activity", "clock"],
+  ["settings", "Settings", "settings"],
+];
+const BELOW_VMS: Partial<Record<string, string>> = { new: "New VM", trash: "Trash" };
+const RIGHTS = { owner: "owner", operate: "may operate", look: "may only look" };
+
+function Sidebar({ first }: { first: string }) {
+  const pool = usePool();
+  const session = useSession();
+  const live = useLink().state === "live";
+  const counts: Partial<Record<string, [number, string]>> = {
+    "": [urgentCount(pool), "urgent"],
+    machines: [pool.joins.length, "asking to join"],
+    activity: [pool.tasks.filter((task) => !task.finished).length, "running"],
+  };
+  return (
+    <header class="side">
+      <a class="brand" href={href()}>
+        <img src="/icon.svg" alt="" width="28" height="28" />
+        <span>{pool.status?.network ?? "PPN"}</span>
+      </a>
+      <nav aria-label="Screens">
+        {PLACES.map(([place, text, icon]) => {
+          const [number, meaning] = counts[place] ?? [0, ""];
+          return (
+            <a key={place} href={href(place)} aria-current={place === (first in BELOW_VMS ? "vms" : first) ? "page" : undefined}>
+              <Icon name={icon} />
+              {text}
+              {number > 0 && <span class={`count ${place === "" ? "bad" : "busy"}`}>{number}<span class="unseen"> {meaning}</span></span>}
+            </a>
+          );
+        })}
+      </nav>
+      <div class="view">
+        <Badge tone={live ? "good" : "warn"} word={live ? "Live" : "Not live"} />
+        <span>as {pool.status?.name ?? session.node} sees it</span>
+        <span class={session.right === "look" ? "who" : "who wide-only"}>{session.who}, {RIGHTS[session.right]}</span>
+      </div>
+    </header>
+  );
+}
+
+function StaleBanner() {
+  const { state, heardUnixMs, problem } = useLink();
+  const { node } = useSession();
+  const when = Date.now() - heardUnixMs < 3_600_000 ? `at ${clock(heardUnixMs)}` : `on ${dateTime(heardUnixMs)}`;
+  const advice = location.hostname === "127.0.0.1" ? "If ppn web has ended, run it again for a new link." : "Check that the tunnel is on.";
+  return (
+    <div role="status" class="banner">
+      {state === "stale" && (
+        <p class="note warn">
+          <span class="spinner" />
+          <span><strong>No contact with {node}.</strong> This is how the pool was {when}. The page keeps trying. {capital(problem) || advice}</span>
+        </p>
+      )}
+    </div>
+  );
+}
+
+/** A fault in one screen leaves the others usable. */
+function Guarded({ route }: { route: string[] }) {
+  const [thrown] = useErrorBoundary(console.error) as [unknown, unknown];
+  if (thrown === undefined) return <Screen route={route} />;
+  const message = `This screen has a bug (${thrown instanceof Error ? thrown.message : "no reason"}). Load the page again, or use the command ppn.`;
+  return <Page title="Something went wrong"><ErrorNote error={{ code: "page", message }} /></Page>;
+}
 
 function Frame() {
   const route = useRoute();
+  const pool = usePool();
+  const { state, problem } = useLink();
+  const main = useRef<HTMLElement>(null);
+  const [first = "", second = ""] = route;
+  const place = first === "vms" || first === "machines" ? `${first}/${second}` : first;
+  const shown = useRef(place);
+
+  useEffect(watchPool, []);
   useEffect(() => {
-    const controller = new AbortController();
-    void watchPool(controller.signal);
-    return () => controller.abort();
-  }, []);
-  return <main>{useLink().state === "connecting" ? <Loading /> : <Screen route={route} />}<Toasts /></main>;
+    if (shown.current === place) return;
+    shown.current = place;
+    scrollTo(0, 0);
+    main.current?.focus({ preventScroll: true });
+  }, [place]);
+
+  // The title is what a tab in the background shows.
+  const urgent = urgentCount(pool) + pool.joins.length;
+  const name = place.split("/")[1] || (PLACES.find(([known]) => known === first)?.[1] ?? BELOW_VMS[first] ?? "Not found");
+  const title = `${state === "stale" ? "(no contact) " : urgent > 0 ? `(${urgent}) ` : ""}${name} · ${pool.status?.network ?? "PPN"}`;
+  useEffect(() => {
+    document.title = title;
+  }, [title]);
+
+  if (state === "connecting") {
+    if (problem === "") return <main class="door"><Loading text="Connecting" /></main>;
+    return <Door title="The pool does not answer yet"><ErrorNote error={{ code: "unreachable", message: problem }} /><Loading text="The page keeps trying" /></Door>;
+  }
+  return (
+    <div class="frame">
+      <button type="button" class="button skip" onClick={() => main.current?.focus()}>Skip to the content</button>
+      <Sidebar first={first} />
+      <main ref={main} tabIndex={-1} aria-label={name}>
+        <StaleBanner />
+        <div class={state === "stale" ? "stale" : undefined}><Guarded key={place} route={route} /></div>
+        <Toasts />
+      </main>
+    </div>
+  );
 }
 
 export function App() {
   const current = useCell(login);
-  if (current.state === "pending") return <Loading />;
-  return current.state === "in" ? <Frame /> : <p>{current.message}</p>;
+  if (current.state === "pending") return <main class="door"><Loading text="Connecting" /></main>;
+  return current.state === "in" ? <Frame /> : <Refused {...current} />;
 }

@@ -40,3 +40,24 @@ export function machineState(machine: Machine): Shown {
   if (machine.cordoned) return { tone: "quiet", word: "Cordoned" };
   return { tone: "good", word: "Up" };
 }
+
+export const isDown = (machine: Machine): boolean => machine.state === "dead" || machine.state === "left";
+export const isRented = (machine: Machine): boolean => machine.rights?.split(",").includes("rented") === true;
+/** One that can be started. */
+export const hasCopy = (vm: Vm): boolean => vm.copy_state === "current" || vm.copy_state === "behind";
+export const vmInTrouble = (vm: Vm): boolean => ["bad", "warn"].includes(vmState(vm).tone);
+
+export function copyState(vm: Vm): Shown {
+  const node = vm.copy_node ?? "";
+  if (vm.copy_state === "current") return { tone: "quiet", word: `Copy on ${node}` };
+  if (vm.copy_state === "behind") return { tone: vm.state === "lost" ? "quiet" : "warn", word: `Older copy on ${node}` };
+  if (vm.copy_state === "first") return { tone: "quiet", word: `Copying to ${node}` };
+  return { tone: "warn", word: vm.copy_state === "damaged" ? "Copy damaged" : "No copy" };
+}
+
+/** The first `most`, with those that need a look before the others. */
+export function troubleFirst<T>(items: readonly T[], state: (item: T) => Shown, most: number): readonly T[] {
+  if (items.length <= most) return items;
+  const tones = items.map((item) => state(item).tone);
+  return (["bad", "warn", "busy", "good", "quiet"] as const).flatMap((tone) => items.filter((_, index) => tones[index] === tone)).slice(0, most);
+}

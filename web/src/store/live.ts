@@ -10,10 +10,13 @@ export interface Link {
   heardUnixMs: number;
   /** Counts connections: what was fetched during an earlier one may be old. */
   generation: number;
+  /** Why the last connection ended, if the other side said so. */
   problem: string;
 }
 
 const RETRY_MS = [250, 1000, 2000, 4000];
+/** Three heartbeats of the daemon. */
+const SILENCE_MS = 15_000;
 
 export const pool = new Cell<Pool>(EMPTY_POOL);
 export const link = new Cell<Link>({ state: "connecting", heardUnixMs: 0, generation: 0, problem: "" });
@@ -22,33 +25,81 @@ export const usePool = (): Pool => useCell(pool);
 export const useLink = (): Link => useCell(link);
 
 let skewMs = 0;
+let heardUnixMs = 0;
+
 /** The time by the node's clock, which wrote the times in the API. */
 export const now = (): number => Date.now() + skewMs;
 
-async function listen(signal: AbortSignal): Promise<void> {
+/** One connection, until it ends, falls silent or is aborted. */
+async function listen(connection: AbortController): Promise<void> {
   // The old view stays on the screen until the new one is whole.
   let first: PoolEvent[] | null = [];
-  await readLines<PoolEvent>(await send("GET", "/v1/events?all=1", undefined, signal), (events) => {
+  let watchdog = setTimeout(() => connection.abort(), SILENCE_MS);
+  const onEvents = (events: PoolEvent[]) => {
+    clearTimeout(watchdog);
+    watchdog = setTimeout(() => connection.abort(), SILENCE_MS);
     if (first === null) {
-      pool.set(applyEvents(pool.value, events));
+      heardUnixMs = Date.now();
+      const news = events.filter((event) => event.type !== "heartbeat");
+      if (news.length > 0) pool.set(applyEvents(pool.value, news));
       return;
     }
     first = first.concat(events);
     const synced = events.find((event) => event.type === "synced");
     if (synced === undefined) return;
-    skewMs = synced.time_unix_ms - Date.now();
+    heardUnixMs = Date.now();
+    skewMs = synced.time_unix_ms - heardUnixMs;
     pool.set(applyEvents(EMPTY_POOL, first));
-    link.set({ state: "live", heardUnixMs: Date.now(), generation: link.value.generation + 1, problem: "" });
+    link.set({ state: "live", heardUnixMs, generation: link.value.generation + 1, problem: "" });
     first = null;
-  });
+  };
+  try {
+    await readLines(await send("GET", "/v1/events?all=1", undefined, connection.signal), onEvents);
+  } finally {
+    clearTimeout(watchdog);
+  }
 }
 
-/** Runs until the signal ends it. */
-export async function watchPool(signal: AbortSignal): Promise<void> {
-  for (let failures = 0; !signal.aborted; failures++) {
-    const problem = await listen(signal).then(() => "", (thrown: unknown) => toError(thrown).message);
+/** Gives the function that ends it. */
+export function watchPool(): () => void {
+  let connection: AbortController | undefined;
+  let retry: ReturnType<typeof setTimeout> | undefined;
+  let failures = 0;
+  let wanted = true;
+
+  const ended = (problem: string) => {
+    connection = undefined;
     if (link.value.state === "live") failures = 0;
-    link.set({ ...link.value, state: link.value.generation === 0 ? "connecting" : "stale", problem });
-    await new Promise((resolve) => setTimeout(resolve, RETRY_MS[failures] ?? RETRY_MS.at(-1)));
-  }
+    link.set({ ...link.value, state: link.value.generation === 0 ? "connecting" : "stale", heardUnixMs, problem });
+    retry = setTimeout(connect, RETRY_MS[failures++] ?? RETRY_MS.at(-1));
+  };
+  const connect = () => {
+    clearTimeout(retry);
+    if (!wanted || connection !== undefined) return;
+    connection = new AbortController();
+    listen(connection).then(() => ended(""), (thrown: unknown) => ended(toError(thrown).status === 0 ? "" : toError(thrown).message));
+  };
+  const rest = () => {
+    wanted = false;
+    connection?.abort();
+  };
+
+  // A browser has six connections for a host, for all tabs together. So of the hidden tabs only the last one listens.
+  const tabs = new BroadcastChannel("ppn-events");
+  tabs.onmessage = () => {
+    if (document.hidden) rest();
+  };
+  const wake = () => {
+    if (document.hidden && connection !== undefined) return;
+    wanted = true;
+    tabs.postMessage("listening");
+    connect();
+  };
+  document.addEventListener("visibilitychange", wake);
+  wake();
+  return () => {
+    document.removeEventListener("visibilitychange", wake);
+    tabs.close();
+    rest();
+  };
 }

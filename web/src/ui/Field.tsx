@@ -33,11 +33,12 @@ interface TextProps extends Labelled {
 
 export function TextField({ label, hint, onInput, rows, type = "text", ...rest }: TextProps) {
   const plain = { autocomplete: "off", autocapitalize: "off", spellcheck: false } as const;
+  const kind = type as "text"; // Preact's types have a variant for each type, and take no union
   return (
     <Field label={label} hint={hint}>
       {(ids) =>
         rows === undefined
-          ? <input {...ids} {...plain} {...rest} type={type as "text"} onInput={(event) => onInput(event.currentTarget.value)} />
+          ? <input {...ids} {...plain} {...rest} type={kind} onInput={(event) => onInput(event.currentTarget.value)} />
           : <textarea {...ids} {...plain} {...rest} rows={rows} onInput={(event) => onInput(event.currentTarget.value)} />}
     </Field>
   );

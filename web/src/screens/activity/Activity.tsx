@@ -1,5 +1,128 @@
-import { Page } from "../../ui";
+import { useState } from "preact/hooks";
+import { path, request } from "../../api/client";
+import type { HistoryEntry, Task } from "../../api/types";
+import { ago, capital, clock, dateTime, list } from "../../lib/format";
+import { href } from "../../lib/route";
+import { search } from "../../lib/search";
+import { isDown } from "../../lib/states";
+import { useGet, useNow } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { mergeHistory } from "../../store/pool";
+import { useMay } from "../../store/session";
+import { Badge, Button, Card, Empty, ErrorNote, Loading, Note, Page, Prose, Search, Tabs, TaskProgress } from "../../ui";
+import { actor, byDay, entryText, RESULTS } from "./words";
+import "./activity.css";
+
+const PAGE_ENTRIES = 100;
+
+interface HistoryPage {
+  history: HistoryEntry[];
+  silent: string[];
+}
+
+function Running({ task }: { task: Task }) {
+  const now = useNow();
+  const { operate } = useMay();
+  const silent = usePool().machines.some((machine) => machine.id === task.node_id && isDown(machine));
+  const what = `${capital(task.kind)} ${task.subject}`;
+  return (
+    <li class={silent ? "task stale" : "task"}>
+      <div><strong>{what}</strong><span class="hint">{actor(task.who, task.via, task.asked_by)}, {ago(task.created_unix_ms, now)}</span></div>
+      {silent ? <p class="hint">{task.node} is down, so how far it got is not known.</p> : <TaskProgress task={task} />}
+      {task.state === "cancelling" && <Badge tone="busy" word="Cancelling" />}
+      {operate && !silent && task.cancellable && task.state === "running" && (
+        <Button small label={`Cancel: ${what}`} onClick={() => request("POST", path`/v1/tasks/${task.id}/cancel?node=${task.node_id}`)}>Cancel</Button>
+      )}
+    </li>
+  );
+}
+
+function Entry({ entry }: { entry: HistoryEntry }) {
+  const why = entry.error?.message ?? entry.error?.code;
+  return (
+    <li>
+      <time dateTime={new Date(entry.time_unix_ms).toISOString()}>{clock(entry.time_unix_ms)}</time>
+      <div>
+        {capital(entry.action)} <strong>{entry.subject}</strong>
+        <span class="hint">{actor(entry.who, entry.via, entry.node)}</span>
+        {why && <span class="hint toned bad"><Prose text={why} /></span>}
+      </div>
+      <Badge {...RESULTS[entry.result]} />
+    </li>
+  );
+}
+
+function History() {
+  const pool = usePool();
+  const now = useNow();
+  const [query, setQuery] = useState("");
+  const [older, setOlder] = useState<{ entries: HistoryEntry[]; end: boolean }>({ entries: [], end: false });
+  const { data, error } = useGet<HistoryPage>(`/v1/history?limit=${PAGE_ENTRIES}`);
+  // Events come last, because they are newer than what was fetched.
+  const entries = mergeHistory([], [...older.entries, ...(data?.history ?? []), ...pool.history]);
+  const found = search(entries, query, entryText);
+  const loadOlder = async () => {
+    // One more millisecond, for entries with the same time as the last one here.
+    const { history } = await request<HistoryPage>("GET", `/v1/history?limit=${PAGE_ENTRIES}&before=${(entries.at(-1)?.time_unix_ms ?? now) + 1}`);
+    setOlder({ entries: [...entries, ...history], end: history.length < PAGE_ENTRIES });
+  };
+  return (
+    <Card title="History" actions={entries.length > 0 && <Search label="Search" value={query} onInput={setQuery} />}>
+      <ErrorNote error={error} />
+      {data && data.silent.length > 0 && <Note>What was done on {list(data.silent)} is missing: no answer came from there.</Note>}
+      {!data && !error && <Loading />}
+      {data && found.length === 0 && <Empty icon="clock" title={query ? "Nothing here has these words" : "Nothing has happened yet"} />}
+      {byDay(found, now).map(([day, some]) => (
+        <div key={day} class="day">
+          <h3>{day}</h3>
+          <ol class="rows entries">{some.map((entry) => <Entry key={entry.id} entry={entry} />)}</ol>
+        </div>
+      ))}
+      {data?.history.length === PAGE_ENTRIES && !older.end && <div><Button onClick={loadOlder}>Show older ones</Button></div>}
+    </Card>
+  );
+}
+
+interface LogEntry {
+  id: string;
+  author_name?: string;
+  time_unix_ms: number;
+  effective: boolean;
+  text: string;
+}
+
+function SignedLog() {
+  const { data, error } = useGet<{ entries: LogEntry[] }>("/v1/log", [usePool().seen["log-entry"]]);
+  const [most, setMost] = useState(PAGE_ENTRIES);
+  return (
+    <Card title="Signed log">
+      <p class="muted">Who was let in, with which rights, and who was revoked. Every machine checks these signatures.</p>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading />}
+      <ol class="rows">
+        {data?.entries.slice(-most).reverse().map((entry) => (
+          <li key={entry.id}>
+            <div>{entry.text}<span class="hint">{dateTime(entry.time_unix_ms)}{entry.author_name && `, signed by ${entry.author_name}`}</span></div>
+            {!entry.effective && <Badge tone="quiet" word="Overruled" />}
+          </li>
+        ))}
+      </ol>
+      {data && data.entries.length > most && <div><Button onClick={() => setMost(most + PAGE_ENTRIES)}>Show older ones</Button></div>}
+    </Card>
+  );
+}
 
 export function Activity({ route }: { route: string[] }) {
-  return <Page title="Activity" lead={route.join("/")} />;
+  const running = usePool().tasks.filter((task) => !task.finished);
+  const log = route[0] === "log";
+  const tabs = [{ text: "Tasks and history", href: href("activity"), current: !log }, { text: "Signed log", href: href("activity", "log"), current: log }];
+  return (
+    <Page title="Activity" lead="Who did what, on all machines.">
+      <div class="stack">
+        <Tabs label="Activity" tabs={tabs} />
+        {!log && running.length > 0 && <Card title="Running now"><ul class="rows">{running.map((task) => <Running key={task.id} task={task} />)}</ul></Card>}
+        {log ? <SignedLog /> : <History />}
+      </div>
+    </Page>
+  );
 }

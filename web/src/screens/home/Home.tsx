@@ -1,5 +1,117 @@
-import { Page } from "../../ui";
+import { useState } from "preact/hooks";
+import { path, request } from "../../api/client";
+import type { Vm } from "../../api/types";
+import { ago, capital, count } from "../../lib/format";
+import { href } from "../../lib/route";
+import { isDown, machineState, troubleFirst, vmState } from "../../lib/states";
+import { useFigures } from "../../store/figures";
+import { useNow } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import type { Pool } from "../../store/pool";
+import { useMay } from "../../store/session";
+import { Button, Card, Dialog, Icon, LinkButton, Prose, Section, toast } from "../../ui";
+import { DrainDialog } from "../machines/DrainDialog";
+import { AdmitDialog, InviteDialog } from "../machines/Joining";
+import { MachineCard } from "../machines/MachineCard";
+import { TakeoverDialog } from "../machines/TakeoverDialog";
+import { VmCard } from "../vms/VmCard";
+import { type Act, type Todo, todos, TODOS_SHOWN, verdict } from "./todos";
+import "./home.css";
 
-export function Home({ route }: { route: string[] }) {
-  return <Page title="Home" lead={route.join("/")} />;
+const VM_CARDS = 12;
+const MACHINE_CARDS = 6;
+
+function summary(pool: Pool, now: number): string[] {
+  const machines = pool.machines.filter((machine) => machine.state !== "left");
+  const share = (part: number, all: number, what: string) => (part === all ? count(all, what) : `${part} of ${count(all, what)}`);
+  const newest = (time: (vm: Vm) => number | undefined) => pool.vms.reduce((most, vm) => Math.max(most, time(vm) ?? 0), 0);
+  const backup = newest((vm) => vm.backup_unix_ms);
+  const proof = newest((vm) => vm.proof_unix_ms);
+  return [
+    `${share(machines.filter((machine) => !isDown(machine)).length, machines.length, "machine")} up`,
+    pool.vms.length === 0 ? "No VMs yet" : `${share(pool.vms.filter((vm) => vm.state === "running").length, pool.vms.length, "VM")} running`,
+    ...(backup > 0 ? [`Last backup ${ago(backup, now)}`] : []),
+    ...(proof > 0 ? [`A backup last booted ${ago(proof, now)}`] : []),
+  ];
+}
+
+async function protect(vms: Vm[]): Promise<void> {
+  for (const vm of vms) await request("POST", path`/v1/vms/${vm.id}/protect`, {});
+  toast(vms.length === 1 ? "The copy is on its way." : "The copies are on their way.");
+}
+
+function TodoButton({ todo: { act, button }, first, onOpen }: { todo: Todo; first: boolean; onOpen: (act: Act) => void }) {
+  const may = useMay();
+  const kind = first ? "primary" : "plain";
+  if (act.kind === "open") return act.operate && !may.operate ? null : <LinkButton kind={kind} href={act.href}>{button}</LinkButton>;
+  if (act.kind !== "explain" && !(act.kind === "admit" || act.kind === "invite" ? may.own : may.operate)) return null;
+  return <Button kind={kind} onClick={() => (act.kind === "protect" ? protect(act.vms) : onOpen(act))}>{button}</Button>;
+}
+
+function ActDialog({ act, onClose }: { act: Act | undefined; onClose: () => void }) {
+  const node = usePool().status?.name ?? "";
+  switch (act?.kind) {
+    case "takeover":
+      return <TakeoverDialog node={act.node} onClose={onClose} />;
+    case "drain":
+      return <DrainDialog node={act.node} onClose={onClose} />;
+    case "admit":
+      return <AdmitDialog join={act.join} onClose={onClose} />;
+    case "invite":
+      return <InviteDialog onClose={onClose} />;
+    case "explain":
+      return (
+        <Dialog title="How to fix it" onClose={onClose}>
+          <p>{capital(act.alarm.text)}.</p>
+          <p class="note quiet"><Prose text={act.alarm.fix} /></p>
+          <p class="hint">This needs a terminal. “This machine” is {node}.</p>
+        </Dialog>
+      );
+    default:
+      return null;
+  }
+}
+
+export function Home() {
+  const pool = usePool();
+  const figures = useFigures();
+  const now = useNow();
+  const may = useMay();
+  const [act, setAct] = useState<Act>();
+  const { tone, title, text } = verdict(pool);
+  const all = todos(pool, figures, now);
+  const more = (total: number, shown: number, what: string, place: string) =>
+    total > shown && <LinkButton small kind="quiet" href={href(place)}>All {count(total, what)}</LinkButton>;
+  return (
+    <div class="page">
+      <header class={`verdict ${tone}`}>
+        <span class="emblem"><Icon name={tone === "good" ? "safe" : tone === "busy" ? "check" : "unsafe"} /></span>
+        <div>
+          <div aria-live="polite"><h1>{title}</h1>{text && <p class="because"><Prose text={text} /></p>}</div>
+          <ul class="summary">{summary(pool, now).map((part) => <li key={part}>{part}</li>)}</ul>
+        </div>
+      </header>
+      {all.length > 0 && (
+        <Card title="To do" actions={all.length > TODOS_SHOWN && <span class="hint">{all.length - TODOS_SHOWN} more after these</span>}>
+          <ol class="rows todos">
+            {all.slice(0, TODOS_SHOWN).map((todo, index) => (
+              <li key={todo.key} class={todo.tone}>
+                <div><strong>{todo.title}</strong><p class="muted"><Prose text={todo.text} /></p></div>
+                <TodoButton todo={todo} first={index === 0 && todo.tone !== "quiet"} onOpen={setAct} />
+              </li>
+            ))}
+          </ol>
+        </Card>
+      )}
+      {pool.vms.length > 0 && (
+        <Section title="VMs" actions={<>{more(pool.vms.length, VM_CARDS, "VM", "vms")}{may.operate && <LinkButton small icon="plus" href={href("new")}>New VM</LinkButton>}</>}>
+          <div class="grid">{troubleFirst(pool.vms, vmState, VM_CARDS).map((vm) => <VmCard key={vm.id} vm={vm} pool={pool} latest={figures.get(vm.id)} />)}</div>
+        </Section>
+      )}
+      <Section title="Machines" actions={more(pool.machines.length, MACHINE_CARDS, "machine", "machines")}>
+        <div class="grid">{troubleFirst(pool.machines, machineState, MACHINE_CARDS).map((machine) => <MachineCard key={machine.id} machine={machine} latest={figures.get(machine.id)} />)}</div>
+      </Section>
+      <ActDialog act={act} onClose={() => setAct(undefined)} />
+    </div>
+  );
 }

@@ -1,5 +1,77 @@
-import { Page } from "../../ui";
+import { useState } from "preact/hooks";
+import type { Join } from "../../api/types";
+import { ago, count } from "../../lib/format";
+import { search } from "../../lib/search";
+import { isDown, machineState } from "../../lib/states";
+import { useFigures } from "../../store/figures";
+import { useNow } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Button, Card, Page, Search, Section } from "../../ui";
+import { AdmitDialog, DenyDialog, InviteDialog, Words } from "./Joining";
+import { MachineCard } from "./MachineCard";
+import { MachineScreen } from "./MachineScreen";
+import { PathMap } from "./PathMap";
 
-export function Machines({ route }: { route: string[] }) {
-  return <Page title="Machines" lead={route.join("/")} />;
+const SEARCH_FROM = 10;
+
+function Joins() {
+  const { joins } = usePool();
+  const { own } = useMay();
+  const now = useNow();
+  const [open, setOpen] = useState<{ join: Join; admit: boolean }>();
+  const Open = open?.admit ? AdmitDialog : DenyDialog;
+  return (
+    <>
+      {joins.length > 0 && (
+        <Card title="Asking to join">
+          <ul class="rows">
+            {joins.map((join) => (
+              <li key={join.id}>
+                <div>
+                  <strong>{join.name}</strong>
+                  <span class="hint">from {join.address}, {ago(join.asked_unix_ms, now)}{join.lease_ended && "; its lease has ended"}</span>
+                  <span class="hint">{join.fingerprint}</span>
+                </div>
+                <Words words={join.words} />
+                {own && (
+                  <div class="row">
+                    <Button kind="primary" label={`Admit ${join.name}`} onClick={() => setOpen({ join, admit: true })}>Admit</Button>
+                    <Button label={`Deny ${join.name}`} onClick={() => setOpen({ join, admit: false })}>Deny</Button>
+                  </div>
+                )}
+              </li>
+            ))}
+          </ul>
+          {!own && <p class="hint">To admit a machine, open this page with <code>ppn web</code> on the one that has the admin key.</p>}
+        </Card>
+      )}
+      {open && <Open join={open.join} onClose={() => setOpen(undefined)} />}
+    </>
+  );
+}
+
+function MachineList() {
+  const { machines, whatIf, joins } = usePool();
+  const figures = useFigures();
+  const [inviting, setInviting] = useState(false);
+  const [query, setQuery] = useState("");
+  const found = search(machines, query, (machine) => [machine.name, machineState(machine).word, machine.rights, ...Object.entries(machine.labels).map((label) => label.join("="))].join(" "));
+  const safe = new Map(whatIf?.nodes.map((row) => [row.node, row.safe]));
+  const add = useMay().own && <Button kind={joins.length > 0 ? "plain" : "primary"} icon="plus" onClick={() => setInviting(true)}>Add a machine</Button>;
+  return (
+    <Page title="Machines" lead={`${machines.filter((machine) => !isDown(machine)).length} of ${count(machines.length, "machine")} up`} actions={add}>
+      <Joins />
+      {machines.length > 1 && <PathMap />}
+      <Section title="All machines" actions={machines.length >= SEARCH_FROM && <Search label="Search" value={query} onInput={setQuery} />}>
+        <div class="grid">{found.map((machine) => <MachineCard key={machine.id} machine={machine} latest={figures.get(machine.id)} safe={safe.get(machine.name)} />)}</div>
+        {found.length === 0 && <p class="muted">No machine has that name, state or label.</p>}
+      </Section>
+      {inviting && <InviteDialog onClose={() => setInviting(false)} />}
+    </Page>
+  );
+}
+
+export function Machines({ route: [name] }: { route: string[] }) {
+  return name === undefined ? <MachineList /> : <MachineScreen name={name} />;
 }

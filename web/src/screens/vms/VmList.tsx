@@ -1,5 +1,67 @@
-import { Page } from "../../ui";
+import { useState } from "preact/hooks";
+import type { Vm } from "../../api/types";
+import { ago, count } from "../../lib/format";
+import { href } from "../../lib/route";
+import { search, vmText } from "../../lib/search";
+import { copyState, vmState } from "../../lib/states";
+import { useNow } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { vmKey } from "../../store/pool";
+import { useMay } from "../../store/session";
+import { Badge, Button, Card, Empty, LinkButton, Page, Search } from "../../ui";
+import { vmSize } from "./VmCard";
 
-export function VmList({ route }: { route: string[] }) {
-  return <Page title="VmList" lead={route.join("/")} />;
+const ROWS_STEP = 50;
+
+export function VmTable({ vms }: { vms: readonly Vm[] }) {
+  const pool = usePool();
+  const now = useNow();
+  const [most, setMost] = useState(ROWS_STEP);
+  return (
+    <>
+      <table>
+        <thead>
+          <tr>
+            <th>Name</th><th>State</th><th>Machine</th>
+            <th class="roomy-only">Size</th><th class="roomy-only">Address</th><th class="wide-only">Copy</th><th class="wide-only">Backup</th>
+          </tr>
+        </thead>
+        <tbody>
+          {vms.slice(0, most).map((vm) => (
+            <tr key={vm.id} class="muted">
+              <th scope="row"><a href={href("vms", vmKey(pool, vm))}>{vm.name}</a></th>
+              <td><Badge {...vmState(vm)} /></td>
+              <td>{vm.node}</td>
+              <td class="roomy-only">{vmSize(vm)}</td>
+              <td class="roomy-only">{vm.ipv4}</td>
+              <td class={`wide-only toned ${copyState(vm).tone}`}>{copyState(vm).word}</td>
+              <td class="wide-only">{vm.no_backup ? "left out" : ago(vm.backup_unix_ms, now)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {vms.length > most && <div class="row"><Button onClick={() => setMost(most + 4 * ROWS_STEP)}>Show more</Button><span class="hint">{most} of {count(vms.length, "VM")}</span></div>}
+    </>
+  );
+}
+
+export function VmList() {
+  const { vms } = usePool();
+  const [query, setQuery] = useState("");
+  const found = search(vms, query, vmText);
+  const create = useMay().operate && <LinkButton kind="primary" icon="plus" href={href("new")}>New VM</LinkButton>;
+  const lead = vms.length > 0 && `${vms.filter((vm) => vm.state === "running").length} of ${count(vms.length, "VM")} running`;
+  return (
+    <Page title="VMs" lead={lead} actions={<><LinkButton kind="quiet" icon="trash" href={href("trash")}>Trash</LinkButton>{vms.length > 0 && create}</>}>
+      <Card>
+        {vms.length === 0 ? <Empty icon="vm" title="No VMs yet" actions={create}>Choose a system and a size. PPN finds the machine for it.</Empty> : (
+          <div class="row">
+            <Search label="Search by name, machine or state" value={query} onInput={setQuery} />
+            <span class="hint" role="status">{query && `${count(found.length, "VM")} found`}</span>
+          </div>
+        )}
+        {found.length > 0 && <VmTable vms={found} />}
+      </Card>
+    </Page>
+  );
 }

@@ -1,0 +1,104 @@
+// Pools that a lab cannot be: with batteries and sensors, a day of figures, or 50 machines.
+import type { HistoryEntry, Join, Machine, Status, Task, Vm, WhatIf } from "../src/api/types";
+import { GIB } from "../src/lib/format";
+
+export const SCENES = ["empty", "three", "large", "broken"] as const;
+export type SceneName = (typeof SCENES)[number];
+
+export interface Scene {
+  status: Status;
+  machines: (Machine & { incarnation: number })[];
+  vms: (Vm & { request_id: string })[];
+  joins: Join[];
+  tasks: (Task & { asked_by_id: string })[];
+  history: HistoryEntry[];
+  whatIf: WhatIf;
+  failingDisk?: string;
+}
+
+export const NOW = Date.now();
+export const MINUTE = 60_000;
+export const uuid = (n: number): string => `01900000-0000-7000-8000-${n.toString(16).padStart(12, "0")}`;
+const nodeId = (name: string) => Buffer.from(name).toString("hex").padEnd(64, "0");
+
+function machine(name: string, index: number, more: Partial<Machine> = {}): Scene["machines"][number] {
+  const memory = [16, 8, 8, 4][index % 4] ?? 8;
+  return {
+    id: nodeId(name), name, fingerprint: `d87a-29b0-25a0-${(0xd3c8 + index).toString(16)}`, address: `fd5e:71c2:9a40::${index + 1}`,
+    state: "alive", incarnation: 0, self: index === 0, rights: "host,operate", version: "0.3.0", kvm: "boots", ovmf: true, link: "cable",
+    features: ["uefi", "transfer", "vm-changes", "move", "copies", "leases", "backups", "alerts", "screen", "tpm", "figures", "web"],
+    cpus: memory / 2, memory_total_bytes: memory * GIB, memory_free_bytes: (memory / 2) * GIB,
+    disk_total_bytes: memory * 29 * GIB, disk_free_bytes: memory * (12 + (index % 9)) * GIB,
+    power: "mains", labels: { room: "office" }, ...(index % 3 > 0 && { battery_percent: 101 - (index % 3) * 2, lid_closed: true }), ...more,
+  };
+}
+
+function vm(name: string, index: number, host: Machine, holder: Machine, more: Partial<Vm> = {}): Scene["vms"][number] {
+  return {
+    id: uuid(index), request_id: uuid(index), name, node: host.name, node_id: host.id, state: "running", ready: true, image: "debian-13", user: "ppn",
+    memory_bytes: (1 + (index % 2)) * GIB, vcpus: 1 + (index % 2), disk_bytes: 20 * GIB, firmware: "bios", isolation: "kvm", restart: "always",
+    ipv4: `10.87.${index >> 8}.${(index % 250) + 2}`, created_unix_ms: NOW - 40_000 * MINUTE,
+    copy: "own", copy_state: "current", copy_node: holder.name, copy_unix_ms: NOW - 20_000,
+    backup_unix_ms: NOW - 330 * MINUTE, proof_unix_ms: NOW - 3000 * MINUTE, proof_boot_s: 14, ...more,
+  };
+}
+
+function history(names: string[]): HistoryEntry[] {
+  const rows = [[12, "anna", "web", "snapshot"], [95, "annas-phone", "device", "restart"], [330, "", "pool", "backup"], [1300, "ben", "cli", "move"], [1420, "ben", "cli", "run"]] as const;
+  return rows.map(([minutes, who, via, action], index) => ({
+    id: `3fa2c1d0-${index}`, time_unix_ms: NOW - minutes * MINUTE, who, via, node: "office", action, subject: names[index % names.length] ?? "", result: "done",
+  }));
+}
+
+function scene(machines: Scene["machines"], vms: Scene["vms"]): Scene {
+  for (const each of machines) each.vm_count = vms.filter((other) => other.node_id === each.id).length;
+  return {
+    status: { network: "bakery", id: nodeId("office"), name: "office", version: "0.3.0", phase: "member", admin: true, endpoints: [{ address: "192.168.1.10", port: 51820 }] },
+    machines, vms, joins: [], tasks: [], history: vms.length > 0 ? history(vms.map(({ name }) => name)) : [],
+    whatIf: { safe: true, sentence: "You can lose any one machine.", fix: "", nodes: machines.map(({ name }) => ({ node: name, safe: true })) },
+  };
+}
+
+function spread(machines: Machine[], names: string[]): Scene["vms"] {
+  const at = (index: number) => machines[index % machines.length] ?? machine("office", 0);
+  return names.map((name, index) => vm(name, index, at(index), at(index + 1), index % 13 === 5 ? { state: "stopped" } : {}));
+}
+
+function three(): Scene {
+  const machines = [machine("office", 0), machine("attic", 1, { link: "wifi" }), machine("cellar", 2)];
+  return scene(machines, spread(machines, ["web", "accounts", "files", "wiki", "shop", "sandbox"]));
+}
+
+function large(): Scene {
+  const machines = Array.from({ length: 50 }, (_, index) =>
+    machine(index === 0 ? "office" : `${index < 24 ? "desk" : index < 38 ? "shop" : index < 47 ? "farm" : "vps"}-${index}`, index, index >= 47 ? { rights: "host,relay,rented", cloud: "hetzner" } : {}));
+  const kinds = ["web", "db", "build", "mail", "cache"];
+  return scene(machines, spread(machines, Array.from({ length: 1000 }, (_, index) => (index === 0 ? "web" : `${kinds[index % 5] ?? ""}-${index}`))));
+}
+
+function broken(): Scene {
+  const pool = three();
+  for (const each of pool.machines) {
+    if (each.name === "attic") Object.assign(each, { state: "dead" });
+    if (each.name === "cellar") Object.assign(each, { power: "battery", battery_percent: 41, labels: { note: "<b>bold</b>" } });
+  }
+  for (const each of pool.vms) {
+    if (each.node === "attic") Object.assign(each, { state: "lost", last_state: "running", copy_unix_ms: NOW - 7 * MINUTE });
+    if (each.copy_node === "attic") Object.assign(each, { copy_state: "behind", copy_note: "attic does not answer", copy_unix_ms: NOW - 7 * MINUTE });
+  }
+  const worst = { node: "attic", safe: false, sentence: "attic does not answer, and neither do its VMs.", fix: "switch attic on, or see what comes back: ppn takeover attic" };
+  const error = { code: "no_space", message: "the backup disk is full; free space on it, or keep fewer backups" };
+  return {
+    ...pool,
+    failingDisk: "cellar",
+    whatIf: { ...worst, nodes: [worst, { node: "office", safe: false }, { node: "cellar", safe: false }] },
+    joins: [{ id: nodeId("garage"), name: "garage", fingerprint: "41be-07c3-99f2-6a1d", address: "192.168.1.31", asked_unix_ms: NOW - MINUTE, words: "maple orbit candle river stone velvet" }],
+    history: [{ id: "3fa2c1d0-9", time_unix_ms: NOW - 4 * MINUTE, who: "", via: "pool", node: "office", action: "backup", subject: "wiki", result: "failed", error }, ...pool.history],
+    tasks: [{
+      id: uuid(9000), kind: "move", subject: "files", vm_id: uuid(2), node: "cellar", node_id: nodeId("cellar"), asked_by: "office", asked_by_id: nodeId("office"), who: "anna", via: "web",
+      created_unix_ms: NOW - MINUTE, updated_unix_ms: NOW, state: "running", finished: false, cancellable: true, step: "disk", text: "Copying the disk to office", done_bytes: 3.1 * 1e9, total_bytes: 8 * GIB, notes: [],
+    }],
+  };
+}
+
+export const makeScene = (name: SceneName): Scene => ({ empty: () => scene([machine("office", 0)], []), three, large, broken })[name]();

@@ -1,0 +1,73 @@
+// Pictures of each screen in each scene of the stand-in, and what is wrong with them. tools/screenshots calls it.
+import axe from "axe-core";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import type { Page } from "playwright-core";
+import { launch, settled, type Size, SIZES } from "./chromium";
+import { makeScene, type SceneName } from "./scenes";
+import { StandIn } from "./stand-in";
+
+const EVERYWHERE = ["", "vms", "machines", "activity", "new", "backups", "settings"];
+/** A route, and after "!" the button to press there. */
+const SHOTS: Record<SceneName, string[]> = {
+  empty: [...EVERYWHERE, "!Add a machine"],
+  three: [...EVERYWHERE, "machines/attic", "vms/web", "activity/log", "trash", "machines/attic!Revoke", "stale"],
+  large: [...EVERYWHERE, "machines/shop-30"],
+  broken: [...EVERYWHERE, "machines/attic", "machines/cellar", "vms/accounts", "!Take over", "!Compare the words"],
+};
+const LOOKS: [Size, "light" | "dark"][] = [["desktop", "light"], ["desktop", "dark"], ["tablet", "light"], ["phone", "light"], ["phone", "dark"]];
+
+const { values, positionals: [root = "", out = "", only = ""] } = parseArgs({ options: { axe: { type: "boolean" } }, allowPositionals: true });
+const faults = new Set<string>();
+
+async function inspect(page: Page, name: string): Promise<void> {
+  if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth)) faults.add(`${name}: wider than the window`);
+  if (!values.axe) return;
+  await page.evaluate(axe.source);
+  const { violations } = await page.evaluate<axe.AxeResults>("axe.run()");
+  for (const { id, nodes } of violations) faults.add(`${name}: ${id} at ${nodes[0]?.html.slice(0, 120) ?? ""}`);
+}
+
+async function shoot(page: Page, standIn: StandIn, url: string, shot: string, looks: [string, Size, "light" | "dark"][]): Promise<void> {
+  const [route = "", button] = shot.split("!");
+  await page.goto("about:blank");
+  await page.setViewportSize(SIZES[looks[0]?.[1] ?? "desktop"]);
+  await page.goto(`${url}#/${route === "stale" ? "" : route}`);
+  await settled(page);
+  standIn.setAway(route === "stale");
+  if (button !== undefined) await page.getByRole("button", { name: button }).first().click();
+  for (const [name, size, colorScheme] of looks) {
+    await page.setViewportSize(SIZES[size]);
+    await page.emulateMedia({ colorScheme });
+    await settled(page);
+    await inspect(page, name);
+    // A window as high as the page, so that what is fixed to its edges is where a person would see it.
+    const height = button === undefined ? await page.evaluate(() => document.documentElement.scrollHeight) : SIZES[size].height;
+    await page.setViewportSize({ width: SIZES[size].width, height: Math.min(height, 2000) });
+    await page.screenshot({ path: join(out, `${name}.png`) });
+  }
+  standIn.setAway(false);
+}
+
+const browser = await launch();
+try {
+  const page = await browser.newPage({ reducedMotion: "reduce" });
+  page.on("pageerror", (error) => faults.add(`${page.url()}: ${error.message}`));
+  for (const [scene, shots] of Object.entries(SHOTS)) {
+    const standIn = new StandIn(makeScene(scene as SceneName), root);
+    try {
+      const url = await standIn.listen();
+      for (const shot of shots) {
+        const stem = `${scene}-${shot.replace(/^(?=!|$)/, "home").replace(/[^\w]+/g, "-").toLowerCase()}`;
+        const looks = LOOKS.map((look): [string, ...typeof look] => [`${stem}-${look.join("-")}`, ...look]).filter(([name]) => new RegExp(only).test(name));
+        if (looks.length > 0) await shoot(page, standIn, url, shot, looks);
+      }
+    } finally {
+      standIn.close();
+    }
+  }
+} finally {
+  await browser.close();
+}
+for (const fault of faults) console.error(fault);
+process.exitCode = faults.size > 0 ? 1 : 0;

@@ -1,0 +1,18 @@
+import type { Vm } from "../api/types";
+import { copyState, vmState } from "./states";
+
+/** Those whose text has every word of the query. */
+export function search<T>(items: readonly T[], query: string, text: (item: T) => string): readonly T[] {
+  const words = query.toLowerCase().split(/\s+/).filter((word) => word !== "");
+  if (words.length === 0) return items;
+  return items.filter((item) => {
+    const known = text(item).toLowerCase();
+    return words.every((word) => known.includes(word));
+  });
+}
+
+/** Without the machine of the copy, so that the name of a machine finds what runs there. */
+export function vmText(vm: Vm): string {
+  const copy = copyState(vm);
+  return [vm.name, vm.node, vm.image, vm.group, vm.ipv4, vm.state, vmState(vm).word, copy.word === "No copy" ? copy.word : ""].join(" ");
+}

@@ -1,0 +1,37 @@
+// Who did what, in words. Pure.
+import type { HistoryEntry, Via } from "../../api/types";
+import type { Shown } from "../../lib/states";
+
+/** "anna on ant, in the page" */
+export function actor(who: string | undefined, via: Via | undefined, node: string): string {
+  if (via === "pool") return `PPN by itself, on ${node}`;
+  if (via === "device") return `${who ?? "a device"}, a device through ${node}`;
+  return `${who || "somebody"} on ${node}${via === "web" ? ", in the page" : ""}`;
+}
+
+export const RESULTS: Record<HistoryEntry["result"], Shown> = {
+  done: { tone: "good", word: "Done" },
+  failed: { tone: "bad", word: "Failed" },
+  cancelled: { tone: "quiet", word: "Cancelled" },
+  running: { tone: "busy", word: "Running" },
+  unknown: { tone: "quiet", word: "End not known" },
+};
+
+export const entryText = (entry: HistoryEntry): string => [entry.action, entry.subject, actor(entry.who, entry.via, entry.node), entry.result].join(" ");
+
+export function dayName(unixMs: number, now: number): string {
+  const day = (time: number) => new Date(time).toDateString();
+  const yesterday = new Date(now).setDate(new Date(now).getDate() - 1);
+  if (day(unixMs) === day(now)) return "Today";
+  return day(unixMs) === day(yesterday) ? "Yesterday" : new Date(unixMs).toLocaleDateString("en", { dateStyle: "full" });
+}
+
+/** Keeps the order. */
+export function byDay(entries: readonly HistoryEntry[], now: number): [day: string, entries: HistoryEntry[]][] {
+  const days = new Map<string, HistoryEntry[]>();
+  for (const entry of entries) {
+    const day = new Date(entry.time_unix_ms).toDateString();
+    days.set(day, [...(days.get(day) ?? []), entry]);
+  }
+  return [...days.values()].map((some) => [dayName(some[0]?.time_unix_ms ?? 0, now), some]);
+}

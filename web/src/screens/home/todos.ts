@@ -1,0 +1,168 @@
+// What the owner should do, the most urgent first, and the sentence of Home. Pure.
+import type { Alarm, Join, Latest, Machine, Vm } from "../../api/types";
+import { capital, count, duration, list } from "../../lib/format";
+import { href } from "../../lib/route";
+import { hasCopy, isDown, type Tone, vmInTrouble } from "../../lib/states";
+import { type Pool, vmKey } from "../../store/pool";
+
+export const TODOS_SHOWN = 3;
+
+export type Act =
+  | { kind: "takeover" | "drain"; node: string }
+  | { kind: "admit"; join: Join }
+  | { kind: "invite" }
+  | { kind: "protect"; vms: Vm[] }
+  /** Only a person at that machine can do it. */
+  | { kind: "explain"; alarm: Alarm }
+  | { kind: "open"; href: string; operate?: boolean };
+
+export interface Todo {
+  key: string;
+  tone: Tone;
+  title: string;
+  text: string;
+  button: string;
+  act: Act;
+}
+
+const names = (items: readonly { name: string }[]) => list(items.map((item) => item.name));
+const open = (...route: string[]): Act => ({ kind: "open", href: href(...route) });
+const strandedOn = (pool: Pool, machine: Machine) => pool.vms.filter((vm) => vm.node_id === machine.id);
+
+function downTodo(machine: Machine, vms: Vm[], now: number): Todo {
+  const copied = vms.filter(hasCopy);
+  const base = { key: `down ${machine.id}`, tone: "bad" as const };
+  if (copied.length > 0) {
+    const age = duration(now - Math.min(...copied.map((vm) => vm.copy_unix_ms ?? 0)));
+    const text = `${copied.length === 1 ? "Its copy has data that is" : "Their copies have data that is up to"} ${age} old. If ${machine.name} is only switched off, switch it on instead.`;
+    return { ...base, title: `Bring back ${names(copied)} from ${machine.name}`, text, button: "Take over", act: { kind: "takeover", node: machine.name } };
+  }
+  const title = `Switch ${machine.name} on`;
+  const text = `${names(vms)} ${vms.length === 1 ? "has" : "have"} no copy on another machine.`;
+  if (vms.some((vm) => vm.backup_unix_ms)) return { ...base, title, text: `${text} If it is dead, restore a backup.`, button: "See backups", act: open("backups") };
+  return { ...base, title, text, button: `See ${machine.name}`, act: open("machines", machine.name) };
+}
+
+/** The VMs of a revoked machine are in no list: only the daemon's advice names it. */
+function revokedTodos(pool: Pool): Todo[] {
+  const fixes = [pool.whatIf?.fix ?? "", ...(pool.status?.alarms ?? []).filter((alarm) => alarm.code === "takeover").map((alarm) => alarm.fix)];
+  const nodes = new Set(fixes.flatMap((fix) => /ppn takeover ([\w.-]+)$/.exec(fix)?.[1] ?? []));
+  return [...nodes].filter((node) => !pool.machines.some((machine) => machine.name === node)).map((node) => ({
+    key: `revoked ${node}`, tone: "bad", title: `Bring back the VMs of ${node}`, text: "That machine is revoked, and the copies of its VMs are still here.",
+    button: "Take over", act: { kind: "takeover", node },
+  }));
+}
+
+function alarmTodo(alarm: Alarm): Todo {
+  const [title = "", ...rest] = alarm.text.split(": ");
+  const base = { key: `${alarm.code} ${alarm.text}`, tone: "bad" as const, title: capital(title), text: rest.length > 0 ? `${capital(rest.join(": "))}.` : "" };
+  if (alarm.code === "backup-failed" || alarm.code === "proof-failed") return { ...base, button: "See backups", act: open("backups") };
+  return { ...base, button: "Show the fix", act: { kind: "explain", alarm } };
+}
+
+function urgent(pool: Pool, now: number): Todo[] {
+  const down = pool.machines.filter(isDown).map((machine) => [machine, strandedOn(pool, machine)] as const).filter(([, vms]) => vms.length > 0);
+  const broken = pool.vms.filter((vm) => vm.state === "failed" || vm.state === "damaged");
+  return [
+    ...down.map(([machine, vms]) => downTodo(machine, vms, now)),
+    ...revokedTodos(pool),
+    ...(pool.status?.alarms ?? []).filter((alarm) => alarm.code !== "takeover").map(alarmTodo),
+    ...broken.map((vm) => vmTodo(pool, vm, "bad", vm.state === "failed" ? "has failed" : "is damaged")),
+  ];
+}
+
+export const urgentCount = (pool: Pool): number => urgent(pool, 0).length;
+
+function vmTodo(pool: Pool, vm: Vm, tone: Tone, what: string): Todo {
+  const text = capital(vm.problem || (vm.reason ?? ""));
+  return { key: `vm ${vm.id}`, tone, title: `${vm.name} ${what}`, text, button: `Open ${vm.name}`, act: open("vms", vmKey(pool, vm)) };
+}
+
+function machineTodos(machine: Machine, latest: Latest | undefined): Todo[] {
+  const { id, name } = machine;
+  const todos: Todo[] = [];
+  if (isDown(machine)) return todos;
+  const act: Act = machine.vm_count ? { kind: "drain", node: name } : open("machines", name);
+  const button = machine.vm_count ? "Move its VMs away" : `See ${name}`;
+  if (latest?.disk_health === "failing") {
+    todos.push({ key: `disk ${id}`, tone: "bad", title: `A disk of ${name} is failing`, text: `Replace it soon. ${latest.disk_note ?? ""}`, button, act });
+  }
+  if (machine.power === "battery" && machine.vm_count) {
+    const left = machine.battery_percent === undefined ? "" : `, with ${machine.battery_percent}% left`;
+    todos.push({ key: `battery ${id}`, tone: "warn", title: `Plug in ${name}`, text: `It runs ${count(machine.vm_count, "VM")} on its battery${left}.`, button, act });
+  }
+  return todos;
+}
+
+function safetyTodos(pool: Pool): Todo[] {
+  const alone = pool.machines.filter((machine) => machine.state !== "left").length < 2;
+  const todos: Todo[] = [];
+  if (pool.vms.length === 0) {
+    const text = "Choose a system and a size. PPN finds the machine for it.";
+    todos.push({ key: "first", tone: "busy", title: "Run your first VM", text, button: "New VM", act: { kind: "open", href: href("new"), operate: true } });
+  }
+  if (alone) {
+    const text = "Any old laptop or PC will do. It keeps a copy of each VM, so that one machine may die.";
+    return [...todos, { key: "second", tone: pool.vms.length > 0 ? "warn" : "busy", title: "Add a second machine", text, button: "Add a machine", act: { kind: "invite" } }];
+  }
+  const bare = pool.vms.filter((vm) => (vm.copy ?? "off") === "off" && vm.state !== "lost" && !vmInTrouble(vm));
+  if (bare.length > 0) {
+    const text = "With a copy on a second machine, a VM survives the death of its own.";
+    todos.push({ key: "copies", tone: "warn", title: `${names(bare)} ${bare.length === 1 ? "has" : "have"} no copy`, text, button: "Keep a copy", act: { kind: "protect", vms: bare } });
+  }
+  const { node, fix = "", safe = true } = pool.whatIf ?? {};
+  const machine = pool.machines.find((other) => other.name === node);
+  if (!safe && machine !== undefined && !isDown(machine) && !bare.some((vm) => vm.node === node) && !fix.includes("ppn takeover")) {
+    const waits = fix.startsWith("wait for");
+    const title = waits ? "A first copy is on its way" : `Make it safe to lose ${machine.name}`;
+    todos.push({ key: "what-if", tone: waits ? "busy" : "warn", title, text: waits ? "It needs nothing from you." : capital(fix), button: `See ${machine.name}`, act: open("machines", machine.name) });
+  }
+  return todos;
+}
+
+function hints(pool: Pool): Todo[] {
+  const findings = pool.status?.findings ?? [];
+  const todos = findings.filter((finding) => finding.severity === "problem" && finding.code !== "disk-failing").map((finding): Todo => ({ ...alarmTodo(finding), tone: "warn" }));
+  const wanted = pool.vms.filter((vm) => !vm.no_backup);
+  if (wanted.length > 0 && !pool.vms.some((vm) => vm.backup_unix_ms)) {
+    const text = "No VM has a backup yet. A copy does not bring back what was deleted.";
+    todos.push({ key: "backups", tone: "quiet", title: "Back up your VMs", text, button: "Set up backups", act: { kind: "open", href: href("backups"), operate: true } });
+  }
+  if (pool.vms.length > 0 && findings.some((finding) => finding.code === "no-alerts")) {
+    const text = "PPN can send a mail or a message to your phone when something fails.";
+    todos.push({ key: "alerts", tone: "quiet", title: "Hear of trouble without looking", text, button: "Set up alerts", act: { kind: "open", href: href("settings", "alerts"), operate: true } });
+  }
+  return todos;
+}
+
+export function todos(pool: Pool, figures: ReadonlyMap<string, Latest>, now: number): Todo[] {
+  const joins = pool.joins.map((join): Todo => ({
+    key: `join ${join.id}`, tone: "busy", title: `${join.name} asks to join`, text: "Admit it only if it shows the same six words.", button: "Compare the words", act: { kind: "admit", join },
+  }));
+  const machines = pool.machines.flatMap((machine) => machineTodos(machine, figures.get(machine.id)));
+  const ailing = pool.vms.filter((vm) => vm.state === "paused" || vm.state === "waiting" || (vm.state === "running" && vm.problem));
+  // Anybody who reaches a machine can ask to join, so only one request may push other work off the list.
+  return [
+    ...urgent(pool, now),
+    ...machines.filter((todo) => todo.tone === "bad"),
+    ...joins.slice(0, 1),
+    ...machines.filter((todo) => todo.tone !== "bad"),
+    ...ailing.map((vm) => vmTodo(pool, vm, "warn", vm.state === "running" ? "has a problem" : `is ${vm.state}`)),
+    ...safetyTodos(pool),
+    ...joins.slice(1),
+    ...hints(pool),
+  ];
+}
+
+export function verdict(pool: Pool): { tone: Tone; title: string; text: string } {
+  const { whatIf, status } = pool;
+  if (status !== undefined && status.phase !== "member") {
+    return { tone: "warn", title: "This machine is in no pool yet.", text: status.words ? `It waits to be admitted, with the words: ${status.words}` : capital(status.problem ?? status.phase) };
+  }
+  if (whatIf === undefined) return { tone: "quiet", title: "Whether you can lose a machine is not known yet.", text: "" };
+  if (whatIf.unknown === undefined && pool.vms.length === 0 && pool.machines.length < 2) return { tone: "busy", title: "Your pool is ready.", text: "" };
+  const [title = "", ...rest] = whatIf.sentence.split(": ");
+  const down = pool.machines.some((machine) => machine.name === whatIf.node && isDown(machine));
+  const tone = whatIf.safe ? "good" : whatIf.unknown !== undefined ? "quiet" : down ? "bad" : "warn";
+  return { tone, title: rest.length > 0 ? `${title}.` : title, text: rest.join(": ") };
+}

@@ -1,0 +1,58 @@
+import { useState } from "preact/hooks";
+import { path, request, runTask, toError } from "../../api/client";
+import type { Task, Vm } from "../../api/types";
+import { capital } from "../../lib/format";
+import { useLoad } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { ErrorNote, FormDialog, Loading, Prose, TaskProgress, toast } from "../../ui";
+
+interface Outlook {
+  vm: Vm;
+  plan?: { to: string; way: "live" | "restart" | "stopped"; why: string | null; to_rented?: boolean; notes: string[] };
+  problem?: string;
+}
+
+async function look(vms: Vm[], signal: AbortSignal): Promise<Outlook[]> {
+  const all: Outlook[] = [];
+  for (const vm of vms) {
+    const asked = request<Pick<Outlook, "plan">>("POST", path`/v1/vms/${vm.id}/move`, { dry_run: true }, signal);
+    all.push({ vm, ...(await asked.catch((thrown: unknown) => ({ problem: toError(thrown).message }))) });
+  }
+  return all;
+}
+
+function sentence({ plan, problem }: Outlook): string {
+  if (plan === undefined) return `Cannot go: ${problem ?? ""}`;
+  const way = { live: ", and keeps running", stopped: "", restart: `, and is restarted: ${plan.why ?? ""}` }[plan.way];
+  return [`Goes to ${plan.to}${plan.to_rented ? " (rented: its provider can read the VM)" : ""}${way}.`, ...plan.notes.map(capital)].join(" ");
+}
+
+export function DrainDialog({ node, onClose }: { node: string; onClose: () => void }) {
+  const { vms } = usePool();
+  const [task, setTask] = useState<Task>();
+  const { data, error, reload } = useLoad(node, (signal) => look(vms.filter((vm) => vm.node === node), signal));
+  const ids = (chosen: (outlook: Outlook) => unknown) => (data ?? []).filter(chosen).map(({ vm }) => vm.id);
+  const drain = async () => {
+    // Only what was shown is allowed.
+    const allowed = { restart_vms: ids(({ plan }) => plan?.way === "restart"), rented_vms: ids(({ plan }) => plan?.to_rented) };
+    await runTask(path`/v1/nodes/${node}/drain`, allowed, setTask).finally(reload);
+    toast(`${node} has no VMs now, and takes no new ones.`);
+  };
+  return (
+    <FormDialog title={`Move all VMs off ${node}`} action="Move them" disabled={data === undefined} onSubmit={drain} onClose={onClose}>
+      <p class="muted">They move one after another. Then {node} takes no new VMs until you uncordon it.</p>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading text="Planning the moves" />}
+      {data && (
+        <ul class="rows">
+          {data.map((outlook) => (
+            <li key={outlook.vm.id}>
+              <div><strong>{outlook.vm.name}</strong><span class={outlook.plan ? "hint" : "hint toned warn"}><Prose text={sentence(outlook)} /></span></div>
+            </li>
+          ))}
+        </ul>
+      )}
+      <TaskProgress task={task} />
+    </FormDialog>
+  );
+}

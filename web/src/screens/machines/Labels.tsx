@@ -1,0 +1,42 @@
+import { useState } from "preact/hooks";
+import { request } from "../../api/client";
+import type { Machine } from "../../api/types";
+import { useMay } from "../../store/session";
+import { Button, Card, FormDialog, TextField } from "../../ui";
+
+const setLabel = (key: string, value: string | null) => request("PATCH", "/v1/labels", { [key]: value });
+
+function LabelDialog({ onClose }: { onClose: () => void }) {
+  const [key, setKey] = useState("");
+  const [value, setValue] = useState("");
+  return (
+    <FormDialog title="Add a label" action="Add" onSubmit={() => setLabel(key, value)} onClose={onClose}>
+      <TextField label="Key" placeholder="room" required value={key} onInput={setKey} />
+      <TextField label="Value" placeholder="cellar" required value={value} onInput={setValue} />
+    </FormDialog>
+  );
+}
+
+/** A machine sets only its own labels. */
+export function Labels({ machine }: { machine: Machine }) {
+  const { operate } = useMay();
+  const [adding, setAdding] = useState(false);
+  const mine = operate && machine.self === true;
+  const labels = Object.entries(machine.labels);
+  return (
+    <Card title="Labels" actions={mine && <Button small icon="plus" onClick={() => setAdding(true)}>Add a label</Button>}>
+      {labels.length > 0 && (
+        <ul class="row">
+          {labels.map(([key, value]) => (
+            <li key={key} class="label">
+              {key}={value}
+              {mine && !machine.labels_by_admin?.includes(key) && <Button small kind="quiet" icon="close" label={`Remove the label ${key}`} onClick={() => setLabel(key, null)} />}
+            </li>
+          ))}
+        </ul>
+      )}
+      <p class="hint">A VM can ask for a machine with certain labels.{operate && !mine && <> Change them on {machine.name} itself, with its page or <code>ppn label</code>.</>}</p>
+      {adding && <LabelDialog onClose={() => setAdding(false)} />}
+    </Card>
+  );
+}

@@ -1,0 +1,70 @@
+import type { Latest, Machine } from "../../api/types";
+import { bytes, count, percent } from "../../lib/format";
+import { href } from "../../lib/route";
+import { isDown, isRented, machineState, type Tone } from "../../lib/states";
+import { Badge, Icon, type IconName, Meter } from "../../ui";
+
+interface Props {
+  machine: Machine;
+  latest: Latest | undefined;
+}
+
+const HOT_CELSIUS = 85;
+
+export function machineLine(machine: Machine): string {
+  const place = machine.self ? "this machine" : isRented(machine) ? "rented" : machine.link === "wifi" ? "Wi-Fi" : "";
+  return [count(machine.vm_count ?? 0, "VM"), machine.cpus ? count(machine.cpus, "CPU") : "", place].filter((part) => part !== "").join(" · ");
+}
+
+/** Battery, heat and disk health, as far as the machine knows them. */
+function signs({ machine, latest }: Props): [icon: IconName, text: string, tone: Tone][] {
+  const all: [IconName, string, Tone][] = [];
+  const battery = latest?.battery_percent ?? machine.battery_percent;
+  const heat = latest?.temperature_celsius;
+  const unplugged = machine.power === "battery";
+  if (battery !== undefined) all.push(["battery", `${percent(battery)}${unplugged ? " left" : ""}`, unplugged ? "warn" : "quiet"]);
+  if (heat !== undefined) all.push(["heat", `${Math.round(heat)} °C`, heat >= HOT_CELSIUS ? "warn" : "quiet"]);
+  if (machine.throttled) all.push(["heat", "Throttled", "warn"]);
+  if (latest?.disk_health === "failing") all.push(["disk", "Disk failing", "bad"]);
+  else if (latest?.disk_health === "good") all.push(["disk", "Disk healthy", "quiet"]);
+  return all;
+}
+
+export function Vitals({ machine, latest }: Props) {
+  const of = (used: number, total: number) => ({ value: used, max: total, text: `${bytes(used)} of ${bytes(total)}` });
+  const { memory_total_bytes: memory, disk_total_bytes: disk = 0 } = machine;
+  const cpu = latest?.cpu_percent;
+  const old = machine.state !== "alive" || latest?.status === "silent";
+  const shown = signs({ machine, latest });
+  return (
+    <>
+      <div class={old ? "meters stale" : "meters"}>
+        <Meter label="CPU" value={cpu ?? 0} max={100} text={cpu === undefined ? "not known" : percent(cpu)} />
+        <Meter label="Memory" {...(latest?.memory_used_bytes === undefined ? { value: 0, max: memory, text: bytes(memory) } : of(latest.memory_used_bytes, memory))} />
+        <Meter label="Disk" {...of(latest?.disk_used_bytes ?? disk - (machine.disk_free_bytes ?? 0), disk)} tone={latest?.disk_nearly_full ? "bad" : undefined} />
+      </div>
+      {shown.length > 0 && (
+        <ul class={old ? "signs stale" : "signs"}>
+          {shown.map(([icon, text, tone]) => <li key={text} class={tone}><Icon name={icon} />{icon === "battery" && <span class="unseen">Battery </span>}{text}</li>)}
+        </ul>
+      )}
+    </>
+  );
+}
+
+/** `safe`: whether the pool can lose it, if that is to be shown. */
+export function MachineCard({ machine, latest, safe }: Props & { safe?: boolean }) {
+  return (
+    <article class={isDown(machine) ? "card tile lost" : "card tile"}>
+      <header>
+        <h3><a href={href("machines", machine.name)}>{machine.name}</a></h3>
+        <Badge {...machineState(machine)} />
+        <span class="hint">{machineLine(machine)}</span>
+      </header>
+      {isDown(machine) ? <p class="hint">{machine.state === "left" ? "It has left the pool." : "It is off, asleep or cut off."}</p> : <Vitals machine={machine} latest={latest} />}
+      {safe !== undefined && !isDown(machine) && (
+        <ul class="signs fate"><li class={safe ? "quiet" : "warn"}><Icon name={safe ? "safe" : "unsafe"} />{safe ? "You can lose it" : "You cannot lose it"}</li></ul>
+      )}
+    </article>
+  );
+}

@@ -1,0 +1,163 @@
+import { useState } from "preact/hooks";
+import { path, request } from "../../api/client";
+import type { Machine } from "../../api/types";
+import { bytes, capital, dateTime } from "../../lib/format";
+import { href } from "../../lib/route";
+import { isDown, machineState } from "../../lib/states";
+import { useFigures } from "../../store/figures";
+import { useGet, useTick } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Badge, Button, Card, DayGraphs, Empty, ErrorNote, Facts, Icon, Loading, Note, Page, Prose, toast } from "../../ui";
+import { VmTable } from "../vms/VmList";
+import { DrainDialog } from "./DrainDialog";
+import { Labels } from "./Labels";
+import { machineLine, Vitals } from "./MachineCard";
+import { usePaths } from "./PathMap";
+import { KIND_WORDS, kindOf, KINDS, roundTrip } from "./paths";
+import { RevokeDialog } from "./RevokeDialog";
+import { TakeoverDialog } from "./TakeoverDialog";
+
+interface Effect {
+  blocks: boolean;
+  text: string;
+  fix: string;
+}
+
+const ROWS_AT_FIRST = 8;
+
+/** The first rows of a long list, and the button for the rest. */
+function useFirst<T>(all: T[]) {
+  const [whole, setWhole] = useState(false);
+  const rest = !whole && all.length > ROWS_AT_FIRST && <div><Button small onClick={() => setWhole(true)}>Show all {all.length}</Button></div>;
+  return { shown: whole ? all : all.slice(0, ROWS_AT_FIRST), rest };
+}
+
+function IfItDies({ machine }: { machine: Machine }) {
+  const { seen } = usePool();
+  const { data, error } = useGet<{ safe: boolean; unknown?: string; vms: Effect[]; effects: Effect[] }>(path`/v1/what-if/${machine.id}`, [seen["what-if"], machine.vm_count, useTick(30_000)]);
+  const { shown, rest } = useFirst([...(data?.vms ?? []), ...(data?.effects ?? [])].sort((a, b) => Number(b.blocks) - Number(a.blocks)));
+  const badge = data && !data.unknown && !isDown(machine) && <Badge tone={data.safe ? "good" : "warn"} word={data.safe ? "You can lose it" : "You cannot lose it"} />;
+  return (
+    <Card title={isDown(machine) ? "If it stays away" : "If it dies"} actions={badge}>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading />}
+      {data?.unknown && <Note>This may be incomplete: <Prose text={data.unknown} />.</Note>}
+      {data && shown.length === 0 && <p class="muted">Nothing depends on it.</p>}
+      {shown.length > 0 && (
+        <ul class="rows fates">
+          {shown.map(({ blocks, text, fix }) => (
+            <li key={text} class={blocks ? "warn" : "quiet"}>
+              <Icon name={blocks ? "warning" : "check"} />
+              <div>{text.replace(/after ppn takeover \S+,/, "after a takeover,")}.{fix && <span class="hint"><Prose text={fix} /></span>}</div>
+            </li>
+          ))}
+        </ul>
+      )}
+      {rest}
+    </Card>
+  );
+}
+
+function Paths({ machine }: { machine: Machine }) {
+  const { data, error } = usePaths();
+  const row = data?.nodes.find(({ node }) => node === machine.name);
+  const { shown, rest } = useFirst([...(row?.paths ?? [])].sort((a, b) => KINDS.indexOf(kindOf(b.path)) - KINDS.indexOf(kindOf(a.path))));
+  const why = useGet<{ reason?: string; advice?: string }>(machine.self ? null : path`/v1/nodes/${machine.id}/path`, [machine.path, machine.state]).data;
+  const self = usePool().status?.name;
+  return (
+    <Card title="Paths to the others">
+      <ErrorNote error={error} />
+      {data && shown.length === 0 && <p class="muted">{row?.silent ? `${machine.name} does not tell its paths.` : "There is no other machine."}</p>}
+      {shown.length > 0 && (
+        <table>
+          <thead><tr><th>To</th><th>Path</th><th>Round trip</th></tr></thead>
+          <tbody>
+            {shown.map(({ to, path: word, relay, round_trip_us: time }) => (
+              <tr key={to}>
+                <th scope="row"><a href={href("machines", to)}>{to}</a></th>
+                <td>{relay ? `Through ${relay}` : KIND_WORDS[kindOf(word)]}</td>
+                <td class="muted">{time !== undefined && roundTrip(time)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+      {rest}
+      {why?.reason && <p class="hint">From {self}: <Prose text={`${why.reason} ${why.advice ?? ""}`} /></p>}
+    </Card>
+  );
+}
+
+function About({ machine }: { machine: Machine }) {
+  const kvm = machine.kvm === "boots" ? "KVM works" : machine.kvm === "none" ? "No KVM: VMs are emulated, and slow" : "KVM has not passed its test";
+  return (
+    <Card title="About">
+      <Facts rows={[
+        ["Virtualisation", kvm],
+        ["Room for VMs", `${bytes(machine.memory_free_bytes)} of memory`],
+        ["Power", machine.power !== "unknown" && `${capital(machine.power ?? "")}${machine.lid_closed ? ", lid closed" : ""}`],
+        ["Rights", machine.rights?.replaceAll(",", ", ")],
+        ["Member until", machine.lease_until_unix_ms !== undefined && dateTime(machine.lease_until_unix_ms)],
+        ["Provider", machine.cloud],
+        ["Version", machine.version],
+        ["Address", machine.address],
+        ["Fingerprint", machine.fingerprint],
+      ]} />
+    </Card>
+  );
+}
+
+const DIALOGS = { takeover: TakeoverDialog, drain: DrainDialog, revoke: RevokeDialog };
+
+function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
+  const may = useMay();
+  const [open, setOpen] = useState<keyof typeof DIALOGS>();
+  const Open = open && DIALOGS[open];
+  const { id, name, cordoned } = machine;
+  const up = !isDown(machine);
+  const cordon = async () => {
+    await request("POST", path`/v1/nodes/${id}/${cordoned ? "uncordon" : "cordon"}`);
+    toast(cordoned ? `${name} takes new VMs again.` : `${name} takes no new VMs. Those that it has run on.`);
+  };
+  return (
+    <>
+      {may.operate && !up && hasVms && <Button kind="primary" onClick={() => setOpen("takeover")}>Take over its VMs</Button>}
+      {may.operate && up && <Button onClick={cordon}>{cordoned ? "Uncordon" : "Cordon"}</Button>}
+      {may.operate && up && hasVms && <Button icon="move" onClick={() => setOpen("drain")}>Move its VMs away</Button>}
+      {may.own && !machine.self && <Button kind="quiet" onClick={() => setOpen("revoke")}>Revoke</Button>}
+      {Open && <Open node={name} onClose={() => setOpen(undefined)} />}
+    </>
+  );
+}
+
+export function MachineScreen({ name }: { name: string }) {
+  const pool = usePool();
+  const figures = useFigures();
+  const machine = pool.machines.find((other) => other.name === name);
+  const back: [string, string] = ["Machines", href("machines")];
+  if (machine === undefined) {
+    return <Page title={name} back={back}><Card><Empty icon="machine" title="No machine has this name">It may have been revoked.</Empty></Card></Page>;
+  }
+  const vms = pool.vms.filter((vm) => vm.node_id === machine.id);
+  const latest = figures.get(machine.id);
+  return (
+    <Page title={name} back={back} badge={<Badge {...machineState(machine)} />} lead={machineLine(machine)} actions={<Actions machine={machine} hasVms={vms.length > 0} />}>
+      <div class="stack">
+        {machine.state !== "alive" && <Note tone="warn">{pool.status?.name} does not hear {name}{machine.state_detail && ` (${machine.state_detail})`}. What is grey here is the last that it told.</Note>}
+        {machine.cordoned && <Note>It is cordoned: it takes no new VMs.</Note>}
+        {latest?.disk_health === "failing" && <Note tone="bad">A disk is failing: {latest.disk_note}. Move the VMs away, and replace it.</Note>}
+        <div class="columns even">
+          <Card title={isDown(machine) ? "Last known" : "Now"}><Vitals machine={machine} latest={latest} /></Card>
+          <IfItDies machine={machine} />
+        </div>
+        {vms.length > 0 && <Card title="VMs"><VmTable vms={vms} /></Card>}
+        {!isDown(machine) && <DayGraphs url={path`/v1/nodes/${machine.id}/figures`} />}
+        <div class="columns">
+          <div class="stack"><Paths machine={machine} /><Labels machine={machine} /></div>
+          <About machine={machine} />
+        </div>
+      </div>
+    </Page>
+  );
+}

@@ -1,0 +1,108 @@
+// The machines on a ring, and the paths between them. It is a picture: each machine's screen has the same as a table.
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { Machine } from "../../api/types";
+import { go } from "../../lib/route";
+import { isDown, machineState } from "../../lib/states";
+import { useGet, useTick } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { Card, ErrorNote } from "../../ui";
+import { anglesOf, describe, type Edge, edgesOf, KIND_WORDS, KINDS, type PathRow, roundTrip, sitesOf } from "./paths";
+
+/** With more machines the names stand like rays, and the lines bend towards the middle. */
+const FEW = 10;
+/** With more machines the times are shown only for the one under the pointer. */
+const VERY_FEW = 4;
+
+interface Point {
+  x: number;
+  y: number;
+  angle: number;
+}
+
+/** Round trips change without an event. */
+export function usePaths() {
+  const { seen } = usePool();
+  return useGet<{ nodes: PathRow[] }>("/v1/paths", [seen["paths-changed"], seen["node-alive"], useTick(60_000)]);
+}
+
+function Dot({ machine, at, many, onPoint }: { machine: Machine; at: Point; many: boolean; onPoint: (name?: string) => void }) {
+  const most = many ? 9 : 14;
+  const name = machine.name.length > most ? `${machine.name.slice(0, most - 4)}…${machine.name.slice(-3)}` : machine.name;
+  const left = at.x < 0;
+  const ray = `rotate(${(at.angle * 180) / Math.PI + (left ? 90 : -90)})`;
+  const { tone, word } = machineState(machine);
+  return (
+    <g class={`dot ${tone}${isDown(machine) ? " hollow" : ""}`} transform={`translate(${at.x} ${at.y})`}
+      onPointerEnter={() => onPoint(machine.name)} onPointerLeave={() => onPoint()} onClick={() => go("machines", machine.name)}>
+      <title>{machine.name}: {word}</title>
+      <circle class="halo" r={many ? 8 : 19} />
+      <circle r={many ? 4 : 7} />
+      {many
+        ? <text transform={ray} x={left ? -11 : 11} dy="0.35em" text-anchor={left ? "end" : "start"}>{name}</text>
+        : <text y={at.y < -1 ? -28 : 38} text-anchor="middle">{name}</text>}
+    </g>
+  );
+}
+
+function Ring({ machines, edges, width }: { machines: readonly Machine[]; edges: Edge[]; width: number }) {
+  const [pointed, setPointed] = useState<string>();
+  const many = machines.length > FEW;
+  const ry = many ? Math.min(width / 2 - 62, 60 + 3.2 * machines.length, 260) : machines.length <= 2 ? 0 : 62 + 9 * machines.length;
+  const rx = many ? ry : Math.min(width / 2 - 44, Math.max(ry * 2.2, 170));
+  const angles = useMemo(() => anglesOf(sitesOf(machines.map(({ name }) => name), edges), many), [edges]);
+  const at = (name: string): Point => {
+    const angle = angles.get(name) ?? 0;
+    return { angle, x: Math.round(rx * Math.sin(angle) * 10) / 10, y: Math.round(-ry * Math.cos(angle) * 10) / 10 };
+  };
+  const line = (edge: Edge) => {
+    const [a, b] = [at(edge.a), at(edge.b)];
+    const pull = many ? 0.42 * (1 - Math.hypot(a.x - b.x, a.y - b.y) / (2 * ry)) : 0.5;
+    return `M${a.x} ${a.y}Q${Math.round((a.x + b.x) * pull)} ${Math.round((a.y + b.y) * pull)} ${b.x} ${b.y}`;
+  };
+  const draw = (chosen: Edge[]) => KINDS.map((kind) => <path key={kind} class={`edge ${kind}`} d={chosen.filter((edge) => edge.kind === kind).map(line).join("")} />);
+  const all = useMemo(() => draw(edges), [edges, width]);
+  const own = edges.filter(({ a, b }) => a === pointed || b === pointed);
+  const timed = many ? [] : pointed === undefined && machines.length <= VERY_FEW ? edges : own;
+  const ys = machines.map(({ name }) => at(name).y);
+  const margin = many ? 72 : 48;
+  const [top, bottom] = [Math.min(...ys) - margin, Math.max(...ys) + margin];
+  return (
+    <svg class={many ? "map many" : "map"} role="img" aria-label={`Map of the paths. ${describe(edges)}`} width={width} height={bottom - top} viewBox={`${-width / 2} ${top} ${width} ${bottom - top}`}>
+      <g class={pointed === undefined ? "all" : "all dim"}>{all}</g>
+      {draw(own)}
+      {timed.map(({ a, b, roundTripUs }) => {
+        // Off the middle, where the diagonals of four machines cross.
+        const part = machines.length === 4 && Math.abs(at(a).x + at(b).x) + Math.abs(at(a).y + at(b).y) < 1 ? 0.3 : 0.5;
+        const along = (axis: "x" | "y") => at(a)[axis] + (at(b)[axis] - at(a)[axis]) * part;
+        return roundTripUs !== undefined && <text key={`${a} ${b}`} class="time" x={along("x")} y={along("y")} dy="0.35em" text-anchor="middle">{roundTrip(roundTripUs)}</text>;
+      })}
+      {machines.map((machine) => <Dot key={machine.id} machine={machine} at={at(machine.name)} many={many} onPoint={setPointed} />)}
+    </svg>
+  );
+}
+
+export function PathMap() {
+  const { machines } = usePool();
+  const { data, error } = usePaths();
+  const host = useRef<HTMLDivElement>(null);
+  const [width, setWidth] = useState(0);
+  useLayoutEffect(() => {
+    const sizes = new ResizeObserver(([entry]) => setWidth(entry?.contentRect.width ?? 0));
+    if (host.current) sizes.observe(host.current);
+    return () => sizes.disconnect();
+  }, []);
+  // Most changes of a machine do not change the map.
+  const shape = machines.map((machine) => `${machine.name} ${String(isDown(machine))}`).join();
+  const edges = useMemo(() => edgesOf(machines, data?.nodes ?? []), [shape, data]);
+  return (
+    <Card title="Paths" actions={data && <span class="hint">{describe(edges)}</span>}>
+      <ErrorNote error={error} />
+      <div ref={host} class={error ? "map-host stale" : "map-host"}>{width > 0 && <Ring machines={machines} edges={edges} width={width} />}</div>
+      <ul class="legend">
+        {KINDS.filter((kind) => edges.some((edge) => edge.kind === kind)).map((kind) => (
+          <li key={kind}><svg width="22" height="4" aria-hidden="true"><path class={`edge ${kind}`} d="M0 2H22" /></svg>{KIND_WORDS[kind]}</li>
+        ))}
+      </ul>
+    </Card>
+  );
+}

@@ -1,0 +1,89 @@
+import { useState } from "preact/hooks";
+import { ApiError, followTask, path, request } from "../../api/client";
+import type { Task } from "../../api/types";
+import { capital, count, duration, list } from "../../lib/format";
+import { useLoad, useTick } from "../../store/hooks";
+import { Checkbox, ErrorNote, FormDialog, Loading, Note, Prose, TaskProgress, toast } from "../../ui";
+
+interface PlannedVm {
+  id: string;
+  name: string;
+  problem: string;
+  fix: string;
+  warning?: string;
+  node?: string;
+  rented?: boolean;
+  data_age_ms?: number;
+  start?: boolean;
+  unconfirmed_task?: string;
+  task?: Task;
+}
+
+interface Plan {
+  silent: string[];
+  vms: PlannedVm[];
+}
+
+function Outlook({ vm }: { vm: PlannedVm }) {
+  if (vm.problem !== "") return <div><strong>{vm.name}</strong> cannot come back<span class="hint"><Prose text={`${capital(vm.problem)}. ${capital(vm.fix)}`} /></span></div>;
+  return (
+    <div>
+      <strong>Data at most {duration((vm.data_age_ms ?? 0) + 1000)} old</strong>
+      <span class="hint">{vm.name} will {vm.start ? "run" : "be stopped"} on {vm.node}{vm.rented && ", a rented machine"}. {capital(vm.warning ?? "")}</span>
+    </div>
+  );
+}
+
+/** Follows the tasks one after another, because a browser has few connections. Gives what went wrong. */
+async function follow(vms: PlannedVm[], onTask: (task: Task) => void): Promise<string[]> {
+  const failures: string[] = [];
+  for (const { name, task, problem, unconfirmed_task: unconfirmed } of vms) {
+    if (task !== undefined) await followTask(task, onTask).catch((thrown: unknown) => failures.push(`${name}: ${(thrown as Error).message}`));
+    else failures.push(`${name}: ${unconfirmed === undefined ? problem : "its machine did not answer in time; see under Activity whether it began"}`);
+  }
+  return failures;
+}
+
+export function TakeoverDialog({ node, onClose }: { node: string; onClose: () => void }) {
+  const url = path`/v1/nodes/${node}/takeover`;
+  const [stopped, setStopped] = useState(false);
+  const [working, setWorking] = useState(false);
+  const [task, setTask] = useState<Task>();
+  // The data gets older, and the daemon refuses until the machine is certainly gone.
+  const tick = useTick(3000);
+  const { data, error } = useLoad(url, (signal) => request<Plan>("POST", url, { dry_run: true, stopped }, signal), [working || tick, stopped]);
+  const [agreed, setAgreed] = useState<Plan>();
+  const plan = working ? agreed : data;
+  const able = plan?.vms.filter((vm) => vm.problem === "") ?? [];
+
+  const takeOver = async () => {
+    setAgreed(plan);
+    setWorking(true);
+    try {
+      // Naming the machine of each copy starts no other one than was shown.
+      const begun = await request<Plan>("POST", url, { stopped, vms: able.map((vm) => `${vm.id}@${vm.node ?? ""}`) });
+      const failures = await follow(begun.vms, setTask);
+      if (failures.length > 0) throw new ApiError("refused", `Not all VMs came back.\n${failures.join("\n")}`);
+      toast(`${list(able.map((vm) => vm.name))} came back.`);
+    } finally {
+      setWorking(false);
+      setTask(undefined);
+    }
+  };
+
+  const action = able.length > 0 ? `Take over ${count(able.length, "VM")}` : "Take over";
+  return (
+    <FormDialog title={`Take over the VMs of ${node}`} action={action} disabled={!working && (able.length === 0 || error !== undefined)} onSubmit={takeOver} onClose={onClose}>
+      {error?.code === "busy" ? <Loading text="Waiting until it is certain that the machine is gone" /> : !working && <ErrorNote error={error} />}
+      {!plan && !error && <Loading text="Looking for copies" />}
+      {plan?.vms.length === 0 && <p>No VM of {node} is left to take over.</p>}
+      {plan && plan.vms.length > 0 && <ul class="rows">{plan.vms.map((vm) => <li key={vm.id}><Outlook vm={vm} /></li>)}</ul>}
+      {plan && plan.silent.length > 0 && <Note tone="warn">{list(plan.silent)} did not answer. It may have other copies, or still reach {node}.</Note>}
+      {able.length > 0 && (
+        <Note tone="warn">What the guests wrote since then is not in the copies. Make sure that {node} is off, and switch it on again only with a network: else it starts the same VMs.</Note>
+      )}
+      {plan && plan.vms.length > 0 && <Checkbox label="Leave them stopped" hint="For a machine that lacks the memory to run them." checked={stopped} onChange={setStopped} />}
+      <TaskProgress task={task} />
+    </FormDialog>
+  );
+}

@@ -1,0 +1,79 @@
+// From what each machine says of its paths to what the map draws. Pure.
+import type { Machine } from "../../api/types";
+import { count } from "../../lib/format";
+import { isDown } from "../../lib/states";
+
+export interface Path {
+  to: string;
+  path: string;
+  relay?: string;
+  round_trip_us?: number;
+}
+
+export interface PathRow {
+  node: string;
+  silent?: boolean;
+  paths: Path[];
+}
+
+/** The best first. */
+export const KINDS = ["local", "direct", "relayed", "none"] as const;
+export type Kind = (typeof KINDS)[number];
+export const KIND_WORDS: Record<Kind, string> = { local: "Same network", direct: "Direct", relayed: "Through a relay", none: "No path" };
+
+export interface Edge {
+  a: string;
+  b: string;
+  kind: Kind;
+  roundTripUs: number | undefined;
+}
+
+export function kindOf(path: string): Kind {
+  if (path === "lan") return "local";
+  if (path === "none") return "none";
+  return path.startsWith("relayed") ? "relayed" : "direct";
+}
+
+export const roundTrip = (us: number): string => `${us < 9950 ? (us / 1000).toFixed(1) : Math.round(us / 1000)} ms`;
+
+/** One edge for each pair of machines that are up, if one of the two has told. If they disagree, the worse word counts. */
+export function edgesOf(machines: readonly Machine[], rows: readonly PathRow[]): Edge[] {
+  const up = new Set(machines.filter((machine) => !isDown(machine)).map((machine) => machine.name));
+  const edges = new Map<string, Edge>();
+  for (const { node, paths } of rows.filter((row) => up.has(row.node))) {
+    for (const { to, path, round_trip_us: roundTripUs } of paths.filter((other) => up.has(other.to) && other.to !== node)) {
+      const [a, b] = node < to ? [node, to] : [to, node];
+      const known = edges.get(`${a} ${b}`);
+      const kind = kindOf(path);
+      if (known === undefined || KINDS.indexOf(kind) > KINDS.indexOf(known.kind)) edges.set(`${a} ${b}`, { a, b, kind, roundTripUs });
+    }
+  }
+  return [...edges.values()];
+}
+
+/** Machines that share a network, the largest group first. */
+export function sitesOf(names: readonly string[], edges: readonly Edge[]): string[][] {
+  const siteOf = new Map(names.map((name) => [name, name]));
+  for (const { a, b, kind } of edges) {
+    const [keep, drop] = [siteOf.get(a), siteOf.get(b)];
+    if (kind !== "local" || keep === undefined || keep === drop) continue;
+    for (const [name, site] of siteOf) if (site === drop) siteOf.set(name, keep);
+  }
+  return [...new Set(siteOf.values())].map((site) => names.filter((name) => siteOf.get(name) === site)).sort((a, b) => b.length - a.length);
+}
+
+/** The angle of each machine on a ring, in radians from the top. A large ring has gaps between the sites. */
+export function anglesOf(sites: readonly string[][], gaps: boolean): Map<string, number> {
+  const slots = sites.flatMap((site) => (gaps && sites.length > 1 && site.length > 1 ? [...site, null] : site));
+  const start = slots.length === 2 || slots.length === 4 ? -0.5 : 0;
+  return new Map(slots.flatMap((name, index) => (name === null ? [] : [[name, (2 * Math.PI * (index + start)) / slots.length] as const])));
+}
+
+export function describe(edges: readonly Edge[]): string {
+  const pairs = (kind: Kind) => edges.filter((edge) => edge.kind === kind).length;
+  const [relayed, none] = [pairs("relayed"), pairs("none")];
+  if (edges.length === 0) return "No paths are known.";
+  if (relayed + none === 0) return "The machines that are up reach each other directly.";
+  const parts = [none > 0 && `${count(none, "pair has", "pairs have")} no path`, relayed > 0 && `${count(relayed, "pair needs", "pairs need")} a relay`];
+  return `${parts.filter((part) => part !== false).join(", and ")}.`;
+}

@@ -1,0 +1,26 @@
+import type { Latest, Vm } from "../../api/types";
+import { bytes, count, percent } from "../../lib/format";
+import { href } from "../../lib/route";
+import { copyState, hasCopy, vmState } from "../../lib/states";
+import { type Pool, vmKey } from "../../store/pool";
+import { Badge, Icon } from "../../ui";
+
+export const vmSize = (vm: Vm): string => `${count(vm.vcpus ?? 1, "CPU")}, ${bytes(vm.memory_bytes)}`;
+
+export function VmCard({ vm, pool, latest }: { vm: Vm; pool: Pool; latest: Latest | undefined }) {
+  const copy = copyState(vm);
+  const cpu = vm.state === "running" && latest?.status === "ok" ? latest.cpu_percent : undefined;
+  return (
+    <article class={vm.state === "lost" ? "card tile lost" : "card tile"}>
+      <header>
+        <h3><a href={href("vms", vmKey(pool, vm))}>{vm.name}</a></h3>
+        <Badge {...vmState(vm)} />
+        <span class="hint">on {vm.node} · {vmSize(vm)}</span>
+      </header>
+      <ul class="signs">
+        <li class={copy.tone}><Icon name={hasCopy(vm) ? "safe" : "unsafe"} />{copy.word}</li>
+        {cpu !== undefined && <li><Icon name="pulse" />{percent(cpu)} CPU</li>}
+      </ul>
+    </article>
+  );
+}
