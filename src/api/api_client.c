@@ -12,7 +12,7 @@
 #include "api/api_internal.h"
 #include "base/assert.h"
 
-enum { LINE_MAX_BYTES = 1024 * 1024, HEAD_MAX = 8192, URL_MAX = 2048 };
+enum { LINE_MAX_BYTES = 1024 * 1024, HEAD_MAX = 8192, URL_MAX = 2048, ACTOR_MAX = 128 };
 
 struct api_client {
     char *socket_path;
@@ -240,6 +240,17 @@ static enum ppn_error out_of_memory(struct api_client_failure *failure)
     return ppn_fail(&failure->failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
+/* ppn-web says for whom it runs ppn. ppn-node decides by the socket how far it believes that. */
+static struct curl_slist *actor_header(void)
+{
+    char header[ACTOR_MAX];
+    const char *actor = getenv("PPN_ACTOR");
+    if (actor == NULL || strpbrk(actor, "\r\n") != NULL ||
+        snprintf(header, sizeof(header), "PPN-Actor: %s", actor) >= (int)sizeof(header))
+        return NULL;
+    return curl_slist_append(NULL, header);
+}
+
 enum ppn_error api_client_do(struct api_client *client, const struct api_client_call *call,
                              char **text, struct api_client_failure *failure)
 {
@@ -250,6 +261,7 @@ enum ppn_error api_client_do(struct api_client *client, const struct api_client_
     *failure = (struct api_client_failure){0};
     if (transfer.curl == NULL)
         return out_of_memory(failure);
+    headers = actor_header();
     curl_easy_setopt(transfer.curl, CURLOPT_CUSTOMREQUEST, api_method_name(call->method));
     curl_easy_setopt(transfer.curl, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(transfer.curl, CURLOPT_WRITEDATA, &transfer);

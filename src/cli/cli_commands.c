@@ -53,6 +53,7 @@ extern const struct cli_command cli_restart;
 extern const struct cli_command cli_start;
 extern const struct cli_command cli_stop;
 extern const struct cli_command cli_tasks;
+extern const struct cli_command cli_web;
 
 /* A command that is written out here, with its completion in cli_complete.c. */
 #define COMMAND(...)                                                                               \
@@ -95,6 +96,7 @@ const struct cli_command *const cli_commands[] = {
             "ppn nodes\n"),
     COMMAND("doctor", "", "Looks for problems and says how to fix them", "", cmd_doctor,
             CLI_GROUP_EVERYDAY, "ppn doctor\n"),
+    &cli_web,
 
     COMMAND("show", "VM", "Shows a VM with its addresses, and who reaches it", "", cmd_show,
             CLI_GROUP_VMS, "ppn show web\n"),

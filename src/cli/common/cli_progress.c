@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -10,6 +11,7 @@
 
 enum {
     REDRAW_MS = 100,
+    JSON_PAUSE_MS = 500,
     SLOW_MS = 3000,
     USUAL_COLUMNS = 80,
     PLAIN_PAUSE_MIN_MS = 10000,
@@ -95,15 +97,31 @@ static bool take_text(struct cli_progress *progress, const char *text, int64_t n
     return true;
 }
 
+/* With --json a program gets this side's own progress only if it asks, as ppn-web does. */
+static void print_json(struct cli_progress *progress, int percent, const char *text)
+{
+    const char *wanted = getenv("PPN_PROGRESS");
+    int64_t now = monotonic_ms();
+    if (wanted == NULL || strcmp(wanted, "json") != 0 ||
+        (strcmp(text, progress->last) == 0 && now - progress->drawn_ms < JSON_PAUSE_MS))
+        return;
+    (void)ppn_text_copy(progress->last, sizeof(progress->last), text);
+    progress->drawn_ms = now;
+    cli_print_json(json_pack("{s:{s:s*, s:i}}", "progress", "text", text, "percent", percent));
+    (void)fflush(stdout);
+}
+
 void cli_progress_show(struct cli_progress *progress, int percent, const char *format, ...)
 {
     char text[sizeof(progress->last)];
     va_list arguments;
-    if (progress->cli->json)
-        return;
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
+    if (progress->cli->json) {
+        print_json(progress, percent, text);
+        return;
+    }
     int64_t now = monotonic_ms();
     bool changed = take_text(progress, text, now);
     progress->percent = percent;
@@ -129,8 +147,10 @@ static void log_bytes(struct cli_progress *progress, int64_t now)
 void cli_progress_bytes(struct cli_progress *progress, uint64_t done, uint64_t total,
                         const char *what)
 {
-    if (progress->cli->json)
+    if (progress->cli->json) {
+        print_json(progress, total >= done && total > 0 ? (int)(done * 100 / total) : -1, what);
         return;
+    }
     int64_t now = monotonic_ms();
     bool changed = take_text(progress, what, now);
     if (changed)

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: ISC
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/common/cli.h"
+#include "cli/common/cli_print.h"
+#include "cli/vm/cli_guest_files.h"
+#include "os/os_process.h"
+
+enum { OPTION_NO_OPEN = CLI_LONG, OPTION_PORT };
+
+/* A VM that is made on the page gets the same keys as one of ppn run. */
+static void pass_keys(void)
+{
+    json_t *keys = json_array();
+    cli_keys_of_person(keys);
+    char *text = json_dumps(keys, JSON_COMPACT);
+    (void)setenv("PPN_WEB_SSH_KEYS", text != NULL ? text : "[]", 1);
+    free(text);
+    json_decref(keys);
+}
+
+/* Returns only if it failed. */
+static int become_server(const struct cli *cli, const char *node, const char *port, bool open)
+{
+    char program[OS_PROGRAM_MAX], *socket = realpath(cli->socket, NULL); /* for its children */
+    const char *argv[] = {program,  "--socket", socket != NULL ? socket : cli->socket,
+                          "--node", node,       "--port",
+                          port,     NULL,       NULL,
+                          NULL};
+    size_t count = sizeof(argv) / sizeof(argv[0]) - 3;
+    if (open)
+        argv[count++] = "--open";
+    if (cli->json)
+        argv[count] = "--json";
+    os_process_helper("ppn-web", PPN_HELPERS_FROM_BIN, program);
+    (void)execv(program, (char *const *)argv);
+    (void)fprintf(stderr, "ppn web: cannot start %s: %s. Install PPN again\n", program,
+                  strerror(errno));
+    free(socket);
+    return CLI_FAILED;
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"no-open", no_argument, NULL, OPTION_NO_OPEN},
+                                            {"port", required_argument, NULL, OPTION_PORT},
+                                            CLI_COMMON_OPTIONS};
+    const char *port = "0";
+    bool open = true;
+    uint32_t number;
+    int code = CLI_OK;
+    for (int letter; (letter = cli_getopt(cli, argc, argv, "h", options)) != -1;) {
+        open = open && letter != OPTION_NO_OPEN;
+        port = letter == OPTION_PORT ? optarg : port;
+    }
+    if (!cli_arguments(cli, argc, 0, 0))
+        return cli->exit;
+    if (!cli_parse_count(port, 0, UINT16_MAX, &number))
+        return cli_usage(cli, "--port: a number up to 65535");
+    if (cli->node != NULL)
+        return cli_usage(cli, "it runs only on a machine of the pool: log in there with ssh");
+    json_t *status = cli_call(cli, API_GET, "/v1/status", NULL, NULL, &code);
+    if (status == NULL)
+        return code;
+    pass_keys();
+    code = become_server(cli, cli_text(status, "name"), port, open);
+    json_decref(status);
+    return code;
+}
+
+const struct cli_command cli_web = {
+    .name = "web",
+    .synopsis = "[--no-open] [--port N]",
+    .summary = "Opens the pool's page in a browser, by a link that works once",
+    .options = "  --no-open        only print the link\n"
+               "  --port N         listen on this port of 127.0.0.1 (default: a free one)\n",
+    .run = run,
+    .group = CLI_GROUP_EVERYDAY,
+    .examples = "ppn web\nppn web --no-open --port 8080\n"};

@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: ISC
+#include "web/core/web_gate.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/endpoint.h"
+#include "base/id.h"
+
+#define NEW_LINK "Press Enter where \"ppn web\" runs, and open the new link."
+
+/* ---- tables of secrets ---- */
+
+static uint32_t put(struct web_slot *slots, uint32_t count, struct web_secret secret,
+                    struct ppn_instant now)
+{
+    uint32_t at = 0;
+    for (uint32_t i = 1; i < count && slots[at].taken; i++) {
+        if (!slots[i].taken || ppn_before(slots[i].since, slots[at].since))
+            at = i;
+    }
+    slots[at] = (struct web_slot){secret, true, now};
+    return at;
+}
+
+static bool is_secret(const struct web_secret *secret, const char *text)
+{
+    struct web_secret given;
+    return text != NULL && ppn_unhex(text, given.bytes, WEB_SECRET_SIZE) == PPN_OK &&
+           sodium_memcmp(given.bytes, secret->bytes, WEB_SECRET_SIZE) == 0;
+}
+
+static struct web_slot *find(struct web_slot *slots, uint32_t count, const char *text)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (slots[i].taken && is_secret(&slots[i].secret, text))
+            return &slots[i];
+    }
+    return NULL;
+}
+
+static bool use_up(struct web_slot *slot, int64_t seconds, struct ppn_instant now)
+{
+    if (slot == NULL)
+        return false;
+    slot->taken = false;
+    return !ppn_due(ppn_after(slot->since, ppn_seconds(seconds)), now);
+}
+
+/* ---- visitors ---- */
+
+void web_gate_set_owner(struct web_gate *gate, const char *name)
+{
+    struct web_account *owner = &gate->accounts[0];
+    gate->for_owner = true;
+    owner->serial = ++gate->last_serial;
+    owner->visitor.right = WEB_RIGHT_OWNER;
+    (void)ppn_text_copy(owner->visitor.name, sizeof(owner->visitor.name), name);
+}
+
+void web_gate_add_host(struct web_gate *gate, const char *host)
+{
+    uint32_t at = 0;
+    while (at < WEB_HOSTS_MAX && gate->hosts[at][0] != '\0')
+        at++;
+    PPN_ASSERT(at < WEB_HOSTS_MAX && strlen(host) <= WEB_HOST_MAX);
+    (void)ppn_text_copy(gate->hosts[at], sizeof(gate->hosts[at]), host);
+}
+
+bool web_gate_knows_host(const struct web_gate *gate, const char *host)
+{
+    for (uint32_t i = 0; host != NULL && host[0] != '\0' && i < WEB_HOSTS_MAX; i++) {
+        if (strcmp(host, gate->hosts[i]) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool same_visitor(const struct web_visitor *a, const struct web_visitor *b)
+{
+    return a->right == b->right && strcmp(a->name, b->name) == 0 && strcmp(a->id, b->id) == 0 &&
+           memcmp(a->addresses, b->addresses, sizeof(a->addresses)) == 0;
+}
+
+static void add_device(struct web_gate *gate, const struct web_visitor *device)
+{
+    struct web_account *unused = NULL;
+    PPN_ASSERT(device->right == WEB_RIGHT_LOOK || device->right == WEB_RIGHT_OPERATE);
+    for (uint32_t i = 0; i < WEB_DEVICES_MAX; i++) {
+        if (gate->accounts[i].serial == 0)
+            unused = &gate->accounts[i];
+        else if (same_visitor(&gate->accounts[i].visitor, device))
+            return;
+    }
+    PPN_ASSERT(unused != NULL);
+    *unused = (struct web_account){.visitor = *device, .serial = ++gate->last_serial};
+}
+
+void web_gate_set_devices(struct web_gate *gate, const struct web_visitor *devices, uint32_t count)
+{
+    PPN_ASSERT(!gate->for_owner && count <= WEB_DEVICES_MAX);
+    for (uint32_t i = 0; i < WEB_DEVICES_MAX; i++) {
+        bool stays = false;
+        for (uint32_t k = 0; k < count && !stays; k++)
+            stays = same_visitor(&gate->accounts[i].visitor, &devices[k]);
+        if (!stays)
+            gate->accounts[i].serial = 0;
+    }
+    for (uint32_t k = 0; k < count; k++)
+        add_device(gate, &devices[k]);
+}
+
+struct web_account *web_gate_account(struct web_gate *gate, const uint8_t source[static 16])
+{
+    if (gate->for_owner)
+        return ppn_address_is_loopback4(source) ? &gate->accounts[0] : NULL;
+    for (uint32_t i = 0; i < WEB_DEVICES_MAX && !ppn_address_is_zero(source); i++) {
+        struct web_account *account = &gate->accounts[i];
+        for (uint32_t k = 0; k < WEB_ADDRESSES_MAX && account->serial != 0; k++) {
+            if (memcmp(account->visitor.addresses[k], source, 16) == 0)
+                return account;
+        }
+    }
+    return NULL;
+}
+
+/* ---- links, sessions and tickets ---- */
+
+void web_gate_add_link(struct web_gate *gate, struct web_secret code, struct web_secret local_code,
+                       struct ppn_instant now)
+{
+    PPN_ASSERT(gate->for_owner);
+    gate->local_codes[put(gate->links, WEB_LINKS_MAX, code, now)] = local_code;
+}
+
+enum ppn_error web_gate_sign_in(struct web_gate *gate, struct web_account *account,
+                                const struct web_sign_in *sign_in, struct ppn_instant now,
+                                struct ppn_failure *failure)
+{
+    struct web_slot *link = find(gate->links, WEB_LINKS_MAX, sign_in->code);
+    for (uint32_t i = 0; i < WEB_LINKS_MAX && sign_in->same_user; i++) {
+        if (gate->links[i].taken && is_secret(&gate->local_codes[i], sign_in->code))
+            link = &gate->links[i];
+    }
+    if (gate->for_owner && sign_in->code == NULL)
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "This page opens only by its link. %s",
+                        NEW_LINK);
+    if (gate->for_owner && !use_up(link, WEB_LINK_SECONDS, now))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "This link was used already, or is older than %d minutes. %s",
+                        WEB_LINK_SECONDS / 60, NEW_LINK);
+    (void)put(account->sessions, WEB_SESSIONS_MAX, sign_in->token, now);
+    return PPN_OK;
+}
+
+void web_gate_add_ticket(struct web_account *account, struct web_secret ticket,
+                         struct ppn_instant now)
+{
+    (void)put(account->tickets, WEB_TICKETS_MAX, ticket, now);
+}
+
+static bool has_session(struct web_account *account, const char *authorization,
+                        struct ppn_instant now)
+{
+    static const char scheme[] = "Bearer ";
+    if (authorization == NULL || strncmp(authorization, scheme, sizeof(scheme) - 1) != 0)
+        return false;
+    struct web_slot *session =
+        find(account->sessions, WEB_SESSIONS_MAX, authorization + sizeof(scheme) - 1);
+    if (session != NULL)
+        session->since = now;
+    return session != NULL;
+}
+
+static bool has_ticket(struct web_account *account, const char *target, struct ppn_instant now)
+{
+    char text[WEB_SECRET_TEXT];
+    return web_target_parameter(target, "ticket", text, sizeof(text)) &&
+           use_up(find(account->tickets, WEB_TICKETS_MAX, text), WEB_TICKET_SECONDS, now);
+}
+
+/* ---- the decision ---- */
+
+static struct web_verdict refuse(unsigned status, enum ppn_error code, const char *text)
+{
+    struct web_verdict verdict = {.status = status};
+    (void)ppn_fail(&verdict.failure, code, "%s", text);
+    return verdict;
+}
+
+/* Browsers leave out the header only when a page reads from its own origin. */
+static bool origin_fits(const struct web_request *request, enum web_handler handler)
+{
+    static const char scheme[] = "http://";
+    if (request->origin == NULL)
+        return handler == WEB_HANDLER_FILE ||
+               (handler != WEB_HANDLER_CONSOLE && strcmp(request->method, "GET") == 0);
+    return strncmp(request->origin, scheme, sizeof(scheme) - 1) == 0 &&
+           strcmp(request->origin + sizeof(scheme) - 1, request->host) == 0;
+}
+
+static struct web_verdict refuse_right(const struct web_visitor *device, enum web_right needed)
+{
+    struct web_verdict verdict = {.status = 403};
+    if (needed == WEB_RIGHT_OWNER)
+        return refuse(403, PPN_ERROR_UNAUTHORIZED,
+                      "No device may do this. Run \"ppn web\" on a machine of the pool.");
+    (void)ppn_fail(
+        &verdict.failure, PPN_ERROR_UNAUTHORIZED,
+        "This device may only look. The owner can change that: ppn device may %s operate",
+        device->name);
+    return verdict;
+}
+
+struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_request *request,
+                                   struct ppn_instant now)
+{
+    struct web_account *account = web_gate_account(gate, request->source);
+    if (account == NULL)
+        return refuse(403, PPN_ERROR_UNAUTHORIZED, "This device has no right to open the page.");
+    if (!web_gate_knows_host(gate, request->host))
+        return refuse(403, PPN_ERROR_UNAUTHORIZED,
+                      gate->for_owner ? "The page answers only at the address and port of its "
+                                        "link. With ssh -L, use the same port on both sides."
+                                      : "The page answers only as http://pool.ppn.");
+    if (!web_target_valid(request->target))
+        return refuse(400, PPN_ERROR_INVALID,
+                      "The path is malformed, or a name in it has a character that no name has.");
+    struct web_route route = web_route_find(request->method, request->target);
+    if (!origin_fits(request, route.handler))
+        return refuse(
+            403, PPN_ERROR_UNAUTHORIZED,
+            "Only the page itself may ask this: the header Origin is missing or foreign.");
+    if (route.handler == WEB_HANDLER_NONE)
+        return refuse(404, PPN_ERROR_NOT_FOUND, "There is no such path.");
+    if (route.handler == WEB_HANDLER_CONSOLE) {
+        if (!has_ticket(account, request->target, now))
+            return refuse(403, PPN_ERROR_UNAUTHORIZED,
+                          "The ticket is used or too old. Open the console again.");
+    } else if (route.right != WEB_RIGHT_NONE &&
+               !has_session(account, request->authorization, now)) {
+        return refuse(401, PPN_ERROR_UNAUTHORIZED,
+                      gate->for_owner ? "This page is not signed in. " NEW_LINK
+                                      : "This page is not signed in. Load it again.");
+    }
+    if (account->visitor.right < route.right)
+        return refuse_right(&account->visitor, route.right);
+    return (struct web_verdict){.handler = route.handler, .status = 200};
+}

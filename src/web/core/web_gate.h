@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Who asks, and whether they may. Pure: the caller brings the time and the random secrets.
+ *
+ *   link ──sign in, once──> session (a token) ──> ticket ──once──> one WebSocket
+ *
+ * A gate serves either the owner, who needs a link, or devices, which their source address names.
+ * A device's sessions and tickets count only from its address, and end with any change of its row.
+ * Nothing is allocated. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/name.h"
+#include "base/time.h"
+#include "web/core/web_route.h"
+
+enum {
+    WEB_SECRET_SIZE = 16,
+    WEB_SECRET_TEXT = 2 * WEB_SECRET_SIZE + 1,
+    WEB_LINK_SECONDS = 600,
+    WEB_TICKET_SECONDS = 30,
+    WEB_LINKS_MAX = 16,    /* unused ones; the oldest gives way, as in the next two */
+    WEB_SESSIONS_MAX = 32, /* of one visitor, by their last use */
+    WEB_TICKETS_MAX = 16,  /* of one visitor */
+    WEB_DEVICES_MAX = 64,
+    WEB_ADDRESSES_MAX = 2, /* of one device */
+    WEB_DEVICE_ID_MAX = 64,
+    WEB_HOSTS_MAX = 4,
+    WEB_HOST_MAX = 63
+};
+
+struct web_secret {
+    uint8_t bytes[WEB_SECRET_SIZE];
+};
+
+/* The owner, or a device. Unused bytes must be zero. */
+struct web_visitor {
+    char name[PPN_NAME_MAX + 1];
+    char id[WEB_DEVICE_ID_MAX + 1];
+    enum web_right right;
+    uint8_t addresses[WEB_ADDRESSES_MAX][16];
+};
+
+struct web_slot {
+    struct web_secret secret;
+    bool taken;
+    struct ppn_instant since;
+};
+
+struct web_account {
+    struct web_visitor visitor;
+    uint64_t serial; /* 0: free; never given twice */
+    struct web_slot sessions[WEB_SESSIONS_MAX], tickets[WEB_TICKETS_MAX];
+};
+
+/* Begins as zeros: a gate for devices that knows none. */
+struct web_gate {
+    bool for_owner;
+    char hosts[WEB_HOSTS_MAX][WEB_HOST_MAX + 1];
+    struct web_slot links[WEB_LINKS_MAX];
+    struct web_secret local_codes[WEB_LINKS_MAX];
+    struct web_account accounts[WEB_DEVICES_MAX];
+    uint64_t last_serial;
+};
+
+/* Headers that are missing are NULL. */
+struct web_request {
+    const char *method, *target;
+    const char *host, *origin, *authorization;
+    uint8_t source[16];
+};
+
+struct web_verdict {
+    enum web_handler handler; /* WEB_HANDLER_NONE: refused, with `status` and `failure` */
+    unsigned status;
+    struct ppn_failure failure;
+};
+
+void web_gate_set_owner(struct web_gate *gate, const char *name);
+/* A value of the header Host that is accepted. */
+void web_gate_add_host(struct web_gate *gate, const char *host);
+bool web_gate_knows_host(const struct web_gate *gate, const char *host);
+
+/* Replaces all devices. Only a row that stays exactly the same keeps its serial. */
+void web_gate_set_devices(struct web_gate *gate, const struct web_visitor *devices, uint32_t count);
+/* NULL: a stranger. Valid until the next web_gate_set_devices. */
+struct web_account *web_gate_account(struct web_gate *gate, const uint8_t source[static 16]);
+
+/* A link has two codes, and either uses it up. `local_code` is for a browser's command line, which
+ * other users can read: it counts only on a connection of the owner's own user. */
+void web_gate_add_link(struct web_gate *gate, struct web_secret code, struct web_secret local_code,
+                       struct ppn_instant now);
+
+/* Uses up the ticket of a console. */
+struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_request *request,
+                                   struct ppn_instant now);
+
+struct web_sign_in {
+    const char *code; /* may be NULL */
+    bool same_user;
+    struct web_secret token; /* for the new session */
+};
+
+/* After WEB_HANDLER_SIGN_IN. UNAUTHORIZED: the code opens nothing. */
+enum ppn_error web_gate_sign_in(struct web_gate *gate, struct web_account *account,
+                                const struct web_sign_in *sign_in, struct ppn_instant now,
+                                struct ppn_failure *failure) PPN_CHECK;
+/* After WEB_HANDLER_TICKET. */
+void web_gate_add_ticket(struct web_account *account, struct web_secret ticket,
+                         struct ppn_instant now);

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Which right a method and a path need. Pure.
+ *
+ * A target is never decoded or repaired: it has one accepted spelling, the table is matched against
+ * those bytes, and the same bytes go to ppn-node. So both always mean the same route. */
+
+#include <stdbool.h>
+#include <stddef.h>
+
+enum { WEB_TARGET_MAX = 1023 }; /* path and query */
+
+/* Each includes those before it. */
+enum web_right { WEB_RIGHT_NONE, WEB_RIGHT_LOOK, WEB_RIGHT_OPERATE, WEB_RIGHT_OWNER };
+
+enum web_handler {
+    WEB_HANDLER_NONE,
+    WEB_HANDLER_FILE,
+    WEB_HANDLER_SIGN_IN,
+    WEB_HANDLER_SESSION,
+    WEB_HANDLER_TICKET,
+    WEB_HANDLER_CONSOLE,
+    WEB_HANDLER_COMMAND,
+    WEB_HANDLER_UPLOAD,
+    WEB_HANDLER_API
+};
+
+struct web_route {
+    enum web_handler handler;
+    enum web_right right;
+    bool listed; /* the table names it; any other route of the API is the owner's alone */
+};
+
+/* "none", "look", "operate" or "owner". */
+const char *web_right_name(enum web_right right);
+
+/* True for an absolute path without empty segments, without a segment that begins with a dot, and
+ * without an escape for a character that structures a URL; a query may follow. */
+bool web_target_valid(const char *target);
+
+/* For a valid target. WEB_HANDLER_NONE: there is no such route. */
+struct web_route web_route_find(const char *method, const char *target);
+
+/* Copies a parameter of the query as it is spelled. False: it is missing or too long. */
+bool web_target_parameter(const char *target, const char *key, char *value, size_t capacity);

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: ISC
+#include "web/web_arguments.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/name.h"
+
+enum { WORDS_MAX = 2, FIELDS_MAX = 5 };
+
+enum kind {
+    TEXT,     /* of one line */
+    NAME,     /* of an image, a device or a machine */
+    URL,      /* anything else would be a file of this machine */
+    SFTP,     /* likewise */
+    FIRMWARE, /* becomes --uefi or --bios */
+    RIGHT,
+    FLAG
+};
+
+struct field {
+    const char *name;
+    enum kind kind;
+    const char *option; /* NULL: an argument, which must be given */
+    bool required;
+};
+
+static const struct command {
+    const char *name;
+    const char *verb;
+    const char *words[WORDS_MAX]; /* arguments before those of the fields */
+    struct field fields[FIELDS_MAX];
+} commands[] = {
+    {"catalog", "image", {"pull"}, {{0}}},
+    {"doctor", "doctor", {0}, {{0}}},
+    {"image-pull", "image", {"pull"}, {{"name", NAME, NULL, true}}},
+    {"image-download",
+     "image",
+     {"add"},
+     {{"url", URL, NULL, true},
+      {"name", NAME, "--name", false},
+      {"sha256", TEXT, "--sha256", false},
+      {"firmware", FIRMWARE, "--", false}}},
+    {"upload",
+     "image",
+     {"add", WEB_UPLOAD_PATH},
+     {{"name", NAME, "--name", true},
+      {"sha256", TEXT, "--sha256", false},
+      {"firmware", FIRMWARE, "--", false}}},
+    {"device-add",
+     "device",
+     {"add"},
+     {{"name", NAME, NULL, true},
+      {"via", NAME, "--via", false},
+      {"endpoint", TEXT, "--endpoint", false},
+      {"right", RIGHT, "--may", false}}},
+    {"device-right", "device", {"may"}, {{"name", NAME, NULL, true}, {"right", RIGHT, NULL, true}}},
+    {"device-remove", "device", {"rm"}, {{"name", NAME, NULL, true}}},
+    {"revoke",
+     "revoke",
+     {0},
+     {{"node", NAME, NULL, true},
+      {"vms", TEXT, "--vms", false},
+      {"ports", TEXT, "--ports", false},
+      {"reason", TEXT, "--reason", false},
+      {"yes", FLAG, "--yes", false}}},
+    {"backup-sftp",
+     "backup",
+     {0},
+     {{"place", SFTP, "--to", true},
+      {"every", TEXT, "--every", true},
+      {"yes", FLAG, "--yes", false}}},
+};
+
+static bool begins(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
+static bool is_line(const json_t *value)
+{
+    const char *text = json_string_value(value);
+    for (size_t i = 0; i < json_string_length(value); i++) {
+        if ((unsigned char)text[i] < ' ' || text[i] == 0x7f)
+            return false;
+    }
+    return text != NULL && json_string_length(value) <= WEB_FIELD_MAX;
+}
+
+/* What the value should have been, or NULL if it is right. */
+static const char *fault(enum kind kind, const json_t *value)
+{
+    const char *text = is_line(value) ? json_string_value(value) : "";
+    switch (kind) {
+    case TEXT:
+        return text[0] != '\0' ? NULL : "one line of text";
+    case NAME:
+        return ppn_image_name_valid(text) ? NULL : "1 to 63 of a-z, 0-9 and '-'";
+    case URL:
+        return begins(text, "https://") || begins(text, "http://")
+                   ? NULL
+                   : "a URL with https:// or http://";
+    case SFTP:
+        return begins(text, "sftp:") ? NULL : "like sftp:USER@HOST:PATH";
+    case FIRMWARE:
+        return strcmp(text, "uefi") == 0 || strcmp(text, "bios") == 0 ? NULL : "uefi or bios";
+    case RIGHT:
+        return strcmp(text, "look") == 0 || strcmp(text, "operate") == 0 ||
+                       strcmp(text, "none") == 0 || strcmp(text, "nothing") == 0
+                   ? NULL
+                   : "nothing, look or operate";
+    case FLAG:
+        return json_is_true(value) ? NULL : "true or false";
+    }
+    PPN_UNREACHABLE();
+}
+
+static bool is_given(const json_t *value)
+{
+    return value != NULL && !json_is_null(value) && !json_is_false(value) &&
+           !(json_is_string(value) && json_string_length(value) == 0);
+}
+
+static enum ppn_error check(const struct command *command, json_t *fields,
+                            struct ppn_failure *failure)
+{
+    size_t known = 0;
+    if (!json_is_object(fields))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "The body must be a JSON object.");
+    for (size_t i = 0; i < FIELDS_MAX && command->fields[i].name != NULL; i++) {
+        const struct field *field = &command->fields[i];
+        const json_t *value = json_object_get(fields, field->name);
+        const char *wanted = fault(field->kind, value);
+        known += value != NULL;
+        if (wanted != NULL && (field->required || is_given(value)))
+            return ppn_fail(failure, PPN_ERROR_INVALID, "\"%s\" must be %s.", field->name, wanted);
+    }
+    if (known < json_object_size(fields))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "The request has a field that %s does not take. Load the page again.",
+                        command->name);
+    return PPN_OK;
+}
+
+static void add(struct web_arguments *arguments, const char *first, const char *between,
+                const char *second)
+{
+    PPN_ASSERT(arguments->count < WEB_ARGUMENTS_MAX);
+    char *text = arguments->texts[arguments->count];
+    (void)snprintf(text, sizeof(arguments->texts[0]), "%s%s%s", first, between, second);
+    arguments->list[arguments->count++] = text;
+    arguments->list[arguments->count] = NULL;
+}
+
+static void add_fields(struct web_arguments *arguments, const struct command *command,
+                       const json_t *fields, bool options)
+{
+    for (size_t i = 0; i < FIELDS_MAX && command->fields[i].name != NULL; i++) {
+        const struct field *field = &command->fields[i];
+        const json_t *value = json_object_get(fields, field->name);
+        if (!is_given(value) || options != (field->option != NULL))
+            continue;
+        const char *text = field->kind == FLAG ? "" : json_string_value(value);
+        if (field->kind == RIGHT && strcmp(text, "none") == 0)
+            text = "nothing";
+        bool joined = options && field->kind != FLAG && field->kind != FIRMWARE;
+        add(arguments, options ? field->option : "", joined ? "=" : "", text);
+    }
+}
+
+enum ppn_error web_arguments_make(const char *name, json_t *fields, struct web_arguments *arguments,
+                                  struct ppn_failure *failure)
+{
+    const struct command *command = NULL;
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
+        command = strcmp(commands[i].name, name) == 0 ? &commands[i] : command;
+    if (command == NULL)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "There is no such command.");
+    enum ppn_error error = check(command, fields, failure);
+    if (error != PPN_OK)
+        return error;
+    arguments->count = 0;
+    add(arguments, "ppn", "", "");
+    add(arguments, command->verb, "", "");
+    add(arguments, "--json", "", "");
+    add_fields(arguments, command, fields, true);
+    add(arguments, "--", "", "");
+    for (size_t i = 0; i < WORDS_MAX && command->words[i] != NULL; i++)
+        add(arguments, command->words[i], "", "");
+    add_fields(arguments, command, fields, false);
+    return PPN_OK;
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The table of commands: it turns the fields of a request into arguments of `ppn`. A field never
+ * becomes an option of its own choice, nor the path of a file. No I/O. */
+
+#include <jansson.h>
+#include <stddef.h>
+
+#include "base/error.h"
+
+enum { WEB_ARGUMENTS_MAX = 16, WEB_FIELD_MAX = 2048 };
+
+struct web_arguments {
+    const char *list[WEB_ARGUMENTS_MAX + 1]; /* "ppn" first, NULL last */
+    size_t count;
+    char texts[WEB_ARGUMENTS_MAX][WEB_FIELD_MAX + 32];
+};
+
+/* The command "upload" reads this file, which the caller opens. */
+#define WEB_UPLOAD_PATH "/proc/self/fd/4"
+enum { WEB_UPLOAD_FD = 4 };
+
+/* NOT_FOUND: no such command. INVALID: a field is unknown, missing or wrong. */
+enum ppn_error web_arguments_make(const char *name, json_t *fields, struct web_arguments *arguments,
+                                  struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: ISC
+#include "web/web_command.h"
+
+#include <crypt.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <microhttpd.h>
+#include <qrencode.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "web/core/web_route.h"
+#include "web/web_ppn.h"
+
+enum {
+    BLOCK_SIZE = 128 * 1024,
+    PASSWORD_MAX = 256,
+    MIB = 1024 * 1024,
+    ROOM_KEPT = 512 * MIB /* an upload leaves this much, for the machine and its VMs */
+};
+
+#define COMMANDS "/web/commands/"
+#define UPLOADS  "/web/uploads/"
+
+static json_t *failed(const struct ppn_failure *failure)
+{
+    return web_ppn_error(ppn_error_name(failure->code), failure->text);
+}
+
+static bool read_all(void *bytes, size_t size)
+{
+    for (size_t done = 0; done < size;) {
+        ssize_t got = read(WEB_COMMAND_FD, (char *)bytes + done, size - done);
+        if (got <= 0)
+            return false;
+        done += (size_t)got;
+    }
+    return true;
+}
+
+static void begin_answer(void)
+{
+    (void)dprintf(WEB_COMMAND_FD, "HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\n\r\n");
+}
+
+/* ---- uploads ---- */
+
+/* As for the downloads of ppn: /tmp is often in memory. */
+static const char *upload_folder(void)
+{
+    const char *chosen = getenv("TMPDIR");
+    return chosen != NULL && chosen[0] != '\0' ? chosen : "/var/tmp";
+}
+
+static uint64_t upload_room(void)
+{
+    struct statvfs space;
+    uint64_t bytes =
+        statvfs(upload_folder(), &space) == 0 ? (uint64_t)space.f_bavail * space.f_frsize : 0;
+    return bytes > ROOM_KEPT ? bytes - ROOM_KEPT : 0;
+}
+
+static enum ppn_error cannot_store(struct ppn_failure *failure, int number)
+{
+    return ppn_fail(failure, number == ENOSPC ? PPN_ERROR_NO_SPACE : PPN_ERROR_IO,
+                    "The upload cannot be stored in %s: %s. Make room there, or use \"ppn image "
+                    "add\" on that machine.",
+                    upload_folder(), strerror(number));
+}
+
+/* The file has no name, so nothing is left of it after a crash, and it has no neighbours that a
+ * VMDK could name. The room is asked for again and again, since others write too. */
+static enum ppn_error store_upload(uint64_t size, struct ppn_failure *failure)
+{
+    static char block[BLOCK_SIZE];
+    int fd = open(upload_folder(), O_TMPFILE | O_RDWR, 0600);
+    if (fd < 0 || dup2(fd, WEB_UPLOAD_FD) < 0)
+        return cannot_store(failure, errno);
+    for (uint64_t left = size; left > 0;) {
+        size_t part = left < sizeof(block) ? (size_t)left : sizeof(block);
+        if (left > upload_room())
+            return cannot_store(failure, ENOSPC);
+        if (!read_all(block, part))
+            return ppn_fail(failure, PPN_ERROR_CLOSED, "The upload broke off. Try again.");
+        ssize_t written = write(WEB_UPLOAD_FD, block, part);
+        if (written != (ssize_t)part)
+            return cannot_store(failure, written < 0 ? errno : ENOSPC);
+        left -= part;
+    }
+    return PPN_OK;
+}
+
+static json_t *upload(const struct web_command_call *call)
+{
+    static struct web_arguments arguments;
+    static const char *const parameters[] = {"sha256", "firmware"};
+    char text[WEB_TARGET_MAX + 1];
+    struct ppn_failure failure;
+    const char *name = call->target + strlen(UPLOADS);
+    json_t *fields = json_pack("{s:s%}", "name", name, strcspn(name, "?"));
+    for (size_t i = 0; i < sizeof(parameters) / sizeof(parameters[0]); i++) {
+        if (web_target_parameter(call->target, parameters[i], text, sizeof(text)))
+            (void)json_object_set_new(fields, parameters[i], json_string(text));
+    }
+    enum ppn_error error = web_arguments_make("upload", fields, &arguments, &failure);
+    json_decref(fields);
+    if (error == PPN_OK)
+        error = store_upload(call->size, &failure);
+    begin_answer();
+    if (error != PPN_OK)
+        return failed(&failure);
+    bool named = web_target_parameter(call->target, "file", text, sizeof(text));
+    (void)MHD_http_unescape(text);
+    return web_ppn_run(&arguments, named ? text : "the file");
+}
+
+/* ---- commands ---- */
+
+/* The fields of a new VM that let its owner in. `ppn web` has looked for the person's keys. */
+static json_t *login(const json_t *fields)
+{
+    char salt[CRYPT_GENSALT_OUTPUT_SIZE];
+    const json_t *value = json_object_get(fields, "password");
+    const char *password = json_string_length(value) > 0 ? json_string_value(value) : NULL;
+    const char *hash = NULL, *keys = getenv("PPN_WEB_SSH_KEYS");
+    if (password != NULL && strlen(password) <= PASSWORD_MAX &&
+        crypt_gensalt_rn("$6$", 0, NULL, 0, salt, sizeof(salt)) != NULL)
+        hash = crypt(password, salt);
+    bool wrong_type = value != NULL && !json_is_null(value) && !json_is_string(value);
+    if (!json_is_object(fields) || json_object_size(fields) > (value != NULL) || wrong_type ||
+        (password != NULL && (hash == NULL || hash[0] != '$')))
+        return web_ppn_error("invalid", "The password must be a text of at most 256 bytes.");
+    return web_ppn_done(json_pack("{s:s*, s:o}", "password_hash", hash, "ssh_keys",
+                                  json_loads(keys != NULL ? keys : "[]", 0, NULL)),
+                        "");
+}
+
+/* The dark modules as the path of an SVG, one rectangle for each run of them. */
+static json_t *qr_json(const char *text)
+{
+    char *path = NULL;
+    size_t size = 0;
+    QRcode *code = QRcode_encodeString8bit(text, 0, QR_ECLEVEL_L);
+    FILE *out = code != NULL ? open_memstream(&path, &size) : NULL;
+    for (int y = 0; out != NULL && y < code->width; y++) {
+        for (int x = 0, run = 0; x <= code->width; x++) {
+            bool dark = x < code->width && (code->data[y * code->width + x] & 1) != 0;
+            if (!dark && run > 0)
+                (void)fprintf(out, "M%d %dh%dv1h-%dz", x - run, y, run, run);
+            run = dark ? run + 1 : 0;
+        }
+    }
+    json_t *qr = out != NULL && fclose(out) == 0
+                     ? json_pack("{s:i, s:s}", "size", code->width, "path", path)
+                     : NULL;
+    free(path);
+    QRcode_free(code);
+    return qr;
+}
+
+static json_t *run_ppn(const char *name, json_t *fields)
+{
+    static struct web_arguments arguments;
+    struct ppn_failure failure;
+    if (web_arguments_make(name, fields, &arguments, &failure) != PPN_OK)
+        return failed(&failure);
+    json_t *answer = web_ppn_run(&arguments, ""), *result = json_object_get(answer, "result");
+    const char *config = json_string_value(json_object_get(result, "config"));
+    if (config != NULL)
+        (void)json_object_set_new(result, "qr", qr_json(config));
+    return answer;
+}
+
+static json_t *command(const struct web_command_call *call)
+{
+    char body[WEB_COMMAND_BODY_MAX], name[WEB_TARGET_MAX + 1];
+    const char *rest = call->target + strlen(COMMANDS);
+    json_t *fields = NULL, *answer;
+    (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(rest, "?"), rest);
+    if (call->size == 0)
+        fields = json_object();
+    else if (call->size <= sizeof(body) && read_all(body, call->size))
+        fields = json_loadb(body, call->size, JSON_REJECT_DUPLICATES, NULL);
+    begin_answer();
+    if (strcmp(name, "login") == 0)
+        answer = login(fields);
+    else if (strcmp(name, "upload-room") == 0)
+        answer = web_ppn_done(json_pack("{s:I}", "free_bytes", (json_int_t)upload_room()), "");
+    else
+        answer = run_ppn(name, fields);
+    json_decref(fields);
+    return answer;
+}
+
+/* If ppn-web dies, only this process is told. */
+static void end_group(int number)
+{
+    (void)number;
+    (void)signal(SIGTERM, SIG_DFL);
+    (void)kill(-getpid(), SIGTERM);
+    _exit(EXIT_FAILURE);
+}
+
+int web_command_run(const struct web_command_call *call)
+{
+    bool is_upload = strncmp(call->target, UPLOADS, strlen(UPLOADS)) == 0;
+    (void)signal(SIGTERM, end_group);
+    (void)signal(SIGPIPE, end_group);
+    if ((!is_upload && strncmp(call->target, COMMANDS, strlen(COMMANDS)) != 0) ||
+        fcntl(WEB_COMMAND_FD, F_SETFL, 0) != 0 || fcntl(WEB_COMMAND_FD, F_SETFD, FD_CLOEXEC) != 0 ||
+        setenv("PPN_SOCKET", call->socket_path, 1) != 0 ||
+        setenv("PPN_ACTOR", call->actor, 1) != 0 || setenv("PPN_PROGRESS", "json", 1) != 0)
+        return EXIT_FAILURE;
+    web_ppn_tell(is_upload ? upload(call) : command(call));
+    return EXIT_SUCCESS;
+}

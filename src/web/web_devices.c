@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: ISC
+#include "web/web_devices.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "os/os_address.h"
+#include "os/os_stream.h"
+#include "web/web_server.h"
+
+struct devices {
+    struct web_server *server;
+    struct os_stream *stream;
+    bool failed;
+    struct ppn_failure *failure;
+};
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+static bool read_device(const json_t *row, struct web_visitor *device)
+{
+    const json_t *addresses = json_object_get(row, "addresses");
+    *device = (struct web_visitor){0};
+    for (enum web_right right = WEB_RIGHT_LOOK; right <= WEB_RIGHT_OPERATE; right++) {
+        if (strcmp(text_of(row, "right"), web_right_name(right)) == 0)
+            device->right = right;
+    }
+    for (size_t i = 0; i < json_array_size(addresses); i++) {
+        struct ppn_endpoint endpoint;
+        const char *text = json_string_value(json_array_get(addresses, i));
+        if (i == WEB_ADDRESSES_MAX || text == NULL ||
+            os_endpoint_parse(text, 1, &endpoint) != PPN_OK)
+            return false;
+        memcpy(device->addresses[i], endpoint.address, sizeof(endpoint.address));
+    }
+    return device->right != WEB_RIGHT_NONE && ppn_name_valid(text_of(row, "name")) &&
+           ppn_text_copy(device->name, sizeof(device->name), text_of(row, "name")) &&
+           ppn_text_copy(device->id, sizeof(device->id), text_of(row, "id"));
+}
+
+/* What is not understood gives no right. */
+static void take_table(struct web_server *server, struct ppn_slice line)
+{
+    struct web_visitor devices[WEB_DEVICES_MAX];
+    uint32_t count = 0;
+    json_t *table = json_loadb((const char *)line.data, line.size, 0, NULL);
+    const json_t *rows = json_object_get(table, "devices");
+    for (size_t i = 0; i < json_array_size(rows) && count < WEB_DEVICES_MAX; i++)
+        count += read_device(json_array_get(rows, i), &devices[count]);
+    if (rows == NULL || count < json_array_size(rows))
+        ppn_log(PPN_LOG_WARN, "web-table-not-understood", "devices=%u", count);
+    (void)ppn_text_copy(server->node, sizeof(server->node), text_of(table, "node"));
+    json_decref(table);
+    web_server_set_devices(server, devices, count);
+}
+
+static size_t on_read(void *context, struct ppn_slice bytes)
+{
+    struct devices *devices = context;
+    size_t used = 0;
+    for (const uint8_t *end; (end = memchr(bytes.data + used, '\n', bytes.size - used)) != NULL;) {
+        size_t size = (size_t)(end - bytes.data) - used;
+        take_table(devices->server, ppn_slice(bytes.data + used, size));
+        used += size + 1;
+    }
+    /* Only now, so that a device which connects early waits, and is not taken for a stranger. */
+    if (used > 0 && devices->server->daemon == NULL && !devices->failed)
+        devices->failed =
+            web_server_open(devices->server, WEB_DEVICES_LISTEN_FD, devices->failure) != PPN_OK;
+    if (devices->failed)
+        os_loop_stop(devices->server->loop);
+    return used;
+}
+
+static void on_close(void *context, enum ppn_error reason, const char *text)
+{
+    struct devices *devices = context;
+    (void)reason;
+    (void)text;
+    devices->stream = NULL;
+    os_loop_stop(devices->server->loop);
+}
+
+enum ppn_error web_devices_serve(struct web_server *server, const char *address,
+                                 struct ppn_failure *failure)
+{
+    static const struct os_stream_handler handler = {.on_read = on_read, .on_close = on_close};
+    struct devices devices = {.server = server, .failure = failure};
+    const struct os_stream_config config = {.handler = &handler, .context = &devices};
+    const char *const names[] = {"pool.ppn", address};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        char host[WEB_HOST_MAX + 1];
+        if (snprintf(host, sizeof(host), "%s:80", names[i]) >= (int)sizeof(host))
+            return ppn_fail(failure, PPN_ERROR_INVALID, "--address is too long");
+        web_gate_add_host(&server->gate, names[i]);
+        web_gate_add_host(&server->gate, host);
+    }
+    enum ppn_error error =
+        os_stream_adopt(server->loop, WEB_DEVICES_TABLE_FD, &config, &devices.stream, failure);
+    if (error != PPN_OK)
+        return error;
+    os_loop_run(server->loop);
+    os_stream_close(devices.stream);
+    return devices.failed ? failure->code : PPN_OK;
+}

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Serves devices, as a child of ppn-node. It gets a listening socket, and a stream on which each
+ * line is the whole table:
+ *
+ *   {"node":"ant","devices":[{"name":"phone","id":"HEX","right":"look","addresses":["10.0.0.2"]}]}
+ *
+ * The loop stops when that stream ends. */
+
+#include "web/web_exchange.h"
+
+enum { WEB_DEVICES_LISTEN_FD = 3, WEB_DEVICES_TABLE_FD = 4 };
+
+/* `address` is what pool.ppn stands for. Runs the loop. */
+enum ppn_error web_devices_serve(struct web_server *server, const char *address,
+                                 struct ppn_failure *failure) PPN_CHECK;

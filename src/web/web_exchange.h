@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* One request of a browser with its answer, and what all handlers share. */
+
+#include <jansson.h>
+#include <microhttpd.h>
+
+#include "base/facts.h"
+#include "os/os_loop.h"
+#include "web/core/web_gate.h"
+
+enum {
+    WEB_SMALL_BODY_MAX = 1024, /* of a request that ppn-web answers itself */
+    WEB_ACTOR_MAX = PPN_NAME_MAX + 16
+};
+
+struct web_exchange;
+struct web_relay;
+struct web_console;
+
+struct web_connection {
+    struct web_connection *next;
+    struct ppn_endpoint from;
+    uint64_t serial; /* of its account when it was accepted */
+    int fd;
+    struct web_exchange *exchange; /* NULL between two requests */
+};
+
+struct web_server {
+    struct os_loop *loop;
+    const char *socket_path; /* of ppn-node */
+    const char *root;        /* the folder of the page's files */
+    char node[PPN_NAME_MAX + 1];
+    uint16_t port;
+    struct web_gate gate;
+    struct MHD_Daemon *daemon;
+    struct os_io io;
+    struct os_timer timer;
+    struct os_closure again; /* lets the HTTP library run */
+    struct web_connection *connections;
+};
+
+struct web_exchange {
+    struct web_server *server;
+    struct web_connection *connection;
+    struct MHD_Connection *http;
+    char target[WEB_TARGET_MAX + 2]; /* a longer one is cut, and still too long */
+    const char *method;              /* NULL until the head is complete */
+    char actor[WEB_ACTOR_MAX + 1];   /* for the history */
+    uint64_t body_size;
+    struct web_verdict verdict;
+    bool suspended;
+    bool gone; /* the browser has left, or lost its right */
+    struct os_io hang_up;
+    char body[WEB_SMALL_BODY_MAX];
+    size_t body_read;
+    struct web_relay *relay;
+    struct web_console *console;
+};
+
+/* NULL: it was not sent. */
+const char *web_header(const struct web_exchange *exchange, const char *name);
+
+/* The HTTP library leaves the exchange alone until it is resumed, or the browser hangs up. */
+void web_suspend(struct web_exchange *exchange);
+void web_resume(struct web_exchange *exchange);
+
+/* Adds the headers that every answer has. Each takes over its last argument, which may be NULL. */
+enum MHD_Result web_answer(struct web_exchange *exchange, unsigned status, const char *type,
+                           const char *caching, struct MHD_Response *response);
+enum MHD_Result web_answer_json(struct web_exchange *exchange, unsigned status, json_t *json);
+
+/* Turns the verdict into a refusal, which web_answer_refusal sends. */
+void web_refuse(struct web_exchange *exchange, unsigned status, enum ppn_error code,
+                const char *text);
+enum MHD_Result web_answer_refusal(struct web_exchange *exchange);
+
+/* What to tell a person when connecting to ppn-node failed, or its answer broke off. */
+const char *web_no_daemon_text(enum ppn_error reason);

@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The files of the page. FILE.gz goes in place of FILE to a browser that accepts it. Files below
+ * assets/ have a hash in their names and are cached for good; all others are checked by ETag. */
+
+#include "web/web_exchange.h"
+
+enum MHD_Result web_files_answer(struct web_exchange *exchange);

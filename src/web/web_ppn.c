@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: ISC
+#include "web/web_ppn.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/slice.h"
+#include "os/os_process.h"
+#include "web/web_command.h"
+
+enum { SAID_MAX = 4096, EXIT_PROBLEMS = 8 /* of ppn doctor, which has done its work */ };
+
+void web_ppn_tell(json_t *line)
+{
+    char *text = line != NULL ? json_dumps(line, JSON_COMPACT) : NULL;
+    if (text != NULL)
+        (void)dprintf(WEB_COMMAND_FD, "%s\n", text);
+    free(text);
+    json_decref(line);
+}
+
+/* A program may print any bytes, and JSON takes only UTF-8. */
+static json_t *any_text(const char *text)
+{
+    json_t *string = json_string(text);
+    char *plain = string == NULL ? strdup(text) : NULL;
+    for (char *at = plain; at != NULL && *at != '\0'; at++) {
+        if ((unsigned char)*at > '~')
+            *at = '?';
+    }
+    if (plain != NULL)
+        string = json_string(plain);
+    free(plain);
+    return string;
+}
+
+json_t *web_ppn_error(const char *code, const char *message)
+{
+    return json_pack("{s:i, s:{s:s, s:o}}", "schema", 1, "error", "code", code, "message",
+                     any_text(message));
+}
+
+json_t *web_ppn_done(json_t *result, const char *notes)
+{
+    return json_pack("{s:i, s:b, s:o, s:o}", "schema", 1, "done", true, "result",
+                     result != NULL ? result : json_object(), "notes", any_text(notes));
+}
+
+/* ---- what ppn prints ---- */
+
+static void tell_progress(const json_t *progress)
+{
+    const json_t *text = json_object_get(progress, "text");
+    const json_t *percent = json_object_get(progress, "percent");
+    if (json_string_length(text) == 0)
+        text = json_object_get(progress, "stage");
+    bool counts = json_is_integer(percent) && json_integer_value(percent) >= 0;
+    web_ppn_tell(json_pack("{s:O, s:O*}", "progress", text, "percent", counts ? percent : NULL));
+}
+
+/* Returns the last line that is no progress, or NULL. */
+static json_t *read_output(FILE *output)
+{
+    json_t *last = NULL;
+    char *text = NULL;
+    size_t capacity = 0;
+    while (getline(&text, &capacity, output) > 0) {
+        json_t *line = json_loads(text, 0, NULL);
+        if (json_is_object(json_object_get(line, "progress"))) {
+            tell_progress(json_object_get(line, "progress"));
+        } else if (line != NULL) {
+            json_decref(last);
+            last = json_incref(line);
+        }
+        json_decref(line);
+    }
+    free(text);
+    return last;
+}
+
+static void write_line(struct ppn_writer *writer, const char *line, const char *file_name)
+{
+    const char *colon = strstr(line, ": ");
+    if (strncmp(line, "ppn ", strlen("ppn ")) == 0 && colon != NULL &&
+        strcspn(line + strlen("ppn "), " ") + strlen("ppn ") > (size_t)(colon - line))
+        line = colon + strlen(": ");
+    if (writer->size > 0)
+        ppn_write_u8(writer, '\n');
+    for (const char *path; (path = strstr(line, WEB_UPLOAD_PATH)) != NULL;) {
+        ppn_write(writer, ppn_slice(line, (size_t)(path - line)));
+        ppn_write(writer, ppn_slice(file_name, strlen(file_name)));
+        line = path + strlen(WEB_UPLOAD_PATH);
+    }
+    ppn_write(writer, ppn_slice(line, strlen(line)));
+}
+
+/* The end of its standard error, without what only helps at a terminal. True: it wants --yes. */
+static bool read_said(int fd, const char *file_name, char said[static SAID_MAX + 1])
+{
+    char text[SAID_MAX + 1] = "", *rest = NULL;
+    struct ppn_writer writer = ppn_writer(said, SAID_MAX);
+    off_t size = lseek(fd, 0, SEEK_END);
+    bool asks = false;
+    if (pread(fd, text, SAID_MAX, size > SAID_MAX ? size - SAID_MAX : 0) < 0)
+        text[0] = '\0';
+    for (char *line = strtok_r(text, "\n", &rest); line != NULL;
+         line = strtok_r(NULL, "\n", &rest)) {
+        bool question = strstr(line, "no terminal to ask; add --yes") != NULL;
+        asks = asks || strstr(line, "--yes") != NULL;
+        if (!question && strncmp(line, "Usage: ", strlen("Usage: ")) != 0)
+            write_line(&writer, line, file_name);
+    }
+    said[writer.size] = '\0';
+    return asks;
+}
+
+static json_t *conclude(int status, json_t *last, int errors, const char *file_name)
+{
+    /* By the exit codes of ppn(1). */
+    static const char *const codes[] = {"io",      "io",        "invalid", "unreachable",
+                                        "refused", "not_found", "timeout", "unsupported"};
+    char said[SAID_MAX + 1];
+    bool asks = read_said(errors, file_name, said);
+    size_t code = WIFEXITED(status) ? (size_t)WEXITSTATUS(status) : SIZE_MAX;
+    if (code == EXIT_SUCCESS || code == EXIT_PROBLEMS)
+        return web_ppn_done(json_incref(last), said);
+    const char *word = json_string_value(json_object_get(json_object_get(last, "error"), "code"));
+    if (word == NULL)
+        word = asks ? "confirm" : codes[code < sizeof(codes) / sizeof(codes[0]) ? code : 0];
+    return web_ppn_error(word, said[0] != '\0' ? said : "ppn ended without a reason. Try again.");
+}
+
+/* ---- the child ---- */
+
+/* It stays in this process group, so that it ends with the request. Returns an errno. */
+static int start(const struct web_arguments *arguments, int output, int errors, pid_t *pid)
+{
+    char program[OS_PROGRAM_MAX];
+    posix_spawn_file_actions_t actions;
+    os_process_helper("ppn", PPN_BIN_FROM_HELPERS, program);
+    int number = posix_spawn_file_actions_init(&actions);
+    if (number != 0)
+        return number;
+    number = posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+    if (number == 0)
+        number = posix_spawn_file_actions_adddup2(&actions, errors, STDERR_FILENO);
+    if (number == 0)
+        number = posix_spawn(pid, program, &actions, NULL, (char *const *)arguments->list, environ);
+    (void)posix_spawn_file_actions_destroy(&actions);
+    return number;
+}
+
+json_t *web_ppn_run(const struct web_arguments *arguments, const char *file_name)
+{
+    struct ppn_failure failure;
+    int ends[2] = {-1, -1}, status = -1;
+    pid_t pid = 0;
+    int errors = memfd_create("ppn-errors", MFD_CLOEXEC);
+    FILE *output = errors >= 0 && pipe2(ends, O_CLOEXEC) == 0 ? fdopen(ends[0], "r") : NULL;
+    int number = output != NULL ? start(arguments, ends[1], errors, &pid) : errno;
+    if (ends[1] >= 0)
+        (void)close(ends[1]);
+    json_t *last = output != NULL ? read_output(output) : NULL, *answer;
+    if (output != NULL && number == 0 && waitpid(pid, &status, 0) == pid) {
+        answer = conclude(status, last, errors, file_name);
+    } else {
+        (void)ppn_fail(&failure, PPN_ERROR_IO, "ppn cannot be started: %s.", strerror(number));
+        answer = web_ppn_error(ppn_error_name(failure.code), failure.text);
+    }
+    json_decref(last);
+    if (output != NULL)
+        (void)fclose(output);
+    if (errors >= 0)
+        (void)close(errors);
+    return answer;
+}
