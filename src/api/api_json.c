@@ -80,6 +80,7 @@ static void add_load(struct maker *m, const struct ppn_load *load)
     add_bool(m, "throttled", load->throttled);
     add_bool(m, "disk_failed", load->disk_failed);
     add_bool(m, "ovmf", load->ovmf);
+    add_bool(m, "swtpm", load->swtpm);
 }
 
 static void add_endpoints(struct maker *m, const char *name, const struct ppn_candidate *list,

@@ -27,6 +27,7 @@
     "  --isolation MIN  kvm, kvm+sandbox, sev-snp, tdx\n"                                          \
     "  --uefi           boot with UEFI firmware, also if the image does not ask for it\n"          \
     "  --bios           boot with a BIOS, also if the image asks for UEFI\n"                       \
+    "  --tpm            give it a TPM 2.0; whoever has its machine can read what the TPM holds\n"  \
     "  --no-copy        keep no copy of it on a second machine\n"                                  \
     "  --copy-on NODE, --copy-every TIME, --allow-rented, --restart-elsewhere\n"                   \
     "                   as --on, --every and the other two of ppn protect\n"                       \

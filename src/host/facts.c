@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/name.h"
 #include "base/ovmf.h"
+#include "base/swtpm.h"
 #include "host/host_read.h"
 #include "os/os_file.h"
 
@@ -187,4 +188,5 @@ void host_fill_load(const char *root, const char *vm_path, struct ppn_load *load
     load->lid_closed = host_lid_closed(root);
     load->throttled = host_throttled(root);
     load->ovmf = exists(root, PPN_OVMF_CODE) && exists(root, PPN_OVMF_VARS);
+    load->swtpm = exists(root, PPN_SWTPM);
 }

@@ -74,5 +74,5 @@ void host_cloud(const char *root, bool public_address, char cloud[static PPN_CLO
  * vm_path: where VMs are kept. */
 void host_fill_profile(const char *root, const char *vm_path, struct ppn_profile *profile);
 
-/* Fills memory_available_bytes, disk_free_bytes, load, power, lid, heat and ovmf; leaves the rest alone. */
+/* Fills memory_available_bytes, disk_free_bytes, load, power, lid, heat, ovmf and swtpm; leaves the rest alone. */
 void host_fill_load(const char *root, const char *vm_path, struct ppn_load *load);

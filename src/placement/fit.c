@@ -41,6 +41,12 @@ void placement_features(const struct ppn_vm_spec *spec, struct placement_request
     request->features_preferred = PPN_FEATURES_ALL;
 }
 
+uint32_t placement_features_lacking(const struct ppn_profile *profile,
+                                    const struct placement_request *request)
+{
+    return (request->features_required | ppn_demand_features(request->demand)) & ~profile->features;
+}
+
 bool placement_emulated(const struct ppn_profile *profile, const struct ppn_demand *demand)
 {
     return demand->allow_emulation && profile->kvm < PPN_KVM_FAST;
@@ -150,6 +156,14 @@ static enum placement_reason judge_state(const struct placement_node *node,
     return node->load->disk_failed ? PLACEMENT_DISK_FAILED : PLACEMENT_FITS;
 }
 
+static enum placement_reason judge_programs(const struct ppn_load *load,
+                                            const struct ppn_demand *demand)
+{
+    if (demand->firmware == PPN_FIRMWARE_UEFI && !load->ovmf)
+        return PLACEMENT_OVMF;
+    return demand->tpm && !load->swtpm ? PLACEMENT_SWTPM : PLACEMENT_FITS;
+}
+
 /* Checks the node's profile. The request must allow emulation explicitly, whatever isolation level
  * it asks for, because QEMU gives no isolation under TCG. */
 static enum placement_reason judge_profile(const struct placement_node *node,
@@ -166,10 +180,10 @@ static enum placement_reason judge_profile(const struct placement_node *node,
         return PLACEMENT_ISOLATION;
     if (demand->lan && profile->link != PPN_LINK_CABLE)
         return PLACEMENT_CABLE;
-    if ((request->features_required & ~profile->features) != 0)
+    if (placement_features_lacking(profile, request) != 0)
         return PLACEMENT_FEATURE;
-    if (demand->firmware == PPN_FIRMWARE_UEFI && !node->load->ovmf)
-        return PLACEMENT_OVMF;
+    if (judge_programs(node->load, demand) != PLACEMENT_FITS)
+        return judge_programs(node->load, demand);
     return profile->cordoned ? PLACEMENT_CORDONED : PLACEMENT_FITS;
 }
 
@@ -259,6 +273,8 @@ enum placement_reason placement_start(const struct placement_node *node,
         return verdict->reason;
     if (demand->kvm_required && node->profile->kvm < PPN_KVM_FAST)
         verdict->reason = PLACEMENT_KVM;
+    else if (judge_programs(node->load, demand) != PLACEMENT_FITS)
+        verdict->reason = judge_programs(node->load, demand);
     else if (verdict->memory_need_bytes > verdict->memory_free_bytes)
         verdict->reason = PLACEMENT_MEMORY;
     else if (verdict->memory_need_bytes > node->load->memory_available_bytes)

@@ -98,6 +98,7 @@ struct placement_request {
     X(CABLE)                                                                                       \
     X(FEATURE)                                                                                     \
     X(OVMF)                                                                                        \
+    X(SWTPM)                                                                                       \
     X(CORDONED)                                                                                    \
     X(BATTERY)                                                                                     \
     X(LID)                                                                                         \
@@ -154,6 +155,9 @@ uint64_t placement_memory_need_bytes(const struct ppn_demand *demand, bool emula
 
 /* Sets the features of `request` that a node must or should have to carry out all of `spec`. */
 void placement_features(const struct ppn_vm_spec *spec, struct placement_request *request);
+/* What the request or the VM's devices need, and the node does not have. */
+uint32_t placement_features_lacking(const struct ppn_profile *profile,
+                                    const struct placement_request *request);
 
 /* Whether this VM would run under TCG on a node with this profile. */
 bool placement_emulated(const struct ppn_profile *profile, const struct ppn_demand *demand);

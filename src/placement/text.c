@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/ovmf.h"
+#include "base/swtpm.h"
 #include "placement/placement.h"
 
 enum { SIZE_TEXT = 32 };
@@ -121,10 +122,13 @@ static void text_of_node(const struct placement_node *node, const struct placeme
         return;
     case PLACEMENT_FEATURE:
         snprintf(text, capacity, "its version %s cannot %s; upgrade PPN on %s", profile->version,
-                 ppn_feature_text(request->features_required & ~profile->features), node->name);
+                 ppn_feature_text(placement_features_lacking(profile, request)), node->name);
         return;
     case PLACEMENT_OVMF:
         snprintf(text, capacity, "it lacks the UEFI firmware; run there: " PPN_OVMF_INSTALL);
+        return;
+    case PLACEMENT_SWTPM:
+        snprintf(text, capacity, "it lacks swtpm for the VM's TPM; run there: " PPN_SWTPM_INSTALL);
         return;
     default:
         PPN_ASSERT(verdict->reason == PLACEMENT_ISOLATION);

@@ -70,9 +70,12 @@ static enum ppn_error open_work(struct restic_job *job, uid_t user)
 
 static enum ppn_error open_files(struct restic_job *job, uid_t user)
 {
-    static const char *const keys[RESTIC_FILES] = {"increment", "pack", "output", "disk", "uefi"};
+    static const char *const keys[RESTIC_SMALL] = {"increment", "pack", "output", "disk"};
     for (enum restic_file file = 0; file < RESTIC_FILES; file++) {
-        const char *path = restic_job_text(job, keys[file]);
+        const char *key = file < RESTIC_SMALL
+                              ? keys[file]
+                              : vm_small_kind((enum vm_small)(file - RESTIC_SMALL))->name;
+        const char *path = restic_job_text(job, key);
         bool made = file >= RESTIC_OUTPUT;
         if (path[0] == '\0')
             continue;

@@ -60,7 +60,7 @@ enum ppn_error restic_job_describe(struct restic_job *job)
         return ppn_fail(&job->failure, PPN_ERROR_VERSION,
                         "a newer PPN made this backup: upgrade %s", job->node);
     if (version < 1 || size <= 0 || size > (json_int_t)RESTIC_PIECES_MAX * RESTIC_PIECE_BYTES ||
-        count < 0 || count > RESTIC_PIECES_MAX + 1)
+        count < 0 || count > RESTIC_PIECES_END)
         return damaged(job, "its manifest makes no sense");
     return PPN_OK;
 }
@@ -124,6 +124,20 @@ static bool read_piece(struct fetch *fetch, uint32_t number, const char *path)
     return whole && vm_sum_matches(&sum, &fetch->pieces.sums[number]);
 }
 
+static enum ppn_error take_small(struct restic_job *job, enum vm_small small,
+                                 struct ppn_slice piece)
+{
+    int fd = job->files[RESTIC_SMALL + small];
+    size_t size = vm_small_size(small, piece);
+    if (size == 0)
+        return damaged(job, "its TPM state is cut off");
+    errno = ENOSPC;
+    if (write(fd, piece.data, size) != (ssize_t)size || fsync(fd) != 0)
+        return restic_local_failure(job, RESTORE);
+    (void)json_object_set_new(job->answer, vm_small_kind(small)->name, json_true());
+    return PPN_OK;
+}
+
 static enum ppn_error take_piece(struct fetch *fetch, uint32_t number)
 {
     struct restic_job *job = fetch->job;
@@ -132,15 +146,11 @@ static enum ppn_error take_piece(struct fetch *fetch, uint32_t number)
     size_t size = restic_piece_size(number);
     restic_piece_path(number, &fetch->pieces.sums[number], path);
     if (!read_piece(fetch, number, path) ||
-        (number != RESTIC_UEFI_PIECE && offset >= fetch->disk_bytes))
+        (number < RESTIC_SMALL_PIECE && offset >= fetch->disk_bytes))
         return damaged(job, "a piece does not match its checksum");
-    if (number == RESTIC_UEFI_PIECE) {
-        errno = ENOSPC;
-        bool written = write(job->files[RESTIC_UEFI], fetch->bytes, size) == (ssize_t)size &&
-                       fsync(job->files[RESTIC_UEFI]) == 0;
-        (void)json_object_set_new(job->answer, "uefi", json_true());
-        return written ? PPN_OK : restic_local_failure(job, RESTORE);
-    }
+    if (number >= RESTIC_SMALL_PIECE)
+        return take_small(job, (enum vm_small)(number - RESTIC_SMALL_PIECE),
+                          ppn_slice(fetch->bytes, size));
     memcpy(fetch->paths[fetch->batch_count], path, sizeof(path));
     (void)snprintf(fetch->commands[fetch->batch_count++], COMMAND_MAX,
                    "write -q -s %s %" PRIu64 " %" PRIu64, path, offset,

@@ -17,7 +17,8 @@
  *   sums       parent; output: the file for vm_sums.h
  *   store      parent, next, manifest, sweep, batch_pieces;  snapshot, stored_bytes
  *              increment and pack: files, if they exist
- *   fetch      snapshot; disk and uefi: files to make        manifest, uefi (whether it has some)
+ *   fetch      snapshot; disk, uefi-vars.fd, tpm.state:      manifest; true for each small file
+ *              files to make                                 that it has
  *
  * "parent" and "next" are snapshots (restic_snapshot.h). STALE: the parent is of no use.
  *
@@ -25,6 +26,7 @@
  * the trees of restic_pieces.h. */
 
 #include "restic/restic_snapshot.h"
+#include "vm/core/vm_small.h"
 
 enum {
     RESTIC_PROGRESS_FD = 3,     /* a file with two uint64_t: the bytes done, and all */
@@ -38,8 +40,8 @@ enum restic_file {
     RESTIC_PACK,
     RESTIC_OUTPUT,
     RESTIC_DISK,
-    RESTIC_UEFI,
-    RESTIC_FILES
+    RESTIC_SMALL, /* the first of the small files */
+    RESTIC_FILES = RESTIC_SMALL + VM_SMALLS
 };
 
 struct restic_job {

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "image/image_format.h"
-#include "vm/json/vm_manifest.h"
 
 enum { FOLDER_PIECES = 1024, PIECE_TIME = 1000000000, OPEN_FOLDERS = 4 };
 _Static_assert((uint64_t)RESTIC_PIECES_MAX *RESTIC_PIECE_BYTES >= IMAGE_VIRTUAL_MAX, "all fit");
@@ -20,7 +19,7 @@ _Static_assert((uint64_t)RESTIC_PIECES_MAX *RESTIC_PIECE_BYTES >= IMAGE_VIRTUAL_
 void restic_pieces_set(struct restic_pieces *pieces, uint32_t number, const struct vm_sum *sum)
 {
     pieces->sums[number] = *sum;
-    if (number != RESTIC_UEFI_PIECE && number >= pieces->end)
+    if (number < RESTIC_SMALL_PIECE && number >= pieces->end)
         pieces->end = number + 1;
 }
 
@@ -33,9 +32,9 @@ void restic_pieces_cut(struct restic_pieces *pieces, uint32_t end)
 
 bool restic_pieces_next(const struct restic_pieces *pieces, uint32_t *number)
 {
-    for (; *number <= RESTIC_UEFI_PIECE; ++*number) {
-        if (*number >= pieces->end)
-            *number = RESTIC_UEFI_PIECE;
+    for (; *number < RESTIC_PIECES_END; ++*number) {
+        if (*number >= pieces->end && *number < RESTIC_SMALL_PIECE)
+            *number = RESTIC_SMALL_PIECE;
         if (!vm_sum_is_zero(&pieces->sums[*number]))
             return true;
     }
@@ -59,9 +58,14 @@ struct ppn_hash restic_pieces_digest(const struct restic_pieces *pieces, uint32_
     return digest;
 }
 
+static const struct vm_small_kind *kind_of(uint32_t number)
+{
+    return vm_small_kind((enum vm_small)(number - RESTIC_SMALL_PIECE));
+}
+
 size_t restic_piece_size(uint32_t number)
 {
-    return number == RESTIC_UEFI_PIECE ? VM_MANIFEST_UEFI_BYTES : RESTIC_PIECE_BYTES;
+    return number >= RESTIC_SMALL_PIECE ? kind_of(number)->bytes_max : RESTIC_PIECE_BYTES;
 }
 
 void restic_piece_path(uint32_t number, const struct vm_sum *sum,
@@ -69,19 +73,28 @@ void restic_piece_path(uint32_t number, const struct vm_sum *sum,
 {
     char hex[2 * VM_SUM_BYTES + 1];
     ppn_hex(sum->bytes, sizeof(sum->bytes), hex);
-    if (number == RESTIC_UEFI_PIECE)
-        (void)snprintf(path, RESTIC_PIECE_PATH, "uefi-vars.%s", hex);
+    if (number >= RESTIC_SMALL_PIECE)
+        (void)snprintf(path, RESTIC_PIECE_PATH, "%s.%s", kind_of(number)->piece, hex);
     else
         (void)snprintf(path, RESTIC_PIECE_PATH, "disk/%u/%u.%s", number / FOLDER_PIECES, number,
                        hex);
 }
 
+static uint32_t small_number(const char *path)
+{
+    uint32_t number = RESTIC_SMALL_PIECE;
+    while (number < RESTIC_PIECES_END &&
+           strncmp(path, kind_of(number)->piece, strlen(kind_of(number)->piece)) != 0)
+        number++;
+    return number;
+}
+
 bool restic_piece_parse(const char *path, uint32_t *number, struct vm_sum *sum)
 {
     const char *slash = strrchr(path, '/'), *dot = strrchr(path, '.');
-    unsigned long found = slash != NULL ? strtoul(slash + 1, NULL, 10) : RESTIC_UEFI_PIECE;
+    unsigned long found = slash != NULL ? strtoul(slash + 1, NULL, 10) : small_number(path);
     char again[RESTIC_PIECE_PATH];
-    if (dot == NULL || found > RESTIC_UEFI_PIECE ||
+    if (dot == NULL || found >= RESTIC_PIECES_END ||
         ppn_unhex(dot + 1, sum->bytes, sizeof(sum->bytes)) != PPN_OK || vm_sum_is_zero(sum))
         return false;
     *number = (uint32_t)found;
@@ -117,7 +130,7 @@ int restic_tree_put(uint32_t number, const struct vm_sum *sum, const uint8_t *by
     restic_piece_path(number, sum, path);
     (void)unlink(path);
     int fd = open(path, flags, mode);
-    if (fd < 0 && errno == ENOENT && number != RESTIC_UEFI_PIECE && make_folders(path))
+    if (fd < 0 && errno == ENOENT && number < RESTIC_SMALL_PIECE && make_folders(path))
         fd = open(path, flags, mode);
     if (fd < 0)
         return errno;

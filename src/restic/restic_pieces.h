@@ -4,7 +4,7 @@
 /* A backup is a tree of files that are named after their content (docs/internals/backup-format.md):
  *
  *   disk/G/N.SUM     the Nth MiB of the guest's disk, unless it is zeros; G is N / 1024
- *   uefi-vars.SUM
+ *   uefi-vars.SUM    and the other small files, each filled up with zeros to its largest size
  *
  * In the tree that restic reads, a piece that the parent snapshot has is *hollow*: a sparse file with
  * the same size and time, which nobody may read. restic takes it from the parent without opening it.
@@ -14,6 +14,7 @@
 
 #include "base/id.h"
 #include "base/slice.h"
+#include "vm/core/vm_small.h"
 #include "vm/replica/vm_sums.h"
 
 #define RESTIC_MANIFEST "manifest.json"
@@ -22,14 +23,15 @@ enum {
     RESTIC_PIECE_BITS = 20,
     RESTIC_PIECE_BYTES = 1 << RESTIC_PIECE_BITS,
     RESTIC_PIECES_MAX = 4 * 1024 * 1024,   /* the largest disk */
-    RESTIC_UEFI_PIECE = RESTIC_PIECES_MAX, /* the number that stands for the UEFI variables */
+    RESTIC_SMALL_PIECE = RESTIC_PIECES_MAX, /* the number of the first small file */
+    RESTIC_PIECES_END = RESTIC_SMALL_PIECE + VM_SMALLS,
     RESTIC_PIECE_PATH = 64
 };
 
 /* Its memory is touched only where the disk has data. */
 struct restic_pieces {
     uint32_t end; /* no piece of the disk from here on */
-    struct vm_sum sums[RESTIC_PIECES_MAX + 1];
+    struct vm_sum sums[RESTIC_PIECES_END];
 };
 
 /* ---- pure ---- */
@@ -37,7 +39,7 @@ struct restic_pieces {
 void restic_pieces_set(struct restic_pieces *pieces, uint32_t number, const struct vm_sum *sum);
 /* Drops the pieces of the disk from `end` on. */
 void restic_pieces_cut(struct restic_pieces *pieces, uint32_t end);
-/* The first piece from *number on; false at the end. The UEFI variables come last. */
+/* The first piece from *number on; false at the end. The small files come last. */
 bool restic_pieces_next(const struct restic_pieces *pieces, uint32_t *number);
 /* Of all numbers and sums. `count` may be NULL. */
 struct ppn_hash restic_pieces_digest(const struct restic_pieces *pieces, uint32_t *count);

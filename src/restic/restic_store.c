@@ -17,6 +17,7 @@
 #include "restic/restic_child.h"
 #include "restic/restic_pieces.h"
 #include "vm/disk/vm_pack.h"
+#include "vm/disk/vm_small_file.h"
 #include "vm/json/vm_manifest.h"
 #include "vm/replica/vm_track_file.h"
 
@@ -78,7 +79,7 @@ static enum ppn_error list_pieces(struct store *store, const struct restic_snaps
     const char *const arguments[] = {"ls", "--no-lock", parent->id, NULL};
     struct os_child_result result;
     restic_pieces_cut(&store->pieces, 0);
-    store->pieces.sums[RESTIC_UEFI_PIECE] = (struct vm_sum){0};
+    memset(&store->pieces.sums[RESTIC_SMALL_PIECE], 0, VM_SMALLS * sizeof(struct vm_sum));
     enum ppn_error error = run_in_tree(store, arguments, &result);
     if (error != PPN_OK)
         return error;
@@ -127,7 +128,7 @@ static enum ppn_error write_sums(struct store *store)
     errno = ENOSPC;
     bool written = pwrite(fd, header, sizeof(header), 0) == (ssize_t)sizeof(header);
     for (uint32_t number = 0;
-         written && restic_pieces_next(&store->pieces, &number) && number != RESTIC_UEFI_PIECE;
+         written && restic_pieces_next(&store->pieces, &number) && number < RESTIC_SMALL_PIECE;
          number++)
         written = pwrite(fd, &store->pieces.sums[number], VM_SUM_BYTES,
                          (off_t)vm_sums_offset(number)) == VM_SUM_BYTES;
@@ -335,14 +336,29 @@ static enum ppn_error take_increment(struct store *store)
                                                               : finish_block(store);
 }
 
-/* Of the pack only the UEFI variables are kept: a restored VM gets a new seed and login. */
+static enum ppn_error take_small(struct store *store, const char *folder, enum vm_small small)
+{
+    uint8_t *bytes = NULL, *piece = NULL;
+    size_t size = 0;
+    enum ppn_error error = vm_small_read(folder, small, &bytes, &size, NULL);
+    if (error == PPN_ERROR_NOT_FOUND)
+        return stage(store, RESTIC_SMALL_PIECE + small, NULL);
+    if (error != PPN_OK)
+        return bad_increment(store);
+    piece = calloc(1, vm_small_kind(small)->bytes_max);
+    error = piece != NULL ? stage(store, RESTIC_SMALL_PIECE + small, memcpy(piece, bytes, size))
+                          : local_result(store, ENOMEM);
+    free(piece);
+    free(bytes);
+    return error;
+}
+
+/* Of the pack only the small files are kept: a restored VM gets a new seed and login. */
 static enum ppn_error take_pack(struct store *store)
 {
     static const char folder[] = "../../scratch";
     int from = store->job->files[RESTIC_PACK];
     char *record = NULL;
-    uint8_t *variables = NULL;
-    size_t size = 0;
     if (from < 0)
         return PPN_OK;
     int to = mkdir(folder, 0700) == 0
@@ -357,13 +373,8 @@ static enum ppn_error take_pack(struct store *store)
     free(record);
     if (error != PPN_OK)
         return error == PPN_ERROR_NO_SPACE ? local_result(store, ENOSPC) : bad_increment(store);
-    error =
-        os_file_read("../../scratch/uefi-vars.fd", VM_MANIFEST_UEFI_BYTES, &variables, &size, NULL);
-    if (error == PPN_ERROR_NOT_FOUND || (error == PPN_OK && size == VM_MANIFEST_UEFI_BYTES))
-        error = stage(store, RESTIC_UEFI_PIECE, variables);
-    else
-        error = bad_increment(store);
-    free(variables);
+    for (enum vm_small small = 0; error == PPN_OK && small < VM_SMALLS; small++)
+        error = take_small(store, folder, small);
     return error;
 }
 

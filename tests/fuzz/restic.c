@@ -40,7 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                    strcmp(location.path, again.path) == 0);
         PPN_ASSERT(location.host[0] != '-' && location.user[0] != '-');
     }
-    PPN_ASSERT(!restic_piece_parse(text, &number, &sum) || number <= RESTIC_UEFI_PIECE);
+    PPN_ASSERT(!restic_piece_parse(text, &number, &sum) || number < RESTIC_PIECES_END);
     read_json(text);
     free(text);
     return 0;

@@ -14,6 +14,7 @@
 
 #include "base/ovmf.h"
 #include "base/rights.h"
+#include "base/swtpm.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_range.h"
 #include "cli/sign/cli_admin.h"
@@ -94,6 +95,9 @@ static void check_programs(struct doctor *doctor)
     if (access(PPN_OVMF_CODE, F_OK) != 0 || access(PPN_OVMF_VARS, F_OK) != 0)
         find(doctor, HINT, "no-ovmf", PPN_OVMF_INSTALL,
              "the UEFI firmware is not installed: this machine runs no VMs that boot by UEFI");
+    if (access(PPN_SWTPM, X_OK) != 0)
+        find(doctor, HINT, "no-swtpm", PPN_SWTPM_INSTALL,
+             "swtpm is not installed: this machine runs no VMs that have a TPM");
     struct stat about;
     if (stat("/sys/module/wireguard", &about) != 0 && !on_path("wireguard-go"))
         find(doctor, HINT, "wireguard-kernel",

@@ -229,7 +229,9 @@ static bool has_room(struct export *export)
 {
     struct statvfs about;
     char needed[CLI_TEXT_MAX], left[CLI_TEXT_MAX];
-    uint64_t size = export->manifest.sizes[0] + export->manifest.sizes[1] + HEADERS_BYTES;
+    uint64_t size = HEADERS_BYTES;
+    for (enum vm_manifest_file file = 0; file < VM_MANIFEST_FILES; file++)
+        size += export->manifest.sizes[file];
     if (fstatvfs(export->fd, &about) != 0 || about.f_blocks == 0 ||
         about.f_bavail * about.f_frsize >= size)
         return true;
@@ -254,8 +256,10 @@ static bool write_file(struct export *export, const json_t *task)
     bool whole = (text != NULL && export->sha != NULL) || cannot_write(export, ENOMEM);
     whole = whole && append_header(export, VM_MANIFEST_NAME, size + 1) &&
             append(export, ppn_slice(text, size)) && append(export, ppn_slice("\n", 1)) &&
-            pad(export, 0) && fetch(export, VM_MANIFEST_UEFI) && fetch(export, VM_MANIFEST_DISK) &&
-            pad(export, 2) && give_name(export);
+            pad(export, 0);
+    for (enum vm_manifest_file file = VM_MANIFEST_SMALL; whole && file < VM_MANIFEST_FILES; file++)
+        whole = fetch(export, file);
+    whole = whole && fetch(export, VM_MANIFEST_DISK) && pad(export, 2) && give_name(export);
     EVP_MD_CTX_free(export->sha);
     free(text);
     cli_progress_clear(&export->progress);

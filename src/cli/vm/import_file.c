@@ -172,7 +172,10 @@ static bool check_sum(struct import_file *file, enum vm_manifest_file which, EVP
 bool import_file_check_sums(struct import_file *file)
 {
     EVP_MD_CTX *sha = EVP_MD_CTX_new();
-    bool whole = check_sum(file, VM_MANIFEST_UEFI, sha) && check_sum(file, VM_MANIFEST_DISK, sha);
+    bool whole = true;
+    for (enum vm_manifest_file each = VM_MANIFEST_SMALL; whole && each < VM_MANIFEST_FILES; each++)
+        whole = check_sum(file, each, sha);
+    whole = whole && check_sum(file, VM_MANIFEST_DISK, sha);
     EVP_MD_CTX_free(sha);
     return whole;
 }

@@ -75,12 +75,13 @@ static void run_sizes(const struct node_call *call)
 {
     struct address address;
     const struct node_spool *spool = find_or_forward(call, &address);
-    if (spool != NULL)
-        api_reply_json(call->request,
-                       json_pack("{s:{s:I, s:I}}", "files", vm_manifest_file_name(VM_MANIFEST_DISK),
-                                 (json_int_t)node_spool_size(spool, VM_MANIFEST_DISK),
-                                 vm_manifest_file_name(VM_MANIFEST_UEFI),
-                                 (json_int_t)node_spool_size(spool, VM_MANIFEST_UEFI)));
+    if (spool == NULL)
+        return;
+    json_t *sizes = json_object();
+    for (enum vm_manifest_file file = 0; file < VM_MANIFEST_FILES; file++)
+        (void)json_object_set_new(sizes, vm_manifest_file_name(file),
+                                  json_integer((json_int_t)node_spool_size(spool, file)));
+    api_reply_json(call->request, json_pack("{s:o}", "files", sizes));
 }
 
 const struct node_action node_action_files = {
@@ -267,7 +268,8 @@ static bool read_place(const struct node_call *call, uint8_t asked[static NODE_S
     if (file == VM_MANIFEST_FILES || offset < 0 ||
         (text != NULL && (end == text || *end != '\0'))) {
         api_reply_error(call->request, PPN_ERROR_INVALID,
-                        "the file is disk.qcow2 or uefi-vars.fd, and the offset a number of bytes");
+                        "the file is disk.qcow2, " VM_UEFI_VARS " or " VM_TPM_STATE
+", and the offset a number of bytes");
         return false;
     }
     node_spool_request(api_request_method(call->request) == API_PUT, file, (uint64_t)offset, asked);

@@ -99,17 +99,21 @@ static enum ppn_error read_manifest(const json_t *object, struct vm_manifest *ma
     return PPN_OK;
 }
 
-/* A fetch makes both files, and gives the disk to restic's user for a while. */
+/* A fetch makes all files, and gives the disk to restic's user for a while. */
 static enum ppn_error take_files(const json_t *order, const json_t *answer,
                                  struct ppn_failure *failure)
 {
     const char *disk = json_string_value(json_object_get(order, "disk"));
-    const char *uefi = json_string_value(json_object_get(order, "uefi"));
+    enum ppn_error error = PPN_OK;
     if (disk != NULL && lchown(disk, geteuid(), getegid()) != 0)
         return ppn_fail(failure, os_errno(errno), "%s: %s", disk, strerror(errno));
-    return uefi != NULL && !json_is_true(json_object_get(answer, "uefi"))
-               ? os_file_remove(uefi, failure)
-               : PPN_OK;
+    for (enum vm_small small = 0; error == PPN_OK && small < VM_SMALLS; small++) {
+        const char *name = vm_small_kind(small)->name;
+        const char *path = json_string_value(json_object_get(order, name));
+        if (path != NULL && !json_is_true(json_object_get(answer, name)))
+            error = os_file_remove(path, failure);
+    }
+    return error;
 }
 
 static void take_answer(struct node_restic *job, const json_t *answer)
@@ -256,11 +260,13 @@ struct node_restic *node_restic_fetch(struct node_restics *restics,
                                       const struct node_restic_request *request,
                                       const char *snapshot, const char *directory)
 {
-    return node_restic_order(restics, request,
-                             json_pack("{s:s, s:s, s:s++, s:s++}", "verb", "fetch", "snapshot",
-                                       snapshot, "disk", directory, "/",
-                                       vm_manifest_file_name(VM_MANIFEST_DISK), "uefi", directory,
-                                       "/", vm_manifest_file_name(VM_MANIFEST_UEFI)));
+    json_t *order = json_pack("{s:s, s:s, s:s++}", "verb", "fetch", "snapshot", snapshot, "disk",
+                              directory, "/", vm_manifest_file_name(VM_MANIFEST_DISK));
+    for (enum vm_small small = 0; small < VM_SMALLS; small++) {
+        const char *name = vm_small_kind(small)->name;
+        (void)json_object_set_new(order, name, json_pack("s++", directory, "/", name));
+    }
+    return node_restic_order(restics, request, order);
 }
 
 struct node_restic *node_restic_describe(struct node_restics *restics,

@@ -48,7 +48,7 @@ struct node_restic *node_restic_list(struct node_restics *restics,
 struct node_restic *node_restic_run(struct node_restics *restics,
                                     const struct node_restic_request *request,
                                     const char *const *arguments);
-/* Writes disk.qcow2, which needs no other file, and with UEFI uefi-vars.fd into `directory`, which
+/* Writes disk.qcow2, which needs no other file, and the small files into `directory`, which
  * exists and only root can enter. At success they are durable and match their checksums. After a
  * failure the caller deletes them. It can be repeated. */
 struct node_restic *node_restic_fetch(struct node_restics *restics,

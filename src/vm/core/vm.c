@@ -81,6 +81,7 @@ void vm_process_ended(struct vm *vm)
     vm->ran = false;
     vm->killed = false;
     vm->guest_off = false;
+    vm->tpm_lost = false;
     vm->pause = VM_PAUSE_NONE;
     vm->host_off = false;
     vm->halted = false;

@@ -88,6 +88,7 @@ enum vm_event_kind {
     VM_EVENT_DISK_SIZE,      /* after vm_disk_due: disk_bytes, or 0 if that is not known */
     VM_EVENT_GUEST_OFF,      /* the guest switched itself off */
     VM_EVENT_GUEST_RESET,
+    VM_EVENT_TPM_LOST, /* its swtpm has ended, and QEMU runs on */
     VM_EVENT_QMP_LOST,
     VM_EVENT_EXITED, /* text: QEMU's last message, may be "" */
     VM_EVENT_FILES_REMOVED,
@@ -162,6 +163,7 @@ struct vm {
     bool fenced;        /* this process may be frozen (vm_fence.h), so its silence is no fault */
     char hold[PPN_REASON_MAX + 1]; /* why a task holds it; "": none does */
     enum vm_pause pause;
+    bool tpm_lost;
     char note[PPN_REASON_MAX + 1]; /* a feature that this process lacks */
     struct vm_boot boot;           /* of this process */
     uint32_t crashes;              /* in a row */

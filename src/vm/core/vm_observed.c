@@ -393,6 +393,11 @@ void vm_observed(struct vm *vm, struct ppn_instant now, const struct vm_event *e
     case VM_EVENT_GUEST_RESET:
         on_guest(vm, now, event, update);
         return;
+    case VM_EVENT_TPM_LOST:
+        vm->tpm_lost = vm->process == VM_PROCESS_ALIVE;
+        if (vm->tpm_lost)
+            vm_add_update(update, VM_UPDATE_PUBLISH);
+        return;
     case VM_EVENT_DISK_SIZE:
         if (vm_disk_measured(vm, event->disk_bytes) && !vm->record.removing)
             vm_change(vm, vm->record.status.state, update);

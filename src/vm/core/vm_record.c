@@ -23,6 +23,9 @@ static enum ppn_vm_problem problem_of(const struct vm *vm)
 static const char *reason_of(const struct vm *vm)
 {
     const struct vm_record *record = &vm->record;
+    if (vm->tpm_lost && record->status.state == PPN_VM_RUNNING)
+        return "its TPM does not answer, because swtpm has ended; ppn restart brings it back with "
+               "all that it had stored";
     if (record->status.reason[0] || record->status.state != PPN_VM_RUNNING)
         return record->status.reason;
     if (vm->boot.silent && !record->status.ready && problem_of(vm) == PPN_PROBLEM_NONE)

@@ -11,9 +11,10 @@
 
 #include "base/name.h"
 #include "os/os_file.h"
+#include "vm/disk/vm_small_file.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_fat.h"
-#include "vm/qemu/vm_uefi.h"
+#include "vm/host/vm_file.h"
 
 static const char magic[] = "ppn-pack-1\n";
 static const char record_name[] = "record.json";
@@ -23,19 +24,20 @@ enum { RECORD_MAX = 64 * 1024, FILE_MAX = 4 * 1024 * 1024, COPY_BYTES = 64 * 102
 _Static_assert((int)FILE_MAX >= (int)VM_FAT_BYTES && (int)FILE_MAX >= (int)VM_UEFI_VARS_BYTES,
                "every file fits");
 
-const char *const vm_pack_needed[VM_PACK_NEEDED] = {"seed.img", VM_UEFI_VARS};
-
-static bool is_needed(const char *name)
+static bool is_seed(const char *name)
 {
-    for (uint32_t i = 0; i < VM_PACK_NEEDED; i++)
-        if (strcmp(name, vm_pack_needed[i]) == 0)
-            return true;
-    return false;
+    return strcmp(name, "seed.img") == 0;
+}
+
+/* All that is copied just as it lies in the folder. */
+static bool is_plain(const char *name)
+{
+    return is_seed(name) || strcmp(name, log_name) == 0 || vm_snapshots_own_file(name);
 }
 
 static bool travels(const char *name)
 {
-    return is_needed(name) || strcmp(name, log_name) == 0 || vm_snapshots_own_file(name);
+    return is_plain(name) || vm_small_named(name) < VM_SMALLS;
 }
 
 enum ppn_error vm_pack_entry_parse(const uint8_t bytes[static VM_PACK_ENTRY],
@@ -148,6 +150,30 @@ static bool write_file(void *context, const char *name)
     return !pack->error;
 }
 
+static void write_small(struct pack *pack, enum vm_small small, bool wanted)
+{
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    enum ppn_error error =
+        vm_small_read(pack->directory, small, &bytes, &size, wanted ? pack->failure : NULL);
+    if (error) {
+        pack->error = wanted ? error : PPN_OK;
+        return;
+    }
+    write_entry(pack, vm_small_kind(small)->name, size);
+    (void)fwrite(bytes, 1, size, pack->file);
+    free(bytes);
+}
+
+static void write_smalls(struct pack *pack, const char *text)
+{
+    struct vm_record record;
+    if (vm_file_parse(ppn_slice(text, strlen(text)), &record, NULL))
+        return; /* and so will its reader fail */
+    for (enum vm_small small = 0; !pack->error && small < VM_SMALLS; small++)
+        write_small(pack, small, vm_small_wanted(small, &record.config.demand));
+}
+
 static enum ppn_error write_pack(const char *directory, const char *name, const char *record,
                                  bool (*takes)(const char *name), struct ppn_failure *failure)
 {
@@ -164,6 +190,7 @@ static enum ppn_error write_pack(const char *directory, const char *name, const 
     write_entry(&pack, record_name, strlen(record));
     (void)fputs(record, pack.file);
     enum ppn_error error = os_directory_each(directory, write_file, &pack, failure);
+    write_smalls(&pack, record);
     write_entry(&pack, "", 0);
     close_written(&pack, pack.file, name);
     if (!error)
@@ -173,13 +200,13 @@ static enum ppn_error write_pack(const char *directory, const char *name, const 
 
 enum ppn_error vm_pack_write(const char *directory, const char *record, struct ppn_failure *failure)
 {
-    return write_pack(directory, VM_PACK_FILE, record, travels, failure);
+    return write_pack(directory, VM_PACK_FILE, record, is_plain, failure);
 }
 
 enum ppn_error vm_pack_write_needed(const char *directory, const char *name, const char *record,
                                     struct ppn_failure *failure)
 {
-    return write_pack(directory, name, record, is_needed, failure);
+    return write_pack(directory, name, record, is_seed, failure);
 }
 
 static bool read_entry(struct pack *pack, struct vm_pack_entry *entry)

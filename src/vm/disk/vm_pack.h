@@ -22,12 +22,11 @@ struct vm_pack_entry {
 enum ppn_error vm_pack_entry_parse(const uint8_t bytes[static VM_PACK_ENTRY],
                                    struct vm_pack_entry *entry) PPN_CHECK;
 
+/* `record` is the text of the VM's record. It fails if that VM lacks one of its small files, so that
+ * a pack without it never replaces a good one. */
 enum ppn_error vm_pack_write(const char *directory, const char *record,
                              struct ppn_failure *failure) PPN_CHECK;
-/* The files that a VM needs to run, beside its record and its disk. Not every VM has all. */
-enum { VM_PACK_NEEDED = 2 };
-extern const char *const vm_pack_needed[VM_PACK_NEEDED];
-/* A pack of only those, under this name. */
+/* A pack of only what a VM needs to run: record, seed and small files. It gets this name. */
 enum ppn_error vm_pack_write_needed(const char *directory, const char *name, const char *record,
                                     struct ppn_failure *failure) PPN_CHECK;
 /* Writes all files of the pack but the record into its directory, durably. The caller frees

@@ -8,10 +8,10 @@
  * with the disk, and finishes what an earlier one left. So after a crash the same operation is run
  * again with the same id, and has its effect once.
  *
- *   take     TAKING in the list, with the UEFI variables -> freeze -> create -> thaw -> READY
+ *   take     TAKING in the list, with the small files -> freeze -> create -> thaw -> READY
  *   remove   REMOVING in the list -> delete -> out of the list
  *   revert   stop the guest -> take the present state -> "reverting" in the list -> apply -> grow
- *            to the present size -> the UEFI variables, and "reverted" in the list
+ *            to the present size -> the small files, and "reverted" in the list
  *
  * Invariants: a READY snapshot is in the disk. No state of the disk is given up that is not in a
  * snapshot. No guest runs between "reverting" and its end. A snapshot is called frozen only if it
@@ -41,7 +41,7 @@ enum vm_snapshot_action {
     VM_SNAPSHOT_DO_END,     /* with `outcome` */
     VM_SNAPSHOT_DO_STOP,    /* stop the guest; no result, ask again when it is off */
     VM_SNAPSHOT_DO_WAIT,    /* for room or for the lock, a few seconds; no result */
-    VM_SNAPSHOT_DO_WRITE,   /* `list`, after the copy that `uefi` asks for */
+    VM_SNAPSHOT_DO_WRITE,   /* `list`, after the copy that `smalls` asks for */
     VM_SNAPSHOT_DO_LOOK,    /* at the disk; report with vm_snapshot_plan_saw */
     VM_SNAPSHOT_DO_REPAIR,  /* qemu-img check -r all */
     VM_SNAPSHOT_DO_RECOVER, /* thaw, in case an earlier run left the guest frozen */
@@ -53,7 +53,7 @@ enum vm_snapshot_action {
     VM_SNAPSHOT_DO_GROW /* to the size that the VM has now */
 };
 
-enum vm_snapshot_uefi { VM_SNAPSHOT_UEFI_STAYS, VM_SNAPSHOT_UEFI_SAVE, VM_SNAPSHOT_UEFI_RESTORE };
+enum vm_snapshot_smalls { VM_SNAPSHOT_SMALLS_STAYS, VM_SNAPSHOT_SMALLS_SAVE, VM_SNAPSHOT_SMALLS_RESTORE };
 
 /* As they are when the next action is asked for. The guest runs or is off, nothing between. */
 struct vm_snapshot_facts {
@@ -71,7 +71,7 @@ struct vm_snapshot_plan {
 
     struct vm_snapshots list;
     struct vm_snapshot subject;
-    enum vm_snapshot_uefi uefi; /* of `subject` */
+    enum vm_snapshot_smalls smalls; /* of `subject` */
     const char *step;           /* reached by the last result; NULL: none */
     struct ppn_failure outcome;
 

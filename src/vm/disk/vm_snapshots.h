@@ -2,7 +2,7 @@
 #pragma once
 
 /* The list of a VM's snapshots: snapshots.json in its folder. The snapshots themselves are inside
- * disk.qcow2, each under a tag made of its id. The UEFI variables of each are in a file of their
+ * disk.qcow2, each under a tag made of its id. The small files of each are in files of their
  * own. PPN 0.2.0 ignores all of these, and runs the VM as before. */
 
 #include <stdbool.h>
@@ -12,6 +12,7 @@
 #include "base/id.h"
 #include "base/name.h"
 #include "base/slice.h"
+#include "vm/core/vm_small.h"
 
 enum {
     VM_SNAPSHOTS_TAKEN_MAX = 32,                  /* with this many, people can take no more */
@@ -56,10 +57,11 @@ struct vm_snapshots {
 
 /* The name inside the disk, as in `qemu-img convert -l snapshot.name=TAG`. */
 void vm_snapshot_tag(const struct vm_snapshot *snapshot, char tag[static VM_SNAPSHOT_TAG]);
-/* The file with its UEFI variables, in the VM's folder. */
-void vm_snapshot_uefi_file(const struct vm_snapshot *snapshot, char name[static VM_SNAPSHOT_TAG]);
+/* Its copy of a small file, in the VM's folder. */
+void vm_snapshot_small_file(const struct ppn_request_id *id, enum vm_small small,
+                            char name[static VM_SNAPSHOT_TAG]);
 /* The reverse. False: another file. */
-bool vm_snapshots_uefi_id(const char *name, struct ppn_request_id *id);
+bool vm_snapshots_small_id(const char *name, struct ppn_request_id *id);
 /* Whether a file of this name must go along with disk.qcow2 for its snapshots to stay whole. None of
  * them changes while another task holds the VM. */
 bool vm_snapshots_own_file(const char *name);
@@ -95,12 +97,12 @@ enum ppn_error vm_snapshots_read(const char *directory, struct vm_snapshots *lis
                                  struct ppn_failure *failure) PPN_CHECK;
 /* held_bytes of the list; all of the disk if the list cannot be read. */
 uint64_t vm_snapshots_held_bytes(const char *directory);
-/* Durable. It also deletes the UEFI variables of snapshots that are gone. In a worker thread. */
+/* Durable. It also deletes the small files of snapshots that are gone. In a worker thread. */
 enum ppn_error vm_snapshots_write(const char *directory, const struct vm_snapshots *list,
                                   struct ppn_failure *failure) PPN_CHECK;
-/* Copies the VM's UEFI variables for the snapshot, or back. Without the source, as for a BIOS, it
- * does nothing. Durable with the next vm_snapshots_write. In a worker thread. */
-enum ppn_error vm_snapshot_copy_uefi(const char *directory, const struct vm_snapshot *snapshot,
+/* Copies the VM's small files for the snapshot, or back. It skips those that are missing or
+ * damaged, so that a revert can cure them. Durable with the next vm_snapshots_write. In a worker thread. */
+enum ppn_error vm_snapshot_copy_smalls(const char *directory, const struct vm_snapshot *snapshot,
                                      bool back, struct ppn_failure *failure) PPN_CHECK;
 /* What disk.qcow2 takes of the node's disk; 0 if it is missing. */
 uint64_t vm_snapshots_disk_used(const char *directory);

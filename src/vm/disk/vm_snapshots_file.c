@@ -9,9 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "os/os_file.h"
+#include "vm/disk/vm_small_file.h"
 #include "vm/disk/vm_snapshots.h"
-#include "vm/qemu/vm_uefi.h"
 
 static const char *const state_names[] = {"taking", "ready", "removing"};
 
@@ -177,7 +178,7 @@ static bool sweep_one(void *context, const char *name)
     const struct sweep *sweep = context;
     struct ppn_request_id id;
     char path[OS_PATH_MAX];
-    if (!vm_snapshots_uefi_id(name, &id))
+    if (!vm_snapshots_small_id(name, &id))
         return true;
     for (uint32_t i = 0; i < sweep->list->count; i++)
         if (ppn_request_id_equal(&sweep->list->all[i].id, &id))
@@ -228,22 +229,37 @@ static enum ppn_error write_in_place(const char *path, struct ppn_slice bytes,
     return whole ? PPN_OK : ppn_fail(failure, os_errno(number), "%s: %s", path, strerror(number));
 }
 
-enum ppn_error vm_snapshot_copy_uefi(const char *directory, const struct vm_snapshot *snapshot,
-                                     bool back, struct ppn_failure *failure)
+static enum ppn_error copy_small(const char *directory, enum vm_small small, const char *kept,
+                                 bool back, struct ppn_failure *failure)
 {
-    char name[VM_SNAPSHOT_TAG], kept[OS_PATH_MAX], used[OS_PATH_MAX];
+    char path[OS_PATH_MAX];
+    struct ppn_failure cause = {0};
     uint8_t *bytes = NULL;
     size_t size = 0;
-    vm_snapshot_uefi_file(snapshot, name);
-    if (os_path_join(kept, sizeof(kept), directory, name) ||
-        os_path_join(used, sizeof(used), directory, VM_UEFI_VARS))
+    if (os_path_join(path, sizeof(path), directory, back ? vm_small_kind(small)->name : kept))
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the VM's folder is too long");
-    if (!os_file_exists(back ? kept : used))
+    enum ppn_error error = back ? vm_small_read_copy(directory, small, kept, &bytes, &size, &cause)
+                                : vm_small_read(directory, small, &bytes, &size, &cause);
+    if (error == PPN_ERROR_CORRUPT)
+        ppn_log(PPN_LOG_WARN, "vm-snapshot", "file=%s/%s cause=\"%s\"", directory, kept,
+                cause.text);
+    if (error == PPN_ERROR_NOT_FOUND || error == PPN_ERROR_CORRUPT)
         return PPN_OK;
-    enum ppn_error error =
-        os_file_read(back ? kept : used, VM_UEFI_FLASH_BYTES, &bytes, &size, failure);
-    if (!error)
-        error = write_in_place(back ? used : kept, ppn_slice(bytes, size), failure);
+    if (error)
+        return ppn_fail(failure, error, "%s", cause.text);
+    error = write_in_place(path, ppn_slice(bytes, size), failure);
     free(bytes);
+    return error;
+}
+
+enum ppn_error vm_snapshot_copy_smalls(const char *directory, const struct vm_snapshot *snapshot,
+                                       bool back, struct ppn_failure *failure)
+{
+    enum ppn_error error = PPN_OK;
+    for (enum vm_small small = 0; !error && small < VM_SMALLS; small++) {
+        char kept[VM_SNAPSHOT_TAG];
+        vm_snapshot_small_file(&snapshot->id, small, kept);
+        error = copy_small(directory, small, kept, back, failure);
+    }
     return error;
 }

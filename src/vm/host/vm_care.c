@@ -8,6 +8,7 @@
 #include "vm/core/vm_start.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_log_jobs.h"
+#include "vm/host/vm_tpm_care.h"
 
 /* Periodic work of vm_host. Every few seconds it checks logs and disks. Every hour it ages the
  * trash. While a VM waits to start, it checks for room. */
@@ -225,6 +226,8 @@ static void on_care(void *context)
             vm_log_job_trim(host->instances[i]);
     for (uint32_t i = 0; i < host->instance_count; i++)
         look_at_guest(host->instances[i]);
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        vm_tpm_care(host->instances[i]);
     look_at_disk(host);
     if (host->care_for_moves)
         host->care_for_moves(host);

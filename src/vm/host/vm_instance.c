@@ -15,6 +15,7 @@
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/qemu/vm_log.h"
+#include "vm/qemu/vm_tpm.h"
 
 static void forget_process(struct vm_instance *instance)
 {
@@ -37,6 +38,11 @@ static void process_over(struct vm_instance *instance)
 {
     char words[PPN_REASON_MAX + 1];
     forget_process(instance);
+    if (vm_tpm_alive(instance->directory)) { /* the kernel is killing it */
+        instance->exited = true;
+        os_timer_after(&instance->retry, ppn_ms(VM_FIND_MS));
+        return;
+    }
     vm_launch_clean(&instance->vm.record.id);
     vm_last_words(instance->directory, words, sizeof(words));
     vm_instance_event(instance, VM_EVENT_EXITED, words);

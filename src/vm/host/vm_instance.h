@@ -69,6 +69,7 @@ struct vm_instance {
     uint64_t log_boot;                  /* the offset in the log at which the present boot began */
     uint64_t disk_used_bytes;           /* of the host's disk, by the overlay */
     uint64_t snapshot_bytes;            /* the most of that which snapshots may keep */
+    uint64_t tpm_stamp;                 /* of the state that was last synced */
     struct vm_preparation *preparation; /* it ends when the first record is written */
 };
 

@@ -15,6 +15,7 @@
 #include "os/os_file.h"
 #include "vm/guest/vm_seed.h"
 #include "vm/host/vm_instance.h"
+#include "vm/qemu/vm_tpm.h"
 #include "vm/qemu/vm_uefi.h"
 
 static enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
@@ -162,6 +163,8 @@ static void seed_work(void *context)
     if (write_seed(preparation) == PPN_OK &&
         preparation->record.config.demand.firmware == PPN_FIRMWARE_UEFI)
         (void)!vm_uefi_create("", preparation->directory, &preparation->seed_failure);
+    if (!preparation->seed_failure.code && preparation->record.config.demand.tpm)
+        (void)!vm_tpm_create(preparation->directory, &preparation->seed_failure);
 }
 
 static void seed_done(void *context, bool cancelled)

@@ -13,7 +13,8 @@ enum { TABLES_SHARE = 64, TABLES_MIN_BYTES = 16 * 1024 * 1024 };
 
 const char *vm_manifest_file_name(enum vm_manifest_file file)
 {
-    return file == VM_MANIFEST_DISK ? "disk.qcow2" : "uefi-vars.fd";
+    return file == VM_MANIFEST_DISK ? "disk.qcow2"
+ : vm_small_kind((enum vm_small)(file - VM_MANIFEST_SMALL))->name;
 }
 
 enum vm_manifest_file vm_manifest_file_named(const char *name)
@@ -59,20 +60,36 @@ static bool read_file(const json_t *entry, enum vm_manifest_file file, struct vm
            ppn_unhex(hex, manifest->hashes[file].bytes, sizeof(struct ppn_hash)) == PPN_OK;
 }
 
+/* A guest gets by with new UEFI variables, but not with a new TPM. */
+static bool read_small(const json_t *entry, enum vm_small small, struct vm_manifest *manifest)
+{
+    enum vm_manifest_file file = VM_MANIFEST_SMALL + small;
+    bool wanted = vm_small_wanted(small, &manifest->config.demand);
+    size_t most = vm_small_kind(small)->bytes_max;
+    if (entry == NULL)
+        return !wanted || small == VM_SMALL_UEFI;
+    return wanted && read_file(entry, file, manifest) &&
+           (small == VM_SMALL_UEFI ? manifest->sizes[file] == most : manifest->sizes[file] <= most);
+}
+
 static enum ppn_error read_files(const json_t *files, struct vm_manifest *manifest,
                                  struct ppn_failure *failure)
 {
     const struct ppn_demand *demand = &manifest->config.demand;
-    const json_t *uefi = json_object_get(files, vm_manifest_file_name(VM_MANIFEST_UEFI));
+    size_t known = 1;
     if (!read_file(json_object_get(files, vm_manifest_file_name(VM_MANIFEST_DISK)),
                    VM_MANIFEST_DISK, manifest))
         return damaged("it lacks the size or checksum of the disk", failure);
-    if (json_object_size(files) != 1U + (uefi != NULL))
+    for (enum vm_small small = 0; small < VM_SMALLS; small++) {
+        const json_t *entry = json_object_get(files, vm_small_kind(small)->name);
+        known += entry != NULL;
+        if (!read_small(entry, small, manifest))
+            return damaged(small == VM_SMALL_UEFI ? "the UEFI variables do not fit the VM"
+                                                  : "the TPM state does not fit the VM",
+                           failure);
+    }
+    if (json_object_size(files) != known)
         return damaged("it lists an unknown file", failure);
-    if (uefi != NULL && (!read_file(uefi, VM_MANIFEST_UEFI, manifest) ||
-                         manifest->sizes[VM_MANIFEST_UEFI] != VM_MANIFEST_UEFI_BYTES ||
-                         demand->firmware != PPN_FIRMWARE_UEFI))
-        return damaged("the UEFI variables do not fit the VM", failure);
     if (demand->disk_bytes == 0 || demand->disk_bytes > IMAGE_VIRTUAL_MAX)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "its disk is empty, or over the limit of 4 TiB");

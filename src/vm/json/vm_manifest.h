@@ -9,15 +9,17 @@
 #include "base/error.h"
 #include "base/slice.h"
 #include "base/vm.h"
+#include "vm/core/vm_small.h"
 
 #define VM_MANIFEST_NAME "manifest.json"
 
-enum {
-    VM_MANIFEST_VERSION = 1,
-    VM_MANIFEST_TEXT_MAX = 32 * 1024,
-    VM_MANIFEST_UEFI_BYTES = 528 * 1024
+enum { VM_MANIFEST_VERSION = 1, VM_MANIFEST_TEXT_MAX = 32 * 1024 };
+/* The small files follow the disk, in their own order. */
+enum vm_manifest_file {
+    VM_MANIFEST_DISK,
+    VM_MANIFEST_SMALL,
+    VM_MANIFEST_FILES = VM_MANIFEST_SMALL + VM_SMALLS
 };
-enum vm_manifest_file { VM_MANIFEST_DISK, VM_MANIFEST_UEFI, VM_MANIFEST_FILES };
 
 struct vm_manifest {
     struct ppn_vm_config config;
@@ -26,7 +28,7 @@ struct vm_manifest {
     struct ppn_hash hashes[VM_MANIFEST_FILES];
 };
 
-/* "disk.qcow2", "uefi-vars.fd": as in the folder of a VM. */
+/* "disk.qcow2" and so on: as in the folder of a VM. */
 const char *vm_manifest_file_name(enum vm_manifest_file file);
 /* VM_MANIFEST_FILES for any other name. */
 enum vm_manifest_file vm_manifest_file_named(const char *name);

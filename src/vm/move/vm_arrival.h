@@ -44,8 +44,8 @@ enum ppn_error vm_arrival_open(struct vm_host *host, const struct vm_arriving *a
                                struct vm_arrival **arrival, struct ppn_failure *failure) PPN_CHECK;
 /* A new VM, with a new address, login secret and seed; prepare->done is not used. It needs no
  * `unpack`. A zero image hash means that the disk needs no base image; disk_bytes must be set. With
- * UEFI it gets new variables unless the caller puts VM_UEFI_VARS into the folder before take(0). It
- * is accepted as STOPPED. */
+ * UEFI it gets new variables unless the caller puts VM_UEFI_VARS into the folder before take(0). The
+ * state of a TPM must be put there too. It is accepted as STOPPED. */
 enum ppn_error vm_arrival_create(struct vm_host *host, const struct vm_prepare *prepare,
                                  struct vm_arrival **arrival,
                                  struct ppn_failure *failure) PPN_CHECK;

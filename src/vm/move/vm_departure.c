@@ -13,6 +13,7 @@
 #include "vm/host/vm_file.h"
 #include "vm/move/vm_move_internal.h"
 #include "vm/move/vm_steps.h"
+#include "vm/qemu/vm_tpm.h"
 
 static struct vm_instance *instance_of(const struct vm_departure *departure)
 {
@@ -409,7 +410,7 @@ static void sync_move(struct vm_script *script)
 
 static void await_exit(struct vm_script *script)
 {
-    if (vm_process_alive(script->directory))
+    if (vm_process_alive(script->directory) || vm_tpm_alive(script->directory))
         vm_script_wait(script, "the VM's QEMU does not end");
     else
         vm_launch_clean(&script->id);

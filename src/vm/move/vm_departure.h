@@ -86,7 +86,7 @@ void vm_departure_describe(struct vm_departure *departure, struct vm_machine *ma
  * with 0, 1, 2 ...; after a restart again for the highest, before that one is offered. */
 void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done_fn *done,
                          void *context);
-/* Writes one file with all but the disk: record, seed, UEFI variables, snapshot list and console
+/* Writes one file with all but the disk: record, seed, small files, snapshot list and console
  * log. Call it after `seal`, or just before `send`. */
 void vm_departure_pack(struct vm_departure *departure, vm_done_fn *done, void *context);
 /* The files that the target pulls. */

@@ -287,6 +287,14 @@ static void add_flash(struct vm_argv *argv, const struct vm_qemu *qemu)
            "{\"driver\":\"file\",\"node-name\":\"uefi-vars\",\"filename\":\"" VM_UEFI_VARS "\"}");
 }
 
+static void add_tpm(struct vm_argv *argv)
+{
+    add(argv, "-chardev");
+    addf(argv, "socket,id=tpm,fd=%d", VM_FD_TPM);
+    option(argv, "-tpmdev", "emulator,id=tpm0,chardev=tpm");
+    option(argv, "-device", "tpm-tis,tpmdev=tpm0");
+}
+
 static void add_card(struct vm_argv *argv, const struct vm_qemu *qemu, unsigned number, int fd,
                      const uint8_t m[static 6])
 {
@@ -340,6 +348,8 @@ enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu)
         add_flash(argv, qemu);
     add_disks(argv, qemu);
     add_ports(argv, qemu);
+    if (qemu->tpm)
+        add_tpm(argv);
     add(argv, "-chardev");
     addf(argv, "null,id=" VM_GENERATION_CHARDEV "%" PRIu32, generation(qemu));
     if (qemu->incoming_cpu) {

@@ -29,6 +29,8 @@ enum {
     VM_FD_LAN = 9,
     VM_FD_AGENT = 10,
     VM_FD_CD = 14,   /* of the first drive; that of the second follows */
+    VM_FD_TPM = 20,
+    VM_FD_TPM_LIFELINE = 21, /* QEMU only keeps it open (vm_tpm.h) */
     VM_FD_VHOST = 11 /* of the first card; that of the second follows */
 };
 
@@ -82,6 +84,7 @@ struct vm_qemu {
     const char *cpu;          /* -cpu under KVM; NULL or "": host */
     const char *machine_type; /* NULL or "": the newest q35 */
     enum ppn_firmware firmware;
+    bool tpm;
     enum image_format base_format;
     bool standalone; /* there is no base image */
     uint32_t overlays;

@@ -17,6 +17,7 @@
 #include "vm/net/vm_address.h"
 #include "vm/qemu/vm_argv.h"
 #include "vm/qemu/vm_cgroup.h"
+#include "vm/qemu/vm_tpm.h"
 #include "vm/qemu/vm_uefi.h"
 
 /* Everything that is open only until QEMU has its own copies. */
@@ -183,6 +184,24 @@ static void join_kvm_group(struct os_child_config *config)
         config->groups[config->group_count++] = device.st_gid;
 }
 
+static enum ppn_error spawn_with_tpm(const struct vm_launch *launch, struct os_child_config *config,
+                                     struct os_child **child, struct ppn_failure *failure)
+{
+    struct vm_tpm_ends ends = {-1, -1};
+    enum ppn_error error = vm_tpm_start(launch->loop, config, &ends, failure);
+    if (!error) {
+        pass(config, ends.control, VM_FD_TPM);
+        pass(config, ends.lifeline, VM_FD_TPM_LIFELINE);
+        error =
+            os_child_spawn(launch->loop, config, launch->on_exit, launch->context, child, failure);
+    }
+    if (ends.control >= 0)
+        close(ends.control);
+    if (ends.lifeline >= 0)
+        close(ends.lifeline);
+    return error;
+}
+
 static enum ppn_error spawn(const struct vm_launch *launch, const struct handles *h,
                             const struct vm_argv *argv, struct os_child **child,
                             struct ppn_failure *failure)
@@ -220,6 +239,8 @@ static enum ppn_error spawn(const struct vm_launch *launch, const struct handles
     for (int drive = 0; drive < PPN_CDS; drive++)
         if (launch->cd_fds[drive] > 0)
             pass(&config, launch->cd_fds[drive], VM_FD_CD + drive);
+    if (launch->record->config.demand.tpm)
+        return spawn_with_tpm(launch, &config, child, failure);
     return os_child_spawn(launch->loop, &config, launch->on_exit, launch->context, child, failure);
 }
 
@@ -241,6 +262,7 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
         .cpu = launch->cpu,
         .machine_type = record->status.hardware.machine_type,
         .firmware = record->config.demand.firmware,
+        .tpm = record->config.demand.tpm,
         .base_format = vm_standalone(record) ? IMAGE_RAW : launch->image->format,
         .standalone = vm_standalone(record),
         .overlays = record->transit.overlays,

@@ -7,11 +7,10 @@
 
 #include "base/error.h"
 #include "base/slice.h"
-
-#define VM_UEFI_VARS "uefi-vars.fd"
+#include "vm/core/vm_small.h"
 
 /* Code and variables fill one flash chip, and the code has the place of the variables built in. */
-enum { VM_UEFI_FLASH_BYTES = 4 * 1024 * 1024, VM_UEFI_VARS_BYTES = 528 * 1024 };
+enum { VM_UEFI_FLASH_BYTES = 4 * 1024 * 1024 };
 
 /* Makes the variables of a new VM, durably. In a worker thread. */
 enum ppn_error vm_uefi_create(const char *root, const char *directory,

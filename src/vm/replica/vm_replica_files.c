@@ -12,7 +12,6 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "vm/qemu/vm_uefi.h"
 #include "vm/replica/vm_replica_pack.h"
 #include "vm/replica/vm_sums.h"
 
@@ -145,7 +144,7 @@ static enum ppn_error check_pack_hash(struct vm_work *work)
     if (ppn_hash_equal(&job->pack_hash, &job->facts.pack_hash))
         return PPN_OK;
     return ppn_fail(&work->failure, PPN_ERROR_CORRUPT,
-                    "the VM's record, seed or UEFI variables differ from their checksum");
+                    "the VM's record, seed, UEFI variables or TPM state differ from their checksum");
 }
 
 enum ppn_error vm_replica_work_read_pack(struct vm_work *work)
@@ -323,8 +322,9 @@ enum ppn_error vm_replica_work_share(struct vm_work *work)
         error = check_pack_hash(work);
     if (!error && !is_same_file(disk.text, shared.text) && link(disk.text, shared.text) != 0)
         error = fail_file(work, shared.text);
-    if (!error && pack.variables.size > 0)
-        error = give(work, VM_UEFI_VARS, pack.variables);
+    for (enum vm_small small = 0; !error && small < VM_SMALLS; small++)
+        if (pack.smalls[small].size > 0)
+            error = give(work, vm_small_kind(small)->name, pack.smalls[small]);
     if (!error)
         error = give(work, "seed.img", pack.seed);
     free(bytes);

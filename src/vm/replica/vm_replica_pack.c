@@ -6,7 +6,6 @@
 
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
-#include "vm/qemu/vm_uefi.h"
 
 static const char magic[] = "ppn-pack-1\n";
 
@@ -34,8 +33,8 @@ static bool split(struct ppn_slice rest, struct ppn_slice *record, struct vm_rep
             *record = bytes;
         else if (strcmp(entry.name, "seed.img") == 0)
             pack->seed = bytes;
-        else if (strcmp(entry.name, VM_UEFI_VARS) == 0)
-            pack->variables = bytes;
+        else if (vm_small_named(entry.name) < VM_SMALLS)
+            pack->smalls[vm_small_named(entry.name)] = bytes;
     }
     return false;
 }
@@ -46,15 +45,20 @@ enum ppn_error vm_replica_pack_parse(struct ppn_slice bytes, const struct ppn_re
     struct ppn_slice record = {0};
     memset(pack, 0, sizeof(*pack));
     if (bytes.size > VM_REPLICA_PACK_MAX || !split(bytes, &record, pack) || record.size == 0 ||
-        record.size >= VM_FILE_MAX || pack->seed.size == 0 ||
-        (pack->variables.size > 0 && pack->variables.size != VM_UEFI_VARS_BYTES))
+        record.size >= VM_FILE_MAX || pack->seed.size == 0)
         return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "the VM's record, seed or UEFI variables are damaged or cut off");
+                        "the VM's record or seed is damaged or cut off");
     (void)crypto_generichash(pack->hash.bytes, PPN_HASH_SIZE, bytes.data, bytes.size, NULL, 0);
     enum ppn_error error = vm_file_parse(record, &pack->record, failure);
     if (error)
         return error;
     if (!ppn_request_id_equal(&pack->record.id, id))
         return ppn_fail(failure, PPN_ERROR_INVALID, "the record is of another VM");
+    for (enum vm_small small = 0; small < VM_SMALLS; small++)
+        if (vm_small_wanted(small, &pack->record.config.demand) &&
+            !vm_small_whole(small, pack->smalls[small]))
+            return ppn_fail(failure, PPN_ERROR_INVALID,
+                            "the file with the VM's %s is missing or cut off",
+                            vm_small_kind(small)->what);
     return PPN_OK;
 }

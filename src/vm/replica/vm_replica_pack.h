@@ -2,10 +2,11 @@
 #pragma once
 
 /* Reads what a VM needs beside its disk from a pack (vm_pack.h) that is in memory: the record, the
- * seed and the UEFI variables. Other files are skipped, so no snapshot is named. Pure. */
+ * seed and the small files. Other files are skipped, so no snapshot is named. Pure. */
 
 #include "base/slice.h"
 #include "vm/core/vm_msg.h"
+#include "vm/core/vm_small.h"
 
 enum { VM_REPLICA_PACK_MAX = 2 * 1024 * 1024 };
 
@@ -13,8 +14,8 @@ enum { VM_REPLICA_PACK_MAX = 2 * 1024 * 1024 };
 struct vm_replica_pack {
     struct vm_record record;
     struct ppn_slice seed;
-    struct ppn_slice variables; /* empty: it has none */
-    struct ppn_hash hash;       /* BLAKE2b of the whole pack */
+    struct ppn_slice smalls[VM_SMALLS]; /* empty: it has none */
+    struct ppn_hash hash;               /* BLAKE2b of the whole pack */
 };
 
 /* INVALID: it is damaged, or of another VM. VERSION: its record is of a newer PPN; only the hash is set. */

@@ -18,6 +18,7 @@
 #include "os/os_delete.h"
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_pack.h"
+#include "vm/disk/vm_small_file.h"
 #include "vm/host/vm_file.h"
 #include "vm/qemu/vm_words.h"
 #include "vm/replica/vm_sums.h"
@@ -36,13 +37,17 @@ void vm_session_pack_mark(const struct vm_instance *instance, char mark[static V
     if (record)
         (void)crypto_generichash_update(&state, (const uint8_t *)record, strlen(record));
     free(record);
-    for (uint32_t i = 0; i < VM_PACK_NEEDED; i++) {
-        char path[OS_PATH_MAX];
-        struct stat about = {0};
-        if (!os_path_join(path, sizeof(path), instance->directory, vm_pack_needed[i]))
-            (void)stat(path, &about);
-        int64_t stamp[] = {(int64_t)about.st_ino, about.st_mtim.tv_sec, about.st_mtim.tv_nsec};
-        (void)crypto_generichash_update(&state, (const uint8_t *)stamp, sizeof(stamp));
+    char path[OS_PATH_MAX];
+    struct stat seed = {0};
+    if (!os_path_join(path, sizeof(path), instance->directory, "seed.img"))
+        (void)stat(path, &seed);
+    int64_t seed_stamp[] = {(int64_t)seed.st_ino, seed.st_mtim.tv_sec, seed.st_mtim.tv_nsec};
+    (void)crypto_generichash_update(&state, (const uint8_t *)seed_stamp, sizeof(seed_stamp));
+    for (enum vm_small small = 0; small < VM_SMALLS; small++) {
+        uint64_t stamp = vm_small_wanted(small, &instance->vm.record.config.demand)
+                             ? vm_small_stamp(instance->directory, small)
+                             : 0;
+        (void)crypto_generichash_update(&state, (const uint8_t *)&stamp, sizeof(stamp));
     }
     (void)crypto_generichash_final(&state, hash, sizeof(hash));
     (void)sodium_bin2hex(mark, VM_TRACK_PACK_MARK, hash, sizeof(hash));

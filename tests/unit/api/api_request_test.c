@@ -545,7 +545,7 @@ Test(golden, nodes)
         "],\"memory_free_bytes\":5368709120,\"memory_available_bytes\":6442450944,\"memory_"
         "reserved_bytes\":1073741824,\"disk_free_bytes\":53687091200,\"vcpus_reserved\":1,\"load_"
         "per_mille\":250,\"vm_count\":1,\"power\":\"mains\",\"lid_closed\":false,\"throttled\":"
-        "false,\"disk_failed\":false,\"ovmf\":false,\"labels\":{\"room\":\"attic\"}},\n{\"id\":"
+        "false,\"disk_failed\":false,\"ovmf\":false,\"swtpm\":false,\"labels\":{\"room\":\"attic\"}},\n{\"id\":"
         "\"0200000000000000000000000000000000000000000000000000000000000000\",\"name\":\"n2\","
         "\"fingerprint\":\"0200-0000-0000-0000\",\"state\":\"suspect\",\"state_detail\":\"daemon "
         "gone, machine "

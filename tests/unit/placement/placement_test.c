@@ -81,6 +81,8 @@ static void spoil_request(enum placement_reason reason, struct ppn_demand *deman
         request->features_required = PPN_FEATURE_ROOT_LOGIN;
     if (reason == PLACEMENT_OVMF)
         demand->firmware = PPN_FIRMWARE_UEFI;
+    if (reason == PLACEMENT_SWTPM)
+        demand->tpm = true;
     if (reason == PLACEMENT_CPUS)
         demand->vcpus = 9;
     if (reason == PLACEMENT_MEMORY_TOTAL)

@@ -129,7 +129,7 @@ Test(snapshot, tags_keep_everything_and_each_is_needed)
 Test(pieces, a_path_names_one_piece)
 {
     for (unsigned round = 0; round < ROUNDS; round++) {
-        uint32_t number = round == 0 ? RESTIC_UEFI_PIECE : (uint32_t)(draw() % RESTIC_PIECES_MAX),
+        uint32_t number = round < VM_SMALLS ? RESTIC_SMALL_PIECE + round : (uint32_t)(draw() % RESTIC_PIECES_MAX),
                  again;
         char path[RESTIC_PIECE_PATH];
         struct vm_sum sum, read;
@@ -153,7 +153,7 @@ Test(pieces, sums_are_as_the_format_says)
     uint32_t count;
     restic_piece_path(1025, &sum, path);
     cr_assert_str_eq(path, "disk/1/1025.cf4ab791c62b8d2b2109c90275287816");
-    restic_pieces_set(pieces, RESTIC_UEFI_PIECE, &sum);
+    restic_pieces_set(pieces, RESTIC_SMALL_PIECE, &sum);
     restic_pieces_set(pieces, 1025, &sum);
     restic_pieces_set(pieces, 2000, &sum);
     restic_pieces_cut(pieces, 2000);

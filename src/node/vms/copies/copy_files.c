@@ -13,16 +13,17 @@
 #include "os/os_delete.h"
 #include "os/os_sha256.h"
 #include "os/os_sparse.h"
-#include "vm/qemu/vm_uefi.h"
+#include "vm/disk/vm_small_file.h"
+#include "vm/disk/vm_snapshots.h"
 
 enum { TURN_BYTES = 1024 * 1024 };
-_Static_assert((int)VM_MANIFEST_UEFI_BYTES == (int)VM_UEFI_VARS_BYTES, "else the format changes");
 
 struct files {
     struct node_job job;
     node_files_fn *done;
     void *context;
-    char directory[OS_PATH_MAX], variables[OS_PATH_MAX];
+    char directory[OS_PATH_MAX];
+    struct node_files_source source;
     bool checks;
     struct vm_manifest expected, found;
     enum vm_manifest_file file;
@@ -100,14 +101,17 @@ struct node_job *node_files_flush(const struct node_files_request *request)
     return start(request, make(request, flush));
 }
 
-static enum ppn_error copy_variables(struct files *files, struct ppn_failure *failure)
+static enum ppn_error copy_small(struct files *files, enum vm_small small,
+                                 struct ppn_failure *failure)
 {
-    char path[OS_PATH_MAX];
+    char path[OS_PATH_MAX], kept[VM_SNAPSHOT_TAG];
     uint8_t *bytes = NULL;
     size_t size = 0;
-    enum ppn_error error = os_path_join(path, sizeof(path), files->directory, VM_UEFI_VARS);
+    vm_snapshot_small_file(&files->source.snapshot, small, kept);
+    enum ppn_error error =
+        os_path_join(path, sizeof(path), files->directory, vm_small_kind(small)->name);
     if (error == PPN_OK)
-        error = os_file_read(files->variables, VM_UEFI_VARS_BYTES, &bytes, &size, failure);
+        error = vm_small_read_copy(files->source.directory, small, kept, &bytes, &size, failure);
     if (error == PPN_OK)
         error = os_file_replace(path, ppn_slice(bytes, size), 0600, failure);
     free(bytes);
@@ -118,18 +122,19 @@ static bool finish(struct node_job *job)
 {
     struct files *files = (struct files *)job;
     (void)flush(job);
-    if (job->failure.code == PPN_OK && os_file_exists(files->variables))
-        job->failure.code = copy_variables(files, &job->failure);
+    for (enum vm_small small = 0; job->failure.code == PPN_OK && small < VM_SMALLS; small++)
+        if (vm_small_wanted(small, &files->source.demand))
+            job->failure.code = copy_small(files, small, &job->failure);
     if (job->failure.code == PPN_OK)
         job->failure.code = os_directory_sync(files->directory, &job->failure);
     return false;
 }
 
-struct node_job *node_files_finish(const struct node_files_request *request, const char *variables)
+struct node_job *node_files_finish(const struct node_files_request *request, const struct node_files_source *source)
 {
     struct files *files = make(request, finish);
     if (files != NULL)
-        (void)ppn_text_copy(files->variables, sizeof(files->variables), variables);
+        files->source = *source;
     return start(request, files);
 }
 
@@ -165,7 +170,7 @@ static enum ppn_error check_file(struct files *files, struct ppn_failure *failur
     return file == VM_MANIFEST_DISK ? check_disk(files, failure) : PPN_OK;
 }
 
-/* False also if there is no such file, which is no failure for the UEFI variables. */
+/* False also if there is no such file, which is no failure for a small one. */
 static bool begin_sum(struct files *files)
 {
     struct ppn_failure failure;
@@ -188,7 +193,7 @@ static bool sum(struct node_job *job)
 {
     struct files *files = (struct files *)job;
     if (files->fd < 0 && !begin_sum(files))
-        return false;
+        return job->failure.code == PPN_OK && ++files->file < VM_MANIFEST_FILES;
     uint64_t at = files->sha.size_bytes, left = files->found.sizes[files->file] - at;
     size_t size = left < TURN_BYTES ? (size_t)left : TURN_BYTES;
     int number = os_sparse_read(files->fd, at, files->bytes, size);

@@ -4,6 +4,7 @@
 /* The jobs that go through all files of a copy. */
 
 #include "node/vms/copies/copy_job.h"
+#include "os/os_file.h"
 #include "vm/json/vm_manifest.h"
 
 /* Comes once, and the job is freed then. `found` has the sizes and hashes, after node_files_sum. */
@@ -19,8 +20,14 @@ struct node_files_request {
 
 /* Each returns NULL if it is out of memory. */
 
-/* Copies the UEFI variables from `variables` if that file exists, and makes all files durable. */
-struct node_job *node_files_finish(const struct node_files_request *request, const char *variables);
+/* Copies the small files that such a VM has from its snapshot, and makes all files durable. */
+struct node_files_source {
+    char directory[OS_PATH_MAX];
+    struct ppn_request_id snapshot;
+    struct ppn_demand demand;
+};
+struct node_job *node_files_finish(const struct node_files_request *request,
+                                   const struct node_files_source *source);
 /* Measures and hashes the files. With `expected` they must be those of that manifest, and the disk
  * must be a whole qcow2 that needs no other file. */
 struct node_job *node_files_sum(const struct node_files_request *request,

@@ -31,9 +31,11 @@ static const struct ppn_field order_rows[] = {
     {ORDER(isolation, "isolation", WORD), .max = PPN_ISOLATION_TDX, .words = ppn_isolation_words},
     {ORDER(manifest.no_cloud_init, "no_cloud_init", BOOL)},
     {ORDER(manifest.sizes[VM_MANIFEST_DISK], "disk_size", SIZE), .max = INT64_MAX},
-    {ORDER(manifest.sizes[VM_MANIFEST_UEFI], "uefi_size", SIZE), .max = INT64_MAX},
+    {ORDER(manifest.sizes[VM_MANIFEST_SMALL + VM_SMALL_UEFI], "uefi_size", SIZE), .max = INT64_MAX},
+    {ORDER(manifest.sizes[VM_MANIFEST_SMALL + VM_SMALL_TPM], "tpm_size", SIZE), .max = INT64_MAX},
     {ORDER(manifest.hashes[VM_MANIFEST_DISK], "disk_sha256", BYTES)},
-    {ORDER(manifest.hashes[VM_MANIFEST_UEFI], "uefi_sha256", BYTES)},
+    {ORDER(manifest.hashes[VM_MANIFEST_SMALL + VM_SMALL_UEFI], "uefi_sha256", BYTES)},
+    {ORDER(manifest.hashes[VM_MANIFEST_SMALL + VM_SMALL_TPM], "tpm_sha256", BYTES)},
 };
 static const struct ppn_fields order_fields = {order_rows,
                                                sizeof(order_rows) / sizeof(order_rows[0])};

@@ -31,7 +31,8 @@ struct node_source {
     struct os_timer watch, tidy;
     uint32_t tidy_tries;
     int output;
-    char directory[OS_PATH_MAX], variables[OS_PATH_MAX];
+    char directory[OS_PATH_MAX];
+    struct node_files_source smalls;
 };
 
 static void stop_copying(struct node_source *source)
@@ -142,7 +143,7 @@ static void on_converted(void *context, int exit_code, struct ppn_slice out,
     source->img = NULL;
     stop_copying(source);
     if (failure == NULL)
-        source->job = node_files_finish(&request, source->variables);
+        source->job = node_files_finish(&request, &source->smalls);
     if (source->job == NULL)
         end(source, failure != NULL ? failure : &no_memory);
 }
@@ -194,7 +195,6 @@ static enum ppn_error find_snapshot(struct node_source *source, char tag[static 
                                     struct ppn_failure *failure)
 {
     static struct vm_snapshots list;
-    char name[VM_SNAPSHOT_TAG];
     enum ppn_error error =
         vm_host_snapshots(source->parts->host, node_task_vm(source->task), &list, failure);
     if (error != PPN_OK)
@@ -205,9 +205,8 @@ static enum ppn_error find_snapshot(struct node_source *source, char tag[static 
     if (found == NULL || found->state != VM_SNAPSHOT_READY)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the snapshot is gone; try again");
     vm_snapshot_tag(found, tag);
-    vm_snapshot_uefi_file(found, name);
-    if (os_path_join(source->variables, OS_PATH_MAX, vm_hold_directory(source->hold), name))
-        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the VM's folder is too long");
+    source->smalls.snapshot = found->id;
+    (void)ppn_text_copy(source->smalls.directory, OS_PATH_MAX, vm_hold_directory(source->hold));
     return PPN_OK;
 }
 
@@ -221,6 +220,7 @@ static enum ppn_error convert(struct node_source *source, const char *tag,
     if (record == NULL || os_path_join(disk, sizeof(disk), vm_hold_directory(source->hold), file) ||
         os_path_join(output, sizeof(output), source->directory, file))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
+    source->smalls.demand = record->config.demand;
     if (!vm_standalone(record) && !vm_hold_image(source->hold, &image))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM's base image is missing");
     if (!os_file_exists(output) && !has_room(source, expected_bytes(source, record)))

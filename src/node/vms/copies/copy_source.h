@@ -21,7 +21,7 @@ enum ppn_error node_source_open(const struct node_move_parts *parts, struct node
 void node_source_close(struct node_source *source);
 
 void node_source_snapshot(struct node_source *source);
-/* Writes the disk and the UEFI variables into this folder, durably. */
+/* Writes the disk and the small files into this folder, durably. */
 void node_source_copy(struct node_source *source, const char *directory);
 /* It never fails: what it cannot remove, it names in a note. */
 void node_source_tidy(struct node_source *source);

@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The program that is a VM's TPM, from Debian's package swtpm. */
+
+#define PPN_SWTPM         "/usr/bin/swtpm"
+#define PPN_SWTPM_INSTALL "sudo apt install swtpm"

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The small files of a VM: what a guest stores outside its disk. They go wherever the disk goes, and
+ * snapshots, packs, exports and backups all take their names and rules from this table. Pure;
+ * vm/disk/vm_small_file.h reads them. */
+
+#include "base/slice.h"
+#include "base/vm.h"
+
+#define VM_UEFI_VARS   "uefi-vars.fd"
+#define VM_TPM_STATE   "tpm.state"
+#define VM_TPM_FOLDER  "tpm"
+#define VM_TPM_WORKING VM_TPM_FOLDER "/tpm2-00.permall"
+
+enum {
+    VM_UEFI_VARS_BYTES = 528 * 1024,
+    VM_TPM_STATE_MAX = 256 * 1024 /* libtpms has 173 KiB of permanent memory */
+};
+
+/* Exports and backups store the files in this order: a new one goes to the end. */
+enum vm_small { VM_SMALL_UEFI, VM_SMALL_TPM, VM_SMALLS };
+
+struct vm_small_kind {
+    const char *name;    /* in the VM's folder, a pack and an export */
+    const char *working; /* where a start moves it to, or NULL; a file at `name` is always newer */
+    const char *suffix;  /* of a snapshot's copy */
+    const char *piece;   /* in a backup */
+    const char *what;    /* for people */
+    size_t bytes_max;
+};
+
+const struct vm_small_kind *vm_small_kind(enum vm_small small);
+/* VM_SMALLS: none has this name. */
+enum vm_small vm_small_named(const char *name);
+/* Whether such a VM has this file. */
+bool vm_small_wanted(enum vm_small small, const struct ppn_demand *demand);
+
+/* The size of the file that these bytes begin with; 0 if they hold no whole one. */
+size_t vm_small_size(enum vm_small small, struct ppn_slice bytes);
+bool vm_small_whole(enum vm_small small, struct ppn_slice bytes);

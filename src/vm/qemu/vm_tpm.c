@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: ISC
+#include "vm/qemu/vm_tpm.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/swtpm.h"
+#include "os/os_file.h"
+#include "vm/disk/vm_small_file.h"
+#include "vm/qemu/vm_words.h"
+
+/* swtpm's messages. It holds a lock on the file for its whole life. */
+#define LOG "tpm.log"
+
+#define SWTPM PPN_SWTPM, "socket", "--tpm2", "--tpmstate=dir=" VM_TPM_FOLDER ",mode=0600"
+enum { FD_SOCKET = 3, FD_LIFELINE = 4 };
+
+static enum ppn_error failed(const char *directory, const char *name, struct ppn_failure *failure)
+{
+    return ppn_fail(failure, os_errno(errno), "%s/%s: %s", directory, name, strerror(errno));
+}
+
+static enum ppn_error check_program(struct ppn_failure *failure)
+{
+    if (access(PPN_SWTPM, X_OK) == 0)
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
+                    "its machine lacks swtpm; run there: " PPN_SWTPM_INSTALL);
+}
+
+static enum ppn_error copy_state(const char *directory, const char *name,
+                                 struct ppn_failure *failure)
+{
+    char path[OS_PATH_MAX];
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    enum ppn_error error = os_path_join(path, sizeof(path), directory, name);
+    if (!error)
+        error = vm_small_read(directory, VM_SMALL_TPM, &bytes, &size, failure);
+    if (!error)
+        error = os_file_replace(path, ppn_slice(bytes, size), 0600, failure);
+    free(bytes);
+    return error;
+}
+
+/* ---- a new TPM ---- */
+
+/* swtpm makes a TPM, finds that its client has gone, and ends. */
+static enum ppn_error manufacture(const char *directory, struct ppn_failure *failure)
+{
+    static const char *const argv[] = {SWTPM, "--flags=not-need-init", "--terminate", "--fd=3",
+                                       NULL};
+    struct os_child_result result;
+    int pair[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
+        return failed(directory, VM_TPM_FOLDER, failure);
+    close(pair[1]);
+    struct os_child_config config = {.argv = argv,
+                                     .directory = directory,
+                                     .fds = {{pair[0], FD_SOCKET}},
+                                     .fd_count = 1,
+                                     .no_new_privileges = true,
+                                     .ends_with_us = true};
+    enum ppn_error error = os_child_run_sync(&config, &result, failure);
+    close(pair[0]);
+    if (error)
+        return error;
+    if (!os_child_ok(&result))
+        error = vm_words_fail(failure, PPN_ERROR_IO, "swtpm",
+                              result.err.size > 0 ? (const char *)result.err.data : result.text);
+    os_child_result_free(&result);
+    return error;
+}
+
+enum ppn_error vm_tpm_create(const char *directory, struct ppn_failure *failure)
+{
+    char folder[OS_PATH_MAX];
+    enum ppn_error error = check_program(failure);
+    if (!error)
+        error = os_path_join(folder, sizeof(folder), directory, VM_TPM_FOLDER);
+    if (!error)
+        error = os_directory_make(folder, 0700, failure);
+    if (!error)
+        error = manufacture(directory, failure);
+    return error ? error : copy_state(directory, VM_TPM_STATE, failure);
+}
+
+/* ---- starting ---- */
+
+/* The last good state may be older than the disk, so a person makes that choice. */
+static enum ppn_error check_state(const char *directory, struct ppn_failure *failure)
+{
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    enum ppn_error error = vm_small_read(directory, VM_SMALL_TPM, &bytes, &size, failure);
+    bool lost = error == PPN_ERROR_NOT_FOUND || error == PPN_ERROR_CORRUPT;
+    if (lost && !vm_small_read_copy(directory, VM_SMALL_TPM, VM_TPM_LAST, &bytes, &size, NULL))
+        (void)ppn_fail(failure, error,
+                       "its TPM state is %s; for the last good one, copy " VM_TPM_LAST
+                       " to " VM_TPM_STATE " in its folder",
+                       error == PPN_ERROR_CORRUPT ? "damaged" : "missing");
+    free(bytes);
+    return error;
+}
+
+static bool give(int at, const char *name, const struct os_child_config *qemu)
+{
+    return !qemu->set_user || fchownat(at, name, qemu->uid, qemu->gid, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/* What a killed swtpm may have left would make the next one go on in the middle of a boot. */
+static enum ppn_error prepare_folder(int at, const struct os_child_config *qemu,
+                                     struct ppn_failure *failure)
+{
+    static const char *const left[] = {VM_TPM_FOLDER "/tpm2-00.volatilestate",
+                                       VM_TPM_FOLDER "/TMP2-00.permall", VM_TPM_FOLDER "/.lock",
+                                       LOG};
+    if (mkdirat(at, VM_TPM_FOLDER, 0700) != 0 && errno != EEXIST)
+        return failed(qemu->directory, VM_TPM_FOLDER, failure);
+    for (size_t i = 0; i < sizeof(left) / sizeof(left[0]); i++)
+        if (unlinkat(at, left[i], 0) != 0 && errno != ENOENT)
+            return failed(qemu->directory, left[i], failure);
+    if ((renameat(at, VM_TPM_STATE, at, VM_TPM_WORKING) != 0 && errno != ENOENT) ||
+        !give(at, VM_TPM_WORKING, qemu) || !give(at, VM_TPM_FOLDER, qemu))
+        return failed(qemu->directory, VM_TPM_WORKING, failure);
+    return PPN_OK;
+}
+
+/* Everything that is open only until swtpm has its own copies. */
+struct handles {
+    int directory, log, socket, lifeline;
+};
+
+static enum ppn_error open_handles(const struct os_child_config *qemu, struct handles *h,
+                                   struct vm_tpm_ends *ends, struct ppn_failure *failure)
+{
+    int pair[2];
+    h->directory = open(qemu->directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (h->directory < 0)
+        return failed(qemu->directory, "", failure);
+    enum ppn_error error = prepare_folder(h->directory, qemu, failure);
+    if (error)
+        return error;
+    h->log = openat(h->directory, LOG, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0600);
+    if (h->log < 0 || flock(h->log, LOCK_EX | LOCK_NB) != 0 ||
+        socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
+        return failed(qemu->directory, LOG, failure);
+    h->socket = pair[0];
+    ends->control = pair[1];
+    if (pipe2(pair, O_CLOEXEC) != 0)
+        return failed(qemu->directory, LOG, failure);
+    h->lifeline = pair[0];
+    ends->lifeline = pair[1];
+    return PPN_OK;
+}
+
+/* swtpm 0.7 stays for ever if QEMU ends before it has said a word. So the kernel is told to kill it
+ * when the last writer of this pipe has gone. */
+static bool tie(int lifeline, pid_t pid)
+{
+    return fcntl(lifeline, F_SETOWN, pid) == 0 && fcntl(lifeline, F_SETSIG, SIGKILL) == 0 &&
+           fcntl(lifeline, F_SETFL, O_ASYNC) == 0;
+}
+
+static enum ppn_error spawn(struct os_loop *loop, const struct os_child_config *qemu,
+                            const struct handles *h, struct ppn_failure *failure)
+{
+    static const char *const argv[] = {SWTPM, "--terminate", "--ctrl=type=unixio,clientfd=3", NULL};
+    struct os_child *child = NULL;
+    struct os_child_config config = *qemu;
+    config.argv = argv;
+    config.output = OS_CHILD_FD;
+    config.output_fd = h->log;
+    config.group_count = 0;
+    config.fds[0] = (struct os_child_fd){h->socket, FD_SOCKET};
+    config.fds[1] = (struct os_child_fd){h->lifeline, FD_LIFELINE};
+    config.fd_count = 2;
+    enum ppn_error error = os_child_spawn(loop, &config, NULL, NULL, &child, failure);
+    if (error)
+        return error;
+    if (tie(h->lifeline, os_child_pid(child))) {
+        os_child_abandon(child);
+        return PPN_OK;
+    }
+    error = failed(qemu->directory, LOG, failure);
+    os_child_kill(child);
+    return error;
+}
+
+enum ppn_error vm_tpm_start(struct os_loop *loop, const struct os_child_config *qemu,
+                            struct vm_tpm_ends *ends, struct ppn_failure *failure)
+{
+    struct handles h = {-1, -1, -1, -1};
+    enum ppn_error error = check_program(failure);
+    if (!error)
+        error = check_state(qemu->directory, failure);
+    if (!error)
+        error = open_handles(qemu, &h, ends, failure);
+    if (!error)
+        error = spawn(loop, qemu, &h, failure);
+    const int fds[] = {h.directory, h.log, h.socket, h.lifeline};
+    for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
+        if (fds[i] >= 0)
+            close(fds[i]);
+    return error;
+}
+
+bool vm_tpm_alive(const char *directory)
+{
+    int fd = -1;
+    if (os_file_open_beneath(directory, LOG, O_RDONLY, 0, &fd, NULL))
+        return false;
+    bool alive = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    close(fd);
+    return alive;
+}
+
+enum ppn_error vm_tpm_keep(const char *directory, struct ppn_failure *failure)
+{
+    static const char *const synced[] = {VM_TPM_WORKING, VM_TPM_FOLDER};
+    for (size_t i = 0; i < sizeof(synced) / sizeof(synced[0]); i++) {
+        int fd = -1;
+        if (os_file_open_beneath(directory, synced[i], O_RDONLY | O_NONBLOCK, 0, &fd, NULL))
+            continue;
+        (void)fsync(fd); /* the copy below is what a failure leaves */
+        close(fd);
+    }
+    return copy_state(directory, VM_TPM_LAST, failure);
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The TPM 2.0 of a VM: one swtpm beside each QEMU (docs/internals/tpm.md).
+ *
+ *   create --> tpm.state --start--> tpm/tpm2-00.permall, which swtpm replaces by rename
+ *                  ^                          |
+ *                  +-- revert, arrival        +-- keep --> tpm.last
+ *
+ * Invariants:
+ * - Only `create` makes a new TPM. swtpm would do so whenever it finds no state, so it is never
+ *   started without a whole one.
+ * - swtpm listens nowhere: it has one end of a socket pair, and QEMU the other.
+ * - swtpm does not outlive QEMU, and needs no ppn-node.
+ *
+ *   what fails         then
+ *   ppn-node           nothing
+ *   QEMU               the kernel kills swtpm; the state has every command that was answered
+ *   swtpm              the guest runs on without a TPM, and the VM's reason says so
+ *   the power          swtpm does not sync, so the last seconds may be lost. If the file system
+ *                      tears the file, the VM does not start, and names tpm.last
+ *   the disk is full   the guest's command fails, and the old state stays */
+
+#include "os/os_child.h"
+
+#define VM_TPM_LAST "tpm.last"
+
+/* Makes the state of a new TPM, durably. In a worker thread. */
+enum ppn_error vm_tpm_create(const char *directory, struct ppn_failure *failure) PPN_CHECK;
+
+/* What QEMU must inherit, and the caller must close. swtpm lives as long as `lifeline` is open
+ * anywhere. */
+struct vm_tpm_ends {
+    int control, lifeline;
+};
+/* Starts swtpm with the user and the control group that `qemu` has, in whose directory the state is.
+ * The caller holds the VM's lock. */
+enum ppn_error vm_tpm_start(struct os_loop *loop, const struct os_child_config *qemu,
+                            struct vm_tpm_ends *ends, struct ppn_failure *failure) PPN_CHECK;
+bool vm_tpm_alive(const char *directory);
+
+/* Brings the state to the disk, and copies it to VM_TPM_LAST if it is whole. In a worker thread. */
+enum ppn_error vm_tpm_keep(const char *directory, struct ppn_failure *failure) PPN_CHECK;
