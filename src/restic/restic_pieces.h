@@ -22,7 +22,7 @@
 enum {
     RESTIC_PIECE_BITS = 20,
     RESTIC_PIECE_BYTES = 1 << RESTIC_PIECE_BITS,
-    RESTIC_PIECES_MAX = 4 * 1024 * 1024,   /* the largest disk */
+    RESTIC_PIECES_MAX = 4 * 1024 * 1024,    /* the largest disk */
     RESTIC_SMALL_PIECE = RESTIC_PIECES_MAX, /* the number of the first small file */
     RESTIC_PIECES_END = RESTIC_SMALL_PIECE + VM_SMALLS,
     RESTIC_PIECE_PATH = 64

@@ -269,7 +269,7 @@ static bool read_place(const struct node_call *call, uint8_t asked[static NODE_S
         (text != NULL && (end == text || *end != '\0'))) {
         api_reply_error(call->request, PPN_ERROR_INVALID,
                         "the file is disk.qcow2, " VM_UEFI_VARS " or " VM_TPM_STATE
-", and the offset a number of bytes");
+                        ", and the offset a number of bytes");
         return false;
     }
     node_spool_request(api_request_method(call->request) == API_PUT, file, (uint64_t)offset, asked);

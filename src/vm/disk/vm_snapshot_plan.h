@@ -53,7 +53,11 @@ enum vm_snapshot_action {
     VM_SNAPSHOT_DO_GROW /* to the size that the VM has now */
 };
 
-enum vm_snapshot_smalls { VM_SNAPSHOT_SMALLS_STAYS, VM_SNAPSHOT_SMALLS_SAVE, VM_SNAPSHOT_SMALLS_RESTORE };
+enum vm_snapshot_smalls {
+    VM_SNAPSHOT_SMALLS_STAYS,
+    VM_SNAPSHOT_SMALLS_SAVE,
+    VM_SNAPSHOT_SMALLS_RESTORE
+};
 
 /* As they are when the next action is asked for. The guest runs or is off, nothing between. */
 struct vm_snapshot_facts {

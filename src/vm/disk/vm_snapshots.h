@@ -103,6 +103,6 @@ enum ppn_error vm_snapshots_write(const char *directory, const struct vm_snapsho
 /* Copies the VM's small files for the snapshot, or back. It skips those that are missing or
  * damaged, so that a revert can cure them. Durable with the next vm_snapshots_write. In a worker thread. */
 enum ppn_error vm_snapshot_copy_smalls(const char *directory, const struct vm_snapshot *snapshot,
-                                     bool back, struct ppn_failure *failure) PPN_CHECK;
+                                       bool back, struct ppn_failure *failure) PPN_CHECK;
 /* What disk.qcow2 takes of the node's disk; 0 if it is missing. */
 uint64_t vm_snapshots_disk_used(const char *directory);

@@ -106,8 +106,8 @@ static void write_work(void *context)
 {
     struct write_job *job = context;
     if (job->smalls != VM_SNAPSHOT_SMALLS_STAYS &&
-        vm_snapshot_copy_smalls(job->directory, &job->subject, job->smalls == VM_SNAPSHOT_SMALLS_RESTORE,
-                              &job->failure))
+        vm_snapshot_copy_smalls(job->directory, &job->subject,
+                                job->smalls == VM_SNAPSHOT_SMALLS_RESTORE, &job->failure))
         return;
     job->list.held_bytes = job->list.count > 0 ? vm_snapshots_disk_used(job->directory) : 0;
     struct ppn_failure failure;

@@ -13,8 +13,9 @@ enum { TABLES_SHARE = 64, TABLES_MIN_BYTES = 16 * 1024 * 1024 };
 
 const char *vm_manifest_file_name(enum vm_manifest_file file)
 {
-    return file == VM_MANIFEST_DISK ? "disk.qcow2"
- : vm_small_kind((enum vm_small)(file - VM_MANIFEST_SMALL))->name;
+    return file == VM_MANIFEST_DISK
+               ? "disk.qcow2"
+               : vm_small_kind((enum vm_small)(file - VM_MANIFEST_SMALL))->name;
 }
 
 enum vm_manifest_file vm_manifest_file_named(const char *name)

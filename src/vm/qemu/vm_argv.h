@@ -31,7 +31,7 @@ enum {
     VM_FD_CD = 14,   /* of the first drive; that of the second follows */
     VM_FD_TPM = 20,
     VM_FD_TPM_LIFELINE = 21, /* QEMU only keeps it open (vm_tpm.h) */
-    VM_FD_VHOST = 11 /* of the first card; that of the second follows */
+    VM_FD_VHOST = 11         /* of the first card; that of the second follows */
 };
 
 /* The guest writes its readiness line into this port; QEMU keeps it until QMP reads it. */

@@ -143,8 +143,9 @@ static enum ppn_error check_pack_hash(struct vm_work *work)
     const struct vm_replica_job *job = job_of(work);
     if (ppn_hash_equal(&job->pack_hash, &job->facts.pack_hash))
         return PPN_OK;
-    return ppn_fail(&work->failure, PPN_ERROR_CORRUPT,
-                    "the VM's record, seed, UEFI variables or TPM state differ from their checksum");
+    return ppn_fail(
+        &work->failure, PPN_ERROR_CORRUPT,
+        "the VM's record, seed, UEFI variables or TPM state differ from their checksum");
 }
 
 enum ppn_error vm_replica_work_read_pack(struct vm_work *work)

@@ -129,7 +129,8 @@ Test(snapshot, tags_keep_everything_and_each_is_needed)
 Test(pieces, a_path_names_one_piece)
 {
     for (unsigned round = 0; round < ROUNDS; round++) {
-        uint32_t number = round < VM_SMALLS ? RESTIC_SMALL_PIECE + round : (uint32_t)(draw() % RESTIC_PIECES_MAX),
+        uint32_t number = round < VM_SMALLS ? RESTIC_SMALL_PIECE + round
+                                            : (uint32_t)(draw() % RESTIC_PIECES_MAX),
                  again;
         char path[RESTIC_PIECE_PATH];
         struct vm_sum sum, read;

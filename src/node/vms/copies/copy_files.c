@@ -130,7 +130,8 @@ static bool finish(struct node_job *job)
     return false;
 }
 
-struct node_job *node_files_finish(const struct node_files_request *request, const struct node_files_source *source)
+struct node_job *node_files_finish(const struct node_files_request *request,
+                                   const struct node_files_source *source)
 {
     struct files *files = make(request, finish);
     if (files != NULL)
