@@ -15,7 +15,7 @@ struct row {
 #define OPERATE WEB_RIGHT_OPERATE
 #define OWNER   WEB_RIGHT_OWNER
 
-/* Every route of openapi.yaml stands here; unit_web_routes checks that. The first match counts. */
+/* Every route of openapi.yaml stands here; unit_web checks that. The first match counts. */
 static const struct row api[] = {
     {"GET", "/v1/alerts", LOOK},
     {"GET", "/v1/backup-places", LOOK},

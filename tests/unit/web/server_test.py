@@ -1,0 +1,355 @@
+#!/usr/bin/env python3
+"""server_test.py PPN: the real ppn-web between a plain HTTP client and a small server in place of ppn-node.
+
+Addresses of the loopback stand for devices. tests/e2e/web runs a browser, the daemon and a tunnel."""
+
+import gzip
+import hashlib
+import http.client
+import http.server
+import json
+import os
+import pathlib
+import shutil
+import socket
+import socketserver
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import unittest
+from collections.abc import Callable
+from typing import Any
+
+PPN = pathlib.Path(sys.argv.pop(1)).resolve()
+WAIT_S = 60
+BLOCK = bytes(range(256)) * 256
+FLOOD_MAX = 256 << 20
+BUFFERED_MAX = 32 << 20  # the kernel's buffers on the way hold several MB
+NOBODY = 65534
+
+
+def until(condition: Callable[[], object]) -> None:
+    end = time.monotonic() + WAIT_S
+    while not condition():
+        assert time.monotonic() < end, "it did not happen in time"
+        time.sleep(0.01)
+
+
+def flood(connection: socket.socket, block: bytes) -> int:
+    """Sends until the other side takes no more, and returns how much that was."""
+    connection.settimeout(0.2)
+    sent = 0
+    try:
+        while sent < FLOOD_MAX:
+            sent += connection.send(block[sent % len(block):])
+    except TimeoutError:
+        pass
+    connection.settimeout(WAIT_S)
+    return sent
+
+
+class Daemon(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    seen: list[tuple[str, dict[str, str]]] = []
+    flooded: list[int] = []
+    ended: list[str] = []
+    go_on = threading.Event()
+
+    def log_message(self, format: str, *args: object) -> None:
+        pass
+
+    def whole(self, status: int, value: object, kind: str = "application/json") -> None:
+        body = json.dumps(value).encode() + b"\n"
+        self.wfile.write(f"HTTP/1.1 {status} X\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n".encode())
+        self.wfile.write(body)
+
+    def do_GET(self) -> None:
+        self.seen.append((self.path, dict(self.headers)))
+        if "/missing/" in self.path:
+            return self.whole(404, {"error": {"message": "ä" * 100}})
+        if self.path == "/v1/status":
+            return self.whole(200, {"name": "ant"}, "text/html")
+        self.close_connection = True
+        self.wfile.write(b"HTTP/1.1 101 X\r\n\r\n" if "Upgrade" in self.headers else b"HTTP/1.1 200 X\r\n\r\n")
+        if "/loud/" in self.path:
+            return self.flooded.append(flood(self.connection, BLOCK))
+        if "/deaf/" in self.path:
+            self.go_on.wait(WAIT_S)
+            return None
+        self.wfile.write(b"hello")
+        while data := self.connection.recv(len(BLOCK)):
+            self.wfile.write(data)
+        return self.ended.append(self.path)
+
+    def do_PUT(self) -> None:
+        self.seen.append((self.path, dict(self.headers)))
+        if "deaf" in self.path:
+            self.close_connection = self.go_on.wait(WAIT_S)
+            return
+        if "Expect" in self.headers or "refused" not in self.path:
+            digest = hashlib.sha256(self.rfile.read(int(self.headers["Content-Length"]))).hexdigest()
+            return self.whole(200, {"image": {"sha256": digest}})
+        self.whole(409, {"error": {"code": "exists"}})
+        self.close_connection = True
+
+
+class Client:
+    def __init__(self, port: int, host: str, source: str = "127.0.0.1") -> None:
+        self.port, self.source = port, source
+        self.headers = {"Host": host, "Origin": f"http://{host}"}
+
+    def ask(self, method: str, path: str, body: bytes | None = None, **headers: str) -> http.client.HTTPResponse:
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, WAIT_S, (self.source, 0))
+        more = {key.replace("_", "-"): value for key, value in headers.items()}
+        connection.request(method, path, body, {"Connection": "close"} | self.headers | more)
+        return connection.getresponse()
+
+    def status(self, method: str, path: str, body: bytes | None = None, **headers: str) -> int:
+        with self.ask(method, path, body, **headers) as answer:
+            return answer.status
+
+    def last(self, method: str, path: str, body: bytes | None = None) -> Any:
+        return json.loads(self.ask(method, path, body).read().splitlines()[-1])
+
+    def sign_in(self, link: str = "") -> Any:
+        session = self.last("POST", "/web/session", json.dumps({"code": link.partition("=")[2]}).encode())
+        self.headers["Authorization"] = f"Bearer {session.get('token')}"
+        return session
+
+    def raw(self, line: str, headers: dict[str, str]) -> socket.socket:
+        connection = socket.create_connection(("127.0.0.1", self.port), WAIT_S, (self.source, 0))
+        lines = "".join(f"{key}: {value}\r\n" for key, value in (self.headers | headers).items())
+        connection.sendall(f"{line} HTTP/1.1\r\n{lines}\r\n".encode())
+        return connection
+
+    def console(self, vm: str) -> socket.socket:
+        ticket = self.last("POST", "/web/tickets")["ticket"]
+        connection = self.raw(f"GET /web/vms/{vm}/console?ticket={ticket}", {
+            "Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
+            "Sec-WebSocket-Key": "A" * 22 + "=="})
+        head = b""
+        while not head.endswith(b"\r\n\r\n"):
+            head += take(connection, 1)
+        assert head.startswith(b"HTTP/1.1 101"), head
+        return connection
+
+
+def take(connection: socket.socket, size: int) -> bytes:
+    data = b""
+    while len(data) < size:
+        more = connection.recv(size - len(data))
+        if not more:
+            raise EOFError
+        data += more
+    return data
+
+
+def frame(payload: bytes, first: int = 0x82) -> bytes:
+    size = bytes([0x80 | len(payload)]) if len(payload) < 126 else struct.pack(">BQ", 0xff, len(payload))
+    return bytes([first]) + size + bytes(4) + payload
+
+
+def message(connection: socket.socket) -> tuple[int, bytes]:
+    first, size = take(connection, 2)
+    if size >= 126:
+        size = int.from_bytes(take(connection, 2 if size == 126 else 8), "big")
+    return first & 15, take(connection, size)
+
+
+class Case(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder.chmod(0o777)
+        self.socket = self.folder / "ppn.sock"
+        socketserver.ThreadingUnixStreamServer.request_queue_size = 128
+        server = socketserver.ThreadingUnixStreamServer(str(self.socket), Daemon)
+        server.daemon_threads = True
+        self.socket.chmod(0o666)
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        for step in (server.server_close, server.shutdown, Daemon.go_on.set):
+            self.addCleanup(step)
+        for record in (Daemon.seen, Daemon.flooded, Daemon.ended, Daemon.go_on):
+            record.clear()
+        self.environment = {key: value for key, value in os.environ.items() if "SAN_" in key} | {
+            "PPN_SOCKET": str(self.socket), "PPN_WEB_ROOT": str(self.folder / "page"), "TMPDIR": str(self.folder),
+            "PATH": f"{self.folder}:/usr/bin:/bin"}
+
+    def start(self, *argv: object, **options: Any) -> subprocess.Popen[str]:
+        process = subprocess.Popen([str(word) for word in argv], env=self.environment, text=True, **options)
+        self.enterContext(process)
+        self.addCleanup(lambda: self.assertEqual(process.wait(WAIT_S), 0))
+        self.addCleanup(process.terminate)
+        return process
+
+
+class Owner(Case):
+    def visit(self, ppn: pathlib.Path = PPN, **options: Any) -> tuple[Client, str]:
+        self.web = self.start(ppn, "web", "--json", stdin=subprocess.PIPE, stdout=subprocess.PIPE, **options)
+        link = self.link()
+        return Client(link["port"], f"127.0.0.1:{link['port']}"), link["url"]
+
+    def link(self) -> Any:
+        assert self.web.stdout
+        return json.loads(self.web.stdout.readline())
+
+    def signed_in(self) -> Client:
+        client, link = self.visit()
+        self.assertEqual(client.sign_in(link)["node"], "ant")
+        return client
+
+    def test_enter_gives_another_link(self) -> None:
+        client, link = self.visit()
+        self.assertEqual(client.sign_in(link)["right"], "owner")
+        self.assertIn("used already", client.sign_in(link)["error"]["message"])
+        print(file=self.web.stdin, flush=True)
+        self.assertEqual(client.sign_in(self.link()["url"])["right"], "owner")
+
+    @unittest.skipUnless(os.getuid() == 0, "it needs two users")
+    def test_the_link_on_a_command_line_is_of_no_use_to_other_users(self) -> None:
+        for program in ("ppn", "ppn-web"):
+            shutil.copy(PPN.parent / program, self.folder)
+        opened = self.folder / "opened"
+        (self.folder / "xdg-open").write_text(f'#!/bin/sh\necho "$1" >{opened}.new && mv {opened}.new {opened}\n')
+        (self.folder / "xdg-open").chmod(0o755)
+        self.environment["DISPLAY"] = ":0"
+        client, printed = self.visit(self.folder / "ppn", user=NOBODY)
+        until(opened.exists)
+        link = opened.read_text().strip()
+        self.assertNotEqual(link, printed)
+        self.assertIn("error", client.sign_in(link))
+        os.seteuid(NOBODY)
+        try:
+            self.assertEqual(client.sign_in(link)["who"], "nobody")
+        finally:
+            os.seteuid(0)
+        self.assertIn("error", client.sign_in(printed))
+
+    def test_files(self) -> None:
+        (self.folder / "page/assets").mkdir(parents=True)
+        (self.folder / "page/index.html").write_text("page")
+        (self.folder / "page/assets/a.js.gz").write_bytes(gzip.compress(b"script"))
+        (self.folder / "secret.txt").write_text("secret")
+        client, _ = self.visit()
+        page = client.ask("GET", "/")
+        self.assertEqual((page.read(), page.headers["Cache-Control"]), (b"page", "no-cache"))
+        self.assertRegex(page.headers["Content-Security-Policy"], "^default-src 'none'(?!.*unsafe)")
+        self.assertEqual(client.status("GET", "/", If_None_Match=page.headers["ETag"]), 304)
+        script = client.ask("GET", "/assets/a.js", Accept_Encoding="gzip")
+        self.assertEqual((gzip.decompress(script.read()), script.headers["Content-Encoding"]), (b"script", "gzip"))
+        self.assertIn("immutable", script.headers["Cache-Control"])
+        for path in ("/../secret.txt", "/%2e%2e/secret.txt", "/assets/..%2f..%2fsecret.txt", "/" + "a" * 2000):
+            self.assertEqual(client.status("GET", path), 400)
+        self.assertEqual(client.status("GET", "/assets"), 404)
+        self.assertEqual(client.status("GET", "/", Host="example.org"), 403)
+
+    def test_no_header_passes_either_way(self) -> None:
+        client = self.signed_in()
+        with client.ask("GET", "/v1/status", PPN_Actor="device:other", Cookie="a") as answer:
+            self.assertEqual(answer.headers["Content-Type"], "application/octet-stream")
+        self.assertEqual(set(Daemon.seen[-1][1]), {"Host", "Connection", "PPN-Actor", "Content-Length"})
+        self.assertRegex(Daemon.seen[-1][1]["PPN-Actor"], "^web:")
+        self.assertEqual(client.status("POST", "/v1/vms", bytes(300000)), 413)
+        self.socket.unlink()
+        self.assertEqual(client.last("GET", "/v1/status")["error"]["code"], "unreachable")
+
+    def test_uploads_arrive_whole_or_leave_nothing(self) -> None:
+        client, disk = self.signed_in(), (BLOCK[:510] + b"\x55\xaa" + BLOCK[512:]) * 16
+        digest = hashlib.sha256(disk).hexdigest()
+        self.assertEqual(client.last("PUT", "/v1/images/a", disk)["image"]["sha256"], digest)
+        self.assertEqual(client.last("PUT", "/v1/images/refused", disk)["error"]["code"], "exists")
+        self.assertEqual(client.last("PUT", "/web/uploads/a", disk)["result"]["image"]["sha256"], digest)
+        self.assertRegex(Daemon.seen[-1][1]["PPN-Actor"], "^web:")
+        error = client.last("PUT", "/web/uploads/a?file=my%20disk.img", disk + b"cut")["error"]
+        self.assertRegex(error["message"], "^my disk.img: .*cut off")
+        children = pathlib.Path(f"/proc/{self.web.pid}/task/{self.web.pid}/children")
+        with client.raw("PUT /web/uploads/a", {"Content-Length": str(2 * len(disk))}) as broken:
+            broken.sendall(disk)
+        until(lambda: not children.exists() or not children.read_text())
+        self.assertEqual(os.listdir(self.folder), ["ppn.sock"])
+
+    def test_a_slow_side_stops_the_other(self) -> None:
+        client = self.signed_in()
+        with (client.ask("GET", "/v1/vms/loud/logs") as answer, client.console("loud") as loud,
+              client.console("deaf") as deaf, client.raw("PUT /v1/images/deaf", {"Content-Length": "999999999"}) as up):
+            self.assertLess(flood(deaf, frame(BLOCK)), BUFFERED_MAX)
+            self.assertLess(flood(up, BLOCK), BUFFERED_MAX)
+            until(lambda: len(Daemon.flooded) == 2)
+            self.assertLess(max(Daemon.flooded), BUFFERED_MAX)
+            parts = [message(loud)]
+            while parts[-1][0] == 2:
+                parts.append(message(loud))
+            self.assertEqual(parts.pop(), (8, struct.pack(">H", 1000)))
+            received = [answer.read(), b"".join(data for _, data in parts)]
+        self.assertCountEqual(map(len, received), Daemon.flooded)
+        for data in received:
+            self.assertTrue((BLOCK * (len(data) // len(BLOCK) + 1)).startswith(data))
+
+    def test_consoles(self) -> None:
+        client = self.signed_in()
+        with client.console("a") as console:
+            self.assertEqual(message(console), (2, b"hello"))
+            console.sendall(frame(b"", 0x02) + frame(b"ping", 0x89) + frame(b"typed", 0x80))
+            self.assertEqual([message(console), message(console)], [(10, b"ping"), (2, b"typed")])
+        until(lambda: Daemon.ended == ["/v1/vms/a/console"])
+        with client.console("missing") as console:
+            self.assertEqual(message(console), (8, struct.pack(">H", 4000) + "ä".encode() * 61))
+        with client.console("a") as console:
+            message(console)
+            console.sendall(b"\x82\x01x")  # not masked
+            self.assertEqual(message(console)[0], 8)
+
+
+class Devices(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            self.table, other = socket.socketpair()
+            self.port = listener.getsockname()[1]
+            listener.setblocking(False)
+            moves = f'exec "$@" 3<&{listener.fileno()} 4<&{other.fileno()}'
+            self.start("bash", "-c", moves, "-", PPN.parent / "ppn-web", "--devices", "--socket", self.socket,
+                       "--address", "127.0.0.1", pass_fds=(listener.fileno(), other.fileno()))
+            other.close()
+        self.addCleanup(self.table.close)
+        self.tell("look", "operate")
+        self.phone, self.laptop = (Client(self.port, "pool.ppn", f"127.0.0.{n}") for n in (2, 3))
+        self.assertEqual([self.phone.sign_in()["right"], self.laptop.sign_in()["right"]], ["look", "operate"])
+
+    def tell(self, *rights: str) -> None:
+        rows = [{"name": f"d{n}", "id": str(n), "right": right, "addresses": [f"127.0.0.{n}"]}
+                for n, right in enumerate(rights, 2)]
+        self.table.sendall(json.dumps({"node": "ant", "devices": rows}).encode() + b"\n")
+
+    def test_a_right_that_is_taken_away_ends_all_at_once(self) -> None:
+        with (self.laptop.console("a") as console, self.laptop.ask("GET", "/v1/events?all=1") as events,
+              self.phone.ask("GET", "/v1/events?all=1") as stays):
+            self.assertEqual([message(console)[1], events.read(5), stays.read(5)], [b"hello"] * 3)
+            self.assertEqual(Daemon.seen[0][1]["PPN-Actor"], "device:d3")
+            self.tell("look", "owner")
+            self.assertRaises((EOFError, ConnectionError), message, console)
+            self.assertRaises((http.client.IncompleteRead, ConnectionError), events.read)
+            until(lambda: len(Daemon.ended) == 2)
+            self.assertRaises(ConnectionError, self.laptop.status, "GET", "/")
+            self.assertEqual(self.phone.status("GET", "/v1/status"), 200)
+            self.assertEqual(len(Daemon.ended), 2)
+
+    def test_refusals_never_reach_the_daemon(self) -> None:
+        self.assertEqual(self.phone.status("PUT", "/v1/images/a", b"x"), 403)
+        self.assertEqual(self.laptop.status("POST", "/v1/invites", b"{}"), 403)
+        self.assertEqual(self.laptop.status("POST", "/web/commands/device-add", b"{}"), 403)
+        self.assertEqual(self.laptop.status("GET", "/v1/status", Origin="http://web.ppn"), 403)
+        self.assertEqual(Daemon.seen, [])
+
+    def test_one_device_cannot_lock_out_another(self) -> None:
+        streams = [self.enterContext(self.phone.ask("GET", "/v1/events?all=1")) for _ in range(25)]
+        self.assertEqual([stream.status for stream in streams], [200] * 24 + [503])
+        self.assertEqual(self.laptop.status("GET", "/v1/status"), 200)
+        streams[0].close()
+        until(lambda: self.phone.status("GET", "/v1/status") == 200)
+
+
+if __name__ == "__main__":
+    unittest.main(warnings="ignore")

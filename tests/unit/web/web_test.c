@@ -1,0 +1,325 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <ctype.h>
+#include <stdio.h>
+
+#include "base/endpoint.h"
+#include "base/id.h"
+#include "web/core/web_gate.h"
+#include "web/core/web_reply.h"
+#include "web/web_arguments.h"
+
+/* ---- routes ---- */
+
+Test(route, every_route_of_the_api_has_a_right)
+{
+    char line[4096], path[256] = "", method[8], colon;
+    int count = 0;
+    FILE *file = fopen(OPENAPI, "r");
+    cr_assert_not_null(file);
+    while (fgets(line, sizeof(line), file) != NULL && strncmp(line, "components:", 11) != 0) {
+        if (strncmp(line, "  /", 3) == 0) {
+            size_t size = 0;
+            for (const char *at = line + 2; *at != ':'; at++) {
+                if (*at != '{' && *at != '}')
+                    path[size++] = *at;
+            }
+            path[size] = '\0';
+        }
+        if (path[0] == '\0' || strspn(line, " ") != 4 ||
+            sscanf(line, " %7[a-z]%c", method, &colon) != 2 || colon != ':')
+            continue;
+        for (char *at = method; *at != '\0'; at++)
+            *at = toupper(*at);
+        cr_expect(web_route_find(method, path).listed, "src/web/core/web_route.c lacks %s %s",
+                  method, path);
+        count++;
+    }
+    fclose(file);
+    cr_assert_gt(count, 80);
+}
+
+Test(route, has_one_spelling)
+{
+    static const char *const refused[] = {"",
+                                          "v1/vms",
+                                          "http://pool.ppn/v1/vms",
+                                          "//v1/vms",
+                                          "/v1//vms",
+                                          "/v1/vms/",
+                                          "/v1/vms/?a",
+                                          "/v1/vms/../invites",
+                                          "/v1/./vms",
+                                          "/.git",
+                                          "/v1/vms/%2e%2e",
+                                          "/v1/vms/a%2Fssh",
+                                          "/v1/vms/a%5cb",
+                                          "/v1/vms/a%3Fb",
+                                          "/v1/vms/a%252F",
+                                          "/v1/%76ms",
+                                          "/v1/vms/a%00",
+                                          "/v1/vms/a%0d%0a",
+                                          "/v1/vms/%",
+                                          "/v1/vms/%2",
+                                          "/v1/vms/a\\b",
+                                          "/v1/vms;a",
+                                          "/v1/vms#a",
+                                          "/v1/vms?a b",
+                                          "/v1/vms?a\r\nb",
+                                          "/v1/vms?\xc3\xa4"};
+    char longest[WEB_TARGET_MAX + 2] = "/";
+    for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
+        cr_expect(!web_target_valid(refused[i]), "%s", refused[i]);
+    cr_expect(web_target_valid("/") && web_target_valid("/v1/alerts/My%20ph%C3%B6ne?a=%2F"));
+    memset(longest + 1, 'a', WEB_TARGET_MAX - 1);
+    cr_expect(web_target_valid(longest));
+    longest[WEB_TARGET_MAX] = 'a';
+    cr_expect(!web_target_valid(longest));
+}
+
+Test(route, what_is_not_listed_is_the_owners)
+{
+    static const struct {
+        const char *method, *target;
+        enum web_right right;
+    } cases[] = {{"GET", "/v1/vms?x=/ssh", WEB_RIGHT_LOOK},
+                 {"GET", "/v1/events?all=1", WEB_RIGHT_LOOK},
+                 {"GET", "/v1/events?all=1&all=0", WEB_RIGHT_OWNER},
+                 {"GET", "/v1/vms/a/logs?tail=1", WEB_RIGHT_OPERATE},
+                 {"POST", "/v1/vms", WEB_RIGHT_OPERATE},
+                 {"GET", "/v1/tasks/a/files", WEB_RIGHT_OWNER},
+                 {"GET", "/v1/log/export", WEB_RIGHT_OWNER},
+                 {"GET", "/v1/logs", WEB_RIGHT_OWNER},
+                 {"POST", "/v1/vms/a/b/stop", WEB_RIGHT_OWNER},
+                 {"POST", "/v1/backup-places/a/page", WEB_RIGHT_OWNER},
+                 {"POST", "/web/commands/device-right", WEB_RIGHT_OWNER},
+                 {"POST", "/web/commands/image-download", WEB_RIGHT_OWNER}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        cr_expect_eq(web_route_find(cases[i].method, cases[i].target).right, cases[i].right, "%s",
+                     cases[i].target);
+    cr_expect_eq(web_route_find("POST", "/web/commands/upload").handler, WEB_HANDLER_NONE);
+    cr_expect_eq(web_route_find("OPTIONS", "/v1/vms").handler, WEB_HANDLER_NONE);
+    cr_expect_eq(web_route_find("PUT", "/index.html").handler, WEB_HANDLER_NONE);
+}
+
+/* ---- the gate ---- */
+
+static struct web_gate gate;
+static struct ppn_instant now;
+static uint8_t source[16];
+
+static struct web_secret secret(int number)
+{
+    return (struct web_secret){{1, number}};
+}
+
+static const char *text(const char *before, int number)
+{
+    static char joined[256];
+    char hex[WEB_SECRET_TEXT];
+    ppn_hex(secret(number).bytes, WEB_SECRET_SIZE, hex);
+    snprintf(joined, sizeof(joined), "%s%s", before, hex);
+    return joined;
+}
+
+static bool sign_in(int code, bool same_user, int token)
+{
+    struct web_sign_in asked = {code != 0 ? text("", code) : NULL, same_user, secret(token)};
+    return web_gate_sign_in(&gate, web_gate_account(&gate, source), &asked, now, NULL) == PPN_OK;
+}
+
+static unsigned ask_as(const char *host, const char *origin, const char *method, const char *target,
+                       int token)
+{
+    struct web_request request = {method, target, host, origin,
+                                  token != 0 ? text("Bearer ", token) : NULL};
+    memcpy(request.source, source, sizeof(source));
+    return web_gate_decide(&gate, &request, now).status;
+}
+
+static unsigned ask(const char *method, const char *target, int token)
+{
+    return ask_as("here:1", "http://here:1", method, target, token);
+}
+
+static unsigned open_console(int ticket)
+{
+    return ask("GET", text("/web/vms/a/screen?ticket=", ticket), 0);
+}
+
+static void be_owner(void)
+{
+    ppn_address_from_ipv4(0x7f000001, source);
+    web_gate_set_owner(&gate, "anna");
+    web_gate_add_host(&gate, "here:1");
+    web_gate_add_link(&gate, secret(1), secret(2), now);
+}
+
+Test(gate, a_link_works_once_and_not_late, .init = be_owner)
+{
+    cr_assert(!sign_in(0, true, 10) && !sign_in(3, true, 10));
+    cr_assert(!sign_in(2, false, 10), "another user read the browser's command line");
+    cr_assert_eq(ask("GET", "/v1/vms", 10), 401);
+    cr_assert_eq(ask("GET", "/v1/vms", 1), 401, "a code is no token");
+    cr_assert(sign_in(2, true, 10));
+    cr_assert(!sign_in(2, true, 11) && !sign_in(1, true, 11));
+    cr_assert_eq(ask("POST", "/v1/invites", 10), 200);
+    web_gate_add_link(&gate, secret(4), secret(5), now);
+    web_gate_add_link(&gate, secret(6), secret(7), now);
+    now = ppn_after(now, ppn_seconds(WEB_LINK_SECONDS - 1));
+    cr_assert(sign_in(4, false, 12));
+    now = ppn_after(now, ppn_seconds(1));
+    cr_assert(!sign_in(6, false, 13));
+    now = ppn_after(now, ppn_seconds(30 * 86400));
+    cr_assert_eq(ask("GET", "/v1/vms", 10), 200, "a page stays open");
+}
+
+Test(gate, host_and_origin_are_exact, .init = be_owner)
+{
+    static const char *const hosts[] = {NULL, "", "here", "here:10", "here:1.example", "HERE:1"};
+    static const char *const origins[] = {
+        "", "null", "here:1", "https://here:1", "http://here:1/", "http://here:10", "http://here"};
+    cr_assert(sign_in(1, false, 10));
+    for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++)
+        cr_expect_eq(ask_as(hosts[i], NULL, "GET", "/", 10), 403, "%zu", i);
+    for (size_t i = 0; i < sizeof(origins) / sizeof(origins[0]); i++)
+        cr_expect_eq(ask_as("here:1", origins[i], "GET", "/v1/vms", 10), 403, "%s", origins[i]);
+    cr_expect_eq(ask_as("here:1", NULL, "GET", "/v1/vms", 10), 200);
+    cr_expect_eq(ask_as("here:1", NULL, "POST", "/v1/vms", 10), 403);
+    cr_expect_eq(ask_as("here:1", NULL, "POST", "/web/session", 0), 403);
+    web_gate_add_ticket(web_gate_account(&gate, source), secret(20), now);
+    cr_expect_eq(ask_as("here:1", NULL, "GET", text("/web/vms/a/console?ticket=", 20), 0), 403);
+}
+
+Test(gate, a_ticket_opens_one_console_soon, .init = be_owner)
+{
+    cr_assert(sign_in(1, false, 10));
+    web_gate_add_ticket(web_gate_account(&gate, source), secret(20), now);
+    web_gate_add_ticket(web_gate_account(&gate, source), secret(21), now);
+    cr_expect_eq(ask("GET", "/v1/vms", 20), 401, "a ticket is no token");
+    cr_expect_eq(open_console(10), 403, "a token is no ticket");
+    cr_expect_eq(open_console(20), 200);
+    cr_expect_eq(open_console(20), 403);
+    now = ppn_after(now, ppn_seconds(WEB_TICKET_SECONDS));
+    cr_expect_eq(open_console(21), 403);
+}
+
+Test(gate, the_session_that_was_idle_longest_gives_way, .init = be_owner)
+{
+    for (int i = 0; i <= WEB_SESSIONS_MAX; i++) {
+        now.ns++;
+        web_gate_add_link(&gate, secret(1), secret(2), now);
+        cr_assert(sign_in(1, false, 100 + i));
+        cr_assert_eq(ask("GET", "/v1/vms", 100), 200);
+    }
+    cr_expect_eq(ask("GET", "/v1/vms", 101), 401);
+    cr_expect_eq(ask("GET", "/v1/vms", 102), 200);
+}
+
+Test(gate, a_device_has_its_right_only_at_its_address_and_until_it_changes)
+{
+    struct web_visitor devices[] = {{"phone", "1", WEB_RIGHT_LOOK, {{1}}},
+                                    {"pc", "2", WEB_RIGHT_OPERATE, {{2}}}};
+    web_gate_add_host(&gate, "here:1");
+    web_gate_set_devices(&gate, devices, 2);
+    cr_expect_eq(ask("GET", "/", 0), 403, "the unused address is nobody's");
+    source[0] = 2;
+    cr_assert(sign_in(0, false, 12));
+    web_gate_add_ticket(web_gate_account(&gate, source), secret(20), now);
+    cr_expect_eq(ask("POST", "/v1/vms/a/stop", 12), 200);
+    cr_expect_eq(ask("POST", "/v1/joins/a/admit", 12), 403);
+    source[0] = 1;
+    cr_expect_eq(ask("GET", "/v1/vms", 12), 401);
+    cr_expect_eq(open_console(20), 403);
+    cr_assert(sign_in(0, false, 11));
+    cr_expect_eq(ask("POST", "/v1/vms/a/stop", 11), 403);
+    cr_expect_eq(ask("POST", "/web/tickets", 11), 403);
+
+    devices[1].right = WEB_RIGHT_LOOK;
+    web_gate_set_devices(&gate, devices, 2);
+    devices[1].right = WEB_RIGHT_OPERATE;
+    web_gate_set_devices(&gate, devices, 2);
+    cr_expect_eq(ask("GET", "/v1/vms", 11), 200);
+    source[0] = 2;
+    cr_expect_eq(ask("GET", "/v1/vms", 12), 401);
+    cr_expect_eq(open_console(20), 403);
+    web_gate_set_devices(&gate, devices, 1);
+    cr_expect_eq(ask("GET", "/", 0), 403);
+}
+
+/* ---- answers ---- */
+
+static enum web_reply_state read_reply(const char *answer, size_t size, size_t piece, char *body)
+{
+    struct web_reply reply = {0};
+    body[0] = '\0';
+    for (size_t at = 0; at < size; at += piece) {
+        struct ppn_slice input = ppn_slice(answer + at, size - at < piece ? size - at : piece);
+        while (input.size > 0) {
+            struct ppn_slice part = web_reply_read(&reply, &input);
+            strncat(body, (const char *)part.data, part.size);
+        }
+    }
+    web_reply_end(&reply);
+    return reply.state;
+}
+
+Test(reply, is_the_same_in_any_pieces_and_is_not_whole_when_cut)
+{
+    static const char *const answers[] = {
+        "HTTP/1.1 200 OK\r\ncontent-LENGTH: 12\r\n\r\nhello\r\nworld",
+        "HTTP/1.1 404 No\r\nTransfer-Encoding: "
+        "chunked\r\n\r\n2\r\nhe\r\nA\r\nllo\r\nworld\r\n0\r\n"};
+    char body[64];
+    for (size_t i = 0; i < 2; i++) {
+        size_t size = strlen(answers[i]);
+        for (size_t piece = 1; piece <= size; piece++) {
+            cr_assert_eq(read_reply(answers[i], size, piece, body), WEB_REPLY_DONE);
+            cr_assert_str_eq(body, "hello\r\nworld");
+            cr_assert_eq(read_reply(answers[i], piece - 1, 7, body), WEB_REPLY_BROKEN);
+        }
+    }
+}
+
+/* ---- commands ---- */
+
+static const char *command(const char *name, const char *quoted)
+{
+    static struct web_arguments arguments;
+    static struct ppn_failure failure;
+    static char line[1024];
+    strcpy(line, quoted);
+    for (char *at = line; (at = strchr(at, '\'')) != NULL;)
+        *at = '"';
+    json_t *fields = json_loads(line, JSON_ALLOW_NUL, NULL);
+    enum ppn_error error = web_arguments_make(name, fields, &arguments, &failure);
+    json_decref(fields);
+    line[0] = '\0';
+    for (size_t i = 0; error == PPN_OK && arguments.list[i] != NULL; i++)
+        strcat(strcat(line, i > 0 ? "|" : ""), arguments.list[i]);
+    return error == PPN_OK ? line : ppn_error_name(error);
+}
+
+Test(arguments, a_field_stays_a_value)
+{
+    static const char *const cases[][3] = {
+        {"revoke", "{'node':'a','reason':'--key /k $(x)','yes':true,'vms':''}",
+         "ppn|revoke|--json|--reason=--key /k $(x)|--yes|--|a"},
+        {"device-right", "{'name':'a','right':'none'}", "ppn|device|--json|--|may|a|nothing"},
+        {"upload", "{'name':'a','firmware':'uefi'}",
+         "ppn|image|--json|--name=a|--uefi|--|add|" WEB_UPLOAD_PATH},
+        {"upload", "{'name':'a','firmware':'socket=/s'}", "invalid"},
+        {"image-pull", "{'name':'--socket=/s'}", "invalid"},
+        {"image-pull", "{'name':'a\\u0000b'}", "invalid"},
+        {"image-pull", "{}", "invalid"},
+        {"image-download", "{'url':'/etc/shadow'}", "invalid"},
+        {"image-download", "{'url':'file:///etc/shadow'}", "invalid"},
+        {"device-add", "{'name':'a','file':'/f'}", "invalid"},
+        {"device-add", "{'name':'a','endpoint':'h\\nMTU = 9'}", "invalid"},
+        {"device-add", "{'name':'a','via':7}", "invalid"},
+        {"backup-sftp", "{'place':'/etc','every':'day'}", "invalid"},
+        {"doctor", "[]", "invalid"},
+        {"setup", "{}", "not_found"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        cr_expect_str_eq(command(cases[i][0], cases[i][1]), cases[i][2], "%s", cases[i][1]);
+}
