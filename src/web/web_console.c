@@ -18,7 +18,8 @@ enum {
     REFUSAL_MAX = 2048,
     REASON_MAX = 123,   /* of a close frame */
     MESSAGES_MAX = 256, /* unsent; only pings from a browser that reads nothing get there */
-    CLOSE_SECONDS = 5
+    CLOSE_SECONDS = 5,
+    STUCK_SECONDS = 60
 };
 
 struct web_console {
@@ -114,11 +115,16 @@ static void settle(void *context)
         os_stream_close(console->daemon);
         console->daemon = NULL;
         os_stream_finish(console->browser);
-        os_stream_idle_timeout(console->browser, ppn_seconds(CLOSE_SECONDS));
     }
     /* What is typed before ppn-node has agreed would be read as a next request. */
-    if (console->daemon != NULL && (console->reply.status != MHD_HTTP_SWITCHING_PROTOCOLS ||
-                                    os_stream_congested(console->daemon)))
+    bool waits =
+        console->daemon != NULL && (console->reply.status != MHD_HTTP_SWITCHING_PROTOCOLS ||
+                                    os_stream_congested(console->daemon));
+    /* A browser that is not read could leave unnoticed. */
+    os_stream_idle_timeout(console->browser, ppn_seconds(console->finished ? CLOSE_SECONDS
+                                                         : waits           ? STUCK_SECONDS
+                                                                           : 0));
+    if (waits)
         os_stream_read_pause(console->browser);
     else
         os_stream_read_resume(console->browser);

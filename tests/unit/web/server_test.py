@@ -63,8 +63,8 @@ class Daemon(http.server.BaseHTTPRequestHandler):
 
     def whole(self, status: int, value: object, kind: str = "application/json") -> None:
         body = json.dumps(value).encode() + b"\n"
-        self.wfile.write(f"HTTP/1.1 {status} X\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n".encode())
-        self.wfile.write(body)
+        head = f"HTTP/1.1 {status} X\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n"
+        self.wfile.write(head.encode() + body)
 
     def do_GET(self) -> None:
         self.seen.append((self.path, dict(self.headers)))
@@ -89,7 +89,7 @@ class Daemon(http.server.BaseHTTPRequestHandler):
         if "deaf" in self.path:
             self.close_connection = self.go_on.wait(WAIT_S)
             return
-        if "Expect" in self.headers or "refused" not in self.path:
+        if "refused" not in self.path:
             digest = hashlib.sha256(self.rfile.read(int(self.headers["Content-Length"]))).hexdigest()
             return self.whole(200, {"image": {"sha256": digest}})
         self.whole(409, {"error": {"code": "exists"}})

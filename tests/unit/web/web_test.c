@@ -30,7 +30,7 @@ Test(route, every_route_of_the_api_has_a_right)
             sscanf(line, " %7[a-z]%c", method, &colon) != 2 || colon != ':')
             continue;
         for (char *at = method; *at != '\0'; at++)
-            *at = toupper(*at);
+            *at = (char)toupper(*at);
         cr_expect(web_route_find(method, path).listed, "src/web/core/web_route.c lacks %s %s",
                   method, path);
         count++;
@@ -110,7 +110,7 @@ static uint8_t source[16];
 
 static struct web_secret secret(int number)
 {
-    return (struct web_secret){{1, number}};
+    return (struct web_secret){{1, (uint8_t)number}};
 }
 
 static const char *text(const char *before, int number)
@@ -131,8 +131,8 @@ static bool sign_in(int code, bool same_user, int token)
 static unsigned ask_as(const char *host, const char *origin, const char *method, const char *target,
                        int token)
 {
-    struct web_request request = {method, target, host, origin,
-                                  token != 0 ? text("Bearer ", token) : NULL};
+    struct web_request request = {
+        method, target, host, origin, token != 0 ? text("Bearer ", token) : NULL, {0}};
     memcpy(request.source, source, sizeof(source));
     return web_gate_decide(&gate, &request, now).status;
 }
