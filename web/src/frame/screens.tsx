@@ -21,11 +21,11 @@ export function Screen({ route: [first, ...route] }: { route: string[] }) {
     case "trash":
       return <Trash />;
     case "new":
-      return <NewVm route={route} />;
+      return <NewVm />;
     case "machines":
       return <Machines route={route} />;
     case "backups":
-      return <Backups route={route} />;
+      return <Backups />;
     case "activity":
       return <Activity route={route} />;
     case "settings":

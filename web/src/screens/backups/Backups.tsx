@@ -1,5 +1,60 @@
-import { Page } from "../../ui";
+import { useState } from "preact/hooks";
+import { useGet, useTick } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Card, Empty, ErrorNote, Loading, Page } from "../../ui";
+import { Opens } from "../shared/Opens";
+import { OwnerOnly } from "../shared/OwnerOnly";
+import { AddPlace } from "./AddPlace";
+import "./backups.css";
+import type { Place, Schedule } from "./plan";
+import { Places } from "./Places";
+import { PrintedPage } from "./PrintedPage";
+import { Restore } from "./Restore";
+import { ScheduleCard } from "./ScheduleCard";
+import { type Standing, Standings } from "./Standings";
 
-export function Backups({ route }: { route: string[] }) {
-  return <Page title="Backups" lead={route.join("/")} />;
+export function Backups() {
+  const { seen, vms } = usePool();
+  const { operate, own } = useMay();
+  const [adding, setAdding] = useState(false);
+  const [printing, setPrinting] = useState<Place>();
+  const cues = [seen.history, useTick(10_000)];
+  const known = useGet<{ places: Place[] }>("/v1/backup-places", cues);
+  const planned = useGet<{ schedule: Schedule | null; vms: Standing[] }>("/v1/backup-schedule", [...cues, vms]);
+  const places = known.data?.places ?? [];
+  const schedule = planned.data?.schedule ?? undefined;
+  const reload = () => {
+    known.reload();
+    planned.reload();
+  };
+  const error = known.error ?? planned.error;
+  const restore = <Opens icon="restart" dialog={(close) => <Restore places={places} first={schedule?.place} onClose={close} />}>Restore a VM</Opens>;
+  const first = <button type="button" class="button primary" onClick={() => setAdding(true)}>Add a place</button>;
+  return (
+    <Page title="Backups" lead="They bring a VM back after a mistake, a theft or a fire." actions={operate && places.length > 0 && restore}>
+      <div class="stack">
+        <ErrorNote error={error} />
+        {!(known.data && planned.data) && !error && <Loading />}
+        {known.data?.places.length === 0 && (
+          <Card>
+            <Empty icon="backup" title="Nothing is backed up yet" actions={own ? first : <OwnerOnly what="add a place" />}>
+              Backups need a place: a USB disk, a NAS or S3. They are encrypted, and the VMs keep running.
+            </Empty>
+          </Card>
+        )}
+        {places.length > 0 && planned.data && (
+          <>
+            <div class="columns">
+              <ScheduleCard schedule={schedule} places={places} onChange={reload} />
+              <Places places={places} schedule={schedule} onAdd={() => setAdding(true)} onPrint={setPrinting} onChange={reload} />
+            </div>
+            <Standings standings={planned.data.vms} places={places} schedule={schedule} />
+          </>
+        )}
+      </div>
+      {adding && <AddPlace scheduled={schedule !== undefined} onChange={reload} onCreated={setPrinting} onClose={() => setAdding(false)} />}
+      {printing && <PrintedPage place={printing} onClose={() => setPrinting(undefined)} />}
+    </Page>
+  );
 }

@@ -1,5 +1,24 @@
-import { Page } from "../../ui";
+import { href } from "../../lib/route";
+import { Page, Tabs } from "../../ui";
+import { Alerts } from "./Alerts";
+import { Devices } from "./Devices";
+import { Images } from "./Images";
+import "./settings.css";
+import { Trash } from "./Trash";
 
-export function Settings({ route }: { route: string[] }) {
-  return <Page title="Settings" lead={route.join("/")} />;
+const PARTS = [
+  { key: "devices", text: "Devices", Part: Devices },
+  { key: "alerts", text: "Alerts", Part: Alerts },
+  { key: "images", text: "Images", Part: Images },
+  { key: "trash", text: "Trash", Part: Trash },
+] as const;
+
+export function Settings({ route: [first] }: { route: string[] }) {
+  const shown = PARTS.find(({ key }) => key === first) ?? PARTS[0];
+  return (
+    <Page title="Settings">
+      <Tabs label="Settings" tabs={PARTS.map(({ key, text }) => ({ text, href: href("settings", key), current: key === shown.key }))} />
+      <shown.Part />
+    </Page>
+  );
 }

@@ -1,5 +1,58 @@
-import { Page } from "../../ui";
+import { useEffect, useRef } from "preact/hooks";
+import { path } from "../../api/client";
+import type { Vm } from "../../api/types";
+import { href } from "../../lib/route";
+import { vmState } from "../../lib/states";
+import { usePool } from "../../store/live";
+import { findVm, vmKey } from "../../store/pool";
+import { useMay } from "../../store/session";
+import { Badge, DayGraphs, Empty, LinkButton, Page } from "../../ui";
+import { Console } from "../console/Console";
+import { Address } from "./Address";
+import { Details } from "./Details";
+import { Power } from "./Power";
+import { Safety } from "./Safety";
+import { Snapshots } from "./Snapshots";
+import { State } from "./State";
+import { isOutOfReach, sizeText } from "./words";
 
-export function VmScreen({ route }: { route: string[] }) {
-  return <Page title="VmScreen" lead={route.join("/")} />;
+/** Follows the VM when it is renamed. */
+function useVm(key: string): Vm | undefined {
+  const pool = usePool();
+  const id = useRef("");
+  const vm = findVm(pool, id.current) ?? findVm(pool, key);
+  const renamed = vm && key !== vm.id && key !== vm.name ? vmKey(pool, vm) : undefined;
+  id.current = vm?.id ?? id.current;
+  useEffect(() => {
+    if (renamed !== undefined) location.replace(href("vms", renamed));
+  }, [renamed]);
+  return vm;
+}
+
+export function VmScreen({ route: [key = "", first] }: { route: string[] }) {
+  const vm = useVm(key);
+  const { operate } = useMay();
+  const back: [string, string] = ["VMs", href("vms")];
+  if (vm === undefined)
+    return (
+      <Page title={key} back={back}>
+        <Empty icon="search" title="The pool has no such VM" actions={<LinkButton icon="trash" href={href("settings", "trash")}>Look in the trash</LinkButton>}>
+          It may have been renamed or removed.
+        </Empty>
+      </Page>
+    );
+  const here = !isOutOfReach(vm);
+  return (
+    <Page title={vm.name} back={back} badge={<Badge {...vmState(vm)} />} lead={`On ${vm.node} · ${sizeText(vm)}`} actions={operate && here && <Power vm={vm} />}>
+      <div class="stack" key={vm.id}>
+        <State vm={vm} />
+        {operate && <Console vm={vm} first={first} />}
+        <div class="columns">
+          <div class="stack"><Address vm={vm} /><Details vm={vm} /></div>
+          <div class="stack"><Safety vm={vm} />{here && <Snapshots vm={vm} />}</div>
+        </div>
+        {here && <DayGraphs url={path`/v1/vms/${vm.id}/figures`} />}
+      </div>
+    </Page>
+  );
 }

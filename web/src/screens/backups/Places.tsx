@@ -1,0 +1,51 @@
+import { useState } from "preact/hooks";
+import { path, request } from "../../api/client";
+import { useMay } from "../../store/session";
+import { Button, Card, Checkbox, FormDialog, Note } from "../../ui";
+import { Opens } from "../shared/Opens";
+import { OwnerOnly } from "../shared/OwnerOnly";
+import type { Place, Schedule } from "./plan";
+
+const KINDS = { folder: "A disk or a share", sftp: "An SSH server", s3: "S3" };
+
+function Forget({ place, scheduled, onDone, onClose }: { place: Place; scheduled: boolean; onDone: () => void; onClose: () => void }) {
+  const [sure, setSure] = useState(false);
+  return (
+    <FormDialog title="Forget this place" action="Forget" danger disabled={!sure} onClose={onClose} onSubmit={() => request("DELETE", path`/v1/backup-places/${place.key}`).then(onDone)}>
+      <p>The pool forgets {place.location} and its password. The backups stay there, but only the printed page opens them.</p>
+      {scheduled && <Note tone="warn">The schedule backs up to this place. Change or end it first.</Note>}
+      <Checkbox label="I have the printed page, or need these backups no more" checked={sure} onChange={setSure} />
+    </FormDialog>
+  );
+}
+
+interface Props {
+  places: Place[];
+  schedule: Schedule | undefined;
+  onAdd: () => void;
+  onPrint: (place: Place) => void;
+  onChange: () => void;
+}
+
+export function Places({ places, schedule, onAdd, onPrint, onChange }: Props) {
+  const { own } = useMay();
+  return (
+    <Card title="Places" actions={own && <Button small icon="plus" onClick={onAdd}>Add a place</Button>}>
+      <ul class="rows">
+        {places.map((place) => (
+          <li key={place.key}>
+            <div><strong>{place.location}</strong><span class="hint">{KINDS[place.kind]}</span></div>
+            {own && (
+              <div class="row">
+                <Button small label={`Printed page of ${place.location}`} onClick={() => onPrint(place)}>Printed page</Button>
+                <Opens small kind="quiet" icon="trash" label={`Forget ${place.location}`}
+                  dialog={(close) => <Forget place={place} scheduled={schedule?.place === place.location} onDone={onChange} onClose={close} />} />
+              </div>
+            )}
+          </li>
+        ))}
+      </ul>
+      <OwnerOnly what="add or forget a place, or to print its password" />
+    </Card>
+  );
+}

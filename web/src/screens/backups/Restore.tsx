@@ -1,0 +1,65 @@
+import { path, request } from "../../api/client";
+import { bytes, dateTime } from "../../lib/format";
+import { go } from "../../lib/route";
+import { useLoad } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { Checkbox, ErrorNote, FormDialog, Loading, Note, Select, TaskProgress, TextField, toast } from "../../ui";
+import { useForm, useTask } from "../shared/hooks";
+import { freeName } from "../shared/names";
+import type { Place } from "./plan";
+
+interface Backup {
+  id: string;
+  vm: string;
+  name: string;
+  time_unix_ms: number;
+  data_bytes: number;
+}
+
+interface Props {
+  places: Place[];
+  /** The location to begin with. */
+  first: string | undefined;
+  vm?: string;
+  onClose: () => void;
+}
+
+export function Restore({ places, first, vm, onClose }: Props) {
+  const key = (places.find(({ location }) => location === first) ?? places[0])?.key ?? "";
+  const { form, set, bind } = useForm({ key, vm: vm ?? "", backup: "", name: "", start: true });
+  const { vms } = usePool();
+  const { task, run } = useTask();
+  const { data, error } = useLoad(form.key, async (signal) => (await request<{ backups: Backup[] }>("GET", path`/v1/backups?place=${form.key}`, undefined, signal)).backups.reverse());
+  const all = (data ?? []).filter((backup) => vm === undefined || backup.vm === vm);
+  const newest = all.filter((backup, index) => all.findIndex((other) => other.vm === backup.vm) === index);
+  const whose = (newest.find((backup) => backup.vm === form.vm) ?? newest[0])?.vm ?? "";
+  const choices = all.filter((backup) => backup.vm === whose);
+  const backup = choices.find(({ id }) => id === form.backup) ?? choices[0];
+  const suggested = backup && freeName(vms.some(({ name }) => name === backup.name) ? `${backup.name}-restored` : backup.name, vms);
+  const restore = async () => {
+    const name = form.name.trim() || (suggested ?? "");
+    set("name")(name);
+    const { result } = await run("/v1/restores", { backup: backup?.id, place: form.key, name, stopped: !form.start });
+    if (typeof result?.old_ports === "string") toast(`The original had published ${result.old_ports}. This VM has not.`);
+    go("vms", name);
+  };
+  const title = (one: Backup) => vms.find(({ id }) => id === one.vm)?.name ?? `${one.name} (gone; last backup ${dateTime(one.time_unix_ms)})`;
+  return (
+    <FormDialog title="Restore from a backup" action="Restore" disabled={!backup} onClose={onClose} onSubmit={restore}>
+      <p>This makes a new VM, with an address of its own. The old one is not touched.</p>
+      {places.length > 1 && <Select label="Place" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />}
+      <ErrorNote error={error} />
+      {!data && !error && <Loading text="Reading the list of backups" />}
+      {data && !backup && <Note>This place has no backup{vm && " of this VM"}.</Note>}
+      {backup && (
+        <>
+          <Select label="VM" value={whose} options={newest.map((one) => [one.vm, title(one)])} onChange={set("vm")} />
+          <Select label="Backup" value={backup.id} options={choices.map((one) => [one.id, `${dateTime(one.time_unix_ms)}, ${bytes(one.data_bytes)}`])} onChange={set("backup")} />
+          <TextField label="Name of the new VM" placeholder={suggested} {...bind("name")} />
+          <Checkbox label="Start it" hint="Its programs run as in the original, and may send the same mails." checked={form.start} onChange={set("start")} />
+        </>
+      )}
+      <TaskProgress task={task} />
+    </FormDialog>
+  );
+}

@@ -1,0 +1,110 @@
+import { useState } from "preact/hooks";
+import { path, request } from "../../api/client";
+import type { Task } from "../../api/types";
+import { ago, capital } from "../../lib/format";
+import { href } from "../../lib/route";
+import { useNow } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Badge, Button, Card, FormDialog, Prose, Search, Select, TaskProgress, toast } from "../../ui";
+import { useTask } from "../shared/hooks";
+import { Opens } from "../shared/Opens";
+import type { Place, Schedule } from "./plan";
+import { Restore } from "./Restore";
+
+/** The last backup and proof of a VM. A time of 0 means never. */
+export interface Standing {
+  id: string;
+  name: string;
+  no_backup: boolean;
+  backup_unix_ms: number;
+  backup_note: string;
+  proof_unix_ms: number;
+  proof_boot_s: number;
+  proof_sign: string;
+  proof_note: string;
+}
+
+interface Setting {
+  places: Place[];
+  schedule: Schedule | undefined;
+}
+
+const ROWS_MAX = 30;
+const WORK = {
+  backups: { action: "Back up", done: "is backed up", text: "The VM keeps running. Only what changed since its last backup there is stored." },
+  proofs: { action: "Prove", done: "boots from its backup", text: "Its newest backup is restored, booted without a network, and thrown away. The VM itself is not touched." },
+};
+
+function Begin({ work, vm, places, schedule, onClose }: Setting & { work: keyof typeof WORK; vm: Standing; onClose: () => void }) {
+  const [place, setPlace] = useState(schedule?.place ?? places[0]?.location ?? "");
+  const { task, run } = useTask();
+  const { action, done, text } = WORK[work];
+  return (
+    <FormDialog title={`${action} ${vm.name}`} action={action} onClose={onClose} onSubmit={() => run(`/v1/${work}`, { vm: vm.id, place }).then(() => toast(`${vm.name} ${done}.`))}>
+      <p>{text}</p>
+      <Select label="Place" value={place} options={places.map(({ location }) => [location, location])} onChange={setPlace} />
+      <TaskProgress task={task} />
+      {task && <p class="hint">It goes on if you close this window.</p>}
+    </FormDialog>
+  );
+}
+
+function Actions({ vm, ...setting }: Setting & { vm: Standing }) {
+  const leaveOut = () => request("POST", path`/v1/vms/${vm.id}/change`, { no_backup: !vm.no_backup });
+  const confirm = (close: () => void) => (
+    <FormDialog title={`Leave ${vm.name} out`} action="Leave out" onClose={close} onSubmit={leaveOut}>
+      <p>The schedule no longer backs it up. The backups that it has are kept.</p>
+    </FormDialog>
+  );
+  const none = vm.backup_unix_ms === 0;
+  return (
+    <div class="row">
+      <Opens small label={`Back up ${vm.name} now`} dialog={(close) => <Begin work="backups" vm={vm} {...setting} onClose={close} />}>Back up</Opens>
+      <Opens small disabled={none} label={`Prove ${vm.name}`} dialog={(close) => <Begin work="proofs" vm={vm} {...setting} onClose={close} />}>Prove</Opens>
+      <Opens small disabled={none} label={`Restore ${vm.name}`} dialog={(close) => <Restore places={setting.places} first={setting.schedule?.place} vm={vm.id} onClose={close} />}>Restore</Opens>
+      {setting.schedule && vm.no_backup && <Button small kind="quiet" label={`Take in ${vm.name}`} onClick={leaveOut}>Take in</Button>}
+      {setting.schedule && !vm.no_backup && <Opens small kind="quiet" label={`Leave out ${vm.name}`} dialog={confirm}>Leave out</Opens>}
+    </div>
+  );
+}
+
+function Row({ vm, task, now, ...setting }: Setting & { vm: Standing; task: Task | undefined; now: number }) {
+  const backedUp = vm.backup_unix_ms > 0;
+  const proven = vm.proof_unix_ms > 0;
+  const failure = (what: string, note: string) => note && <span class="hint bad toned"><Prose text={`The last ${what} failed: ${note}`} /></span>;
+  return (
+    <li>
+      <div>
+        <a href={href("vms", vm.id)}><strong>{vm.name}</strong></a>
+        {vm.no_backup && <span class="hint">The schedule leaves it out</span>}
+        {failure("backup", vm.backup_note)}
+        {failure("proof", vm.proof_note)}
+        <TaskProgress task={task} />
+      </div>
+      <div class="standing">
+        <Badge tone={vm.backup_note ? "bad" : backedUp ? "good" : vm.no_backup ? "quiet" : "warn"} word={backedUp ? `Backed up ${ago(vm.backup_unix_ms, now)}` : "No backup"} />
+        {backedUp && <span class="hint">{capital(proven ? `proven ${ago(vm.proof_unix_ms, now)}, ${vm.proof_sign === "disk" ? "by its disk alone" : `up in ${vm.proof_boot_s} s`}` : "not proven yet")}</span>}
+      </div>
+      {useMay().operate && <Actions vm={vm} {...setting} />}
+    </li>
+  );
+}
+
+export function Standings({ standings, ...setting }: Setting & { standings: Standing[] }) {
+  const [filter, setFilter] = useState("");
+  const now = useNow();
+  const tasks = usePool().tasks.filter((task) => !task.finished && /^(backup|pro)/.test(task.kind));
+  const troubled = (vm: Standing) => Number(vm.backup_note !== "" || vm.proof_note !== "");
+  const found = standings.filter(({ name }) => name.includes(filter.trim().toLowerCase())).sort((a, b) => troubled(b) - troubled(a) || a.name.localeCompare(b.name, "en", { numeric: true }));
+  return (
+    <Card title="VMs" actions={standings.length > ROWS_MAX && <Search label="Find a VM" value={filter} onInput={setFilter} />}>
+      {found.length === 0 ? <p class="muted">There is no {filter && "such "}VM.</p> : (
+        <ul class="rows standings">
+          {found.slice(0, ROWS_MAX).map((vm) => <Row key={vm.id} vm={vm} now={now} task={tasks.find(({ subject }) => subject === vm.name)} {...setting} />)}
+        </ul>
+      )}
+      {found.length > ROWS_MAX && <p class="hint">{found.length - ROWS_MAX} more are not shown. Those with a failure come first.</p>}
+    </Card>
+  );
+}

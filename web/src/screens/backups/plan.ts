@@ -1,0 +1,54 @@
+// The schedule and the places of backups, as the API has them and as people read them. Pure.
+import { count, list } from "../../lib/format";
+
+export interface Place {
+  key: string;
+  location: string;
+  kind: "folder" | "sftp" | "s3";
+}
+
+export interface Schedule {
+  place: string;
+  every: string;
+  at: string;
+  keep: string;
+  prove_every: string;
+  next_unix_ms: number;
+  runner: string;
+  retention_note: string;
+}
+
+export const PERIODS = { h: "hour", d: "day", w: "week", m: "month", y: "year" } as const;
+export type Period = keyof typeof PERIODS;
+export const PERIOD_LETTERS = Object.keys(PERIODS) as Period[];
+/** How many of each period are kept. With none at all, every backup is. */
+export type Keep = Record<Period, number>;
+
+export function readKeep(text: string): Keep {
+  const of = (letter: Period) => Number(new RegExp(`(\\d+)${letter}`).exec(text)?.[1] ?? 0);
+  return { h: of("h"), d: of("d"), w: of("w"), m: of("m"), y: of("y") };
+}
+
+const used = (keep: Keep) => PERIOD_LETTERS.filter((letter) => keep[letter] > 0);
+
+export const writeKeep = (keep: Keep): string => used(keep).map((letter) => `${keep[letter]}${letter}`).join(",") || "all";
+
+export function keepText(keep: Keep): string {
+  const parts = used(keep).map((letter) => count(keep[letter], PERIODS[letter]));
+  return parts.length === 0 ? "All backups" : `One for each of the last ${list(parts, PERIOD_LETTERS.length)}`;
+}
+
+/** Whether the change deletes backups that were kept so far. */
+export function keepsLess(before: Keep, after: Keep): boolean {
+  return used(after).length > 0 && (used(before).length === 0 || PERIOD_LETTERS.some((letter) => after[letter] < before[letter]));
+}
+
+/** "day" gives "Every day", and "6h" "Every 6 hours". */
+export function everyText(every: string): string {
+  const [, number, letter] = /^(\d+)([hdw])$/.exec(every) ?? [];
+  if (every === "never") return "Never";
+  return `Every ${letter === undefined ? every : count(Number(number), PERIODS[letter as Period])}`;
+}
+
+/** What `ppn restore --from` takes in a new pool, where the folder's machine has another name. */
+export const restoreSource = ({ kind, location }: Place): string => (kind === "folder" ? location.slice(location.indexOf("/")) : location);

@@ -1,0 +1,111 @@
+import { useEffect, useRef, useState } from "preact/hooks";
+import { path, send } from "../../api/client";
+import type { Failure, Vm } from "../../api/types";
+import { Badge, Button, ErrorNote } from "../../ui";
+import { type Connection, stayConnected } from "./connection";
+import "./console.css";
+import type { Display } from "./display";
+import { isLeaveKey, type KeyName, KEYS } from "./keys";
+
+export type ConsoleKind = "console" | "screen";
+
+const LOG_LINES = 200;
+const TITLES = { console: "Serial console", screen: "Screen" };
+const MISSING = { code: "offline", message: "The console's program did not arrive. Load the page again." };
+
+const load = async (kind: ConsoleKind) => (kind === "console" ? (await import("./serial")).Serial : (await import("./screen")).Screen);
+
+function useDisplay(vm: Vm, kind: ConsoleKind, takeCtrl: () => boolean) {
+  const parent = useRef<HTMLDivElement>(null);
+  const [display, setDisplay] = useState<Display>();
+  const [failure, setFailure] = useState<Failure>();
+  const [connection, setConnection] = useState<Connection>({ open: false });
+  const runs = ["running", "paused", "stopping"].includes(vm.state);
+  useEffect(() => {
+    const readLog = async () => new Uint8Array(await (await send("GET", path`/v1/vms/${vm.id}/logs?tail=${LOG_LINES}`)).arrayBuffer());
+    let made: Display | undefined;
+    load(kind).then((Kind) => {
+      if (parent.current) setDisplay((made = new Kind({ parent: parent.current, label: `${TITLES[kind]} of ${vm.name}`, readLog, takeCtrl })));
+    }).catch(() => setFailure(MISSING));
+    return () => made?.close();
+  }, []);
+  useEffect(() => {
+    const controller = new AbortController();
+    setConnection({ open: false });
+    if (display && runs) void stayConnected(path`/web/vms/${vm.id}/${kind}`, display, setConnection, controller.signal);
+    return () => controller.abort();
+  }, [display, runs, vm.node]);
+  return { parent, display, runs, open: connection.open, failure: connection.problem ? { code: "refused", message: connection.problem } : failure };
+}
+
+function KeyRow({ display, ctrl, onCtrl }: { display: Display | undefined; ctrl: boolean; onCtrl: () => void }) {
+  // A tap must leave the focus in the console, or the phone's keyboard goes away.
+  return (
+    <div class="keys" role="group" aria-label="Keys" onMouseDown={(event) => event.preventDefault()}>
+      <button type="button" class="button small" aria-pressed={ctrl} onClick={onCtrl}>Ctrl</button>
+      {(Object.keys(KEYS) as KeyName[]).map((key) => <Button key={key} small label={KEYS[key].label} onClick={() => display?.press(key)}>{KEYS[key].face}</Button>)}
+    </div>
+  );
+}
+
+/** Tab passes it by. A click or the button "Keyboard" leads in, and Ctrl+] out. */
+function OpenConsole({ vm, kind }: { vm: Vm; kind: ConsoleKind }) {
+  const [ctrl, setCtrl] = useState(false);
+  const [speaks, setSpeaks] = useState(false);
+  const held = useRef(false);
+  const frame = useRef<HTMLDivElement>(null);
+  const way = useRef<HTMLButtonElement>(null);
+  const hold = (down: boolean) => {
+    const was = held.current;
+    setCtrl((held.current = down));
+    return was;
+  };
+  const { parent, display, runs, open, failure } = useDisplay(vm, kind, () => hold(false));
+  const onKey = (event: KeyboardEvent) => {
+    if (!isLeaveKey(event)) return;
+    event.preventDefault();
+    event.stopPropagation();
+    way.current?.focus();
+  };
+  const speak = () => {
+    display?.speak?.(!speaks);
+    setSpeaks(!speaks);
+  };
+  const enlarge = () => (document.fullscreenElement ? document.exitFullscreen() : frame.current?.requestFullscreen());
+  const hint = kind === "console" ? "Press Enter for a prompt. " : "";
+  return (
+    <div class="console" ref={frame}>
+      <ErrorNote error={failure} />
+      <div class={`glass ${kind === "console" ? "serial" : "picture"}${open ? "" : " dark"}`} onKeyDownCapture={onKey}><div ref={parent} /></div>
+      <KeyRow display={display} ctrl={ctrl} onCtrl={() => hold(!ctrl)} />
+      <div class="row">
+        <span role="status"><Badge tone={open ? "good" : runs ? "busy" : "quiet"} word={open ? "Connected" : runs ? "Connecting" : "Waits until the VM runs"} /></span>
+        <span class="hint" id="console-hint">{hint}<span class="wide-only">Ctrl+] takes the keyboard back.</span></span>
+        {display?.speak && <button type="button" class="button small on-focus" aria-pressed={speaks} onClick={speak}>Screen reader mode</button>}
+        <button type="button" class="button small" ref={way} aria-describedby="console-hint" onClick={() => display?.focus()}>Keyboard</button>
+        {display?.ctrlAltDel && <Button small onClick={display.ctrlAltDel}>Ctrl-Alt-Del</Button>}
+        {document.fullscreenEnabled && <Button small onClick={enlarge}>Full screen</Button>}
+      </div>
+    </div>
+  );
+}
+
+export function Console({ vm, first }: { vm: Vm; first: string | undefined }) {
+  const [kind, setKind] = useState<ConsoleKind | undefined>(first === "console" || first === "screen" ? first : undefined);
+  const kinds: ConsoleKind[] = vm.from_iso || vm.windows ? ["screen", "console"] : ["console", "screen"];
+  return (
+    <section class="card stack" aria-labelledby="console-title">
+      <header class="console-head">
+        <div>
+          <h2 id="console-title">Console</h2>
+          {kind === undefined && <p class="hint">As if you sat in front of it. It works when its network does not.</p>}
+        </div>
+        <div class="row">
+          {kinds.map((one) => <button key={one} type="button" class="button" aria-pressed={one === kind} onClick={() => setKind(one)}>{TITLES[one]}</button>)}
+          {kind && <Button kind="quiet" small icon="close" label="Close the console" onClick={() => setKind(undefined)} />}
+        </div>
+      </header>
+      {kind && <OpenConsole key={kind} vm={vm} kind={kind} />}
+    </section>
+  );
+}

@@ -1,0 +1,21 @@
+import type { KeyName } from "./keys";
+
+/** What the frame of a console needs of xterm.js and of noVNC. */
+export interface Display {
+  /** Takes a socket that is still connecting. */
+  attach(socket: WebSocket): void;
+  focus(): void;
+  press(key: KeyName): void;
+  ctrlAltDel?: () => void;
+  speak?: (on: boolean) => void;
+  close(): void;
+}
+
+export interface DisplayOptions {
+  parent: HTMLElement;
+  label: string;
+  /** The guest's last serial output. */
+  readLog: () => Promise<Uint8Array>;
+  /** Whether Ctrl of the key row is down. Asking releases it. */
+  takeCtrl: () => boolean;
+}

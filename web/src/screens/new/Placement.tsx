@@ -1,0 +1,43 @@
+import { useEffect, useState } from "preact/hooks";
+import { capital, count } from "../../lib/format";
+import { useLoad } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { ErrorNote, Loading, Note, Prose } from "../../ui";
+import { askPlacement, type Row } from "./create";
+import { fitText } from "./wish";
+
+const TYPING_PAUSE_MS = 200;
+const ROWS_MAX = 12;
+
+function Reasons({ rows }: { rows: Row[] }) {
+  return (
+    <ul class="reasons">
+      {rows.slice(0, ROWS_MAX).map((row) => <li key={row.node}><strong>{row.node}</strong> <span class="muted"><Prose text={row.reason} /></span></li>)}
+      {rows.length > ROWS_MAX && <li class="muted">and {rows.length - ROWS_MAX} more</li>}
+    </ul>
+  );
+}
+
+/** Where the VM would go, and why. It follows the form and the pool. */
+export function Placement({ body, frozen }: { body: object; frozen: boolean }) {
+  const typed = JSON.stringify(body);
+  const [asked, setAsked] = useState(typed);
+  const { machines, vms } = usePool();
+  useEffect(() => {
+    const timer = setTimeout(() => setAsked(typed), TYPING_PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [typed]);
+  // While the VM is being made it would stand in its own way.
+  const { data, error } = useLoad("placement", (signal) => askPlacement(body, signal), [asked, frozen || machines, frozen || vms.length]);
+  const [best, ...others] = data ?? [];
+  if (error) return <ErrorNote error={error} />;
+  if (data === undefined) return <Loading text="Looking for a machine" />;
+  if (frozen) return null;
+  if (!best?.fits) return <div class="stack" role="status"><Note tone="warn"><strong>No machine can take it now.</strong></Note><Reasons rows={data} /></div>;
+  return (
+    <>
+      <div role="status"><Note tone="good"><strong>It goes to {best.node}.</strong><p><Prose text={capital(fitText(best.reason))} /></p></Note></div>
+      {others.length > 0 && <details><summary>The other {others.length === 1 ? "machine" : count(others.length, "machine")}</summary><Reasons rows={others} /></details>}
+    </>
+  );
+}

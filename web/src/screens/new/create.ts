@@ -1,0 +1,59 @@
+import { ApiError, command, request, stream } from "../../api/client";
+import type { Vm } from "../../api/types";
+import type { Step } from "../shared/AddImage";
+import type { Image } from "../shared/images";
+import { Once } from "../shared/once";
+import { demand, readKeys, type Wish } from "./wish";
+
+export interface Row {
+  node: string;
+  fits: boolean;
+  reason: string;
+}
+
+interface Line {
+  progress?: { stage: string; text?: string; percent?: number };
+  vm?: Vm;
+}
+
+export const askPlacement = async (body: object, signal?: AbortSignal): Promise<Row[]> => (await request<{ nodes: Row[] }>("POST", "/v1/placement", body, signal)).nodes;
+
+const stepOf = (label: string, percent: number | undefined): Step => ({ label, done: percent, total: percent ? 100 : 0 });
+
+/** A download takes minutes, so a request that would be refused anyway gets none. */
+async function pullIfMissing(wish: Wish, onStep: (step: Step) => void, signal: AbortSignal): Promise<void> {
+  const { images } = await request<{ images: Image[] }>("GET", "/v1/images");
+  if (images.some(({ name }) => name === wish.system)) return;
+  const [best] = await askPlacement(demand(wish, false));
+  if (!best?.fits) throw new ApiError("no_candidate", "No machine can take it now, so nothing was downloaded. Choose a smaller size, or remove what stands in the way.");
+  onStep({ label: `Downloading ${wish.system}` });
+  await command("image-pull", { name: wish.system }, (text, percent) => onStep(stepOf(text, percent)), signal);
+}
+
+/** Makes the VM of one form, however often that is sent. */
+export class Creation {
+  private readonly once = new Once();
+  /** A password gets another hash each time, and a repeated request must be the same. */
+  private login: { password: string; answer: { password_hash?: string; ssh_keys: string[] } } | undefined;
+
+  async send(wish: Wish, iso: boolean, onStep: (step: Step) => void, signal: AbortSignal): Promise<Vm> {
+    onStep({ label: "Asking the pool" });
+    const login = iso || wish.windows ? {} : await this.loginFields(wish);
+    if (!iso) await pullIfMissing(wish, onStep, signal);
+    const onLine = ({ progress }: Line) => {
+      if (progress) onStep(stepOf(progress.text || progress.stage, progress.percent));
+    };
+    return this.once.send(async (id, fresh) => {
+      const { vm } = await stream<Line>("POST", "/v1/vms", { id, fresh, ...demand(wish, iso), ...login }, onLine, signal);
+      if (vm === undefined) throw new ApiError("closed", "The answer broke off, and the VM may still start. Send it again: that makes no second VM.");
+      return vm;
+    });
+  }
+
+  private async loginFields({ password, keys, userData }: Wish): Promise<object> {
+    const typed = readKeys(keys);
+    if (this.login?.password !== password) this.login = { password, answer: await command("login", { password }) };
+    const { password_hash, ssh_keys } = this.login.answer;
+    return { password_hash, ssh_keys: typed.length > 0 ? typed : ssh_keys, user_data: userData.trim() ? userData : undefined };
+  }
+}

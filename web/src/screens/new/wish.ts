@@ -1,0 +1,76 @@
+// From the form of a new VM to the request for it. Pure.
+import { ApiError } from "../../api/client";
+import { GIB } from "../../lib/format";
+import { readSize, type Size, type TypedSize } from "../shared/sizes";
+
+export interface Wish {
+  system: string;
+  windows: boolean;
+  drivers: string;
+  size: "small" | "medium" | "large" | "own";
+  own: TypedSize;
+  name: string;
+  password: string;
+  keys: string;
+  node: string;
+  group: string;
+  copy: boolean;
+  private: boolean;
+  lan: boolean;
+  emulation: boolean;
+  userData: string;
+}
+
+export const FIRST_WISH: Wish = {
+  system: "", windows: false, drivers: "", size: "small", own: { cpus: "2", memory: "2", disk: "20" }, name: "", password: "", keys: "",
+  node: "", group: "", copy: true, private: false, lan: false, emulation: false, userData: "",
+};
+
+const size = (vcpus: number, memory: number, disk: number): Size => ({ vcpus, memory_bytes: memory * GIB, disk_bytes: disk * GIB });
+
+/** Installers need more memory than cloud images, and Windows 11 refuses less than its small size. */
+export function presets(iso: boolean, windows: boolean): Record<"small" | "medium" | "large", Size> {
+  if (windows) return { small: size(2, 4, 64), medium: size(2, 8, 128), large: size(4, 16, 256) };
+  return { small: iso ? size(1, 2, 20) : size(1, 1, 0), medium: size(2, 4, 50), large: size(4, 8, 100) };
+}
+
+/** The body of /v1/placement, and of /v1/vms without the login. */
+export function demand(wish: Wish, iso: boolean): object {
+  return {
+    [iso ? "iso" : "image"]: wish.system,
+    ...(wish.size === "own" ? readSize(wish.own) : presets(iso, wish.windows)[wish.size]),
+    name: wish.name.trim(),
+    windows: wish.windows || undefined,
+    iso2: (wish.windows && iso && wish.drivers) || undefined,
+    node: wish.node || undefined,
+    group: wish.group.trim() || undefined,
+    copy: wish.copy ? undefined : "off",
+    private: wish.private || undefined,
+    lan: wish.lan || undefined,
+    allow_emulation: wish.emulation || undefined,
+  };
+}
+
+/** PuTTY saves a public key in the form of RFC 4716. The key itself names its type. */
+function fromPutty(block: string): string {
+  const key = block.replace(/\\\n/g, "").split("\n").filter((line) => !line.includes(":")).join("").replace(/\s/g, "");
+  const start = /^[A-Za-z0-9+/]{48}/.exec(key)?.[0];
+  if (start === undefined) return block;
+  const bytes = atob(start);
+  return `${bytes.slice(4, 4 + bytes.charCodeAt(3))} ${key}`;
+}
+
+/** Public keys as people paste them, one for each line of the result. The daemon checks them. */
+export function readKeys(text: string): string[] {
+  if (/PRIVATE KEY|PuTTY-User-Key-File/.test(text))
+    throw new ApiError("invalid", "That is a private key, and it was not sent. Paste the public one, from the file that ends in .pub.");
+  return text
+    .replace(/\r/g, "")
+    .replace(/-+ BEGIN SSH2 PUBLIC KEY -+\n([^]*?)\n-+ END SSH2 PUBLIC KEY -+/g, (_, block: string) => fromPutty(block))
+    .split("\n")
+    .map((line) => line.trim())
+    .filter((line) => line !== "" && !line.startsWith("#"));
+}
+
+/** The daemon writes "fits; on Wi-Fi; ..." */
+export const fitText = (reason: string): string => reason.replace(/^fits[;,:]?\s*/, "");

@@ -1,0 +1,135 @@
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { command } from "../../api/client";
+import { useGet } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Badge, Button, Card, Choices, Dialog, Empty, ErrorNote, FormDialog, Loading, Note, Select, TextField } from "../../ui";
+import { machineOptions, useForm } from "../shared/hooks";
+import { freeName } from "../shared/names";
+import { Opens } from "../shared/Opens";
+import { OwnerOnly } from "../shared/OwnerOnly";
+
+type May = "nothing" | "look" | "operate";
+
+interface Device {
+  id: string;
+  name: string;
+  node: string;
+  ipv4: string;
+  live: boolean;
+  may: May;
+}
+
+interface Added {
+  name: string;
+  config: string;
+  qr?: { size: number; path: string };
+}
+
+const RIGHTS = [
+  { value: "nothing", title: "Reach VMs", text: "It cannot open this page" },
+  { value: "look", title: "Look", text: "It also sees this page" },
+  { value: "operate", title: "Operate", text: "It also changes and removes VMs" },
+] as const;
+const MAY = { nothing: "Reaches VMs", look: "Reaches VMs, and may look at this page", operate: "Reaches VMs, and may operate them from this page" };
+/** wg-quick takes the name of the file for the interface. */
+const INTERFACE_NAME_MAX = 15;
+
+function Right({ value, onChange }: { value: May; onChange: (may: May) => void }) {
+  return (
+    <>
+      <Choices label="What it may do" value={value} options={RIGHTS} onChange={onChange} />
+      {value === "operate" && <Note tone="warn">Whoever holds the device then has the consoles of all VMs, with no password for this page. Machines, devices and keys stay yours alone.</Note>}
+    </>
+  );
+}
+
+function Add({ devices, onAdded, onClose }: { devices: Device[]; onAdded: (added: Added, may: May) => void; onClose: () => void }) {
+  const { machines } = usePool();
+  const { form, set, bind } = useForm<{ name: string; may: May; via: string; endpoint: string }>({ name: freeName("phone", devices), may: "look", via: "", endpoint: "" });
+  const reachable = machines.some((machine) => machine.public_endpoints?.length);
+  const add = async () => {
+    const fields = { name: form.name.trim(), via: form.via, endpoint: form.endpoint.trim(), right: form.may === "nothing" ? "" : form.may };
+    onAdded(await command<Added>("device-add", fields), form.may);
+  };
+  const hint = reachable ? "Optional: a name that follows your public address." : "No machine has a public address. With a machine’s office address, it works in the office.";
+  return (
+    <FormDialog title="Add a device" action="Add the device" onClose={onClose} onSubmit={add}>
+      <TextField label="Name" required {...bind("name")} />
+      <Right value={form.may} onChange={set("may")} />
+      <Select label="Connects through" value={form.via} options={machineOptions(machines, "Automatic")} onChange={set("via")} />
+      <TextField label="Address of that machine" required={!reachable} hint={hint} {...bind("endpoint")} />
+    </FormDialog>
+  );
+}
+
+function Code({ added: { name, config, qr }, page, onClose }: { added: Added; page: string | undefined; onClose: () => void }) {
+  const file = useMemo(() => URL.createObjectURL(new Blob([config], { type: "application/octet-stream" })), [config]);
+  useEffect(() => () => URL.revokeObjectURL(file), [file]);
+  return (
+    <Dialog title={`Connect ${name}`} onClose={onClose}>
+      <p><strong>A phone:</strong> scan this with the WireGuard app.</p>
+      {qr && (
+        <svg class="qr" role="img" aria-label={`QR code for ${name}`} viewBox={`-4 -4 ${qr.size + 8} ${qr.size + 8}`} shape-rendering="crispEdges">
+          <path d={qr.path} />
+        </svg>
+      )}
+      <p><strong>A Windows PC or a Mac:</strong> import the file in the WireGuard app, and then delete it.</p>
+      {page && <p>Switch the connection on, and open <strong>{page}</strong> there.</p>}
+      <Note tone="warn">This is the device’s private key. It is shown once and kept nowhere.</Note>
+      <footer>
+        <a class="button" href={file} download={`${`ppn-${name}`.slice(0, INTERFACE_NAME_MAX)}.conf`}>Save the file</a>
+        <Button kind="primary" onClick={onClose}>Done</Button>
+      </footer>
+    </Dialog>
+  );
+}
+
+function ChangeRight({ device, onClose }: { device: Device; onClose: () => void }) {
+  const [may, setMay] = useState(device.may);
+  return (
+    <FormDialog title={`Right of ${device.name}`} action="Save" onClose={onClose} onSubmit={() => command("device-right", { name: device.id, right: may === "nothing" ? "none" : may })}>
+      <Right value={may} onChange={setMay} />
+    </FormDialog>
+  );
+}
+
+function Row({ device }: { device: Device }) {
+  const remove = (close: () => void) => (
+    <FormDialog title={`Remove ${device.name}`} action="Remove" danger onClose={close} onSubmit={() => command("device-remove", { name: device.id })}>
+      <p>It loses its connection to the pool, and its key never works again. You can add the device anew, with a new code.</p>
+    </FormDialog>
+  );
+  return (
+    <li>
+      <div>
+        <strong>{device.name}</strong>
+        <span class="hint">{device.live && device.node ? `${MAY[device.may]}. Through ${device.node}, as ${device.ipv4}` : "Remove it, and add it again."}</span>
+      </div>
+      {!(device.live && device.node) && <Badge tone="warn" word="Does not work" />}
+      {useMay().own && (
+        <div class="row">
+          <Opens small label={`Change the right of ${device.name}`} dialog={(close) => <ChangeRight device={device} onClose={close} />}>Change the right</Opens>
+          <Opens small kind="quiet" icon="trash" label={`Remove ${device.name}`} dialog={remove} />
+        </div>
+      )}
+    </li>
+  );
+}
+
+export function Devices() {
+  const { data, error } = useGet<{ page: string; devices: Device[] }>("/v1/devices", [usePool().seen["log-entry"]]);
+  const [shown, setShown] = useState<{ added: Added; may: May }>();
+  const devices = data?.devices ?? [];
+  const add = <Opens small icon="plus" dialog={(close) => <Add devices={devices} onAdded={(added, may) => setShown({ added, may })} onClose={close} />}>Add a device</Opens>;
+  return (
+    <Card title="Phones and PCs" actions={useMay().own && add}>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading />}
+      {data?.devices.length === 0 && <Empty icon="phone" title="No device yet">With the WireGuard app, a phone or a Windows PC reaches your VMs and this page from anywhere.</Empty>}
+      {devices.length > 0 && <ul class="rows">{devices.map((device) => <Row key={device.id} device={device} />)}</ul>}
+      <OwnerOnly what="add or remove a device, or to change its right" />
+      {shown && <Code added={shown.added} page={shown.may === "nothing" ? undefined : data?.page} onClose={() => setShown(undefined)} />}
+    </Card>
+  );
+}

@@ -1,0 +1,63 @@
+import { useState } from "preact/hooks";
+import { path, request } from "../../api/client";
+import type { Vm } from "../../api/types";
+import { duration } from "../../lib/format";
+import { go } from "../../lib/route";
+import { useGet } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Card, Empty, ErrorNote, FormDialog, Loading, Prose, TextField } from "../../ui";
+import { freeName } from "../shared/names";
+import { Opens } from "../shared/Opens";
+import { sizeText } from "../vm/words";
+
+const HOUR_MS = 3_600_000;
+
+function Restore({ vm, onClose }: { vm: Vm; onClose: () => void }) {
+  const [name, setName] = useState(freeName(vm.name, usePool().vms));
+  const restore = async () => {
+    const body = name.trim() === vm.name ? {} : { name: name.trim() };
+    go("vms", (await request<{ vm: Vm }>("POST", path`/v1/trash/${vm.id}/restore?node=${vm.node}`, body)).vm.name);
+  };
+  return (
+    <FormDialog title={`Restore ${vm.name}`} action="Restore" onClose={onClose} onSubmit={restore}>
+      <TextField label="Name" required hint={`It comes back on ${vm.node}, and stays off until you start it.`} value={name} onInput={setName} />
+    </FormDialog>
+  );
+}
+
+function Row({ vm, onChange }: { vm: Vm; onChange: () => void }) {
+  const purge = (close: () => void) => (
+    <FormDialog title={`Delete ${vm.name} for good`} action="Delete for good" danger onClose={close} onSubmit={() => request("DELETE", path`/v1/trash/${vm.id}?node=${vm.node}`).then(onChange)}>
+      <p>Its disk and its snapshots on {vm.node} are deleted. This cannot be undone. Its backups stay.</p>
+    </FormDialog>
+  );
+  return (
+    <li>
+      <div>
+        <strong>{vm.name}</strong>
+        <span class="hint">On {vm.node}, {sizeText(vm)}{vm.trash_hours !== undefined && `. Deleted in ${duration(Math.max(1, vm.trash_hours) * HOUR_MS)}`}</span>
+        {vm.reason && <span class="hint"><Prose text={vm.reason} /></span>}
+      </div>
+      {useMay().operate && (
+        <div class="row">
+          <Opens small label={`Restore ${vm.name}`} dialog={(close) => <Restore vm={vm} onClose={close} />}>Restore</Opens>
+          <Opens small kind="quiet" icon="trash" label={`Delete ${vm.name} for good`} dialog={purge} />
+        </div>
+      )}
+    </li>
+  );
+}
+
+export function Trash() {
+  const { seen, vms } = usePool();
+  const { data, error, reload } = useGet<{ vms: Vm[] }>("/v1/trash", [seen.history, seen["vm-removed"], vms.length]);
+  return (
+    <Card title="Removed VMs">
+      <ErrorNote error={error} />
+      {!data && !error && <Loading />}
+      {data?.vms.length === 0 && <Empty icon="trash" title="The trash is empty">A VM that is removed waits here for seven days.</Empty>}
+      {data && data.vms.length > 0 && <ul class="rows">{data.vms.map((vm) => <Row key={`${vm.id}@${vm.node}`} vm={vm} onChange={reload} />)}</ul>}
+    </Card>
+  );
+}

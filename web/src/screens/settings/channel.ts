@@ -1,0 +1,18 @@
+// From the form of a channel for alerts to its JSON. Pure.
+
+export const EMPTY_CHANNEL = { type: "ntfy", name: "", url: "", token: "", to: "", server: "", user: "", password: "", from: "", ca: "", minutes: "10", private: false };
+
+/** Port 465 speaks TLS at once; any other must offer STARTTLS. */
+function mailUrl(server: string): string {
+  if (/^smtps?:\/\//.test(server)) return server;
+  const port = /:(\d+)$/.exec(server)?.[1];
+  return `${port === "465" ? "smtps" : "smtp"}://${server}${port === undefined ? ":587" : ""}`;
+}
+
+export function channelOf(form: typeof EMPTY_CHANNEL): object {
+  const common = { type: form.type, ca: form.ca.trim() ? form.ca : undefined, silent_after_s: Math.round(60 * Number(form.minutes)) };
+  if (form.type !== "mail") return { ...common, url: form.url.trim(), secret: form.token.trim() || undefined };
+  const [to, user] = [form.to.trim(), form.user.trim()];
+  const from = form.from.trim() || (user.includes("@") ? user : to);
+  return { ...common, url: mailUrl(form.server.trim()), to, from, user: user || undefined, secret: form.password || undefined };
+}

@@ -1,0 +1,18 @@
+import type { ComponentChildren, ComponentProps } from "preact";
+import "./shared.css";
+import { useState } from "preact/hooks";
+import { Button } from "../../ui";
+
+type Props = Omit<ComponentProps<typeof Button>, "onClick"> & { dialog: (close: () => void) => ComponentChildren };
+
+/** A button that opens a dialog. Work that outlasts its dialog does not close the next one. */
+export function Opens({ dialog, ...button }: Props) {
+  const [opening, setOpening] = useState<object>();
+  const close = () => setOpening((present) => (present === opening ? undefined : present));
+  return (
+    <>
+      <Button {...button} onClick={() => setOpening({})} />
+      {opening && dialog(close)}
+    </>
+  );
+}

@@ -1,0 +1,16 @@
+const NAME_MAX = 63;
+const ENDINGS = /(\.(qcow2?|img|raw|iso|vmdk|vhdx?|vdi|ova|xz|gz|zst|bz2|zip))+$/i;
+
+/** A valid name that is like the text, such as a file's name. */
+export function nameLike(text: string, otherwise: string): string {
+  const plain = text.replace(ENDINGS, "").normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
+  return plain.replace(/[^a-z0-9]+/g, "-").slice(0, NAME_MAX).replace(/^-|-$/g, "") || otherwise;
+}
+
+/** "web", or "web-2" if that is taken. */
+export function freeName(wish: string, taken: readonly { name: string }[]): string {
+  const names = new Set(taken.map(({ name }) => name));
+  let name = wish.slice(0, NAME_MAX);
+  for (let number = 2; names.has(name); number++) name = `${wish.slice(0, NAME_MAX - 1 - String(number).length)}-${number}`;
+  return name;
+}

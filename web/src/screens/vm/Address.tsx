@@ -1,0 +1,93 @@
+import { path, request } from "../../api/client";
+import type { Vm } from "../../api/types";
+import { useGet, useTick } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Card, Choices, Copy, ErrorNote, Facts, FormDialog, Note, Prose, Select, TextField } from "../../ui";
+import { machineOptions, useForm } from "../shared/hooks";
+import { Opens } from "../shared/Opens";
+import type { VmDialog } from "./Power";
+import { isOutOfReach, type Port, portPlaces } from "./words";
+
+const KINDS = [
+  { value: "port", title: "A port", text: "For your office, or the internet" },
+  { value: "domain", title: "A domain", text: "For a web site with HTTPS" },
+];
+
+function Publish({ vm, onDone, onClose }: VmDialog & { onDone: () => void }) {
+  const { form, set, bind } = useForm({ kind: "port", port: "8080", inside: "80", protocol: "tcp", domain: "", node: "" });
+  const { machines } = usePool();
+  const isPort = form.kind === "port";
+  const publish = async () => {
+    const domain = form.domain.trim().toLowerCase().replace(/^https?:\/\/|\/$/g, "");
+    const what = isPort ? { port: Number(form.port), vm_port: Number(form.inside), protocol: form.protocol } : { domain };
+    await request("POST", path`/v1/vms/${vm.id}/ports`, { ...what, node: form.node || undefined });
+    onDone();
+  };
+  const number = { type: "number", min: 1, max: 65535, required: true } as const;
+  const who = !isPort ? "Everybody on the internet" : form.node ? `Everybody who reaches ${form.node}` : "Everybody in your office network";
+  return (
+    <FormDialog title={`Publish ${vm.name}`} action="Publish" onClose={onClose} onSubmit={publish}>
+      <Choices label="What" value={form.kind} options={KINDS} onChange={set("kind")} />
+      {isPort ? (
+        <div class="fields">
+          <TextField label="Port outside" {...number} {...bind("port")} />
+          <TextField label="Port in the VM" {...number} {...bind("inside")} />
+          <Select label="Protocol" value={form.protocol} options={[["tcp", "TCP"], ["udp", "UDP"]]} onChange={set("protocol")} />
+        </div>
+      ) : <TextField label="Domain" required placeholder="shop.example.com" {...bind("domain")} />}
+      <Select label="Answers at" value={form.node} options={machineOptions(machines, isPort ? "An address of its own in the office" : "The machine with a public address")} onChange={set("node")} />
+      <Note tone="warn">{who} can then connect to {isPort ? `port ${form.inside}` : "ports 80 and 443"} of {vm.name}.</Note>
+    </FormDialog>
+  );
+}
+
+function Published({ vm, port, onDone }: { vm: Vm; port: Port; onDone: () => void }) {
+  const name = port.domain || `port ${port.port}${port.protocol === "udp" ? "/udp" : ""}`;
+  const close = async () => {
+    await request("DELETE", port.domain ? path`/v1/vms/${vm.id}/ports?domain=${port.domain}` : path`/v1/vms/${vm.id}/ports?port=${port.port}&protocol=${port.protocol}`);
+    onDone();
+  };
+  const dialog = (onClose: () => void) => (
+    <FormDialog title={`Unpublish ${name}`} action="Unpublish" danger onClose={onClose} onSubmit={close}>
+      <p>Nobody reaches {vm.name} this way any more. The VM runs on.</p>
+    </FormDialog>
+  );
+  const records = port.addresses.map((address) => `${address.includes(":") ? "AAAA" : "A"} ${address}`).join(", ");
+  return (
+    <li>
+      <div>
+        {portPlaces(port).map(({ text, link }) => <div key={text}><strong>{link ? <a href={link} target="_blank" rel="noreferrer">{text}</a> : text}</strong></div>)}
+        <span class="hint">
+          {port.domain ? records && `Where you manage the domain, set: ${records}` : `To port ${port.vm_port}${port.protocol === "udp" ? " (UDP)" : ""}${port.lan_only ? ", for the office only" : ""}`}
+        </span>
+        {port.problem && <span class="hint warn toned"><Prose text={`It does not answer: ${port.problem}`} /></span>}
+      </div>
+      {useMay().operate && !isOutOfReach(vm) && <Opens small label={`Unpublish ${name}`} dialog={dialog}>Unpublish</Opens>}
+    </li>
+  );
+}
+
+export function Address({ vm }: { vm: Vm }) {
+  const { data, error, reload } = useGet<{ ports: Port[] }>("/v1/ports", [usePool().seen.history, vm.state, vm.node, useTick(15_000)]);
+  const { operate } = useMay();
+  const ports = data?.ports.filter((port) => port.vm_id === vm.id) ?? [];
+  if (!vm.ipv4 && !vm.ipv6) return <Card title="Address"><p class="muted">It has no network.</p></Card>;
+  const publish = <Opens small icon="globe" dialog={(close) => <Publish vm={vm} onDone={reload} onClose={close} />}>Publish</Opens>;
+  const named = !vm.by_id_only && /^[a-z0-9-]+$/.test(vm.name);
+  const ownAccounts = vm.no_cloud_init || vm.from_iso;
+  return (
+    <Card title="Address" actions={operate && !isOutOfReach(vm) && publish}>
+      <Facts rows={[
+        ["Name", named && <a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">{vm.name}.ppn</a>],
+        ["IPv4", vm.ipv4 && <Copy text={vm.ipv4} what="the IPv4 address" />],
+        ["IPv6", !ownAccounts && vm.ipv6 && <Copy text={vm.ipv6} what="the IPv6 address" />],
+        ["Log in", ownAccounts ? "With an account of its own system" : <Copy text={`ppn ssh ${named ? vm.name : vm.id}`} what="the command" />],
+        ["User", !ownAccounts && vm.user],
+      ]} />
+      <ErrorNote error={error} />
+      {ports.length > 0 && <><h3>Published</h3><ul class="rows">{ports.map((port) => <Published key={`${port.domain}:${port.port}/${port.protocol}`} vm={vm} port={port} onDone={reload} />)}</ul></>}
+      {data && ports.length === 0 && <p class="hint">{vm.lan ? "It also has an address from your router, where everybody in the office reaches it." : "Nothing is published: it is reached only from within the pool."}</p>}
+    </Card>
+  );
+}

@@ -1,0 +1,93 @@
+import { useState } from "preact/hooks";
+import { path } from "../../api/client";
+import type { Vm } from "../../api/types";
+import { dateTime } from "../../lib/format";
+import { useGet } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Card, ErrorNote, FormDialog, Loading, TaskProgress, TextField, toast } from "../../ui";
+import { useTask } from "../shared/hooks";
+import { freeName } from "../shared/names";
+import { Opens } from "../shared/Opens";
+import type { VmDialog } from "./Power";
+import { isOn } from "./words";
+
+export interface Snapshot {
+  id: string;
+  name: string;
+  created_unix_ms: number;
+  guest: "frozen" | "running" | "stopped";
+}
+
+const TAKEN = { frozen: "while it ran, with its files saved", running: "while it ran", stopped: "while it was off" };
+
+export function useSnapshots(vm: Vm) {
+  const ended = usePool().tasks.find((task) => task.finished && task.vm_id === vm.id);
+  return useGet<{ snapshots: Snapshot[] }>(path`/v1/vms/${vm.id}/snapshots`, [vm.task, vm.node, ended?.id]);
+}
+
+function Take({ vm, taken, onClose }: VmDialog & { taken: Snapshot[] }) {
+  const [name, setName] = useState(freeName(`snapshot-${new Date().toLocaleDateString("sv")}`, taken));
+  const { task, run } = useTask();
+  return (
+    <FormDialog title={`Snapshot of ${vm.name}`} action="Take snapshot" onClose={onClose} onSubmit={() => run(path`/v1/vms/${vm.id}/snapshots`, { name: name.trim() })}>
+      <TextField label="Name" required value={name} onInput={setName} hint="It keeps the disk as it is now, and not the memory. The VM runs on." />
+      <TaskProgress task={task} />
+    </FormDialog>
+  );
+}
+
+function Revert({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
+  const { task, run } = useTask();
+  const [on] = useState(isOn(vm));
+  const revert = async () => {
+    await run(path`/v1/vms/${vm.id}/snapshots/${snapshot.name}/revert`);
+    toast(`${vm.name} is back at ${snapshot.name}.`);
+  };
+  return (
+    <FormDialog title={`Revert ${vm.name} to ${snapshot.name}`} action="Revert" onClose={onClose} onSubmit={revert}>
+      <p>{on ? "The VM shuts down, and starts again with" : "The VM gets back"} its disk of {dateTime(snapshot.created_unix_ms)}.</p>
+      <p>Its present disk is kept as a new snapshot, so you can undo this.</p>
+      <TaskProgress task={task} />
+    </FormDialog>
+  );
+}
+
+function Remove({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
+  const { task, run } = useTask();
+  return (
+    <FormDialog title={`Remove the snapshot ${snapshot.name}`} action="Remove" danger onClose={onClose} onSubmit={() => run(path`/v1/vms/${vm.id}/snapshots/${snapshot.name}/remove`)}>
+      <p>You can then never go back to {dateTime(snapshot.created_unix_ms)}. The present disk of {vm.name} does not change.</p>
+      <TaskProgress task={task} />
+    </FormDialog>
+  );
+}
+
+export function Snapshots({ vm }: { vm: Vm }) {
+  const { data, error } = useSnapshots(vm);
+  const { operate } = useMay();
+  const disabled = Boolean(vm.task);
+  const take = <Opens small icon="plus" disabled={disabled} dialog={(close) => <Take vm={vm} taken={data?.snapshots ?? []} onClose={close} />}>Take snapshot</Opens>;
+  return (
+    <Card title="Snapshots" actions={operate && take}>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading />}
+      {data?.snapshots.length === 0 && <p class="muted">None yet. One that is taken before an update leads back in seconds.</p>}
+      {data && data.snapshots.length > 0 && (
+        <ul class="rows">
+          {[...data.snapshots].reverse().map((snapshot) => (
+            <li key={snapshot.id}>
+              <div><strong>{snapshot.name}</strong><span class="hint">{dateTime(snapshot.created_unix_ms)}, {TAKEN[snapshot.guest]}</span></div>
+              {operate && (
+                <div class="row">
+                  <Opens small disabled={disabled} label={`Revert to ${snapshot.name}`} dialog={(close) => <Revert vm={vm} snapshot={snapshot} onClose={close} />}>Revert</Opens>
+                  <Opens small kind="quiet" icon="trash" disabled={disabled} label={`Remove ${snapshot.name}`} dialog={(close) => <Remove vm={vm} snapshot={snapshot} onClose={close} />} />
+                </div>
+              )}
+            </li>
+          ))}
+        </ul>
+      )}
+    </Card>
+  );
+}

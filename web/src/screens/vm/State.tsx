@@ -1,0 +1,43 @@
+import { path, request } from "../../api/client";
+import type { Task, Vm } from "../../api/types";
+import { bytes, capital, list } from "../../lib/format";
+import { href } from "../../lib/route";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Button, Card, Note, Prose, TaskProgress } from "../../ui";
+import { stateNote } from "./words";
+
+function Running({ task }: { task: Task }) {
+  const cancel = () => request("POST", path`/v1/tasks/${task.id}/cancel?node=${task.node_id}`);
+  const cancellable = useMay().operate && task.cancellable && task.state === "running";
+  return (
+    <Card title={`${capital(task.kind)} under way`} actions={cancellable && <Button small onClick={cancel}>Cancel the {task.kind}</Button>}>
+      <TaskProgress task={task} />
+    </Card>
+  );
+}
+
+function pendingText(vm: Vm): string {
+  const words: Partial<Record<string, (next: number) => string>> = {
+    vcpus: (next) => `${next} CPUs`,
+    memory_bytes: (next) => `${bytes(next)} of memory`,
+    disk_bytes: (next) => `a disk of ${bytes(next)}`,
+  };
+  return list(Object.entries(vm.pending ?? {}).flatMap(([key, { next }]) => words[key]?.(next) ?? []));
+}
+
+/** Why the VM is as it is, and what is being done to it. */
+export function State({ vm }: { vm: Vm }) {
+  const tasks = usePool().tasks.filter((task) => (task.vm_id ? task.vm_id === vm.id : task.subject === vm.name && task.kind !== "drain"));
+  const note = stateNote(vm);
+  const pending = pendingText(vm);
+  const [last] = tasks;
+  return (
+    <>
+      {note && <Note tone={note.tone}><Prose text={note.text} /> {vm.state === "lost" && <a href={href("machines", vm.node)}>Go to {vm.node}</a>}</Note>}
+      {pending && <Note>It gets {pending} when you restart it here. A reboot inside the VM is not enough.</Note>}
+      {last?.state === "failed" && <Note tone="warn">The last {last.kind} failed: <Prose text={last.error?.message ?? ""} /></Note>}
+      {tasks.filter((task) => !task.finished).map((task) => <Running key={task.id} task={task} />)}
+    </>
+  );
+}

@@ -1,0 +1,67 @@
+// What the screen of a VM says about it. Pure.
+import type { Vm } from "../../api/types";
+import { bytes, capital, count, duration } from "../../lib/format";
+import { hasCopy, type Shown, type Tone } from "../../lib/states";
+
+export interface Port {
+  vm_id: string;
+  domain: string;
+  port: number;
+  vm_port: number;
+  protocol: "tcp" | "udp";
+  node: string;
+  lan_only: boolean;
+  addresses: string[];
+  problem: string;
+}
+
+export const isOutOfReach = (vm: Vm): boolean => vm.state === "lost" || vm.state === "unknown";
+export const isOn = (vm: Vm): boolean => ["starting", "running", "paused", "stopping"].includes(vm.state);
+
+export function sizeText({ vcpus = 1, memory_bytes, disk_bytes }: Pick<Vm, "vcpus" | "memory_bytes" | "disk_bytes">): string {
+  return `${count(vcpus, "CPU")}, ${bytes(memory_bytes)} memory${disk_bytes ? `, ${bytes(disk_bytes)} disk` : ""}`;
+}
+
+/** Why it is in its state, unless that needs no words. */
+export function stateNote(vm: Vm): { tone: Tone; text: string } | undefined {
+  const said = capital(vm.problem || vm.reason || "").replace(/([^.])$/, "$1.");
+  const note = (tone: Tone, ...sentences: string[]) => ({ tone, text: sentences.filter(Boolean).join(" ") });
+  switch (vm.state) {
+    case "lost":
+      return note("bad", `Its machine ${vm.node} does not answer. The VM was last seen ${vm.last_state ?? "there"}. Switch that machine on${hasCopy(vm) ? ", or start the VM from its copy" : ""}.`);
+    case "unknown":
+      return note("warn", `${vm.node} has a newer PPN than this machine. Upgrade this one.`);
+    case "failed":
+      return note("bad", said || "It failed.", "Remove the cause, then start it again.");
+    case "damaged":
+      return note("bad", "PPN cannot read the record of this VM. Its disk is not damaged.", said);
+    case "waiting":
+      return note("warn", "It starts by itself as soon as it can.", said);
+    case "paused":
+      return note("warn", "It stands still, and loses nothing.", said);
+    case "running":
+      if (vm.problem) return note("warn", said);
+      return vm.ready === false && !vm.no_cloud_init ? note("busy", "Its first boot has not finished yet.") : undefined;
+    default:
+      return said ? note("quiet", said) : undefined;
+  }
+}
+
+export function copyAge(vm: Vm, now: number): Shown {
+  const where = vm.copy_node ?? "another machine";
+  if (hasCopy(vm)) return { tone: vm.copy_state === "current" ? "good" : "warn", word: `On ${where}, ${duration(now - (vm.copy_unix_ms ?? now))} old` };
+  if ((vm.copy ?? "off") === "off") return { tone: "quiet", word: "Switched off" };
+  if (vm.copy_state === "first") return { tone: "busy", word: `On its way to ${where}` };
+  if (vm.copy_state === "damaged") return { tone: "bad", word: `Damaged on ${where}` };
+  return { tone: "warn", word: "None yet" };
+}
+
+/** Where people find a published port. Only an address of the usual form, at a usual web port, becomes a link. */
+export function portPlaces(port: Port): { text: string; link?: string }[] {
+  const place = (text: string, scheme: string | undefined) => (scheme && /^[\w.:[\]-]+$/.test(text) ? { text, link: `${scheme}://${text}` } : { text });
+  if (port.domain !== "") return [place(port.domain, "https")];
+  const schemes: Partial<Record<number, string>> = { 80: "http", 8000: "http", 8080: "http", 443: "https", 8443: "https" };
+  const scheme = port.protocol === "tcp" ? schemes[port.vm_port] : undefined;
+  if (port.addresses.length === 0) return [{ text: `Port ${port.port}` }];
+  return port.addresses.map((address) => place(`${address.includes(":") ? `[${address}]` : address}:${port.port}`, scheme));
+}

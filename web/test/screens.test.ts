@@ -1,0 +1,100 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ApiError } from "../src/api/client";
+import type { Vm } from "../src/api/types";
+import { GIB, MIB } from "../src/lib/format";
+import { everyText, keepsLess, readKeep, restoreSource, writeKeep } from "../src/screens/backups/plan";
+import { afterLog, isLeaveKey, keysymOf, needsShift, textChange, withCtrl } from "../src/screens/console/keys";
+import { demand, FIRST_WISH, readKeys } from "../src/screens/new/wish";
+import { channelOf, EMPTY_CHANNEL } from "../src/screens/settings/channel";
+import { freeName, nameLike } from "../src/screens/shared/names";
+import { Once } from "../src/screens/shared/once";
+import { readSize, sizeChanges, typedSize } from "../src/screens/shared/sizes";
+import { copyAge, type Port, portPlaces, stateNote } from "../src/screens/vm/words";
+
+const asSent = (body: object) => JSON.parse(JSON.stringify(body)) as Record<string, unknown>;
+
+test("a request keeps its id only until a clear answer", async () => {
+  const once = new Once();
+  const sent: [string, boolean][] = [];
+  for (const code of ["offline", "timeout", "exists", undefined, undefined])
+    await once.send((id, fresh) => {
+      sent.push([id, fresh]);
+      return code === undefined ? Promise.resolve() : Promise.reject(new ApiError(code, ""));
+    }).catch(() => undefined);
+  assert.deepEqual(sent.map(([id]) => sent.findIndex(([other]) => other === id)), [0, 0, 0, 3, 4]);
+  assert.deepEqual(sent.map(([, fresh]) => fresh), [true, false, false, true, true]);
+});
+
+test("names from files are valid and free", () => {
+  assert.equal(nameLike("Win11_24H2_German_x64 (1).ISO", "image"), "win11-24h2-german-x64-1");
+  assert.equal(nameLike("Büro.qcow2.xz", "image"), "buro");
+  assert.equal(nameLike("磁盘.vmdk", "image"), "image");
+  assert.equal(nameLike(`${"a".repeat(62)} b`, "image"), "a".repeat(62));
+  assert.equal(freeName("web", [{ name: "web" }, { name: "web-2" }]), "web-3");
+  assert.equal(freeName("a".repeat(70), [{ name: "a".repeat(63) }]), `${"a".repeat(61)}-2`);
+});
+
+test("each whole MiB survives the form, and an untouched size is no change", () => {
+  for (let mib = 16; mib < 5000; mib++) assert.equal(readSize(typedSize({ vcpus: 1, memory_bytes: mib * MIB, disk_bytes: 0 })).memory_bytes, mib * MIB);
+  const odd = { vcpus: 2, memory_bytes: 192 * MIB, disk_bytes: 20 * GIB + 512 };
+  assert.deepEqual(sizeChanges(odd, typedSize(odd)), {});
+  assert.deepEqual(sizeChanges(odd, { ...typedSize(odd), memory: "1.5" }), { memory_bytes: 1.5 * GIB });
+});
+
+test("a wish names an image or an ISO, and nothing that was left alone", () => {
+  const wish = { ...FIRST_WISH, system: "x", name: " web ", drivers: "virtio" };
+  assert.deepEqual(asSent(demand(wish, false)), { image: "x", name: "web", vcpus: 1, memory_bytes: GIB, disk_bytes: 0 });
+  assert.deepEqual(asSent(demand({ ...wish, windows: true }, true)), { iso: "x", iso2: "virtio", windows: true, name: "web", vcpus: 2, memory_bytes: 4 * GIB, disk_bytes: 64 * GIB });
+});
+
+test("keys are read as people paste them", () => {
+  const key = Buffer.concat([Buffer.from("\0\0\0\x0bssh-ed25519\0\0\0\x20"), Buffer.alloc(32, 7)]).toString("base64");
+  const putty = `---- BEGIN SSH2 PUBLIC KEY ----\r\nComment: "a \\\r\nlaptop"\r\n${key.slice(0, 64)}\r\n${key.slice(64)}\r\n---- END SSH2 PUBLIC KEY ----\r\n`;
+  assert.deepEqual(readKeys(`\uFEFF# mine\r\n ssh-ed25519 ${key} anna \r\n\r\n${putty}`), [`ssh-ed25519 ${key} anna`, `ssh-ed25519 ${key}`]);
+  for (const secret of ["-----BEGIN OPENSSH PRIVATE KEY-----", "PuTTY-User-Key-File-3: ssh-ed25519"]) assert.throws(() => readKeys(secret), /private key/);
+});
+
+test("keeping fewer backups is noticed", () => {
+  const less = (before: string, after: string) => keepsLess(readKeep(before), readKeep(after));
+  assert.deepEqual([less("7d,4w", "7d"), less("all", "99y"), less("7d,4w", "8d,3w")], [true, true, true]);
+  assert.deepEqual([less("7d", "7d,4w"), less("7d", "all"), less("all", "all")], [false, false, false]);
+  for (const text of ["all", "24h,7d,4w,12m,2y", "999d"]) assert.equal(writeKeep(readKeep(text)), text);
+  assert.deepEqual(["day", "6h", "never"].map(everyText), ["Every day", "Every 6 hours", "Never"]);
+  assert.equal(restoreSource({ key: "", kind: "folder", location: "attic:/media/usb/ppn" }), "/media/usb/ppn");
+});
+
+test("a mail server's port chooses the kind of TLS", () => {
+  const mail = (server: string, user = "") => asSent(channelOf({ ...EMPTY_CHANNEL, type: "mail", to: "me@example.org", server, user }));
+  assert.deepEqual(["a.example", "a.example:465", "[::1]", "[::1]:25"].map((server) => mail(server).url), ["smtp://a.example:587", "smtps://a.example:465", "smtp://[::1]:587", "smtp://[::1]:25"]);
+  assert.deepEqual([mail("a", "anna").from, mail("a", "pool@example.org").from], ["me@example.org", "pool@example.org"]);
+});
+
+test("only a plain address becomes a link", () => {
+  const port: Port = { vm_id: "", domain: "", port: 8080, vm_port: 80, protocol: "tcp", node: "", lan_only: false, addresses: ["fd00::1", "a@b/c"], problem: "" };
+  assert.deepEqual(portPlaces(port), [{ text: "[fd00::1]:8080", link: "http://[fd00::1]:8080" }, { text: "a@b/c:8080" }]);
+  assert.equal(portPlaces({ ...port, vm_port: 22 })[0]?.link, undefined);
+});
+
+test("a VM says why it is in its state, and how old its copy is", () => {
+  const vm: Vm = { id: "", name: "web", node: "ant", state: "running", image: "", memory_bytes: 0, copy: "own", copy_state: "behind", copy_node: "bee", copy_unix_ms: 1000 };
+  assert.equal(stateNote(vm), undefined);
+  assert.match(stateNote({ ...vm, state: "waiting", reason: "the battery is low" })?.text ?? "", /by itself.*The battery is low\.$/);
+  assert.match(stateNote({ ...vm, state: "lost" })?.text ?? "", /from its copy/);
+  assert.doesNotMatch(stateNote({ ...vm, state: "lost", copy_state: "first" })?.text ?? "", /copy/);
+  assert.deepEqual(copyAge(vm, 601_000), { tone: "warn", word: "On bee, 10 min old" });
+});
+
+test("keys of the consoles", () => {
+  assert.deepEqual(["c", "D", "[", "1"].map(withCtrl), ["\x03", "\x04", "\x1b", "1"]);
+  assert.deepEqual(["a", "ä", "€", "\n"].map(keysymOf), [0x61, 0xe4, 0x10020ac, 0xff0d]);
+  assert.deepEqual(["A", "_", "a", "-"].map(needsShift), [true, true, false, false]);
+  assert.deepEqual(textChange("  teh", "  the "), { erased: 2, added: ["h", "e", " "] });
+  assert.ok(isLeaveKey({ ctrlKey: true, altKey: false, key: "+", code: "BracketRight" }));
+  assert.ok(!isLeaveKey({ ctrlKey: true, altKey: true, key: "]", code: "Digit9" }), "Windows tells AltGr as Ctrl and Alt");
+});
+
+test("output that is in the log already is shown once", () => {
+  const after = (log: string, live: string) => Buffer.from(afterLog(Buffer.from(log), Buffer.from(live))).toString();
+  assert.deepEqual([after("one two", "two three"), after("one", "two"), after("", "two"), after("one", "")], [" three", "two", "two", ""]);
+});
