@@ -120,6 +120,79 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/figures:
+    get:
+      operationId: figures
+      summary: What all machines and VMs use now
+      description: |
+        A value that is not known is absent. Rates are means over `window_ms`: the time since the question before,
+        from a second to a minute. The answer takes at most half a second.
+      responses:
+        "200":
+          description: Both lists are in the order of names; the trash is left out
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, time_unix_ms, seen_from, nodes, vms]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  time_unix_ms: { type: integer }
+                  seen_from: { type: string, description: the node that answers }
+                  nodes:
+                    type: array
+                    items:
+                      allOf:
+                        - { $ref: '#/components/schemas/Figures' }
+                        - type: object
+                          required: [power, lid_closed, throttled, disk_health, disk_nearly_full]
+                          properties:
+                            temperature_celsius: { type: number }
+                            battery_percent: { type: integer }
+                            power: { type: string, enum: [mains, battery, unknown] }
+                            lid_closed: { type: boolean }
+                            throttled: { type: boolean }
+                            disk_health: { type: string, enum: [good, failing, unknown] }
+                            disk_note: { type: string, description: what the machine says of a failing disk }
+                            disk_nearly_full: { type: boolean }
+                  vms:
+                    type: array
+                    items:
+                      allOf:
+                        - { $ref: '#/components/schemas/Figures' }
+                        - { type: object, required: [node, state], properties: { node: { type: string }, state: { type: string } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/figures:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+      - { $ref: '#/components/parameters/minutes' }
+    get:
+      operationId: node_figures
+      summary: The last day of a machine; that of another one needs the right `operate`
+      responses:
+        "200": { $ref: '#/components/responses/Day' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/figures:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+      - { $ref: '#/components/parameters/minutes' }
+    get:
+      operationId: vm_figures
+      summary: The last day of a VM on its present node
+      responses:
+        "200": { $ref: '#/components/responses/Day' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/metrics:
+    get:
+      operationId: metrics
+      summary: The figures of all machines and VMs for Prometheus
+      responses:
+        "200":
+          description: The text format 0.0.4; manual/figures.md lists the metrics
+          content:
+            text/plain:
+              schema: { type: string }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/what-if:
     get:
       operationId: what_if
@@ -1605,7 +1678,27 @@ components:
     vm: { name: vm, in: path, required: true, schema: { type: string }, description: name or id }
     snapshot: { name: snapshot, in: path, required: true, schema: { type: string }, description: name }
     image: { name: image, in: path, required: true, schema: { type: string }, description: name }
+    minutes: { name: minutes, in: query, schema: { type: integer, minimum: 1, maximum: 1440, default: 1440 } }
   responses:
+    Day:
+      description: One value a minute, oldest first; the last is the present minute
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [schema, step_s, name, cpus, memory_total_bytes, disk_total_bytes, time, columns]
+            properties:
+              schema: { type: integer, enum: [1] }
+              step_s: { type: integer }
+              name: { type: string }
+              cpus: { type: integer }
+              memory_total_bytes: { type: integer }
+              disk_total_bytes: { type: integer }
+              time: { type: array, items: { type: integer }, description: "the start of each minute, in seconds since 1970" }
+              columns:
+                type: object
+                description: the fields of Figures from cpu_percent on; for a machine also temperature_celsius and battery_percent
+                additionalProperties: { type: array, items: { type: number, nullable: true }, description: null is a gap }
     Task:
       description: The task, once it is on the disk of its node
       content:
@@ -1630,6 +1723,28 @@ components:
       properties:
         code: { type: string, description: one of the words above }
         message: { type: string, description: "what happened and what to do next, for people" }
+    Figures:
+      type: object
+      required: [id, name, status, cpus, memory_total_bytes, disk_total_bytes]
+      properties:
+        id: { type: string }
+        name: { type: string }
+        status:
+          type: string
+          enum: [ok, waiting, silent, old, hidden]
+          description: "of its machine. waiting: for its first answer; silent: the values are its last; old: it needs an upgrade; hidden: this node lacks `operate`"
+        age_ms: { type: integer }
+        window_ms: { type: integer }
+        cpus: { type: integer }
+        memory_total_bytes: { type: integer }
+        disk_total_bytes: { type: integer }
+        cpu_percent: { type: number, description: "of all its cpus, 0 to 100" }
+        memory_used_bytes: { type: integer, description: of a VM what it takes of its machine; that may exceed the total }
+        disk_used_bytes: { type: integer, description: likewise }
+        disk_read_bytes_per_s: { type: integer }
+        disk_write_bytes_per_s: { type: integer }
+        network_receive_bytes_per_s: { type: integer }
+        network_transmit_bytes_per_s: { type: integer }
     Port:
       type: object
       required: [vm, vm_id, domain, port, vm_port, protocol, node, lan_only, addresses, problem]

@@ -6,6 +6,7 @@
 
 #include "api/api_internal.h"
 #include "api/api_json.h"
+#include "api/api_text.h"
 #include "base/assert.h"
 
 static const char json_media_type[] = "application/json";
@@ -198,6 +199,39 @@ void api_reply_path(struct api_request *request, const struct api_path_view *pat
 void api_reply_node(struct api_request *request, const struct ppn_node_id *id, const char *name)
 {
     reply_text(request, 200, wrapped("node", api_json_member(id, name), true));
+}
+
+void api_text_add(struct api_request *request, const char *format, ...)
+{
+    char piece[API_TEXT_PIECE_MAX + 1];
+    va_list arguments;
+    va_start(arguments, format);
+    int size = vsnprintf(piece, sizeof(piece), format, arguments);
+    va_end(arguments);
+    PPN_ASSERT(request->owed && !request->answering && size >= 0 && size <= API_TEXT_PIECE_MAX);
+    request->list_failed |= !reply_add(request, piece, (size_t)size);
+}
+
+void api_text_add_quoted(struct api_request *request, const char *text)
+{
+    bool ok = reply_add(request, "\"", 1);
+    for (; *text != '\0'; text++) {
+        if (*text == '"' || *text == '\\')
+            ok &= reply_add(request, "\\", 1);
+        ok &= reply_add(request, *text >= ' ' && *text <= '~' ? text : "?", 1);
+    }
+    request->list_failed |= !ok || !reply_add(request, "\"", 1);
+}
+
+void api_text_end(struct api_request *request, const char *content_type)
+{
+    if (request->list_failed) {
+        reply_failed(request);
+        return;
+    }
+    api_request_answer_begin(request, API_ANSWER_WHOLE, 200,
+                             content_type != NULL ? content_type : json_media_type);
+    api_request_answer_end(request);
 }
 
 /* ---- lists: written as text at once, so that no tree of 10,000 nodes is ever built ---- */

@@ -45,6 +45,7 @@ extern const struct cli_command cli_kill;
 extern const struct cli_command cli_drain;
 extern const struct cli_command cli_takeover;
 extern const struct cli_command cli_what_if;
+extern const struct cli_command cli_top, cli_metrics;
 extern const struct cli_command cli_move;
 extern const struct cli_command cli_protect, cli_copies;
 extern const struct cli_command cli_clone, cli_export, cli_import;
@@ -232,6 +233,8 @@ const struct cli_command *const cli_commands[] = {
     &cli_drain,
     &cli_takeover,
     &cli_what_if,
+    &cli_top,
+    &cli_metrics,
     &cli_alerts,
     COMMAND("vms-off", "",
             "Shuts down all VMs of this machine and waits; they start again with ppn-node", "",

@@ -34,6 +34,9 @@ file(GLOB sources CONFIGURE_DEPENDS alerts/*.c)
 ppn_library(node_alerts SOURCES ${sources}
     LINK ppn_node_vms ppn_alert_json)
 set_source_files_properties(alerts/outlet.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
+file(GLOB sources CONFIGURE_DEPENDS figures/*.c)
+ppn_library(node_figures SOURCES ${sources}
+    LINK ppn_node_alerts ppn_figures ppn_host)
 file(GLOB sources CONFIGURE_DEPENDS lease/*.c)
 ppn_library(node_lease SOURCES ${sources}
     LINK ppn_node_vms ppn_lease)
@@ -59,7 +62,7 @@ ppn_library(node_backup SOURCES ${sources}
 set_source_files_properties(backup/restic.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(node_api SOURCES ${sources}
-    LINK ppn_node_alerts ppn_node_lease ppn_node_membership ppn_node_mesh ppn_node_spawn ppn_node_reach ppn_node_replica ppn_node_takeover ppn_node_copies ppn_node_backup ppn_api)
+    LINK ppn_node_alerts ppn_node_figures ppn_node_lease ppn_node_membership ppn_node_mesh ppn_node_spawn ppn_node_reach ppn_node_replica ppn_node_takeover ppn_node_copies ppn_node_backup ppn_api)
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(node SOURCES ${sources}

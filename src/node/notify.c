@@ -5,6 +5,7 @@
 #include "node/alerts/alerts.h"
 #include "node/api/events.h"
 #include "node/api/remote.h"
+#include "node/figures/reports.h"
 #include "node/images/images.h"
 #include "node/lease/leases.h"
 #include "node/membership/gossip.h"
@@ -213,6 +214,9 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_IMAGE_WANT:
         node_images_frame(node->flows.images, link, frame);
         return PPN_OK;
+    case WIRE_PEER_FIGURES_WANT:
+        node_reports_frame(node->flows.reports, link, frame);
+        return PPN_OK;
     case WIRE_PEER_TRANSFER:
         node_transfers_frame(node->flows.transfers, link, frame);
         return PPN_OK;
@@ -239,6 +243,7 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_PUBLISHED:
     case WIRE_PEER_NAME_HOLDER:
     case WIRE_PEER_MOVE_ANSWER:
+    case WIRE_PEER_FIGURES:
     case WIRE_PEER_API_HEAD:
     case WIRE_PEER_API_DATA:
     case WIRE_PEER_API_END:

@@ -2,6 +2,7 @@
 #include "node/alerts/alerts.h"
 #include "node/api/action_table.h"
 #include "node/api/events.h"
+#include "node/figures/reports.h"
 #include "node/node.h"
 #include "node/replica/replica_link.h"
 #include "node/replica/replicas.h"
@@ -78,12 +79,20 @@ static enum ppn_error open_alerts(struct node *node, struct ppn_failure *failure
     return flows->alerts ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
+static enum ppn_error open_figures(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    struct node_reports_config config = {&node->pool, flows->peers, flows->own_vms, flows->alerts};
+    flows->reports = node_reports_open(&config);
+    return flows->reports ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
 typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* Each flow of node/vms/copies, in the order of opening. It registers its kinds of tasks. */
 static open_fn *const openers[] = {
-    open_growth, open_replicas, open_moves_and_copies, node_open_takeovers, node_open_backups,
-    open_alerts, NULL,
+    open_growth,       open_replicas, open_moves_and_copies, node_open_takeovers,
+    node_open_backups, open_alerts,   open_figures,          NULL,
 };
 
 enum ppn_error node_open_copies(struct node *node, struct ppn_failure *failure)
@@ -101,6 +110,8 @@ enum ppn_error node_open_copies(struct node *node, struct ppn_failure *failure)
 /* A flow that was never opened is NULL. */
 void node_close_copies(struct node *node)
 {
+    node_reports_close(node->flows.reports);
+    node->flows.reports = NULL;
     node_alerts_close(node->flows.alerts);
     node->flows.alerts = NULL;
     vm_growth_close(node->flows.growth);

@@ -78,6 +78,8 @@ enum wire_peer_rule {
     X(ALERTS, 91, CONNECTION, 1)      /* what the sender has told, and its own troubles */         \
     X(LEASE, 77, CONNECTION, 1)      /* a question or an answer between the keepers of a VM */     \
     X(REPLICA, 71, CONNECTION, 1)     /* an order or a state of the copy of a VM */                \
+    X(FIGURES_WANT, 110, OPENER, 0)                                                                \
+    X(FIGURES, 111, ANSWERER, 1)      /* the latest figures; ends the stream */                    \
     X(API_REQUEST, 32, OPENER, 6)     /* method, path, query, body, flags */                       \
     X(API_HEAD, 33, ANSWERER, 2)      /* status, content type */                                   \
     X(API_DATA, 34, EITHER, 1)        /* body bytes; from the opener only if it set `streaming` */ \
@@ -225,6 +227,7 @@ struct wire_peer_frame {
         struct ppn_slice alerts; /* wire/alert.h */
         struct ppn_slice lease;  /* wire/lease.h */
         struct ppn_slice replica; /* wire/replica.h */
+        struct ppn_slice figures; /* wire/figures.h */
         struct wire_join_note join;
         struct wire_transfer transfer;
         uint64_t known_digest;    /* VM_LIST_WANT, VM_CHANGED: digest of a VM list */

@@ -3,7 +3,7 @@
 # inside NODE CMD...: replaces this shell by CMD in the node's network namespace. wireguard-go and wg
 # meet at /run/wireguard/INTERFACE.sock, which network namespaces do not tell apart: each node has a
 # directory of its own mounted there, in a mount namespace that ends with the command. So it has a resolv.conf,
-# and, where its directory has a folder "net", that one in the place of /sys/class/net.
+# and, where its directory has a folder "net", that one in the place of /sys/class/net; likewise "class" for /sys/class.
 # The daemon finds the programs in the directory PPN_LAB_SBIN before those of the machine.
 inside() {
     local node=$1
@@ -13,7 +13,8 @@ inside() {
     exec nsenter --net="/run/netns/$(namespace "$node")" unshare --mount --propagation slave sh -c \
         'mount --bind "$1/wireguard" /run/wireguard && mount --bind "$1/resolv.conf" /etc/resolv.conf &&
          { [ -z "${PPN_LAB_SBIN-}" ] || mount --bind "$PPN_LAB_SBIN" /usr/local/sbin; } &&
-         { [ ! -d "$1/net" ] || mount --bind "$1/net" /sys/class/net; } && shift && exec "$@"' lab "$lab/nodes/$node" "$@"
+         { [ ! -d "$1/net" ] || mount --bind "$1/net" /sys/class/net; } &&
+         { [ ! -d "$1/class" ] || mount --bind "$1/class" /sys/class; } && shift && exec "$@"' lab "$lab/nodes/$node" "$@"
 }
 
 node_exec() {

@@ -130,6 +130,11 @@ struct node_outlet *node_alerts_outlet(struct node_alerts *alerts, const char *n
     return NULL;
 }
 
+const struct alert_health *node_alerts_health(const struct node_alerts *alerts)
+{
+    return &alerts->health.own;
+}
+
 enum ppn_error node_alerts_frame(struct node_alerts *alerts, const struct ppn_node_id *from,
                                  const struct wire_peer_frame *frame)
 {

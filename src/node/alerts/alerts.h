@@ -28,5 +28,8 @@ void node_alerts_close(struct node_alerts *alerts);
  * the loop. */
 struct node_outlet *node_alerts_outlet(struct node_alerts *alerts, const char *name);
 
+/* The state of this machine's disks. */
+const struct alert_health *node_alerts_health(const struct node_alerts *alerts);
+
 enum ppn_error node_alerts_frame(struct node_alerts *alerts, const struct ppn_node_id *from,
                                  const struct wire_peer_frame *frame) PPN_CHECK;

@@ -48,6 +48,10 @@
     X(files_remove)                                                                                \
     X(file_get)                                                                                    \
     X(file_put)                                                                                    \
+    X(figures)                                                                                     \
+    X(node_figures)                                                                                \
+    X(vm_figures)                                                                                  \
+    X(metrics)                                                                                     \
     X(alerts)                                                                                      \
     X(alert_add)                                                                                   \
     X(alert_remove)                                                                                \

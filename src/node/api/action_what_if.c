@@ -2,6 +2,8 @@
 
 /* GET /v1/what-if and /v1/what-if/NODE. They ask nobody: all comes from this node's view. */
 
+#include "node/api/action_what_if.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -316,11 +318,17 @@ static json_t *pool_json(struct survey *s)
     return answer;
 }
 
-static void run_pool(const struct node_call *call)
+json_t *node_what_if_pool(const struct node_flows *flows)
 {
     struct survey s;
-    api_reply_json(call->request, survey(call->flows, &s) ? pool_json(&s) : NULL);
+    json_t *answer = survey(flows, &s) ? pool_json(&s) : NULL;
     survey_free(&s);
+    return answer;
+}
+
+static void run_pool(const struct node_call *call)
+{
+    api_reply_json(call->request, node_what_if_pool(call->flows));
 }
 
 const struct node_action node_action_what_if = {

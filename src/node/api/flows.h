@@ -52,6 +52,7 @@ struct node_flows {
     struct node_schedule *schedule;
     struct node_replicas *replicas;
     struct node_alerts *alerts;
+    struct node_reports *reports;
 
     struct node_events *events;
     struct node_remote *remote;

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "wire/facts.h"
+#include "wire/figures.h"
 #include "wire/fleet.h"
 #include "wire/gossip.h"
 #include "wire/join.h"
@@ -556,6 +557,8 @@ static void add_plain_frames(struct samples *samples, bool maximal)
         {.kind = WIRE_PEER_SHARED_SUMMARY, .shared = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_ALERTS, .alerts = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_LEASE, .lease = ppn_slice(filler, small)},
+        {.kind = WIRE_PEER_FIGURES_WANT, .stream = 3},
+        {.kind = WIRE_PEER_FIGURES, .stream = 3, .figures = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_MOVE_ASK, .stream = 3, .move = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_MOVE_ANSWER, .stream = 3, .move = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_NAME_CLAIM, .stream = 3, .name_use = {"web", {{1, 2}}}},
@@ -753,6 +756,34 @@ static void add_replicas(struct samples *samples, bool maximal)
     add(samples, "replica", "row", maximal, decode_replica_row, error, ppn_written(&writer));
 }
 
+static union {
+    struct figures_report report;
+    uint8_t room[sizeof(struct figures_report) + PPN_VMS_MAX * sizeof(struct figures_vm)];
+} figures;
+
+static enum ppn_error decode_figures(struct ppn_slice bytes)
+{
+    return wire_figures_decode(bytes, &figures.report);
+}
+
+static void add_figures(struct samples *samples, bool maximal)
+{
+    struct figures_report *report = &figures.report;
+    struct figures values = figures_unknown();
+    for (uint32_t i = 0; i < (maximal ? FIGURES_OF_MACHINE : 2); i++) {
+        values.now[i] = figure_max(i);
+        values.total[i] = FIGURE_MAX;
+    }
+    *report = (struct figures_report){
+        .has_machine = true, .machine.figures = values, .vm_count = maximal ? PPN_VMS_MAX : 1};
+    memset(report->machine.disk_note, 'n', maximal ? FIGURES_NOTE_MAX : 3);
+    for (uint32_t i = 0; i < report->vm_count; i++)
+        report->vms[i] = (struct figures_vm){.figures = values};
+    struct ppn_writer writer = start();
+    enum ppn_error error = wire_figures_encode(report, &writer);
+    add(samples, "figures", "report", maximal, decode_figures, error, ppn_written(&writer));
+}
+
 void samples_make(struct samples *samples)
 {
     samples->count = 0;
@@ -764,6 +795,7 @@ void samples_make(struct samples *samples)
         add_moves(samples, maximal);
         add_leases(samples, maximal);
         add_replicas(samples, maximal);
+        add_figures(samples, maximal);
         add_frames(samples, maximal);
         add_lists(samples, maximal);
         add_joins(samples, maximal);

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "cli/common/cli.h"
+#include "os/os_file.h"
+
+/* A file outlives the daemon, so it must say when there was no answer. */
+#define UP_HEAD                                                                                    \
+    "# HELP ppn_up Whether ppn-node answered on the machine that wrote these metrics.\n"           \
+    "# TYPE ppn_up gauge\n"
+
+static int write_file(struct cli *cli, const char *path, const char *metrics)
+{
+    struct ppn_failure failure;
+    char *text = NULL;
+    int size = asprintf(&text, UP_HEAD "ppn_up %d\n%s", metrics != NULL, metrics ? metrics : "");
+    enum ppn_error error =
+        size < 0 ? ppn_fail(&failure, PPN_ERROR_NO_MEMORY, "out of memory")
+                 : os_file_replace(path, ppn_slice(text, (size_t)size), 0644, &failure);
+    if (size >= 0)
+        free(text);
+    return error == PPN_OK ? CLI_OK : cli_admin_failed(cli, error, &failure);
+}
+
+/* The file is replaced by a rename, which would also replace a device or a link. */
+static bool is_replaceable(const char *path)
+{
+    struct stat about;
+    return path[0] != '\0' && (lstat(path, &about) != 0 || S_ISREG(about.st_mode));
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"file", required_argument, NULL, CLI_LONG},
+                                            CLI_COMMON_OPTIONS};
+    struct api_client_call call = {.method = API_GET, .target = "/v1/metrics"};
+    struct api_client_failure failure;
+    const char *path = NULL;
+    char *text = NULL;
+    while (cli_getopt(cli, argc, argv, "h", options) != -1)
+        path = optarg;
+    if (!cli_arguments(cli, argc, 0, 0))
+        return cli->exit;
+    if (cli->json)
+        return cli_usage(cli, "Prometheus' format is no JSON; use ppn top --json");
+    if (path != NULL && !is_replaceable(path))
+        return cli_usage(cli, "--file needs the name of a plain file, such as "
+                              "/var/lib/prometheus/node-exporter/ppn.prom");
+    bool answered = api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK;
+    int code = answered ? CLI_OK : cli_failed(cli, &failure);
+    if (path != NULL) {
+        int written = write_file(cli, path, answered ? text : NULL);
+        code = answered ? written : code;
+    } else if (answered) {
+        (void)printf(UP_HEAD "ppn_up 1\n%s", text);
+    }
+    free(text);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_metrics = {
+    .name = "metrics",
+    .synopsis = "[--file FILE]",
+    .summary = "Prints the figures of all machines and VMs for Prometheus",
+    .options = "  --file FILE   replace FILE with them, for node exporter's textfile collector\n",
+    .run = run,
+    .group = CLI_GROUP_MACHINES,
+    .examples = "ppn metrics\nppn metrics --file /var/lib/prometheus/node-exporter/ppn.prom\n"};

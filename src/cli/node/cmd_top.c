@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: ISC
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <termios.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/common/cli_print.h"
+#include "cli/node/top_text.h"
+
+enum {
+    REFRESH_MS = 2000,
+    SECOND_LOOK_MS = 1100, /* a node samples at most once a second */
+    RECENT_MS = 5000,
+    LIVE_TIMEOUT_S = 5,
+    DAY_S = 24 * 3600
+};
+
+static const struct api_client_call latest_call = {.method = API_GET, .target = "/v1/figures"};
+
+static struct winsize screen_size(void)
+{
+    struct winsize size;
+    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row < 3 || size.ws_col == 0)
+        size = (struct winsize){.ws_row = 24, .ws_col = 80};
+    return size;
+}
+
+/* ---- once ---- */
+
+/* A node that nobody asked lately answers with the means of up to a minute. */
+static bool are_recent(const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *status = cli_text(row, "status"), *state = cli_text(row, "state");
+        bool busy = state[0] == '\0' || strcmp(state, "running") == 0;
+        bool recent = json_object_get(row, "cpu_percent") != NULL &&
+                      cli_number(row, "window_ms", 0) <= RECENT_MS &&
+                      cli_number(row, "age_ms", 0) <= RECENT_MS;
+        if (strcmp(status, "waiting") == 0 || (strcmp(status, "ok") == 0 && busy && !recent))
+            return false;
+    }
+    return true;
+}
+
+static int show_once(struct cli *cli)
+{
+    int code = CLI_OK;
+    char *text = NULL;
+    json_t *answer = cli_call(cli, API_GET, latest_call.target, NULL, &text, &code);
+    if (answer != NULL && !(are_recent(json_object_get(answer, "nodes")) &&
+                            are_recent(json_object_get(answer, "vms")))) {
+        json_decref(answer);
+        free(text);
+        text = NULL;
+        (void)poll(NULL, 0, SECOND_LOOK_MS);
+        answer = cli_call(cli, API_GET, latest_call.target, NULL, &text, &code);
+    }
+    if (answer != NULL && cli->json)
+        (void)fputs(text, stdout);
+    else if (answer != NULL)
+        cli_top_latest(cli, answer, stdout);
+    json_decref(answer);
+    free(text);
+    return code;
+}
+
+/* ---- live ---- */
+
+static volatile sig_atomic_t ended;
+
+static void on_signal(int number)
+{
+    if (number != SIGWINCH)
+        ended = 1;
+}
+
+/* Writes over the last frame, so that nothing flickers. Long lines are cut, not wrapped. */
+static void draw(const char *frame)
+{
+    size_t left = 0;
+    for (const char *at = frame; *at != '\0'; at++)
+        left += *at == '\n';
+    (void)fputs("\033[?7l\033[H", stdout);
+    for (size_t room = screen_size().ws_row - 1U; room > 0 && left > 0; room--, left--) {
+        int size = (int)strcspn(frame, "\n");
+        if (room == 1 && left > 1)
+            (void)printf("\033[Kand %zu more lines: ppn top | less\n", left);
+        else
+            (void)printf("\033[K%.*s\n", size, frame);
+        frame += size + 1;
+    }
+    (void)fputs("\033[J\033[?7h", stdout);
+    (void)fflush(stdout);
+}
+
+static void draw_answer(const struct cli *cli, const json_t *answer, const char *problem)
+{
+    char *frame = NULL, head[PPN_FAILURE_TEXT_MAX + 64], when[16] = "";
+    size_t size = 0;
+    time_t now = time(NULL);
+    struct tm parts;
+    FILE *out = open_memstream(&frame, &size);
+    if (out == NULL)
+        return;
+    if (localtime_r(&now, &parts) != NULL)
+        (void)strftime(when, sizeof(when), "%H:%M:%S", &parts);
+    (void)snprintf(head, sizeof(head), "%s  %s%s", when, answer != NULL ? "seen from " : "",
+                   answer != NULL ? cli_text(answer, "seen_from") : problem);
+    cli_clean(head);
+    (void)fprintf(out, "%s  %s(q quits)%s\n\n", head, cli_colour(cli, CLI_DIM),
+                  cli_colour(cli, CLI_PLAIN));
+    if (answer != NULL)
+        cli_top_latest(cli, answer, out);
+    if (fclose(out) == 0)
+        draw(frame);
+    free(frame);
+}
+
+/* The terminal is set anew each time, because a shell resets it when ppn is stopped. */
+static void wait_for_key(const struct termios *quiet)
+{
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    char key = 0;
+    if (quiet != NULL)
+        (void)tcsetattr(STDIN_FILENO, TCSANOW, quiet);
+    if (!ended && poll(&input, quiet != NULL, REFRESH_MS) > 0 &&
+        (read(STDIN_FILENO, &key, 1) <= 0 || key == 'q' || key == 'Q'))
+        ended = 1;
+}
+
+/* After the first answer it outlasts a restart of the daemon. */
+static int show_live(struct cli *cli)
+{
+    static const int signals[] = {SIGINT, SIGTERM, SIGQUIT, SIGWINCH};
+    struct api_client_failure failure = {0};
+    struct termios before = {0};
+    bool keys = tcgetattr(STDIN_FILENO, &before) == 0;
+    struct termios quiet = before;
+    quiet.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
+    quiet.c_cc[VMIN] = 1;
+    api_client_timeout(cli_api(cli), LIVE_TIMEOUT_S);
+    for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
+        (void)sigaction(signals[i], &(struct sigaction){.sa_handler = on_signal}, NULL);
+    for (bool first = true; !ended; first = false) {
+        char *text = NULL;
+        bool answered = api_client_do(cli_api(cli), &latest_call, &text, &failure) == PPN_OK;
+        if (!answered && first)
+            return cli_failed(cli, &failure);
+        json_t *answer = answered ? json_loads(text, 0, NULL) : NULL;
+        draw_answer(cli, answer, failure.failure.text);
+        json_decref(answer);
+        free(text);
+        wait_for_key(keys ? &quiet : NULL);
+    }
+    if (keys)
+        (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
+    return CLI_OK;
+}
+
+/* ---- a day ---- */
+
+static bool speaks_unicode(void)
+{
+    static const char *const names[] = {"LC_ALL", "LC_CTYPE", "LANG"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        const char *locale = getenv(names[i]);
+        if (locale != NULL && locale[0] != '\0')
+            return strcasestr(locale, "utf-8") != NULL || strcasestr(locale, "utf8") != NULL;
+    }
+    return false;
+}
+
+/* A VM goes first if a machine has the same name. */
+static int show_day(struct cli *cli, const char *name, bool machine, uint32_t seconds)
+{
+    char rest[64], target[API_TARGET_MAX], *text = NULL;
+    struct api_client_call call = {.method = API_GET, .target = target};
+    struct api_client_failure failure = {0};
+    enum ppn_error error = PPN_ERROR_NOT_FOUND;
+    (void)snprintf(rest, sizeof(rest), "/figures?minutes=%u", (seconds + 59) / 60);
+    for (int nodes = machine; nodes <= 1 && error == PPN_ERROR_NOT_FOUND; nodes++) {
+        if (name[0] == '\0' ||
+            !cli_target(target, sizeof(target), nodes ? "nodes" : "vms", name, rest))
+            return cli_usage(cli, "give the name of a VM or of a machine");
+        error = api_client_do(cli_api(cli), &call, &text, &failure);
+    }
+    if (error == PPN_ERROR_NOT_FOUND && !machine)
+        (void)ppn_fail(&failure.failure, error, "no VM or machine %s; ppn top lists them", name);
+    if (error != PPN_OK)
+        return cli_failed(cli, &failure);
+    json_t *answer = json_loads(text, 0, NULL);
+    free(text);
+    if (answer == NULL) {
+        (void)ppn_fail(&failure.failure, PPN_ERROR_CORRUPT,
+                       "the figures of %s came damaged; try again", name);
+        return cli_failed(cli, &failure);
+    }
+    if (cli->json)
+        cli_print_json(json_incref(answer));
+    else
+        cli_top_day(cli, answer, screen_size().ws_col, speaks_unicode(), stdout);
+    json_decref(answer);
+    return CLI_OK;
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    enum { ONCE = CLI_LONG, MACHINE, LAST };
+    static const struct option options[] = {{"once", no_argument, NULL, ONCE},
+                                            {"machine", no_argument, NULL, MACHINE},
+                                            {"last", required_argument, NULL, LAST},
+                                            CLI_COMMON_OPTIONS};
+    const char *terminal = getenv("TERM");
+    bool once = terminal == NULL || strcmp(terminal, "dumb") == 0, machine = false;
+    uint32_t seconds = 0;
+    for (int option; (option = cli_getopt(cli, argc, argv, "h", options)) != -1;) {
+        once = once || option == ONCE;
+        machine = machine || option == MACHINE;
+        if (option == LAST &&
+            (!cli_parse_seconds(optarg, &seconds) || seconds < 60 || seconds > DAY_S))
+            return cli_usage(cli, "--last takes a time from 1m to 24h; only a day is kept");
+    }
+    if (!cli_arguments(cli, argc, 0, 1))
+        return cli->exit;
+    if (optind < argc)
+        return cli_finish(show_day(cli, argv[optind], machine, seconds != 0 ? seconds : DAY_S));
+    if (machine || seconds != 0)
+        return cli_usage(cli, "--last and --machine need a name, as in: ppn top web --last 1h");
+    return cli_finish(once || cli->json || !cli->terminal ? show_once(cli) : show_live(cli));
+}
+
+const struct cli_command cli_top = {
+    .name = "top",
+    .synopsis = "[--once] | VM|NODE [--last TIME] [--machine]",
+    .summary = "Shows what machines and VMs use now, or the last day of one",
+    .options = "  --once        print the figures once, also on a terminal\n"
+               "  --last TIME   show only this much of the day, such as 1h\n"
+               "  --machine     the name is that of a machine, although a VM has it too\n",
+    .run = run,
+    .group = CLI_GROUP_MACHINES,
+    .examples = "ppn top\nppn top web\nppn top attic --last 1h\n",
+    .complete = "/v1/vms /v1/nodes"};

@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: ISC
+#include "cli/node/top_text.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/common/cli_print.h"
+
+enum unit { PERCENT, BYTES, CELSIUS };
+
+enum { BUSY_PERCENT = 90, HOT_CELSIUS = 85, SPARKS_MIN = 12, SPARKS_MAX = 60, LEVELS = 8 };
+
+/* -1: it is not known. A member wrote it, so it may be anything. */
+static double number_of(const json_t *value)
+{
+    double number = json_is_number(value) ? json_number_value(value) : -1;
+    return number >= 0 && number < 1e18 ? number : -1;
+}
+
+static double field(const json_t *row, const char *key)
+{
+    return number_of(json_object_get(row, key));
+}
+
+static const char *value_text(double value, enum unit unit, char text[static CLI_TEXT_MAX])
+{
+    text[0] = '\0';
+    if (value >= 0 && unit == BYTES)
+        cli_size_text((uint64_t)value, text);
+    else if (value >= 0)
+        (void)snprintf(text, CLI_TEXT_MAX, "%.0f%s", value, unit == PERCENT ? "%" : "C");
+    return text;
+}
+
+/* ---- the latest ---- */
+
+static bool is(const json_t *row, const char *key, const char *word)
+{
+    return strcmp(cli_text(row, key), word) == 0;
+}
+
+static enum cli_colour colour_of(const json_t *row, bool high)
+{
+    return is(row, "status", "silent") ? CLI_DIM : high ? CLI_YELLOW : CLI_PLAIN;
+}
+
+static void add_pair(struct cli_table *table, enum cli_colour colour, double first, double second)
+{
+    char one[CLI_TEXT_MAX], two[CLI_TEXT_MAX];
+    if (first < 0 || second < 0)
+        cli_cell(table, colour, "-");
+    else
+        cli_cell(table, colour, "%s/%s", value_text(first, BYTES, one),
+                 value_text(second, BYTES, two));
+}
+
+static void add_usage(struct cli_table *table, const json_t *row)
+{
+    enum cli_colour colour = colour_of(row, false);
+    char text[CLI_TEXT_MAX];
+    double cpu = field(row, "cpu_percent");
+    cli_cell(table, colour_of(row, cpu >= BUSY_PERCENT), "%s", value_text(cpu, PERCENT, text));
+    add_pair(table, colour, field(row, "memory_used_bytes"), field(row, "memory_total_bytes"));
+    add_pair(table, colour, field(row, "disk_used_bytes"), field(row, "disk_total_bytes"));
+    add_pair(table, colour, field(row, "disk_read_bytes_per_s"),
+             field(row, "disk_write_bytes_per_s"));
+    add_pair(table, colour, field(row, "network_receive_bytes_per_s"),
+             field(row, "network_transmit_bytes_per_s"));
+}
+
+/* The worst first, or "". */
+static const char *trouble_of(const json_t *node)
+{
+    if (is(node, "status", "silent"))
+        return "does not answer";
+    if (is(node, "disk_health", "failing"))
+        return "has a failing disk; see ppn doctor there";
+    if (is(node, "power", "battery"))
+        return "runs on its battery";
+    if (cli_flag(node, "disk_nearly_full"))
+        return "has a nearly full disk";
+    if (cli_flag(node, "throttled"))
+        return "is slowed down by heat";
+    if (is(node, "status", "old"))
+        return "keeps no figures: upgrade it";
+    if (is(node, "status", "hidden"))
+        return "shows its figures only to machines with the right `operate`";
+    return is(node, "status", "waiting") ? "has not answered yet" : "";
+}
+
+static void print_nodes(const struct cli *cli, const json_t *nodes, FILE *out)
+{
+    static const char *const heads[] = {"NODE",        ">CPU",    ">MEMORY", ">DISK",
+                                        ">READ/WRITE", ">IN/OUT", ">TEMP",   ">BATTERY"};
+    struct cli_table table;
+    char text[CLI_CELL_MAX + 1];
+    cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        double heat = field(node, "temperature_celsius");
+        cli_cell(&table, colour_of(node, false), "%s", cli_text(node, "name"));
+        add_usage(&table, node);
+        cli_cell(&table, colour_of(node, heat >= HOT_CELSIUS), "%s",
+                 value_text(heat, CELSIUS, text));
+        cli_cell(&table, colour_of(node, is(node, "power", "battery")), "%s",
+                 value_text(field(node, "battery_percent"), PERCENT, text));
+    }
+    cli_table_print(cli, &table, out);
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        (void)snprintf(text, sizeof(text), "%s %s", cli_text(node, "name"), trouble_of(node));
+        cli_clean(text);
+        if (trouble_of(node)[0] != '\0')
+            (void)fprintf(out, "%s%s%s\n", cli_colour(cli, CLI_YELLOW), text,
+                          cli_colour(cli, CLI_PLAIN));
+    }
+}
+
+struct ranked {
+    long cpu; /* in whole percent, so that idle VMs keep their places */
+    size_t index;
+};
+
+static int busiest_first(const void *first, const void *second)
+{
+    const struct ranked *a = first, *b = second;
+    if (a->cpu != b->cpu)
+        return a->cpu > b->cpu ? -1 : 1;
+    return a->index < b->index ? -1 : 1;
+}
+
+static void print_vms(const struct cli *cli, const json_t *vms, FILE *out)
+{
+    static const char *const heads[] = {"VM",      "NODE",  "STATE",       ">CPU",
+                                        ">MEMORY", ">DISK", ">READ/WRITE", ">IN/OUT"};
+    size_t count = json_array_size(vms);
+    struct ranked *order = count > 0 ? calloc(count, sizeof(*order)) : NULL;
+    struct cli_table table;
+    if (order == NULL)
+        return;
+    for (size_t i = 0; i < count; i++)
+        order[i] = (struct ranked){(long)field(json_array_get(vms, i), "cpu_percent"), i};
+    qsort(order, count, sizeof(*order), busiest_first);
+    cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < count; i++) {
+        const json_t *vm = json_array_get(vms, order[i].index);
+        cli_cell(&table, colour_of(vm, false), "%s", cli_text(vm, "name"));
+        cli_cell(&table, colour_of(vm, false), "%s", cli_text(vm, "node"));
+        cli_cell(&table, cli_state_colour(cli_text(vm, "state")), "%s", cli_text(vm, "state"));
+        add_usage(&table, vm);
+    }
+    (void)fputc('\n', out);
+    cli_table_print(cli, &table, out);
+    free(order);
+}
+
+void cli_top_latest(const struct cli *cli, const json_t *answer, FILE *out)
+{
+    print_nodes(cli, json_object_get(answer, "nodes"), out);
+    print_vms(cli, json_object_get(answer, "vms"), out);
+}
+
+/* ---- a day ---- */
+
+static const struct line {
+    const char *name, *key;
+    enum unit unit;
+    const char *full_key; /* of the value that fills the line */
+    double full;          /* without a key; the line grows to its highest value */
+} lines[] = {{"cpu", "cpu_percent", PERCENT, NULL, 100},
+             {"memory", "memory_used_bytes", BYTES, "memory_total_bytes", 0},
+             {"disk", "disk_used_bytes", BYTES, "disk_total_bytes", 0},
+             {"read/s", "disk_read_bytes_per_s", BYTES, NULL, 1024},
+             {"write/s", "disk_write_bytes_per_s", BYTES, NULL, 1024},
+             {"in/s", "network_receive_bytes_per_s", BYTES, NULL, 1024},
+             {"out/s", "network_transmit_bytes_per_s", BYTES, NULL, 1024},
+             {"temp", "temperature_celsius", CELSIUS, NULL, 100},
+             {"battery", "battery_percent", PERCENT, NULL, 100}};
+
+struct summary {
+    double mean, most, last; /* -1: all are gaps */
+};
+
+static struct summary summarize(const json_t *column, size_t from, size_t to)
+{
+    struct summary summary = {-1, -1, -1};
+    double sum = 0, count = 0;
+    for (size_t i = from; i < to; i++) {
+        double value = number_of(json_array_get(column, i));
+        if (value < 0)
+            continue;
+        sum += value;
+        summary.mean = sum / ++count;
+        summary.last = value;
+        summary.most = value > summary.most ? value : summary.most;
+    }
+    return summary;
+}
+
+/* Each mark is the highest of its minutes, so that a short peak shows. A gap is a blank. */
+static void spark(const json_t *column, size_t marks, double full, bool unicode,
+                  char text[static CLI_CELL_MAX + 1])
+{
+    static const char *const blocks[LEVELS] = {"▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
+    static const char *const signs[LEVELS] = {"_", ".", ":", "-", "=", "+", "*", "#"};
+    _Static_assert(SPARKS_MAX * (sizeof("█") - 1) <= CLI_CELL_MAX, "a line fits a cell");
+    size_t count = json_array_size(column);
+    text[0] = '\0';
+    for (size_t i = 0; i < marks; i++) {
+        double most = summarize(column, i * count / marks, (i + 1) * count / marks).most;
+        size_t level = most > 0 ? (size_t)(most / full * (LEVELS - 1) + 0.5) : 0;
+        text = stpcpy(text, most < 0 ? " " : (unicode ? blocks : signs)[level]);
+    }
+}
+
+void cli_top_day(const struct cli *cli, const json_t *answer, size_t width, bool unicode, FILE *out)
+{
+    enum { BESIDE = 30 }; /* columns for the name and the numbers */
+    char axis[SPARKS_MAX + CLI_TEXT_MAX], text[CLI_CELL_MAX + 1];
+    size_t minutes = json_array_size(json_object_get(answer, "time"));
+    size_t marks = width > BESIDE + SPARKS_MIN ? width - BESIDE : SPARKS_MIN;
+    const char *const heads[] = {"", axis, ">LAST", ">MEAN", ">MAX"};
+    struct cli_table table;
+    marks = marks < SPARKS_MAX ? marks : SPARKS_MAX;
+    marks = marks < minutes ? marks : minutes;
+    (void)snprintf(text, sizeof(text), "%s", cli_text(answer, "name"));
+    cli_clean(text);
+    (void)fprintf(out, "%s\n", text);
+    int size = snprintf(axis, sizeof(axis), minutes % 60 == 0 ? "-%zuh" : "-%zum",
+                        minutes % 60 == 0 ? minutes / 60 : minutes);
+    if (marks > (size_t)size + strlen("now"))
+        (void)snprintf(axis + size, sizeof(axis) - (size_t)size, "%*s", (int)marks - size, "now");
+    cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        const struct line *line = &lines[i];
+        const json_t *column = json_object_get(json_object_get(answer, "columns"), line->key);
+        struct summary all = summarize(column, 0, json_array_size(column));
+        double full = line->full_key != NULL ? field(answer, line->full_key) : line->full;
+        if (all.most < 0 && i > 0)
+            continue;
+        spark(column, marks, full > all.most ? full : all.most, unicode, text);
+        cli_cell(&table, CLI_PLAIN, "%s", line->name);
+        cli_cell(&table, CLI_CYAN, "%s", text);
+        cli_cell(&table, CLI_PLAIN, "%s", value_text(all.last, line->unit, text));
+        cli_cell(&table, CLI_PLAIN, "%s", value_text(all.mean, line->unit, text));
+        cli_cell(&table, CLI_PLAIN, "%s", value_text(all.most, line->unit, text));
+    }
+    cli_table_print(cli, &table, out);
+}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Where to look for what a VM takes of its machine. */
+
+#include <sys/types.h>
+
+#include "base/id.h"
+
+struct vm_host;
+struct vm_qmp;
+
+struct vm_footprint {
+    struct ppn_request_id id;
+    uint32_t slot, vcpus;
+    uint64_t disk_used_bytes;
+    pid_t pid;          /* 0: it is off */
+    struct vm_qmp *qmp; /* may be NULL; valid until the caller returns to the loop */
+};
+
+/* The VMs outside the trash: start with *cursor = 0; false at the end. */
+bool vm_footprint_next(const struct vm_host *host, uint32_t *cursor, struct vm_footprint *vm);
