@@ -1629,7 +1629,7 @@ paths:
   /v1/tasks/{task}/files/{file}:
     parameters:
       - { name: task, in: path, required: true, schema: { $ref: '#/components/schemas/TaskId' } }
-      - { name: file, in: path, required: true, schema: { type: string, enum: [disk.qcow2, uefi-vars.fd] } }
+      - { name: file, in: path, required: true, schema: { type: string, enum: [disk.qcow2, uefi-vars.fd, tpm.state] } }
       - { name: node, in: query, schema: { type: string }, description: "the task's node, unless it is this one" }
       - { name: offset, in: query, schema: { type: integer }, description: "the first byte; at most what task_files gives" }
     get:
@@ -1798,6 +1798,7 @@ components:
         private: { type: boolean, default: false, description: never on a rented machine }
         allow_emulation: { type: boolean, default: false }
         firmware: { type: string, enum: [bios, uefi], description: "default: the image's" }
+        tpm: { type: boolean, description: "a TPM 2.0, for life" }
         isolation_min: { $ref: '#/components/schemas/Isolation' }
         network: { type: boolean, default: true, description: 'false: no network card' }
         restart: { type: string, enum: [always, never], default: always, description: after a crash or a power cut }
@@ -1895,6 +1896,7 @@ components:
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
         features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
+        swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
         cpus: { type: integer }
         memory_total_bytes: { type: integer }
         memory_free_bytes: { type: integer, description: free memory as placement counts it }
@@ -1974,6 +1976,7 @@ components:
         machine_type: { type: string, description: "QEMU's, such as pc-q35-7.2; missing until it has run" }
         cpu_model: { type: string, description: "QEMU's, at the last start, such as host" }
         firmware: { type: string, enum: [bios, uefi], description: missing for a damaged VM }
+        tpm: { type: boolean }
         no_cloud_init: { type: boolean, description: "the guest runs without cloud-init: it has no IPv6 address, and none of PPN's keys" }
         lan_mac: { type: string, description: of its card in the LAN }
         private: { type: boolean, description: never on a rented machine }

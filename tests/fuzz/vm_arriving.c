@@ -3,6 +3,7 @@
 
 #include "fuzz.h"
 #include "vm/core/vm_machine.h"
+#include "vm/core/vm_small.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_pack.h"
 
@@ -20,7 +21,8 @@ static void machine(struct ppn_slice input)
     vm_machine_cpu(&guest, &offer, "host", cpu);
 }
 
-/* What the source of a move sends: the guest's machine, an entry of its pack, a disk's header. */
+/* What the source of a move sends: the guest's machine, an entry of its pack, a disk's header,
+ * a TPM's state. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct ppn_slice input = ppn_slice(data, size);
@@ -29,6 +31,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     machine(input);
     if (size >= VM_PACK_ENTRY && !vm_pack_entry_parse(data, &entry))
         PPN_ASSERT(!strchr(entry.name, '/') && !strstr(entry.name, "qcow2"));
+    PPN_ASSERT(vm_small_size(VM_SMALL_TPM, input) <= size);
     (void)!vm_layer_check(input, &disk_bytes, NULL);
     return 0;
 }

@@ -168,8 +168,7 @@ static void write_small(struct pack *pack, enum vm_small small, bool wanted)
 static void write_smalls(struct pack *pack, const char *text)
 {
     struct vm_record record;
-    if (vm_file_parse(ppn_slice(text, strlen(text)), &record, NULL))
-        return; /* and so will its reader fail */
+    (void)!vm_file_parse(ppn_slice(text, strlen(text)), &record, NULL); /* its reader judges it */
     for (enum vm_small small = 0; !pack->error && small < VM_SMALLS; small++)
         write_small(pack, small, vm_small_wanted(small, &record.config.demand));
 }

@@ -64,3 +64,17 @@ Test(manifest, a_changed_one_is_refused_or_is_written_as_it_was_read)
     }
     cr_assert(taken > 100);
 }
+
+Test(manifest, a_tpm_and_its_state_come_together)
+{
+    for (unsigned both = 0; both < 4; both++) {
+        bool has_tpm = (both & 1) != 0, has_state = (both & 2) != 0;
+        cr_assert_eq(parse(first, strlen(first)), PPN_OK);
+        manifest.config.demand.tpm = has_tpm;
+        manifest.sizes[VM_MANIFEST_SMALL + VM_SMALL_TPM] = has_state ? 1315 : 0;
+        json_t *object = vm_manifest_to_json(&manifest);
+        cr_assert_eq(vm_manifest_from_json(object, &again, NULL),
+                     has_tpm == has_state ? PPN_OK : PPN_ERROR_INVALID);
+        json_decref(object);
+    }
+}
