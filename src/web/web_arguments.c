@@ -7,11 +7,11 @@
 #include "base/assert.h"
 #include "base/name.h"
 
-enum { WORDS_MAX = 2, FIELDS_MAX = 5 };
+enum { WORDS_MAX = 2, FIELDS_MAX = 5, ID_DIGITS = 64 };
 
 enum kind {
     TEXT,     /* of one line */
-    NAME,     /* of an image, a device or a machine */
+    NAME,     /* of an image, a device or a machine; or its id */
     URL,      /* anything else would be a file of this machine */
     SFTP,     /* likewise */
     FIRMWARE, /* becomes --uefi or --bios */
@@ -88,6 +88,11 @@ static bool is_line(const json_t *value)
     return text != NULL && json_string_length(value) <= WEB_FIELD_MAX;
 }
 
+static bool is_id(const char *text)
+{
+    return strlen(text) == ID_DIGITS && strspn(text, "0123456789abcdef") == ID_DIGITS;
+}
+
 /* What the value should have been, or NULL if it is right. */
 static const char *fault(enum kind kind, const json_t *value)
 {
@@ -96,7 +101,7 @@ static const char *fault(enum kind kind, const json_t *value)
     case TEXT:
         return text[0] != '\0' ? NULL : "one line of text";
     case NAME:
-        return ppn_image_name_valid(text) ? NULL : "1 to 63 of a-z, 0-9 and '-'";
+        return ppn_image_name_valid(text) || is_id(text) ? NULL : "1 to 63 of a-z, 0-9 and '-'";
     case URL:
         return begins(text, "https://") || begins(text, "http://")
                    ? NULL

@@ -300,12 +300,15 @@ static const char *command(const char *name, const char *quoted)
     return error == PPN_OK ? line : ppn_error_name(error);
 }
 
+#define ID "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
 Test(arguments, a_field_stays_a_value)
 {
     static const char *const cases[][3] = {
         {"revoke", "{'node':'a','reason':'--key /k $(x)','yes':true,'vms':''}",
          "ppn|revoke|--json|--reason=--key /k $(x)|--yes|--|a"},
         {"device-right", "{'name':'a','right':'none'}", "ppn|device|--json|--|may|a|nothing"},
+        {"device-remove", "{'name':'" ID "'}", "ppn|device|--json|--|rm|" ID},
         {"upload", "{'name':'a','firmware':'uefi'}",
          "ppn|image|--json|--name=a|--uefi|--|add|" WEB_UPLOAD_PATH},
         {"upload", "{'name':'a','firmware':'socket=/s'}", "invalid"},

@@ -1,0 +1,124 @@
+// For tests of the page against a real lab. The script that starts them has made the lab (tests/e2e/web.sh).
+import axe from "axe-core";
+import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { type Browser, type BrowserContextOptions, errors, type Locator, type Page } from "playwright-core";
+import { launch, settled, SIZES } from "./chromium";
+
+const WAIT_MS = 120_000;
+const POLL_MS = 500;
+/** As in tests/support/verdict.sh: nothing was wrong but a time limit. */
+const LATE_STATUS = 75;
+
+const bin = process.env.PPN_BIN ?? "";
+const environment = (node: string) => ({ ...process.env, PPN_SOCKET: `/run/ppn-lab/${process.env.PPN_LAB_NAME ?? ""}/nodes/${node}/ppn.sock` });
+
+export async function run(program: string, ...words: string[]): Promise<string> {
+  return (await promisify(execFile)(program, words, { timeout: WAIT_MS })).stdout;
+}
+
+export async function ppn(node: string, ...words: string[]): Promise<string> {
+  return (await promisify(execFile)(join(bin, "ppn"), words, { env: environment(node), timeout: WAIT_MS })).stdout;
+}
+
+export async function until(what: string, holds: () => Promise<unknown>): Promise<void> {
+  for (const end = Date.now() + WAIT_MS; !(await holds()); await sleep(POLL_MS)) {
+    if (Date.now() > end) throw new errors.TimeoutError(`Waited in vain until ${what}`);
+  }
+}
+
+export const button = (within: Page | Locator, name: string | RegExp): Locator => within.getByRole("button", { name, exact: true });
+
+/** Presses a button of the open dialog, and waits until it closes. An error in it ends the wait. */
+export async function confirm(page: Page, name: string | RegExp): Promise<void> {
+  const dialog = page.getByRole("dialog").filter({ has: button(page, name) });
+  await button(dialog, name).click();
+  await until("the dialog closes", async () => {
+    assert.deepEqual(await dialog.getByRole("alert").allInnerTexts(), []);
+    return (await dialog.count()) === 0;
+  });
+}
+
+export async function assertAccessible(page: Page): Promise<void> {
+  await settled(page);
+  if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
+  const { violations } = await page.evaluate(() => (window as unknown as { axe: typeof axe }).axe.run({ resultTypes: ["violations"], preload: false }));
+  const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
+  assert.deepEqual(serious.flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary ?? ""}`)), [], `axe on ${page.url()}`);
+}
+
+/** One browser, and one `ppn web`. */
+export class Visit {
+  /** Errors of scripts, violations of the policy, and requests to other origins. */
+  readonly faults: string[] = [];
+  private readonly server;
+  private readonly links: AsyncIterator<string, undefined>;
+  private hasLink = true;
+
+  constructor(readonly browser: Browser, node: string) {
+    this.server = spawn(join(bin, "ppn"), ["web", "--no-open", "--json"], { env: environment(node), stdio: ["pipe", "pipe", "inherit"] });
+    this.links = createInterface(this.server.stdout)[Symbol.asyncIterator]();
+  }
+
+  async link(): Promise<string> {
+    if (!this.hasLink) this.server.stdin.write("\n");
+    this.hasLink = false;
+    const { value } = await this.links.next();
+    assert.ok(value, "ppn web has ended");
+    return (JSON.parse(value) as { url: string }).url;
+  }
+
+  /** A tab with nothing in common with the others. */
+  async open(url: string, options: BrowserContextOptions = {}): Promise<Page> {
+    const { host } = new URL(url);
+    const page = await this.browser.newPage({ viewport: SIZES.desktop, reducedMotion: "reduce", ...options });
+    const check = (asked: string) => /^(data|blob):/.test(asked) || new URL(asked).host === host || this.faults.push(`a request to ${asked}`);
+    page.setDefaultTimeout(WAIT_MS);
+    page.on("request", (request) => check(request.url()));
+    page.on("websocket", (socket) => check(socket.url()));
+    page.on("pageerror", (error) => this.faults.push(error.stack ?? error.message));
+    page.on("console", (message) => message.text().includes("Content Security Policy") && this.faults.push(message.text()));
+    await page.goto(url);
+    return page;
+  }
+
+  async step(title: string, work: () => Promise<void>): Promise<void> {
+    console.log(`-- ${title} (${Math.round(process.uptime())}s)`);
+    await work();
+    assert.deepEqual(this.faults, []);
+  }
+
+  /** What each tab shows, for the reader of a failure. PPN_SCREENSHOTS names a folder for pictures. */
+  async describe(): Promise<void> {
+    const folder = process.env.PPN_SCREENSHOTS;
+    for (const [index, page] of this.browser.contexts().flatMap((context) => context.pages()).entries()) {
+      console.log(`---- ${page.url()}\n${await page.locator("body").ariaSnapshot()}`);
+      if (folder === undefined) continue;
+      mkdirSync(folder, { recursive: true });
+      await page.screenshot({ path: join(folder, `failed-${index}.png`), fullPage: true });
+    }
+  }
+
+  async close(): Promise<void> {
+    this.server.kill();
+    await this.browser.close();
+  }
+}
+
+export async function visit(node: string, story: (visit: Visit) => Promise<void>): Promise<void> {
+  const current = new Visit(await launch(), node);
+  try {
+    await story(current);
+  } catch (thrown) {
+    console.log(thrown, current.faults);
+    process.exitCode = thrown instanceof errors.TimeoutError && current.faults.length === 0 ? LATE_STATUS : 1;
+    await current.describe();
+  } finally {
+    await current.close();
+  }
+}
