@@ -36,7 +36,7 @@ export function DayGraphs({ url }: { url: string }) {
       <ErrorNote error={error} />
       {shown === undefined && error === undefined && <Loading />}
       {shown?.length === 0 && <p class="muted">There are no figures yet. The first ones come within a minute.</p>}
-      <div class="columns">{shown?.map((graph) => <Graph key={graph.title} {...graph} />)}</div>
+      <div class="columns graphs">{shown?.map((graph) => <Graph key={graph.title} {...graph} />)}</div>
     </Card>
   );
 }

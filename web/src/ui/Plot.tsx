@@ -32,7 +32,7 @@ function options(element: HTMLElement, props: GraphProps, onCursor: (index: numb
     scales: { y: { range: (_plot, _low, high) => [0, props.max ?? Math.max(high * 1.15, props.binary ? 2048 : 2)] } },
     axes: [
       { ...axis, size: 24, space: 80, grid: { show: false }, incrs: [60, 300, 900, 1800, 3600, 10800, 21600, 43200], values: (_plot, ticks) => ticks.map((tick) => clock(tick * 1000)) },
-      { ...axis, size: props.binary ? 66 : 44, space: 32, grid: { stroke: color("--line"), width: 1 }, ...(props.binary && { incrs: POWERS_OF_TWO }), values: (_plot, ticks) => ticks.map(props.format) },
+      { ...axis, size: 66, space: 26, grid: { stroke: color("--line"), width: 1 }, ...(props.binary && { incrs: POWERS_OF_TWO }), values: (_plot, ticks) => ticks.map(props.format) },
     ],
     series: [{}, ...props.series.map((_, index) => ({
       width: 1.5,

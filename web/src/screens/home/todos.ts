@@ -85,7 +85,7 @@ function machineTodos(machine: Machine, latest: Latest | undefined): Todo[] {
   const act: Act = machine.vm_count ? { kind: "drain", node: name } : open("machines", name);
   const button = machine.vm_count ? "Move its VMs away" : `See ${name}`;
   if (latest?.disk_health === "failing") {
-    todos.push({ key: `disk ${id}`, tone: "bad", title: `A disk of ${name} is failing`, text: `Replace it soon. ${latest.disk_note ?? ""}`, button, act });
+    todos.push({ key: `disk ${id}`, tone: "bad", title: `A disk of ${name} is failing`, text: `It reports “${latest.disk_note ?? "a fault"}”. Replace it soon.`, button, act });
   }
   if (machine.power === "battery" && machine.vm_count) {
     const left = machine.battery_percent === undefined ? "" : `, with ${machine.battery_percent}% left`;

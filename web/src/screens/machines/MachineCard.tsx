@@ -12,7 +12,8 @@ interface Props {
 const HOT_CELSIUS = 85;
 
 export function machineLine(machine: Machine): string {
-  const place = machine.self ? "this machine" : isRented(machine) ? "rented" : machine.link === "wifi" ? "Wi-Fi" : "";
+  if (machine.state === "dead") return "It is off, asleep or cut off";
+  const place = machine.self ? "serves this page" : isRented(machine) ? "rented" : machine.link === "wifi" ? "Wi-Fi" : "";
   return [count(machine.vm_count ?? 0, "VM"), machine.cpus ? count(machine.cpus, "CPU") : "", place].filter((part) => part !== "").join(" · ");
 }
 
@@ -61,7 +62,7 @@ export function MachineCard({ machine, latest, safe }: Props & { safe?: boolean 
         <Badge {...machineState(machine)} />
         <span class="hint">{machineLine(machine)}</span>
       </header>
-      {isDown(machine) ? <p class="hint">{machine.state === "left" ? "It has left the pool." : "It is off, asleep or cut off."}</p> : <Vitals machine={machine} latest={latest} />}
+      <Vitals machine={machine} latest={latest} />
       {safe !== undefined && !isDown(machine) && (
         <ul class="signs fate"><li class={safe ? "quiet" : "warn"}><Icon name={safe ? "safe" : "unsafe"} />{safe ? "You can lose it" : "You cannot lose it"}</li></ul>
       )}

@@ -6,9 +6,9 @@ import { isDown, machineState } from "../../lib/states";
 import { useGet, useTick } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { Card, ErrorNote } from "../../ui";
-import { anglesOf, describe, type Edge, edgesOf, KIND_WORDS, KINDS, type PathRow, roundTrip, sitesOf } from "./paths";
+import { anglesOf, bundle, describe, type Edge, edgesOf, type Kind, KIND_WORDS, KINDS, type PathRow, roundTrip, sitesOf } from "./paths";
 
-/** With more machines the names stand like rays, and the lines bend towards the middle. */
+/** With more machines the names stand like rays, and the lines are bundled. */
 const FEW = 10;
 /** With more machines the times are shown only for the one under the pointer. */
 const VERY_FEW = 4;
@@ -44,32 +44,53 @@ function Dot({ machine, at, many, onPoint }: { machine: Machine; at: Point; many
   );
 }
 
+const round = (value: number) => Math.round(value * 10) / 10;
+const polar = (angle: number, rx: number, ry = rx): Point => ({ angle, x: round(rx * Math.sin(angle)), y: round(-ry * Math.cos(angle)) });
+const straight = (a: Point, b: Point) => `M${a.x} ${a.y}L${b.x} ${b.y}`;
+const bent = (a: Point, b: Point) => `M${a.x} ${a.y}Q${round((a.x + b.x) / 6)} ${round((a.y + b.y) / 6)} ${b.x} ${b.y}`;
+
+function lines<T extends { kind: Kind }>(all: T[], line: (one: T) => string) {
+  return KINDS.map((kind) => <path key={kind} class={`edge ${kind}`} d={all.filter((one) => one.kind === kind).map(line).join("")} />);
+}
+
+/** A line for each pair would be a thicket. So an arc joins the machines of a site, and one line two sites. */
+function bundled(sites: string[][], edges: Edge[], at: (name: string) => Point, radius: number) {
+  const inner = radius - 17;
+  const ends = sites.map((site) => [at(site[0] ?? "").angle, at(site.at(-1) ?? "").angle] as const);
+  const middle = (site: number) => polar(((ends[site]?.[0] ?? 0) + (ends[site]?.[1] ?? 0)) / 2, inner);
+  const arcs = ends.filter(([from, to]) => from !== to).map(([from, to]) => {
+    const [a, b] = [polar(from, inner), polar(to, inner)];
+    return `M${a.x} ${a.y}A${inner} ${inner} 0 ${Number(to - from > Math.PI)} 1 ${b.x} ${b.y}`;
+  });
+  const { bundles, odd } = bundle(sites, edges);
+  return (
+    <>
+      {lines(bundles, ({ a, b }) => bent(middle(a), middle(b)))}
+      <g class="thin">{lines(odd, ({ a, b }) => bent(at(a), at(b)))}</g>
+      <path class="edge local site" d={arcs.join("")} />
+    </>
+  );
+}
+
 function Ring({ machines, edges, width }: { machines: readonly Machine[]; edges: Edge[]; width: number }) {
   const [pointed, setPointed] = useState<string>();
   const many = machines.length > FEW;
-  const ry = many ? Math.min(width / 2 - 62, 60 + 3.2 * machines.length, 260) : machines.length <= 2 ? 0 : 62 + 9 * machines.length;
+  const ry = many ? Math.min(width / 2 - 58, 70 + 2.4 * machines.length, 260) : machines.length <= 2 ? 0 : 62 + 9 * machines.length;
   const rx = many ? ry : Math.min(width / 2 - 44, Math.max(ry * 2.2, 170));
-  const angles = useMemo(() => anglesOf(sitesOf(machines.map(({ name }) => name), edges), many), [edges]);
-  const at = (name: string): Point => {
-    const angle = angles.get(name) ?? 0;
-    return { angle, x: Math.round(rx * Math.sin(angle) * 10) / 10, y: Math.round(-ry * Math.cos(angle) * 10) / 10 };
-  };
-  const line = (edge: Edge) => {
-    const [a, b] = [at(edge.a), at(edge.b)];
-    const pull = many ? 0.42 * (1 - Math.hypot(a.x - b.x, a.y - b.y) / (2 * ry)) : 0.5;
-    return `M${a.x} ${a.y}Q${Math.round((a.x + b.x) * pull)} ${Math.round((a.y + b.y) * pull)} ${b.x} ${b.y}`;
-  };
-  const draw = (chosen: Edge[]) => KINDS.map((kind) => <path key={kind} class={`edge ${kind}`} d={chosen.filter((edge) => edge.kind === kind).map(line).join("")} />);
-  const all = useMemo(() => draw(edges), [edges, width]);
+  const sites = useMemo(() => sitesOf(machines.map(({ name }) => name), edges), [edges]);
+  const angles = anglesOf(sites, many);
+  const at = (name: string) => polar(angles.get(name) ?? 0, rx, ry);
+  const line = ({ a, b }: Edge) => (many ? bent : straight)(at(a), at(b));
+  const all = useMemo(() => (many ? bundled(sites, edges, at, ry) : lines(edges, line)), [edges, width]);
   const own = edges.filter(({ a, b }) => a === pointed || b === pointed);
   const timed = many ? [] : pointed === undefined && machines.length <= VERY_FEW ? edges : own;
   const ys = machines.map(({ name }) => at(name).y);
-  const margin = many ? 72 : 48;
+  const margin = many ? 66 : 48;
   const [top, bottom] = [Math.min(...ys) - margin, Math.max(...ys) + margin];
   return (
     <svg class={many ? "map many" : "map"} role="img" aria-label={`Map of the paths. ${describe(edges)}`} width={width} height={bottom - top} viewBox={`${-width / 2} ${top} ${width} ${bottom - top}`}>
-      <g class={pointed === undefined ? "all" : "all dim"}>{all}</g>
-      {draw(own)}
+      <g class={pointed === undefined ? undefined : "dim"}>{all}</g>
+      <g class={many ? "thin" : undefined}>{lines(own, line)}</g>
       {timed.map(({ a, b, roundTripUs }) => {
         // Off the middle, where the diagonals of four machines cross.
         const part = machines.length === 4 && Math.abs(at(a).x + at(b).x) + Math.abs(at(a).y + at(b).y) < 1 ? 0.3 : 0.5;

@@ -62,6 +62,34 @@ export function sitesOf(names: readonly string[], edges: readonly Edge[]): strin
   return [...new Set(siteOf.values())].map((site) => names.filter((name) => siteOf.get(name) === site)).sort((a, b) => b.length - a.length);
 }
 
+export interface Bundle {
+  /** Indexes of two sites. */
+  a: number;
+  b: number;
+  kind: Kind;
+}
+
+/** For a large pool: the usual path between each two sites, and the edges that are worse than their usual one. */
+export function bundle(sites: readonly string[][], edges: readonly Edge[]): { bundles: Bundle[]; odd: Edge[] } {
+  const siteOf = new Map(sites.flatMap((site, index) => site.map((name) => [name, index] as const)));
+  const pairs = new Map<string, { a: number; b: number; edges: Edge[] }>();
+  for (const edge of edges) {
+    const [a = 0, b = 0] = [siteOf.get(edge.a) ?? 0, siteOf.get(edge.b) ?? 0].sort((x, y) => x - y);
+    const pair = pairs.get(`${a} ${b}`) ?? { a, b, edges: [] };
+    pair.edges.push(edge);
+    pairs.set(`${a} ${b}`, pair);
+  }
+  const bundles: Bundle[] = [];
+  const odd: Edge[] = [];
+  for (const { a, b, edges: some } of pairs.values()) {
+    const counts = KINDS.map((kind) => some.filter((edge) => edge.kind === kind).length);
+    const usual = a === b ? 0 : counts.indexOf(Math.max(...counts));
+    if (a !== b) bundles.push({ a, b, kind: KINDS[usual] ?? "none" });
+    odd.push(...some.filter((edge) => KINDS.indexOf(edge.kind) > usual));
+  }
+  return { bundles, odd };
+}
+
 /** The angle of each machine on a ring, in radians from the top. A large ring has gaps between the sites. */
 export function anglesOf(sites: readonly string[][], gaps: boolean): Map<string, number> {
   const slots = sites.flatMap((site) => (gaps && sites.length > 1 && site.length > 1 ? [...site, null] : site));

@@ -19,7 +19,7 @@ export function VmCard({ vm, pool, latest }: { vm: Vm; pool: Pool; latest: Lates
       </header>
       <ul class="signs">
         <li class={copy.tone}><Icon name={hasCopy(vm) ? "safe" : "unsafe"} />{copy.word}</li>
-        {cpu !== undefined && <li><Icon name="pulse" />{percent(cpu)} CPU</li>}
+        {cpu !== undefined && <li class="end"><Icon name="pulse" />{percent(cpu)}<span class="unseen"> CPU</span></li>}
       </ul>
     </article>
   );

@@ -1,0 +1,17 @@
+import { firstEvents } from "../browser/answers";
+import { makeScene, type Scene, type SceneName } from "../browser/scenes";
+import type { PoolEvent } from "../src/api/types";
+import { applyEvents, EMPTY_POOL, type Pool } from "../src/store/pool";
+
+/** A scene of the stand-in, as the page knows it after "synced". */
+export function poolOf(name: SceneName, change: (scene: Scene) => void = () => undefined): Pool {
+  const scene = makeScene(name);
+  change(scene);
+  return applyEvents(EMPTY_POOL, firstEvents(scene) as PoolEvent[]);
+}
+
+export function named<T extends { name: string }>(items: readonly T[], name: string): T {
+  const item = items.find((other) => other.name === name);
+  if (item === undefined) throw new Error(`no ${name}`);
+  return item;
+}
