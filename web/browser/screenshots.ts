@@ -11,7 +11,7 @@ const EVERYWHERE = ["", "vms", "machines", "activity", "new", "backups", "settin
 /** A route, and after "!" the button to press there. */
 const SHOTS: Record<SceneName, string[]> = {
   empty: [...EVERYWHERE, "!Add a machine"],
-  three: [...EVERYWHERE, "machines/attic", "vms/web", "activity/log", "trash", "machines/attic!Revoke", "stale"],
+  three: [...EVERYWHERE, "machines/attic", "vms/web", "activity/log", "settings/trash", "machines/attic!Revoke", "stale"],
   large: [...EVERYWHERE, "machines/shop-30"],
   broken: [...EVERYWHERE, "machines/attic", "machines/cellar", "vms/accounts", "!Take over", "!Compare the words"],
 };
@@ -31,6 +31,7 @@ async function inspect(page: Page, name: string): Promise<void> {
 async function shoot(page: Page, standIn: StandIn, url: string, shot: string, looks: [string, Size, "light" | "dark"][]): Promise<void> {
   const [route = "", button] = shot.split("!");
   await page.goto("about:blank");
+  await page.mouse.move(0, 0);
   await page.setViewportSize(SIZES[looks[0]?.[1] ?? "desktop"]);
   await page.goto(`${url}#/${route === "stale" ? "" : route}`);
   await settled(page);

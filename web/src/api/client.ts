@@ -13,7 +13,7 @@ export class ApiError extends Error {
 }
 
 const offline = () =>
-  new ApiError("offline", "The machine that serves this page did not answer. The work may have begun: look under Activity before you try again.");
+  new ApiError("offline", "The machine that serves this page did not answer. If you asked for a change, look under Activity before you try again.");
 
 export function toError(thrown: unknown): ApiError {
   if (thrown instanceof ApiError) return thrown;

@@ -18,7 +18,6 @@ const PLACES: [first: string, text: string, icon: IconName][] = [
   ["activity", "Activity", "clock"],
   ["settings", "Settings", "settings"],
 ];
-const BELOW_VMS: Partial<Record<string, string>> = { new: "New VM", trash: "Trash" };
 const RIGHTS = { owner: "owner", operate: "may operate", look: "may only look" };
 
 function Sidebar({ first }: { first: string }) {
@@ -40,7 +39,7 @@ function Sidebar({ first }: { first: string }) {
         {PLACES.map(([place, text, icon]) => {
           const [number, meaning] = counts[place] ?? [0, ""];
           return (
-            <a key={place} href={href(place)} aria-current={place === (first in BELOW_VMS ? "vms" : first) ? "page" : undefined}>
+            <a key={place} href={href(place)} aria-current={place === (first === "new" ? "vms" : first) ? "page" : undefined}>
               <Icon name={icon} />
               {text}
               {number > 0 && <span class={`count ${place === "" ? "bad" : "busy"}`}>{number}<span class="unseen"> {meaning}</span></span>}
@@ -101,7 +100,7 @@ function Frame() {
 
   // The title is what a tab in the background shows.
   const urgent = urgentCount(pool) + pool.joins.length;
-  const name = place.split("/")[1] || (PLACES.find(([known]) => known === first)?.[1] ?? BELOW_VMS[first] ?? "Not found");
+  const name = place.split("/")[1] || (PLACES.find(([known]) => known === first)?.[1] ?? (first === "new" ? "New VM" : "Not found"));
   const title = `${state === "stale" ? "(no contact) " : urgent > 0 ? `(${urgent}) ` : ""}${name} · ${pool.status?.network ?? "PPN"}`;
   useEffect(() => {
     document.title = title;

@@ -9,7 +9,6 @@ const Backups = lazy(async () => (await import("../screens/backups/Backups")).Ba
 const Machines = lazy(async () => (await import("../screens/machines/Machines")).Machines);
 const NewVm = lazy(async () => (await import("../screens/new/NewVm")).NewVm);
 const Settings = lazy(async () => (await import("../screens/settings/Settings")).Settings);
-const Trash = lazy(async () => (await import("../screens/vms/Trash")).Trash);
 const VmScreen = lazy(async () => (await import("../screens/vm/VmScreen")).VmScreen);
 
 export function Screen({ route: [first, ...route] }: { route: string[] }) {
@@ -18,8 +17,6 @@ export function Screen({ route: [first, ...route] }: { route: string[] }) {
       return <Home />;
     case "vms":
       return route.length === 0 ? <VmList /> : <VmScreen key={route[0]} route={route} />;
-    case "trash":
-      return <Trash />;
     case "new":
       return <NewVm />;
     case "machines":

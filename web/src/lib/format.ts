@@ -20,12 +20,17 @@ export function count(number: number, one: string, many = `${one}s`): string {
 }
 
 /** "40 s", "5 min", "3 h", "2 days" */
-export function duration(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1000));
+export const duration = (ms: number): string => rounded(ms, Math.round);
+
+/** For a promise such as "at most 2 h old". */
+export const durationAtMost = (ms: number): string => rounded(ms, Math.ceil);
+
+function rounded(ms: number, round: (value: number) => number): string {
+  const seconds = Math.max(0, round(ms / 1000));
   if (seconds < 60) return `${seconds} s`;
-  if (seconds < 5370) return `${Math.round(seconds / 60)} min`;
-  if (seconds < 171000) return `${Math.round(seconds / 3600)} h`;
-  return `${Math.round(seconds / 86400)} days`;
+  if (seconds < 5370) return `${round(seconds / 60)} min`;
+  if (seconds < 171000) return `${round(seconds / 3600)} h`;
+  return `${round(seconds / 86400)} days`;
 }
 
 /** The API writes 0 for never. */

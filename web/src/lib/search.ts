@@ -1,5 +1,8 @@
 import type { Vm } from "../api/types";
-import { copyState, vmState } from "./states";
+import { copyState, vmInTrouble, vmState } from "./states";
+
+/** The word that finds all VMs which need a look. */
+export const TROUBLE = "trouble";
 
 /** Those whose text has every word of the query. */
 export function search<T>(items: readonly T[], query: string, text: (item: T) => string): readonly T[] {
@@ -14,5 +17,5 @@ export function search<T>(items: readonly T[], query: string, text: (item: T) =>
 /** Without the machine of the copy, so that the name of a machine finds what runs there. */
 export function vmText(vm: Vm): string {
   const copy = copyState(vm);
-  return [vm.name, vm.node, vm.image, vm.group, vm.ipv4, vm.state, vmState(vm).word, copy.word === "No copy" ? copy.word : ""].join(" ");
+  return [vm.name, vm.node, vm.image, vm.group, vm.ipv4, vm.state, vmState(vm).word, vmInTrouble(vm) ? TROUBLE : "", copy.word === "No copy" ? copy.word : ""].join(" ");
 }

@@ -20,12 +20,12 @@ export function useLoad<T>(key: string | null, load: (signal: AbortSignal) => Pr
   const [state, setState] = useState<{ key: string | null; data?: T; error?: ApiError }>({ key });
   const latest = useRef(load);
   const again = useRef<(() => void) | undefined>(undefined);
-  const { generation } = useLink();
+  const link = useLink();
   latest.current = load;
 
   useEffect(() => {
     again.current?.();
-  }, [generation, ...refresh]);
+  }, [link.generation, ...refresh]);
 
   useEffect(() => {
     if (key === null) return undefined;
@@ -52,7 +52,9 @@ export function useLoad<T>(key: string | null, load: (signal: AbortSignal) => Pr
   }, [key]);
 
   const own = state.key === key ? state : undefined;
-  return { data: own?.data, error: own?.error, reload: () => again.current?.() };
+  // Without contact the frame says so once, and greys out the old answer.
+  const told = link.state === "stale" && own?.data !== undefined;
+  return { data: own?.data, error: told ? undefined : own?.error, reload: () => again.current?.() };
 }
 
 export function useGet<T>(url: string | null, refresh: unknown[] = []): Loaded<T> {

@@ -1,8 +1,10 @@
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { toError } from "../api/client";
 import { useAction } from "../store/hooks";
 import { Button } from "./Button";
 import { ErrorNote } from "./Note";
+import { toast } from "./Toasts";
 
 interface DialogProps {
   title: string;
@@ -46,11 +48,18 @@ interface FormDialogProps extends DialogProps {
 
 export function FormDialog({ action, danger, disabled, onSubmit, children, ...dialog }: FormDialogProps) {
   const { busy, error, run } = useAction();
+  const open = useRef(true);
+  useLayoutEffect(() => () => void (open.current = false), []);
   const submit = (event: Event) => {
     event.preventDefault();
     if (busy || disabled) return;
     void run(async () => {
-      if ((await onSubmit()) !== "stay") dialog.onClose();
+      // The work goes on if the dialog is closed meanwhile. Its end must be told, and must not close the next dialog.
+      const result = await onSubmit().catch((thrown: unknown) => {
+        if (!open.current) toast(toError(thrown));
+        throw thrown;
+      });
+      if (result !== "stay" && open.current) dialog.onClose();
     });
   };
   return (

@@ -1,6 +1,6 @@
 // What the owner should do, the most urgent first, and the sentence of Home. Pure.
 import type { Alarm, Join, Latest, Machine, Vm } from "../../api/types";
-import { capital, count, duration, list } from "../../lib/format";
+import { capital, count, durationAtMost, list } from "../../lib/format";
 import { href } from "../../lib/route";
 import { hasCopy, isDown, type Tone, vmInTrouble } from "../../lib/states";
 import { type Pool, vmKey } from "../../store/pool";
@@ -33,7 +33,7 @@ function downTodo(machine: Machine, vms: Vm[], now: number): Todo {
   const copied = vms.filter(hasCopy);
   const base = { key: `down ${machine.id}`, tone: "bad" as const };
   if (copied.length > 0) {
-    const age = duration(now - Math.min(...copied.map((vm) => vm.copy_unix_ms ?? 0)));
+    const age = durationAtMost(now - Math.min(...copied.map((vm) => vm.copy_unix_ms ?? 0)));
     const text = `${copied.length === 1 ? "Its copy has data that is" : "Their copies have data that is up to"} ${age} old. If ${machine.name} is only switched off, switch it on instead.`;
     return { ...base, title: `Bring back ${names(copied)} from ${machine.name}`, text, button: "Take over", act: { kind: "takeover", node: machine.name } };
   }

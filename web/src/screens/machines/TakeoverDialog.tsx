@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { ApiError, followTask, path, request } from "../../api/client";
 import type { Task } from "../../api/types";
-import { capital, count, duration, list } from "../../lib/format";
+import { count, durationAtMost, list } from "../../lib/format";
 import { useLoad, useTick } from "../../store/hooks";
 import { Checkbox, ErrorNote, FormDialog, Loading, Note, Prose, TaskProgress, toast } from "../../ui";
 
@@ -25,11 +25,11 @@ interface Plan {
 }
 
 function Outlook({ vm }: { vm: PlannedVm }) {
-  if (vm.problem !== "") return <div><strong>{vm.name}</strong> cannot come back<span class="hint"><Prose text={`${capital(vm.problem)}. ${capital(vm.fix)}`} /></span></div>;
+  if (vm.problem !== "") return <div><strong>{vm.name}</strong> cannot come back<span class="hint"><Prose text={[vm.problem, vm.fix].filter((part) => part !== "").join("; ")} /></span></div>;
   return (
     <div>
-      <strong>Data at most {duration((vm.data_age_ms ?? 0) + 1000)} old</strong>
-      <span class="hint">{vm.name} will {vm.start ? "run" : "be stopped"} on {vm.node}{vm.rented && ", a rented machine"}. {capital(vm.warning ?? "")}</span>
+      With <strong>data at most {durationAtMost(vm.data_age_ms ?? 0)} old</strong>, {vm.name} will {vm.start ? "run" : "be stopped"} on {vm.node}{vm.rented && ", a rented machine"}.
+      {vm.warning && <span class="hint toned warn">But <Prose text={vm.warning} /></span>}
     </div>
   );
 }

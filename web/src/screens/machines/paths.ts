@@ -51,7 +51,7 @@ export function edgesOf(machines: readonly Machine[], rows: readonly PathRow[]):
   return [...edges.values()];
 }
 
-/** Machines that share a network, the largest group first. */
+/** Machines that share a network, in the order of `names`, so that few change their place when one dies. */
 export function sitesOf(names: readonly string[], edges: readonly Edge[]): string[][] {
   const siteOf = new Map(names.map((name) => [name, name]));
   for (const { a, b, kind } of edges) {
@@ -59,7 +59,7 @@ export function sitesOf(names: readonly string[], edges: readonly Edge[]): strin
     if (kind !== "local" || keep === undefined || keep === drop) continue;
     for (const [name, site] of siteOf) if (site === drop) siteOf.set(name, keep);
   }
-  return [...new Set(siteOf.values())].map((site) => names.filter((name) => siteOf.get(name) === site)).sort((a, b) => b.length - a.length);
+  return [...new Set(siteOf.values())].map((site) => names.filter((name) => siteOf.get(name) === site));
 }
 
 export interface Bundle {
@@ -101,7 +101,7 @@ export function describe(edges: readonly Edge[]): string {
   const pairs = (kind: Kind) => edges.filter((edge) => edge.kind === kind).length;
   const [relayed, none] = [pairs("relayed"), pairs("none")];
   if (edges.length === 0) return "No paths are known.";
-  if (relayed + none === 0) return "The machines that are up reach each other directly.";
+  if (relayed + none === 0) return "Every known path is direct.";
   const parts = [none > 0 && `${count(none, "pair has", "pairs have")} no path`, relayed > 0 && `${count(relayed, "pair needs", "pairs need")} a relay`];
   return `${parts.filter((part) => part !== false).join(", and ")}.`;
 }

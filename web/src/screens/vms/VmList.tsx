@@ -2,8 +2,8 @@ import { useState } from "preact/hooks";
 import type { Vm } from "../../api/types";
 import { ago, count } from "../../lib/format";
 import { href } from "../../lib/route";
-import { search, vmText } from "../../lib/search";
-import { copyState, vmState } from "../../lib/states";
+import { search, TROUBLE, vmText } from "../../lib/search";
+import { copyState, vmInTrouble, vmState } from "../../lib/states";
 import { useNow } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { vmKey } from "../../store/pool";
@@ -49,14 +49,16 @@ export function VmList() {
   const { vms } = usePool();
   const [query, setQuery] = useState("");
   const found = search(vms, query, vmText);
+  const troubled = vms.filter(vmInTrouble).length;
   const create = useMay().operate && <LinkButton kind="primary" icon="plus" href={href("new")}>New VM</LinkButton>;
   const lead = vms.length > 0 && `${vms.filter((vm) => vm.state === "running").length} of ${count(vms.length, "VM")} running`;
   return (
-    <Page title="VMs" lead={lead} actions={<><LinkButton kind="quiet" icon="trash" href={href("trash")}>Trash</LinkButton>{vms.length > 0 && create}</>}>
+    <Page title="VMs" lead={lead} actions={<><LinkButton kind="quiet" icon="trash" href={href("settings", "trash")}>Trash</LinkButton>{vms.length > 0 && create}</>}>
       <Card>
         {vms.length === 0 ? <Empty icon="vm" title="No VMs yet" actions={create}>Choose a system and a size. PPN finds the machine for it.</Empty> : (
           <div class="row">
             <Search label="Search by name, machine or state" value={query} onInput={setQuery} />
+            {troubled > 0 && query === "" && <Button icon="warning" onClick={() => setQuery(TROUBLE)}>{troubled} in trouble</Button>}
             <span class="hint" role="status">{query && `${count(found.length, "VM")} found`}</span>
           </div>
         )}
