@@ -351,7 +351,7 @@ Test(counters, each_byte_of_a_disk_counts_once)
     plant("/sys/block/nvme0n1/device", "");
     struct figures_reading now = machine();
     cr_assert(now.cpus == 2 && now.value[FIGURE_CPU] == 1320);
-    cr_assert(now.value[FIGURE_DISK_READ] == 11 * 512 && now.value[FIGURE_DISK_WRITE] == 22 * 512);
+    cr_assert(now.value[FIGURE_DISK_READ] == 5632 && now.value[FIGURE_DISK_WRITE] == 11264);
     cr_assert_neq(now.source[FIGURE_DISK_READ], before.source[FIGURE_DISK_READ]);
 }
 
