@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 
+#include "base/assert.h"
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "node/alerts/alerts.h"
@@ -174,17 +175,55 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     node_rekey_check(node->flows.rekey);
 }
 
-enum ppn_error node_dispatch(void *context, struct node_link *link,
-                             const struct wire_peer_frame *frame)
+/* The frames whose flows report no error. */
+static void deliver(struct node *node, struct node_link *link, const struct wire_peer_frame *frame)
 {
-    struct node *node = context;
-    switch (frame->kind) {
+    switch ((int)frame->kind) {
     case WIRE_PEER_LOG_HEADS:
     case WIRE_PEER_LOG_WANT:
     case WIRE_PEER_LOG_ENTRIES:
     case WIRE_PEER_LOG_PUSH:
         node_log_sync_frame(node->flows.log_sync, link, frame);
-        return PPN_OK;
+        return;
+    case WIRE_PEER_VM_CHANGED:
+        node_directory_changed(node->flows.directory, node_link_peer(link), frame->known_digest);
+        return;
+    case WIRE_PEER_VM_LIST_WANT:
+        node_own_vms_frame(node->flows.own_vms, link, frame);
+        return;
+    case WIRE_PEER_IMAGE_LIST_WANT:
+    case WIRE_PEER_IMAGE_WANT:
+        node_images_frame(node->flows.images, link, frame);
+        return;
+    case WIRE_PEER_FIGURES_WANT:
+        node_reports_frame(node->flows.reports, link, frame);
+        return;
+    case WIRE_PEER_TRANSFER:
+        node_transfers_frame(node->flows.transfers, link, frame);
+        return;
+    case WIRE_PEER_PUBLISH:
+        node_publish_frame(node->flows.publish, link, frame);
+        return;
+    case WIRE_PEER_NAME_CLAIM:
+        node_spawn_origin_frame(node->flows.spawn_origin, link, frame);
+        return;
+    case WIRE_PEER_API_REQUEST:
+        node_remote_frame(node->flows.remote, link, frame);
+        return;
+    case WIRE_PEER_PING:
+    case WIRE_PEER_PONG:
+        node_time_frame(node->flows.time, link, frame);
+        return;
+    default:
+        PPN_UNREACHABLE();
+    }
+}
+
+enum ppn_error node_dispatch(void *context, struct node_link *link,
+                             const struct wire_peer_frame *frame)
+{
+    struct node *node = context;
+    switch (frame->kind) {
     case WIRE_PEER_JOIN:
         return node_joins_told(node->flows.joins, node_link_peer(link), frame);
     case WIRE_PEER_MOVE:
@@ -201,37 +240,25 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
         return node_leases_frame(node->flows.leases, node_link_peer(link), frame);
     case WIRE_PEER_FLEET:
         return node_spawn_frame(node->flows.spawn, node_link_peer(link), frame);
-    case WIRE_PEER_VM_CHANGED:
-        node_directory_changed(node->flows.directory, node_link_peer(link), frame->known_digest);
-        return PPN_OK;
     case WIRE_PEER_OWNERS_PUSH:
     case WIRE_PEER_OWNERS_WANT:
         return node_ownership_frame(node->flows.ownership, link, frame);
+    case WIRE_PEER_LOG_HEADS:
+    case WIRE_PEER_LOG_WANT:
+    case WIRE_PEER_LOG_ENTRIES:
+    case WIRE_PEER_LOG_PUSH:
+    case WIRE_PEER_VM_CHANGED:
     case WIRE_PEER_VM_LIST_WANT:
-        node_own_vms_frame(node->flows.own_vms, link, frame);
-        return PPN_OK;
     case WIRE_PEER_IMAGE_LIST_WANT:
     case WIRE_PEER_IMAGE_WANT:
-        node_images_frame(node->flows.images, link, frame);
-        return PPN_OK;
     case WIRE_PEER_FIGURES_WANT:
-        node_reports_frame(node->flows.reports, link, frame);
-        return PPN_OK;
     case WIRE_PEER_TRANSFER:
-        node_transfers_frame(node->flows.transfers, link, frame);
-        return PPN_OK;
     case WIRE_PEER_PUBLISH:
-        node_publish_frame(node->flows.publish, link, frame);
-        return PPN_OK;
     case WIRE_PEER_NAME_CLAIM:
-        node_spawn_origin_frame(node->flows.spawn_origin, link, frame);
-        return PPN_OK;
     case WIRE_PEER_API_REQUEST:
-        node_remote_frame(node->flows.remote, link, frame);
-        return PPN_OK;
     case WIRE_PEER_PING:
     case WIRE_PEER_PONG:
-        node_time_frame(node->flows.time, link, frame);
+        deliver(node, link, frame);
         return PPN_OK;
     case WIRE_PEER_HELLO:
     case WIRE_PEER_PROOF:

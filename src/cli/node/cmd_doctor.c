@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <arpa/inet.h>
-#include <arpa/nameser.h>
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
-#include <resolv.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +15,7 @@
 #include "base/swtpm.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_range.h"
+#include "cli/node/domain_lookup.h"
 #include "cli/sign/cli_admin.h"
 
 /* Each finding has a stable code, a description and the exact fix. Passed checks are shown, too. A
@@ -511,45 +510,6 @@ static void ask(struct doctor *doctor, const char *target,
     free(text);
 }
 
-/* Whether the domain resolves to the machine that answers for it. */
-static bool leads_there(const char *domain, const json_t *addresses)
-{
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-    struct addrinfo *found = NULL;
-    bool right = getaddrinfo(domain, NULL, &hints, &found) == 0;
-    for (const struct addrinfo *at = found; at != NULL; at = at->ai_next) {
-        char text[INET6_ADDRSTRLEN] = "";
-        const json_t *address;
-        size_t index;
-        bool known = false;
-        (void)getnameinfo(at->ai_addr, at->ai_addrlen, text, sizeof(text), NULL, 0, NI_NUMERICHOST);
-        json_array_foreach(addresses, index, address)
-        {
-            known |= strcmp(text, json_string_value(address)) == 0;
-        }
-        right &= known;
-    }
-    if (found != NULL)
-        freeaddrinfo(found);
-    return right;
-}
-
-/* The CAA record that counts is the one of the closest name that has any (RFC 8659). */
-static bool names_account(const char *domain)
-{
-    enum { TYPE_CAA = 257 };
-    static const char word[] = "accounturi=";
-    uint8_t answer[4096];
-    while (domain != NULL) {
-        int size = res_query(domain, ns_c_in, TYPE_CAA, answer, sizeof(answer));
-        if (size > 0)
-            return memmem(answer, (size_t)size, word, sizeof(word) - 1) != NULL;
-        domain = strchr(domain, '.');
-        domain += domain != NULL;
-    }
-    return false;
-}
-
 static void check_domains(struct doctor *doctor, const json_t *ports)
 {
     size_t index;
@@ -562,10 +522,10 @@ static void check_domains(struct doctor *doctor, const json_t *ports)
             continue; /* where no machine answers, check_ports says so */
         (void)snprintf(fix, sizeof(fix), "ppn publish %s --domain %s --on %s prints the records",
                        vm, domain, cli_text(port, "node"));
-        if (!leads_there(domain, json_object_get(port, "addresses")))
+        if (!cli_domain_leads_to(domain, json_object_get(port, "addresses")))
             find(doctor, HINT, "domain-address", fix, "in the DNS %s does not lead to %s alone",
                  domain, cli_text(port, "node"));
-        else if (!names_account(domain))
+        else if (!cli_domain_names_account(domain))
             find(doctor, HINT, "domain-caa", fix,
                  "%s has no CAA record with an account: the provider of %s could get a certificate "
                  "for it, and read what people send",

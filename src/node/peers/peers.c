@@ -27,30 +27,14 @@ static void unlink_link(struct node_link *link)
         os_listener_release(link->peers->listener);
 }
 
-/* Takes the exchange off its link and tells its owner, who may open new ones meanwhile. */
-static void end_exchange(struct node_exchange *exchange, enum ppn_error reason, const char *text)
-{
-    struct node_link *link = exchange->link;
-    for (uint32_t i = 0; i < link->exchange_count; i++) {
-        if (link->exchanges[i] == exchange) {
-            link->exchanges[i] = link->exchanges[--link->exchange_count];
-            exchange->link = NULL;
-            if (reason != PPN_OK || text != NULL)
-                exchange->on_end(exchange->context, reason, text);
-            return;
-        }
-    }
-    PPN_UNREACHABLE();
-}
-
 /* The on_end callback of one stream may send on another stream of this link. */
 static void end_link(struct node_link *link, enum ppn_error reason, const char *text)
 {
     link->frames = NULL;
     unlink_link(link);
     while (link->exchange_count > 0)
-        end_exchange(link->exchanges[link->exchange_count - 1],
-                     reason == PPN_OK ? PPN_ERROR_CLOSED : reason, text);
+        node_exchange_end(link->exchanges[link->exchange_count - 1],
+                          reason == PPN_OK ? PPN_ERROR_CLOSED : reason, text);
     free(link->held);
     free(link);
 }
@@ -173,21 +157,6 @@ enum ppn_error node_peers_send(struct node_peers *peers, const struct ppn_node_i
     return error != PPN_OK ? error : node_link_send(link, frame);
 }
 
-static enum ppn_error attach(struct node_link *link, struct node_exchange *exchange,
-                             uint32_t stream, struct ppn_duration patience)
-{
-    PPN_ASSERT(exchange->link == NULL && exchange->on_frame != NULL && exchange->on_end != NULL);
-    if (link->exchange_count == NODE_EXCHANGES_MAX)
-        return PPN_ERROR_FULL;
-    exchange->link = link;
-    exchange->stream = stream;
-    exchange->patience = patience;
-    exchange->deadline =
-        patience.ns > 0 ? ppn_after(os_now(link->peers->pool->loop), patience) : PPN_NEVER;
-    link->exchanges[link->exchange_count++] = exchange;
-    return PPN_OK;
-}
-
 enum ppn_error node_exchange_open(struct node_peers *peers, const struct ppn_node_id *to,
                                   struct node_exchange *exchange, struct ppn_duration patience,
                                   struct wire_peer_frame *first)
@@ -195,54 +164,14 @@ enum ppn_error node_exchange_open(struct node_peers *peers, const struct ppn_nod
     struct node_link *link;
     enum ppn_error error = reach(peers, to, &link);
     if (error == PPN_OK)
-        error = attach(link, exchange, link->next_stream, patience);
+        error = node_exchange_attach(link, exchange, link->next_stream, patience);
     if (error != PPN_OK)
         return error;
     link->next_stream += 2;
     error = node_exchange_send(exchange, first);
     if (error != PPN_OK)
-        end_exchange(exchange, PPN_OK, NULL);
+        node_exchange_end(exchange, PPN_OK, NULL);
     return error;
-}
-
-enum ppn_error node_exchange_accept(struct node_link *link, const struct wire_peer_frame *frame,
-                                    struct node_exchange *exchange, struct ppn_duration patience)
-{
-    return attach(link, exchange, frame->stream, patience);
-}
-
-bool node_exchange_is_open(const struct node_exchange *exchange)
-{
-    return exchange->link != NULL;
-}
-
-enum ppn_error node_exchange_send(struct node_exchange *exchange, struct wire_peer_frame *frame)
-{
-    if (exchange->link == NULL)
-        return PPN_ERROR_CLOSED;
-    frame->stream = exchange->stream;
-    return node_link_send(exchange->link, frame);
-}
-
-bool node_exchange_congested(const struct node_exchange *exchange)
-{
-    return exchange->link != NULL && exchange->link->frames != NULL &&
-           os_frames_congested(exchange->link->frames);
-}
-
-void node_exchange_close(struct node_exchange *exchange, bool tell, enum ppn_error reason,
-                         const char *text)
-{
-    if (exchange->link == NULL)
-        return;
-    if (tell) {
-        struct wire_peer_frame frame = {.kind = WIRE_PEER_CLOSE};
-        frame.close.reason = reason;
-        frame.close.text = ppn_slice(text, text != NULL ? strnlen(text, WIRE_CLOSE_TEXT_MAX) : 0);
-        if (node_exchange_send(exchange, &frame) != PPN_OK)
-            ppn_log(PPN_LOG_DEBUG, "peer-close-unsent", "stream=%u", exchange->stream);
-    }
-    end_exchange(exchange, PPN_OK, NULL);
 }
 
 static void refuse_stream(struct node_link *link, uint32_t stream, enum ppn_error reason)
@@ -253,33 +182,6 @@ static void refuse_stream(struct node_link *link, uint32_t stream, enum ppn_erro
     frame.close.text = ppn_slice(text, strlen(text));
     if (node_link_send(link, &frame) != PPN_OK)
         ppn_log(PPN_LOG_DEBUG, "peer-refuse-unsent", "stream=%u", stream);
-}
-
-static struct node_exchange *find_exchange(struct node_link *link, uint32_t stream)
-{
-    for (uint32_t i = 0; i < link->exchange_count; i++) {
-        if (link->exchanges[i]->stream == stream)
-            return link->exchanges[i];
-    }
-    return NULL;
-}
-
-static void stream_frame(struct node_exchange *exchange, const struct wire_peer_frame *frame)
-{
-    if (frame->kind == WIRE_PEER_CLOSE) {
-        char text[WIRE_CLOSE_TEXT_MAX + 1] = "closed by the other node";
-        if (frame->close.text.size > 0 && frame->close.text.size <= WIRE_CLOSE_TEXT_MAX) {
-            memcpy(text, frame->close.text.data, frame->close.text.size);
-            text[frame->close.text.size] = '\0';
-        }
-        end_exchange(exchange,
-                     frame->close.reason == PPN_OK ? PPN_ERROR_CLOSED : frame->close.reason, text);
-        return;
-    }
-    if (exchange->patience.ns > 0)
-        exchange->deadline =
-            ppn_after(os_now(exchange->link->peers->pool->loop), exchange->patience);
-    exchange->on_frame(exchange->context, frame);
 }
 
 /* Returns false when the link is gone. */
@@ -307,7 +209,8 @@ static void break_link(struct node_link *link, enum ppn_error error)
 /* Returns false when the link is gone. */
 static bool handle_frame(struct node_link *link, struct wire_peer_frame *frame)
 {
-    struct node_exchange *exchange = frame->stream != 0 ? find_exchange(link, frame->stream) : NULL;
+    struct node_exchange *exchange =
+        frame->stream != 0 ? node_exchange_find(link, frame->stream) : NULL;
     if (wire_peer_check(frame, !link->dialled, exchange != NULL) != PPN_OK) {
         /* Late frames of a stream that we closed already are normal. */
         if (frame->stream != 0 && exchange == NULL &&
@@ -323,7 +226,7 @@ static bool handle_frame(struct node_link *link, struct wire_peer_frame *frame)
         return false;
     }
     if (exchange != NULL) {
-        stream_frame(exchange, frame);
+        node_exchange_deliver(exchange, frame);
         return true;
     }
     if (frame->kind == WIRE_PEER_CLOSE) {
@@ -443,7 +346,7 @@ static bool expire_one(struct node_peers *peers, struct ppn_instant now)
     for (struct node_link *link = peers->links; link != NULL; link = link->next) {
         for (uint32_t i = 0; i < link->exchange_count; i++) {
             if (ppn_due(link->exchanges[i]->deadline, now)) {
-                end_exchange(link->exchanges[i], PPN_ERROR_TIMEOUT, "no answer in time");
+                node_exchange_end(link->exchanges[i], PPN_ERROR_TIMEOUT, "no answer in time");
                 return true;
             }
         }

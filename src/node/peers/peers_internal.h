@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Shared by peers.c and link.c. peers.c dials, accepts and delivers frames. link.c handles one
- * connection, on which both members prove their identity before other frames pass. */
+/* Shared by peers.c, link.c and exchange.c. peers.c dials, accepts and delivers frames. link.c
+ * handles one connection, on which both members prove their identity before other frames pass.
+ * exchange.c handles one stream of a connection. */
 
 #include "node/peers/peers.h"
 #include "node/peers/refusals.h"
@@ -50,3 +51,13 @@ enum ppn_error node_link_hello(struct node_link *link, const struct wire_hello *
                                const char **why) PPN_CHECK;
 enum ppn_error node_link_prove(struct node_link *link, const uint8_t proof[static WIRE_PROOF_SIZE],
                                const char **why) PPN_CHECK;
+
+/* FULL: the link has NODE_EXCHANGES_MAX. */
+enum ppn_error node_exchange_attach(struct node_link *link, struct node_exchange *exchange,
+                                    uint32_t stream, struct ppn_duration patience) PPN_CHECK;
+/* NULL: that stream is not open. */
+struct node_exchange *node_exchange_find(struct node_link *link, uint32_t stream);
+void node_exchange_deliver(struct node_exchange *exchange, const struct wire_peer_frame *frame);
+/* Takes the exchange off its link and tells its owner, who may open new ones meanwhile. With PPN_OK
+ * and no text the owner is not told. */
+void node_exchange_end(struct node_exchange *exchange, enum ppn_error reason, const char *text);

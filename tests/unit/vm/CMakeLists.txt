@@ -19,7 +19,7 @@ ppn_test(unit_vm_snapshots SOURCES qemu_test.c snapshot_plan_test.c snapshots_te
 set_target_properties(unit_vm_snapshots PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 add_dependencies(unit_vm_snapshots ppn-confine)
 
-add_executable(vm_move vm_move.c move_rig.c)
+add_executable(vm_move vm_move.c vm_move_given.c move_rig.c)
 target_link_libraries(vm_move PRIVATE ppn_vm_shell)
 add_dependencies(vm_move ppn-confine)
 # ppn-confine.so is found beside the program.

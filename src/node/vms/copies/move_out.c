@@ -554,32 +554,6 @@ const struct node_task_kind node_move_kind = {.name = NODE_MOVE_KIND,
                                               .cancel = cancel,
                                               .close = close_task};
 
-enum ppn_error node_move_out_begin(const struct node_move_parts *parts,
-                                   const struct ppn_vm_grant *grant, const struct move_wish *wish,
-                                   const struct move_plan *plan, const char *vm_name,
-                                   node_task_fn *begun, void *context, struct ppn_failure *failure)
-{
-    char scratch[PPN_FINGERPRINT_TEXT], text[PPN_REASON_MAX + 1];
-    struct node_move_state state = {
-        .grant = *grant,
-        .record = {.live = plan->way == MOVE_WAY_LIVE, .may_restart = wish->may_restart},
-        .named = !ppn_node_id_is_zero(&wish->target),
-        .wanted = plan->way != MOVE_WAY_STOPPED};
-    (void)snprintf(text, sizeof(text), "Reserving room on %s",
-                   node_member_name(parts->pool, &plan->target, scratch));
-    struct node_task_request request = {.id = grant->record.task,
-                                        .kind = &node_move_kind,
-                                        .vm = grant->record.vm,
-                                        .subject = vm_name,
-                                        .asker = grant->record.issuer,
-                                        .step = {.name = move_step_name(MOVE_STEP_OFFER),
-                                                 .text = text,
-                                                 .state = node_move_state_json(&state)}};
-    if (request.step.state == NULL)
-        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    return node_task_begin(parts->tasks, &request, begun, context, failure);
-}
-
 void node_move_out_status(const struct node_move_parts *parts, const struct ppn_node_id *from,
                           const struct wire_move *message)
 {

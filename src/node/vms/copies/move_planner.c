@@ -10,6 +10,7 @@
 #include "node/reach/movable.h"
 #include "node/vms/copies/move_fit.h"
 #include "node/vms/copies/move_out.h"
+#include "node/vms/copies/move_state.h"
 #include "node/vms/ownership.h"
 #include "placement/placement.h"
 #include "vm/host/vm_file.h"
@@ -137,6 +138,33 @@ static bool answer_again(struct node_move_question *question)
     return true;
 }
 
+/* As node_task_begin, for a wish whose plan and grant were checked. */
+static enum ppn_error begin_task(const struct node_move_parts *parts,
+                                 const struct ppn_vm_grant *grant, const struct move_wish *wish,
+                                 const struct move_plan *plan, const char *vm_name,
+                                 node_task_fn *begun, void *context, struct ppn_failure *failure)
+{
+    char scratch[PPN_FINGERPRINT_TEXT], text[PPN_REASON_MAX + 1];
+    struct node_move_state state = {
+        .grant = *grant,
+        .record = {.live = plan->way == MOVE_WAY_LIVE, .may_restart = wish->may_restart},
+        .named = !ppn_node_id_is_zero(&wish->target),
+        .wanted = plan->way != MOVE_WAY_STOPPED};
+    (void)snprintf(text, sizeof(text), "Reserving room on %s",
+                   node_member_name(parts->pool, &plan->target, scratch));
+    struct node_task_request request = {.id = grant->record.task,
+                                        .kind = &node_move_kind,
+                                        .vm = grant->record.vm,
+                                        .subject = vm_name,
+                                        .asker = grant->record.issuer,
+                                        .step = {.name = move_step_name(MOVE_STEP_OFFER),
+                                                 .text = text,
+                                                 .state = node_move_state_json(&state)}};
+    if (request.step.state == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    return node_task_begin(parts->tasks, &request, begun, context, failure);
+}
+
 static void conclude(struct node_move_question *question)
 {
     const struct move_plan *plan = &question->answer.plan;
@@ -151,8 +179,8 @@ static void conclude(struct node_move_question *question)
                        "\"allow_restart\" in the API",
                        name, plan->why);
         finish(question, &failure);
-    } else if (node_move_out_begin(question->parts, &asked->grant, &asked->wish, plan, name,
-                                   answer_with_task, question, &failure) != PPN_OK) {
+    } else if (begin_task(question->parts, &asked->grant, &asked->wish, plan, name,
+                          answer_with_task, question, &failure) != PPN_OK) {
         finish(question, &failure);
     }
 }
