@@ -3,6 +3,7 @@ import { command, request, toError } from "../../api/client";
 import { usePool } from "../../store/live";
 import { useSession } from "../../store/session";
 import { Checkbox, Choices, FormDialog, Note, Select, TextField } from "../../ui";
+import { throwWithoutFlags } from "../shared/flags";
 import { machineOptions, useForm } from "../shared/hooks";
 import type { Place } from "./plan";
 
@@ -91,7 +92,7 @@ export function AddPlace({ scheduled, onChange, onCreated, onClose }: Props) {
     return undefined;
   };
   return (
-    <FormDialog title="Add a place for backups" action={question ? "Yes, go on" : "Add the place"} onClose={onClose} onSubmit={() => (form.kind === "sftp" ? addServer() : addOther()).finally(onChange)}>
+    <FormDialog title="Add a place for backups" action={question ? "Yes, go on" : "Add the place"} onClose={onClose} onSubmit={() => (form.kind === "sftp" ? addServer() : addOther()).catch(throwWithoutFlags).finally(onChange)}>
       <Choices label="Kind" value={form.kind} options={KINDS} onChange={set("kind")} />
       <Where fields={fields} />
       {form.kind === "sftp" && <p class="hint">All VMs are then backed up there every night{scheduled && ", in place of the present schedule"}.</p>}

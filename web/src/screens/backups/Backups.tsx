@@ -45,7 +45,7 @@ export function Backups() {
         )}
         {places.length > 0 && planned.data && (
           <>
-            <div class="columns">
+            <div class="columns even">
               <ScheduleCard schedule={schedule} places={places} onChange={reload} />
               <Places places={places} schedule={schedule} onAdd={() => setAdding(true)} onPrint={setPrinting} onChange={reload} />
             </div>

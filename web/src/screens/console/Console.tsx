@@ -33,6 +33,7 @@ function useDisplay(vm: Vm, kind: ConsoleKind, takeCtrl: () => boolean) {
     const controller = new AbortController();
     setConnection({ open: false });
     if (display && runs) void stayConnected(path`/web/vms/${vm.id}/${kind}`, display, setConnection, controller.signal);
+    else display?.recall?.();
     return () => controller.abort();
   }, [display, runs, vm.node]);
   return { parent, display, runs, open: connection.open, failure: connection.problem ? { code: "refused", message: connection.problem } : failure };

@@ -7,6 +7,8 @@ export interface Display {
   focus(): void;
   press(key: KeyName): void;
   ctrlAltDel?: () => void;
+  /** Shows what a VM that is off printed last. */
+  recall?: () => void;
   speak?: (on: boolean) => void;
   close(): void;
 }

@@ -49,9 +49,7 @@ export class Serial implements Display {
     let early: number[] | undefined = [];
     const catchUp = (log: Uint8Array) => {
       if (early === undefined || this.socket !== socket) return;
-      this.replaying = true;
-      this.terminal.reset();
-      this.terminal.write(log, () => (this.replaying = false));
+      this.replay(log);
       this.show(afterLog(log, Uint8Array.from(early)));
       early = undefined;
     };
@@ -74,6 +72,13 @@ export class Serial implements Display {
     this.terminal.input(this.terminal.modes.applicationCursorKeysMode ? bytes.replace("[", "O") : bytes);
   }
 
+  recall = (): void => {
+    const { socket } = this;
+    this.options.readLog().then((log) => {
+      if (this.socket === socket) this.replay(log);
+    }).catch(() => undefined); // its machine may be off too
+  };
+
   speak = (on: boolean): void => {
     this.terminal.options.screenReaderMode = on;
   };
@@ -88,6 +93,12 @@ export class Serial implements Display {
   /** Ctrl+V pastes, and Ctrl+C copies while something is selected. */
   private isForClipboard({ ctrlKey, altKey, key }: KeyboardEvent): boolean {
     return ctrlKey && !altKey && (key === "v" || (key === "c" && this.terminal.hasSelection()));
+  }
+
+  private replay(log: Uint8Array): void {
+    this.replaying = true;
+    this.terminal.reset();
+    this.terminal.write(log, () => (this.replaying = false));
   }
 
   private show(bytes: Uint8Array): void {

@@ -7,6 +7,7 @@ import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Button, Card, Checkbox, Choices, Empty, ErrorNote, Loading, Page, Progress, Select, TextField } from "../../ui";
 import { AddImage, type Step } from "../shared/AddImage";
+import { throwWithoutFlags } from "../shared/flags";
 import { machineOptions, useForm, useLifetime } from "../shared/hooks";
 import { type Image, isIso, useImages } from "../shared/images";
 import { freeName, nameLike } from "../shared/names";
@@ -35,11 +36,11 @@ function Sizes({ fields: { form, set }, iso }: { fields: Fields; iso: boolean })
   const options = Object.entries(presets(iso, form.windows)).map(([value, size]) => ({
     value: value as Wish["size"],
     title: capital(value),
-    text: `${count(size.vcpus, "CPU")}, ${bytes(size.memory_bytes)} memory\n${size.disk_bytes ? bytes(size.disk_bytes) : "up to 20 GiB"} disk`,
+    text: `${count(size.vcpus, "CPU")}\n${bytes(size.memory_bytes)} memory\n${size.disk_bytes ? bytes(size.disk_bytes) : "up to 20 GiB"} disk`,
   }));
   return (
     <Card title="Size">
-      <Choices label="You can enlarge it later" value={form.size} options={[...options, { value: "own", title: "Own size" }]} onChange={set("size")} />
+      <Choices label="You can enlarge it later" value={form.size} options={[...options, { value: "own", title: "Own size", text: "Any numbers" }]} onChange={set("size")} />
       {form.size === "own" && <SizeFields size={form.own} onInput={set("own")} />}
     </Card>
   );
@@ -104,7 +105,7 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
     if (busy) return;
     set("name")(wish.name); // the suggestion would change as soon as the VM is listed
     void run(async () => {
-      const vm = await creation.send(wish, iso, setStep, signal);
+      const vm = await creation.send(wish, iso, setStep, signal).catch(throwWithoutFlags);
       go("vms", vm.by_id_only ? vm.id : vm.name, cloud ? "console" : "screen");
     });
   };
@@ -130,7 +131,7 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
           <TextField label="Name" placeholder={suggested} hint={`It is reached as ${wish.name}.ppn`} {...bind("name")} />
           {!kvm && <Emulation fields={fields} />}
           {form.system !== "" && <Placement body={demand(wish, iso)} frozen={busy} />}
-          {busy && step && <Progress {...step} />}
+          {busy && step && <><Progress {...step} /><p class="hint">Stay on this screen until the VM starts.</p></>}
           <ErrorNote error={error} />
           <Button submit kind="primary" busy={busy} disabled={form.system === ""}>Create VM</Button>
         </div>

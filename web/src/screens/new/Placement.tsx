@@ -3,6 +3,7 @@ import { capital, count } from "../../lib/format";
 import { useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { ErrorNote, Loading, Note, Prose } from "../../ui";
+import { withoutFlags } from "../shared/flags";
 import { askPlacement, type Row } from "./create";
 import { fitText } from "./wish";
 
@@ -12,7 +13,7 @@ const ROWS_MAX = 12;
 function Reasons({ rows }: { rows: Row[] }) {
   return (
     <ul class="reasons">
-      {rows.slice(0, ROWS_MAX).map((row) => <li key={row.node}><strong>{row.node}</strong> <span class="muted"><Prose text={row.reason} /></span></li>)}
+      {rows.slice(0, ROWS_MAX).map((row) => <li key={row.node}><strong>{row.node}</strong> <span class="muted"><Prose text={withoutFlags(row.reason)} /></span></li>)}
       {rows.length > ROWS_MAX && <li class="muted">and {rows.length - ROWS_MAX} more</li>}
     </ul>
   );

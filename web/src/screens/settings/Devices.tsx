@@ -32,8 +32,6 @@ const RIGHTS = [
   { value: "operate", title: "Operate", text: "It also changes and removes VMs" },
 ] as const;
 const MAY = { nothing: "Reaches VMs", look: "Reaches VMs, and may look at this page", operate: "Reaches VMs, and may operate them from this page" };
-/** Two devices can have one name. The start of an id counts as a name. */
-const ID_DIGITS = 16;
 /** wg-quick takes the name of the file for the interface. */
 const INTERFACE_NAME_MAX = 15;
 
@@ -90,7 +88,7 @@ function Code({ added: { name, config, qr }, page, onClose }: { added: Added; pa
 function ChangeRight({ device, onClose }: { device: Device; onClose: () => void }) {
   const [may, setMay] = useState(device.may);
   return (
-    <FormDialog title={`Right of ${device.name}`} action="Save" onClose={onClose} onSubmit={() => command("device-right", { name: device.id.slice(0, ID_DIGITS), right: may === "nothing" ? "none" : may })}>
+    <FormDialog title={`Right of ${device.name}`} action="Save" onClose={onClose} onSubmit={() => command("device-right", { name: device.id, right: may === "nothing" ? "none" : may })}>
       <Right value={may} onChange={setMay} />
     </FormDialog>
   );
@@ -98,7 +96,7 @@ function ChangeRight({ device, onClose }: { device: Device; onClose: () => void 
 
 function Row({ device }: { device: Device }) {
   const remove = (close: () => void) => (
-    <FormDialog title={`Remove ${device.name}`} action="Remove" danger onClose={close} onSubmit={() => command("device-remove", { name: device.id.slice(0, ID_DIGITS) })}>
+    <FormDialog title={`Remove ${device.name}`} action="Remove" danger onClose={close} onSubmit={() => command("device-remove", { name: device.id })}>
       <p>It loses its connection to the pool, and its key never works again. You can add the device anew, with a new code.</p>
     </FormDialog>
   );

@@ -19,7 +19,7 @@ export interface Snapshot {
   guest: "frozen" | "running" | "stopped";
 }
 
-const TAKEN = { frozen: "while it ran, with its files saved", running: "while it ran", stopped: "while it was off" };
+const TAKEN = { frozen: "its files saved", running: "while it ran", stopped: "while it was off" };
 
 export function useSnapshots(vm: Vm) {
   const ended = usePool().tasks.find((task) => task.finished && task.vm_id === vm.id);

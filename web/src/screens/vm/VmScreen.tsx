@@ -47,9 +47,11 @@ export function VmScreen({ route: [key = "", first] }: { route: string[] }) {
       <div class="stack" key={vm.id}>
         <State vm={vm} />
         {operate && <Console vm={vm} first={first} />}
-        <div class="columns">
-          <div class="stack"><Address vm={vm} /><Details vm={vm} /></div>
-          <div class="stack"><Safety vm={vm} />{here && <Snapshots vm={vm} />}</div>
+        <div class="columns even">
+          <Address vm={vm} />
+          <Safety vm={vm} />
+          <Details vm={vm} />
+          {here && <Snapshots vm={vm} />}
         </div>
         {here && <DayGraphs url={path`/v1/vms/${vm.id}/figures`} />}
       </div>
