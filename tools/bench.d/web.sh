@@ -3,7 +3,7 @@
 
 bench_web() { # WORK-FOLDER PROGRAM-FOLDER IMAGE
     local pid daemon=
-    [ -d web/node_modules/playwright-core ] || { echo "bench: the page's packages are missing; run: cd web && npm ci" >&2; return 1; }
+    tools/install-web || return 1
     node web/scripts/build.js "$1/page" || return 1
     lab up --nodes 3 --kvm none --bin "$2" >/dev/null 2>&1 || { echo "bench: the lab did not come up" >&2; return 1; }
     on n2 ppn image add "$3" --name tiny >/dev/null 2>&1 &&

@@ -22,7 +22,7 @@ const TITLES = {
   offline: "The page gets no answer",
 };
 const REASONS = {
-  link: "A link works once, and only for a short time.",
+  link: "A link works once, and only for 10 minutes.",
   none: "Each tab needs its own link.",
   ended: "The program that served it was started again.",
   offline: "The program that served it has ended.",
@@ -32,7 +32,7 @@ export function Refused({ why, message }: Extract<Login, { state: "out" }>) {
   if (location.hostname === "127.0.0.1" || location.hostname === "localhost") {
     return (
       <Door title={TITLES[why]}>
-        <p class="muted">{REASONS[why]} For a new link, run this on a machine of the pool:</p>
+        <p class="muted">{REASONS[why]} For a new link, press Enter where this command runs, or run it again:</p>
         <Copy text="ppn web" what="the command" />
         <p class="hint">Your VMs run on, with or without this page.</p>
       </Door>

@@ -1,4 +1,4 @@
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import type { Column, Day } from "../api/types";
 import { bytes, percent, rate } from "../lib/format";
 import { useGet, useTick } from "../store/hooks";
@@ -10,10 +10,15 @@ import type { GraphProps } from "./Plot";
 
 export const Graph = lazy(async () => (await import("./Plot")).Plot);
 
+const MINUTES_MIN = 30;
+
 function graphs(day: Day): GraphProps[] {
+  // A machine or a VM that is new has less than a day: its figures get the whole width.
+  const begins = Object.values(day.columns).map((values) => values.findIndex((value) => value !== null)).filter((index) => index >= 0);
+  const first = Math.max(0, Math.min(...begins, day.time.length - MINUTES_MIN));
   const of = (...columns: [label: string, column: Column][]) => ({
-    times: day.time,
-    series: columns.map(([label, column]) => ({ label, values: day.columns[column] ?? [] })).filter(({ values }) => values.some((value) => value !== null)),
+    times: day.time.slice(first),
+    series: columns.map(([label, column]) => ({ label, values: day.columns[column]?.slice(first) ?? [] })).filter(({ values }) => values.some((value) => value !== null)),
   });
   return [
     { title: "CPU", format: percent, max: 100, ...of(["CPU", "cpu_percent"]) },
@@ -29,7 +34,7 @@ function graphs(day: Day): GraphProps[] {
 export function DayGraphs({ url }: { url: string }) {
   const [minutes, setMinutes] = useState(1440);
   const { data, error } = useGet<Day>(`${url}?minutes=${minutes}`, [useTick(60_000)]);
-  const shown = data && graphs(data);
+  const shown = useMemo(() => data && graphs(data), [data]);
   const other = <Button small onClick={() => setMinutes(minutes === 60 ? 1440 : 60)}>{minutes === 60 ? "Show a day" : "Show an hour"}</Button>;
   return (
     <Card title={minutes === 60 ? "The last hour" : "The last day"} actions={other}>

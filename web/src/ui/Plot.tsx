@@ -29,7 +29,7 @@ function options(element: HTMLElement, props: GraphProps, onCursor: (index: numb
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
     hooks: { setCursor: [(plot) => onCursor(plot.cursor.idx ?? null)] },
-    scales: { y: { range: (_plot, _low, high) => [0, props.max ?? Math.max(high * 1.15, props.binary ? 2048 : 2)] } },
+    scales: { y: { range: (_plot, _low, high) => [0, Math.max(props.max ?? high * 1.15, high, props.binary ? 2048 : 2)] } },
     axes: [
       { ...axis, size: 24, space: 80, grid: { show: false }, incrs: [60, 300, 900, 1800, 3600, 10800, 21600, 43200], values: (_plot, ticks) => ticks.map((tick) => clock(tick * 1000)) },
       { ...axis, size: 66, space: 26, grid: { stroke: color("--line"), width: 1 }, ...(props.binary && { incrs: POWERS_OF_TWO }), values: (_plot, ticks) => ticks.map(props.format) },
@@ -68,7 +68,8 @@ export function Plot(props: GraphProps) {
   }, [series.length, props.max]);
   useEffect(() => plot.current?.setData(data), [times, series[0]?.values.length]);
 
-  const index = cursor ?? times.length - 1;
+  // The present minute may have no value yet.
+  const index = cursor ?? times.length - (series[0]?.values.at(-1) === null ? 2 : 1);
   const said = (value: number | null | undefined) => (value === null || value === undefined ? "no value" : format(value));
   const peaks = series.map(({ label, values }) => `${label} was at most ${format(Math.max(0, ...values.map((value) => value ?? 0)))}`);
   return (

@@ -118,8 +118,8 @@ export function Activity({ route }: { route: string[] }) {
   const tabs = [{ text: "Tasks and history", href: href("activity"), current: !log }, { text: "Signed log", href: href("activity", "log"), current: log }];
   return (
     <Page title="Activity" lead="Who did what, on all machines.">
+      <Tabs label="Activity" tabs={tabs} />
       <div class="stack">
-        <Tabs label="Activity" tabs={tabs} />
         {!log && running.length > 0 && <Card title="Running now"><ul class="rows">{running.map((task) => <Running key={task.id} task={task} />)}</ul></Card>}
         {log ? <SignedLog /> : <History />}
       </div>

@@ -1,0 +1,164 @@
+// Home, Machines and Activity in a lab where n2, n3 and n4 ask to join; tests/long/web-machines starts it.
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import type { Machine, Task, Vm } from "../src/api/types";
+import { assertAccessible, button, confirm, ppn, run, until, type Visit, visit } from "./lab";
+
+const [labTool = "", folder = ""] = process.argv.slice(2);
+
+const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
+const card = (page: Page, name: string) => page.getByRole("article").filter({ has: page.getByRole("link", { name, exact: true }) });
+const machine = async (name: string) => (JSON.parse(await ppn("n1", "nodes", "--json")) as { nodes: Machine[] }).nodes.find((node) => node.name === name);
+const vm = async () => (JSON.parse(await ppn("n1", "ps", "--json")) as { vms: Vm[] }).vms[0];
+
+async function openMachine(page: Page, name: string): Promise<void> {
+  await go(page, "Machines");
+  await page.getByRole("heading", { level: 3 }).getByRole("link", { name }).click();
+  await page.getByRole("heading", { level: 1, name }).waitFor();
+}
+
+async function joining(page: Page): Promise<void> {
+  await go(page, "Machines");
+  await button(page, "Deny n4").click();
+  await confirm(page, "Deny");
+  await button(page, "Deny n4").waitFor({ state: "detached" });
+  await run(labTool, "off", "n4");
+
+  await button(page, "Add a machine").click();
+  await button(page, "n2 asks: compare the words").click();
+  await confirm(page, "The words match: admit");
+
+  await button(page, "Add a machine").click();
+  await page.getByRole("radio", { name: "Invite" }).check();
+  await page.getByRole("radio", { name: "Rented" }).check();
+  await button(page, "Make an invite").click();
+  await button(page, "Copy the invite").waitFor();
+  await assertAccessible(page);
+  writeFileSync(join(folder, "token"), await page.getByRole("dialog").locator("code").first().innerText(), { mode: 0o600 });
+  await page.keyboard.press("Escape");
+  await page.locator("button:focus", { hasText: "Add a machine" }).waitFor();
+  await run(labTool, "stop", "n3");
+  await run(labTool, "start", "n3", "--token", `@${join(folder, "token")}`);
+  await page.getByText("3 of 3 machines up").waitFor();
+  await page.getByRole("img", { name: "Every known path is direct" }).waitFor();
+  assert.deepEqual([(await machine("n2"))?.rights, (await machine("n3"))?.rights, await machine("n4")], ["host,operate", "host,rented", undefined]);
+}
+
+async function labels(page: Page): Promise<void> {
+  await openMachine(page, "n1");
+  await button(page, "Add a label").click();
+  await page.getByLabel("Key").fill("not a key");
+  await page.getByLabel("Value").fill("cellar");
+  await page.keyboard.press("Enter");
+  await page.getByRole("dialog").getByRole("alert").waitFor();
+  assert.equal(await page.getByLabel("Key").inputValue(), "not a key");
+  await page.getByLabel("Key").fill("room");
+  await page.keyboard.press("Enter");
+  await button(page, "Remove the label room").waitFor();
+  assert.equal((await machine("n1"))?.labels.room, "cellar");
+  await button(page, "Remove the label room").click();
+  await page.getByText("room=cellar").waitFor({ state: "detached" });
+  await page.getByRole("img", { name: "Memory was at most" }).waitFor();
+  await assertAccessible(page);
+}
+
+async function protect(page: Page): Promise<void> {
+  await button(page, "Cordon").click();
+  await button(page, "Uncordon").waitFor();
+  await ppn("n1", "run", "tiny", "--name", "web", "--memory", "32M", "--disk", "96M", "--allow-emulation", "--no-copy");
+  assert.equal((await vm())?.node, "n2");
+  await button(page, "Uncordon").click();
+  await go(page, "Home");
+  await page.getByRole("heading", { name: "You cannot lose n2" }).waitFor();
+  await button(page, "Keep a copy").click();
+  await card(page, "web").getByText("Copy on n1").waitFor();
+  await openMachine(page, "n2");
+  await page.getByText(/web would start on n1 after a takeover, with data \d+ s old/).waitFor();
+}
+
+async function drain(page: Page): Promise<void> {
+  await button(page, "Move its VMs away").click();
+  await page.getByRole("dialog").getByText("Goes to n1").waitFor();
+  await assertAccessible(page);
+  await confirm(page, "Move them");
+  assert.deepEqual([(await vm())?.node, (await machine("n2"))?.cordoned], ["n1", true]);
+  await button(page, "Uncordon").click();
+}
+
+/** An import that gets no files waits, and so can be cancelled without a race. */
+async function cancel(page: Page): Promise<void> {
+  const [id, file] = [randomUUID(), join(folder, "web.tar")];
+  await ppn("n1", "export", "web", file);
+  const body = JSON.stringify({ id, name: "second", allow_emulation: true, manifest: JSON.parse(await run("tar", "-xOf", file, "manifest.json")) as unknown });
+  const curl = async (path: string, ...words: string[]) =>
+    JSON.parse(await run(labTool, "exec", "n2", "--", "sh", "-c", 'curl -sS --fail-with-body --unix-socket "$PPN_SOCKET" "$@"', "-", `http://localhost${path}`, ...words)) as { task: Task };
+  await go(page, "Activity");
+  await curl("/v1/imports", "--json", body);
+  await button(page, "Cancel: Import second").waitFor();
+  await assertAccessible(page);
+  await button(page, "Cancel: Import second").click();
+  await page.getByRole("heading", { name: "Running now" }).waitFor({ state: "detached" });
+  assert.equal((await curl(`/v1/tasks/${id}`)).task.state, "cancelled");
+  await page.getByRole("searchbox").fill("drain n2");
+  await page.getByRole("listitem").filter({ hasText: "Drain n2" }).getByText("on n1, in the page").waitFor();
+}
+
+async function contact(page: Page): Promise<void> {
+  const banner = page.getByText("No contact with n1.");
+  await go(page, "Home");
+  await run(labTool, "kill", "n1");
+  await banner.waitFor();
+  assert.match(await page.title(), /^\(no contact\)/);
+  await card(page, "web").waitFor();
+  await assertAccessible(page);
+  await ppn("n2", "cordon", "n2");
+  await run(labTool, "start", "n1");
+  await banner.waitFor({ state: "detached" });
+  await card(page, "n2").getByText("Cordoned").waitFor();
+  await ppn("n2", "uncordon", "n2");
+
+  // A machine that sleeps closes no connection.
+  await run(labTool, "pause", "n1");
+  await banner.waitFor();
+  await run(labTool, "resume", "n1");
+  await banner.waitFor({ state: "detached" });
+}
+
+async function revoke(page: Page): Promise<void> {
+  await until("n3 is alive", async () => (await machine("n3"))?.state === "alive");
+  await openMachine(page, "n3");
+  await button(page, "Revoke").click();
+  assert.ok(await button(page.getByRole("dialog"), "Revoke").isDisabled());
+  await page.getByLabel("Type n3 to confirm").fill("n3");
+  await confirm(page, "Revoke");
+  await page.getByText("2 of 2 machines up").waitFor();
+  assert.equal(await machine("n3"), undefined);
+}
+
+async function sessions(here: Visit, page: Page): Promise<void> {
+  await page.reload();
+  await page.getByText("as n1 sees it").waitFor();
+  const tab = await here.open(new URL(page.url()).origin);
+  await tab.getByRole("heading", { name: "This page opens with a link" }).waitFor();
+  await assertAccessible(tab);
+  await tab.evaluate(() => sessionStorage.setItem("ppn-token", "00"));
+  await tab.reload();
+  await tab.getByRole("heading", { name: "This session has ended" }).waitFor();
+  await tab.goto(await here.link());
+  await tab.getByText("as n1 sees it").waitFor();
+}
+
+await visit("n1", async (here) => {
+  const page = await here.open(await here.link());
+  await here.step("one machine is denied, one admitted, one invited", () => joining(page));
+  await here.step("a bad label stays in its field", () => labels(page));
+  await here.step("cordon, and a copy by the button of Home", () => protect(page));
+  await here.step("drain", () => drain(page));
+  await here.step("a task is cancelled, and the history says who did what", () => cancel(page));
+  await here.step("the daemon dies, and the machine sleeps", () => contact(page));
+  await here.step("revoke", () => revoke(page));
+  await here.step("a reload keeps the session, and a lost one says what to do", () => sessions(here, page));
+});
