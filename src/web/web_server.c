@@ -19,7 +19,7 @@
 #include "web/web_relay.h"
 #include "web/web_session.h"
 
-enum { CONNECTION_MEMORY = 64 * 1024, PROBE_SECONDS = 20 };
+enum { CONNECTION_MEMORY = 64 * 1024, DROPPED_BODY_MAX = 1024 * 1024, PROBE_SECONDS = 20 };
 
 _Static_assert((int)WEB_CALLS_MAX < (int)API_CONNECTIONS_MAX, "ppn must still get through");
 _Static_assert((int)WEB_TARGET_MAX < (int)API_TARGET_MAX, "ppn-node must not cut a target");
@@ -174,7 +174,7 @@ static enum MHD_Result on_access(void *context, struct MHD_Connection *http, con
         begin(exchange, method);
         /* An answer before the body's end closes the connection, and a browser may then lose it.
          * So a refused body is read and dropped, unless it is long. */
-        bool is_long = exchange->body_size > 4 * API_BODY_MAX ||
+        bool is_long = exchange->body_size > DROPPED_BODY_MAX ||
                        web_header(exchange, MHD_HTTP_HEADER_TRANSFER_ENCODING) != NULL;
         return exchange->verdict.handler == WEB_HANDLER_NONE && is_long ? answer(exchange)
                                                                         : MHD_YES;

@@ -9,7 +9,7 @@ enum { DIGITS_MAX = 15, SWITCHING_PROTOCOLS = 101, NO_CONTENT = 204 };
 
 static char lower(char c)
 {
-    return c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
+    return (char)(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
 }
 
 static bool read_number(const char *text, size_t size, uint64_t base, uint64_t *number)

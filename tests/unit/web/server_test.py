@@ -89,6 +89,10 @@ class Daemon(http.server.BaseHTTPRequestHandler):
         if "deaf" in self.path:
             self.close_connection = self.go_on.wait(WAIT_S)
             return
+        if "stuck" in self.path:
+            self.close_connection = True
+            self.rfile.read()
+            return self.ended.append(self.path)
         if "refused" not in self.path:
             digest = hashlib.sha256(self.rfile.read(int(self.headers["Content-Length"]))).hexdigest()
             return self.whole(200, {"image": {"sha256": digest}})
@@ -160,6 +164,8 @@ def message(connection: socket.socket) -> tuple[int, bytes]:
 
 
 class Case(unittest.TestCase):
+    status = 0  # with which ppn-web must end
+
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.folder.chmod(0o777)
@@ -171,8 +177,8 @@ class Case(unittest.TestCase):
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         for step in (server.server_close, server.shutdown, Daemon.go_on.set):
             self.addCleanup(step)
-        for record in (Daemon.seen, Daemon.flooded, Daemon.ended, Daemon.go_on):
-            record.clear()
+        Daemon.seen, Daemon.flooded, Daemon.ended = [], [], []
+        Daemon.go_on.clear()
         self.environment = {key: value for key, value in os.environ.items() if "SAN_" in key} | {
             "PPN_SOCKET": str(self.socket), "PPN_WEB_ROOT": str(self.folder / "page"), "TMPDIR": str(self.folder),
             "PATH": f"{self.folder}:/usr/bin:/bin"}
@@ -180,14 +186,15 @@ class Case(unittest.TestCase):
     def start(self, *argv: object, **options: Any) -> subprocess.Popen[str]:
         process = subprocess.Popen([str(word) for word in argv], env=self.environment, text=True, **options)
         self.enterContext(process)
-        self.addCleanup(lambda: self.assertEqual(process.wait(WAIT_S), 0))
-        self.addCleanup(process.terminate)
+        self.addCleanup(process.kill)
+        self.addCleanup(lambda: self.assertEqual(process.wait(WAIT_S), self.status))
         return process
 
 
 class Owner(Case):
     def visit(self, ppn: pathlib.Path = PPN, **options: Any) -> tuple[Client, str]:
         self.web = self.start(ppn, "web", "--json", stdin=subprocess.PIPE, stdout=subprocess.PIPE, **options)
+        self.addCleanup(self.web.terminate)
         link = self.link()
         return Client(link["port"], f"127.0.0.1:{link['port']}"), link["url"]
 
@@ -269,6 +276,31 @@ class Owner(Case):
             broken.sendall(disk)
         until(lambda: not children.exists() or not children.read_text())
         self.assertEqual(os.listdir(self.folder), ["ppn.sock"])
+
+    def test_an_upload_without_room_is_refused(self) -> None:
+        self.environment["TMPDIR"] = "/dev/shm"
+        client = self.signed_in()
+        room = client.last("POST", "/web/commands/upload-room")["result"]["free_bytes"]
+        self.assertLess(room, shutil.disk_usage("/dev/shm").total)
+        ours, theirs = socket.socketpair()
+        with ours, theirs:
+            subprocess.run(["bash", "-c", f'exec "$@" 3<&{theirs.fileno()}', "-", PPN.parent / "ppn-web", "--command",
+                            self.socket, "web:a", "/web/uploads/a", str(1 << 50)],
+                           env=self.environment, pass_fds=[theirs.fileno()], check=True, timeout=WAIT_S)
+            self.assertIn(b'"no_space"', ours.recv(len(BLOCK)))
+
+    def test_a_command_ends_with_its_request_or_its_server(self) -> None:
+        client, disk = self.signed_in(), (BLOCK[:510] + b"\x55\xaa" + BLOCK[512:])
+        for count, killed in enumerate((False, True), 1):
+            with client.raw("PUT /web/uploads/stuck", {"Content-Length": str(len(disk))}) as request:
+                request.sendall(disk)
+                until(lambda: sum("stuck" in path for path, _ in Daemon.seen) == count)
+                if killed:
+                    self.web.kill()
+                    self.status = -9
+                else:
+                    request.shutdown(socket.SHUT_RDWR)
+                until(lambda: len(Daemon.ended) == count)
 
     def test_a_slow_side_stops_the_other(self) -> None:
         client = self.signed_in()

@@ -170,7 +170,7 @@ Test(gate, a_link_works_once_and_not_late, .init = be_owner)
     cr_assert(sign_in(4, false, 12));
     now = ppn_after(now, ppn_seconds(1));
     cr_assert(!sign_in(6, false, 13));
-    now = ppn_after(now, ppn_seconds(30 * 86400));
+    now = ppn_after(now, ppn_seconds(30L * 86400));
     cr_assert_eq(ask("GET", "/v1/vms", 10), 200, "a page stays open");
 }
 
