@@ -16,6 +16,11 @@ enum { NAME_SUFFIX = 5 };
 
 static const uint64_t memory_bytes_default = 1ULL << 30, disk_bytes_min = 1ULL << 20;
 
+/* Installers with a desktop need more than a cloud image. Windows 11 refuses less than this. */
+static const uint64_t iso_memory_bytes = 2ULL << 30;
+static const struct ppn_vm_sizes windows_sizes = {
+    .memory_bytes = 4ULL << 30, .disk_bytes = 64ULL << 30, .vcpus = 2};
+
 void api_run_release(void *run)
 {
     free(((struct api_run *)run)->spec.user_data);
@@ -182,6 +187,33 @@ static void default_name(struct ppn_vm_spec *spec)
     PPN_ASSERT(ppn_name_valid(spec->config.name));
 }
 
+/* The first CD also stands as the image, which is what older nodes list. */
+static void settle_by_hand(struct api_fields *fields, struct ppn_vm_spec *spec, uint64_t given)
+{
+    struct ppn_demand *demand = &spec->config.demand;
+    demand->from_iso = demand->image[0] == '\0';
+    if (demand->from_iso)
+        memcpy(demand->image, demand->cds[0].name, sizeof(demand->image));
+    if (!ppn_demand_by_hand(demand)) {
+        if (demand->cds[0].name[0] != '\0' || demand->cds[1].name[0] != '\0')
+            api_fields_fail(fields, "give \"image\" or \"iso\", not both: a VM from an image has CD "
+                                    "drives only with \"windows\"");
+        return;
+    }
+    if (spec->ssh_key_count > 0 || spec->user_data != NULL || spec->password_hash[0] != '\0')
+        api_fields_fail(fields, "keys, a password and user data need cloud-init, which a VM from "
+                                "an ISO or for Windows does not get; leave them out");
+    if ((given & ppn_vm_field_bit("memory_bytes")) == 0)
+        demand->memory_bytes = demand->windows ? windows_sizes.memory_bytes : iso_memory_bytes;
+    if (!demand->windows)
+        return;
+    if ((given & ppn_vm_field_bit("vcpus")) == 0)
+        demand->vcpus = windows_sizes.vcpus;
+    if (demand->disk_bytes == 0 && demand->from_iso)
+        demand->disk_bytes = windows_sizes.disk_bytes;
+    demand->tpm |= (given & ppn_vm_field_bit("tpm")) == 0;
+}
+
 static enum ppn_error parse(const struct api_call *call, struct api_run *run, bool question,
                             struct ppn_failure *failure)
 {
@@ -194,7 +226,7 @@ static enum ppn_error parse(const struct api_call *call, struct api_run *run, bo
     spec->config.protection.copy = PPN_COPY_OWN;
     (void)ppn_text_copy(spec->config.user, sizeof(spec->config.user), "ppn");
     read_id(&fields, &spec->id, !question);
-    if (!api_fields_has(&fields, "image"))
+    if (!api_fields_has(&fields, "image") && !api_fields_has(&fields, "iso"))
         api_fields_fail(&fields, "field \"image\" is missing: name one of GET /v1/images");
     uint64_t given = read_config(&fields, &spec->config);
     demand->has_firmware = (given & ppn_vm_field_bit("firmware")) != 0;
@@ -206,6 +238,7 @@ static enum ppn_error parse(const struct api_call *call, struct api_run *run, bo
     read_keys(&fields, spec);
     read_user_data(&fields, spec);
     read_network(&fields, spec);
+    settle_by_hand(&fields, spec, given);
     if (ppn_vm_config_settle(&spec->config, given, &cause) != PPN_OK)
         api_fields_fail(&fields, "%s", cause.text);
     api_field_bool(&fields, "fresh", &run->fresh);

@@ -82,12 +82,12 @@ static const struct ppn_field config_rows[] = {
      .change = PPN_CHANGE_NOW, .tag = 15},
     {CONFIG(demand.cds[0].name, "iso", TEXT), .flags = ADDED | ASKED | SHOWN | EMPTY,
      .change = PPN_CHANGE_NOW, .tag = 16, .valid = ppn_image_name_valid, .rule = image_rule,
-     .heading = "CD"},
+     .option = "iso", .heading = "CD"},
     {CONFIG(demand.cds[0].hash, "iso_hash", BYTES), .flags = ADDED, .tag = 17},
     {CONFIG(demand.cds[0].bytes, "iso_bytes", SIZE), .flags = ADDED, .tag = 18, .max = INT64_MAX},
     {CONFIG(demand.cds[1].name, "iso2", TEXT), .flags = ADDED | ASKED | SHOWN | EMPTY,
      .change = PPN_CHANGE_NOW, .tag = 19, .valid = ppn_image_name_valid, .rule = image_rule,
-     .heading = "second CD"},
+     .option = "iso2", .heading = "second CD"},
     {CONFIG(demand.cds[1].hash, "iso2_hash", BYTES), .flags = ADDED, .tag = 20},
     {CONFIG(demand.cds[1].bytes, "iso2_bytes", SIZE), .flags = ADDED, .tag = 21, .max = INT64_MAX},
     {CONFIG(demand.tpm, "tpm", BOOL), .flags = ADDED | ASKED | SHOWN, .tag = 22, .option = "tpm",
@@ -216,6 +216,9 @@ enum ppn_error ppn_vm_config_change(struct ppn_vm_config *config,
             return error;
         ppn_field_copy(&config_rows[i], &next, &change->to);
     }
+    for (uint32_t drive = 0; drive < PPN_CDS; drive++) /* the hash and size go with the name */
+        if ((change->fields & ppn_vm_field_bit(drive == 0 ? "iso" : "iso2")) != 0)
+            next.demand.cds[drive] = change->to.demand.cds[drive];
     if (next.demand.lan && !next.demand.private_only)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "it has a card on the LAN, so it stays private");

@@ -28,6 +28,9 @@
     "  --uefi           boot with UEFI firmware, also if the image does not ask for it\n"          \
     "  --bios           boot with a BIOS, also if the image asks for UEFI\n"                       \
     "  --tpm            give it a TPM 2.0; whoever has its machine can read what the TPM holds\n"  \
+    "  --iso ISO        instead of IMAGE: an empty disk, and this file or added ISO as its CD\n"   \
+    "  --iso2 ISO       a second CD, for example with drivers\n"                                   \
+    "  --windows        devices and sizes for Windows, and a TPM unless --no-tpm\n"                \
     "  --no-copy        keep no copy of it on a second machine\n"                                  \
     "  --copy-on NODE, --copy-every TIME, --allow-rented, --restart-elsewhere\n"                   \
     "                   as --on, --every and the other two of ppn protect\n"                       \
@@ -65,7 +68,7 @@ extern const struct cli_command cli_web;
     }
 
 extern const struct cli_command cli_snapshot, cli_snapshots, cli_revert;
-extern const struct cli_command cli_resize, cli_rename, cli_change;
+extern const struct cli_command cli_resize, cli_rename, cli_change, cli_eject;
 
 const struct cli_command *const cli_commands[] = {
     COMMAND("run", "IMAGE [OPTION]...", "Runs a new VM on the node that suits it best",
@@ -105,6 +108,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_resize,
     &cli_rename,
     &cli_change,
+    &cli_eject,
     COMMAND("ps", "", "The same as ls", "", cmd_ps, CLI_GROUP_VMS, "ppn ps --json\n"),
     COMMAND("shell", "[USER@]VM", "Opens a shell in a VM", "", cmd_shell, CLI_GROUP_VMS,
             "ppn shell web\n"),
@@ -150,8 +154,8 @@ const struct cli_command *const cli_commands[] = {
         "image", "ls | add FILE|URL [OPTION]... | pull [NAME] | fetch NAME | rm NAME",
         "Manages images",
         "  ls               all images, and which nodes have them\n"
-        "  add FILE|URL     adds a qcow2, raw, VMDK, VHD, VHDX, VDI or OVA, also packed with xz,\n"
-        "                   gzip, zstd, bzip2, zip or tar\n"
+        "  add FILE|URL     adds a qcow2, raw, VMDK, VHD, VHDX, VDI, OVA or ISO, also packed with\n"
+        "                   xz, gzip, zstd, bzip2, zip or tar\n"
         "  pull [NAME]      downloads Debian, Ubuntu, AlmaLinux, Fedora or Alpine and checks it;\n"
         "                   without NAME, lists them\n"
         "  fetch NAME       copies it from another node to this one\n"

@@ -55,7 +55,7 @@ static const struct rule values[] = {
     {"|--vms|", "keep stop kill"},
     {"|--ports|", "keep close"},
     {"|--socket|--ssh-key|--user-data|--export|--key|--recovery|--operator|--file|--folder|"
-     "--package|",
+     "--package|--iso|--iso2|",
      ":files"},
     {NULL, NULL}};
 

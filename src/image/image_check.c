@@ -119,6 +119,13 @@ static enum ppn_error find_firmware(struct image_check *check)
     struct image_probe probe = {check->fd, check->confine_fd, check->worker, check->facts, &unread};
     struct image_boot boot;
     bool strict = check->kind == IMAGE_CHECK_UPLOAD && !check->options.boot_unchecked;
+    if (check->facts.cd != IMAGE_CD_NONE) {
+        enum ppn_error error = image_probe_iso(&probe, &check->facts.firmware);
+        check->classified = error != PPN_ERROR_IO;
+        if (strict)
+            check->failure = unread;
+        return check->failure.code;
+    }
     check->classified = image_probe_boot(&probe, &boot) == PPN_OK;
     check->facts.firmware = image_boot_firmware(&boot);
     if (!strict)

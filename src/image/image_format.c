@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "image/image_iso.h"
 
 enum {
     QCOW2_V2_HEADER = 72,
@@ -107,9 +108,6 @@ static const char *foreign(struct ppn_slice header)
         {0, MAGIC("\x04\x22\x4d\x18"), "compressed with lz4; unpack it first"},
         {0, MAGIC("7z\xbc\xaf\x27\x1c"), "a 7z archive; unpack it first"},
         {0, MAGIC("Rar!\x1a\x07"), "a RAR archive; unpack it first"},
-        {32769, MAGIC("CD001"),
-         "an ISO image, as for an installer; PPN boots disks with an installed system, such as "
-         "cloud images"},
     };
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
         if (has_at(header, table[i].at, table[i].magic, table[i].size))
@@ -216,9 +214,11 @@ enum ppn_error image_inspect_stored(struct ppn_slice header, uint64_t file_bytes
         return ppn_fail(failure, PPN_ERROR_INVALID, "the image is empty");
     if (file_bytes > IMAGE_FILE_MAX)
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the image is over 1 TiB");
+    facts->cd = is_qcow2(header) ? IMAGE_CD_NONE : image_iso_kind(header);
     if (is_qcow2(header)) {
         error = inspect_qcow2(header, facts, failure);
-    } else if (file_bytes % IMAGE_SECTOR != 0 && has_boot_signature(header)) {
+    } else if (file_bytes % IMAGE_SECTOR != 0 &&
+               (has_boot_signature(header) || facts->cd != IMAGE_CD_NONE)) {
         return image_cut_off(file_bytes, failure);
     } else if (file_bytes % IMAGE_SECTOR != 0) {
         return ppn_fail(failure, PPN_ERROR_INVALID,

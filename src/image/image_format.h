@@ -21,11 +21,15 @@ enum {
 #define IMAGE_FILE_MAX    ((uint64_t)1 << 40) /* 1 TiB in the file */
 #define IMAGE_VIRTUAL_MAX ((uint64_t)1 << 42) /* 4 TiB seen by the guest */
 
+/* Whether a raw file is an ISO. The numbers are sent. */
+enum image_cd { IMAGE_CD_NONE, IMAGE_CD_DATA, IMAGE_CD_BOOTS };
+
 struct image_facts {
     enum image_format format;
     uint64_t file_bytes;
     uint64_t virtual_bytes;
     enum ppn_firmware firmware; /* image_inspect leaves it at BIOS; the store sets it */
+    enum image_cd cd;
 };
 
 /* Reads the header (docs/interop/qcow2.txt of QEMU, versions 2 and 3). INVALID with the reason in
@@ -35,8 +39,8 @@ struct image_facts {
 enum ppn_error image_inspect(struct ppn_slice header, uint64_t file_bytes,
                              struct image_facts *facts, struct ppn_failure *failure) PPN_CHECK;
 
-/* INVALID for another kind of file: another disk format, an archive, an ISO, text. It needs only
- * the first sector, or the whole file when that is shorter; an ISO shows after 32 KiB. */
+/* INVALID for another kind of file: another disk format, an archive, text. It needs only the first
+ * sector, or the whole file when that is shorter. */
 enum ppn_error image_inspect_kind(struct ppn_slice header, struct ppn_failure *failure) PPN_CHECK;
 /* image_inspect without image_inspect_kind, for an image that a node has stored. An older release
  * took some of those kinds as raw disks, and a VM may depend on them. */

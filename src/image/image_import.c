@@ -12,6 +12,7 @@
 #include "image/image_boot.h"
 #include "image/image_fetch.h"
 #include "image/image_inside.h"
+#include "image/image_iso.h"
 #include "image/image_writer.h"
 #include "os/os_clock.h"
 #include "os/os_delete.h"
@@ -132,6 +133,8 @@ static enum ppn_error check_head(struct image_import *import, size_t size,
     enum ppn_error error = image_inspect(head, file_bytes, &facts, failure);
     if (error || facts.format != IMAGE_RAW || import->options.boot_unchecked)
         return error;
+    if (facts.cd != IMAGE_CD_NONE)
+        return image_iso_check_size(head, file_bytes, failure);
     struct image_boot boot =
         image_boot_classify(&(struct image_reader){read_head, import, file_bytes});
     return image_boot_check(&boot, failure);

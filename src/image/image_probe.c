@@ -11,6 +11,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "image/image_iso.h"
 #include "image/image_qcow2.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
@@ -225,6 +226,12 @@ enum ppn_error image_probe_whole(struct image_probe *probe)
     if (!error)
         error = image_probe_header(probe);
     return error ? error : check_last_cluster(probe, &cluster);
+}
+
+enum ppn_error image_probe_iso(struct image_probe *probe, enum ppn_firmware *firmware)
+{
+    struct image_reader iso = {read_file, probe, probe->facts.file_bytes};
+    return image_iso_firmware(&iso, firmware, probe->failure);
 }
 
 enum ppn_error image_probe_boot(struct image_probe *probe, struct image_boot *boot)

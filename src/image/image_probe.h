@@ -22,5 +22,7 @@ enum ppn_error image_probe_header(struct image_probe *probe) PPN_CHECK;
 /* The same, and INVALID if a qcow2 is cut off. It may append a sector to the file and remove it
  * again, so the file must be writable and not in use. */
 enum ppn_error image_probe_whole(struct image_probe *probe) PPN_CHECK;
+/* For an ISO: see image_iso_firmware. */
+enum ppn_error image_probe_iso(struct image_probe *probe, enum ppn_firmware *firmware) PPN_CHECK;
 /* For a file that passed one of the two. Fails only if the disk cannot be read. */
 enum ppn_error image_probe_boot(struct image_probe *probe, struct image_boot *boot) PPN_CHECK;

@@ -53,12 +53,12 @@ bool placement_emulated(const struct ppn_profile *profile, const struct ppn_dema
 }
 
 /* The gossiped list is cut at PPN_IMAGE_TAGS_MAX, so absence only means "not known to be there". */
-static bool image_present(const struct ppn_profile *profile, const struct ppn_demand *demand)
+static bool image_present(const struct ppn_profile *profile, const struct ppn_hash *hash)
 {
-    if (ppn_hash_is_zero(&demand->image_hash))
+    if (ppn_hash_is_zero(hash))
         return false;
     for (uint32_t i = 0; i < profile->image_count; i++)
-        if (memcmp(profile->images[i].bytes, demand->image_hash.bytes, PPN_IMAGE_TAG_SIZE) == 0)
+        if (memcmp(profile->images[i].bytes, hash->bytes, PPN_IMAGE_TAG_SIZE) == 0)
             return true;
     return false;
 }
@@ -80,7 +80,8 @@ static void measure(const struct placement_node *node, const struct ppn_demand *
     uint64_t vcpus_free = subtract(vcpus, load->vcpus_reserved);
 
     verdict->emulated = placement_emulated(profile, demand);
-    verdict->image_present = image_present(profile, demand);
+    verdict->image_present = 
+        image_present(profile, demand->from_iso ? &demand->cds[0].hash : &demand->image_hash);
     verdict->memory_need_bytes = placement_memory_need_bytes(demand, verdict->emulated);
     verdict->memory_total_bytes =
         subtract(profile->memory_total_bytes, PLACEMENT_HOST_RESERVE_BYTES);
@@ -88,6 +89,9 @@ static void measure(const struct placement_node *node, const struct ppn_demand *
     verdict->disk_need_bytes = demand->disk_bytes ? demand->disk_bytes : demand->image_bytes;
     if (!verdict->image_present)
         verdict->disk_need_bytes = add(verdict->disk_need_bytes, demand->image_bytes);
+    for (uint32_t i = 0; i < PPN_CDS; i++)
+        if (!image_present(profile, &demand->cds[i].hash))
+            verdict->disk_need_bytes = add(verdict->disk_need_bytes, demand->cds[i].bytes);
     verdict->disk_total_bytes =
         ppn_disk_spare(profile->disk_total_bytes, profile->disk_total_bytes);
     verdict->disk_free_bytes = ppn_disk_spare(profile->disk_total_bytes, load->disk_free_bytes);

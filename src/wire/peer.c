@@ -16,7 +16,7 @@ _Static_assert(WIRE_API_BODY_MAX + WIRE_API_PATH_MAX + WIRE_API_QUERY_MAX + 64 <
 _Static_assert(WIRE_IMAGE_CHUNK_MAX + 64 <= WIRE_OPAQUE_MAX, "a chunk fits a frame");
 _Static_assert(WIRE_VM_LIST_MAX + 0 <= WIRE_OPAQUE_MAX, "a VM list fits a frame");
 _Static_assert(WIRE_LOG_BATCH_MAX + 0 <= WIRE_OPAQUE_MAX, "a batch fits a frame");
-_Static_assert(16 + PPN_IMAGES_MAX * (2 + WIRE_SIZE_NAME + WIRE_SIZE_BIN32 + 2 * WIRE_SIZE_UINT) <=
+_Static_assert(16 + PPN_IMAGES_MAX * (3 + WIRE_SIZE_NAME + WIRE_SIZE_BIN32 + 2 * WIRE_SIZE_UINT) <=
                    WIRE_IMAGE_LIST_MAX,
                "a full image list fits");
 
@@ -332,7 +332,7 @@ static void image_list_fields(struct wire_codec *c, struct wire_image_item *item
     wire_message(c, IMAGE_LIST_MAJOR, 2);
     wire_list(c, count, capacity);
     for (uint32_t i = 0; i < *count; i++) {
-        wire_array(c, 5);
+        wire_array(c, 6);
         wire_image_name(c, items[i].name, false);
         wire_bytes(c, items[i].hash.bytes, PPN_HASH_SIZE);
         wire_u64(c, &items[i].size_bytes);
@@ -344,6 +344,10 @@ static void image_list_fields(struct wire_codec *c, struct wire_image_item *item
             wire_enum(c, &items[i].firmware, PPN_FIRMWARE_UEFI, PPN_FIRMWARE_BIOS);
         if (wire_reads(c))
             items[i].has_firmware = said;
+        if (wire_reads(c))
+            items[i].cd = 0;
+        if (wire_more(c))
+            wire_u8(c, &items[i].cd, UINT8_MAX);
         wire_end(c);
     }
     wire_end(c);

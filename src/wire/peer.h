@@ -157,6 +157,7 @@ struct wire_image_item {
     uint64_t virtual_bytes;     /* of the disk inside */
     bool has_firmware;          /* false: an older node, or it has not looked at the disk yet */
     enum ppn_firmware firmware; /* BIOS if it is not said */
+    uint8_t cd;                 /* enum image_cd; 0 from an older node */
 };
 
 struct wire_image_want {

@@ -210,7 +210,7 @@ static const struct disk_file *pick(struct disk_work *work, const struct disk_fi
         return NULL;
     }
     for (size_t i = 0; i < files->count; i++) {
-        if (files->count == 1 || roles[i] == INSTALLER) /* its own refusal tells more */
+        if (files->count == 1 || roles[i] == INSTALLER) /* an ISO, or its own refusal tells more */
             return &files->at[i];
     }
     work->curable = all.count > 0;

@@ -30,9 +30,6 @@ enum { VHD_FIXED = 2, VHD_DIFFERENCING = 4, VDI_FIXED = 2, TEXT_LOOK = 2048 };
 #define ENCRYPTED       "it is encrypted; decrypt it first"
 #define UNPACK_FIRST    ", which PPN cannot unpack; unpack it, and add the disk"
 #define PARALLELS       "it is a disk of Parallels; convert it: qemu-img convert -O qcow2 FILE NEW.qcow2"
-#define INSTALLER                                                                                  \
-    "it is an ISO: an installer, not a disk with a system; take the publisher's cloud image, or "  \
-    "see \"ppn image pull\""
 
 struct magic {
     size_t at;
@@ -71,8 +68,8 @@ static const struct magic magics[] = {
     {MAGIC(0, "-----BEGIN PGP MESSAGE"), DISK_FOREIGN, ENCRYPTED},
     {MAGIC(0, "version https://git-lfs"), DISK_FOREIGN,
      "it is a pointer of Git LFS, not the disk; run \"git lfs pull\""},
-    {MAGIC(32769, "CD001"), DISK_ISO, INSTALLER},
-    {MAGIC(32769, "BEA01"), DISK_ISO, INSTALLER},
+    {MAGIC(32769, "CD001"), DISK_ISO, NULL},
+    {MAGIC(32769, "BEA01"), DISK_ISO, NULL},
 };
 
 static bool has(struct ppn_slice bytes, size_t at, const char *magic, size_t size)

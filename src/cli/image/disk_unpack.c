@@ -76,7 +76,7 @@ static bool cannot_write(struct disk_work *work, int error)
     return false;
 }
 
-/* Spares the wait for a compressed ISO. In an archive it might lie beside a disk. */
+/* Spares the wait for a compressed file that is no disk. In an archive it might lie beside one. */
 static bool look_early(struct unpacking *u)
 {
     struct disk_look look;

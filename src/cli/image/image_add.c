@@ -99,7 +99,7 @@ static bool unpack_all(struct disk_work *work, enum disk_kind *kind)
 
 static bool needs_conversion(struct disk_work *work, enum disk_kind kind)
 {
-    return kind == DISK_RAW ? disk_is_mostly_empty(work) : kind != DISK_QCOW2;
+    return kind == DISK_RAW ? disk_is_mostly_empty(work) : kind != DISK_QCOW2 && kind != DISK_ISO;
 }
 
 /* Each file of an archive, and each extent, is an open file. */
@@ -161,7 +161,7 @@ static bool stays_as_it_is(const struct cli *cli, const struct disk_work *work, 
     bool person = cli->terminal && !cli->json && request->sha256 == NULL;
     if (kind == DISK_RAW)
         return work->file.size <= IMAGE_FILE_MAX && !(person && is_large_and_sparse(work));
-    return kind == DISK_QCOW2;
+    return kind == DISK_QCOW2 || kind == DISK_ISO;
 }
 
 static int add(struct cli *cli, int fd, uint64_t size, const struct cli_image_request *request,

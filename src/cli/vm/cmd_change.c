@@ -6,9 +6,10 @@
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_fields.h"
+#include "cli/vm/cli_iso.h"
 #include "input/name.h"
 
-/* ppn change, and its short forms ppn resize and ppn rename. */
+/* ppn change, and its short forms ppn resize, ppn rename and ppn eject. */
 
 enum {
     TARGET_MAX = 512,
@@ -97,6 +98,8 @@ static int change(struct cli *cli, const char *typed, json_t *body)
 {
     char target[TARGET_MAX];
     json_t *answer = NULL;
+    if (cli_iso_given(body)) /* the VM's node may have to fetch it */
+        api_client_timeout(cli_api(cli), 0);
     int code = cli_target(target, sizeof(target), "vms", typed, "/change")
                    ? cli_simple(cli, API_POST, target, json_incref(body), &answer)
                    : cli_usage(cli, "\"%.40s...\" is too long for a name", typed);
@@ -152,6 +155,8 @@ static int change_by_options(struct cli *cli, int argc, char **argv, enum cli_fi
     if (code == CLI_OK && json_object_size(body) == 0)
         code = cli_usage(cli, "say what to change, such as --memory 4G");
     if (code == CLI_OK)
+        code = cli_iso_add_files(cli, body, false);
+    if (code == CLI_OK)
         return change(cli, argv[optind], body);
     json_decref(body);
     return code;
@@ -180,6 +185,26 @@ static int cmd_rename(struct cli *cli, int argc, char **argv)
         return cli_usage(cli, "%s", why.text);
     return change(cli, argv[optind], json_pack("{s:s}", "name", argv[optind + 1]));
 }
+
+static int cmd_eject(struct cli *cli, int argc, char **argv)
+{
+    while (cli_getopt(cli, argc, argv, "h", plain_options) != -1)
+        ;
+    if (!cli_arguments(cli, argc, 1, 1))
+        return cli->exit;
+    return change(cli, argv[optind], json_pack("{s:s, s:s}", "iso", "", "iso2", ""));
+}
+
+const struct cli_command cli_eject = {
+    .name = "eject",
+    .synopsis = "VM",
+    .summary = "Takes the CDs out of a VM",
+    .options = "",
+    .run = cmd_eject,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn eject desktop\n",
+    .complete = "/v1/vms",
+};
 
 #define SIZE_OPTIONS                                                                               \
     "  -m, --memory SIZE   from its next start on\n"                                               \
@@ -225,6 +250,8 @@ const struct cli_command cli_change = {
                "  --allow-emulation   also without KVM: slow, and not isolated from its host\n"
                "  --no-allow-emulation   only with KVM\n"
                "  --isolation MIN  kvm, kvm+sandbox, sev-snp, tdx\n"
+               "  --iso ISO, --iso2 ISO   puts a file or an added ISO into a CD drive\n"
+               "  --no-iso, --no-iso2     takes it out\n"
                "  --name NAME      as ppn rename\n" SIZE_OPTIONS,
     .run = cmd_change,
     .group = CLI_GROUP_VMS,

@@ -12,6 +12,7 @@
 #include "cli/image/http.h"
 #include "cli/image/image_stream.h"
 #include "cli/image/pull.h"
+#include "cli/vm/cli_iso.h"
 #include "cli/vm/cli_protect.h"
 #include "cli/vm/cli_publish.h"
 #include "cli/vm/run_explain.h"
@@ -112,6 +113,14 @@ static void tell_way_in(const struct run_request *ask, const json_t *vm)
     const char *name = cli_text(vm, "name");
     const char *address = cli_text(vm, cli_text(vm, "ipv4")[0] != '\0' ? "ipv4" : "ipv6");
     bool network = json_object_get(ask->body, "network") == NULL;
+    if (cli_flag(vm, "from_iso") || cli_flag(vm, "windows")) {
+        if (address[0] != '\0')
+            (void)fprintf(stderr, "Address: %s (%s.ppn), by DHCP\n", address, name);
+        if (cli_flag(vm, "from_iso"))
+            (void)fprintf(stderr, "After the installation: ppn eject %s\n", name);
+        (void)fputs("Its screen is on the page: ppn web\n", stderr);
+        return;
+    }
     /* Whether a guest has cloud-init shows only when it has booted. The catalog's images have. */
     if (network && !ask->wait_ready && !cli_flag(vm, "no_cloud_init") &&
         !cli_image_can_pull(cli_text(ask->body, "image")))
@@ -206,9 +215,10 @@ static int publish(struct cli *cli, const struct run_request *ask, const json_t 
 
 static int run(struct cli *cli, struct run_request *ask)
 {
+    bool iso = json_object_get(ask->body, "image") == NULL;
     struct running running = {.cli = cli,
                               .progress = {.cli = cli},
-                              .image = cli_text(ask->body, "image"),
+                              .image = cli_text(ask->body, iso ? "iso" : "image"),
                               .wait_ready = ask->wait_ready};
     struct api_client_failure failure;
     struct api_client_call call = {.method = API_POST,
@@ -326,7 +336,9 @@ static int run_or_ask(struct cli *cli, int argc, char **argv, bool question)
     struct run_request ask = {.dry_run = question};
     bool read = run_request_read(cli, &ask, argc, argv);
     int code = read ? check_firmware(cli, &ask) : cli->exit;
-    if (read && code == CLI_OK && !ask.dry_run)
+    if (read && code == CLI_OK)
+        code = cli_iso_add_files(cli, ask.body, ask.dry_run);
+    if (read && code == CLI_OK && !ask.dry_run && json_object_get(ask.body, "image") != NULL)
         code = pull_if_missing(cli, &ask);
     if (read && code == CLI_OK)
         code = ask.dry_run ? run_explain(cli, &ask) : run(cli, &ask);

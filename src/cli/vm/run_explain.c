@@ -39,7 +39,8 @@ static void tell_more(struct cli *cli, const struct run_request *ask, unsigned f
         (void)fprintf(stderr, "No node is named %s. See ppn nodes\n", cli_text(ask->body, "node"));
     else if (fitting == 0)
         (void)fprintf(stderr, "No node can take it now.\n");
-    tell_image(cli, image);
+    if (image[0] != '\0') /* else an ISO, which may still be a file */
+        tell_image(cli, image);
 }
 
 int run_explain(struct cli *cli, struct run_request *ask)

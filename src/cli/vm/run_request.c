@@ -6,6 +6,7 @@
 
 #include "base/limits.h"
 #include "base/name.h"
+#include "cli/image/disk_text.h"
 #include "cli/image/http.h"
 #include "cli/image/pull.h"
 #include "cli/vm/cli_fields.h"
@@ -26,7 +27,8 @@ enum {
     OPTION_ID,
     OPTION_DRY,
     OPTION_UEFI,
-    OPTION_BIOS
+    OPTION_BIOS,
+    OPTION_NO_TPM
 };
 
 /* Beside those of the table of fields. */
@@ -42,6 +44,7 @@ static const struct option own_options[] = {
     {"dry-run", no_argument, NULL, OPTION_DRY},
     {"uefi", no_argument, NULL, OPTION_UEFI},
     {"bios", no_argument, NULL, OPTION_BIOS},
+    {"no-tpm", no_argument, NULL, OPTION_NO_TPM},
     {"no-copy", no_argument, NULL, CLI_PROTECT_OFF},
     {"copy-on", required_argument, NULL, CLI_PROTECT_ON},
     {"copy-every", required_argument, NULL, CLI_PROTECT_EVERY},
@@ -125,6 +128,9 @@ static int take_option(struct cli *cli, struct run_request *ask, int letter)
         return add_firmware(cli, ask, "uefi");
     case OPTION_BIOS:
         return add_firmware(cli, ask, "bios");
+    case OPTION_NO_TPM:
+        run_request_set(ask, "tpm", json_false());
+        return CLI_OK;
     case 'p':
         return add_port(cli, ask);
     default:
@@ -142,7 +148,9 @@ static bool take_image(struct cli *cli, struct run_request *ask, const char *typ
         run_request_set(ask, "image", json_string(image));
         return true;
     }
-    if (cli_is_url(typed)) /* a URL may hold a password */
+    if (disk_name_ends(typed, ".iso") && !cli_is_url(typed))
+        (void)cli_usage(cli, "to install from an ISO: ppn run --iso %s", typed);
+    else if (cli_is_url(typed)) /* a URL may hold a password */
         (void)cli_usage(
             cli, "that is a URL, not the name of an image. First: ppn image add URL --name NAME");
     else
@@ -171,17 +179,19 @@ bool run_request_read(struct cli *cli, struct run_request *ask, int argc, char *
             return false;
         }
     }
-    if (!cli_arguments(cli, argc, 1, 1))
+    bool iso = json_object_get(ask->body, "iso") != NULL;
+    bool by_hand = iso || json_object_get(ask->body, "windows") != NULL;
+    if (!cli_arguments(cli, argc, iso ? 0 : 1, 1))
         return false;
     if (ask->alone && json_object_get(ask->body, "group") != NULL) {
         (void)cli_usage(cli, "give --group or --alone, not both");
         return false;
     }
-    if (!take_image(cli, ask, argv[optind]))
+    if (optind < argc && !take_image(cli, ask, argv[optind]))
         return false;
     if (ask->alone) /* it gets a group of its own */
         run_request_set(ask, "group", json_string(ask->id));
-    if (json_array_size(ask->keys) == 0 && !ask->dry_run &&
+    if (json_array_size(ask->keys) == 0 && !ask->dry_run && !by_hand &&
         json_object_get(ask->body, "network") == NULL)
         cli_keys_of_person(ask->keys);
     if (ask->password && !ask->dry_run) {

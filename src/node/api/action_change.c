@@ -5,6 +5,7 @@
 
 #include "base/rights.h"
 #include "base/vm_fields.h"
+#include "node/images/vm_files.h"
 #include "node/api/action.h"
 #include "node/api/serve_internal.h"
 #include "node/vms/own_vms.h"
@@ -239,7 +240,7 @@ static void answer(const struct node_call *call, enum ppn_error error)
     look_at_disk(waiting);
 }
 
-static void run(const struct node_call *call)
+static void store(const struct node_call *call)
 {
     const struct node_flows *flows = call->flows;
     const struct arguments *arguments = call->arguments;
@@ -263,6 +264,85 @@ static void run(const struct node_call *call)
     if (!ppn_node_id_equal(&ownership.assignment.owner, &info->ownership.assignment.owner))
         next.revision = info->config.revision + 1;
     answer(call, vm_host_change(node_own_vms_host(flows->own_vms), &info->id, &next, &ownership));
+}
+
+/* A new CD is first brought to this node, which may take minutes. */
+struct loading {
+    struct node_call call; /* its request is NULL if the asker has gone */
+    struct arguments arguments;
+};
+
+static void on_loading_gone(void *context, struct api_request *request)
+{
+    struct loading *loading = context;
+    (void)request;
+    loading->call.request = NULL;
+}
+
+static void on_loaded(void *context, const struct ppn_failure *cause)
+{
+    struct loading *loading = context;
+    struct node_call *call = &loading->call;
+    struct ppn_request_id id = call->vm.info.id;
+    struct ppn_failure failure;
+    if (call->request == NULL) {
+        free(loading);
+        return;
+    }
+    api_request_watch(call->request, &(struct api_watch){.context = NULL});
+    if (cause != NULL)
+        api_reply_failure(call->request, cause);
+    else if (node_files_lacking(call->flows->images, &loading->arguments.change.to.demand))
+        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
+                        "no node has that ISO any more; see ppn image ls");
+    else if (!vm_host_find(node_own_vms_host(call->flows->own_vms), &id, &call->vm.info))
+        api_reply_error(call->request, PPN_ERROR_CONFLICT, "the VM has moved meanwhile; try again");
+    else if (node_tasks_check_free(call->flows->tasks, &id, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        store(call);
+    free(loading);
+}
+
+static void on_cds(void *context, const struct node_image_found *first,
+                   const struct ppn_failure *failure)
+{
+    struct loading *loading = context;
+    const struct node_call *call = &loading->call;
+    const struct ppn_demand *wanted = &loading->arguments.change.to.demand;
+    struct node_fetch_caller caller = {.context = loading, .done = on_loaded};
+    (void)first;
+    if (failure == NULL && call->request != NULL && node_files_lacking(call->flows->images, wanted))
+        node_files_fetch(call->flows->images, wanted, &call->asker, &caller);
+    else
+        on_loaded(loading, failure);
+}
+
+static void run(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    const struct ppn_vm_config *config = &call->vm.info.config;
+    if (!gives(&arguments->change, "iso") && !gives(&arguments->change, "iso2")) {
+        store(call);
+        return;
+    }
+    if (!ppn_demand_by_hand(&config->demand)) {
+        api_reply_error(call->request, PPN_ERROR_CONFLICT,
+                        "VM %s has no CD drive; only a VM from ppn run --iso or --windows has one",
+                        config->name);
+        return;
+    }
+    struct loading *loading = malloc(sizeof(*loading));
+    if (loading == NULL) {
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *loading = (struct loading){.call = *call, .arguments = *arguments};
+    loading->call.arguments = &loading->arguments;
+    loading->call.body = NULL;
+    api_request_watch(call->request,
+                      &(struct api_watch){.context = loading, .gone = on_loading_gone});
+    node_cds_resolve(call->flows->images, &loading->arguments.change.to.demand, on_cds, loading);
 }
 
 const struct node_action node_action_change = {

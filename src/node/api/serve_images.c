@@ -70,12 +70,13 @@ static void end(void *context)
         api_list_begin(listing->request, API_LIST_IMAGES);
         for (uint32_t i = 0; i < listing->count; i++) {
             const struct row *row = &listing->rows[i];
+            bool iso = row->image.cd != IMAGE_CD_NONE;
             struct api_image_view view = {
                 .name = row->image.name,
                 .sha256 = row->image.hash,
                 .size_bytes = row->image.file_bytes,
-                .virtual_bytes = row->image.virtual_bytes,
-                .format = row->format,
+                .virtual_bytes = iso ? 0 : row->image.virtual_bytes,
+                .format = iso ? "iso" : row->format,
                 .firmware = row->image.firmware,
                 .here = row->here,
                 .nodes = row->holders,
@@ -109,7 +110,8 @@ void node_serve_images(void *context, struct api_request *request)
                                          .file_bytes = images[i].facts.file_bytes,
                                          .virtual_bytes = images[i].facts.virtual_bytes,
                                          .has_firmware = images[i].has_firmware,
-                                         .firmware = images[i].facts.firmware};
+                                         .firmware = images[i].facts.firmware,
+                                         .cd = images[i].facts.cd};
         (void)ppn_text_copy(found.name, sizeof(found.name), images[i].name);
         add_holder(listing, &found, flows->pool->name);
         if (listing->count == 0)
@@ -138,12 +140,13 @@ static void stream_image(const struct node_flows *flows, struct api_request *req
                          const struct image *image, const char *name)
 {
     const char *holder = flows->pool->name;
+    bool iso = image->facts.cd != IMAGE_CD_NONE;
     struct api_image_view view = {
         .name = name,
         .sha256 = image->hash,
         .size_bytes = image->facts.file_bytes,
-        .virtual_bytes = image->facts.virtual_bytes,
-        .format = image_format_name(image->facts.format),
+        .virtual_bytes = iso ? 0 : image->facts.virtual_bytes,
+        .format = iso ? "iso" : image_format_name(image->facts.format),
         .firmware = image->facts.firmware,
         .here = true,
         .nodes = &holder,

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "node/images/chunk_server.h"
+#include "node/images/vm_files.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/transfer/transfer.h"
@@ -20,11 +21,17 @@ struct node_images {
     struct image_store *store;
     struct node_fetches fetches;
     struct node_chunk_server *chunks;
+    struct node_files_fetch *vm_fetches;
 };
 
 struct image_store *node_images_store(struct node_images *images)
 {
     return images->store;
+}
+
+struct node_files_fetch **node_images_vm_fetches(struct node_images *images)
+{
+    return &images->vm_fetches;
 }
 
 uint32_t node_images_tags(const struct node_images *images, struct ppn_image_tag *tags,
@@ -58,6 +65,7 @@ static void send_list(struct node_images *images, struct node_link *link, uint32
         item->virtual_bytes = list[i].facts.virtual_bytes;
         item->has_firmware = list[i].has_firmware;
         item->firmware = list[i].facts.firmware;
+        item->cd = (uint8_t)list[i].facts.cd;
     }
     if (wire_image_list_encode(items, used, &writer) != PPN_OK)
         return;
@@ -92,6 +100,7 @@ static bool is_needed(void *context, const struct ppn_hash *hash)
 {
     const struct node_images *images = context;
     return node_fetches_want(&images->fetches, hash) ||
+           node_files_wanted(images->vm_fetches, hash) ||
            images->hooks.is_used(images->hooks.context, hash);
 }
 
@@ -201,7 +210,8 @@ void node_images_resolve(struct node_images *images, const char *name, node_imag
                                          .file_bytes = own->facts.file_bytes,
                                          .virtual_bytes = own->facts.virtual_bytes,
                                          .has_firmware = own->has_firmware,
-                                         .firmware = own->facts.firmware};
+                                         .firmware = own->facts.firmware,
+                                         .cd = own->facts.cd};
         (void)ppn_text_copy(image.name, sizeof(image.name), name);
         found(context, &image, NULL);
         return;

@@ -31,6 +31,8 @@ enum ppn_error node_images_open(const struct node_images_config *config,
                                 struct node_images **images, struct ppn_failure *failure) PPN_CHECK;
 void node_images_close(struct node_images *images);
 struct image_store *node_images_store(struct node_images *images);
+/* The head of the list of vm_files.c. */
+struct node_files_fetch **node_images_vm_fetches(struct node_images *images);
 /* The tags this node announces, newest names first; returns how many. */
 uint32_t node_images_tags(const struct node_images *images, struct ppn_image_tag *tags,
                           uint32_t capacity);

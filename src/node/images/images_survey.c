@@ -45,6 +45,8 @@ static void on_frame(void *context, const struct wire_peer_frame *frame)
                                              .virtual_bytes = items[i].virtual_bytes,
                                              .has_firmware = items[i].has_firmware,
                                              .firmware = items[i].firmware,
+                                             .cd = items[i].cd <= IMAGE_CD_BOOTS ? items[i].cd
+                                                                                 : IMAGE_CD_DATA,
                                              .holder = asked->id};
             (void)ppn_text_copy(found.name, sizeof(found.name), items[i].name);
             survey->each(survey->context, &found);

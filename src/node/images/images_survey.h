@@ -6,6 +6,7 @@
 #include "base/firmware.h"
 #include "base/id.h"
 #include "base/name.h"
+#include "image/image_format.h"
 
 struct node_peers;
 struct node_pool;
@@ -15,6 +16,7 @@ struct node_image_found {
     uint64_t file_bytes, virtual_bytes;
     bool has_firmware; /* false: its holder does not say, and `firmware` is BIOS */
     enum ppn_firmware firmware;
+    enum image_cd cd;
     char name[PPN_NAME_MAX + 1];
     struct ppn_node_id holder; /* one member that has it; zero: this node */
 };

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "node/images/images.h"
+#include "node/images/vm_files.h"
 #include "node/transfer/transfer.h"
 #include "os/os_clock.h"
 #include "vm/replica/vm_replica.h"
@@ -107,16 +108,16 @@ static void on_image(void *context, const struct ppn_failure *failure)
 }
 
 /* An image whose file is gone is taken off the list, so that it can be fetched. */
-static bool has_image(const struct node_held *held)
+static void forget_lost_image(const struct node_held *held)
 {
     struct image_store *store = node_images_store(held->parts->images);
     const struct image *image = image_store_by_hash(store, &held->image_hash);
     char path[IMAGE_PATH_MAX + 1];
     if (image == NULL)
-        return false;
+        return;
     image_store_path(store, image, path);
-    return access(path, F_OK) == 0 || errno != ENOENT ||
-           image_store_remove(store, &held->image_hash, false, NULL) != PPN_OK;
+    if (access(path, F_OK) != 0 && errno == ENOENT)
+        (void)!image_store_remove(store, &held->image_hash, false, NULL);
 }
 
 static void fetch_image(struct node_held *held)
@@ -125,14 +126,16 @@ static void fetch_image(struct node_held *held)
                                        .done = on_image,
                                        .keep =
                                            node_member_operates(held->parts->pool, &held->source)};
-    if (ppn_hash_is_zero(&held->image_hash) || has_image(held)) {
+    struct ppn_demand files = {.image_hash = held->image_hash, .image_bytes = held->image_bytes};
+    memcpy(files.cds, held->cds, sizeof(files.cds));
+    forget_lost_image(held);
+    if (!node_files_lacking(held->parts->images, &files)) {
         proceed(held, NULL);
         return;
     }
     held->fetching = true;
     node_replica_log_step(held->name, "image", false);
-    node_images_fetch(held->parts->images, &held->image_hash, held->image_bytes, &held->source,
-                      &caller);
+    node_files_fetch(held->parts->images, &files, &held->source, &caller);
 }
 
 static void pull(struct node_held *held, enum node_replica_file file)
@@ -261,7 +264,7 @@ static void cancel(struct node_held *held)
         node_pull_cancel(held->pull);
     if (!held->fetching)
         return;
-    node_images_fetch_cancel(held->parts->images, held);
+    node_files_cancel(held->parts->images, held);
     proceed(held, NULL);
 }
 
@@ -345,7 +348,7 @@ void node_held_free(struct node_held *held)
 {
     node_pull_forget(held->pull);
     if (held->fetching)
-        node_images_fetch_cancel(held->parts->images, held);
+        node_files_cancel(held->parts->images, held);
     vm_replicas_detach(held->store, held);
     withdraw_sums(held);
     os_defer_cancel(held->parts->pool->loop, &held->settled);

@@ -23,6 +23,7 @@ struct node_held {
     uint64_t epoch, round;
     char name[PPN_NAME_MAX + 1];
     struct ppn_hash image_hash;
+    struct ppn_cd cds[PPN_CDS];
     uint64_t image_bytes, disk_bytes;
     uint64_t owner_epoch; /* of the VM's record, when the copy last told its owner */
 

@@ -112,6 +112,7 @@ static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm
     held->epoch = message->order.epoch;
     held->round = message->order.round;
     held->image_hash = config->demand.image_hash;
+    memcpy(held->cds, config->demand.cds, sizeof(held->cds));
     held->image_bytes = message->image_bytes;
     memcpy(held->name, config->name, sizeof(held->name));
     return PPN_OK;

@@ -236,8 +236,14 @@ static void on_sample(struct vm *vm, struct ppn_instant now, const struct vm_boo
                       struct vm_update *update)
 {
     struct vm_boot before = vm->boot;
-    if (vm_ending(vm) && vm_boot_in_firmware(sample))
+    /* The counters of a guest that has moved here began at its arrival. */
+    bool counted = !(vm->boot.adopted && vm->record.status.ready);
+    if (vm_ending(vm) && counted && vm_boot_in_firmware(sample))
         vm_kill_now(vm, update); /* nothing in there hears the power button */
+    if (ppn_demand_by_hand(&vm->record.config.demand)) {
+        vm->boot.watched = false; /* an installer waits for a person, and restarts as it likes */
+        return;
+    }
     bool awaited = !vm->record.status.ready && vm_boot_unseeded(&vm->boot);
     if ((!vm->boot.watched && !awaited) || vm->record.status.state != PPN_VM_RUNNING)
         return;

@@ -59,6 +59,7 @@ static void look_at_guest(struct vm_instance *instance)
         vm_nic_probe(nic, vm->record.slot);
     if (instance->qmp && (vm->boot.watched || (unready && vm_boot_unseeded(&vm->boot))))
         vm_qmp_disk_counters(instance->qmp);
+    vm_cds_look(instance); /* a missing ISO may have been added */
 }
 
 /* ---- starts ---- */

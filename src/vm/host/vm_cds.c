@@ -29,22 +29,22 @@ static int open_iso(const struct vm_host *host, const struct ppn_cd *cd)
     return fd > 0 ? fd : 0;
 }
 
-bool vm_cds_open(const struct vm_host *host, struct vm_launch *what,
-                 char text[static PPN_REASON_MAX + 1])
+void vm_cds_open(const struct vm_host *host, struct vm_launch *what)
 {
-    bool whole = true;
+    for (uint32_t drive = 0; drive < PPN_CDS; drive++)
+        what->cd_fds[drive] = open_iso(host, &what->record->config.demand.cds[drive]);
+}
+
+void vm_cds_note(const struct vm_launch *what, char text[static PPN_REASON_MAX + 1])
+{
     for (uint32_t drive = 0; drive < PPN_CDS; drive++) {
-        const struct ppn_cd *cd = &what->record->config.demand.cds[drive];
-        what->cd_fds[drive] = open_iso(host, cd);
-        if (what->cd_fds[drive] != 0 || cd->name[0] == '\0')
-            continue;
-        (void)snprintf(text, PPN_REASON_MAX + 1,
-                       "its CD %s was missing at its start; add the file with ppn image add, or "
-                       "see ppn eject",
-                       cd->name);
-        whole = false;
+        const char *name = what->record->config.demand.cds[drive].name;
+        if (what->cd_fds[drive] == 0 && name[0] != '\0')
+            (void)snprintf(text, PPN_REASON_MAX + 1,
+                           "its CD %s was missing at its start; add the file with ppn image add, "
+                           "or see ppn eject",
+                           name);
     }
-    return whole;
 }
 
 void vm_cds_close(struct vm_launch *what)

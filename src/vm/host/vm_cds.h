@@ -30,9 +30,10 @@ struct vm_cds {
     struct ppn_instant retry_at;
 };
 
-/* Fills what->cd_fds. False: an ISO is missing, and `text` says so. */
-bool vm_cds_open(const struct vm_host *host, struct vm_launch *what,
-                 char text[static PPN_REASON_MAX + 1]);
+/* Fills what->cd_fds. */
+void vm_cds_open(const struct vm_host *host, struct vm_launch *what);
+/* Sets `text` if an ISO is missing. */
+void vm_cds_note(const struct vm_launch *what, char text[static PPN_REASON_MAX + 1]);
 void vm_cds_close(struct vm_launch *what);
 
 /* Cheap if nothing is to be done. */

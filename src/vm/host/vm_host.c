@@ -347,13 +347,13 @@ uint32_t vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos, uin
 bool vm_host_uses_image(const struct vm_host *host, const struct ppn_hash *hash)
 {
     for (uint32_t i = 0; i < host->instance_count; i++)
-        if (ppn_hash_equal(&host->instances[i]->vm.record.config.demand.image_hash, hash))
+        if (ppn_demand_uses(&host->instances[i]->vm.record.config.demand, hash))
             return true;
     for (uint32_t i = 0; i < host->preparation_count; i++)
-        if (ppn_hash_equal(&host->preparations[i]->record.config.demand.image_hash, hash))
+        if (ppn_demand_uses(&host->preparations[i]->record.config.demand, hash))
             return true;
     for (uint32_t i = 0; i < host->expected_count; i++)
-        if (ppn_hash_equal(&host->expected[i]->record.config.demand.image_hash, hash))
+        if (ppn_demand_uses(&host->expected[i]->record.config.demand, hash))
             return true;
     for (uint32_t i = 0; i < host->damaged_count; i++)
         if (ppn_hash_is_zero(&host->damaged[i].image_hash) ||

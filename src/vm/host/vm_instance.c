@@ -246,7 +246,8 @@ static void launch(struct vm_instance *instance)
         instance->pending |= 1u << VM_UPDATE_LAUNCH;
         return;
     }
-    (void)vm_cds_open(host, &what, lacks);
+    vm_cds_open(host, &what);
+    vm_cds_note(&what, lacks);
     instance->log_boot = vm_log_end(instance->directory, instance->log_base);
     enum ppn_error error = vm_launch(&what, &instance->process, &failure);
     vm_cds_close(&what);

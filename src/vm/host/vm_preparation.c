@@ -33,8 +33,10 @@ static enum ppn_error vm_disk_create(struct vm_host *host, const char *directory
                                 "-f",       "qcow2",     "-F",  image_format_name(image->format),
                                 "-b",       image->path, "--",  "disk.qcow2",
                                 size,       NULL};
+    const char *const empty[] = {"qemu-img", "create", "-q",         layout, "-f",
+                                 "qcow2",    "--",     "disk.qcow2", size,   NULL};
     struct os_child_config config = {
-        .argv = argv,
+        .argv = image->path[0] != '\0' ? argv : empty,
         .directory = directory,
         .timeout = ppn_seconds(60),
     };
@@ -239,6 +241,8 @@ enum ppn_error vm_host_new_record(struct vm_host *host, const struct vm_prepare 
         .status.state = PPN_VM_PREPARED,
         .status.isolation = prepare->isolation,
         .status.created_unix_ms = prepare->created_unix_ms,
+        .status.ready = ppn_demand_by_hand(demand),
+        .status.no_cloud_init = ppn_demand_by_hand(demand),
         .kvm = prepare->kvm,
     };
     if (demand->disk_bytes == 0)
@@ -323,7 +327,7 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
                                struct ppn_failure *failure)
 {
     const struct ppn_vm_spec *spec = prepare->spec;
-    struct vm_image image;
+    struct vm_image image = {0};
     struct vm_instance *old = vm_instance_find(host, &spec->id);
     if (vm_preparation_find(host, &spec->id) || vm_expected_find(host, &spec->id))
         return ppn_fail(failure, PPN_ERROR_BUSY, "this VM is being prepared already");
@@ -338,7 +342,8 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
     enum ppn_error error = vm_seed_check(spec, failure);
     if (error)
         return error;
-    if (!host->hooks.image(host->context, &spec->config.demand.image_hash, &image))
+    bool empty = spec->config.demand.from_iso && ppn_hash_is_zero(&spec->config.demand.image_hash);
+    if (!empty && !host->hooks.image(host->context, &spec->config.demand.image_hash, &image))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the image %s is not on this node",
                         spec->config.demand.image);
     struct vm_preparation *preparation = calloc(1, sizeof(*preparation));

@@ -217,9 +217,8 @@ static void launch(struct vm_script *script)
         vm_script_wait(script, "the target's network for VMs is not ready");
         return;
     }
-    if (!vm_cds_open(host, &what, lacks))
-        vm_script_fail(script, PPN_ERROR_CONFLICT, "on the target, %s", lacks);
-    else if (match_cards(arrival, &what, lacks, &failure) || vm_launch(&what, &child, &failure))
+    vm_cds_open(host, &what);
+    if (match_cards(arrival, &what, lacks, &failure) || vm_launch(&what, &child, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
     else
         os_child_abandon(child);

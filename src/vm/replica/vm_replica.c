@@ -297,6 +297,7 @@ enum ppn_error vm_replica_open(struct vm_replicas *replicas, const struct ppn_re
     if (error || !replica)
         return error ? error : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     replica->wanted_image = config->demand.image_hash;
+    memcpy(replica->wanted_cds, config->demand.cds, sizeof(replica->wanted_cds));
     replica->wanted_bytes = config->demand.disk_bytes;
     *out = replica;
     return PPN_OK;
@@ -343,13 +344,22 @@ void vm_replicas_detach(struct vm_replicas *replicas, const void *context)
 
 /* ---- what the host asks ---- */
 
+static bool needs_cd(const struct vm_replica *replica, const struct ppn_hash *hash)
+{
+    for (uint32_t i = 0; i < PPN_CDS; i++)
+        if (ppn_hash_equal(&replica->wanted_cds[i].hash, hash))
+            return true;
+    return replica->has_record && ppn_demand_uses(&replica->record.config.demand, hash);
+}
+
 static bool needs_image(const struct vm_replicas *replicas, const struct ppn_hash *hash)
 {
     for (uint32_t i = 0; i < replicas->count; i++) {
         const struct vm_replica *replica = replicas->all[i];
         bool unknown = replica->known > VM_REPLICA_GOOD && !replica->has_record;
         if (!replica->removed && (unknown || ppn_hash_equal(&replica->facts.image_hash, hash) ||
-                                  ppn_hash_equal(&replica->wanted_image, hash)))
+                                  ppn_hash_equal(&replica->wanted_image, hash) ||
+                                  needs_cd(replica, hash)))
             return true;
     }
     return replicas->surplus;

@@ -41,6 +41,7 @@ struct vm_replica {
     struct vm_record record;
     bool has_record;
     struct ppn_hash wanted_image; /* by vm_replica_open */
+    struct ppn_cd wanted_cds[PPN_CDS]; /* likewise */
     uint64_t wanted_bytes;
 
     uint64_t used_bytes, journal_bytes, free_bytes; /* at the last look */

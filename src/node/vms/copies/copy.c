@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/images/vm_files.h"
 #include "node/vms/copies/copy_files.h"
 #include "node/vms/copies/copy_source.h"
 #include "node/vms/spawn/name_claims.h"
@@ -70,6 +71,7 @@ static void stop_fetching(struct copy *copy)
     if (copy->fetch != NULL)
         copy->copies->fetcher.cancel(copy->fetch);
     copy->fetch = NULL;
+    node_files_cancel(copy->copies->parts.images, copy);
 }
 
 static void close_copy(void *context, struct node_task *task)
@@ -306,6 +308,32 @@ static void on_taken(void *context, const struct ppn_failure *failure)
     step_done(copy, failure);
 }
 
+/* A CD that cannot be had is no reason to lose the disk. */
+static void take(void *context, const struct ppn_failure *unfetched)
+{
+    struct copy *copy = context;
+    const struct ppn_vm_config *config = &copy->order.manifest.config;
+    (void)unfetched;
+    if (node_files_lacking(copy->copies->parts.images, &config->demand))
+        node_task_note(copy->task,
+                       "%s had a CD whose ISO is not here, so its drive is empty. If it still needs "
+                       "it, add the same file on its machine with ppn image add.",
+                       config->name);
+    vm_arrival_take(copy->arrival, 0, on_taken, copy);
+}
+
+static void fetch_cds_and_take(struct copy *copy)
+{
+    static const struct ppn_node_id anyone;
+    struct node_images *images = copy->copies->parts.images;
+    const struct ppn_demand *demand = &copy->order.manifest.config.demand;
+    struct node_fetch_caller caller = {.context = copy, .progress = on_progress, .done = take};
+    if (node_files_lacking(images, demand))
+        node_files_fetch(images, demand, &anyone, &caller);
+    else
+        take(copy, NULL);
+}
+
 static void on_accepted(void *context, const struct ppn_failure *failure)
 {
     struct copy *copy = context;
@@ -388,7 +416,7 @@ static void work_in_folder(struct copy *copy)
     else if (copy->step == SUM || copy->step == CHECK)
         sum(copy, folder);
     else if (copy->step == TAKE)
-        vm_arrival_take(copy->arrival, 0, on_taken, copy);
+        fetch_cds_and_take(copy);
     else
         vm_arrival_accept(copy->arrival, NULL, on_accepted, copy);
 }

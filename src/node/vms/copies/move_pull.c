@@ -2,6 +2,7 @@
 #include "node/vms/copies/move_pull.h"
 
 #include "node/images/images.h"
+#include "node/images/vm_files.h"
 #include "node/tasks/tasks.h"
 #include "node/transfer/transfer.h"
 #include "node/vms/copies/move_fit.h"
@@ -43,17 +44,17 @@ static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes
 
 static void fetch_image(struct node_move_pull *pull)
 {
-    const struct vm_record *record = vm_arrival_record(pull->arrival);
+    struct ppn_demand demand = vm_arrival_record(pull->arrival)->config.demand;
     struct node_fetch_caller caller = {
         .context = pull, .progress = on_progress, .done = proceed, .keep = true};
-    if (!node_move_lacks_image(pull->parts, record)) {
+    if (!node_files_lacking(pull->parts->images, &demand)) {
         proceed(pull, NULL);
         return;
     }
     pull->fetching = true;
     node_task_log_step(NODE_MOVE_KIND, "image", &pull->move->task);
-    node_images_fetch(pull->parts->images, &record->config.demand.image_hash, pull->image_bytes,
-                      &pull->move->from, &caller);
+    demand.image_bytes = pull->image_bytes;
+    node_files_fetch(pull->parts->images, &demand, &pull->move->from, &caller);
 }
 
 /* The source may be retired after the move, and the image's name with it. */
@@ -174,7 +175,7 @@ void node_move_pull_interrupt(struct node_move_pull *pull)
     if (pull->file != NULL)
         node_pull_cancel(pull->file);
     if (pull->fetching)
-        node_images_fetch_cancel(pull->parts->images, pull);
+        node_files_cancel(pull->parts->images, pull);
     if (pull->fetching || pull->awaits_tunnels)
         proceed(pull, NULL);
 }
@@ -183,7 +184,7 @@ void node_move_pull_close(struct node_move_pull *pull)
 {
     node_pull_forget(pull->file);
     if (pull->fetching)
-        node_images_fetch_cancel(pull->parts->images, pull);
+        node_files_cancel(pull->parts->images, pull);
     if (pull->arrival != NULL)
         vm_arrival_detach(pull->arrival);
     node_move_tunnels_close(&pull->tunnels);

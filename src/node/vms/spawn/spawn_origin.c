@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "node/images/images.h"
+#include "node/images/vm_files.h"
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"
 #include "node/vms/spawn/name_claims.h"
@@ -347,27 +348,35 @@ static void on_name(void *context, const struct ppn_failure *failure)
         submit(run);
 }
 
-static void on_image(void *context, const struct node_image_found *image,
-                     const struct ppn_failure *failure)
+/* Where the default size finds no room. Hardly any installer takes less. */
+#define ISO_DISK_MIN_BYTES (UINT64_C(4) << 30)
+
+static void on_cds(void *context, const struct node_image_found *first,
+                   const struct ppn_failure *failure)
 {
     struct run *run = context;
+    struct ppn_demand *demand = &run->spec.config.demand;
     run->resolving = false;
     if (run->request == NULL) {
         free_run(run);
         return;
     }
-    if (image == NULL && !run->placement_only) {
+    if (failure != NULL && !run->placement_only) {
         fail_run(run, failure->code, failure->text);
         return;
     }
-    if (image != NULL) {
-        run->spec.config.demand.image_hash = image->hash;
-        run->spec.config.demand.image_bytes = image->file_bytes;
-        if (run->spec.config.demand.disk_bytes < image->virtual_bytes)
-            run->spec.config.demand.disk_bytes = image->virtual_bytes;
-        if (!run->spec.config.demand.has_firmware)
-            run->spec.config.demand.firmware = image->firmware;
-        run->spec.config.demand.has_firmware = true;
+    if (demand->from_iso && first != NULL && first->cd != IMAGE_CD_BOOTS) {
+        fail_run(run, PPN_ERROR_INVALID,
+                 "that ISO has no boot record, so nothing can be installed from it. Take the "
+                 "system's installer; a CD with drivers or data goes into the second drive: "
+                 "--iso2");
+        return;
+    }
+    if (demand->from_iso && demand->disk_bytes == 0)
+        demand->disk_bytes = ISO_DISK_MIN_BYTES;
+    if (demand->from_iso && first != NULL && !demand->has_firmware) {
+        demand->firmware = first->firmware;
+        demand->has_firmware = true;
     }
     if (run->placement_only) {
         reply_table(run);
@@ -377,6 +386,41 @@ static void on_image(void *context, const struct node_image_found *image,
     } else {
         submit(run);
     }
+}
+
+static void resolve_cds(struct run *run)
+{
+    run->resolving = true;
+    node_cds_resolve(run->origin->images, &run->spec.config.demand, on_cds, run);
+}
+
+static void on_image(void *context, const struct node_image_found *image,
+                     const struct ppn_failure *failure)
+{
+    struct run *run = context;
+    struct ppn_demand *demand = &run->spec.config.demand;
+    run->resolving = false;
+    if (run->request == NULL) {
+        free_run(run);
+        return;
+    }
+    if (image == NULL && !run->placement_only) {
+        fail_run(run, failure->code, failure->text);
+        return;
+    }
+    if (image != NULL && image->cd != IMAGE_CD_NONE) { /* 0.2.0 booted some ISOs as disks */
+        demand->from_iso = true;
+        memcpy(demand->cds[0].name, demand->image, sizeof(demand->image));
+    } else if (image != NULL) {
+        run->spec.config.demand.image_hash = image->hash;
+        run->spec.config.demand.image_bytes = image->file_bytes;
+        if (run->spec.config.demand.disk_bytes < image->virtual_bytes)
+            run->spec.config.demand.disk_bytes = image->virtual_bytes;
+        if (!run->spec.config.demand.has_firmware)
+            run->spec.config.demand.firmware = image->firmware;
+        run->spec.config.demand.has_firmware = true;
+    }
+    resolve_cds(run);
 }
 
 static struct run *new_run(struct node_spawn_origin *origin, struct api_request *request,
@@ -417,7 +461,10 @@ static struct run *new_run(struct node_spawn_origin *origin, struct api_request 
 static void resolve(struct run *run)
 {
     run->resolving = true;
-    node_images_resolve(run->origin->images, run->spec.config.demand.image, on_image, run);
+    if (run->spec.config.demand.from_iso)
+        resolve_cds(run);
+    else
+        node_images_resolve(run->origin->images, run->spec.config.demand.image, on_image, run);
 }
 
 static void on_list(void *context)

@@ -8,6 +8,7 @@
 #include "base/disk.h"
 #include "base/vm_fields.h"
 #include "node/images/images.h"
+#include "node/images/vm_files.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
 #include "node/vms/spawn/spawn.h"
@@ -287,6 +288,14 @@ static bool take_spec(struct work *work, struct ppn_slice bytes)
     return work->spec.user_data != NULL;
 }
 
+static bool has_same_files(const struct ppn_demand *a, const struct ppn_demand *b)
+{
+    for (uint32_t i = 0; i < PPN_CDS; i++)
+        if (!ppn_hash_equal(&a->cds[i].hash, &b->cds[i].hash))
+            return false;
+    return ppn_hash_equal(&a->image_hash, &b->image_hash);
+}
+
 /* Only a few fetches run at once. A member without `operate` must not use all of them. */
 static bool fetches_another(const struct work *work)
 {
@@ -296,8 +305,7 @@ static bool fetches_another(const struct work *work)
         return false;
     for (const struct work *other = work->target->works; other != NULL; other = other->next) {
         if (other->kind == WORK_IMAGE && ppn_node_id_equal(&other->origin, &work->origin) &&
-            !ppn_hash_equal(&other->spec.config.demand.image_hash,
-                            &work->spec.config.demand.image_hash))
+            !has_same_files(&other->spec.config.demand, &work->spec.config.demand))
             return true;
     }
     return false;
@@ -318,7 +326,7 @@ static void prepare(struct node_spawn_target *target, const struct fleet_action 
     }
     const struct ppn_demand *demand = &work->spec.config.demand;
     work->emulated = placement_emulated(&pool->profile, demand);
-    if (image_store_by_hash(node_images_store(target->images), &demand->image_hash) != NULL) {
+    if (!node_files_lacking(target->images, demand)) {
         make_disk(work);
         return;
     }
@@ -335,8 +343,7 @@ static void prepare(struct node_spawn_target *target, const struct fleet_action 
         .keep = ppn_node_id_equal(&work->origin, &pool->identity.id) ||
                 node_member_operates(pool, &work->origin)};
     working(work, FLEET_STEP_IMAGE, 0);
-    node_images_fetch(target->images, &demand->image_hash, demand->image_bytes, &work->origin,
-                      &caller);
+    node_files_fetch(target->images, demand, &work->origin, &caller);
 }
 
 static void launch(struct node_spawn_target *target, const struct fleet_action *action)
@@ -379,7 +386,7 @@ static void release(struct node_spawn_target *target, const struct fleet_action 
         return;
     }
     if (fetching != NULL) {
-        node_images_fetch_cancel(target->images, fetching);
+        node_files_cancel(target->images, fetching);
         free_work(fetching);
     }
     if (launching != NULL)
@@ -468,7 +475,7 @@ void node_spawn_target_close(struct node_spawn_target *target)
 {
     while (target != NULL && target->works != NULL) {
         if (target->works->kind == WORK_IMAGE)
-            node_images_fetch_cancel(target->images, target->works);
+            node_files_cancel(target->images, target->works);
         free_work(target->works);
     }
     free(target);
