@@ -513,6 +513,8 @@ paths:
                 copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
                 restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
                 no_backup: { type: boolean, description: the pool's schedule leaves it out }
+                iso: { type: string, description: 'the ISO for its first CD drive; "" ejects. The answer waits until its node has the file' }
+                iso2: { type: string, description: the same for the second drive }
                 naming: { type: object, description: "a signature that the asked node adds; leave it out" }
             example: { memory_bytes: 4294967296 }
       responses:
@@ -1068,6 +1070,17 @@ paths:
       operationId: vm_console
       x-from: members
       summary: Its serial console
+      responses:
+        "101": { description: "Two raw byte streams; ask with Connection: Upgrade, Upgrade: ppn-console" }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/screen:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    get:
+      operationId: vm_screen
+      x-from: members
+      summary: Its screen, keyboard and mouse
+      description: The streams carry RFB 3.8 without a password. At most 4 viewers share a screen. They end when the VM stops or moves, or its node restarts.
       responses:
         "101": { description: "Two raw byte streams; ask with Connection: Upgrade, Upgrade: ppn-console" }
         default: { $ref: '#/components/responses/Failure' }
@@ -1778,7 +1791,7 @@ components:
         name: { type: string }
     Run:
       type: object
-      required: [image]
+      description: It needs `image` or `iso`.
       properties:
         id: { type: string, format: uuid, description: "chosen by the client (version 7): the same id never makes a second VM. Not needed for /v1/placement" }
         fresh: { type: boolean, description: the id was made for this very request }
@@ -1807,6 +1820,9 @@ components:
         copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
         restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
         no_backup: { type: boolean, description: the pool's schedule leaves it out }
+        iso: { type: string, description: "an image of the format iso, as its CD. Without `image` the disk is empty, and the default memory is 2 GiB. Such a VM takes no keys, password or user data" }
+        iso2: { type: string, description: a second CD }
+        windows: { type: boolean, default: false, description: "a SATA disk, e1000e cards, CD drives, local time, and with UEFI firmware for Secure Boot. The defaults become 4 GiB, 2 CPUs, a TPM, and with `iso` a disk of 64 GiB" }
         lan: { type: boolean, default: false, description: a second card in the node's LAN }
         wait_ready: { type: boolean, default: false, description: 'answer after the first boot. It is an error if before that the VM gets a `problem`, stops or is removed, or its node is lost' }
     Isolation: { type: string, enum: [tcg, kvm, kvm+sandbox, sev-snp, tdx] }
@@ -1959,6 +1975,10 @@ components:
         copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
         restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
         no_backup: { type: boolean, description: the pool's schedule leaves it out }
+        iso: { type: string, description: 'the ISO in its first CD drive, or ""' }
+        iso2: { type: string }
+        from_iso: { type: boolean, description: "it began with an empty disk; `image` names its installer" }
+        windows: { type: boolean }
         copy_state: { type: string, enum: [none, first, current, behind, damaged], description: a current copy or one that is behind can be started }
         copy_node: { type: string }
         copy_unix_ms: { type: integer, description: "the copy has all that the guest wrote before this; 0: no copy" }
@@ -2064,7 +2084,7 @@ components:
         sha256: { type: string }
         size_bytes: { type: integer }
         virtual_bytes: { type: integer }
-        format: { type: string }
+        format: { type: string, description: "qcow2, raw or iso" }
         firmware: { type: string, enum: [bios, uefi] }
         here: { type: boolean }
         nodes: { type: array, items: { type: string } }

@@ -152,14 +152,14 @@ causes += [f"{name}\t2 disks: stream.vmdk, other.vmdk.*--disk\n" for name in ("t
 Path("zeros.bz2").write_bytes(bz2.compress(bytes(32 * MIB)) * 20_000)
 
 page = b"\n<!DOCTYPE html><html><title>Sign in</title></html>".ljust(512)
-iso = patch(raw, 32769, b"CD001")
+iso = patch(patch(patch(raw, 32768, b"\1CD001"), 32768 + 80, b"\0\0\1\0"), 32768 + 128, b"\0\x08")  # says 128 MiB
 bad("empty", b"", "is empty")
 bad("empty.xz", lzma.compress(b""), "is empty")
 bad("page.qcow2", page, "web page")
 bad("page.gz", gzip.compress(page), "web page")
-bad("setup.iso", iso, "installer")
-bad("setup.iso.gz", gzip.compress(iso)[:-100], "installer")
-bad("setup.zip", zipped(("README", b"Hello"), ("setup.iso", iso)), "installer")
+bad("setup.iso", iso, "ISO is incomplete")
+bad("setup.iso.gz", gzip.compress(iso), "ISO is incomplete")
+bad("setup.zip", zipped(("README", b"Hello"), ("setup.iso", iso)), "ISO is incomplete")
 bad("text.zip", zipped(("README", b"Hello"), ("LICENSE", b"Yours")), "no disk.*README, LICENSE")
 bad("crc.gz", flip(single["disk.raw.gz"], 100_000), "damaged")
 bad("crc.tar.gz", flip(single["disk.tar.gz"], 100_000), "damaged")

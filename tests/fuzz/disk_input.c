@@ -14,9 +14,9 @@ static void as_file(const uint8_t *data, size_t size)
     struct ppn_failure failure = {0};
     enum disk_kind kind = disk_kind_of(&sample);
     if (disk_kind_check_head(sample.head, &failure) == PPN_OK)
-        PPN_ASSERT(kind != DISK_ISO && kind != DISK_FOREIGN);
+        PPN_ASSERT(kind != DISK_FOREIGN);
     if (disk_kind_check(&sample, &failure) == PPN_OK)
-        PPN_ASSERT(size > 0 && kind != DISK_ISO && kind != DISK_FOREIGN);
+        PPN_ASSERT(size > 0 && kind != DISK_FOREIGN);
     else
         PPN_ASSERT(failure.text[0] != '\0');
 }

@@ -4,6 +4,7 @@
 #include "fuzz.h"
 #include "image/image_boot.h"
 #include "image/image_format.h"
+#include "image/image_iso.h"
 #include "image/image_qcow2.h"
 
 struct file {
@@ -51,6 +52,16 @@ static void as_qcow2(struct file file)
     PPN_ASSERT(file.read_bytes <= file.size_bytes + IMAGE_SECTOR);
 }
 
+static void as_iso(struct file file)
+{
+    struct ppn_failure failure = {0};
+    struct image_reader reader = {read_file, &file, file.size_bytes};
+    enum ppn_firmware firmware;
+    enum ppn_error error = image_iso_firmware(&reader, &firmware, &failure);
+    PPN_ASSERT(error == PPN_OK || (error == PPN_ERROR_INVALID && failure.text[0] != '\0'));
+    PPN_ASSERT(file.read_bytes <= 5 << 20);
+}
+
 /* The first byte chooses the size of the file. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -61,5 +72,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     as_disk(file);
     as_qcow2(file);
+    as_iso(file);
     return 0;
 }

@@ -5,9 +5,9 @@
 
 #include "base/rights.h"
 #include "base/vm_fields.h"
-#include "node/images/vm_files.h"
 #include "node/api/action.h"
 #include "node/api/serve_internal.h"
+#include "node/images/vm_files.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
 #include "node/vms/spawn/name_claims.h"

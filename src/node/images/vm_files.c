@@ -190,6 +190,7 @@ void node_cds_resolve(struct node_images *images, struct ppn_demand *demand,
         done(context, NULL, &no_memory);
         return;
     }
-    *resolving = (struct resolving){.images = images, .cds = demand->cds, .done = done, .context = context};
+    *resolving =
+        (struct resolving){.images = images, .cds = demand->cds, .done = done, .context = context};
     resolve_next(resolving);
 }

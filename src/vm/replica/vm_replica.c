@@ -357,9 +357,9 @@ static bool needs_image(const struct vm_replicas *replicas, const struct ppn_has
     for (uint32_t i = 0; i < replicas->count; i++) {
         const struct vm_replica *replica = replicas->all[i];
         bool unknown = replica->known > VM_REPLICA_GOOD && !replica->has_record;
-        if (!replica->removed && (unknown || ppn_hash_equal(&replica->facts.image_hash, hash) ||
-                                  ppn_hash_equal(&replica->wanted_image, hash) ||
-                                  needs_cd(replica, hash)))
+        if (!replica->removed &&
+            (unknown || ppn_hash_equal(&replica->facts.image_hash, hash) ||
+             ppn_hash_equal(&replica->wanted_image, hash) || needs_cd(replica, hash)))
             return true;
     }
     return replicas->surplus;

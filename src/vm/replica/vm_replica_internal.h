@@ -40,7 +40,7 @@ struct vm_replica {
     int64_t saved_unix_ms; /* the time of the data in state.json */
     struct vm_record record;
     bool has_record;
-    struct ppn_hash wanted_image; /* by vm_replica_open */
+    struct ppn_hash wanted_image;      /* by vm_replica_open */
     struct ppn_cd wanted_cds[PPN_CDS]; /* likewise */
     uint64_t wanted_bytes;
 

@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "image/image_boot.h"
 #include "image/image_format.h"
+#include "image/image_iso.h"
 #include "image/image_qcow2.h"
 #include "os/os_child.h"
 
@@ -35,6 +36,10 @@ static const char helpers[] =
     "parted() { printf "
     "'\\xfa\\xb8\\0\\x10\\x8e\\xd0\\xbc\\0\\xb0\\xb8\\0\\0\\x8e\\xd8\\x8e\\xc0\\xfb\\xbe\\xcd\\x13'"
     " | put 0; }\n"
+    "efi() { mkfs.fat -C e 1440 >/dev/null; mmd -i e ::EFI ::EFI/BOOT; echo loader >l\n"
+    "  mcopy -i e l ::EFI/BOOT/$1; }\n"
+    "iso() { mkdir t; truncate -s 2k t/b; [ ! -e e ] || mv e t; rm d; xorrisofs -o d \"$@\" t; }\n"
+    "bios='-b b -no-emul-boot' uefi='-eltorito-alt-boot -e e -no-emul-boot'\n"
     "qcow2() { qemu-img convert -f raw -O qcow2 \"$@\" d q; mv q d; }\n";
 
 static bool read_bytes(void *context, uint64_t offset, uint8_t *out, size_t size)
@@ -190,7 +195,6 @@ Test(disks, a_wrong_kind_of_file_is_named)
         {"printf '\\xef\\xbb\\xbf\\n <!DOCTYPE html><title>Gr\\xc3\\xb6\\xc3\\x9fe</title>' >d",
          "a web page"},
         {"seq 1000 >d; truncate -s 1024 d", "a text file"},
-        {"printf '\\1CD001' | put 32768", "ISO"},
     };
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
         (void)make(table[i][0]);
@@ -252,4 +256,56 @@ Test(disks, tables_that_point_to_each_other_end_the_walk)
         memcpy(l1 + 8 * i, l1, 8);
     cr_expect_eq(check_qcow2(size, &last_cluster), PPN_ERROR_INVALID);
     cr_expect_leq(reads, size / 4096);
+}
+
+static enum ppn_error read_iso(size_t size, enum ppn_firmware *firmware)
+{
+    struct image_reader reader = {read_bytes, &reader, size};
+    return image_iso_firmware(&reader, firmware, &failure);
+}
+
+Test(disks, an_iso_gets_the_firmware_that_boots_it)
+{
+    static const struct {
+        const char *script, *refusal;
+        enum image_cd cd;
+        enum ppn_firmware firmware;
+    } table[] = {
+        {"iso", NULL, IMAGE_CD_DATA, PPN_FIRMWARE_BIOS},
+        {"iso $bios", NULL, IMAGE_CD_BOOTS, PPN_FIRMWARE_BIOS},
+        {"efi BOOTX64.EFI; iso $uefi", NULL, IMAGE_CD_BOOTS, PPN_FIRMWARE_UEFI},
+        {"efi bootx64.efi; iso $bios $uefi", NULL, IMAGE_CD_BOOTS, PPN_FIRMWARE_UEFI},
+        {"efi BOOTIA32.EFI; iso $bios $uefi", NULL, IMAGE_CD_BOOTS, PPN_FIRMWARE_BIOS},
+        {"efi BOOTAA64.EFI; iso $uefi", "another kind of CPU", IMAGE_CD_BOOTS, PPN_FIRMWARE_BIOS},
+        {"iso $bios; truncate -s -2k d", "cut off", IMAGE_CD_BOOTS, PPN_FIRMWARE_BIOS},
+        {"iso $bios; printf '\\1\\0\\0\\0' | put $((17 * 2048 + 71))", "catalog is damaged",
+         IMAGE_CD_BOOTS, PPN_FIRMWARE_BIOS},
+    };
+    for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+        struct image_facts facts;
+        enum ppn_firmware firmware;
+        size_t size = make(table[i].script);
+        cr_assert_eq(image_inspect(ppn_slice(bytes, IMAGE_HEADER_MAX), size, &facts, &failure),
+                     PPN_OK);
+        enum ppn_error error = read_iso(size, &firmware);
+        cr_expect(facts.cd == table[i].cd && firmware == table[i].firmware, "%s", table[i].script);
+        cr_expect(table[i].refusal ? error && strstr(failure.text, table[i].refusal) : !error,
+                  "%s: %s", table[i].script, failure.text);
+    }
+}
+
+Test(disks, a_damaged_iso_is_read_within_its_bounds_and_a_cut_one_is_refused)
+{
+    enum { DESCRIPTORS = 32768, BLOCK = 2048 };
+    enum ppn_firmware firmware;
+    size_t size = make("efi BOOTX64.EFI; iso $bios $uefi");
+    for (size_t cut = DESCRIPTORS + 1; cut < size; cut += cut / 7)
+        cr_assert_eq(read_iso(cut, &firmware), PPN_ERROR_INVALID, "%zu", cut);
+    size_t catalog = (size_t)bytes[DESCRIPTORS + BLOCK + 71] * BLOCK;
+    for (size_t i = 0; i < 3 * 140; i++) {
+        size_t at = (size_t[]){DESCRIPTORS, DESCRIPTORS + BLOCK, catalog}[i % 3] + i / 3;
+        bytes[at] ^= 0xff;
+        cr_assert_neq(read_iso(size, &firmware), PPN_ERROR_IO);
+        bytes[at] ^= 0xff;
+    }
 }

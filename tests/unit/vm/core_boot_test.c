@@ -260,3 +260,29 @@ Test(boot, the_machine_type_is_checked_and_kept_while_qemu_has_it)
     STATE(PPN_VM_WAITING);
     cr_expect_str_eq(vm.record.status.hardware.machine_type, "");
 }
+
+Test(boot, an_installer_that_waits_and_restarts_is_no_problem)
+{
+    run();
+    vm.record.config.demand.from_iso = true;
+    vm.record.status.ready = vm.record.status.no_cloud_init = true;
+    for (uint64_t boots = 1; boots <= 5; boots++) {
+        sample(0, boots * 512, 0, "");
+        sample(900, boots * 512, 0, "");
+        PROBLEM(PPN_PROBLEM_NONE);
+        cr_expect_str_empty(vm_info(&vm).status.reason);
+        cr_expect_not(vm.boot.watched);
+        step(VM_EVENT_GUEST_RESET);
+    }
+}
+
+Test(boot, a_guest_that_has_not_used_its_disk_since_its_move_is_shut_down_in_peace)
+{
+    restore(PPN_VM_RUNNING, true, VM_DISK_KEPT);
+    vm.record.status.ready = true;
+    step(VM_EVENT_RESTORED_ALIVE);
+    step(VM_EVENT_RUNNING);
+    step(VM_EVENT_STOP);
+    sample(0, 0, 0, "");
+    cr_expect_not(vm.killed);
+}

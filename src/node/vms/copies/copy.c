@@ -315,10 +315,11 @@ static void take(void *context, const struct ppn_failure *unfetched)
     const struct ppn_vm_config *config = &copy->order.manifest.config;
     (void)unfetched;
     if (node_files_lacking(copy->copies->parts.images, &config->demand))
-        node_task_note(copy->task,
-                       "%s had a CD whose ISO is not here, so its drive is empty. If it still needs "
-                       "it, add the same file on its machine with ppn image add.",
-                       config->name);
+        node_task_note(
+            copy->task,
+            "%s had a CD whose ISO is not here, so its drive is empty. If it still needs "
+            "it, add the same file on its machine with ppn image add.",
+            config->name);
     vm_arrival_take(copy->arrival, 0, on_taken, copy);
 }
 

@@ -336,12 +336,12 @@ static void prepare(struct node_spawn_target *target, const struct fleet_action 
         return;
     }
     /* A member without `operate` must not be able to fill the disk with parts. */
-    struct node_fetch_caller caller = {
-        .context = work,
-        .progress = on_image_progress,
-        .done = on_image,
-        .keep = ppn_node_id_equal(&work->origin, &pool->identity.id) ||
-                node_member_operates(pool, &work->origin)};
+    struct node_fetch_caller caller = {.context = work,
+                                       .progress = on_image_progress,
+                                       .done = on_image,
+                                       .keep =
+                                           ppn_node_id_equal(&work->origin, &pool->identity.id) ||
+                                           node_member_operates(pool, &work->origin)};
     working(work, FLEET_STEP_IMAGE, 0);
     node_files_fetch(target->images, demand, &work->origin, &caller);
 }
