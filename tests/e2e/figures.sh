@@ -12,9 +12,9 @@ debian_program() ( # PROGRAM PACKAGE...
     shift
     command -v "$program" && return
     mkdir -p "$kept/lists/partial" && cd "$kept" && exec 9>lock && flock 9 || return
-    local apt=(apt-get -qq -o APT::Sandbox::User=root -o Dir::Cache="$kept")
+    local apt=(apt-get -qq -o APT::Sandbox::User=root)
     [ -x "usr/bin/$program" ] || apt-cache policy "$@" | grep -q http ||
-        { apt+=(-o Dir::State::Lists="$kept/lists") && "${apt[@]}" update >&2; }
+        { apt+=(-o Dir::State::Lists="$kept/lists" -o Dir::Cache="$kept") && "${apt[@]}" update >&2; }
     for package in "$@"; do
         [ ! -x "usr/bin/$program" ] && "${apt[@]}" download "$package" >/dev/null 2>&1 || continue
         dpkg-deb --extract "$package"_*.deb new && mkdir -p usr/bin && mv new/usr/bin/* usr/bin
