@@ -87,7 +87,7 @@ static bool take_name(const char **at, char end, struct figures_device *device)
 
 bool figures_next_disk(const char **text, struct figures_device *device)
 {
-    enum { SECTORS_READ = 2, SECTORS_WRITTEN = 6, FIELDS };
+    enum { SECTORS_READ = 2, SECTORS_WRITTEN = 6, FIELDS = 7 };
     while (**text != '\0') {
         uint64_t values[FIELDS];
         const char *at = take_line(text);
@@ -103,7 +103,7 @@ bool figures_next_disk(const char **text, struct figures_device *device)
 
 bool figures_next_interface(const char **text, struct figures_device *device)
 {
-    enum { RECEIVED = 0, SENT = 8, FIELDS };
+    enum { RECEIVED = 0, SENT = 8, FIELDS = 9 };
     while (**text != '\0') {
         uint64_t values[FIELDS];
         const char *at = take_line(text);

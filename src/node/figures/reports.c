@@ -108,9 +108,10 @@ static void forget_asker(struct asker *asker)
     free(asker);
 }
 
-static void answer(struct asker *asker)
+static void answer_newest(struct node_reports *reports)
 {
-    struct figures_report *report = report_for(asker->reports, &asker->id);
+    struct asker *asker = reports->askers;
+    struct figures_report *report = report_for(reports, &asker->id);
     struct ppn_writer writer = ppn_writer(malloc(WIRE_FIGURES_MAX), WIRE_FIGURES_MAX);
     struct wire_peer_frame frame = {.kind = WIRE_PEER_FIGURES};
     enum ppn_error error = report != NULL && writer.data != NULL
@@ -122,7 +123,8 @@ static void answer(struct asker *asker)
     node_exchange_close(&asker->exchange, error != PPN_OK, error, ppn_error_text(error));
     free(writer.data);
     free(report);
-    forget_asker(asker);
+    reports->askers = asker->next;
+    free(asker);
 }
 
 static void on_asker_frame(void *context, const struct wire_peer_frame *frame)
@@ -157,7 +159,7 @@ void node_reports_frame(struct node_reports *reports, struct node_link *link,
     }
     reports->askers = asker;
     if (!node_sampler_refresh(reports->sampler))
-        answer(asker);
+        answer_newest(reports);
 }
 
 /* ---- the reports of members ---- */
@@ -181,7 +183,7 @@ static void on_sampled(void *context)
     struct node_reports *reports = context;
     reports->sampling = false;
     while (reports->askers != NULL)
-        answer(reports->askers);
+        answer_newest(reports);
     look_at_waits(reports);
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/log.h"
 #include "host/counters.h"
 #include "host/facts.h"
@@ -18,7 +19,8 @@
 #include "vm/qemu/vm_qmp_call.h"
 
 enum {
-    THREADS = 2,          /* so that a slow write delays no sample */
+    THREADS = 2, /* so that a slow write delays no sample */
+    QEMU_AGAIN_S = 3600,
     QEMU_MS = 5000,       /* for its counters */
     QEMU_HURRIED_MS = 200 /* the same while somebody waits */
 };
@@ -27,8 +29,15 @@ struct guest {
     struct sample *sample;
     uint32_t slot;
     pid_t pid;
-    struct vm_qmp_call call;
     uint64_t read_bytes, written_bytes;
+};
+
+/* The question to the QEMU in a slot. It outlives its sample, so that a QEMU that is frozen or hangs
+ * gets no second one, and is not waited for again. */
+struct question {
+    struct vm_qmp_call call;
+    bool open;
+    struct guest *guest; /* NULL: its sample is over */
 };
 
 /* Until `counted`, the readings and sizes belong to the worker, and the guests to the loop. */
@@ -60,6 +69,8 @@ struct node_sampler {
     int64_t saved_minute;
     struct ppn_writer saving; /* without data: no write is on its way */
     enum ppn_error save_error, last_save_error;
+
+    struct question questions[PPN_VMS_MAX];
 };
 
 /* ---- the file ---- */
@@ -189,7 +200,7 @@ static void drop_sample(struct node_sampler *sampler)
 {
     struct sample *sample = sampler->sample;
     for (uint32_t i = 0; i < sample->count; i++)
-        vm_qmp_cancel(&sample->guests[i].call);
+        sampler->questions[sample->guests[i].slot].guest = NULL;
     os_timer_stop(&sampler->patience);
     free(sample->readings);
     free(sample);
@@ -237,8 +248,12 @@ static void on_patience(void *context)
 /* QEMU is asked, because /proc/PID/io needs the right to trace it, and misses what the cache had. */
 static void on_blockstats(void *context, json_t *disks, const struct ppn_failure *failure)
 {
-    struct guest *guest = context;
+    struct question *question = context;
+    struct guest *guest = question->guest;
     (void)failure;
+    question->open = false;
+    if (guest == NULL)
+        return;
     for (size_t i = 0; i < json_array_size(disks); i++) {
         json_int_t read = 0, written = 0;
         if (json_unpack(json_array_get(disks, i), "{s:{s:I, s:I}}", "stats", "rd_bytes", &read,
@@ -255,8 +270,12 @@ static void add_guest(struct sample *sample, const struct vm_footprint *vm)
 {
     struct guest *guest = &sample->guests[sample->count];
     struct figures_reading *reading = &sample->readings[sample->count++];
-    struct vm_qmp_command command = {
-        .name = "query-blockstats", .done = on_blockstats, .context = guest};
+    PPN_ASSERT(vm->slot < PPN_VMS_MAX);
+    struct question *question = &sample->sampler->questions[vm->slot];
+    struct vm_qmp_command command = {.name = "query-blockstats",
+                                     .timeout = ppn_seconds(QEMU_AGAIN_S),
+                                     .done = on_blockstats,
+                                     .context = question};
     *guest = (struct guest){.sample = sample,
                             .slot = vm->slot,
                             .pid = vm->pid,
@@ -269,10 +288,12 @@ static void add_guest(struct sample *sample, const struct vm_footprint *vm)
         reading->value[FIGURE_DISK] = vm->disk_used_bytes;
     for (uint32_t i = 0; i < FIGURES_OF_VM; i++)
         reading->source[i] = (uint64_t)vm->pid;
-    if (vm->pid == 0 || vm->qmp == NULL)
+    if (vm->pid == 0 || vm->qmp == NULL || question->open)
         return;
+    question->open = true;
+    question->guest = guest;
     sample->unanswered++;
-    vm_qmp_execute(&guest->call, sample->sampler->config.pool->loop, vm->qmp, &command);
+    vm_qmp_execute(&question->call, sample->sampler->config.pool->loop, vm->qmp, &command);
 }
 
 static void begin_sample(struct node_sampler *sampler)
@@ -381,6 +402,9 @@ void node_sampler_close(struct node_sampler *sampler)
     os_worker_close(sampler->worker);
     if (sampler->sample != NULL)
         drop_sample(sampler);
+    for (uint32_t i = 0; i < PPN_VMS_MAX; i++)
+        if (sampler->questions[i].open)
+            vm_qmp_cancel(&sampler->questions[i].call);
     /* A start that failed has nothing to add. */
     if (sampler->sampled && prepare_save(sampler)) {
         write_file(sampler);

@@ -107,7 +107,7 @@ Test(book, rates_and_the_mean_of_a_minute_are_weighted_by_time)
     w->machine.value[FIGURE_CPU] = 5000000;
     take_after(w, 0);
     cr_assert(figures->now[FIGURE_CPU] == FIGURE_UNKNOWN && figures->total[FIGURE_CPU] == 0);
-    w->machine.value[FIGURE_CPU] += 4 * 6000;
+    w->machine.value[FIGURE_CPU] += 24000;
     take_after(w, 6000);
     cr_assert(figures->now[FIGURE_CPU] == 1000 && figures->window_ms == 6000);
     take_after(w, 54003);
