@@ -25,8 +25,8 @@
  * WORK/KEY belongs to that user and is only a cache: restic's own, the keys for ssh, and vms/ID with
  * the trees of restic_pieces.h. */
 
+#include "base/vm_small.h"
 #include "restic/restic_snapshot.h"
-#include "vm/core/vm_small.h"
 
 enum {
     RESTIC_PROGRESS_FD = 3,     /* a file with two uint64_t: the bytes done, and all */

@@ -14,7 +14,7 @@
 
 #include "base/id.h"
 #include "base/slice.h"
-#include "vm/core/vm_small.h"
+#include "base/vm_small.h"
 #include "vm/replica/vm_sums.h"
 
 #define RESTIC_MANIFEST "manifest.json"

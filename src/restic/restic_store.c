@@ -17,8 +17,8 @@
 #include "restic/restic_child.h"
 #include "restic/restic_pieces.h"
 #include "vm/disk/vm_pack.h"
-#include "vm/disk/vm_small_file.h"
 #include "vm/json/vm_manifest.h"
+#include "vm/qemu/vm_small_file.h"
 #include "vm/replica/vm_track_file.h"
 
 enum {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
+#include "base/vm_small.h"
 #include "fuzz.h"
 #include "vm/core/vm_machine.h"
-#include "vm/core/vm_small.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_pack.h"
 

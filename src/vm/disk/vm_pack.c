@@ -11,10 +11,10 @@
 
 #include "base/name.h"
 #include "os/os_file.h"
-#include "vm/disk/vm_small_file.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_fat.h"
-#include "vm/host/vm_file.h"
+#include "vm/json/vm_json.h"
+#include "vm/qemu/vm_small_file.h"
 
 static const char magic[] = "ppn-pack-1\n";
 static const char record_name[] = "record.json";
@@ -167,10 +167,12 @@ static void write_small(struct pack *pack, enum vm_small small, bool wanted)
 
 static void write_smalls(struct pack *pack, const char *text)
 {
-    struct vm_record record;
-    (void)!vm_file_parse(ppn_slice(text, strlen(text)), &record, NULL); /* its reader judges it */
+    struct ppn_vm_config config = {0};
+    json_t *record = json_loads(text, 0, NULL);
+    (void)!vm_config_from_json(record, &config, NULL); /* the pack's reader judges the record */
+    json_decref(record);
     for (enum vm_small small = 0; !pack->error && small < VM_SMALLS; small++)
-        write_small(pack, small, vm_small_wanted(small, &record.config.demand));
+        write_small(pack, small, vm_small_wanted(small, &config.demand));
 }
 
 static enum ppn_error write_pack(const char *directory, const char *name, const char *record,

@@ -12,7 +12,7 @@
 #include "base/id.h"
 #include "base/name.h"
 #include "base/slice.h"
-#include "vm/core/vm_small.h"
+#include "base/vm_small.h"
 
 enum {
     VM_SNAPSHOTS_TAKEN_MAX = 32,                  /* with this many, people can take no more */

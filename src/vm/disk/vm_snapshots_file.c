@@ -11,8 +11,8 @@
 
 #include "base/log.h"
 #include "os/os_file.h"
-#include "vm/disk/vm_small_file.h"
 #include "vm/disk/vm_snapshots.h"
+#include "vm/qemu/vm_small_file.h"
 
 static const char *const state_names[] = {"taking", "ready", "removing"};
 

@@ -228,7 +228,8 @@ static void on_care(void *context)
     for (uint32_t i = 0; i < host->instance_count; i++)
         look_at_guest(host->instances[i]);
     for (uint32_t i = 0; i < host->instance_count; i++)
-        vm_tpm_care(host->instances[i]);
+        if (vm_tpm_care(host->instances[i]))
+            vm_instance_event(host->instances[i], VM_EVENT_TPM_LOST, NULL);
     look_at_disk(host);
     if (host->care_for_moves)
         host->care_for_moves(host);

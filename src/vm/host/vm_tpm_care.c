@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "os/os_worker.h"
-#include "vm/disk/vm_small_file.h"
+#include "vm/qemu/vm_small_file.h"
 #include "vm/qemu/vm_tpm.h"
 
 /* It has copies of all it needs, since the VM may go meanwhile. */
@@ -43,16 +43,16 @@ static void keep_if_changed(struct vm_instance *instance)
         instance->tpm_stamp = stamp;
 }
 
-void vm_tpm_care(struct vm_instance *instance)
+bool vm_tpm_care(struct vm_instance *instance)
 {
     const struct vm *vm = &instance->vm;
     if (!vm->record.config.demand.tpm || vm->record.removing)
-        return;
+        return false;
     keep_if_changed(instance);
     /* A QEMU that shuts down ends its swtpm first. */
     if (vm->record.status.state != PPN_VM_RUNNING || vm->tpm_lost || vm->guest_off ||
         !instance->process || vm_tpm_alive(instance->directory))
-        return;
+        return false;
     ppn_log(PPN_LOG_WARN, "vm-tpm", "vm=%s cause=\"its swtpm has ended\"", vm->record.config.name);
-    vm_instance_event(instance, VM_EVENT_TPM_LOST, NULL);
+    return true;
 }

@@ -3,5 +3,5 @@
 
 #include "vm/host/vm_instance.h"
 
-/* Every few seconds: notices that a VM's swtpm has ended, and syncs a state that has changed. */
-void vm_tpm_care(struct vm_instance *instance);
+/* Every few seconds: syncs a state that has changed. True: the VM has lost its swtpm. */
+bool vm_tpm_care(struct vm_instance *instance);

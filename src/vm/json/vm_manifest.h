@@ -9,7 +9,7 @@
 #include "base/error.h"
 #include "base/slice.h"
 #include "base/vm.h"
-#include "vm/core/vm_small.h"
+#include "base/vm_small.h"
 
 #define VM_MANIFEST_NAME "manifest.json"
 

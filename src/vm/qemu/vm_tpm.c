@@ -14,7 +14,7 @@
 
 #include "base/swtpm.h"
 #include "os/os_file.h"
-#include "vm/disk/vm_small_file.h"
+#include "vm/qemu/vm_small_file.h"
 #include "vm/qemu/vm_words.h"
 
 /* swtpm's messages. It holds a lock on the file for its whole life. */

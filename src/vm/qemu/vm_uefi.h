@@ -7,7 +7,7 @@
 
 #include "base/error.h"
 #include "base/slice.h"
-#include "vm/core/vm_small.h"
+#include "base/vm_small.h"
 
 /* Code and variables fill one flash chip, and the code has the place of the variables built in. */
 enum { VM_UEFI_FLASH_BYTES = 4 * 1024 * 1024 };

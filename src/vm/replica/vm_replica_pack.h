@@ -5,8 +5,8 @@
  * seed and the small files. Other files are skipped, so no snapshot is named. Pure. */
 
 #include "base/slice.h"
+#include "base/vm_small.h"
 #include "vm/core/vm_msg.h"
-#include "vm/core/vm_small.h"
 
 enum { VM_REPLICA_PACK_MAX = 2 * 1024 * 1024 };
 

@@ -9,7 +9,7 @@
 
 #include "base/ovmf.h"
 #include "os/os_file.h"
-#include "vm/disk/vm_small_file.h"
+#include "vm/qemu/vm_small_file.h"
 #include "vm/qemu/vm_uefi.h"
 
 enum { CODE_BYTES = 3653632, VARS_BYTES = 540672, SIGNATURE_AT = 40, SPARE_AT = 0x42000 };

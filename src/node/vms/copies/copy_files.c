@@ -13,8 +13,8 @@
 #include "os/os_delete.h"
 #include "os/os_sha256.h"
 #include "os/os_sparse.h"
-#include "vm/disk/vm_small_file.h"
 #include "vm/disk/vm_snapshots.h"
+#include "vm/qemu/vm_small_file.h"
 
 enum { TURN_BYTES = 1024 * 1024 };
 

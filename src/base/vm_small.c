@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/core/vm_small.h"
+#include "base/vm_small.h"
 
 #include <string.h>
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads the small files (vm/core/vm_small.h) in a VM's folder, also while the guest changes them.
+/* Reads the small files (base/vm_small.h) in a VM's folder, also while the guest changes them.
  * The functions block. */
 
 #include "base/error.h"
-#include "vm/core/vm_small.h"
+#include "base/vm_small.h"
 
 /* The file as it was at one instant; the caller frees *bytes. NOT_FOUND; CORRUPT: it is not whole;
  * BUSY: it never stood still. */

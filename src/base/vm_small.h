@@ -3,7 +3,7 @@
 
 /* The small files of a VM: what a guest stores outside its disk. They go wherever the disk goes, and
  * snapshots, packs, exports and backups all take their names and rules from this table. Pure;
- * vm/disk/vm_small_file.h reads them. */
+ * vm/qemu/vm_small_file.h reads them. */
 
 #include "base/slice.h"
 #include "base/vm.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/disk/vm_small_file.h"
+#include "vm/qemu/vm_small_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
