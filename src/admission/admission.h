@@ -259,11 +259,26 @@ bool admission_invite_at(const struct admission *log, uint32_t index,
 
 /* ---- devices of people ---- */
 
+/* What a device may do on the page. A RIGHTS entry that names the device's id says it, with these
+ * bits. Release 0.2.0 accepts such an entry as one about a node that is no member, so it has no
+ * effect there. Each value includes the one before. */
+enum admission_may {
+    ADMISSION_MAY_NOTHING = 0,
+    ADMISSION_MAY_LOOK = PPN_RIGHT_HOST,
+    ADMISSION_MAY_OPERATE = PPN_RIGHT_HOST | PPN_RIGHT_OPERATE
+};
+
+/* "nothing", "look", "operate". */
+const char *admission_may_name(enum admission_may may);
+/* What these bits of a RIGHTS entry give to a device. */
+enum admission_may admission_may_of(uint32_t rights);
+
 struct admission_device_state {
     struct ppn_hash id; /* of its entry; a REVOKE of the device names this id */
     struct admission_device device;
     bool live;    /* its entry is valid */
     bool revoked; /* if neither this nor `live` is set, its entry is void */
+    enum admission_may may; /* NOTHING unless it is live */
 };
 bool admission_device_at(const struct admission *log, uint32_t index,
                          struct admission_device_state *state);

@@ -44,6 +44,51 @@ void admission_devices_all(struct admission *log)
     free(items);
 }
 
+const char *admission_may_name(enum admission_may may)
+{
+    return may == ADMISSION_MAY_OPERATE ? "operate" : may == ADMISSION_MAY_LOOK ? "look" : "nothing";
+}
+
+enum admission_may admission_may_of(uint32_t rights)
+{
+    if ((rights & ADMISSION_MAY_OPERATE) == ADMISSION_MAY_OPERATE)
+        return ADMISSION_MAY_OPERATE;
+    return (rights & ADMISSION_MAY_LOOK) != 0 ? ADMISSION_MAY_LOOK : ADMISSION_MAY_NOTHING;
+}
+
+static bool sets_right(const struct admission_item *item)
+{
+    return item->kind == ADMISSION_RIGHTS && item->why == ADMISSION_VOID_NOT;
+}
+
+static bool is_replaced(const struct admission *log, uint32_t index)
+{
+    for (uint32_t at = log->items[index].next_of_subject; at != 0;
+         at = log->items[at - 1].next_of_subject) {
+        if (sets_right(&log->items[at - 1]) && admission_before(log, index, at - 1))
+            return true;
+    }
+    return false;
+}
+
+/* Of concurrent latest entries, it has what all of them give. */
+static enum admission_may may_of(const struct admission *log, const struct admission_item *device)
+{
+    uint32_t given = PPN_RIGHTS_ALL;
+    bool said = false;
+    if (device->why != ADMISSION_VOID_NOT)
+        return ADMISSION_MAY_NOTHING;
+    for (uint32_t at = log->identities[device->subject].first_about; at != 0;
+         at = log->items[at - 1].next_of_subject) {
+        const struct admission_item *item = &log->items[at - 1];
+        if (!sets_right(item) || is_replaced(log, at - 1))
+            continue;
+        given &= log->facts[item->facts - 1].rights;
+        said = true;
+    }
+    return admission_may_of(said ? given : 0);
+}
+
 bool admission_device_at(const struct admission *log, uint32_t index,
                          struct admission_device_state *state)
 {
@@ -55,7 +100,8 @@ bool admission_device_at(const struct admission *log, uint32_t index,
     *state = (struct admission_device_state){.id = item->id,
                                              .device = entry.as.device,
                                              .live = item->why == ADMISSION_VOID_NOT,
-                                             .revoked = log->identities[item->subject].revoked};
+                                             .revoked = log->identities[item->subject].revoked,
+                                             .may = may_of(log, item)};
     return true;
 }
 

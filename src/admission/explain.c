@@ -68,6 +68,15 @@ static void describe_rights(const struct admission *log, const struct admission_
 {
     char rights[PPN_RIGHTS_TEXT], who[128];
     struct admission_key node = admission_node_key(&act->node);
+    struct ppn_hash entry;
+    uint32_t index;
+    memcpy(entry.bytes, act->node.bytes, sizeof entry.bytes);
+    if (admission_item_find(log, &entry, &index) && log->items[index].kind == ADMISSION_DEVICE) {
+        snprintf(text, 320, "sets what the device %s may do on the page: %s",
+                 log->facts[log->items[index].facts - 1].name,
+                 admission_may_name(admission_may_of(act->rights)));
+        return;
+    }
     key_words(log, &node, who);
     snprintf(text, 320, "sets the rights of %s: %s", who, ppn_rights_text(act->rights, rights));
 }

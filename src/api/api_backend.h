@@ -14,6 +14,11 @@ struct api_backend {
     void *context;
     const char *closed; /* error text for NULL functions; NULL: the default text */
 
+    /* May be NULL. Called before the function of a request. If it returns a note, `ended` gets that
+     * once: at the end of the answer, at an upgrade, or when the asker leaves. */
+    void *(*began)(void *context, const struct api_request *request);
+    void (*ended)(void *note, const struct api_outcome *outcome);
+
     void (*status)(void *context, struct api_request *request);
     void (*nodes)(void *context, struct api_request *request);
     void (*vms)(void *context, struct api_request *request);

@@ -127,10 +127,15 @@ struct api_request {
     bool orphan;       /* released before the answer, which is then dropped */
     bool list_started; /* a list has an element already */
     bool list_failed;  /* it did not fit */
+    bool paused;       /* call `writable` when the queue is empty */
+    void *note;        /* of the backend's `began` */
+    struct api_queue last_line; /* of the answer, while there is a note */
 };
 
 /* Set the head of the answer, and end the backend's use of the request (which may free it). */
 void api_request_answer_begin(struct api_request *request, enum api_answer_kind kind,
                               unsigned status, const char *content_type);
 void api_request_answer_end(struct api_request *request);
+/* Call it with all bytes of the answer, also if they are dropped. */
+void api_request_note_bytes(struct api_request *request, const void *bytes, size_t size);
 void api_request_wake(struct api_request *request);

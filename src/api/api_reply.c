@@ -16,6 +16,7 @@ static const char bytes_type[] = "application/octet-stream";
 /* False if the reply exceeds API_REPLY_MAX or memory runs out; reply_failed() reports that. */
 static bool reply_add(struct api_request *request, const char *bytes, size_t size)
 {
+    api_request_note_bytes(request, bytes, size);
     if (request->orphan)
         return true;
     return size <= API_REPLY_MAX - request->queue.size &&
@@ -125,10 +126,10 @@ void api_reply_failure(struct api_request *request, const struct ppn_failure *fa
     }
     bool lines = request->answer.kind == API_ANSWER_STREAM &&
                  strcmp(request->answer.content_type, lines_type) == 0;
-    if (lines && !request->orphan) {
+    if (lines) {
         char *text = failure_text(failure, false);
-        if (text != NULL && api_queue_add(&request->queue, text, strlen(text)))
-            (void)api_queue_add(&request->queue, "\n", 1);
+        if (text != NULL && reply_add(request, text, strlen(text)))
+            (void)reply_add(request, "\n", 1);
         free(text);
     }
     request->failed = !lines;
@@ -239,7 +240,7 @@ void api_text_end(struct api_request *request, const char *content_type)
 void api_list_begin(struct api_request *request, enum api_list list)
 {
     static const char *const keys[] = {"nodes",  "vms",   "joins", "entries",
-                                       "images", "nodes", "ports"};
+                                       "images", "nodes", "ports", "nodes"};
     char head[64];
     PPN_ASSERT(request->owed && !request->answering && request->queue.size == 0);
     PPN_ASSERT((size_t)list < sizeof(keys) / sizeof(keys[0]));
@@ -250,7 +251,7 @@ void api_list_begin(struct api_request *request, enum api_list list)
 
 static void list_add(struct api_request *request, json_t *object)
 {
-    PPN_ASSERT(request->owed && !request->answering);
+    PPN_ASSERT(request->owed);
     char *text = object != NULL ? json_dumps(object, JSON_COMPACT) : NULL;
     json_decref(object);
     bool ok = text != NULL && (!request->list_started || reply_add(request, ",\n", 2)) &&
@@ -296,9 +297,29 @@ void api_list_add_row(struct api_request *request, const struct api_placement_ro
     list_add(request, api_json_row(row));
 }
 
+void api_list_add_json(struct api_request *request, json_t *object)
+{
+    list_add(request, object);
+}
+
+bool api_list_pause(struct api_request *request)
+{
+    if (!api_stream_pause(request))
+        return false;
+    if (!request->answering)
+        api_request_answer_begin(request, API_ANSWER_STREAM, 200, json_media_type);
+    api_request_wake(request);
+    return true;
+}
+
 void api_list_end(struct api_request *request)
 {
-    PPN_ASSERT(request->owed && !request->answering);
+    PPN_ASSERT(request->owed);
+    if (request->answering) {
+        request->failed = request->list_failed || !reply_add(request, "]}\n", 3);
+        api_request_answer_end(request);
+        return;
+    }
     if (request->list_failed || !reply_add(request, "]}\n", 3)) {
         reply_failed(request);
         return;
@@ -324,16 +345,28 @@ size_t api_stream_room(const struct api_request *request)
     return request->queue.size < max ? max - request->queue.size : 0;
 }
 
+void api_stream_set_room(struct api_request *request, size_t room)
+{
+    request->queue_max = request->queue.size + room;
+}
+
+bool api_stream_pause(struct api_request *request)
+{
+    request->paused = request->queue.size >= API_STREAM_BATCH;
+    return request->paused;
+}
+
 enum ppn_error api_stream_bytes(struct api_request *request, struct ppn_slice bytes)
 {
     PPN_ASSERT(request->owed && request->answering);
     PPN_ASSERT(request->answer.kind != API_ANSWER_WHOLE);
-    if (request->orphan || bytes.size == 0)
-        return PPN_OK;
-    if (bytes.size > api_stream_room(request)) {
+    if (!request->orphan && bytes.size > api_stream_room(request)) {
         request->was_full = true;
         return PPN_ERROR_FULL;
     }
+    api_request_note_bytes(request, bytes.data, bytes.size);
+    if (request->orphan || bytes.size == 0)
+        return PPN_OK;
     if (!api_queue_add(&request->queue, bytes.data, bytes.size))
         return PPN_ERROR_NO_MEMORY;
     if (request->queue.size > request->queue_max / 2)
@@ -401,10 +434,16 @@ void api_stream_image(struct api_request *request, const struct api_image_view *
 
 enum ppn_error api_stream_event(struct api_request *request, const struct api_event *event)
 {
-    static const char overrun[] = "{\"type\":\"overrun\"}\n";
     json_t *object = api_json_event(event);
-    char *text = object != NULL ? json_dumps(object, JSON_COMPACT) : NULL;
+    enum ppn_error error = api_stream_event_json(request, object);
     json_decref(object);
+    return error;
+}
+
+enum ppn_error api_stream_event_json(struct api_request *request, const json_t *event)
+{
+    static const char overrun[] = "{\"type\":\"overrun\"}\n";
+    char *text = event != NULL ? json_dumps(event, JSON_COMPACT) : NULL;
     if (stream_line(request, text) == PPN_OK)
         return PPN_OK;
     (void)api_queue_add(&request->queue, overrun, sizeof(overrun) - 1);

@@ -51,6 +51,37 @@ struct api_asker api_request_asker(const struct api_request *request)
     return request->question.asker;
 }
 
+const char *api_request_pattern(const struct api_request *request)
+{
+    return request->route->pattern;
+}
+
+void api_request_note_bytes(struct api_request *request, const void *bytes, size_t size)
+{
+    struct api_queue *line = &request->last_line;
+    for (const char *at = bytes; request->note != NULL && size > 0;) {
+        const char *end = memchr(at, '\n', size);
+        size_t part = end != NULL ? (size_t)(end - at) + 1 : size;
+        if (line->size > 0 && line->data[line->size - 1] == '\n')
+            line->size = 0;
+        if (line->size + part <= API_OUTCOME_MAX)
+            (void)api_queue_add(line, at, part);
+        at += part;
+        size -= part;
+    }
+}
+
+static void end_note(struct api_request *request, unsigned status)
+{
+    struct api_outcome outcome = {status, request->failed,
+                                  ppn_slice(request->last_line.data, request->last_line.size)};
+    void *note = request->note;
+    request->note = NULL;
+    if (note != NULL)
+        request->backend->ended(note, &outcome);
+    api_queue_free(&request->last_line);
+}
+
 void api_request_watch(struct api_request *request, const struct api_watch *watch)
 {
     PPN_ASSERT(request->owed);
@@ -79,10 +110,13 @@ void api_request_answer_begin(struct api_request *request, enum api_answer_kind 
     PPN_ASSERT(status >= 100 && status <= 599);
     request->answer = (struct api_answer){kind, status, content_type, 0};
     request->answering = true;
+    if (kind == API_ANSWER_UPGRADE)
+        end_note(request, status);
 }
 
 static void destroy(struct api_request *request)
 {
+    end_note(request, 0);
     if (request->arguments != NULL && request->route->release != NULL)
         request->route->release(request->arguments);
     free(request->arguments);
@@ -99,6 +133,7 @@ void api_request_answer_end(struct api_request *request)
     request->ended = true;
     request->owed = false;
     request->watch = (struct api_watch){0};
+    end_note(request, request->answer.status);
     if (request->answer.kind == API_ANSWER_WHOLE)
         request->answer.size = request->queue.size;
     bool paused = request->body_paused;
@@ -136,6 +171,8 @@ static void dispatch(struct api_request *request)
     PPN_ASSERT(!request->dispatched);
     request->dispatched = true;
     request->owed = true;
+    if (request->backend->began != NULL)
+        request->note = request->backend->began(request->backend->context, request);
     if (prepare(request, &failure) != PPN_OK) {
         api_reply_failure(request, &failure);
         return;
@@ -280,8 +317,9 @@ enum api_pull api_request_pull(struct api_request *request, uint8_t *bytes, size
 {
     PPN_ASSERT(capacity > 0);
     *size = api_queue_take(&request->queue, bytes, capacity);
-    if (request->was_full && request->queue.size <= request->queue_max / 2) {
-        request->was_full = false;
+    if (request->paused ? request->queue.size == 0
+                        : request->was_full && request->queue.size <= request->queue_max / 2) {
+        request->was_full = request->paused = false;
         if (request->watch.writable != NULL)
             request->watch.writable(request->watch.context, request);
     }

@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "api/api_actor.h"
 #include "api/api_args.h"
 #include "api/api_views.h"
 #include "base/error.h"
@@ -32,7 +33,9 @@ enum {
     /* The same for a forwarded answer. A whole serial log may wait there for a slow asker. */
     API_RELAY_QUEUE_MAX = 8 * 1024 * 1024,
     API_EVENT_QUEUE_MAX = 48 * 1024 * 1024, /* the same for events; the whole state fits */
-    API_REQUESTS_MAX = 256                  /* at a time, over all transports */
+    API_STREAM_BATCH = 128 * 1024,          /* see api_stream_pause */
+    API_OUTCOME_MAX = 256 * 1024,           /* see struct api_outcome */
+    API_REQUESTS_MAX = 320                  /* at a time, over all transports */
 };
 
 enum api_method { API_GET, API_POST, API_PUT, API_PATCH, API_DELETE, API_METHOD_COUNT };
@@ -45,6 +48,7 @@ enum ppn_error api_method_parse(const char *name, enum api_method *method) PPN_C
 struct api_asker {
     bool local;
     struct ppn_node_id member; /* when not local: authenticated by the mesh address */
+    struct api_actor actor;    /* when local */
 };
 
 /* ---- for backends: the question ---- */
@@ -57,6 +61,15 @@ struct ppn_slice api_request_body_bytes(const struct api_request *request);
 /* Whether the asker keeps sending after the request: a console, a channel, SSH. */
 bool api_request_is_stream(const struct api_request *request);
 struct api_asker api_request_asker(const struct api_request *request);
+/* The pattern of its route: the path after "/v1/", with stars. */
+const char *api_request_pattern(const struct api_request *request);
+
+/* How a request ended. */
+struct api_outcome {
+    unsigned status; /* 101: it became a console; 0: the asker left before the end */
+    bool cut;        /* the stream broke off */
+    struct ppn_slice last_line; /* of the answer; cut at API_OUTCOME_MAX */
+};
 
 /* Callbacks for a backend while it holds a request. Each may be NULL. */
 struct api_watch {
@@ -107,7 +120,8 @@ enum api_list {
     API_LIST_LOG,
     API_LIST_IMAGES,
     API_LIST_PLACEMENT,
-    API_LIST_PORTS
+    API_LIST_PORTS,
+    API_LIST_PATHS
 };
 
 void api_list_begin(struct api_request *request, enum api_list list);
@@ -118,6 +132,10 @@ void api_list_add_join(struct api_request *request, const struct api_join_view *
 void api_list_add_entry(struct api_request *request, const struct api_log_entry_view *entry);
 void api_list_add_image(struct api_request *request, const struct api_image_view *image);
 void api_list_add_row(struct api_request *request, const struct api_placement_row *row);
+/* `object` is taken over. */
+void api_list_add_json(struct api_request *request, struct json_t *object);
+/* For long lists. True: much of it waits, and is sent now as a stream; go on at `writable`. */
+bool api_list_pause(struct api_request *request);
 void api_list_end(struct api_request *request);
 
 /* ---- for backends: streams ---- */
@@ -129,6 +147,12 @@ void api_stream_begin(struct api_request *request, enum api_stream_kind kind);
 
 /* How many bytes may be queued now. */
 size_t api_stream_room(const struct api_request *request);
+
+/* Sets the room: how many bytes may be queued beyond those that wait now. */
+void api_stream_set_room(struct api_request *request, size_t room);
+/* True: API_STREAM_BATCH bytes or more wait, and `writable` is called when they are sent. So a
+ * backend with much to say holds little of it at a time. */
+bool api_stream_pause(struct api_request *request);
 
 /* Queues raw bytes, all or none. PPN_ERROR_FULL: wait for `writable`. */
 enum ppn_error api_stream_bytes(struct api_request *request, struct ppn_slice bytes) PPN_CHECK;
@@ -147,6 +171,9 @@ void api_stream_image(struct api_request *request, const struct api_image_view *
  * {"type":"overrun"} as its last line, the stream is ended and the pointer is invalid. */
 enum ppn_error api_stream_event(struct api_request *request,
                                 const struct api_event *event) PPN_CHECK;
+/* The same for an event that is JSON already. */
+enum ppn_error api_stream_event_json(struct api_request *request,
+                                     const struct json_t *event) PPN_CHECK;
 
 /* Turns the request into two raw byte streams (console). Send with api_stream_bytes() and receive
  * with `body`. It ends with api_stream_end() or `gone`. The route must allow it; that is

@@ -80,7 +80,7 @@ TYPED(image_fetch)
 static const struct api_route routes[] = {
     {API_GET, "status", LOCAL, PLAIN, "", false, NOTHING, CALLS(status)},
     {API_GET, "nodes", LOCAL, PLAIN, "", false, NOTHING, CALLS(nodes)},
-    {API_GET, "events", LOCAL, API_SHAPE_PLAIN, API_EVENT_QUEUE_MAX, "", false, NOTHING,
+    {API_GET, "events", LOCAL, API_SHAPE_PLAIN, API_EVENT_QUEUE_MAX, "all", false, NOTHING,
      CALLS(events)},
     {API_GET, "vms", LOCAL, PLAIN, "", false, NOTHING, CALLS(vms)},
     {API_POST, "vms", LOCAL, PLAIN, "", true, sizeof(struct api_run), api_parse_run,

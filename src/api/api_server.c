@@ -250,10 +250,11 @@ static enum MHD_Result begin(struct api_connection *connection, const char *meth
                                     .asker = {.local = true}};
     struct api_transport transport = {connection, on_wake, on_resume};
     connection->begun = true;
-    os_io_init(
-        &connection->hang_up, connection->server->loop,
-        MHD_get_connection_info(connection->http, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
-        on_hang_up, connection);
+    int fd =
+        MHD_get_connection_info(connection->http, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    os_io_init(&connection->hang_up, connection->server->loop, fd, on_hang_up, connection);
+    question.asker.actor = api_actor_of_socket(fd, header(connection, API_ACTOR_HEADER),
+                                               connection->server->for_devices);
     if (from_browser(connection))
         return answer_fixed(connection, 403, "unauthorized",
                             "this API is not for browsers: send Host: localhost and neither "
@@ -381,10 +382,11 @@ static gid_t find_group(const char *name)
 
 static struct MHD_Daemon *start(struct api_server *server, int fd)
 {
+    unsigned limit = server->for_devices ? API_DEVICE_CONNECTIONS_MAX : API_CONNECTIONS_MAX;
     return MHD_start_daemon(
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE | MHD_USE_ERROR_LOG, 0, NULL,
         NULL, on_access, server, MHD_OPTION_EXTERNAL_LOGGER, on_library_log, NULL,
-        MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT, (unsigned)API_CONNECTIONS_MAX,
+        MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT, limit,
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY,
         MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_SECONDS, MHD_OPTION_URI_LOG_CALLBACK,
         on_target, server, MHD_OPTION_NOTIFY_COMPLETED, on_completed, server,
@@ -402,13 +404,14 @@ enum ppn_error api_server_open(struct os_loop *loop, const struct api_server_con
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     server->loop = loop;
     server->backend = config->backend;
+    server->for_devices = config->devices_group != 0;
     if (!ppn_text_copy(server->path, sizeof(server->path), config->path)) {
         free(server);
         return ppn_fail(failure, PPN_ERROR_INVALID, "the socket path is over %d bytes: %s",
                         OS_UNIX_PATH_MAX, config->path);
     }
-    enum ppn_error error =
-        os_listen_unix(config->path, 0660, find_group(config->group), &fd, failure);
+    gid_t group = server->for_devices ? config->devices_group : find_group(config->group);
+    enum ppn_error error = os_listen_unix(config->path, 0660, group, &fd, failure);
     if (error != PPN_OK) {
         free(server);
         return error;

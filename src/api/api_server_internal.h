@@ -34,6 +34,7 @@ struct api_server {
     struct os_closure again;
     const struct api_backend *backend;
     struct api_connection *connections;
+    bool for_devices;
     char path[OS_UNIX_PATH_MAX + 1];
 };
 

@@ -59,6 +59,7 @@ extern const struct cli_command cli_start;
 extern const struct cli_command cli_stop;
 extern const struct cli_command cli_tasks;
 extern const struct cli_command cli_web;
+extern const struct cli_command cli_history;
 
 /* A command that is written out here, with its completion in cli_complete.c. */
 #define COMMAND(...)                                                                               \
@@ -141,6 +142,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_restore,
     &cli_prove,
     &cli_tasks,
+    &cli_history,
     &cli_snapshot,
     &cli_snapshots,
     &cli_revert,
@@ -189,14 +191,16 @@ const struct cli_command *const cli_commands[] = {
         "add NAME [--via NODE] [--file FILE] [--endpoint HOST[:PORT]] | rm NAME [--key FILE]...",
         "Lets a phone or laptop reach VMs with the WireGuard app, or removes it",
         "  add NAME         shows a code for the app to scan\n"
+        "  may NAME RIGHT   sets what it may do on http://pool.ppn: look, operate or nothing\n"
         "  rm NAME          removes the device permanently\n"
+        "  --may RIGHT      with add: look or operate (default: nothing)\n"
         "  --via NODE       it connects to NODE (default: this machine, or another one of yours,\n"
         "                   that is reached from the internet)\n"
         "  --file FILE      write the settings for wg-quick to FILE instead\n"
         "  --endpoint HOST[:PORT]\n"
         "                   where the device finds that machine, for example a name of the "
         "router\n" KEY_OPTION,
-        cmd_device, CLI_GROUP_REACH, "ppn device add phone\n"),
+        cmd_device, CLI_GROUP_REACH, "ppn device add phone --may look\nppn device may phone operate\n"),
     COMMAND("devices", "", "Lists phones and laptops that reach VMs without PPN", "", cmd_devices,
             CLI_GROUP_REACH, "ppn devices\n"),
 

@@ -37,8 +37,8 @@ static const struct rule arguments[] = {
     {"|image 1|", "ls add pull fetch rm"},
     {"|image pull|", "+"},
     {"|trash 1|", "restore empty"},
-    {"|device 1|", "add rm"},
-    {"|device rm|", "!devices"},
+    {"|device 1|", "add may rm"},
+    {"|device rm|device may|", "!devices"},
     {"|admin 1|", "add remove"},
     {"|key 1|", "new found show"},
     {"|authority 1|", "show move"},
@@ -47,6 +47,7 @@ static const struct rule arguments[] = {
     {NULL, NULL}};
 
 static const struct rule values[] = {
+    {"|--may|", "look operate nothing"},
     {"|--node|--on|--via|--replaces|", "/v1/nodes"},
     {"|--to-vm|", "/v1/vms"},
     {"|--invite|", "!invites"},

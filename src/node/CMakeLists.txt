@@ -63,6 +63,7 @@ set_source_files_properties(backup/restic.c PROPERTIES COMPILE_DEFINITIONS PPN_H
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(node_api SOURCES ${sources}
     LINK ppn_node_alerts ppn_node_figures ppn_node_lease ppn_node_membership ppn_node_mesh ppn_node_spawn ppn_node_reach ppn_node_replica ppn_node_takeover ppn_node_copies ppn_node_backup ppn_api)
+set_source_files_properties(api/page.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(node SOURCES ${sources}

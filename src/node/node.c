@@ -8,10 +8,8 @@
 #include "admission/admission.h"
 #include "base/assert.h"
 #include "base/log.h"
-#include "node/api/action_table.h"
 #include "node/api/events.h"
-#include "node/api/remote.h"
-#include "node/api/serve.h"
+#include "node/api/page.h"
 #include "node/founded.h"
 #include "node/host_facts.h"
 #include "node/membership/gossip.h"
@@ -171,13 +169,7 @@ static enum ppn_error open_flows(struct node *node, struct ppn_failure *failure)
         error = node_open_host_facts(node, failure);
     if (error == PPN_OK)
         error = node_open_copies(node, failure);
-    if (error != PPN_OK)
-        return error;
-    node->flows.events = node_events_open(&node->flows);
-    node->flows.remote = node_remote_open(&node->flows);
-    if (node->flows.events == NULL || node->flows.remote == NULL)
-        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    return node_serve_open(&node->flows, &node_actions, &node->serve, failure);
+    return error == PPN_OK ? node_open_api(node, failure) : error;
 }
 
 static bool lease_over(const struct node *node)
@@ -485,6 +477,7 @@ static void on_mesh_ready(void *context, const struct ppn_failure *failure)
     }
     hint_restored(node);
     node_names_mesh(node->flows.names);
+    node_page_mesh(node->flows.page);
     node_relay_start(node->flows.relay);
     node_host_facts_publish(node->host_facts);
     node_gossip_start(node->flows.gossip);
@@ -500,6 +493,7 @@ static void on_mesh_reset(void *context)
     struct ppn_failure failure = {0};
     enum ppn_error error = PPN_OK;
     node_names_mesh(node->flows.names);
+    node_page_mesh(node->flows.page);
     if (!node_peers_up(node->flows.peers) || node->pool.gossip == NULL)
         return;
     node_peers_shut(node->flows.peers);
@@ -519,6 +513,7 @@ static void take_no_part(void *context)
     node_transfers_drop(node->flows.transfers, &node->pool.identity.id);
     node_join_server_shut(node->flows.join_server);
     node_mesh_shut(node->flows.mesh, true);
+    node_page_mesh(node->flows.page);
     node_relay_shut(node->flows.relay);
 }
 
@@ -573,8 +568,7 @@ void node_stop(struct node *node)
     os_timer_stop(&node->revoked_timer);
     if (node->look_timer.loop != NULL)
         os_timer_stop(&node->look_timer);
-    node_serve_close(node->serve);
-    node_remote_close(node->flows.remote);
+    node_close_api(node);
     node_join_client_stop(node->flows.join_client);
     node_join_server_shut(node->flows.join_server);
     if (node->flows.peers != NULL)

@@ -101,6 +101,13 @@ void node_close_backups(struct node *node);
 
 enum ppn_error node_open_takeovers(struct node *node, struct ppn_failure *failure) PPN_CHECK;
 
+/* ---- open_api.c: opens the flows in node/api ---- */
+
+/* After all other flows. */
+enum ppn_error node_open_api(struct node *node, struct ppn_failure *failure) PPN_CHECK;
+/* Before all other flows. It leaves flows.events, which they still call. */
+void node_close_api(struct node *node);
+
 /* ---- open_host_facts.c: opens host_facts.c and implements its hooks ---- */
 
 /* Call it after node_open_vms. */

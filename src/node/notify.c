@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "node/alerts/alerts.h"
 #include "node/api/events.h"
+#include "node/api/page.h"
 #include "node/api/remote.h"
 #include "node/figures/reports.h"
 #include "node/images/images.h"
@@ -142,6 +143,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     /* Removals come first, so their sessions end before new members are added. */
     node_mesh_members(node->flows.mesh);
     node_routing_changed(node->flows.routing);
+    node_page_devices(node->flows.page);
     node_filter_members(node->flows.filter);
     node_own_vms_members(node->flows.own_vms);
     node_own_vms_obey(node->flows.own_vms);
@@ -157,9 +159,11 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
         node_transfers_drop(node->flows.transfers, &removed[i]);
         node_spawn_member(node->flows.spawn, &removed[i], FLEET_NODE_REMOVED);
         node_directory_forget(node->flows.directory, &removed[i]);
+        node_events_member(node->flows.events, &removed[i]);
     }
     for (uint32_t i = 0; i < added_count; i++) {
         node_directory_rights(node->flows.directory, &added[i]);
+        node_events_member(node->flows.events, &added[i]);
         if (node->flows.remote != NULL)
             node_remote_rights(node->flows.remote, &added[i]);
     }

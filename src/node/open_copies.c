@@ -2,6 +2,7 @@
 #include "node/alerts/alerts.h"
 #include "node/api/action_table.h"
 #include "node/api/events.h"
+#include "node/api/history.h"
 #include "node/figures/reports.h"
 #include "node/node.h"
 #include "node/replica/replica_link.h"
@@ -17,6 +18,7 @@
 static void on_task(void *context, const struct node_task *task)
 {
     const struct node *node = context;
+    node_history_task(node->flows.history, task);
     node_events_task(node->flows.events, task);
     node_own_vms_task_changed(node->flows.own_vms, node_task_vm(task));
 }

@@ -159,7 +159,7 @@ static void from_copy(struct loss *c, const struct what_if_vm *vm)
     struct what_if_effect *e = add(c, WHAT_IF_TAKEOVER, true);
     e->vm = vm->info;
     e->node = c->pool->nodes[vm->copy_node].name;
-    e->data_age_ms = age_of(c, status->copy_unix_ms);
+    e->data_age_ms = age_of(c, status->copy_unix_ms - vm->clock_lead_ms);
     (void)age_text(e->data_age_ms, age);
     if (another(c, is_operator) == NULL) {
         e->kind = WHAT_IF_NO_OPERATOR;

@@ -9,6 +9,7 @@
 
 #include "admission/explain.h"
 #include "base/endpoint.h"
+#include "base/features.h"
 #include "base/limits.h"
 #include "base/name.h"
 #include "cli/admin/cli_device.h"
@@ -25,14 +26,17 @@ enum {
     OPTION_VIA,
     OPTION_FILE,
     OPTION_ENDPOINT,
+    OPTION_MAY,
     CONFIG_MAX = 1024,
     ID_DIGITS = 8,
+    PAGE_MAX = 32,
     COMMAND_MISSING = 127 /* exit code of a shell */
 };
 
 struct asked {
     struct cli_keys keys;
     const char *name, *via, *file, *endpoint;
+    enum admission_may may;
 };
 
 /* The member where the tunnel ends. */
@@ -40,6 +44,7 @@ struct place {
     char name[PPN_NAME_MAX + 1];
     char endpoint[CLI_ENDPOINT_MAX];
     bool rented;
+    char page[PAGE_MAX]; /* "": the device has no right */
 };
 
 /* ---- the member ---- */
@@ -179,6 +184,64 @@ static void write_config(const struct admission *log, const struct admission_dev
     sodium_memzero(private, sizeof(private));
 }
 
+/* Where devices find the page. The node knows whether a VM has its name. */
+static void page_text(struct cli *cli, const struct admission *log, char text[static PAGE_MAX])
+{
+    struct api_client_call call = {.method = API_GET, .target = "/v1/devices"};
+    struct api_client_failure failure;
+    json_t *answer = NULL;
+    char address[16];
+    ipv4_text(admission_guest_range(log).address + 1, address);
+    bool taken = api_client_do(cli_api(cli), &call, &answer, &failure) == PPN_OK &&
+                 strstr(cli_text(answer, "page"), address) != NULL;
+    (void)snprintf(text, PAGE_MAX, "http://%s", taken ? address : "pool.ppn");
+    json_decref(answer);
+}
+
+/* Says what the device may do, and what stands in its way. */
+static void tell_right(struct cli *cli, const struct admission *log,
+                       const struct admission_device *device, enum admission_may may)
+{
+    const struct admission_member *member = admission_member_by_id(log, &device->node);
+    char page[PAGE_MAX];
+    int code = CLI_OK;
+    size_t index;
+    const json_t *node;
+    page_text(cli, log, page);
+    if (!cli->json && may == ADMISSION_MAY_NOTHING)
+        (void)printf("%s may not open the page\n", device->name);
+    else if (!cli->json)
+        (void)printf("%s may %s: open %s there\n", device->name, admission_may_name(may), page);
+    if (may == ADMISSION_MAY_NOTHING || member == NULL)
+        return;
+    (void)fflush(stdout);
+    if ((member->rights & PPN_RIGHT_OPERATE) == 0)
+        (void)fprintf(stderr, "%s has not the right `operate`, so %s sees only that machine's VMs\n",
+                      member->name, device->name);
+    json_t *answer = cli_call(cli, API_GET, "/v1/nodes", NULL, NULL, &code);
+    json_array_foreach(json_object_get(answer, "nodes"), index, node)
+    {
+        const json_t *features = json_object_get(node, "features");
+        bool serves = cli_text(node, "version")[0] == '\0';
+        for (size_t i = 0; i < json_array_size(features); i++) {
+            const char *name = json_string_value(json_array_get(features, i));
+            serves |= name != NULL && strcmp(name, ppn_feature_name(PPN_FEATURE_WEB)) == 0;
+        }
+        if (!serves && strcmp(cli_text(node, "name"), member->name) == 0)
+            (void)fprintf(stderr, "%s runs an older version of PPN, which has no page: upgrade it\n",
+                          member->name);
+    }
+    json_decref(answer);
+}
+
+static int sign_right(struct cli *cli, struct cli_admin *admin, const struct ppn_hash *device,
+                      enum admission_may may)
+{
+    struct admission_entry entry = {.kind = ADMISSION_RIGHTS, .as.rights.rights = may};
+    memcpy(entry.as.rights.node.bytes, device->bytes, sizeof(device->bytes));
+    return cli_admin_sign(cli, admin, &entry);
+}
+
 static int hand_over(struct cli *cli, const struct asked *asked, const struct place *place,
                      const char *config, int file)
 {
@@ -190,8 +253,10 @@ static int hand_over(struct cli *cli, const struct asked *asked, const struct pl
         return CLI_FAILED;
     }
     if (cli->json) {
-        cli_print_json(json_pack("{s:i, s:s, s:s, s:s*}", "schema", 1, "name", asked->name, "node",
-                                 place->name, "config", asked->file == NULL ? config : NULL));
+        cli_print_json(json_pack("{s:i, s:s, s:s, s:s*, s:s, s:s*}", "schema", 1, "name", asked->name, "node",
+                                 place->name, "config", asked->file == NULL ? config : NULL, "may",
+                                 admission_may_name(place->page[0] != '\0' ? asked->may : ADMISSION_MAY_NOTHING),
+                                 "page", place->page[0] != '\0' ? place->page : NULL));
     } else if (asked->file != NULL) {
         (void)printf("%s connects through %s. Its settings, with its private key, are in %s: bring "
                      "the file there, delete it here, then: wg-quick up ./FILE\n",
@@ -261,6 +326,25 @@ static int prepare(struct cli *cli, const struct asked *asked, const struct admi
     return CLI_OK;
 }
 
+/* The right is a second entry, which names the first. `code` is that of signing the first. */
+static int add_right(struct cli *cli, const struct asked *asked, struct cli_admin *admin,
+                     struct place *place, int code)
+{
+    struct admission_device_state found;
+    if (asked->may == ADMISSION_MAY_NOTHING)
+        return code;
+    if (code == CLI_OK)
+        code = find_device(admin->log, asked->name, &found);
+    if (code == CLI_OK)
+        code = sign_right(cli, admin, &found.id, asked->may);
+    if (code == CLI_OK)
+        page_text(cli, admin->log, place->page);
+    else
+        (void)fprintf(stderr, "%s has no right yet. Once ppn devices lists it: ppn device may %s %s\n",
+                      asked->name, asked->name, admission_may_name(asked->may));
+    return code;
+}
+
 static int add(struct cli *cli, const struct asked *asked)
 {
     struct admission_entry entry = {.kind = ADMISSION_DEVICE};
@@ -290,8 +374,11 @@ static int add(struct cli *cli, const struct asked *asked)
         /* Also print the settings if signatures are missing. They work when all keys have
          * signed. */
         if (code == CLI_OK || (code == CLI_TIMEOUT && admin.away_count > 0)) {
+            code = add_right(cli, asked, &admin, &place, code);
             write_config(admin.log, device, &place, secret, config);
             int shown = hand_over(cli, asked, &place, config, file);
+            if (shown == CLI_OK && place.page[0] != '\0')
+                tell_right(cli, admin.log, device, asked->may);
             code = shown != CLI_OK ? shown : code;
         } else if (file >= 0) {
             (void)unlink(asked->file);
@@ -305,24 +392,64 @@ static int add(struct cli *cli, const struct asked *asked)
     return code;
 }
 
-/* ---- rm ---- */
+/* ---- may, rm ---- */
+
+/* Always call cli_admin_close afterwards. */
+static int open_device(struct cli *cli, const struct asked *asked, struct cli_admin *admin,
+                       struct admission_device_state *found)
+{
+    int code = cli_admin_open(cli, &asked->keys, admin);
+    if (code != CLI_OK)
+        return code;
+    code = find_device(admin->log, asked->name, found);
+    if (code != CLI_OK)
+        (void)fprintf(stderr,
+                      code == CLI_NOT_FOUND
+                          ? "ppn device: there is no device %s; see ppn devices\n"
+                          : "ppn device: several devices are called %s; name one by its id: "
+                            "ppn devices\n",
+                      asked->name);
+    return code;
+}
+
+static int set_right(struct cli *cli, const struct asked *asked)
+{
+    struct admission_device_state found;
+    struct cli_admin admin;
+    int code = open_device(cli, asked, &admin, &found);
+    if (code == CLI_OK && !found.live) {
+        (void)fprintf(stderr, "ppn device: %s is not in force; ppn devices says why\n", asked->name);
+        code = CLI_REFUSED;
+    }
+    if (code == CLI_OK)
+        code = sign_right(cli, &admin, &found.id, asked->may);
+    if (code == CLI_OK && cli->json)
+        cli_print_json(json_pack("{s:i, s:s, s:s}", "schema", 1, "name", found.device.name, "may",
+                                 admission_may_name(asked->may)));
+    if (code == CLI_OK)
+        tell_right(cli, admin.log, &found.device, asked->may);
+    cli_admin_close(&admin);
+    return code;
+}
+
+static bool parse_right(const char *word, enum admission_may *may)
+{
+    static const enum admission_may all[] = {ADMISSION_MAY_NOTHING, ADMISSION_MAY_LOOK,
+                                             ADMISSION_MAY_OPERATE};
+    for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
+        *may = all[i];
+        if (strcmp(word, admission_may_name(*may)) == 0)
+            return true;
+    }
+    return false;
+}
 
 static int take_away(struct cli *cli, const struct asked *asked)
 {
     struct admission_entry entry = {.kind = ADMISSION_REVOKE};
     struct admission_device_state found;
     struct cli_admin admin;
-    int code = cli_admin_open(cli, &asked->keys, &admin);
-    if (code == CLI_OK) {
-        code = find_device(admin.log, asked->name, &found);
-        if (code != CLI_OK)
-            (void)fprintf(stderr,
-                          code == CLI_NOT_FOUND
-                              ? "ppn device: there is no device %s; see ppn devices\n"
-                              : "ppn device: several devices are called %s; name one by its id: "
-                                "ppn devices\n",
-                          asked->name);
-    }
+    int code = open_device(cli, asked, &admin, &found);
     if (code == CLI_OK) {
         memcpy(entry.as.revoke.subject.bytes, found.id.bytes, sizeof(found.id.bytes));
         code = cli_admin_sign(cli, &admin, &entry);
@@ -341,8 +468,10 @@ int cmd_device(struct cli *cli, int argc, char **argv)
                                             {"via", required_argument, NULL, OPTION_VIA},
                                             {"file", required_argument, NULL, OPTION_FILE},
                                             {"endpoint", required_argument, NULL, OPTION_ENDPOINT},
+                                            {"may", required_argument, NULL, OPTION_MAY},
                                             CLI_SIGNING_OPTIONS};
     struct asked asked = {.name = NULL};
+    const char *right = NULL;
     int letter;
     while ((letter = cli_getopt(cli, argc, argv, "h", options)) != -1) {
         if (letter == OPTION_KEY && !cli_keys_add(cli, &asked.keys, optarg))
@@ -350,15 +479,25 @@ int cmd_device(struct cli *cli, int argc, char **argv)
         asked.via = letter == OPTION_VIA ? optarg : asked.via;
         asked.file = letter == OPTION_FILE ? optarg : asked.file;
         asked.endpoint = letter == OPTION_ENDPOINT ? optarg : asked.endpoint;
+        right = letter == OPTION_MAY ? optarg : right;
     }
-    if (!cli_arguments(cli, argc, 2, 2))
+    bool sets = optind < argc && strcmp(argv[optind], "may") == 0;
+    if (!cli_arguments(cli, argc, 2, 2 + sets))
         return cli->exit;
     asked.name = argv[optind + 1];
+    if (right != NULL && strcmp(argv[optind], "add") != 0)
+        return cli_usage(cli, "--may belongs to add; later: ppn device may NAME RIGHT");
+    if (sets)
+        right = optind + 2 < argc ? argv[optind + 2] : "";
+    if (right != NULL && !parse_right(right, &asked.may))
+        return cli_usage(cli, "a device may look, operate or nothing");
+    if (sets)
+        return cli_finish(set_right(cli, &asked));
     if (strcmp(argv[optind], "add") == 0)
         return cli_finish(add(cli, &asked));
     if (strcmp(argv[optind], "rm") == 0)
         return cli_finish(take_away(cli, &asked));
-    return cli_usage(cli, "add or rm, not \"%s\"", argv[optind]);
+    return cli_usage(cli, "add, may or rm, not \"%s\"", argv[optind]);
 }
 
 /* ---- the list ---- */
@@ -395,7 +534,7 @@ static void show(const struct admission *log, struct shown *shown)
 
 static void print_devices(struct cli *cli, const struct admission *log)
 {
-    static const char *const heads[] = {"NAME", "VIA", "IPV4", "IPV6", "ID", "STATE"};
+    static const char *const heads[] = {"NAME", "VIA", "IPV4", "IPV6", "ID", "MAY", "STATE"};
     struct shown shown;
     struct cli_table table;
     json_t *list = json_array();
@@ -405,14 +544,15 @@ static void print_devices(struct cli *cli, const struct admission *log)
             continue;
         show(log, &shown);
         (void)json_array_append_new(
-            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:s}", "name", shown.state.device.name,
+            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:s, s:s}", "name", shown.state.device.name,
                             "id", shown.id, "node", shown.node, "ipv4", shown.ipv4, "ipv6",
-                            shown.ipv6, "live", shown.state.live, "state", shown.text));
+                            shown.ipv6, "live", shown.state.live, "state", shown.text, "may", admission_may_name(shown.state.may)));
         cli_cell(&table, CLI_BOLD, "%s", shown.state.device.name);
         cli_cell(&table, CLI_PLAIN, "%s", shown.node);
         cli_cell(&table, CLI_PLAIN, "%s", shown.ipv4);
         cli_cell(&table, CLI_PLAIN, "%s", shown.ipv6);
         cli_cell(&table, CLI_CYAN, "%.*s", ID_DIGITS, shown.id);
+        cli_cell(&table, CLI_PLAIN, "%s", admission_may_name(shown.state.may));
         cli_cell(&table, shown.state.live ? CLI_GREEN : CLI_YELLOW, "%s", shown.text);
     }
     if (cli->json) {

@@ -69,13 +69,14 @@ static void add_row(struct cli_table *table, const json_t *task)
     cli_cell(table, colour_of(task), "%s", cli_text(task, "state"));
     cli_cell(table, CLI_PLAIN, "%s", progress);
     cli_cell(table, CLI_PLAIN, "%s", age);
+    cli_cell(table, CLI_PLAIN, "%s", cli_text(task, "who"));
     cli_cell(table, CLI_DIM, "%.*s", (int)strcspn(text, "\n"), text);
 }
 
 static int print_table(const struct cli *cli, const json_t *tasks)
 {
     static const char *const heads[] = {"ID",    "TASK",     "OF",   "NODE",
-                                        "STATE", "PROGRESS", ">AGE", "NOTE"};
+                                        "STATE", "PROGRESS", ">AGE", "WHO", "NOTE"};
     struct cli_table table;
     size_t count = json_array_size(tasks);
     if (count == 0) {

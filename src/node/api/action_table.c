@@ -56,6 +56,11 @@
     X(alert_add)                                                                                   \
     X(alert_remove)                                                                                \
     X(alert_test)                                                                                  \
+    X(history)                                                                                     \
+    X(devices)                                                                                     \
+    X(paths)                                                                                       \
+    X(own_events)                                                                                  \
+    X(task_asker)                                                                                  \
     X(tasks)                                                                                       \
     X(task)                                                                                        \
     X(task_cancel)

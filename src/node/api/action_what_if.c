@@ -25,7 +25,9 @@ struct survey {
     struct what_if_pool pool;
     struct placement_node *nodes;
     struct what_if_duties *duties;
-    struct ppn_vm_info *infos;
+    struct ppn_vm_info **copies; /* of VMs that the directory does not hold as they are shown */
+    uint32_t copy_count;
+    bool failed;
     struct what_if_vm *vms;
     uint32_t vm_capacity;
     struct what_if_effect *effects; /* EFFECTS_MAX */
@@ -54,6 +56,22 @@ static bool count_vm(void *context, const struct node_vm *vm)
     return true;
 }
 
+/* A VM is some kilobytes, so it is copied only if it has to be. */
+static const struct ppn_vm_info *keep(struct survey *s, const struct node_vm *vm)
+{
+    const struct ppn_vm_info *stored = node_directory_stored(s->flows->directory, vm);
+    const struct ppn_vm_status *status = &vm->info.status;
+    if (stored != NULL && stored->status.state == status->state &&
+        memcmp(&stored->status.protection, &status->protection, sizeof(status->protection)) == 0)
+        return stored;
+    struct ppn_vm_info *copy = malloc(sizeof(*copy));
+    if (copy != NULL) {
+        *copy = vm->info;
+        s->copies[s->copy_count++] = copy;
+    }
+    return copy;
+}
+
 static bool take_vm(void *context, const struct node_vm *vm)
 {
     struct survey *s = context;
@@ -62,17 +80,20 @@ static bool take_vm(void *context, const struct node_vm *vm)
     if (status->state == PPN_VM_TRASHED || status->state == PPN_VM_PREPARED ||
         s->pool.vm_count == s->vm_capacity)
         return true;
-    struct ppn_vm_info *info = &s->infos[s->pool.vm_count];
-    *info = vm->info;
-    info->status.protection.copy_unix_ms =
-        node_time_local_ms(s->flows->time, &vm->node, status->protection.copy_unix_ms);
+    const struct ppn_vm_info *info = keep(s, vm);
+    s->failed = info == NULL;
+    if (s->failed)
+        return false;
+    int64_t copied_ms = status->protection.copy_unix_ms;
+    int64_t lead_ms = copied_ms - node_time_local_ms(s->flows->time, &vm->node, copied_ms);
     (void)node_member_now(s->flows->pool, ppn_vm_requester(&info->ownership), &requester);
     s->vms[s->pool.vm_count++] =
         (struct what_if_vm){.info = info,
                             .node = index_of(s, &vm->node),
                             .copy_node = index_by_name(s, status->protection.copy_node),
                             .backup_node = index_by_name(s, status->protection.backup_node),
-                            .requester_rights = requester.rights};
+                            .requester_rights = requester.rights,
+                            .clock_lead_ms = lead_ms};
     return true;
 }
 
@@ -90,7 +111,9 @@ static void survey_free(struct survey *s)
 {
     free(s->nodes);
     free(s->duties);
-    free(s->infos);
+    for (uint32_t i = 0; i < s->copy_count; i++)
+        free(s->copies[i]);
+    free(s->copies);
     free(s->vms);
     free(s->effects);
 }
@@ -104,10 +127,10 @@ static bool survey(const struct node_flows *flows, struct survey *s)
     node_vm_each(flows->directory, count_vm, s);
     s->nodes = node_placement_view(flows->pool, flows->peers, &count);
     s->duties = calloc(count + 1, sizeof(*s->duties));
-    s->infos = calloc(s->vm_capacity + 1, sizeof(*s->infos));
+    s->copies = calloc(s->vm_capacity + 1, sizeof(*s->copies));
     s->vms = calloc(s->vm_capacity + 1, sizeof(*s->vms));
-    s->effects = calloc(EFFECTS_MAX, sizeof(*s->effects));
-    if (!s->nodes || !s->duties || !s->infos || !s->vms || !s->effects)
+    s->effects = malloc(EFFECTS_MAX * sizeof(*s->effects));
+    if (!s->nodes || !s->duties || !s->copies || !s->vms || !s->effects)
         return false;
     s->pool =
         (struct what_if_pool){.nodes = s->nodes,
@@ -122,7 +145,7 @@ static bool survey(const struct node_flows *flows, struct survey *s)
     for (uint32_t cursor = 0; node_device_next(flows->pool, &cursor, &device);)
         if (index_of(s, &device.node) != WHAT_IF_NOWHERE)
             s->duties[index_of(s, &device.node)].tunnels++;
-    return true;
+    return !s->failed;
 }
 
 static uint32_t lose(struct survey *s, uint32_t node)

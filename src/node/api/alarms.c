@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/api/alarms.h"
 #include "node/api/flows.h"
+#include "node/api/page.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -261,6 +262,10 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
     if (names != NULL)
         add(alarms, "no-names", fix, "VMs here have no DNS, and names of VMs do not resolve: %s",
             names);
+    const char *page = node_page_problem(flows->page);
+    if (page != NULL)
+        add(alarms, "no-page", "it is tried again by itself; until then use ppn web",
+            "phones and laptops that connect here get no page: %s", page);
     const char *domains = node_domains_problem(flows->domains);
     if (domains != NULL)
         add(alarms, "no-domains",

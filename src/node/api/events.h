@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Sends events to the clients that run `ppn events`. */
+/* Sends events to the clients that run `ppn events`, to pages, and to the members that serve pages. */
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -15,12 +16,45 @@ struct node_events;
 struct node_join;
 struct node_task;
 struct node_vm;
+struct node_watcher;
+
+enum node_watch {
+    NODE_WATCH_PLAIN, /* the types of release 0.2.0, and the steps of this node's tasks */
+    NODE_WATCH_ALL,   /* also what node_events_send gets */
+    NODE_WATCH_OWN    /* for a member: this node's tasks, history and paths */
+};
+
+/* For the watchers that are not PLAIN. Each may be NULL. */
+struct node_events_hooks {
+    void *context;
+    /* A new one is about to get "synced". */
+    void (*greet)(void *context, struct node_watcher *watcher, enum node_watch what);
+    /* Some event was sent. */
+    void (*changed)(void *context);
+};
 
 struct node_events *node_events_open(const struct node_flows *flows);
 void node_events_close(struct node_events *events);
 
-/* Adds a watcher. It gets the present state, then "synced", then each change. */
-void node_events_subscribe(struct node_events *events, struct api_request *request);
+/* Adds a watcher. It gets the present state, then "synced", then each change. A large state is sent
+ * as fast as it is read, and changes meanwhile come between. */
+void node_events_subscribe(struct node_events *events, struct api_request *request,
+                           enum node_watch what);
+void node_events_hook(struct node_events *events, const struct node_events_hooks *hooks);
+bool node_events_watched(const struct node_events *events, enum node_watch what);
+
+/* An event of this node. `value` is taken over; key NULL: it has none. NULL: out of memory. */
+json_t *node_events_make(const struct node_flows *flows, const char *type, const char *key,
+                         json_t *value);
+/* Sends it to the watchers of ALL, and takes it over. Unless `asker` is NULL, that member and those
+ * with `operate` get it too. */
+void node_events_send(struct node_events *events, json_t *event, const struct ppn_node_id *asker);
+/* The same for one watcher, from the hook `greet`. */
+void node_events_greet(struct node_watcher *watcher, json_t *event,
+                       const struct ppn_node_id *asker);
+void node_events_heartbeat(struct node_events *events);
+/* The log added, changed or removed this member. */
+void node_events_member(struct node_events *events, const struct ppn_node_id *id);
 
 void node_events_gossip(struct node_events *events, const struct node_change *change);
 void node_events_vm(struct node_events *events, const struct node_vm *vm, bool removed);

@@ -2,7 +2,7 @@
 #pragma once
 
 /* The flows that the API calls. node.c makes them and fills this struct; they live as long as the
- * daemon. The last three belong to the API itself. */
+ * daemon. The last group belongs to the API itself. */
 
 #include "node/pool/pool.h"
 
@@ -55,6 +55,10 @@ struct node_flows {
     struct node_reports *reports;
 
     struct node_events *events;
+    struct node_pulse *pulse;
+    struct node_history *history;
+    struct node_requests *requests;
+    struct node_page *page;
     struct node_remote *remote;
     const struct api_backend *backend; /* answers the requests of people and members */
 };

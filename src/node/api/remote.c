@@ -15,7 +15,7 @@ enum {
     ANSWERS_PER_MEMBER_MAX = 32
 };
 
-_Static_assert(ANSWERS_MAX + API_CONNECTIONS_MAX <= API_REQUESTS_MAX,
+_Static_assert(ANSWERS_MAX + API_CONNECTIONS_MAX + API_DEVICE_CONNECTIONS_MAX <= API_REQUESTS_MAX,
                "members leave room for the people on this machine");
 
 /* One end of a forwarded request. Forwarding: `request` is local, and the exchange sends it to

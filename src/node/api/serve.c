@@ -10,6 +10,7 @@
 #include "api/api_server.h"
 #include "base/log.h"
 #include "node/api/events.h"
+#include "node/api/history_requests.h"
 #include "node/api/remote.h"
 #include "node/api/serve_internal.h"
 #include "node/api/views.h"
@@ -66,6 +67,7 @@ struct listing {
     const struct node_flows *flows;
     struct api_request *request;
     bool trash; /* those in the trash, or all others */
+    struct node_vm_cursor cursor;
 };
 
 static bool add_vm(void *context, const struct node_vm *vm)
@@ -87,12 +89,35 @@ static bool add_vm(void *context, const struct node_vm *vm)
     return true;
 }
 
+static void free_listing(void *context, struct api_request *request)
+{
+    (void)request;
+    free(context);
+}
+
+static void list_more(void *context, struct api_request *request)
+{
+    struct listing *listing = context;
+    while (node_vm_each_part(listing->flows->directory, &listing->cursor, add_vm, listing)) {
+        if (api_list_pause(request))
+            return;
+    }
+    free(listing);
+    api_list_end(request);
+}
+
 static void list_vms(const struct node_flows *flows, struct api_request *request, bool trash)
 {
-    struct listing listing = {flows, request, trash};
+    struct listing *listing = malloc(sizeof(*listing));
+    if (listing == NULL) {
+        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *listing = (struct listing){.flows = flows, .request = request, .trash = trash};
+    api_request_watch(request, &(struct api_watch){
+                                   .context = listing, .writable = list_more, .gone = free_listing});
     api_list_begin(request, API_LIST_VMS);
-    node_vm_each(flows->directory, add_vm, &listing);
-    api_list_end(request);
+    list_more(listing, request);
 }
 
 static void serve_vms(void *context, struct api_request *request)
@@ -108,7 +133,9 @@ static void serve_trash(void *context, struct api_request *request)
 static void serve_events(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
-    node_events_subscribe(flows->events, request);
+    const char *all = api_request_parameter(request, "all");
+    bool is_all = all != NULL && strcmp(all, "0") != 0 && strcmp(all, "false") != 0;
+    node_events_subscribe(flows->events, request, is_all ? NODE_WATCH_ALL : NODE_WATCH_PLAIN);
 }
 
 static void serve_run(void *context, struct api_request *request, const struct api_run *run)
@@ -250,6 +277,8 @@ static void fill_backend(struct api_backend *backend, struct node_flows *flows)
 {
     *backend = (struct api_backend){
         .context = flows,
+        .began = node_requests_began,
+        .ended = node_requests_ended,
         .status = serve_status,
         .nodes = serve_nodes,
         .vms = serve_vms,

@@ -7,8 +7,8 @@
  * from or into the mesh (vm/net/vm_nic.h says which), and machines in other networks cannot send to the
  * mesh address.
  *
- * Through the mesh, VMs reach no service of this machine. From their addresses only answers and
- * redirected DNS queries pass. The same holds for all IPv4 packets, because members themselves use
+ * Through the mesh, VMs reach no service of this machine. From their addresses only answers,
+ * redirected DNS queries and a device's redirected requests for the page pass. The same holds for all IPv4 packets, because members themselves use
  * only IPv6 in the mesh.
  *
  * The rules are loaded before the mesh interface is up, and stay when ppn-node ends. If other

@@ -203,6 +203,8 @@ bool node_device_next(const struct node_pool *pool, uint32_t *cursor, struct nod
             continue;
         memcpy(device->id.bytes, state.id.bytes, sizeof(device->id.bytes));
         device->node = state.device.node;
+        device->may = state.may;
+        memcpy(device->name, state.device.name, sizeof(device->name));
         memcpy(device->wg_key, state.device.wg_key, sizeof(device->wg_key));
         admission_device_addresses(pool->log, &state.device, device->guests4, device->guests6);
         /* A device has no addresses if another machine replaced its member. */
@@ -210,4 +212,17 @@ bool node_device_next(const struct node_pool *pool, uint32_t *cursor, struct nod
             return true;
     }
     return false;
+}
+
+bool node_device_sees_page(const struct node_pool *pool, const struct node_device *device)
+{
+    return device->may != ADMISSION_MAY_NOTHING && ppn_address_is_ipv4(device->guests4) &&
+           ppn_node_id_equal(&device->node, &pool->identity.id);
+}
+
+void node_page_address(const struct node_pool *pool, uint8_t address[static 16])
+{
+    uint8_t bits, network6[16];
+    node_guest_ranges(pool, address, &bits, network6);
+    address[15] = 1;
 }

@@ -78,6 +78,31 @@ static bool collect(void *context, const struct node_vm *vm)
     return all->count < NODE_NAMES_VMS_MAX;
 }
 
+static bool has_page(const struct node_pool *pool)
+{
+    struct node_device device;
+    for (uint32_t cursor = 0; node_device_next(pool, &cursor, &device);) {
+        if (node_device_sees_page(pool, &device))
+            return true;
+    }
+    return false;
+}
+
+/* Takes `text` over. NULL: out of memory. */
+static char *with_page(const struct node_pool *pool, char *text, size_t *size)
+{
+    char address[OS_ENDPOINT_TEXT], *longer = NULL;
+    uint8_t bytes[16];
+    if (text == NULL || !has_page(pool) || strstr(text, " " NODE_PAGE_NAME ".ppn\n") != NULL)
+        return text;
+    node_page_address(pool, bytes);
+    os_address_text(bytes, address);
+    int length = asprintf(&longer, "%s%s " NODE_PAGE_NAME ".ppn\n", text, address);
+    free(text);
+    *size = (size_t)length;
+    return length >= 0 ? longer : NULL;
+}
+
 /* NULL: out of memory. */
 static char *describe_pool(const struct node_names *names, size_t *size)
 {
@@ -101,7 +126,7 @@ static char *describe_pool(const struct node_names *names, size_t *size)
     char *text = node_names_text(machines, machines != NULL ? count : 0, all.vms, all.count, size);
     free(machines);
     free(all.vms);
-    return text;
+    return with_page(pool, text, size);
 }
 
 static void write_file(void *context)

@@ -34,6 +34,7 @@
 
 #include "base/error.h"
 #include "base/id.h"
+#include "base/name.h"
 
 struct node_pool;
 struct node_task;
@@ -171,6 +172,16 @@ enum ppn_error node_tasks_check_free(const struct node_tasks *tasks,
 /* OK also if it is being cancelled, or was. CONFLICT: it is finished, or past its point of no
  * return. VERSION: only a newer ppn-node can run it. */
 enum ppn_error node_task_cancel(struct node_task *task, struct ppn_failure *failure) PPN_CHECK;
+
+/* What the history knows of a task. It stores this itself, and sets it again at a start. */
+struct node_task_origin {
+    uint64_t entry;             /* its number there; 0: none yet */
+    int64_t unix_ms;            /* of that entry */
+    char via[8];                /* as in api/api_actor.h; "": no person is known */
+    char who[PPN_NAME_MAX + 1]; /* likewise */
+};
+const struct node_task_origin *node_task_origin(const struct node_task *task);
+void node_task_set_origin(struct node_task *task, const struct node_task_origin *origin);
 
 /* The task as the API shows it, without the kind's state. NULL: out of memory. */
 json_t *node_task_json(const struct node_task *task);

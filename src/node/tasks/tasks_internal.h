@@ -36,6 +36,7 @@ struct node_task {
     struct node_task *next;
     const struct task_kind *kind; /* NULL: this daemon does not run it */
     void *work;
+    struct node_task_origin origin;
     struct task_record record; /* as on the disk; its notes and a cancellation may be ahead */
     bool stored;               /* false until the first write is done */
     struct task_change change;

@@ -71,6 +71,17 @@ void *node_task_work(const struct node_task *task)
     return task->work;
 }
 
+const struct node_task_origin *node_task_origin(const struct node_task *task)
+{
+    return &task->origin;
+}
+
+void node_task_set_origin(struct node_task *task, const struct node_task_origin *origin)
+{
+    task->origin = *origin;
+    task->revision++;
+}
+
 struct node_task *node_tasks_next(const struct node_tasks *tasks, const struct node_task *task)
 {
     struct node_task *next = task != NULL ? task->next : tasks->first;
@@ -168,6 +179,8 @@ json_t *node_task_json(const struct node_task *task)
     bool made = put(json, "node", json_string(pool->name)) &&
                 put(json, "node_id", json_string(node_id)) &&
                 put(json, "asked_by", json_string(asker)) &&
+                put(json, "who", json_string(task->origin.who)) &&
+                put(json, "via", json_string(task->origin.via[0] ? task->origin.via : "pool")) &&
                 put(json, "finished", json_boolean(node_task_finished(task))) &&
                 put(json, "cancellable", json_boolean(is_cancellable(task)));
     if (made && (task->done_bytes > 0 || task->total_bytes > 0))

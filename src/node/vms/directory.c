@@ -19,28 +19,6 @@ enum {
     CHECK_PAUSE_MS = 10
 };
 
-/* The VM list of one member. It is kept in memory because every `ppn ps` reads it. */
-struct list {
-    struct node_directory *directory;
-    struct list *next;
-    struct ppn_node_id id;
-    uint64_t digest;
-    uint64_t wanted;                /* the digest that the member announced last */
-    uint64_t asked;                 /* the digest that the open exchange asks for */
-    bool newer;                     /* it has a format that this program does not know */
-    bool answered;                  /* see node_directory_confirm */
-    char doubted[PPN_NAME_MAX + 1]; /* see node_directory_doubted */
-    bool unassigned; /* the doubted VM has no assignment; false: another node lists it */
-    uint32_t count;
-    struct ppn_vm_info *infos;
-    uint32_t publication_count;
-    struct ppn_publication *publications;
-    struct node_exchange exchange; /* the list was asked for */
-    struct node_directory_wait *waiting;
-    struct ppn_instant quiet; /* the earliest time for the next request */
-    struct os_timer later;
-};
-
 static struct list *find_list(const struct node_directory *directory, const struct ppn_node_id *id)
 {
     for (struct list *list = directory->lists; list != NULL; list = list->next) {
@@ -60,17 +38,6 @@ static const struct ppn_vm_info *find_info(const struct ppn_vm_info *infos, uint
     return NULL;
 }
 
-/* A VM of this list, with addresses of its member's blocks alone. The log may give these blocks to
- * another member after the list came. */
-static struct node_vm heard(const struct list *list, const struct ppn_vm_info *info)
-{
-    struct node_vm vm = {*info, list->id};
-    struct node_member member = {0};
-    (void)node_member_by_id(list->directory->pool, &list->id, &member);
-    node_vm_own_addresses(list->directory->pool, &member, &vm.info);
-    return node_directory_described(list->directory, &vm);
-}
-
 /* Replaces a member's list and reports the changes. infos is taken over; NULL: the member is gone,
  * and the state of its disks is unknown. */
 static void replace(struct list *list, uint64_t digest, struct ppn_vm_info *infos, uint32_t count)
@@ -83,12 +50,12 @@ static void replace(struct list *list, uint64_t digest, struct ppn_vm_info *info
     list->digest = digest;
     for (uint32_t i = 0; i < count; i++) {
         const struct ppn_vm_info *old = find_info(before, before_count, &infos[i].id);
-        struct node_vm vm = heard(list, &infos[i]);
+        struct node_vm vm = node_directory_heard(list, &infos[i]);
         if (old == NULL || memcmp(old, &infos[i], sizeof(*old)) != 0)
             hooks->vm_changed(hooks->context, &vm, false);
     }
     for (uint32_t i = 0; i < before_count; i++) {
-        struct node_vm vm = heard(list, &before[i]);
+        struct node_vm vm = node_directory_heard(list, &before[i]);
         if (find_info(infos, count, &before[i].id) != NULL)
             continue;
         if (vm.info.status.state != PPN_VM_TRASHED)
@@ -242,51 +209,6 @@ static bool take_list(struct list *list, struct ppn_slice bytes)
     node_directory_judge_again(list->directory);
     node_tell_alarms(list->directory->pool);
     return true;
-}
-
-/* Whether the VM was handed over to a member that is off and has not listed it. *vm: as there. */
-static bool never_arrived(const struct node_directory *directory, const struct node_vm *left,
-                          struct node_vm *vm)
-{
-    const struct node_pool *pool = directory->pool;
-    const struct ppn_ownership_record *record = node_owner_of(pool, &left->info.id);
-    struct node_member target;
-    if (record == NULL || record->kind != PPN_OWNERSHIP_MOVE || record->ended_unix_ms != 0 ||
-        record->epoch != ppn_vm_epoch(&left->info.ownership) + 1 ||
-        !node_member_now(pool, &record->node, &target) ||
-        ppn_node_id_equal(&target.id, &pool->identity.id) || node_member_alive(pool, &target.id) ||
-        node_directory_listed(directory, &target.id, &left->info.id, &vm->info))
-        return false;
-    *vm = (struct node_vm){left->info, target.id};
-    vm->info.ownership = ownership_of_record(record);
-    memset(&vm->info.status.task, 0, sizeof(vm->info.status.task));
-    (void)ppn_text_copy(vm->info.status.reason, sizeof(vm->info.status.reason),
-                        "its new machine went off in the move; see ppn tasks");
-    return !node_vm_disowned(pool, vm);
-}
-
-void node_vm_each(const struct node_directory *directory, node_vm_fn *fn, void *context)
-{
-    struct ppn_vm_info *own = calloc(PPN_VMS_MAX, sizeof(*own));
-    bool go_on = own != NULL;
-    uint32_t count = own != NULL ? node_own_vms_list(directory->own_vms, own) : 0;
-    for (uint32_t i = 0; go_on && i < count; i++) {
-        struct node_vm vm = {own[i], directory->pool->identity.id};
-        go_on = fn(context, &vm);
-    }
-    free(own);
-    for (struct list *list = directory->lists; go_on && list != NULL; list = list->next) {
-        for (uint32_t i = 0; go_on && i < list->count; i++) {
-            struct node_vm vm = heard(list, &list->infos[i]);
-            if (vm.info.status.state == PPN_VM_TRASHED || !node_vm_disowned(directory->pool, &vm))
-                go_on = fn(context, &vm);
-        }
-    }
-    for (uint32_t i = 0; go_on && i < directory->left_count && i < NODE_LEFT_MAX; i++) {
-        struct node_vm vm;
-        if (never_arrived(directory, &directory->left[i], &vm))
-            go_on = fn(context, &vm);
-    }
 }
 
 void node_directory_left(struct node_directory *directory, const struct node_vm *vm)

@@ -60,6 +60,18 @@ enum ppn_error node_vm_trashed(const struct node_directory *directory, const str
 typedef bool node_vm_fn(void *context, const struct node_vm *vm);
 void node_vm_each(const struct node_directory *directory, node_vm_fn *fn, void *context);
 
+/* The same in parts, between which the lists may change: each call takes the VMs of one node. Begin
+ * with a zeroed cursor. False: there was no part left. */
+struct node_vm_cursor {
+    enum { NODE_VMS_OWN, NODE_VMS_OF_MEMBERS, NODE_VMS_DONE } part;
+    struct ppn_node_id last; /* members come by ascending id */
+};
+bool node_vm_each_part(const struct node_directory *directory, struct node_vm_cursor *cursor,
+                       node_vm_fn *fn, void *context);
+/* The VM as it is in its member's list, or NULL. It stays valid until the loop's next turn. */
+const struct ppn_vm_info *node_directory_stored(const struct node_directory *directory,
+                                                const struct node_vm *vm);
+
 /* vm->node lists this VM no more. If it has handed it over, and the target dies before it lists it,
  * the VM is known as one of the target: so it keeps its name, and can be declared lost. */
 void node_directory_left(struct node_directory *directory, const struct node_vm *vm);

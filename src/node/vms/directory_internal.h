@@ -1,12 +1,36 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* For directory.c, which keeps the lists, and directory_find.c, which looks VMs up in them. */
+/* For directory.c, which keeps the lists, and directory_each.c and directory_find.c, which
+ * read them. */
 
+#include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"
 
 enum { NODE_LEFT_MAX = 32 }; /* more moves than one machine has under way when it dies */
+
+/* The VM list of one member. It is kept in memory because every `ppn ps` reads it. */
+struct list {
+    struct node_directory *directory;
+    struct list *next;
+    struct ppn_node_id id;
+    uint64_t digest;
+    uint64_t wanted;                /* the digest that the member announced last */
+    uint64_t asked;                 /* the digest that the open exchange asks for */
+    bool newer;                     /* it has a format that this program does not know */
+    bool answered;                  /* see node_directory_confirm */
+    char doubted[PPN_NAME_MAX + 1]; /* see node_directory_doubted */
+    bool unassigned; /* the doubted VM has no assignment; false: another node lists it */
+    uint32_t count;
+    struct ppn_vm_info *infos;
+    uint32_t publication_count;
+    struct ppn_publication *publications;
+    struct node_exchange exchange; /* the list was asked for */
+    struct node_directory_wait *waiting;
+    struct ppn_instant quiet; /* the earliest time for the next request */
+    struct os_timer later;
+};
 
 struct node_directory {
     const struct node_pool *pool;
@@ -27,4 +51,15 @@ static inline struct node_vm node_directory_described(const struct node_director
     if (directory->describe != NULL)
         directory->describe(directory->describe_context, vm);
     return *vm;
+}
+
+/* A VM of this list, with addresses of its member's blocks alone. The log may give these blocks to
+ * another member after the list came. */
+static inline struct node_vm node_directory_heard(const struct list *list, const struct ppn_vm_info *info)
+{
+    struct node_vm vm = {*info, list->id};
+    struct node_member member = {0};
+    (void)node_member_by_id(list->directory->pool, &list->id, &member);
+    node_vm_own_addresses(list->directory->pool, &member, &vm.info);
+    return node_directory_described(list->directory, &vm);
 }

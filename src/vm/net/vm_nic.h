@@ -14,7 +14,8 @@
  * reach it, too. Guests of a rented machine reach the internet alone. On the internet a guest uses
  * the address of its node.
  *
- * A device whose tunnel ends here reaches the guests on the owner's machines and nothing else.
+ * A device whose tunnel ends here reaches the guests on the owner's machines, the page if it has a
+ * right, and nothing else.
  * Nobody opens a connection to it.
  *
  * Forwarding is switched on only while there is a VM with a network, or such a device. For IPv4
@@ -58,7 +59,9 @@ enum {
                       VM_PUBLISHED_TEXT + VM_GROUP_RULES_TEXT,
     /* The TCP and UDP port of PPN's DNS server. Rules redirect port 53 to it, because another DNS
      * server may use 53 on all addresses. Only root can bind ports below 1024. */
-    VM_NIC_DNS_PORT = 253
+    VM_NIC_DNS_PORT = 253,
+    /* The same for TCP port 80 of the page for devices. */
+    VM_NIC_PAGE_PORT = 254
 };
 
 struct vm_rules {

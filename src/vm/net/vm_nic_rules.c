@@ -147,6 +147,42 @@ static void add_devices(struct text *text, const struct vm_pool *pool, bool ipv4
     end_set(text, any);
 }
 
+static bool has_page(const struct vm_pool *pool)
+{
+    return pool && pool->mesh[0] && memchr(pool->sees_page, true, pool->device_count) != NULL;
+}
+
+/* Leads port 80 of the range's first address to ppn-web, for the devices that have a right. Only
+ * their own tunnels bring these source addresses to the mesh interface. */
+static void add_page(struct text *text, const struct vm_pool *pool)
+{
+    char address[OS_ENDPOINT_TEXT], own[OS_ENDPOINT_TEXT];
+    uint8_t first[16];
+    bool any = false;
+    if (!has_page(pool))
+        return;
+    add(text, "  set page4 {\n    type ipv4_addr\n");
+    for (uint32_t i = 0; i < pool->device_count; i++) {
+        os_address_text(pool->devices[i].ipv4, address);
+        if (pool->sees_page[i])
+            add_element(text, &any, address);
+    }
+    end_set(text, any);
+    memcpy(first, pool->range4, sizeof(first));
+    first[15] = 1;
+    os_address_text(first, address);
+    memcpy(first, pool->own.ipv4, sizeof(first));
+    first[15] = 1;
+    os_address_text(first, own);
+    add(text,
+        "  chain page {\n    type nat hook prerouting priority dstnat - 5; policy accept;\n"
+        "    iifname \"%s\" ip saddr @page4 ip daddr %s tcp dport 80 dnat ip to %s:%d\n  }\n"
+        "  chain page_only {\n    type filter hook input priority filter - 6; policy accept;\n"
+        "    iifname \"%s\" ip saddr @page4 accept\n"
+        "    ip daddr %s tcp dport %d drop\n  }\n",
+        pool->mesh, address, own, VM_NIC_PAGE_PORT, pool->mesh, own, VM_NIC_PAGE_PORT);
+}
+
 /* The other machines matter only to guests and devices here. Without those the text stays the same
  * when members come and go, and no nft has to run. */
 static bool machines_matter(const struct vm_rules *rules)
@@ -223,6 +259,9 @@ static void add_guards(struct text *text, const struct vm_pool *pool)
                 "    iifname \"%s\" ip saddr @devices4 ct status dnat meta l4proto { tcp, udp } th "
                 "dport %d accept\n",
                 pool->mesh, VM_NIC_DNS_PORT);
+        if (has_page(pool))
+            add(text, "    iifname \"%s\" ip saddr @page4 ct status dnat tcp dport %d accept\n",
+                pool->mesh, VM_NIC_PAGE_PORT);
         add(text,
             "    iifname \"%s\" ip saddr %s/%u ip saddr & 0.0.0.255 != 0.0.0.1 jump guest\n"
             "    iifname \"%s\" ip6 saddr %s/48 jump guest\n",
@@ -421,6 +460,7 @@ size_t vm_nic_rules(const struct vm_rules *rules, char *buffer, size_t capacity)
     add(&text, "table inet " VM_NIC_TABLE " {\n}\ndelete table inet " VM_NIC_TABLE
                "\ntable inet " VM_NIC_TABLE " {\n");
     add_sets(&text, rules);
+    add_page(&text, rules->pool);
     add_guards(&text, rules->pool);
     add_dns(&text, rules->pool);
     add_nat(&text, rules->pool);

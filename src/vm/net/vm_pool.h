@@ -51,4 +51,5 @@ struct vm_pool {
     uint32_t device_count;
     struct vm_block devices[VM_DEVICES_MAX];
     bool carries_devices; /* the tunnel of a device ends here */
+    bool sees_page[VM_DEVICES_MAX]; /* by index: it ends here, and has a right */
 };

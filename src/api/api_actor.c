@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: ISC
+#include "api/api_actor.h"
+
+#include <pwd.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "os/os_file.h"
+
+enum { PASSWD_LINE_MAX = 4096, USERS_MAX = 10000 };
+
+static bool is_who(const char *who)
+{
+    size_t size =
+        strspn(who, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@$");
+    return size > 0 && size <= API_ACTOR_WHO_MAX && who[size] == '\0';
+}
+
+bool api_actor_read(const char *via, const char *who, struct api_actor *actor)
+{
+    *actor = (struct api_actor){.via = ""};
+    if (via == NULL || who == NULL || !is_who(who) ||
+        (strcmp(via, "cli") != 0 && strcmp(via, "web") != 0 && strcmp(via, "device") != 0))
+        return false;
+    return ppn_text_copy(actor->via, sizeof(actor->via), via) &&
+           ppn_text_copy(actor->who, sizeof(actor->who), who);
+}
+
+/* Only root's login is believed: a user without one may choose it. */
+static uid_t person(const struct ucred *peer)
+{
+    char path[64], text[16], *end;
+    (void)snprintf(path, sizeof(path), "/proc/%d/loginuid", (int)peer->pid);
+    if (peer->uid != 0 || os_file_read_text(path, text, sizeof(text)) != PPN_OK)
+        return peer->uid;
+    unsigned long login = strtoul(text, &end, 10);
+    return end != text && login < UINT32_MAX ? (uid_t)login : peer->uid;
+}
+
+/* Reads the file itself, because getpwuid() may wait for a server. Other users get their number. */
+static void name_user(uid_t uid, char who[static API_ACTOR_WHO_MAX + 1])
+{
+    char line[PASSWD_LINE_MAX];
+    struct passwd user, *found;
+    (void)snprintf(who, API_ACTOR_WHO_MAX + 1, "%u", (unsigned)uid);
+    FILE *file = fopen("/etc/passwd", "re");
+    if (file == NULL)
+        return;
+    for (int i = 0; i < USERS_MAX && fgetpwent_r(file, &user, line, sizeof(line), &found) == 0;
+         i++) {
+        if (user.pw_uid == uid && is_who(user.pw_name)) {
+            (void)ppn_text_copy(who, API_ACTOR_WHO_MAX + 1, user.pw_name);
+            break;
+        }
+    }
+    (void)fclose(file);
+}
+
+struct api_actor api_actor_of_socket(int fd, const char *header, bool for_devices)
+{
+    static const char device[] = "device:", web[] = "web:";
+    struct api_actor actor = {.via = ""};
+    struct ucred peer;
+    socklen_t size = sizeof(peer);
+    if (header == NULL)
+        header = "";
+    if (for_devices) {
+        bool named = strncmp(header, device, strlen(device)) == 0 &&
+                     api_actor_read("device", header + strlen(device), &actor);
+        return named ? actor : (struct api_actor){"device", "ppn-web"};
+    }
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
+        return actor;
+    (void)ppn_text_copy(actor.via, sizeof(actor.via),
+                        strncmp(header, web, strlen(web)) == 0 ? "web" : "cli");
+    name_user(person(&peer), actor.who);
+    return actor;
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+#include <time.h>
+
+#include "cli/common/cli_print.h"
+
+enum { OPTION_LIMIT = CLI_LONG, LIMIT_USUAL = 30, LIMIT_MAX = 500, TARGET_MAX = 192 };
+
+static enum cli_colour colour_of(const char *result)
+{
+    if (strcmp(result, "done") == 0)
+        return CLI_GREEN;
+    return strcmp(result, "failed") == 0 ? CLI_RED : CLI_YELLOW;
+}
+
+static void add_row(struct cli_table *table, const json_t *entry)
+{
+    const char *via = cli_text(entry, "via"), *who = cli_text(entry, "who");
+    const json_t *error = json_object_get(entry, "error");
+    const char *message = cli_text(error, "message");
+    time_t seconds = (time_t)(cli_number(entry, "time_unix_ms", 0) / 1000);
+    char when[CLI_TEXT_MAX] = "";
+    struct tm parts;
+    if (localtime_r(&seconds, &parts) != NULL)
+        (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &parts);
+    cli_cell(table, CLI_DIM, "%s", when);
+    if (strcmp(via, "pool") == 0)
+        cli_cell(table, CLI_DIM, "PPN");
+    else if (strcmp(via, "cli") == 0)
+        cli_cell(table, CLI_PLAIN, "%s", who);
+    else
+        cli_cell(table, CLI_PLAIN, "%s (%s)", who, via);
+    cli_cell(table, CLI_PLAIN, "%s", cli_text(entry, "node"));
+    cli_cell(table, CLI_PLAIN, "%s", cli_text(entry, "action"));
+    cli_cell(table, CLI_BOLD, "%s", cli_text(entry, "subject"));
+    cli_cell(table, colour_of(cli_text(entry, "result")), "%s", cli_text(entry, "result"));
+    cli_cell(table, CLI_DIM, "%s", message[0] != '\0' ? message : cli_text(error, "code"));
+}
+
+static void print_history(const struct cli *cli, const json_t *answer)
+{
+    static const char *const heads[] = {"TIME", "WHO", "ON", "ACTION", "OF", "RESULT", "NOTE"};
+    const json_t *entries = json_object_get(answer, "history");
+    const json_t *silent = json_object_get(answer, "silent");
+    struct cli_table table;
+    cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = json_array_size(entries); i-- > 0;)
+        add_row(&table, json_array_get(entries, i));
+    if (json_array_size(entries) == 0)
+        (void)fputs("Nothing in the history.\n", stderr);
+    else
+        cli_table_print(cli, &table, stdout);
+    (void)fflush(stdout);
+    for (size_t i = 0; i < json_array_size(silent); i++) {
+        const char *name = json_string_value(json_array_get(silent, i));
+        (void)fprintf(stderr, "%s does not answer, so its history is missing.\n",
+                      name != NULL ? name : "A node");
+    }
+}
+
+static int run_history(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"limit", required_argument, NULL, OPTION_LIMIT},
+                                            CLI_COMMON_OPTIONS};
+    char target[TARGET_MAX];
+    uint32_t limit = LIMIT_USUAL;
+    int letter, code = CLI_OK;
+    while ((letter = cli_getopt(cli, argc, argv, "h", options)) != -1) {
+        if (letter == OPTION_LIMIT && !cli_parse_count(optarg, 1, LIMIT_MAX, &limit))
+            return cli_usage(cli, "--limit takes a number from 1 to %d", LIMIT_MAX);
+    }
+    if (!cli_arguments(cli, argc, 0, 1))
+        return cli->exit;
+    const char *name = optind < argc ? argv[optind] : "";
+    if (strlen(name) > PPN_NAME_MAX || name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-._")])
+        return cli_usage(cli, "name a VM, machine, image or device, or nothing");
+    (void)snprintf(target, sizeof(target), "/v1/history?limit=%u%s%s", limit,
+                   name[0] != '\0' ? "&subject=" : "", name);
+    json_t *answer = cli_call(cli, API_GET, target, NULL, NULL, &code);
+    if (answer != NULL && cli->json)
+        cli_print_json(json_incref(answer));
+    else if (answer != NULL)
+        print_history(cli, answer);
+    json_decref(answer);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_history = {
+    .name = "history",
+    .synopsis = "[NAME] [--limit N]",
+    .summary = "Shows who did what in the pool, and how it ended",
+    .options = "  NAME             only what was done to this VM, machine, image or device\n"
+               "  --limit N        the latest N entries (default 30, at most 500)\n",
+    .run = run_history,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn history\nppn history web --limit 100\n",
+    .complete = "/v1/vms"};

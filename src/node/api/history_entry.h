@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* One line of the history: who did what, and how it ended. The same JSON is stored, sent to members
+ * and shown to people. Pure. */
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "api/api_actor.h"
+#include "base/error.h"
+#include "base/id.h"
+
+enum { HISTORY_ACTION_MAX = 31, HISTORY_MESSAGE_MAX = 255 };
+
+enum history_result {
+    HISTORY_RUNNING,
+    HISTORY_DONE,
+    HISTORY_FAILED,
+    HISTORY_CANCELLED,
+    HISTORY_UNKNOWN /* the asker left, or the daemon ended, before the answer */
+};
+
+struct history_entry {
+    uint64_t number; /* on the node that keeps it, from 1; 0: not written yet */
+    int64_t unix_ms;
+    struct api_actor actor;      /* no `via`: PPN by itself */
+    char node[PPN_NAME_MAX + 1]; /* where it was asked */
+    char action[HISTORY_ACTION_MAX + 1], subject[PPN_NAME_MAX + 1];
+    enum history_result result;
+    char code[HISTORY_ACTION_MAX + 1], message[HISTORY_MESSAGE_MAX + 1]; /* of its error, or "" */
+    char task[PPN_UUID_TEXT];                                            /* or "" */
+};
+
+/* Copies what fits. All but printable ASCII becomes '?'. NULL counts as "". */
+void history_text(char *to, size_t capacity, const char *from);
+
+/* The node that keeps the entry gives it its id and "on". NULL: out of memory. */
+json_t *history_entry_json(const struct history_entry *entry, const struct ppn_node_id *keeper,
+                           const char *keeper_name);
+/* False: it is no entry. Texts are cleaned, and a result of a newer version is UNKNOWN. */
+bool history_entry_read(const json_t *json, struct history_entry *entry);

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Runs ppn-web for the devices that have a right and whose tunnel ends here, and only while there
+ * is one. It runs as a user of its own, and gets three things:
+ *
+ * - a listening socket that is bound to the mesh interface. There WireGuard has proven the source
+ *   address, and the rules of vm/net/vm_nic.h lead a device's port 80 to it;
+ * - the table of those devices, again at each change;
+ * - a socket of the API on which nobody can change who is a member, or get a login.
+ *
+ * This process accepts no TCP connection for it. If it cannot run, an alarm says why, and it is
+ * tried again. */
+
+struct node_flows;
+struct node_page;
+
+/* After flows->backend is set. NULL: out of memory. */
+struct node_page *node_page_open(const struct node_flows *flows);
+/* NULL is allowed here and below. */
+void node_page_close(struct node_page *page);
+
+/* The log changed. */
+void node_page_devices(struct node_page *page);
+/* The mesh interface is new, or is gone. */
+void node_page_mesh(struct node_page *page);
+
+/* Why devices get no page. NULL: no problem. */
+const char *node_page_problem(const struct node_page *page);

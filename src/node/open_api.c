@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: ISC
+#include "node/api/action_table.h"
+#include "node/api/events.h"
+#include "node/api/history.h"
+#include "node/api/history_requests.h"
+#include "node/api/page.h"
+#include "node/api/pulse.h"
+#include "node/api/remote.h"
+#include "node/api/serve.h"
+#include "node/node.h"
+
+enum ppn_error node_open_api(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    flows->events = node_events_open(flows);
+    flows->remote = node_remote_open(flows);
+    if (flows->events == NULL || flows->remote == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    flows->history = node_history_open(flows);
+    flows->requests = node_requests_open(flows);
+    flows->pulse = node_pulse_open(flows);
+    if (flows->history == NULL || flows->requests == NULL || flows->pulse == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    enum ppn_error error = node_serve_open(flows, &node_actions, &node->serve, failure);
+    if (error != PPN_OK)
+        return error;
+    flows->page = node_page_open(flows);
+    return flows->page != NULL ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+void node_close_api(struct node *node)
+{
+    struct node_flows *flows = &node->flows;
+    node_requests_close(flows->requests);
+    flows->requests = NULL;
+    node_page_close(flows->page);
+    flows->page = NULL;
+    node_serve_close(node->serve);
+    node_remote_close(flows->remote);
+    node_pulse_close(flows->pulse);
+    flows->pulse = NULL;
+    node_history_close(flows->history);
+    flows->history = NULL;
+}
