@@ -1671,11 +1671,130 @@ paths:
             application/json:
               schema: { type: object, required: [schema, size_bytes], properties: { schema: { type: integer, enum: [1] }, size_bytes: { type: integer } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/tasks/{task}/asker:
+    parameters:
+      - { name: task, in: path, required: true, schema: { $ref: '#/components/schemas/TaskId' } }
+    post:
+      operationId: taskAsker
+      x-from: members
+      summary: Between nodes. The member that asked for a task names the person, once
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [via, who], properties: { via: { type: string, enum: [cli, web, device] }, who: { type: string } } }
+      responses:
+        "200":
+          description: It is noted
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/history:
+    get:
+      operationId: history
+      x-from: members
+      summary: Who did what, newest first; each node keeps its last 4,096 entries
+      description: 'The person is the user of the socket. The header "PPN-Actor: web:..." only sets `via` to web.'
+      parameters:
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 500, default: 100 } }
+        - { name: before, in: query, schema: { type: integer }, description: only entries before this time_unix_ms }
+        - { name: subject, in: query, schema: { type: string }, description: "the name of a VM, machine, image or device" }
+      responses:
+        "200":
+          description: The entries, and the names of the nodes that did not answer
+          content:
+            application/json:
+              schema: { type: object, required: [schema, history, silent], properties: { schema: { type: integer, enum: [1] }, history: { type: array, items: { $ref: '#/components/schemas/HistoryEntry' } }, silent: { type: array, items: { type: string } } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/devices:
+    get:
+      operationId: devices
+      x-from: local
+      summary: Phones and laptops without PPN, and what they may do on the page
+      responses:
+        "200":
+          description: Those that are not removed
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, page, devices]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  page: { type: string, description: "http://pool.ppn, or an address if a VM or machine is called pool" }
+                  devices:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, id, node, ipv4, ipv6, live, may]
+                      properties:
+                        name: { type: string }
+                        id: { type: string }
+                        node: { type: string, description: "where its tunnel ends; empty: that is no member any more" }
+                        ipv4: { type: string }
+                        ipv6: { type: string }
+                        live: { type: boolean, description: its entry in the log is in force }
+                        may: { type: string, enum: [nothing, look, operate] }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/paths:
+    get:
+      operationId: paths
+      x-from: members
+      summary: How each machine reaches each other one, as it says itself
+      responses:
+        "200":
+          description: One row for each machine
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, nodes]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  nodes:
+                    type: array
+                    items:
+                      type: object
+                      required: [node, paths]
+                      properties:
+                        node: { type: string }
+                        silent: { type: boolean, description: "it is down or too old, or this machine has not the right operate" }
+                        paths:
+                          type: array
+                          items:
+                            type: object
+                            required: [to, path]
+                            properties:
+                              to: { type: string }
+                              path: { type: string, enum: [lan, public, punched, relayed, tcp, relayed-tcp, direct, plain, none] }
+                              relay: { type: string }
+                              round_trip_us: { type: integer }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/events/own:
+    get:
+      operationId: ownEvents
+      x-from: members
+      summary: Between nodes. The task-updated, history and paths-changed of this node alone, and heartbeats
+      responses:
+        "200":
+          description: One event a line
+          content:
+            application/x-ndjson:
+              schema: { $ref: '#/components/schemas/Event' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/events:
     get:
       operationId: events
       x-from: local
       summary: 'The present state, {"type":"synced"}, then changes'
+      description: A large state is sent as fast as it is read, so changes may come before "synced". Apply all lines in their order.
+      parameters:
+        - name: all
+          in: query
+          schema: { type: boolean }
+          description: |
+            Also: heartbeat (every 5 s), status and what-if (before "synced", and after changes), node-removed, paths-changed,
+            history, and task-updated of all nodes, with progress. A reader that is 384 KiB behind gets "overrun".
       responses:
         "200":
           description: One event a line
@@ -1884,7 +2003,7 @@ components:
       type: object
       required: [code, text, fix]
       properties:
-        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, proof-failed, clock-off] }
+        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, proof-failed, clock-off] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
     Node:
@@ -2037,6 +2156,8 @@ components:
         node_id: { type: string }
         asked_by: { type: string }
         asked_by_id: { type: string }
+        who: { type: string, description: as in HistoryEntry }
+        via: { type: string, enum: [cli, web, device, pool] }
         created_unix_ms: { type: integer }
         updated_unix_ms: { type: integer }
         state: { type: string, enum: [running, cancelling, done, failed, cancelled] }
@@ -2135,11 +2256,26 @@ components:
         asked: { type: integer }
         answered: { type: integer }
         mtu: { type: integer }
+    HistoryEntry:
+      type: object
+      required: [id, time_unix_ms, who, via, node, action, subject, result]
+      properties:
+        id: { type: string, description: it stays when the result changes }
+        time_unix_ms: { type: integer }
+        who: { type: string, description: "a user or a device; empty for PPN itself, and for a node of 0.2.0" }
+        via: { type: string, enum: [cli, web, device, pool], description: "cli: any program on the socket; pool: PPN by itself" }
+        node: { type: string, description: where it was asked }
+        "on": { type: string, description: "the node that keeps the entry, if that is another one" }
+        action: { type: string, example: add image }
+        subject: { type: string }
+        result: { type: string, enum: [running, done, failed, cancelled, unknown] }
+        error: { type: object, required: [code], properties: { code: { type: string }, message: { type: string, description: left out where it might quote a secret } } }
+        task: { $ref: '#/components/schemas/TaskId' }
     Event:
       type: object
       required: [type, time_monotonic_ns, time_unix_ms]
       properties:
-        type: { type: string, enum: [node-alive, node-suspect, node-dead, node-left, node-updated, join-requested, join-ended, log-entry, vm-updated, vm-removed, alarm, task-updated, synced, overrun] }
+        type: { type: string, enum: [node-alive, node-suspect, node-dead, node-left, node-updated, join-requested, join-ended, log-entry, vm-updated, vm-removed, alarm, task-updated, synced, overrun, heartbeat, status, what-if, node-removed, paths-changed, history] }
         time_monotonic_ns: { type: integer }
         time_unix_ms: { type: integer }
         node: { type: string, description: name }
@@ -2148,5 +2284,7 @@ components:
         vm: { $ref: '#/components/schemas/Vm' }
         join: { $ref: '#/components/schemas/Join' }
         alarm: { $ref: '#/components/schemas/Alarm' }
-        entry: { $ref: '#/components/schemas/Entry' }
+        entry: { oneOf: [{ $ref: '#/components/schemas/Entry' }, { $ref: '#/components/schemas/HistoryEntry' }] }
+        status: { $ref: '#/components/schemas/Status' }
+        what_if: { type: object, description: as GET /v1/what-if }
         task: { $ref: '#/components/schemas/Task' }

@@ -46,7 +46,9 @@ void admission_devices_all(struct admission *log)
 
 const char *admission_may_name(enum admission_may may)
 {
-    return may == ADMISSION_MAY_OPERATE ? "operate" : may == ADMISSION_MAY_LOOK ? "look" : "nothing";
+    return may == ADMISSION_MAY_OPERATE ? "operate"
+           : may == ADMISSION_MAY_LOOK  ? "look"
+                                        : "nothing";
 }
 
 enum admission_may admission_may_of(uint32_t rights)

@@ -66,8 +66,8 @@ const char *api_request_pattern(const struct api_request *request);
 
 /* How a request ended. */
 struct api_outcome {
-    unsigned status; /* 101: it became a console; 0: the asker left before the end */
-    bool cut;        /* the stream broke off */
+    unsigned status;            /* 101: it became a console; 0: the asker left before the end */
+    bool cut;                   /* the stream broke off */
     struct ppn_slice last_line; /* of the answer; cut at API_OUTCOME_MAX */
 };
 

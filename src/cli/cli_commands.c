@@ -187,8 +187,7 @@ const struct cli_command *const cli_commands[] = {
     COMMAND("unpublish", "VM PORT[/udp] | VM DOMAIN", "Stops publishing a port or a domain", "",
             cmd_unpublish, CLI_GROUP_REACH, "ppn unpublish web 8080\n"),
     COMMAND(
-        "device",
-        "add NAME [--via NODE] [--file FILE] [--endpoint HOST[:PORT]] | rm NAME [--key FILE]...",
+        "device", "add NAME [OPTION]... | may NAME RIGHT | rm NAME [--key FILE]...",
         "Lets a phone or laptop reach VMs with the WireGuard app, or removes it",
         "  add NAME         shows a code for the app to scan\n"
         "  may NAME RIGHT   sets what it may do on http://pool.ppn: look, operate or nothing\n"
@@ -200,7 +199,8 @@ const struct cli_command *const cli_commands[] = {
         "  --endpoint HOST[:PORT]\n"
         "                   where the device finds that machine, for example a name of the "
         "router\n" KEY_OPTION,
-        cmd_device, CLI_GROUP_REACH, "ppn device add phone --may look\nppn device may phone operate\n"),
+        cmd_device, CLI_GROUP_REACH,
+        "ppn device add phone --may look\nppn device may phone operate\n"),
     COMMAND("devices", "", "Lists phones and laptops that reach VMs without PPN", "", cmd_devices,
             CLI_GROUP_REACH, "ppn devices\n"),
 

@@ -18,7 +18,8 @@ struct what_if_vm {
     /* Indices of nodes, or WHAT_IF_NOWHERE. `backup_node` is the only one that reaches its backup. */
     uint32_t node, copy_node, backup_node;
     uint32_t requester_rights;
-    int64_t clock_lead_ms; /* how far the time of its copy is ahead of `now_unix_ms` by a wrong clock */
+    int64_t
+        clock_lead_ms; /* how far the time of its copy is ahead of `now_unix_ms` by a wrong clock */
 };
 
 /* What a machine does for the pool besides running VMs. */

@@ -85,3 +85,9 @@ add_executable(ppn-node-newer ${newer_sources} ${newer_admission} ${PROJECT_SOUR
 target_include_directories(ppn-node-newer BEFORE PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/newer)
 target_link_libraries(ppn-node-newer PRIVATE ppn_node)
 set_target_properties(ppn-node-newer PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+
+# For tools/bench watchers.
+add_executable(ppn-node-crowded EXCLUDE_FROM_ALL crowded.c ${PROJECT_SOURCE_DIR}/src/node/main.c)
+target_link_libraries(ppn-node-crowded PRIVATE ppn_node)
+target_link_options(ppn-node-crowded PRIVATE LINKER:--wrap=vm_host_list,--wrap=node_vm_assigned,--wrap=node_vm_disowned)
+set_target_properties(ppn-node-crowded PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

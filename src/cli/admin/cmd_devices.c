@@ -189,13 +189,12 @@ static void page_text(struct cli *cli, const struct admission *log, char text[st
 {
     struct api_client_call call = {.method = API_GET, .target = "/v1/devices"};
     struct api_client_failure failure;
-    json_t *answer = NULL;
-    char address[16];
+    char address[16], *answer = NULL;
     ipv4_text(admission_guest_range(log).address + 1, address);
     bool taken = api_client_do(cli_api(cli), &call, &answer, &failure) == PPN_OK &&
-                 strstr(cli_text(answer, "page"), address) != NULL;
+                 answer != NULL && strstr(answer, "http://pool.ppn") == NULL;
     (void)snprintf(text, PAGE_MAX, "http://%s", taken ? address : "pool.ppn");
-    json_decref(answer);
+    free(answer);
 }
 
 /* Says what the device may do, and what stands in its way. */
@@ -216,7 +215,8 @@ static void tell_right(struct cli *cli, const struct admission *log,
         return;
     (void)fflush(stdout);
     if ((member->rights & PPN_RIGHT_OPERATE) == 0)
-        (void)fprintf(stderr, "%s has not the right `operate`, so %s sees only that machine's VMs\n",
+        (void)fprintf(stderr,
+                      "%s has not the right `operate`, so %s sees only that machine's VMs\n",
                       member->name, device->name);
     json_t *answer = cli_call(cli, API_GET, "/v1/nodes", NULL, NULL, &code);
     json_array_foreach(json_object_get(answer, "nodes"), index, node)
@@ -228,7 +228,8 @@ static void tell_right(struct cli *cli, const struct admission *log,
             serves |= name != NULL && strcmp(name, ppn_feature_name(PPN_FEATURE_WEB)) == 0;
         }
         if (!serves && strcmp(cli_text(node, "name"), member->name) == 0)
-            (void)fprintf(stderr, "%s runs an older version of PPN, which has no page: upgrade it\n",
+            (void)fprintf(stderr,
+                          "%s runs an older version of PPN, which has no page: upgrade it\n",
                           member->name);
     }
     json_decref(answer);
@@ -253,10 +254,11 @@ static int hand_over(struct cli *cli, const struct asked *asked, const struct pl
         return CLI_FAILED;
     }
     if (cli->json) {
-        cli_print_json(json_pack("{s:i, s:s, s:s, s:s*, s:s, s:s*}", "schema", 1, "name", asked->name, "node",
-                                 place->name, "config", asked->file == NULL ? config : NULL, "may",
-                                 admission_may_name(place->page[0] != '\0' ? asked->may : ADMISSION_MAY_NOTHING),
-                                 "page", place->page[0] != '\0' ? place->page : NULL));
+        cli_print_json(json_pack(
+            "{s:i, s:s, s:s, s:s*, s:s, s:s*}", "schema", 1, "name", asked->name, "node",
+            place->name, "config", asked->file == NULL ? config : NULL, "may",
+            admission_may_name(place->page[0] != '\0' ? asked->may : ADMISSION_MAY_NOTHING), "page",
+            place->page[0] != '\0' ? place->page : NULL));
     } else if (asked->file != NULL) {
         (void)printf("%s connects through %s. Its settings, with its private key, are in %s: bring "
                      "the file there, delete it here, then: wg-quick up ./FILE\n",
@@ -340,7 +342,8 @@ static int add_right(struct cli *cli, const struct asked *asked, struct cli_admi
     if (code == CLI_OK)
         page_text(cli, admin->log, place->page);
     else
-        (void)fprintf(stderr, "%s has no right yet. Once ppn devices lists it: ppn device may %s %s\n",
+        (void)fprintf(stderr,
+                      "%s has no right yet. Once ppn devices lists it: ppn device may %s %s\n",
                       asked->name, asked->name, admission_may_name(asked->may));
     return code;
 }
@@ -418,7 +421,8 @@ static int set_right(struct cli *cli, const struct asked *asked)
     struct cli_admin admin;
     int code = open_device(cli, asked, &admin, &found);
     if (code == CLI_OK && !found.live) {
-        (void)fprintf(stderr, "ppn device: %s is not in force; ppn devices says why\n", asked->name);
+        (void)fprintf(stderr, "ppn device: %s is not in force; ppn devices says why\n",
+                      asked->name);
         code = CLI_REFUSED;
     }
     if (code == CLI_OK)
@@ -544,9 +548,10 @@ static void print_devices(struct cli *cli, const struct admission *log)
             continue;
         show(log, &shown);
         (void)json_array_append_new(
-            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:s, s:s}", "name", shown.state.device.name,
-                            "id", shown.id, "node", shown.node, "ipv4", shown.ipv4, "ipv6",
-                            shown.ipv6, "live", shown.state.live, "state", shown.text, "may", admission_may_name(shown.state.may)));
+            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:s, s:s}", "name",
+                            shown.state.device.name, "id", shown.id, "node", shown.node, "ipv4",
+                            shown.ipv4, "ipv6", shown.ipv6, "live", shown.state.live, "state",
+                            shown.text, "may", admission_may_name(shown.state.may)));
         cli_cell(&table, CLI_BOLD, "%s", shown.state.device.name);
         cli_cell(&table, CLI_PLAIN, "%s", shown.node);
         cli_cell(&table, CLI_PLAIN, "%s", shown.ipv4);

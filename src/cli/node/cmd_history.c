@@ -72,7 +72,8 @@ static int run_history(struct cli *cli, int argc, char **argv)
     if (!cli_arguments(cli, argc, 0, 1))
         return cli->exit;
     const char *name = optind < argc ? argv[optind] : "";
-    if (strlen(name) > PPN_NAME_MAX || name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-._")])
+    if (strlen(name) > PPN_NAME_MAX ||
+        name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-._")])
         return cli_usage(cli, "name a VM, machine, image or device, or nothing");
     (void)snprintf(target, sizeof(target), "/v1/history?limit=%u%s%s", limit,
                    name[0] != '\0' ? "&subject=" : "", name);

@@ -75,8 +75,8 @@ static void add_row(struct cli_table *table, const json_t *task)
 
 static int print_table(const struct cli *cli, const json_t *tasks)
 {
-    static const char *const heads[] = {"ID",    "TASK",     "OF",   "NODE",
-                                        "STATE", "PROGRESS", ">AGE", "WHO", "NOTE"};
+    static const char *const heads[] = {"ID",       "TASK", "OF",  "NODE", "STATE",
+                                        "PROGRESS", ">AGE", "WHO", "NOTE"};
     struct cli_table table;
     size_t count = json_array_size(tasks);
     if (count == 0) {

@@ -128,7 +128,8 @@ static enum ppn_error read_filter(const struct node_call *call, struct reading *
     int64_t limit = LIMIT_USUAL;
     filter->before_unix_ms = INT64_MAX;
     if (!read_number(call->request, "limit", LIMIT_MAX, &limit))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "\"limit\" is a number from 1 to %d", LIMIT_MAX);
+        return ppn_fail(failure, PPN_ERROR_INVALID, "\"limit\" is a number from 1 to %d",
+                        LIMIT_MAX);
     if (!read_number(call->request, "before", INT64_MAX, &filter->before_unix_ms))
         return ppn_fail(failure, PPN_ERROR_INVALID, "\"before\" is a time in ms since 1970");
     if (subject != NULL && (subject[strspn(subject, "abcdefghijklmnopqrstuvwxyz0123456789-._")] ||

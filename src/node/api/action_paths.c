@@ -103,7 +103,8 @@ static bool on_answer(void *context, const struct ppn_node_id *member, json_t *a
     }
     api_list_add_json(map->request,
                       json_pack("{ss so* so}", "node", node_member_name(map->pool, member, scratch),
-                                "silent", json_is_array(said) ? NULL : json_true(), "paths", paths));
+                                "silent", json_is_array(said) ? NULL : json_true(), "paths",
+                                paths));
     return true;
 }
 

@@ -15,7 +15,7 @@
 #include "os/os_clock.h"
 
 enum {
-    WATCHERS_MAX = 32,     /* of each: people on this machine, devices, members */
+    WATCHERS_MAX = 32,      /* of each: people on this machine, devices, members */
     BEHIND_MAX = 384 * 1024 /* bytes that a page or a member has not read */
 };
 
@@ -111,10 +111,10 @@ json_t *node_events_make(const struct node_flows *flows, const char *type, const
 {
     char id[PPN_HEX_MAX];
     ppn_hex(flows->pool->identity.id.bytes, PPN_ID_SIZE, id);
-    json_t *event = json_pack("{ss sI sI ss ss}", "type", type, "time_monotonic_ns",
-                              (json_int_t)os_clock_monotonic().ns, "time_unix_ms",
-                              (json_int_t)os_clock_wall().unix_ms, "node", flows->pool->name,
-                              "node_id", id);
+    json_t *event =
+        json_pack("{ss sI sI ss ss}", "type", type, "time_monotonic_ns",
+                  (json_int_t)os_clock_monotonic().ns, "time_unix_ms",
+                  (json_int_t)os_clock_wall().unix_ms, "node", flows->pool->name, "node_id", id);
     if (key == NULL || json_object_set_new(event, key, value) == 0)
         return event;
     json_decref(event);
@@ -126,8 +126,7 @@ void node_events_send(struct node_events *events, json_t *event, const struct pp
     spread(events, event, NOT_PLAIN, asker);
 }
 
-void node_events_greet(struct node_watcher *watcher, json_t *event,
-                       const struct ppn_node_id *asker)
+void node_events_greet(struct node_watcher *watcher, json_t *event, const struct ppn_node_id *asker)
 {
     if (may_see(watcher, asker))
         put(watcher, event);

@@ -84,8 +84,8 @@ void node_history_write(struct node_history *history, struct history_entry *entr
         store_batch_put(&batch, STORE_META, key_of(entry->number, key), ppn_slice(text, size));
     store_commit(history->flows->pool->store, &batch, NULL, NULL);
     json_decref(stored);
-    node_events_send(history->flows->events, node_events_make(history->flows, "history", "entry", json),
-                     asker);
+    node_events_send(history->flows->events,
+                     node_events_make(history->flows, "history", "entry", json), asker);
 }
 
 /* ---- tasks ---- */
@@ -185,8 +185,8 @@ json_t *node_history_list(const struct node_history *history,
                           const struct node_history_filter *filter)
 {
     json_t *list = json_array();
-    for (uint64_t at = history->last; at >= oldest(history) && json_array_size(list) < filter->limit;
-         at--) {
+    for (uint64_t at = history->last;
+         at >= oldest(history) && json_array_size(list) < filter->limit; at--) {
         uint8_t key[KEY_SIZE];
         char text[VALUE_MAX + 1];
         size_t size = 0;

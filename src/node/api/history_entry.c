@@ -53,10 +53,10 @@ bool history_entry_read(const json_t *json, struct history_entry *entry)
     const json_t *error = json_object_get(json, "error");
     const char *dash = strchr(text_of(json, "id"), '-');
     struct ppn_request_id task;
-    *entry = (struct history_entry){
-        .number = dash != NULL ? strtoull(dash + 1, NULL, 10) : 0,
-        .unix_ms = json_integer_value(json_object_get(json, "time_unix_ms")),
-        .result = HISTORY_UNKNOWN};
+    *entry =
+        (struct history_entry){.number = dash != NULL ? strtoull(dash + 1, NULL, 10) : 0,
+                               .unix_ms = json_integer_value(json_object_get(json, "time_unix_ms")),
+                               .result = HISTORY_UNKNOWN};
     if (!api_actor_read(text_of(json, "via"), text_of(json, "who"), &entry->actor) &&
         strcmp(text_of(json, "via"), "pool") != 0)
         entry->actor = (struct api_actor){.via = "cli"};

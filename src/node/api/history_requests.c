@@ -33,6 +33,7 @@ static const struct words words[] = {
     {API_POST, "vms", "run"},
     {API_DELETE, "vms/*", "remove"},
     {API_POST, "vms/*/lost", "give up"},
+    {API_POST, "vms/*/login", "ssh"},
     {API_POST, "vms/*/ports", "publish"},
     {API_DELETE, "vms/*/ports", "unpublish"},
     {API_POST, "vms/*/snapshots", "snapshot"},
@@ -66,7 +67,6 @@ static const struct words words[] = {
     /* Questions, and parts of a command that is noted by another request. */
     {API_POST, "placement", NULL},
     {API_POST, "log/latest", NULL},
-    {API_POST, "vms/*/login", NULL},
     {API_POST, "tasks/*/asker", NULL},
     {API_PUT, "tasks/*/files/*", NULL},
     {API_DELETE, "tasks/*/files", NULL},
@@ -191,7 +191,8 @@ void *node_requests_began(void *context, const struct api_request *request)
     json_t *body =
         bytes.size > 0 ? json_loadb((const char *)bytes.data, bytes.size, 0, NULL) : NULL;
     struct note model = {.asker = asker.local ? flows->pool->identity.id : asker.member,
-                         .entry.actor = asker.local ? asker.actor : (struct api_actor){.via = "cli"},
+                         .entry.actor =
+                             asker.local ? asker.actor : (struct api_actor){.via = "cli"},
                          .pattern = api_request_pattern(request)};
     history_text(model.entry.action, sizeof(model.entry.action), action);
     history_text(model.entry.node, sizeof(model.entry.node),
@@ -354,7 +355,8 @@ static void conclude(struct note *note, const struct api_outcome *outcome)
     const struct ppn_slice line = outcome->last_line;
     json_t *answer = line.size > 0 ? json_loadb((const char *)line.data, line.size, 0, NULL) : NULL;
     const json_t *error = json_object_get(answer, "error");
-    if (outcome->status == HTTP_UPGRADE) {
+    if (outcome->status == HTTP_UPGRADE ||
+        (outcome->status == HTTP_OK && strcmp(note->entry.action, "ssh") == 0)) {
         if (!is_same_visit(note))
             write_note(note, HISTORY_DONE);
     } else if (error != NULL) {

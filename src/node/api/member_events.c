@@ -67,7 +67,8 @@ static void pass_on(const struct source *source, const json_t *said)
     if (type == NULL)
         return;
     if (strcmp(type, "task-updated") == 0 && json_is_string(json_object_get(task, "id")))
-        event = node_events_make(flows, type, "task", json_incref(sign(task, name, &source->member)));
+        event =
+            node_events_make(flows, type, "task", json_incref(sign(task, name, &source->member)));
     else if (strcmp(type, "history") == 0 &&
              history_entry_read(json_object_get(said, "entry"), &entry))
         event = node_events_make(flows, type, "entry",
@@ -138,9 +139,11 @@ static void tick_source(struct source *source)
     } else if (source->rest_ticks > 0) {
         source->rest_ticks--;
     } else if (can_tell(flows->pool, &source->member)) {
-        struct wire_peer_frame first = {
-            .kind = WIRE_PEER_API_REQUEST,
-            .api_request = {.method = WIRE_API_GET, .path = ppn_slice(path, sizeof(path) - 1)}};
+        struct wire_peer_frame first = {.kind = WIRE_PEER_API_REQUEST,
+                                        .api_request = {.method = WIRE_API_GET,
+                                                        .path = ppn_slice(path, sizeof(path) - 1),
+                                                        .query = ppn_slice(path, 0),
+                                                        .body = ppn_slice(path, 0)}};
         source->taken = 0;
         source->exchange =
             (struct node_exchange){.context = source, .on_frame = on_frame, .on_end = on_end};

@@ -54,9 +54,9 @@ static json_t *read_devices(const struct node_flows *flows, uint8_t address[stat
             continue;
         ppn_hex(device.id.bytes, sizeof(device.id.bytes), id);
         os_address_text(device.guests4, ipv4);
-        (void)json_array_append_new(
-            devices, json_pack("{ss ss ss s[s]}", "name", device.name, "id", id, "right",
-                               admission_may_name(device.may), "addresses", ipv4));
+        (void)json_array_append_new(devices, json_pack("{ss ss ss s[s]}", "name", device.name, "id",
+                                                       id, "right", admission_may_name(device.may),
+                                                       "addresses", ipv4));
         memcpy(address, device.guests4, sizeof(device.guests4));
         address[15] = 1;
     }
@@ -66,7 +66,7 @@ static json_t *read_devices(const struct node_flows *flows, uint8_t address[stat
 /* A ppn-web that does not take the new table would serve a device whose right has ended. */
 static void send_table(struct node_page *page)
 {
-    json_t *table = json_pack("{sO}", "devices", page->devices);
+    json_t *table = json_pack("{ss sO}", "node", page->flows->pool->name, "devices", page->devices);
     char *text = json_dumps(table, JSON_COMPACT);
     size_t size = text != NULL ? strlen(text) : 0;
     json_decref(table);
@@ -188,6 +188,7 @@ static void restrict_backend(struct api_backend *backend)
     backend->node_revoke = NULL;
     backend->node_rights = NULL;
     backend->invite = NULL;
+    backend->log_latest = NULL;
     backend->log_submit = NULL;
     backend->rekey = NULL;
     backend->leave = NULL;

@@ -64,7 +64,7 @@ static void look(void *context)
         node_events_send(flows->events,
                          node_events_make(flows, "status", "status", json_incref(status)), NULL);
     json_decref(status);
-    if (has_changed(&pulse->what_if, node_what_if_json(flows)))
+    if (has_changed(&pulse->what_if, node_what_if_pool(flows)))
         node_events_send(flows->events,
                          node_events_make(flows, "what-if", "what_if", json_incref(pulse->what_if)),
                          NULL);
@@ -160,7 +160,7 @@ static void on_greet(void *context, struct node_watcher *watcher, enum node_watc
     if (!os_timer_armed(&pulse->tick))
         pulse->paths = node_paths_digest(flows);
     if (what == NODE_WATCH_ALL) {
-        json_t *what_if = node_what_if_json(flows);
+        json_t *what_if = node_what_if_pool(flows);
         /* The next look tells all watchers, unless this one got what they have. */
         if (!json_equal(pulse->what_if, what_if))
             (void)has_changed(&pulse->what_if, NULL);

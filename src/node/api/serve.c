@@ -114,8 +114,9 @@ static void list_vms(const struct node_flows *flows, struct api_request *request
         return;
     }
     *listing = (struct listing){.flows = flows, .request = request, .trash = trash};
-    api_request_watch(request, &(struct api_watch){
-                                   .context = listing, .writable = list_more, .gone = free_listing});
+    api_request_watch(
+        request,
+        &(struct api_watch){.context = listing, .writable = list_more, .gone = free_listing});
     api_list_begin(request, API_LIST_VMS);
     list_more(listing, request);
 }

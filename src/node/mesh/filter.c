@@ -117,9 +117,9 @@ size_t node_filter_text(const struct node_filter_rules *rules, char *text, size_
     admission_guest_network(rules->address, network);
     os_address_text(network, guests);
     size += (size_t)snprintf(text + size, capacity - size, chains, address, mesh, own4, mesh,
-                             VM_NIC_DNS_PORT, VM_NIC_PAGE_PORT, guests, PPN_PORT_PEER, PPN_PORT_GOSSIP,
-                             PPN_PORT_PROBE_REQUEST, ports, mesh, mesh, mesh, mesh, mesh, mesh,
-                             mesh, mesh);
+                             VM_NIC_DNS_PORT, VM_NIC_PAGE_PORT, guests, PPN_PORT_PEER,
+                             PPN_PORT_GOSSIP, PPN_PORT_PROBE_REQUEST, ports, mesh, mesh, mesh, mesh,
+                             mesh, mesh, mesh, mesh);
     PPN_ASSERT(size < capacity);
     return size;
 }

@@ -55,7 +55,8 @@ static inline struct node_vm node_directory_described(const struct node_director
 
 /* A VM of this list, with addresses of its member's blocks alone. The log may give these blocks to
  * another member after the list came. */
-static inline struct node_vm node_directory_heard(const struct list *list, const struct ppn_vm_info *info)
+static inline struct node_vm node_directory_heard(const struct list *list,
+                                                  const struct ppn_vm_info *info)
 {
     struct node_vm vm = {*info, list->id};
     struct node_member member = {0};

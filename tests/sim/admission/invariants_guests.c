@@ -85,6 +85,32 @@ static void check_device(const struct picture *p, const struct admission *log, u
     }
 }
 
+static bool gives_to(const struct picture *p, uint32_t i, const struct ppn_hash *device)
+{
+    return picture_live(p, i, ADMISSION_RIGHTS) &&
+           memcmp(p->facts[i].entry.as.rights.node.bytes, device->bytes, PPN_HASH_SIZE) == 0;
+}
+
+/* A device may do no more than each latest entry in force gives, and all that a single one does. */
+static void check_device_right(const struct picture *p, const struct admission_device_state *device,
+                               struct invariants *out)
+{
+    uint32_t latest = 0, given = 0;
+    for (uint32_t i = 0; device->live && i < p->count; i++) {
+        bool last = gives_to(p, i, &device->id);
+        for (uint32_t k = 0; last && k < p->count; k++)
+            last = !gives_to(p, k, &device->id) || !picture_has(p->facts[k].ancestors, i);
+        if (!last)
+            continue;
+        latest++;
+        given = p->facts[i].entry.as.rights.rights;
+        if ((device->may & ~given) != 0)
+            invariants_break(out, 15, "a device may do what an admin took from it");
+    }
+    if (latest <= 1 && device->may != admission_may_of(given))
+        invariants_break(out, 15, "a device has not the right that it was given last");
+}
+
 /* The last word of an admin on the rights of the entry's author among those that did not know the
  * entry, if all of them are in force and it knew the others; else -1. */
 static int last_word(const struct picture *p, uint32_t by)
@@ -122,7 +148,10 @@ static void check_vm(const struct picture *p, const struct admission *log, uint3
 void invariants_of_guests(const struct picture *p, const struct admission *log,
                           struct invariants *out)
 {
+    struct admission_device_state device;
     check_blocks(log, out);
+    for (uint32_t i = 0; admission_device_at(log, i, &device); i++)
+        check_device_right(p, &device, out);
     for (uint32_t i = 0; i < p->count; i++) {
         if (picture_live(p, i, ADMISSION_ADMIT))
             check_successor(p, log, i, out);

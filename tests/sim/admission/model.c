@@ -271,3 +271,27 @@ bool model_ingest(struct model *m, const struct admission_entry *entry, const st
     m->count += good;
     return good;
 }
+
+enum admission_may model_device_may(const struct model *m, const struct model_fold *fold,
+                                    uint32_t device)
+{
+    uint64_t words = 0, known = 0;
+    bool look = true, operate = true;
+    for (uint32_t i = 0; i < m->count; i++) {
+        const struct admission_entry *e = &m->entries[i].entry;
+        if (e->kind == ADMISSION_RIGHTS && fold->live[i] &&
+            memcmp(e->as.rights.node.bytes, m->entries[device].id.bytes, PPN_HASH_SIZE) == 0) {
+            words |= 1ull << i;
+            known |= m->entries[i].ancestors;
+        }
+    }
+    for (uint32_t i = 0; i < m->count; i++) {
+        if (((words & ~known) >> i & 1) == 0)
+            continue;
+        look = look && (m->entries[i].entry.as.rights.rights & PPN_RIGHT_HOST) != 0;
+        operate = operate && (m->entries[i].entry.as.rights.rights & PPN_RIGHT_OPERATE) != 0;
+    }
+    if (!fold->live[device] || words == 0 || !look)
+        return ADMISSION_MAY_NOTHING;
+    return operate ? ADMISSION_MAY_OPERATE : ADMISSION_MAY_LOOK;
+}

@@ -56,5 +56,9 @@ bool model_ingest(struct model *model, const struct admission_entry *entry,
                   const struct ppn_hash *id);
 void model_fold(const struct model *model, int64_t now_unix_ms, struct model_fold *fold);
 
+/* What the device of this entry may do on the page. */
+enum admission_may model_device_may(const struct model *model, const struct model_fold *fold,
+                                    uint32_t device);
+
 /* What a seal with these ancestors must say. */
 struct ppn_hash model_seal_members(const struct model *model, uint64_t ancestors);

@@ -108,6 +108,14 @@ mutant(device-key) # no device has the WireGuard key of a node
 without(devices.c "admission_wg_owner(log, log->facts[item->facts - 1].wg_key) != UINT32_MAX" false)
 mutant(device-revoked) # a revoked device is out
 without(devices.c "if (@log->identities[item->subject].revoked@)" false)
+mutant(device-no-right) # a device has no right until an entry gives it one
+without(devices.c "admission_may_of(@said@ ?" true)
+mutant(device-right-valid) # ... an entry that is in force
+without(devices.c "&& @item->why == ADMISSION_VOID_NOT@;" true)
+mutant(device-right-latest) # ... the latest one
+without(devices.c "|| @is_replaced(log, at - 1)@" false)
+mutant(device-right-safe) # ... and of concurrent ones what both give
+without(devices.c "given &= log->facts[item->facts - 1].rights" "given = log->facts[item->facts - 1].rights")
 mutant(rights-latest) # the latest word on a member's rights counts
 without(rights.c "sets_rights(log, identity, at - 1)" false)
 mutant(rights-safe) # ... of concurrent ones what both give

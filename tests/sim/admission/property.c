@@ -87,6 +87,14 @@ static const char *check_records(const struct admission *log, const struct world
             (!admission_vm_find(log, &said->id, &vm) || memcmp(&vm, said, sizeof vm) != 0))
             return "who has a VM";
     }
+    struct admission_device_state device;
+    for (uint32_t at = 0; admission_device_at(log, at, &device); at++) {
+        for (uint32_t i = 0; i < w->model.count; i++) {
+            if (ppn_hash_equal(&w->model.entries[i].id, &device.id) &&
+                device.may != model_device_may(&w->model, fold, i))
+                return "what a device may";
+        }
+    }
     for (uint32_t i = 0; i < w->model.key_count; i++) {
         const struct admission_admin *admin = admission_admin_by_key(log, &w->model.keys[i]);
         if ((admin != NULL && admin->live ? admin->powers : 0) != fold->powers[i])

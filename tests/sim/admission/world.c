@@ -242,6 +242,10 @@ static void fill_rights(struct world *w, struct admission_entry *e)
     e->kind = ADMISSION_RIGHTS;
     e->as.rights.node = admission_key_node(&w->model.keys[pick_key(w, NODES, INVITES - NODES)]);
     e->as.rights.rights = below(w, PPN_RIGHTS_ALL + 1);
+    for (uint32_t i = 0; i < w->model.count; i++) {
+        if (entry_at(w, i)->entry.kind == ADMISSION_DEVICE && chance(w, 60))
+            memcpy(e->as.rights.node.bytes, entry_at(w, i)->id.bytes, PPN_HASH_SIZE);
+    }
 }
 
 /* So few keys and numbers that devices want the same. */

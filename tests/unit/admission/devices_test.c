@@ -148,3 +148,35 @@ Test(devices, none_has_the_wireguard_key_of_a_node)
     cr_expect_not(state(&f, &made.id).live, "the node has it, also if it came later");
     fixture_free(&f);
 }
+
+static struct admission_made right(struct fixture *f, const struct admission_made *device,
+                                   enum admission_may may)
+{
+    struct admission_keypair *by = &f->founder;
+    struct admission_entry entry = {.kind = ADMISSION_RIGHTS, .as.rights.rights = may};
+    memcpy(entry.as.rights.node.bytes, device->id.bytes, sizeof(device->id.bytes));
+    return make_by(f, &by, 1, entry);
+}
+
+Test(devices, its_right_is_the_last_one_given_and_changes_no_member)
+{
+    static const enum admission_may steps[] = {ADMISSION_MAY_LOOK, ADMISSION_MAY_OPERATE,
+                                               ADMISSION_MAY_NOTHING, ADMISSION_MAY_OPERATE};
+    struct fixture f = fixture_new();
+    admit(&f, &f.founder, 10, "home");
+    struct admission_made made = add(&f, &f.founder, 77, ADMISSION_DEVICE_LAST);
+    accept(&f, &made);
+    struct ppn_hash members = admission_members_digest(f.log);
+    cr_expect_eq(state(&f, &made.id).may, ADMISSION_MAY_NOTHING);
+    for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
+        struct admission_made given = right(&f, &made, steps[i]);
+        accept(&f, &given);
+        cr_expect_eq(state(&f, &made.id).may, steps[i]);
+        struct ppn_hash now = admission_members_digest(f.log);
+        cr_expect(ppn_hash_equal(&members, &now), "release 0.2.0 must fold the same");
+    }
+    struct admission_key key = subject(&made);
+    revoke(&f, &f.founder, &key);
+    cr_expect_eq(state(&f, &made.id).may, ADMISSION_MAY_NOTHING);
+    fixture_free(&f);
+}

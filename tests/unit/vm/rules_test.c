@@ -235,3 +235,21 @@ Test(rules, refuse_ipv6_only_to_a_guest_that_lacks_it)
     cr_assert_gt(vm_nic_rules(&rules, text, sizeof(text)), 0);
     cr_expect(has("elements = {\nfd5b::2\n    }\n  }\n  chain refuse_forward"));
 }
+
+Test(rules, of_the_page)
+{
+    struct vm_pool known = pool();
+    const struct vm_rules rules = {.guests = guests, .pool = &known};
+    known.device_count = 2;
+    known.carries_devices = true;
+    known.devices[0] = (struct vm_block){{[10] = 0xff, 0xff, 198, 18, 7, 254}, {0}};
+    known.devices[1] = (struct vm_block){{[10] = 0xff, 0xff, 198, 18, 7, 253}, {0}};
+    cr_assert_gt(vm_nic_rules(&rules, text, sizeof(text)), 0);
+    cr_expect_not(has("page"));
+    known.sees_page[1] = true;
+    cr_assert_gt(vm_nic_rules(&rules, text, sizeof(text)), 0);
+    cr_expect(has("set page4 {\n    type ipv4_addr\n    elements = {\n198.18.7.253\n    }"));
+    cr_expect(has("iifname \"ppn0\" ip saddr @page4 ip daddr 198.18.0.1 tcp dport 80 dnat ip to "
+                  "198.18.7.1:254\n"));
+    cr_expect(has("ip saddr @page4 accept\n    ip daddr 198.18.7.1 tcp dport 254 drop\n"));
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: ISC
+#include "node/api/history_entry.h"
+
+#include <criterion/criterion.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/random.h"
+
+static const struct ppn_node_id keeper = {{0xab, 0xcd, 0xef, 1}};
+
+Test(history, a_member_speaks_only_for_itself)
+{
+    struct history_entry entry;
+    json_t *said = json_pack("{ss si ss ss ss ss ss ss ss}", "id", "11111111-7", "time_unix_ms", 5,
+                             "who", "a\033b", "via", "web", "node", "ant", "on", "cat", "action",
+                             "stop\n", "result", "postponed", "more", "x");
+    cr_assert(history_entry_read(said, &entry));
+    json_t *shown = history_entry_json(&entry, &keeper, "bee");
+    json_t *wanted = json_pack("{ss si ss ss ss ss ss ss ss}", "id", "abcdef01-7", "time_unix_ms",
+                               5, "who", "", "via", "cli", "node", "ant", "on", "bee", "action",
+                               "stop?", "subject", "", "result", "unknown");
+    cr_expect(json_equal(shown, wanted));
+    json_decref(said);
+    json_decref(shown);
+    json_decref(wanted);
+}
+
+Test(history, any_text_makes_an_entry_that_reads_back)
+{
+    struct ppn_random random;
+    ppn_random_init(&random, 1);
+    for (uint64_t i = 1; i <= 500; i++) {
+        char text[2 * HISTORY_MESSAGE_MAX] = "";
+        struct history_entry entry = {.number = i, .unix_ms = 1, .code = "io"}, read;
+        for (uint64_t at = 0, size = 1 + ppn_random_below(&random, sizeof(text) - 1); at < size;
+             at++)
+            text[at] = (char)(1 + ppn_random_below(&random, UINT8_MAX));
+        history_text(entry.action, sizeof(entry.action), text);
+        history_text(entry.message, sizeof(entry.message), text);
+        json_t *json = history_entry_json(&entry, &keeper, "bee");
+        cr_assert(history_entry_read(json, &read));
+        cr_assert(read.number == i && strcmp(read.message, entry.message) == 0);
+        json_decref(json);
+    }
+}
+
+Test(history, a_header_names_nobody_on_the_socket_of_people)
+{
+    int fds[2];
+    cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+    struct api_actor plain = api_actor_of_socket(fds[0], NULL, false);
+    struct api_actor web = api_actor_of_socket(fds[0], "web:somebody-else", false);
+    struct api_actor posing = api_actor_of_socket(fds[0], "device:phone", false);
+    cr_expect(strcmp(plain.via, "cli") == 0 && plain.who[0] != '\0');
+    cr_expect(strcmp(web.via, "web") == 0 && strcmp(web.who, plain.who) == 0);
+    cr_expect(strcmp(posing.via, "cli") == 0 && strcmp(posing.who, plain.who) == 0);
+    cr_expect_str_eq(api_actor_of_socket(fds[0], "device:phone", true).who, "phone");
+    cr_expect_str_eq(api_actor_of_socket(fds[0], "web:root", true).via, "device");
+    (void)close(fds[0]);
+    (void)close(fds[1]);
+}
