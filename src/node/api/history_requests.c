@@ -38,7 +38,6 @@ static const struct words words[] = {
     {API_DELETE, "vms/*/ports", "unpublish"},
     {API_POST, "vms/*/snapshots", "snapshot"},
     {API_POST, "vms/*/snapshots/*/remove", "remove snapshot"},
-    {API_POST, "vms/*/increment", "backup"},
     {API_DELETE, "copies/*", "discard copy"},
     {API_POST, "trash/*/restore", "restore from trash"},
     {API_DELETE, "trash/*", "delete from trash"},
@@ -67,6 +66,8 @@ static const struct words words[] = {
     /* Questions, and parts of a command that is noted by another request. */
     {API_POST, "placement", NULL},
     {API_POST, "log/latest", NULL},
+    {API_POST, "vms/*/increment", NULL},
+    {API_POST, "backup-errands", NULL},
     {API_POST, "tasks/*/asker", NULL},
     {API_PUT, "tasks/*/files/*", NULL},
     {API_DELETE, "tasks/*/files", NULL},
@@ -314,8 +315,7 @@ static void describe_error(struct note *note, const json_t *error)
     static const char *const plain[] = {"vms", "trash", "nodes", "joins", "images", "tasks"};
     struct history_entry *entry = &note->entry;
     history_text(entry->code, sizeof(entry->code), text_of(error, "code"));
-    if (strcmp(entry->code, ppn_error_name(PPN_ERROR_INVALID)) == 0 ||
-        strcmp(entry->action, "backup") == 0)
+    if (strcmp(entry->code, ppn_error_name(PPN_ERROR_INVALID)) == 0)
         return;
     for (size_t i = 0; i < sizeof(plain) / sizeof(*plain); i++) {
         if (starts(note->pattern, plain[i]))
