@@ -37,7 +37,7 @@ export function Places({ places, schedule, onAdd, onPrint, onChange }: Props) {
             <div><strong>{place.location}</strong><span class="hint">{KINDS[place.kind]}</span></div>
             {own && (
               <div class="row">
-                <Button small label={`Printed page of ${place.location}`} onClick={() => onPrint(place)}>Printed page</Button>
+                <Button small label={`Print the password of ${place.location}`} onClick={() => onPrint(place)}>Print the password</Button>
                 <Opens small kind="quiet" icon="trash" label={`Forget ${place.location}`}
                   dialog={(close) => <Forget place={place} scheduled={schedule?.place === place.location} onDone={onChange} onClose={close} />} />
               </div>

@@ -1,6 +1,5 @@
 import { path, request } from "../../api/client";
 import { bytes, dateTime } from "../../lib/format";
-import { go } from "../../lib/route";
 import { useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { Checkbox, ErrorNote, FormDialog, Loading, Note, Select, TaskProgress, TextField, toast } from "../../ui";
@@ -28,7 +27,7 @@ export function Restore({ places, first, vm, onClose }: Props) {
   const key = (places.find(({ location }) => location === first) ?? places[0])?.key ?? "";
   const { form, set, bind } = useForm({ key, vm: vm ?? "", backup: "", name: "", start: true });
   const { vms } = usePool();
-  const { task, run } = useTask();
+  const { task, run, leadTo } = useTask();
   const { data, error } = useLoad(form.key, async (signal) => (await request<{ backups: Backup[] }>("GET", path`/v1/backups?place=${form.key}`, undefined, signal)).backups.reverse());
   const all = (data ?? []).filter((backup) => vm === undefined || backup.vm === vm);
   const newest = all.filter((backup, index) => all.findIndex((other) => other.vm === backup.vm) === index);
@@ -41,7 +40,7 @@ export function Restore({ places, first, vm, onClose }: Props) {
     set("name")(name);
     const { result } = await run("/v1/restores", { backup: backup?.id, place: form.key, name, stopped: !form.start });
     if (typeof result?.old_ports === "string") toast(`The original had published ${result.old_ports}. This VM has not.`);
-    go("vms", name);
+    leadTo("vms", name);
   };
   const title = (one: Backup) => vms.find(({ id }) => id === one.vm)?.name ?? `${one.name} (gone; last backup ${dateTime(one.time_unix_ms)})`;
   return (

@@ -52,7 +52,7 @@ export function ScheduleCard(props: Props) {
   );
   const actions = (
     <>
-      {schedule && <Opens small kind="quiet" label="End the schedule" dialog={end}>End</Opens>}
+      {schedule && <Opens small kind="quiet" dialog={end}>End the schedule</Opens>}
       <Opens small kind={schedule ? "plain" : "primary"} label={schedule && "Change the schedule"} dialog={(close) => <Edit {...props} onClose={close} />}>{schedule ? "Change" : "Make a schedule"}</Opens>
     </>
   );

@@ -39,6 +39,8 @@ export function AddImage({ images, onAdded, onClose }: Props) {
     try {
       if (form.from === "file" && file) await sendFile(file, name, setStep, signal);
       else await command("image-download", { url: form.url.trim(), name, sha256: form.sha256.trim() }, (label, done) => setStep({ label, done, total: done === undefined ? 0 : 100 }), signal);
+    } catch (thrown) {
+      throw signal.aborted ? new ApiError("cancelled", `The transfer of ${source} was ended.`) : thrown;
     } finally {
       setStep(undefined);
     }

@@ -1,6 +1,8 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { followTask, request } from "../../api/client";
 import type { Machine, Task } from "../../api/types";
+import { go } from "../../lib/route";
+import { pool } from "../../store/live";
 import { Once } from "./once";
 
 /** The fields of a form. `bind` gives the properties of a TextField. */
@@ -19,7 +21,24 @@ export function useLifetime(): AbortSignal {
   return controller.signal;
 }
 
-/** Begins a task and follows it. The task outlasts the component; the connection does not, as a browser has only six. */
+/** The end of a task, as the pool's events tell it. */
+function endOf({ id }: Task): Promise<Task> {
+  return new Promise((resolve) => {
+    const check = () => {
+      const ended = pool.value.tasks.find((task) => task.id === id && task.finished);
+      if (ended === undefined) return;
+      stop();
+      resolve(ended);
+    };
+    const stop = pool.watch(check);
+    check();
+  });
+}
+
+/**
+ * Begins a task and follows it. The task outlasts the component; its connection does not, as a browser has only six.
+ * `leadTo` goes to a screen, unless the person has closed the dialog and turned to something else.
+ */
 export function useTask() {
   const [task, setTask] = useState<Task>();
   const once = useMemo(() => new Once(), []);
@@ -27,12 +46,18 @@ export function useTask() {
   const run = async (url: string, body: object = {}): Promise<Task> => {
     try {
       const begun = await once.send((id) => request<{ task: Task }>("POST", url, { id, ...body }));
-      return await followTask(begun.task, setTask, signal);
+      return await followTask(begun.task, setTask, signal).catch(async (thrown: unknown) => {
+        if (!signal.aborted) throw thrown;
+        return followTask(await endOf(begun.task));
+      });
     } finally {
       setTask(undefined);
     }
   };
-  return { task, run };
+  const leadTo = (...route: string[]) => {
+    if (!signal.aborted) go(...route);
+  };
+  return { task, run, leadTo };
 }
 
 /** The options of a Select in which "" leaves the choice to PPN. */

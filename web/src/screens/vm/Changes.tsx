@@ -43,10 +43,10 @@ export function Rename({ vm, onClose }: VmDialog) {
 export function Clone({ vm, onClose }: VmDialog) {
   const { form, set, bind } = useForm({ name: freeName(`${vm.name}-clone`, usePool().vms), snapshot: "", start: true });
   const snapshots = useSnapshots(vm).data?.snapshots ?? [];
-  const { task, run } = useTask();
+  const { task, run, leadTo } = useTask();
   const clone = async () => {
     await run(path`/v1/vms/${vm.id}/clone`, { name: form.name.trim(), snapshot: form.snapshot || undefined, stopped: !form.start });
-    go("vms", form.name.trim());
+    leadTo("vms", form.name.trim());
   };
   return (
     <FormDialog title={`Clone ${vm.name}`} action="Clone" onClose={onClose} onSubmit={clone}>

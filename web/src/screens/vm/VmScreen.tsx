@@ -2,12 +2,14 @@ import { useEffect, useRef } from "preact/hooks";
 import { path } from "../../api/client";
 import type { Vm } from "../../api/types";
 import { href } from "../../lib/route";
-import { vmState } from "../../lib/states";
+import { hasCopy, vmState } from "../../lib/states";
 import { usePool } from "../../store/live";
 import { findVm, vmKey } from "../../store/pool";
 import { useMay } from "../../store/session";
 import { Badge, DayGraphs, Empty, LinkButton, Page } from "../../ui";
 import { Console } from "../console/Console";
+import { TakeoverDialog } from "../machines/TakeoverDialog";
+import { Opens } from "../shared/Opens";
 import { Address } from "./Address";
 import { Details } from "./Details";
 import { Power } from "./Power";
@@ -42,16 +44,17 @@ export function VmScreen({ route: [key = "", first] }: { route: string[] }) {
       </Page>
     );
   const here = !isOutOfReach(vm);
+  const takeover = vm.state === "lost" && hasCopy(vm) && <Opens kind="primary" dialog={(close) => <TakeoverDialog node={vm.node} onClose={close} />}>Take over</Opens>;
   return (
-    <Page title={vm.name} back={back} badge={<Badge {...vmState(vm)} />} lead={`On ${vm.node} · ${sizeText(vm)}`} actions={operate && here && <Power vm={vm} />}>
+    <Page title={vm.name} back={back} badge={<Badge {...vmState(vm)} />} lead={`On ${vm.node} · ${sizeText(vm)}`} actions={operate && (here ? <Power vm={vm} /> : takeover)}>
       <div class="stack" key={vm.id}>
         <State vm={vm} />
-        {operate && <Console vm={vm} first={first} />}
+        {operate && here && <Console vm={vm} first={first} />}
         <div class="columns even">
           <Address vm={vm} />
           <Safety vm={vm} />
-          <Details vm={vm} />
           {here && <Snapshots vm={vm} />}
+          <Details vm={vm} />
         </div>
         {here && <DayGraphs url={path`/v1/vms/${vm.id}/figures`} />}
       </div>
