@@ -179,7 +179,6 @@ bool disk_default_name(const char *path, char name[static PPN_NAME_MAX + 1])
     do {
         before = size;
         size = without(file, without(file, size, compression_endings), disk_endings);
-        size = without(file, size, (const char *const[]){".iso", NULL});
     } while (size < before);
     for (size_t i = 0; i < size && used < PPN_NAME_MAX; i++) {
         int letter = tolower((unsigned char)file[i]);

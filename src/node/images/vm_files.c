@@ -32,6 +32,14 @@ bool node_files_lacking(struct node_images *images, const struct ppn_demand *dem
     return false;
 }
 
+uint64_t node_cds_lacking_bytes(struct node_images *images, const struct ppn_demand *demand)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < PPN_CDS; i++)
+        bytes += lacks(images, &demand->cds[i]) ? demand->cds[i].bytes : 0;
+    return bytes;
+}
+
 bool node_files_wanted(const struct node_files_fetch *first, const struct ppn_hash *hash)
 {
     for (const struct node_files_fetch *fetch = first; fetch != NULL; fetch = fetch->next)

@@ -9,6 +9,7 @@
 struct node_files_fetch;
 
 bool node_files_lacking(struct node_images *images, const struct ppn_demand *demand);
+uint64_t node_cds_lacking_bytes(struct node_images *images, const struct ppn_demand *demand);
 
 /* As node_images_fetch, for all that is lacking; something must be. A CD that no member has is no
  * failure, because the VM runs without it. Each CD gets its name (node_images_take_names). */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/images/vm_files.h"
 #include "node/reach/movable.h"
 #include "node/vms/copies/move_fit.h"
 #include "node/vms/copies/move_out.h"
@@ -93,6 +94,8 @@ static void answer_probe(struct node_move_question *question)
     }
     if (node_move_lacks_image(parts, &question->record))
         question->answer.plan.image_bytes = asked->vm.image_bytes;
+    question->answer.plan.image_bytes +=
+        node_cds_lacking_bytes(parts->images, &question->record.config.demand);
     bool kvm = !placement_emulated(&parts->pool->profile, &question->record.config.demand);
     (void)ppn_fail(&failure, PPN_ERROR_VERSION, "%s has an older version of PPN",
                    parts->pool->name);
