@@ -183,6 +183,8 @@ Test(vm_fields, a_record_of_the_last_release_never_asks_for_less_than_it_has)
         ppn_random_init(&dice, seed);
         struct vm_record record = draw_record(), back;
         record.config.demand.firmware = PPN_FIRMWARE_BIOS;
+        record.config.demand.from_iso = record.config.demand.windows = false;
+        record.config.demand.tpm = false;
         record.status.address.lan_mac[0] = seed & 2;
         char *text = vm_file_text(&record);
         json_t *root = json_loads(text, 0, NULL);
@@ -201,6 +203,13 @@ Test(vm_fields, a_record_of_the_last_release_never_asks_for_less_than_it_has)
         free(text);
         json_decref(root);
     }
+}
+
+/* The hash and size of a CD change with its name. */
+static bool follows_cd(const struct ppn_field *field, uint64_t changed)
+{
+    return (strncmp(field->key, "iso_", 4) == 0 && (changed & ppn_vm_field_bit("iso"))) ||
+           (strncmp(field->key, "iso2_", 5) == 0 && (changed & ppn_vm_field_bit("iso2")));
 }
 
 Test(vm_fields, a_change_is_whole_or_not_at_all)
@@ -232,7 +241,7 @@ Test(vm_fields, a_change_is_whole_or_not_at_all)
             const struct ppn_field *field = &ppn_vm_config_fields.rows[i];
             if (change.fields >> i & 1)
                 cr_assert(ppn_field_equal(field, &after, &change.to), "%s", field->key);
-            if (field->change == PPN_CHANGE_NEVER)
+            if (field->change == PPN_CHANGE_NEVER && !follows_cd(field, change.fields))
                 cr_assert(ppn_field_equal(field, &after, &before), "%s", field->key);
         }
     }

@@ -52,14 +52,18 @@ static const char *const golden[] = {
     "size=524296k",
     "-smp",
     "cpus=2",
-    "-smbios",
-    "type=1,serial=ds=nocloud;i=" UUID ";h=web;dsmode=net",
     "-display",
     "none",
+    "-vnc",
+    "none,share=ignore,connections=8",
     "-device",
     "VGA,vgamem_mb=4,addr=0x10",
     "-device",
+    "virtio-tablet-pci,addr=0x12",
+    "-device",
     "virtio-balloon-pci,free-page-reporting=on,addr=0x11",
+    "-smbios",
+    "type=1,serial=ds=nocloud;i=" UUID ";h=web;dsmode=net",
     "-boot",
     "strict=on",
     "-add-fd",
@@ -112,9 +116,40 @@ static const char *const golden[] = {
     "-device",
     "virtio-net-pci,netdev=net0,mac=52:54:00:50:00:03,romfile=,addr=0x5",
     "-chardev",
-    "null,id=devices-1", /* raise it when a device above changes */
+    "null,id=devices-2", /* raise it when a device above changes */
     NULL,
 };
+
+static bool mentions(const struct vm_qemu *config, const char *text)
+{
+    struct vm_argv argv;
+    cr_assert_eq(vm_argv_build(&argv, config), PPN_OK);
+    for (uint32_t i = 0; i < argv.count; i++)
+        if (strstr(argv.list[i], text))
+            return true;
+    return false;
+}
+
+Test(argv, an_arriving_guest_keeps_its_generation_of_devices)
+{
+    struct vm_qemu config = qemu();
+    config.generation = VM_DEVICES_OLDEST;
+    cr_expect(mentions(&config, "devices-1") && mentions(&config, "-vnc"));
+    cr_expect_not(mentions(&config, "tablet"));
+}
+
+Test(argv, windows_with_all_that_a_vm_can_have_fits_and_gets_no_seed)
+{
+    struct vm_qemu config = qemu();
+    config.by_hand = config.windows = config.tpm = config.lan = true;
+    config.firmware = PPN_FIRMWARE_UEFI;
+    config.overlays = VM_OVERLAYS_MAX;
+    config.incoming_cpu = "max";
+    config.cd_sets[0] = config.cd_sets[1] = UINT32_MAX;
+    cr_expect(mentions(&config, "secboot") && mentions(&config, "base=localtime"));
+    cr_expect_not(mentions(&config, "virtio-blk") || mentions(&config, "virtio-net") ||
+                  mentions(&config, "nocloud"));
+}
 
 Test(argv, golden)
 {
