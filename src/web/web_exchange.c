@@ -62,7 +62,7 @@ static bool add_policy(const struct web_exchange *exchange, struct MHD_Response 
                    "default-src 'none'; script-src 'self'; style-src 'self'; "
                    "img-src 'self' data: blob:; font-src 'self'; manifest-src 'self'; "
                    "connect-src 'self'%s%s; base-uri 'none'; form-action 'none'; "
-                   "frame-ancestors 'none'",
+                   "frame-ancestors 'none'; worker-src 'none'",
                    known ? " ws://" : "", known ? host : "");
     return MHD_add_response_header(response, "Content-Security-Policy", policy) == MHD_YES;
 }
