@@ -6,7 +6,6 @@
 
 #include "base/log.h"
 #include "node/images/chunk_server.h"
-#include "node/images/vm_files.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/transfer/transfer.h"
@@ -21,7 +20,7 @@ struct node_images {
     struct image_store *store;
     struct node_fetches fetches;
     struct node_chunk_server *chunks;
-    struct node_files_fetch *vm_fetches;
+    struct node_image_pin *pins;
 };
 
 struct image_store *node_images_store(struct node_images *images)
@@ -29,9 +28,9 @@ struct image_store *node_images_store(struct node_images *images)
     return images->store;
 }
 
-struct node_files_fetch **node_images_vm_fetches(struct node_images *images)
+struct node_image_pin **node_images_pins(struct node_images *images)
 {
-    return &images->vm_fetches;
+    return &images->pins;
 }
 
 uint32_t node_images_tags(const struct node_images *images, struct ppn_image_tag *tags,
@@ -99,8 +98,11 @@ void node_images_frame(struct node_images *images, struct node_link *link,
 static bool is_needed(void *context, const struct ppn_hash *hash)
 {
     const struct node_images *images = context;
+    for (const struct node_image_pin *pin = images->pins; pin != NULL; pin = pin->next)
+        for (uint32_t i = 0; i < PPN_DEMAND_FILES; i++)
+            if (ppn_hash_equal(&pin->files[i].hash, hash))
+                return true;
     return node_fetches_want(&images->fetches, hash) ||
-           node_files_wanted(images->vm_fetches, hash) ||
            images->hooks.is_used(images->hooks.context, hash);
 }
 

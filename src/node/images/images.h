@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/facts.h"
+#include "base/vm.h"
 #include "image/image_store.h"
 #include "node/images/fetch.h"
 #include "node/images/images_survey.h"
@@ -31,8 +32,15 @@ enum ppn_error node_images_open(const struct node_images_config *config,
                                 struct node_images **images, struct ppn_failure *failure) PPN_CHECK;
 void node_images_close(struct node_images *images);
 struct image_store *node_images_store(struct node_images *images);
-/* The head of the list of vm_files.c. */
-struct node_files_fetch **node_images_vm_fetches(struct node_images *images);
+
+/* Files that are not tidied away while the others of the same VM still come (vm_files.h). */
+struct node_image_pin {
+    struct node_image_pin *next;
+    struct ppn_cd files[PPN_DEMAND_FILES];
+};
+/* The head of their list. */
+struct node_image_pin **node_images_pins(struct node_images *images);
+
 /* The tags this node announces, newest names first; returns how many. */
 uint32_t node_images_tags(const struct node_images *images, struct ppn_image_tag *tags,
                           uint32_t capacity);

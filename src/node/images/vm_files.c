@@ -8,9 +8,8 @@
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
 
 struct node_files_fetch {
-    struct node_files_fetch *next;
+    struct node_image_pin pin; /* first, so that a pointer to it is one to the whole */
     struct node_images *images;
-    struct ppn_cd files[PPN_DEMAND_FILES];
     uint32_t at; /* the file that is on its way */
     struct ppn_node_id from;
     struct node_fetch_caller caller;
@@ -40,21 +39,12 @@ uint64_t node_cds_lacking_bytes(struct node_images *images, const struct ppn_dem
     return bytes;
 }
 
-bool node_files_wanted(const struct node_files_fetch *first, const struct ppn_hash *hash)
-{
-    for (const struct node_files_fetch *fetch = first; fetch != NULL; fetch = fetch->next)
-        for (uint32_t i = 0; i < PPN_DEMAND_FILES; i++)
-            if (ppn_hash_equal(&fetch->files[i].hash, hash))
-                return true;
-    return false;
-}
-
 static void free_fetch(struct node_files_fetch *fetch)
 {
-    struct node_files_fetch **at = node_images_vm_fetches(fetch->images);
-    while (*at != fetch)
+    struct node_image_pin **at = node_images_pins(fetch->images);
+    while (*at != &fetch->pin)
         at = &(*at)->next;
-    *at = fetch->next;
+    *at = fetch->pin.next;
     free(fetch);
 }
 
@@ -78,11 +68,11 @@ static void on_file(void *context, const struct ppn_failure *failure);
 static bool fetch_next(struct node_files_fetch *fetch)
 {
     struct node_fetch_caller caller = {fetch, on_progress, on_file, fetch->caller.keep};
-    while (fetch->at < PPN_DEMAND_FILES && !lacks(fetch->images, &fetch->files[fetch->at]))
+    while (fetch->at < PPN_DEMAND_FILES && !lacks(fetch->images, &fetch->pin.files[fetch->at]))
         fetch->at++;
     if (fetch->at == PPN_DEMAND_FILES)
         return false;
-    const struct ppn_cd *file = &fetch->files[fetch->at];
+    const struct ppn_cd *file = &fetch->pin.files[fetch->at];
     node_images_fetch(fetch->images, &file->hash, file->bytes, &fetch->from, &caller);
     return true;
 }
@@ -96,7 +86,7 @@ static void on_file(void *context, const struct ppn_failure *failure)
         return;
     }
     if (cd)
-        node_images_take_names(fetch->images, &fetch->files[fetch->at].hash);
+        node_images_take_names(fetch->images, &fetch->pin.files[fetch->at].hash);
     fetch->at++;
     if (!fetch_next(fetch))
         finish(fetch, NULL);
@@ -105,26 +95,26 @@ static void on_file(void *context, const struct ppn_failure *failure)
 void node_files_fetch(struct node_images *images, const struct ppn_demand *demand,
                       const struct ppn_node_id *from, const struct node_fetch_caller *caller)
 {
-    struct node_files_fetch **first = node_images_vm_fetches(images);
+    struct node_image_pin **first = node_images_pins(images);
     struct node_files_fetch *fetch = malloc(sizeof(*fetch));
     if (fetch == NULL) {
         caller->done(caller->context, &no_memory);
         return;
     }
     *fetch = (struct node_files_fetch){
-        .next = *first, .images = images, .from = *from, .caller = *caller};
+        .pin.next = *first, .images = images, .from = *from, .caller = *caller};
     for (uint32_t i = 0; i < PPN_DEMAND_FILES; i++)
-        fetch->files[i] = ppn_demand_file(demand, i);
-    *first = fetch;
+        fetch->pin.files[i] = ppn_demand_file(demand, i);
+    *first = &fetch->pin;
     bool lacking = fetch_next(fetch);
     PPN_ASSERT(lacking);
 }
 
 void node_files_cancel(struct node_images *images, const void *context)
 {
-    struct node_files_fetch *fetch = *node_images_vm_fetches(images);
+    struct node_files_fetch *fetch = (struct node_files_fetch *)*node_images_pins(images);
     while (fetch != NULL && fetch->caller.context != context)
-        fetch = fetch->next;
+        fetch = (struct node_files_fetch *)fetch->pin.next;
     if (fetch == NULL)
         return;
     node_images_fetch_cancel(images, fetch);

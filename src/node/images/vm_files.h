@@ -6,8 +6,6 @@
 #include "base/vm.h"
 #include "node/images/images.h"
 
-struct node_files_fetch;
-
 bool node_files_lacking(struct node_images *images, const struct ppn_demand *demand);
 uint64_t node_cds_lacking_bytes(struct node_images *images, const struct ppn_demand *demand);
 
@@ -17,8 +15,6 @@ void node_files_fetch(struct node_images *images, const struct ppn_demand *deman
                       const struct ppn_node_id *from, const struct node_fetch_caller *caller);
 /* An unknown context is allowed. */
 void node_files_cancel(struct node_images *images, const void *context);
-/* Whether one of these fetches needs the file, which may have arrived already. */
-bool node_files_wanted(const struct node_files_fetch *first, const struct ppn_hash *hash);
 
 /* Gives each CD that has a name its hash and size. `demand` must live until `done`, which comes once,
  * perhaps from inside the call. `first` is the image of drive 0, or NULL if that drive is empty or

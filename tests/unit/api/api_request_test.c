@@ -571,7 +571,7 @@ Test(golden, vms)
         "2147483648,\"vcpus\":1,\"firmware\":\"bios\",\"labels\":{},\"private\":false,\"allow_"
         "emulation\":false,\"isolation_min\":\"tcg\",\"lan\":false,\"restart\":\"always\","
         "\"copy\":\"off\",\"copy_every_s\":0,\"restart_elsewhere\":false,\"no_backup\":false,"
-        "\"node\":"
+        "\"tpm\":false,\"from_iso\":false,\"windows\":false,\"node\":"
         "\"n1\",\"node_id\":\"0100000000000000000000000000000000000000000000000000000000000000\","
         "\"asked_by\":\"\",\"request_id\":\"01900000-0000-7000-8000-000000000009\",\"state\":"
         "\"running\",\"ready\":true,\"isolation\":\"kvm+sandbox\",\"created_unix_ms\":"

@@ -217,17 +217,16 @@ static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes
 
 static void receive(struct copy *copy)
 {
-    const uint64_t *sizes = copy->order.manifest.sizes;
     struct node_spool_config config = {.pool = copy->copies->parts.pool,
                                        .transfers = copy->copies->parts.transfers,
                                        .task = *node_task_id(copy->task),
                                        .asker = *node_task_asker(copy->task),
                                        .directory = vm_arrival_directory(copy->arrival),
-                                       .sizes = {sizes[0], sizes[1]},
                                        .receives = true,
                                        .context = copy,
                                        .progress = on_progress,
                                        .done = on_received};
+    memcpy(config.sizes, copy->order.manifest.sizes, sizeof(config.sizes));
     copy->spool = node_spool_open(&config);
     if (copy->spool == NULL)
         fail(copy, &no_memory);

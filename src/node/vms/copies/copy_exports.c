@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "node/tasks/tasks.h"
@@ -105,9 +106,9 @@ bool node_export_offer(struct node_exports *exports, const struct ppn_request_id
                                        .task = *task,
                                        .asker = *asker,
                                        .directory = path,
-                                       .sizes = {manifest->sizes[0], manifest->sizes[1]},
                                        .context = export,
                                        .done = on_given_up};
+    memcpy(config.sizes, manifest->sizes, sizeof(config.sizes));
     *export = (struct node_export){exports->first, exports, *task, node_spool_open(&config)};
     if (export->spool == NULL) {
         free(export);
