@@ -8,12 +8,12 @@ import { makeScene, type SceneName } from "./scenes";
 import { StandIn } from "./stand-in";
 
 const EVERYWHERE = ["", "vms", "machines", "activity", "new", "backups", "settings"];
-/** A route, and after "!" the button to press there. */
+/** A route, and after "!" the button to press there. After "look:" the visitor may only look. */
 const SHOTS: Record<SceneName, string[]> = {
   empty: [...EVERYWHERE, "!Add a machine"],
   three: [...EVERYWHERE, "machines/attic", "vms/web", "activity/log", "settings/trash", "machines/attic!Revoke", "stale"],
   large: [...EVERYWHERE, "machines/shop-30"],
-  broken: [...EVERYWHERE, "machines/attic", "machines/cellar", "vms/accounts", "!Take over", "!Compare the words"],
+  broken: [...EVERYWHERE, "machines/attic", "machines/cellar", "vms/accounts", "!Take over", "!Compare the words", "look:", "look:machines", "look:machines/cellar", "look:activity"],
 };
 const LOOKS: [Size, "light" | "dark"][] = [["desktop", "light"], ["desktop", "dark"], ["tablet", "light"], ["phone", "light"], ["phone", "dark"]];
 
@@ -29,7 +29,8 @@ async function inspect(page: Page, name: string): Promise<void> {
 }
 
 async function shoot(page: Page, standIn: StandIn, url: string, shot: string, looks: [string, Size, "light" | "dark"][]): Promise<void> {
-  const [route = "", button] = shot.split("!");
+  const [route = "", button] = shot.replace(/^look:/, "").split("!");
+  standIn.right = shot.startsWith("look:") ? "look" : "owner";
   await page.goto("about:blank");
   await page.mouse.move(0, 0);
   await page.setViewportSize(SIZES[looks[0]?.[1] ?? "desktop"]);
@@ -59,7 +60,7 @@ try {
     try {
       const url = await standIn.listen();
       for (const shot of shots) {
-        const stem = `${scene}-${shot.replace(/^(?=!|$)/, "home").replace(/[^\w]+/g, "-").toLowerCase()}`;
+        const stem = `${scene}-${shot.replace(/(?<=^|:)(?=!|$)/, "home").replace(/[^\w]+/g, "-").toLowerCase()}`;
         const looks = LOOKS.map((look): [string, ...typeof look] => [`${stem}-${look.join("-")}`, ...look]).filter(([name]) => new RegExp(only).test(name));
         if (looks.length > 0) await shoot(page, standIn, url, shot, looks);
       }
