@@ -146,7 +146,7 @@ export function MachineScreen({ name }: { name: string }) {
       <div class="stack">
         {machine.state !== "alive" && <Note tone="warn">{pool.status?.name} does not hear {name}{machine.state_detail && ` (${machine.state_detail})`}. What is grey here is the last that it told.</Note>}
         {machine.cordoned && <Note>It is cordoned: it takes no new VMs.</Note>}
-        {latest?.disk_health === "failing" && <Note tone="bad">A disk is failing: {latest.disk_note}. Move the VMs away, and replace it.</Note>}
+        {latest?.disk_health === "failing" && <Note tone="bad">A disk is failing. It reports “{latest.disk_note}”. Move the VMs away, and replace it.</Note>}
         <div class="columns">
           <Card title={isDown(machine) ? "Last known" : "Now"}><Vitals machine={machine} latest={latest} /></Card>
           <IfItDies machine={machine} />
