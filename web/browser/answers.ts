@@ -14,6 +14,7 @@ function figures({ machines, vms, failingDisk }: Scene): object {
       id: machine.id, name: machine.name, status: up(machine) ? "ok" : "silent", cpus: machine.cpus, power: machine.power,
       memory_total_bytes: machine.memory_total_bytes, disk_total_bytes: machine.disk_total_bytes, battery_percent: machine.battery_percent,
       cpu_percent: 5 + 35 * noise(index + 1), memory_used_bytes: Math.round(machine.memory_total_bytes * (0.3 + 0.35 * noise(index, 2))),
+      lid_closed: machine.lid_closed === true, throttled: false, disk_nearly_full: false,
       temperature_celsius: 42 + 20 * noise(index, 3),
       ...(machine.name === failingDisk ? { disk_health: "failing", disk_note: "sda: 24 sectors cannot be read" } : { disk_health: "good" }),
     })),

@@ -65,6 +65,13 @@ async function labels(page: Page): Promise<void> {
   await assertAccessible(page);
 }
 
+async function checks(page: Page): Promise<void> {
+  await button(page, "Run the checks").click();
+  await page.getByRole("dialog").getByText(/no channel to tell you/i).waitFor();
+  await assertAccessible(page);
+  await button(page, "Close").click();
+}
+
 async function protect(page: Page): Promise<void> {
   await button(page, "Cordon").click();
   await button(page, "Uncordon").waitFor();
@@ -155,6 +162,7 @@ await visit("n1", async (here) => {
   const page = await here.open(await here.link());
   await here.step("one machine is denied, one admitted, one invited", () => joining(page));
   await here.step("a bad label stays in its field", () => labels(page));
+  await here.step("the checks of ppn doctor", () => checks(page));
   await here.step("cordon, and a copy by the button of Home", () => protect(page));
   await here.step("drain", () => drain(page));
   await here.step("a task is cancelled, and the history says who did what", () => cancel(page));

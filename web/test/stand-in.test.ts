@@ -17,6 +17,12 @@ function closed(schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(closed);
   if ("$ref" in schema) return closed(lookUp(String(schema.$ref).split("/").slice(1)));
   const copy = Object.fromEntries(Object.entries(schema).map(([key, value]) => [key, closed(value)]));
+  if (Array.isArray(copy.allOf)) {
+    // Closed parts would refuse each other's fields, so they become one.
+    const parts = copy.allOf as { properties?: Json; required?: string[] }[];
+    const properties = Object.fromEntries(parts.flatMap((part) => Object.entries(part.properties ?? {})));
+    return { type: "object", additionalProperties: false, properties, required: parts.flatMap((part) => part.required ?? []) };
+  }
   return "properties" in schema ? { additionalProperties: false, ...copy } : copy;
 }
 

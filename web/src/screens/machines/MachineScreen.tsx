@@ -10,6 +10,7 @@ import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, DayGraphs, Empty, ErrorNote, Facts, Icon, Loading, Note, Page, Prose, toast } from "../../ui";
 import { VmTable } from "../vms/VmList";
+import { ChecksDialog } from "./ChecksDialog";
 import { DrainDialog } from "./DrainDialog";
 import { Labels } from "./Labels";
 import { machineLine, Vitals } from "./MachineCard";
@@ -108,7 +109,7 @@ function About({ machine }: { machine: Machine }) {
   );
 }
 
-const DIALOGS = { takeover: TakeoverDialog, drain: DrainDialog, revoke: RevokeDialog };
+const DIALOGS = { takeover: TakeoverDialog, drain: DrainDialog, revoke: RevokeDialog, checks: ChecksDialog };
 
 function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   const may = useMay();
@@ -123,6 +124,7 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   return (
     <>
       {may.operate && !up && hasVms && <Button kind="primary" onClick={() => setOpen("takeover")}>Take over its VMs</Button>}
+      {machine.self && <Button onClick={() => setOpen("checks")}>Run the checks</Button>}
       {may.operate && up && <Button onClick={cordon}>{cordoned ? "Uncordon" : "Cordon"}</Button>}
       {may.operate && up && hasVms && <Button icon="move" onClick={() => setOpen("drain")}>Move its VMs away</Button>}
       {may.own && !machine.self && <Button kind="quiet" onClick={() => setOpen("revoke")}>Revoke</Button>}
