@@ -69,10 +69,10 @@ enum ppn_error image_iso_check_size(struct ppn_slice header, uint64_t file_bytes
                                     struct ppn_failure *failure)
 {
     const uint8_t *primary = descriptor(header, TYPE_PRIMARY);
-    if (primary == NULL)
-        return file_bytes < FIRST_DESCRIPTOR + BLOCK ? image_cut_off(file_bytes, failure) : PPN_OK;
-    uint64_t volume_bytes =
-        (uint64_t)little(primary + VOLUME_BLOCKS_AT, 4) * little(primary + BLOCK_BYTES_AT, 2);
+    uint64_t volume_bytes = FIRST_DESCRIPTOR + BLOCK; /* the least that any disc has */
+    if (primary != NULL)
+        volume_bytes =
+            (uint64_t)little(primary + VOLUME_BLOCKS_AT, 4) * little(primary + BLOCK_BYTES_AT, 2);
     if (file_bytes >= volume_bytes)
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_INVALID,

@@ -307,29 +307,20 @@ static void on_taken(void *context, const struct ppn_failure *failure)
     step_done(copy, failure);
 }
 
-/* A CD that cannot be had is no reason to lose the disk. */
 static void take(void *context, const struct ppn_failure *unfetched)
 {
     struct copy *copy = context;
-    const struct ppn_vm_config *config = &copy->order.manifest.config;
-    (void)unfetched;
-    if (node_files_lacking(copy->copies->parts.images, &config->demand))
-        node_task_note(
-            copy->task,
-            "%s had a CD whose ISO is not here, so its drive is empty. If it still needs "
-            "it, add the same file on its machine with ppn image add.",
-            config->name);
+    (void)unfetched; /* a CD that cannot be had is no reason to lose the disk */
+    node_copy_note_cds(copy->task, &copy->copies->parts, &copy->order);
     vm_arrival_take(copy->arrival, 0, on_taken, copy);
 }
 
-static void fetch_cds_and_take(struct copy *copy)
+static void fetch_cds_and_take(struct copy *copy, struct node_images *images)
 {
-    static const struct ppn_node_id anyone;
-    struct node_images *images = copy->copies->parts.images;
     const struct ppn_demand *demand = &copy->order.manifest.config.demand;
     struct node_fetch_caller caller = {.context = copy, .progress = on_progress, .done = take};
     if (node_files_lacking(images, demand))
-        node_files_fetch(images, demand, &anyone, &caller);
+        node_files_fetch(images, demand, &(struct ppn_node_id){0}, &caller);
     else
         take(copy, NULL);
 }
@@ -340,19 +331,6 @@ static void on_accepted(void *context, const struct ppn_failure *failure)
     if (failure == NULL)
         copy->arrival = NULL;
     step_done(copy, failure);
-}
-
-static json_t *result_of(const struct copy *copy, const struct ppn_vm_info *info)
-{
-    const char *node = copy->copies->parts.pool->name, *reason = info->status.reason;
-    const char *state = ppn_vm_state_name(info->status.state);
-    char id[PPN_UUID_TEXT];
-    ppn_request_id_text(&info->id, id);
-    return json_pack("{s:o, s:s*, s:{s:s, s:s, s:s, s:s}}", "message",
-                     json_sprintf("%s is %s on %s%s%s", info->config.name, state, node,
-                                  reason[0] != '\0' ? ": " : "", reason),
-                     "old_ports", copy->order.ports[0] != '\0' ? copy->order.ports : NULL, "vm",
-                     "id", id, "name", info->config.name, "node", node, "state", state);
 }
 
 static void start_vm(struct copy *copy)
@@ -377,7 +355,9 @@ static void start_vm(struct copy *copy)
     if (state == PPN_VM_FAILED)
         (void)ppn_fail(&copy->failure, PPN_ERROR_REFUSED, "%s exists, but does not start: %s",
                        info.config.name, info.status.reason);
-    end(copy, state == PPN_VM_FAILED ? NULL : result_of(copy, &info));
+    end(copy, state == PPN_VM_FAILED
+                  ? NULL
+                  : node_copy_result(&copy->order, copy->copies->parts.pool->name, &info));
 }
 
 /* ---- doing a step ---- */
@@ -416,7 +396,7 @@ static void work_in_folder(struct copy *copy)
     else if (copy->step == SUM || copy->step == CHECK)
         sum(copy, folder);
     else if (copy->step == TAKE)
-        fetch_cds_and_take(copy);
+        fetch_cds_and_take(copy, copy->copies->parts.images);
     else
         vm_arrival_accept(copy->arrival, NULL, on_accepted, copy);
 }

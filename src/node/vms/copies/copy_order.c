@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/features.h"
+#include "node/images/vm_files.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/share.h"
@@ -98,6 +99,32 @@ void node_copy_add_notes(struct node_task *task, enum node_copy_kind kind,
                        "%s is emulated: slow, and not isolated from its host. Run nothing in it "
                        "that you do not trust.",
                        name);
+}
+
+void node_copy_note_cds(struct node_task *task, const struct node_move_parts *parts,
+                        const struct node_copy_order *order)
+{
+    const struct ppn_vm_config *config = &order->manifest.config;
+    if (node_files_lacking(parts->images, &config->demand))
+        node_task_note(
+            task,
+            "%s had a CD whose ISO is not here, so its drive is empty. If it still needs "
+            "it, add the same file on its machine with ppn image add.",
+            config->name);
+}
+
+json_t *node_copy_result(const struct node_copy_order *order, const char *node,
+                         const struct ppn_vm_info *info)
+{
+    const char *reason = info->status.reason;
+    const char *state = ppn_vm_state_name(info->status.state);
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&info->id, id);
+    return json_pack("{s:o, s:s*, s:{s:s, s:s, s:s, s:s}}", "message",
+                     json_sprintf("%s is %s on %s%s%s", info->config.name, state, node,
+                                  reason[0] != '\0' ? ": " : "", reason),
+                     "old_ports", order->ports[0] != '\0' ? order->ports : NULL, "vm", "id", id,
+                     "name", info->config.name, "node", node, "state", state);
 }
 
 /* A VM that stays off needs only a machine that is large enough, and room on its disk. */

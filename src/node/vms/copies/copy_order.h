@@ -34,6 +34,12 @@ void node_copy_failure_read(const json_t *state, struct ppn_failure *failure);
 /* Tells the asker what to know about the new VM. */
 void node_copy_add_notes(struct node_task *task, enum node_copy_kind kind,
                          const struct node_copy_order *order);
+/* Adds a note if the ISO of a CD is not on this node. */
+void node_copy_note_cds(struct node_task *task, const struct node_move_parts *parts,
+                        const struct node_copy_order *order);
+/* The result of a task that has made a VM on this node. */
+json_t *node_copy_result(const struct node_copy_order *order, const char *node,
+                         const struct ppn_vm_info *info);
 
 /* At the node that is asked: the best node for an import. NO_CANDIDATE says why there is none. */
 enum ppn_error node_copy_place(const struct node_move_parts *parts, const struct ppn_request_id *id,
