@@ -89,5 +89,5 @@ set_target_properties(ppn-node-newer PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE
 # For tools/bench watchers.
 add_executable(ppn-node-crowded EXCLUDE_FROM_ALL crowded.c ${PROJECT_SOURCE_DIR}/src/node/main.c)
 target_link_libraries(ppn-node-crowded PRIVATE ppn_node)
-target_link_options(ppn-node-crowded PRIVATE LINKER:--wrap=vm_host_list,--wrap=node_vm_assigned,--wrap=node_vm_disowned)
+target_link_options(ppn-node-crowded PRIVATE LINKER:--wrap=vm_host_list,--wrap=node_vm_assigned,--wrap=node_vm_disowned,--wrap=node_moved_touch)
 set_target_properties(ppn-node-crowded PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

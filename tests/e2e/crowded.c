@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/vms/moved.h"
 #include "node/vms/vm_owner.h"
 #include "vm/host/vm_host.h"
 
@@ -17,6 +18,13 @@ uint32_t __wrap_vm_host_list(const struct vm_host *host, struct ppn_vm_info *inf
                              uint32_t capacity);
 bool __wrap_node_vm_assigned(const struct node_pool *pool, const struct node_vm *vm);
 bool __wrap_node_vm_disowned(const struct node_pool *pool, const struct node_vm *vm);
+void __wrap_node_moved_touch(struct node_moved *moved);
+
+/* It would try for ever to claim these VMs, which have no owner. */
+void __wrap_node_moved_touch(struct node_moved *moved)
+{
+    (void)moved;
+}
 
 uint32_t __wrap_vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos,
                              uint32_t capacity)
