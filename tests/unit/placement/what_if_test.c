@@ -34,7 +34,8 @@ static struct ppn_protection_status *add_vm(uint64_t memory_bytes, uint32_t copy
     if (copy_node != WHAT_IF_NOWHERE)
         info->status.protection = (struct ppn_protection_status){.copy_state = PPN_COPY_CURRENT,
                                                                  .copy_unix_ms = NOW_MS - 20000};
-    vms[view.vm_count++] = (struct what_if_vm){info, 0, copy_node, WHAT_IF_NOWHERE, PPN_RIGHTS_OWN};
+    vms[view.vm_count++] =
+        (struct what_if_vm){info, 0, copy_node, WHAT_IF_NOWHERE, PPN_RIGHTS_OWN, 0};
     return &info->status.protection;
 }
 
