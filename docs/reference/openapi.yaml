@@ -889,11 +889,34 @@ paths:
             application/json:
               schema: { type: object }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/backup-errands:
+    post:
+      operationId: backup_errand
+      x-from: members
+      summary: Between nodes, to read a backup in a folder of this machine (docs/internals/backup-format.md); refused for people
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [errand, verb, place]
+              properties:
+                errand: { type: string, format: uuid }
+                verb: { type: string, enum: [list, describe, fetch, end] }
+                place: { type: string }
+                backup: { type: string }
+      responses:
+        "200":
+          description: How far the errand is
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/restores:
     post:
       operationId: vm_restore
       x-from: members
-      summary: Begins a task that makes a new VM from a backup, on a machine that opens the place; the VM gets the task's id
+      summary: Begins a task that makes a new VM from a backup, on a machine of the owner; the VM gets the task's id
       description: |
         It also takes the fields of vm_change, for the new VM. The task's result is as for vm_clone, and has
         "old_ports" if the original had published any: "8080:80/tcp example.org". They are not published.

@@ -157,10 +157,17 @@ size_t backup_choose_runner(const struct backup_machine *machines, size_t count)
     return best;
 }
 
-/* Not by the load itself, which no two nodes see alike. A boot on another machine proves more. */
+static bool is_idle(const struct backup_machine *machine)
+{
+    return machine->load_per_mille < BACKUP_IDLE_PER_MILLE && !machine->on_battery;
+}
+
+/* Not by the load itself, which changes all the time. The machine with the place needs no disk sent.
+ * A boot on another machine than the VM's proves more. */
 static unsigned merit(const struct backup_machine *machine)
 {
-    return 4U * !machine->on_battery + 2U * machine->kvm + !machine->runs_vm;
+    return 16U * is_idle(machine) + 8U * !machine->on_battery + 4U * machine->kvm +
+           2U * machine->has_place + !machine->runs_vm;
 }
 
 size_t backup_choose_prover(const struct backup_machine *machines, size_t count,
@@ -169,8 +176,7 @@ size_t backup_choose_prover(const struct backup_machine *machines, size_t count,
     size_t best = count;
     for (size_t i = 0; i < count && urge != BACKUP_PROOF_NOT_DUE; i++) {
         const struct backup_machine *machine = &machines[i];
-        bool idle = machine->load_per_mille < BACKUP_IDLE_PER_MILLE && !machine->on_battery;
-        if (!machine->alive || !machine->fits || (!idle && urge != BACKUP_PROOF_NOW))
+        if (!machine->alive || !machine->fits || (!is_idle(machine) && urge != BACKUP_PROOF_NOW))
             continue;
         if (best == count || merit(machine) > merit(&machines[best]) ||
             (merit(machine) == merit(&machines[best]) && comes_first(machine, &machines[best])))

@@ -67,7 +67,7 @@ enum backup_urge backup_proof_due(const struct backup_plan *plan, struct backup_
  * it runs once a week, or once a day while the place is full. */
 bool backup_prune_due(struct backup_clock now, int64_t last_ms, bool forgotten, bool full);
 
-/* A machine that may open the place. */
+/* A machine that may read the place. */
 struct backup_machine {
     struct ppn_node_id id;
     bool alive;
@@ -75,6 +75,7 @@ struct backup_machine {
     bool fits, kvm, on_battery;
     bool runs_vm;
     uint32_t load_per_mille;
+    bool has_place; /* else it reads through the machine with the folder */
 };
 
 /* Both return an index, or `count` if there is no such machine. Nodes that see the same choose the

@@ -144,6 +144,58 @@ const struct node_action node_action_increment = {
     .read = read_increment,
     .run = run_increment};
 
+/* ---- an errand ---- */
+
+struct errand_arguments {
+    char text[RESTIC_LOCATION_MAX + 1];
+    struct node_errand_request request;
+};
+
+static void read_errand(struct api_fields *fields, void *context)
+{
+    static const char *const verbs[] = {"list", "describe", "fetch", "end"};
+    struct errand_arguments *arguments = context;
+    struct node_errand_request *request = &arguments->request;
+    char id[PPN_UUID_TEXT] = "", verb[sizeof("describe")] = "";
+    api_field_text(fields, "errand", id, sizeof(id));
+    api_field_text(fields, "verb", verb, sizeof(verb));
+    api_field_text(fields, "place", arguments->text, sizeof(arguments->text));
+    api_field_text(fields, "backup", request->snapshot, sizeof(request->snapshot));
+    while (request->verb < NODE_ERRAND_END && strcmp(verb, verbs[request->verb]) != 0)
+        request->verb++;
+    if (ppn_request_id_parse(id, &request->id) != PPN_OK || strcmp(verb, verbs[request->verb]) != 0)
+        api_fields_fail(fields, "field \"errand\" or \"verb\" is missing or malformed");
+}
+
+static void run_errand(const struct node_call *call)
+{
+    struct errand_arguments *arguments = call->arguments;
+    const struct node_pool *pool = call->flows->pool;
+    struct ppn_failure failure = {PPN_ERROR_REFUSED, "this route is for the reader of a backup"};
+    struct restic_place place;
+    json_t *answer = NULL;
+    if (!is_trusted(call))
+        return;
+    arguments->request.asker = call->asker;
+    arguments->request.place = &place;
+    if (!api_request_asker(call->request).local &&
+        node_place_find(call->flows->backups, arguments->text, &place, &failure) == PPN_OK &&
+        node_place_check_runner(pool, &place, &pool->identity.id, &failure) == PPN_OK)
+        answer = node_errand_host_answer(node_backups_errands(call->flows->backups),
+                                         &arguments->request, &failure);
+    if (answer != NULL)
+        api_reply_json(call->request, answer);
+    else
+        api_reply_failure(call->request, &failure);
+}
+
+const struct node_action node_action_errand = {
+    .route = {.method = API_POST, .path = "backup-errands"},
+    .no_vm = true,
+    .arguments_size = sizeof(struct errand_arguments),
+    .read = read_errand,
+    .run = run_errand};
+
 /* ---- the list ---- */
 
 struct listing {

@@ -264,7 +264,7 @@ static void prepare_import(struct node_call *call)
                                  PPN_ERROR_CONFLICT,
                                  "this node is not a member of a network yet; see ppn status"});
     else if (settle_config(call, NODE_IMPORT, &failure) != PPN_OK ||
-             node_copy_place(parts_of(call), &call->task, &arguments->order, &arguments->node,
+             node_copy_place(parts_of(call), &call->task, &arguments->order, NULL, &arguments->node,
                              &failure) != PPN_OK)
         node_call_fail(call, &failure);
     else

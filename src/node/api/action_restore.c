@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* POST /v1/restores. The machine that opens the place reads the backup's config, claims the name,
- * signs for the new VM, and has the task. */
+/* POST /v1/restores. The machine that is asked reads the backup's config, and chooses a machine that
+ * may read the place. That one reads it again, claims the name, signs for the new VM, and has the task. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -148,15 +148,26 @@ static enum ppn_error settle(struct restore *restore, const struct vm_manifest *
     return PPN_OK;
 }
 
-/* The best machine that opens the place. A request is forwarded only once. */
-static bool find_better_node(const struct restore *restore, struct ppn_node_id *node)
+/* A machine that opens the place itself needs no disk sent. */
+static unsigned merit_of(void *context, const struct ppn_node_id *node)
+{
+    const struct restore *restore = context;
+    const struct node_pool *pool = restore->flows->pool;
+    if (node_place_check_runner(pool, &restore->place, node, NULL) == PPN_OK)
+        return 2;
+    return node_place_check_reader(pool, &restore->place, node, NULL) == PPN_OK;
+}
+
+/* A request is forwarded only once. If no machine seems to fit, the place's own says why. */
+static bool find_better_node(struct restore *restore, struct ppn_node_id *node)
 {
     const struct node_pool *pool = restore->flows->pool;
+    struct node_copy_wish wish = {restore, merit_of};
     return api_request_asker(restore->request).local &&
-           node_copy_place(node_copies_parts(restore->flows->copies), &restore->named.id,
-                           &restore->order, node, NULL) == PPN_OK &&
-           !ppn_node_id_equal(node, &pool->identity.id) &&
-           node_place_check_runner(pool, &restore->place, node, NULL) == PPN_OK;
+           (node_copy_place(node_copies_parts(restore->flows->copies), &restore->named.id,
+                            &restore->order, &wish, node, NULL) == PPN_OK ||
+            node_place_runner(pool, &restore->place, NULL, node, NULL) == PPN_OK) &&
+           !ppn_node_id_equal(node, &pool->identity.id);
 }
 
 static void on_described(void *context, const struct node_restic_result *result,
@@ -203,7 +214,6 @@ static void run_restore(const struct node_call *call)
 {
     const struct arguments *arguments = call->arguments;
     const struct node_pool *pool = call->flows->pool;
-    struct ppn_node_id runner = pool->identity.id;
     struct restic_place place;
     struct ppn_failure failure;
     struct node_vm other;
@@ -211,13 +221,9 @@ static void run_restore(const struct node_call *call)
     if (error == PPN_OK)
         error = node_place_find(call->flows->backups, arguments->place, &place, &failure);
     if (error == PPN_OK)
-        error = api_request_asker(call->request).local
-                    ? node_place_runner(pool, &place, NULL, &runner, &failure)
-                    : node_place_check_runner(pool, &place, &runner, &failure);
+        error = node_place_check_reader(pool, &place, &pool->identity.id, &failure);
     if (error != PPN_OK)
         api_reply_failure(call->request, &failure);
-    else if (!ppn_node_id_equal(&runner, &pool->identity.id))
-        node_remote_forward(call->flows->remote, call->request, &runner);
     else if (node_vm_by_id(call->flows->directory, &call->task, &other) == PPN_OK)
         api_reply_error(call->request, PPN_ERROR_CONFLICT,
                         "a VM has this id already; choose a new UUID");

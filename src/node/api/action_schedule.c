@@ -131,11 +131,9 @@ static enum ppn_error find_prover(const struct node_call *call, const struct nod
         node_place_find(flows->backups, named[0] == '\0' && setting ? setting->place : named, place,
                         failure) != PPN_OK)
         return failure->code;
-    if (!api_request_asker(call->request).local)
-        return node_place_check_runner(flows->pool, place, prover, failure);
-    if (node_proof_choose(flows->backups, place, vm, BACKUP_PROOF_WHEN_IDLE, prover, failure) ==
-        PPN_OK)
-        return PPN_OK;
+    enum ppn_error error = node_place_check_reader(flows->pool, place, prover, failure);
+    if (error != PPN_OK || !api_request_asker(call->request).local)
+        return error;
     return node_proof_choose(flows->backups, place, vm, BACKUP_PROOF_NOW, prover, failure);
 }
 

@@ -35,6 +35,7 @@
     X(backup)                                                                                      \
     X(backups)                                                                                     \
     X(increment)                                                                                   \
+    X(errand)                                                                                      \
     X(places)                                                                                      \
     X(place_add)                                                                                   \
     X(place_forget)                                                                                \

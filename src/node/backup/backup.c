@@ -520,9 +520,10 @@ struct node_backups *node_backups_open(const struct node_move_parts *parts,
         return NULL;
     backups->parts = *parts;
     backups->shared = shared;
-    backups->restics = node_restics_open(parts->pool);
+    backups->restics = node_restics_open(&backups->parts);
     backups->sources = node_backup_sources_open(&backups->parts);
-    if (backups->restics == NULL || backups->sources == NULL) {
+    backups->errands = node_errand_host_open(&backups->parts, backups->restics);
+    if (backups->restics == NULL || backups->sources == NULL || backups->errands == NULL) {
         node_backups_close(backups);
         return NULL;
     }
@@ -536,6 +537,7 @@ void node_backups_close(struct node_backups *backups)
     if (backups == NULL)
         return;
     node_places_close(backups);
+    node_errand_host_close(backups->errands);
     node_restics_close(backups->restics);
     node_backup_sources_close(backups->sources);
     free(backups);
@@ -554,6 +556,11 @@ struct node_restics *node_backups_restics(const struct node_backups *backups)
 struct node_backup_sources *node_backups_sources(const struct node_backups *backups)
 {
     return backups->sources;
+}
+
+struct node_errand_host *node_backups_errands(const struct node_backups *backups)
+{
+    return backups->errands;
 }
 
 void node_backups_listen(struct node_backups *backups,

@@ -30,6 +30,7 @@
  *   a disk of the three is full       the task fails, and what it wrote is removed */
 
 #include "node/backup/backup_source.h"
+#include "node/backup/errand_host.h"
 #include "node/backup/place.h"
 #include "node/backup/restic.h"
 #include "node/tasks/tasks.h"
@@ -48,6 +49,7 @@ void node_backups_close(struct node_backups *backups);
 const struct node_move_parts *node_backups_parts(const struct node_backups *backups);
 struct node_restics *node_backups_restics(const struct node_backups *backups);
 struct node_backup_sources *node_backups_sources(const struct node_backups *backups);
+struct node_errand_host *node_backups_errands(const struct node_backups *backups);
 
 /* Fills in a task of this node, for node_task_begin, but for its id and asker. `name` must live as
  * long as the request. */

@@ -2,23 +2,22 @@
 #include "node/backup/backup_link.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "node/backup/restic.h"
 #include "node/transfer/transfer.h"
 #include "os/os_random.h"
+#include "vm/json/vm_manifest.h"
 
-enum { WORKING_MS = 200, READY_MS = 2000, ANSWER_S = 10, ANSWER_MAX = 2 * VM_MANIFEST_TEXT_MAX };
+enum { WORKING_MS = 200, READY_MS = 2000, ANSWER_MAX = 2 * VM_MANIFEST_TEXT_MAX };
 
 static bool is_local(const struct node_backup_link *link)
 {
     return ppn_node_id_equal(&link->source, &link->parts->pool->identity.id);
 }
 
-static void take_answer(struct node_backup_link *link, const json_t *answer,
-                        const struct ppn_failure *failure)
+static void take_answer(void *context, const json_t *answer, const struct ppn_failure *failure)
 {
+    struct node_backup_link *link = context;
     const struct node_pool *pool = link->parts->pool;
     const char *state = json_string_value(json_object_get(answer, "state"));
     char scratch[PPN_FINGERPRINT_TEXT];
@@ -44,70 +43,14 @@ static void take_answer(struct node_backup_link *link, const json_t *answer,
         link->news(link->context, answer, NULL);
 }
 
-static void end_exchange(struct node_backup_link *link, bool whole)
-{
-    json_t *answer = whole && link->size > 0 ? json_loadb(link->text, link->size, 0, NULL) : NULL;
-    struct ppn_failure failure;
-    node_exchange_close(&link->exchange, !whole, PPN_ERROR_CANCELLED, "no longer needed");
-    free(link->text);
-    link->text = NULL;
-    link->size = 0;
-    bool failed =
-        node_restic_failure_read(json_object_get(answer, "error"), "code", "message", &failure);
-    take_answer(link, answer, failed ? &failure : NULL);
-    json_decref(answer);
-}
-
-static bool take_data(struct node_backup_link *link, struct ppn_slice bytes)
-{
-    struct wire_peer_frame window = {.kind = WIRE_PEER_API_WINDOW, .window = (uint32_t)bytes.size};
-    char *text = bytes.size <= ANSWER_MAX - link->size
-                     ? realloc(link->text, link->size + bytes.size + 1)
-                     : NULL;
-    if (text == NULL)
-        return false;
-    memcpy(text + link->size, bytes.data, bytes.size);
-    link->text = text;
-    link->size += bytes.size;
-    return node_exchange_send(&link->exchange, &window) == PPN_OK;
-}
-
-static void on_frame(void *context, const struct wire_peer_frame *frame)
-{
-    if (frame->kind != WIRE_PEER_API_HEAD &&
-        (frame->kind != WIRE_PEER_API_DATA || !take_data(context, frame->api_data)))
-        end_exchange(context, frame->kind == WIRE_PEER_API_END);
-}
-
-static void on_end(void *context, enum ppn_error reason, const char *text)
-{
-    (void)reason;
-    (void)text;
-    end_exchange(context, false);
-}
-
 static bool send_question(struct node_backup_link *link)
 {
-    struct wire_peer_frame frame = {.kind = WIRE_PEER_API_REQUEST};
     char vm[PPN_UUID_TEXT], path[sizeof("/v1/vms//increment") + PPN_UUID_TEXT];
-    json_t *object = json_pack("{s:o}", "question", node_backup_question_json(&link->question));
-    char *body = json_dumps(object, JSON_COMPACT);
-    json_decref(object);
-    if (body == NULL)
-        return false;
     ppn_request_id_text(&link->vm, vm);
     (void)snprintf(path, sizeof(path), "/v1/vms/%s/increment", vm);
-    frame.api_request.method = WIRE_API_POST;
-    frame.api_request.path = ppn_slice(path, strlen(path));
-    frame.api_request.query = ppn_slice("", 0);
-    frame.api_request.body = ppn_slice(body, strlen(body));
-    frame.api_request.content_length = strlen(body);
-    link->exchange =
-        (struct node_exchange){.context = link, .on_frame = on_frame, .on_end = on_end};
-    enum ppn_error error = node_exchange_open(link->parts->peers, &link->source, &link->exchange,
-                                              ppn_seconds(ANSWER_S), &frame);
-    free(body);
-    return error == PPN_OK;
+    return node_question_ask(
+        &link->asking, link->parts->peers, &link->source, path,
+        json_pack("{s:o}", "question", node_backup_question_json(&link->question)));
 }
 
 static json_t *ask_here(const struct node_backup_link *link, struct ppn_failure *failure)
@@ -146,6 +89,8 @@ enum ppn_error node_backup_link_open(struct node_backup_link *link,
     if (sums != NULL && !is_local(link) &&
         node_transfer_offer(link->parts->transfers, &key, source, sums, failure) != PPN_OK)
         return failure->code;
+    link->asking =
+        (struct node_question){.answer_max = ANSWER_MAX, .context = link, .answered = take_answer};
     link->open = true;
     link->ready = false;
     link->heard = os_now(link->parts->pool->loop);
@@ -164,12 +109,9 @@ void node_backup_link_close(struct node_backup_link *link)
     link->question.verb = NODE_BACKUP_END;
     os_timer_stop(&link->timer);
     node_transfer_withdraw(link->parts->transfers, &key);
-    node_exchange_close(&link->exchange, true, PPN_ERROR_CANCELLED, "no longer needed");
-    free(link->text);
-    link->text = NULL;
-    link->size = 0;
+    node_question_close(&link->asking);
     if (is_local(link))
         json_decref(ask_here(link, &unheard));
     else if (send_question(link))
-        node_exchange_close(&link->exchange, false, PPN_OK, "");
+        node_question_leave(&link->asking);
 }

@@ -5,7 +5,7 @@
  * ready, and then goes on asking, so that the source keeps it. */
 
 #include "node/backup/backup_source.h"
-#include "node/peers/peers.h"
+#include "node/backup/question.h"
 
 /* Its owner embeds it, zeroed, and sets the fields of the first group. */
 struct node_backup_link {
@@ -23,9 +23,7 @@ struct node_backup_link {
     bool open, ready;
     struct ppn_instant heard;
     struct os_timer timer;
-    struct node_exchange exchange;
-    char *text;
-    size_t size;
+    struct node_question asking;
 };
 
 /* It draws the round's id. `sums`: the table for VM_TRACK_DIFFERENCES; it must stay valid. */

@@ -12,6 +12,7 @@ struct node_backups {
     struct node_shared *shared;
     struct node_restics *restics;
     struct node_backup_sources *sources;
+    struct node_errand_host *errands;
     struct node_place_change *changes;
     struct node_backup *first; /* the one that runs; the others wait in their order */
     void (*ended)(void *context, const struct node_backup_outcome *outcome);

@@ -96,17 +96,12 @@ enum ppn_error node_place_check_asker(const struct node_pool *pool, const struct
                     "one of them; see ppn rights");
 }
 
-enum ppn_error node_place_check_runner(const struct node_pool *pool,
-                                       const struct restic_place *place,
-                                       const struct ppn_node_id *member,
-                                       struct ppn_failure *failure)
+static enum ppn_error check_member(const struct node_pool *pool, const struct ppn_node_id *member,
+                                   struct ppn_failure *failure)
 {
     char scratch[PPN_FINGERPRINT_TEXT];
     const char *name = node_member_name(pool, member, scratch);
     struct ppn_profile profile;
-    if (place->location.kind == RESTIC_FOLDER && strcmp(name, place->location.host) != 0)
-        return ppn_fail(failure, PPN_ERROR_REFUSED, "%s is a folder of another machine than %s",
-                        place->location.text, name);
     if (!node_profile_by_id(pool, member, &profile))
         return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
                         "%s was not heard yet; try again when ppn nodes shows it alive", name);
@@ -121,6 +116,37 @@ enum ppn_error node_place_check_runner(const struct node_pool *pool,
                         "see ppn rights",
                         name);
     return PPN_OK;
+}
+
+enum ppn_error node_place_check_runner(const struct node_pool *pool,
+                                       const struct restic_place *place,
+                                       const struct ppn_node_id *member,
+                                       struct ppn_failure *failure)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const char *name = node_member_name(pool, member, scratch);
+    if (place->location.kind == RESTIC_FOLDER && strcmp(name, place->location.host) != 0)
+        return ppn_fail(failure, PPN_ERROR_REFUSED, "%s is a folder of another machine than %s",
+                        place->location.text, name);
+    return check_member(pool, member, failure);
+}
+
+enum ppn_error node_place_check_reader(const struct node_pool *pool,
+                                       const struct restic_place *place,
+                                       const struct ppn_node_id *member,
+                                       struct ppn_failure *failure)
+{
+    struct ppn_node_id host;
+    enum ppn_error error = check_member(pool, member, failure);
+    if (error != PPN_OK || place->location.kind != RESTIC_FOLDER)
+        return error;
+    error = node_place_runner(pool, place, NULL, &host, failure);
+    if (error == PPN_OK && !ppn_node_id_equal(&host, &pool->identity.id) &&
+        !node_member_may_hear(pool, &host))
+        return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
+                        "%s, which has the backups, does not answer; switch it on",
+                        place->location.host);
+    return error;
 }
 
 enum ppn_error node_place_runner(const struct node_pool *pool, const struct restic_place *place,

@@ -29,6 +29,12 @@ enum ppn_error node_place_check_runner(const struct node_pool *pool,
                                        const struct restic_place *place,
                                        const struct ppn_node_id *member,
                                        struct ppn_failure *failure) PPN_CHECK;
+/* Whether this member may restore from the place: as a runner, or through the machine that has the
+ * folder (errand.h), which must be on. */
+enum ppn_error node_place_check_reader(const struct node_pool *pool,
+                                       const struct restic_place *place,
+                                       const struct ppn_node_id *member,
+                                       struct ppn_failure *failure) PPN_CHECK;
 /* The member with the folder; for other places `wished` (may be NULL) if it can, else this node. */
 enum ppn_error node_place_runner(const struct node_pool *pool, const struct restic_place *place,
                                  const struct ppn_node_id *wished, struct ppn_node_id *runner,

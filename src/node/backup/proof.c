@@ -359,13 +359,15 @@ void node_proof_describe(const struct ppn_vm_info *vm, const struct restic_place
 
 static struct backup_machine judge(const struct placement_node *node,
                                    const struct placement_request *request,
-                                   const struct node_vm *vm, struct ppn_failure *failure)
+                                   const struct node_vm *vm, struct ppn_failure *reasons)
 {
     struct placement_verdict verdict;
     char why[PPN_REASON_MAX + 1];
     if (placement_fit(node, request, &verdict) != PLACEMENT_FITS) {
         placement_verdict_text(node, request, &verdict, why, sizeof(why));
-        (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s cannot boot it: %s", node->name, why);
+        size_t size = strlen(reasons->text);
+        (void)snprintf(reasons->text + size, sizeof(reasons->text) - size,
+                       "%s%s cannot boot it: %s", size > 0 ? "; " : "", node->name, why);
         return (struct backup_machine){0};
     }
     return (struct backup_machine){.id = node->id,
@@ -389,11 +391,18 @@ enum ppn_error node_proof_choose(const struct node_backups *backups,
     size_t count = 0;
     struct placement_node *nodes = node_placement_view(parts->pool, parts->peers, &count);
     struct backup_machine *machines = nodes != NULL ? calloc(count + 1, sizeof(*machines)) : NULL;
+    struct ppn_failure reasons = {0};
     unbind(&config);
-    (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "no machine that opens the place is free");
-    for (size_t i = 0; machines != NULL && i < count; i++)
-        if (node_place_check_runner(parts->pool, place, &nodes[i].id, NULL) == PPN_OK)
-            machines[i] = judge(&nodes[i], &request, vm, failure);
+    (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "no machine that reads the place is free");
+    for (size_t i = 0; machines != NULL && i < count; i++) {
+        if (node_place_check_reader(parts->pool, place, &nodes[i].id, NULL) != PPN_OK)
+            continue;
+        machines[i] = judge(&nodes[i], &request, vm, &reasons);
+        machines[i].has_place =
+            node_place_check_runner(parts->pool, place, &nodes[i].id, NULL) == PPN_OK;
+    }
+    if (reasons.text[0] != '\0')
+        (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s", reasons.text);
     size_t best = machines != NULL ? backup_choose_prover(machines, count, urge) : count;
     if (best < count)
         *prover = machines[best].id;

@@ -2,7 +2,7 @@
 #pragma once
 
 /* The task `proof`: it restores a VM's newest backup as `ppn restore` would, boots it, and throws it
- * away. It lives on the *prover*, a machine that may open the place. The guest is an arrival
+ * away. It lives on the *prover*, a machine that may read the place. The guest is an arrival
  * (vm/move/vm_trial.h) with the task's id, the name "proof", new keys, and no network card.
  *
  *   look -> fetch -> boot -> remove          a failure or a cancellation -> remove

@@ -9,6 +9,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "node/backup/errand.h"
+#include "node/backup/question.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
@@ -26,6 +28,7 @@ enum {
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
 
 struct node_restics {
+    const struct node_move_parts *parts;
     const struct node_pool *pool;
     struct node_restic *first;
     struct os_timer timer;
@@ -40,6 +43,7 @@ struct node_restic {
     bool light; /* it does not wait for its turn */
     struct os_child *child;
     int progress;
+    struct node_errand *errand; /* in place of the child */
 };
 
 static void free_job(struct node_restics *restics, struct node_restic *job)
@@ -51,6 +55,7 @@ static void free_job(struct node_restics *restics, struct node_restic *job)
     os_timer_after(&restics->timer, ppn_ms(0));
     if (job->progress >= 0)
         close(job->progress);
+    node_errand_close(job->errand);
     json_decref(job->order);
     free(job);
 }
@@ -71,20 +76,6 @@ static void finish(struct node_restic *job, const struct node_restic_result *res
     request.done(request.context, failure == NULL ? result : NULL, failure);
 }
 
-bool node_restic_failure_read(const json_t *object, const char *code_key, const char *text_key,
-                              struct ppn_failure *failure)
-{
-    const char *name = json_string_value(json_object_get(object, code_key));
-    const char *text = json_string_value(json_object_get(object, text_key));
-    if (name == NULL)
-        return false;
-    (void)ppn_fail(failure, PPN_ERROR_IO, "%s", text != NULL ? text : name);
-    for (enum ppn_error code = PPN_OK + 1; code < PPN_ERROR_COUNT; code++)
-        if (strcmp(name, ppn_error_name(code)) == 0)
-            failure->code = code;
-    return true;
-}
-
 static enum ppn_error read_manifest(const json_t *object, struct vm_manifest *manifest,
                                     struct ppn_failure *failure)
 {
@@ -93,9 +84,11 @@ static enum ppn_error read_manifest(const json_t *object, struct vm_manifest *ma
     if (vm_config_from_json(json_object_get(object, "config"), &manifest->config, &cause) != PPN_OK)
         return ppn_fail(failure, PPN_ERROR_CORRUPT, "the manifest of the backup is damaged: %.160s",
                         cause.text);
+    json_int_t disk_bytes = json_integer_value(json_object_get(object, "disk_bytes"));
+    if (disk_bytes <= 0)
+        return ppn_fail(failure, PPN_ERROR_CORRUPT, "the manifest of the backup has no disk");
     manifest->no_cloud_init = json_is_true(json_object_get(object, "no_cloud_init"));
-    manifest->config.demand.disk_bytes =
-        (uint64_t)json_integer_value(json_object_get(object, "disk_bytes"));
+    manifest->config.demand.disk_bytes = (uint64_t)disk_bytes;
     return PPN_OK;
 }
 
@@ -116,21 +109,42 @@ static enum ppn_error take_files(const json_t *order, const json_t *answer,
     return error;
 }
 
+/* A prune beside it may have moved what it read. */
+static void wait_for_turn(struct node_restic *job)
+{
+    struct node_restic **at = &job->restics->first;
+    while (*at != job)
+        at = &(*at)->next;
+    *at = job->next;
+    while (*at != NULL)
+        at = &(*at)->next;
+    *at = job;
+    close(job->progress);
+    job->next = NULL;
+    job->light = false;
+    job->child = NULL;
+    job->progress = -1;
+    os_timer_after(&job->restics->timer, ppn_ms(0));
+}
+
 static void take_answer(struct node_restic *job, const json_t *answer)
 {
     static struct vm_manifest manifest;
     const json_t *list = json_object_get(answer, "snapshots");
-    const json_t *described = json_object_get(answer, "manifest");
+    bool described = json_object_get(job->order, "snapshot") != NULL;
     struct restic_snapshot *snapshots = calloc(json_array_size(list) + 1, sizeof(*snapshots));
-    struct node_restic_result result = {answer, snapshots, 0, described != NULL ? &manifest : NULL};
+    struct node_restic_result result = {answer, snapshots, 0, described ? &manifest : NULL};
     struct ppn_failure failure = no_memory;
     for (size_t i = 0; snapshots != NULL && i < json_array_size(list); i++)
         result.count += restic_snapshot_read(json_array_get(list, i), &snapshots[result.count]);
-    bool failed = snapshots == NULL ||
-                  node_restic_failure_read(answer, "error", "text", &failure) ||
-                  (described != NULL && read_manifest(described, &manifest, &failure) != PPN_OK) ||
+    bool failed = snapshots == NULL || node_failure_read(answer, "error", "text", &failure) ||
+                  (described && read_manifest(json_object_get(answer, "manifest"), &manifest,
+                                              &failure) != PPN_OK) ||
                   take_files(job->order, answer, &failure) != PPN_OK;
-    finish(job, &result, failed ? &failure : NULL);
+    if (failed && failure.code == PPN_ERROR_CORRUPT && described && job->light)
+        wait_for_turn(job);
+    else
+        finish(job, &result, failed ? &failure : NULL);
     free(snapshots);
 }
 
@@ -190,6 +204,8 @@ static void go_on(void *context)
     uint64_t bytes[2];
     unsigned light = 0;
     for (struct node_restic *job = restics->first; job != NULL; job = job->next) {
+        if (job->errand != NULL)
+            continue;
         if (job->light ? light++ >= LIGHT_AT_ONCE : heavy != NULL)
             continue;
         if (job->child == NULL && spawn(job, &failure) != PPN_OK) {
@@ -203,6 +219,21 @@ static void go_on(void *context)
     os_timer_after(&restics->timer, ppn_ms(PROGRESS_MS));
     if (pread(heavy->progress, bytes, sizeof(bytes), 0) == (ssize_t)sizeof(bytes))
         heavy->request.progress(heavy->request.context, bytes[0], bytes[1]);
+}
+
+static void on_errand(void *context, const json_t *answer, const struct ppn_failure *failure)
+{
+    if (failure != NULL)
+        finish(context, NULL, failure);
+    else
+        take_answer(context, answer);
+}
+
+static void on_errand_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    const struct node_restic_request *request = &((struct node_restic *)context)->request;
+    if (request->progress != NULL)
+        request->progress(request->context, done_bytes, total_bytes);
 }
 
 struct node_restic *node_restic_order(struct node_restics *restics,
@@ -235,10 +266,35 @@ struct node_restic *node_restic_order(struct node_restics *restics,
     return job;
 }
 
+/* Turns a job that has not begun into an errand, if the folder is another machine's. */
+static struct node_restic *send_away(struct node_restic *job, const struct restic_place *place,
+                                     const char *directory)
+{
+    if (job == NULL || place->location.kind != RESTIC_FOLDER ||
+        strcmp(place->location.host, job->restics->pool->name) == 0)
+        return job;
+    job->light = false;
+    job->errand = node_errand_open(&(struct node_errand_config){
+        .parts = job->restics->parts,
+        .place = place,
+        .verb = json_string_value(json_object_get(job->order, "verb")),
+        .snapshot = json_string_value(json_object_get(job->order, "snapshot")),
+        .directory = directory,
+        .answer_max = ANSWER_MAX,
+        .context = job,
+        .progress = on_errand_progress,
+        .done = on_errand});
+    if (job->errand != NULL)
+        return job;
+    node_restic_cancel(job);
+    return NULL;
+}
+
 struct node_restic *node_restic_list(struct node_restics *restics,
                                      const struct node_restic_request *request)
 {
-    return node_restic_order(restics, request, json_pack("{s:s}", "verb", "list"));
+    json_t *order = json_pack("{s:s}", "verb", "list");
+    return send_away(node_restic_order(restics, request, order), request->place, NULL);
 }
 
 struct node_restic *node_restic_run(struct node_restics *restics,
@@ -266,22 +322,24 @@ struct node_restic *node_restic_fetch(struct node_restics *restics,
         const char *name = vm_small_kind(small)->name;
         (void)json_object_set_new(order, name, json_pack("s++", directory, "/", name));
     }
-    return node_restic_order(restics, request, order);
+    return send_away(node_restic_order(restics, request, order), request->place, directory);
 }
 
 struct node_restic *node_restic_describe(struct node_restics *restics,
                                          const struct node_restic_request *request,
                                          const char *snapshot)
 {
-    return node_restic_order(restics, request,
-                             json_pack("{s:s, s:s}", "verb", "describe", "snapshot", snapshot));
+    json_t *order = json_pack("{s:s, s:s}", "verb", "describe", "snapshot", snapshot);
+    return send_away(node_restic_order(restics, request, order), request->place, NULL);
 }
 
-struct node_restics *node_restics_open(const struct node_pool *pool)
+struct node_restics *node_restics_open(const struct node_move_parts *parts)
 {
+    const struct node_pool *pool = parts->pool;
     struct node_restics *restics = calloc(1, sizeof(*restics));
     if (restics == NULL)
         return NULL;
+    restics->parts = parts;
     restics->pool = pool;
     (void)snprintf(restics->work, sizeof(restics->work), "%s/backup/places",
                    pool->options.state_dir);

@@ -3,7 +3,8 @@
 
 /* Work on a place, on a node that may run restic for it (place.h). Each job is one run of the
  * program ppn-backup (src/restic), which gives up root and runs restic. A node runs one job at a time,
- * so that restic's memory is needed once; only lists do not wait for their turn.
+ * so that restic's memory is needed once; only lists do not wait for their turn. To list, describe or
+ * fetch, the place may also be a folder of another machine (errand.h).
  *
  *   failure        means
  *   UNREACHABLE    the place is away: not mounted, switched off, or without its repository
@@ -17,7 +18,7 @@
  * Each function copies its arguments. It returns NULL if it is out of memory; else `done` comes once,
  * from the loop, and the job is freed by then. */
 
-#include "node/pool/pool.h"
+#include "node/vms/copies/move_parts.h"
 #include "restic/restic_snapshot.h"
 #include "vm/json/vm_manifest.h"
 
@@ -64,11 +65,7 @@ struct node_restic *node_restic_order(struct node_restics *restics,
 /* `done` does not come. NULL is allowed. */
 void node_restic_cancel(struct node_restic *job);
 
-/* Reads an error's name and its text from these keys. False: there is no error. */
-bool node_restic_failure_read(const json_t *object, const char *code_key, const char *text_key,
-                              struct ppn_failure *failure);
-
-/* NULL: out of memory. */
-struct node_restics *node_restics_open(const struct node_pool *pool);
+/* `parts` must stay valid. NULL: out of memory. */
+struct node_restics *node_restics_open(const struct node_move_parts *parts);
 /* Jobs that are left get CLOSED. NULL is allowed. */
 void node_restics_close(struct node_restics *restics);

@@ -3,7 +3,7 @@
 
 /* A restore is an import whose disk comes from a backup (node/vms/copies/copy.h has its steps and
  * failures). So it makes a new VM, with an id, an address and keys of its own, and never touches an
- * existing one. It runs on a machine that may open the place. */
+ * existing one. It runs on a machine that may read the place. */
 
 #include "node/backup/backup.h"
 #include "node/vms/copies/copy.h"

@@ -325,7 +325,7 @@ static bool may_work(const struct node_schedule *schedule)
         ppn_due(ppn_after(pool->started, ppn_seconds(SYNC_PATIENCE_S)), now_of(schedule));
     return pool->phase == NODE_MEMBER && !pool->stopping && settled && informed &&
            !vm_host_is_off(schedule->parts->host) && !is_busy(schedule) &&
-           node_place_check_runner(pool, &schedule->place, &pool->identity.id, NULL) == PPN_OK;
+           node_place_check_reader(pool, &schedule->place, &pool->identity.id, NULL) == PPN_OK;
 }
 
 static void look(void *context)

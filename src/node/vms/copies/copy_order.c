@@ -134,8 +134,23 @@ static void as_if_idle(struct ppn_load *load)
     load->memory_available_bytes = UINT64_MAX;
 }
 
+static bool choose(const struct placement_row *rows, size_t fitting,
+                   const struct node_copy_wish *wish, struct ppn_node_id *node)
+{
+    unsigned best = 0;
+    for (size_t i = 0; i < fitting; i++) {
+        unsigned merit = wish != NULL ? wish->merit(wish->context, &rows[i].node->id) : 1;
+        if (merit > best) {
+            best = merit;
+            *node = rows[i].node->id;
+        }
+    }
+    return best > 0;
+}
+
 enum ppn_error node_copy_place(const struct node_move_parts *parts, const struct ppn_request_id *id,
-                               const struct node_copy_order *order, struct ppn_node_id *node,
+                               const struct node_copy_order *order,
+                               const struct node_copy_wish *wish, struct ppn_node_id *node,
                                struct ppn_failure *failure)
 {
     struct placement_request request = {.demand = &order->manifest.config.demand,
@@ -152,12 +167,11 @@ enum ppn_error node_copy_place(const struct node_move_parts *parts, const struct
     for (size_t i = 0; rows != NULL && i < count; i++)
         if (order->stopped && nodes[i].load != NULL)
             as_if_idle((struct ppn_load *)nodes[i].load); /* the view's own copy */
+    size_t fitting = rows != NULL ? placement_rank(nodes, count, &request, rows) : 0;
     if (rows == NULL) {
         error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    } else if (placement_rank(nodes, count, &request, rows) > 0) {
-        *node = rows[0].node->id;
-    } else {
-        placement_none_text(rows, count, &request, why, sizeof(why));
+    } else if (!choose(rows, fitting, wish, node)) {
+        placement_none_text(rows + fitting, count - fitting, &request, why, sizeof(why));
         error = ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s", why);
     }
     free(rows);

@@ -41,9 +41,17 @@ void node_copy_note_cds(struct node_task *task, const struct node_move_parts *pa
 json_t *node_copy_result(const struct node_copy_order *order, const char *node,
                          const struct ppn_vm_info *info);
 
-/* At the node that is asked: the best node for an import. NO_CANDIDATE says why there is none. */
+/* Counts before the rank of placement. A node with the merit 0 is never chosen. */
+struct node_copy_wish {
+    void *context;
+    unsigned (*merit)(void *context, const struct ppn_node_id *node);
+};
+
+/* At the node that is asked: the best node for an import or a restore. `wish` may be NULL.
+ * NO_CANDIDATE says why there is none. */
 enum ppn_error node_copy_place(const struct node_move_parts *parts, const struct ppn_request_id *id,
-                               const struct node_copy_order *order, struct ppn_node_id *node,
+                               const struct node_copy_order *order,
+                               const struct node_copy_wish *wish, struct ppn_node_id *node,
                                struct ppn_failure *failure) PPN_CHECK;
 /* At the new VM's node, against the numbers of this moment. It sets order->isolation. */
 enum ppn_error node_copy_fit(const struct node_move_parts *parts, const struct ppn_request_id *id,
