@@ -129,9 +129,13 @@ static void doubt(const struct backup_retention *retention, struct backup_item *
 {
     size_t first = first_on_trial(retention, items, count);
     int64_t newest_ms = items[count - 1].unix_ms, latest_ms = 0, earliest_ms = newest_ms;
+    /* Later dates than this are plainly wrong. A newest date that is on trial cannot show that. */
+    int64_t limit_ms = newest_ms;
+    for (size_t i = first - 1; i < count; i++)
+        limit_ms = items[i].unix_ms > limit_ms ? items[i].unix_ms : limit_ms;
     for (size_t i = 0; i < count; i++) {
         items[i].doubted = i >= first || items[i].unix_ms < latest_ms;
-        if (items[i].unix_ms > latest_ms && items[i].unix_ms <= newest_ms)
+        if (items[i].unix_ms > latest_ms && items[i].unix_ms <= limit_ms)
             latest_ms = items[i].unix_ms;
     }
     for (size_t i = count; i-- > 0;) {
@@ -143,24 +147,63 @@ static void doubt(const struct backup_retention *retention, struct backup_item *
 
 /* ---- the rule ---- */
 
+static uint64_t interval_s(const struct backup_retention *retention)
+{
+    return retention->every_s > 0 ? retention->every_s : 1;
+}
+
+/* Whether more time lies between two backups than those between them account for. */
+static bool has_gap(const struct backup_retention *retention, const struct backup_item *before,
+                    const struct backup_item *after)
+{
+    uint64_t every_s = interval_s(retention);
+    int64_t slack_s = every_s > BACKUP_DAY_S ? (int64_t)every_s : BACKUP_DAY_S;
+    int64_t beyond_s = (after->unix_ms - before->unix_ms) / 1000 - slack_s;
+    return beyond_s > 0 && (uint64_t)(beyond_s - 1) / every_s >= after->sequence - before->sequence;
+}
+
+/* The last backup of a period, and what leads up to it. */
+struct period {
+    const struct backup_item *last, *before,
+        *after;       /* and those of its neighbours; `after` may be NULL */
+    uint64_t doubted; /* backups between `before` and `last` */
+};
+
+/* Wrong dates that fall into a holiday contradict nothing, and may invent a period. */
+static bool may_be_invented(const struct backup_retention *retention, const struct period *period)
+{
+    uint64_t steps = period->last->sequence - period->before->sequence;
+    uint64_t made = steps > period->doubted ? steps - period->doubted : 0;
+    bool thin = made <= BACKUP_DOUBT_COUNT ||
+                made <= (uint64_t)BACKUP_DOUBT_DAYS * BACKUP_DAY_S / interval_s(retention);
+    return thin && (has_gap(retention, period->before, period->last) ||
+                    (period->after != NULL && has_gap(retention, period->last, period->after)));
+}
+
 /* Returns the oldest item that it keeps, or 0 if it has room for more. */
-static size_t keep_periods(const struct backup_retention *retention, enum backup_period period,
+static size_t keep_periods(const struct backup_retention *retention, enum backup_period kind,
                            struct backup_item *items, size_t count)
 {
-    uint32_t left = retention->keep.counts[period];
+    uint32_t left = retention->keep.counts[kind], spare = left;
+    struct period period = {0};
     int64_t last = -1;
     for (size_t i = count; i-- > 0;) {
+        period.doubted += items[i].doubted;
         if (items[i].doubted)
             continue;
-        int64_t number = backup_period_of(period, items[i].unix_ms, retention->utc_offset_s);
+        int64_t number = backup_period_of(kind, items[i].unix_ms, retention->utc_offset_s);
         if (number == last)
             continue;
+        period.before = &items[i];
+        if (period.last != NULL && spare > 0 && may_be_invented(retention, &period))
+            spare--;
+        else if (period.last != NULL && --left == 0)
+            return (size_t)(period.last - items);
+        period = (struct period){.last = &items[i], .after = period.last};
         last = number;
         items[i].forget = false;
-        if (--left == 0)
-            return i;
     }
-    return 0;
+    return left == 1 && period.last != NULL ? (size_t)(period.last - items) : 0;
 }
 
 size_t backup_retain(const struct backup_retention *retention, struct backup_item *items,

@@ -13,6 +13,8 @@
  *   the clock                       then
  *   jumps, or the pool was off      backups from then on are doubted, until BACKUP_DOUBT_COUNT
  *                                   were made and BACKUP_DOUBT_DAYS have passed without a jump
+ *   is wrong around a holiday       its dates may fit into the order, and invent a period. So a short
+ *                                   period beside a gap is kept on top, up to twice the rule's count
  *   comes back                      dates that contradict the order stay doubted; those backups
  *                                   go when they are older than all that the rule keeps
  *   stays wrong for longer          its dates are believed: the jump counts as one period */

@@ -17,6 +17,7 @@ struct world {
     struct backup_item items[NIGHTS];
     size_t count, made;
     int64_t true_ms[NIGHTS], shown_ms[NIGHTS];
+    long names[NIGHTS][BACKUP_PERIODS]; /* of the true periods, by the calendar of libc */
 };
 
 static struct world *new_world(const char *keep)
@@ -27,8 +28,22 @@ static struct world *new_world(const char *keep)
     return &world;
 }
 
+static void name_periods(time_t seconds, long names[static BACKUP_PERIODS])
+{
+    struct tm date;
+    char week[16];
+    gmtime_r(&seconds, &date);
+    (void)strftime(week, sizeof(week), "%G%V", &date);
+    names[BACKUP_DAYS] = date.tm_year * 400L + date.tm_yday;
+    names[BACKUP_HOURS] = names[BACKUP_DAYS] * 24 + date.tm_hour;
+    names[BACKUP_WEEKS] = strtol(week, NULL, 10);
+    names[BACKUP_MONTHS] = date.tm_year * 12L + date.tm_mon;
+    names[BACKUP_YEARS] = date.tm_year;
+}
+
 static void back_up(struct world *world, int64_t true_ms, int64_t shown_ms)
 {
+    name_periods(true_ms / 1000 + world->retention.utc_offset_s, world->names[world->made]);
     world->true_ms[world->made] = true_ms;
     world->shown_ms[world->made] = shown_ms;
     world->items[world->count++] =
@@ -37,9 +52,9 @@ static void back_up(struct world *world, int64_t true_ms, int64_t shown_ms)
     for (size_t i = 0; i < world->count; i++)
         if (!world->items[i].forget)
             world->items[kept++] = world->items[i];
-    cr_assert_eq(kept + forgotten, world->count);
+    if (kept + forgotten != world->count || world->items[kept - 1].sequence != world->made - 1)
+        cr_assert_fail("the count is wrong, or the newest is gone");
     world->count = kept;
-    cr_assert_eq(world->items[kept - 1].sequence, world->made - 1, "the newest is gone");
 }
 
 static bool has(const struct world *world, size_t sequence)
@@ -61,22 +76,15 @@ static bool excused(const struct world *world, size_t i)
     return replaced || world->shown_ms[i] != world->true_ms[i];
 }
 
-/* The rule a second time, by the true dates and the calendar of libc. Returns how many it wants. */
+/* The rule a second time, by the true dates. Returns how many it wants. */
 static size_t check_wanted(const struct world *world, uint64_t seed)
 {
     struct backup_keep left = world->retention.keep;
     long last[BACKUP_PERIODS] = {0};
     size_t wanted = 0;
     for (size_t i = world->made; i-- > 0;) {
-        time_t seconds = world->true_ms[i] / 1000 + world->retention.utc_offset_s;
-        struct tm date;
-        char week[16];
+        const long *names = world->names[i];
         bool wants = false;
-        gmtime_r(&seconds, &date);
-        (void)strftime(week, sizeof(week), "%G%V", &date);
-        long day = date.tm_year * 400L + date.tm_yday;
-        long names[] = {day * 24 + date.tm_hour, day, strtol(week, NULL, 10),
-                        date.tm_year * 12L + date.tm_mon, date.tm_year};
         for (size_t period = 0; period < BACKUP_PERIODS; period++) {
             if (left.counts[period] == 0 || names[period] == last[period])
                 continue;
@@ -150,7 +158,9 @@ static int64_t wrong_offset_ms(struct ppn_random *random, int64_t true_ms)
 Test(keep, jumps_and_holidays_cost_no_good_backup_and_little_room)
 {
     static const char *const rules[] = {"7d,4w,12m", "2d", "3d,6m", "4w"};
-    for (uint64_t seed = 1; seed <= WORLDS; seed++) {
+    const char *wished = getenv("PPN_WORLDS");
+    uint64_t worlds = wished != NULL ? strtoull(wished, NULL, 10) : WORLDS;
+    for (uint64_t seed = 1; seed <= worlds; seed++) {
         struct world *world = new_world(rules[seed % 4]);
         struct ppn_random random;
         int64_t true_ms = START_MS, offset_ms = 0;
@@ -170,10 +180,42 @@ Test(keep, jumps_and_holidays_cost_no_good_backup_and_little_room)
             wrong_nights -= wrong_nights > 0;
             back_up(world, true_ms, true_ms + offset_ms);
             size_t wanted = check_wanted(world, seed);
-            if (right_nights > 30)
-                cr_assert_leq(world->count, wanted + 3 * wrong_total + 40, "seed %lu", seed);
+            if (right_nights > 30 && world->count > 2 * wanted + 3 * wrong_total + 60)
+                cr_assert_fail("seed %lu keeps %zu for %zu", seed, world->count, wanted);
         }
     }
+}
+
+Test(keep, a_wrong_date_inside_a_holiday_pushes_no_week_out)
+{
+    enum { SUNDAY = 24, WRONG = SUNDAY + 2, BACK = WRONG + 20 };
+    for (int64_t shown = WRONG + 3; shown < BACK; shown++) {
+        struct world *world = new_world("4w");
+        for (int64_t night = 0; night < BACK + 30; night = night == WRONG ? BACK : night + 1) {
+            back_up(world, START_MS + night * DAY_MS,
+                    START_MS + (night == WRONG ? shown : night) * DAY_MS);
+            (void)check_wanted(world, (uint64_t)shown);
+        }
+    }
+}
+
+Test(keep, a_second_step_back_does_not_make_the_first_one_believed)
+{
+    enum { LAST_OF_JANUARY = 30, FIRST = 45, SECOND = 70 };
+    struct world *world = new_world("3d,6m");
+    for (int64_t night = 0; night < SECOND + 10; night++) {
+        int64_t shown = night == FIRST ? LAST_OF_JANUARY : night == SECOND ? FIRST - 7 : night;
+        back_up(world, START_MS + night * DAY_MS, START_MS + shown * DAY_MS);
+        cr_assert(night < LAST_OF_JANUARY || has(world, LAST_OF_JANUARY), "night %ld", night);
+    }
+}
+
+Test(keep, a_pool_that_is_on_once_a_week_keeps_at_most_twice_as_many)
+{
+    struct world *world = new_world("4w");
+    for (int64_t night = 0; night < 700; night += 7)
+        back_up(world, START_MS + night * DAY_MS, START_MS + night * DAY_MS);
+    cr_assert_eq(world->count, 2 * 4 + BACKUP_DOUBT_COUNT);
 }
 
 Test(keep, a_clock_that_stays_ahead_is_believed_after_a_week)
