@@ -70,6 +70,8 @@ json_t *api_json_vm(const struct api_vm_view *vm)
     add(&m, "asked_by", json_string(vm->asked_by != NULL ? vm->asked_by : ""));
     if (vm->by_id_only)
         add(&m, "by_id_only", json_true());
+    if (vm->clock_lead_ms != 0)
+        add_i64(&m, "clock_lead_ms", vm->clock_lead_ms);
     add_text(&m, "request_id", id);
     add_fields(&m, &ppn_vm_status_fields, status, vm->info.partial);
     if (vm->node_down) {

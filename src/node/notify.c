@@ -216,7 +216,8 @@ static void deliver(struct node *node, struct node_link *link, const struct wire
         return;
     case WIRE_PEER_PING:
     case WIRE_PEER_PONG:
-        node_time_frame(node->flows.time, link, frame);
+        if (node_time_frame(node->flows.time, link, frame))
+            node_events_vms_of(node->flows.events, node_link_peer(link));
         return;
     default:
         PPN_UNREACHABLE();

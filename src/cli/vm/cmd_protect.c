@@ -25,7 +25,8 @@ static bool has_arrived(const json_t *vm, const json_t *changed, int64_t asked_u
 {
     const char *named = cli_text(vm, "copy_on");
     return cli_number(vm, "revision", 0) >= cli_number(changed, "revision", 0) &&
-           cli_number(vm, "copy_unix_ms", 0) >= asked_unix_ms &&
+           cli_number(vm, "copy_unix_ms", 0) + cli_number(vm, "clock_lead_ms", 0) >=
+               asked_unix_ms &&
            (named[0] == '\0' || strcmp(named, cli_text(vm, "copy_node")) == 0 ||
             strcmp(named, cli_text(vm, "node")) == 0);
 }

@@ -204,6 +204,25 @@ void node_events_vm(struct node_events *events, const struct node_vm *vm, bool r
     tell_all(events, &event);
 }
 
+struct repeating {
+    struct node_events *events;
+    const struct ppn_node_id *node;
+};
+
+static bool repeat_vm(void *context, const struct node_vm *vm)
+{
+    const struct repeating *repeating = context;
+    if (ppn_node_id_equal(&vm->node, repeating->node) && vm->info.status.state != PPN_VM_TRASHED)
+        node_events_vm(repeating->events, vm, false);
+    return true;
+}
+
+void node_events_vms_of(struct node_events *events, const struct ppn_node_id *node)
+{
+    if (events != NULL && events->count > 0)
+        node_vm_each(events->flows->directory, repeat_vm, &(struct repeating){events, node});
+}
+
 void node_events_task(struct node_events *events, const struct node_task *task)
 {
     if (events == NULL || events->watchers == NULL)

@@ -58,6 +58,8 @@ void node_events_member(struct node_events *events, const struct ppn_node_id *id
 
 void node_events_gossip(struct node_events *events, const struct node_change *change);
 void node_events_vm(struct node_events *events, const struct node_vm *vm, bool removed);
+/* Sends the VMs of a member again, because their times are now converted in another way. */
+void node_events_vms_of(struct node_events *events, const struct ppn_node_id *node);
 void node_events_task(struct node_events *events, const struct node_task *task);
 void node_events_join(struct node_events *events, const struct node_join *join, bool ended);
 /* Sends the alarms that are new since the last call. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/api/views.h"
 #include "node/api/flows.h"
+#include "node/membership/time.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -152,6 +153,10 @@ void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
         node_tasks_mark(flows->tasks, &view->info);
     view->asked_by =
         node_member_name(flows->pool, ppn_vm_requester(&vm->info.ownership), buffer->owner);
+    int64_t *copy_unix_ms = &view->info.status.protection.copy_unix_ms;
+    if (*copy_unix_ms != 0)
+        *copy_unix_ms = node_time_local_ms(flows->time, &vm->node, *copy_unix_ms);
+    view->clock_lead_ms = vm->info.status.protection.copy_unix_ms - *copy_unix_ms;
     view->by_id_only = !node_vm_trusted(flows->pool, vm);
     if (!ppn_node_id_equal(&vm->node, &flows->pool->identity.id) &&
         node_gossip_member(flows->pool, &vm->node, &member) == PPN_OK)

@@ -2,6 +2,7 @@
 #include "node/membership/time.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "node/peers/peers.h"
@@ -10,6 +11,11 @@
 
 /* A slower answer is ignored, because one of the two machines may have been asleep. */
 enum { ROUND_TRIP_MAX_S = 10 };
+
+/* A member may be dead when this daemon starts again, and its VMs are still listed with its times.
+ * So a lead is stored: rounded up by LEAD_STEP_MS, which keeps the writes rare. */
+#define LEAD_PREFIX "clock-lead/"
+enum { LEAD_KEY_SIZE = sizeof(LEAD_PREFIX) - 1 + PPN_ID_SIZE, LEAD_STEP_MS = 1000 };
 
 struct node_time {
     const struct node_pool *pool;
@@ -38,12 +44,51 @@ struct ppn_wall node_time_now(struct node_time *time)
     return node_clocks_now(&time->clocks, os_clock_boottime(), os_clock_wall());
 }
 
-int64_t node_time_local_ms(struct node_time *time, const struct ppn_node_id *id, int64_t unix_ms)
+static struct ppn_slice lead_key(const struct ppn_node_id *id, uint8_t key[static LEAD_KEY_SIZE])
+{
+    memcpy(key, LEAD_PREFIX, LEAD_KEY_SIZE - PPN_ID_SIZE);
+    memcpy(key + LEAD_KEY_SIZE - PPN_ID_SIZE, id->bytes, PPN_ID_SIZE);
+    return ppn_slice(key, LEAD_KEY_SIZE);
+}
+
+static int64_t stored_lead_ms(const struct node_time *time, const struct ppn_node_id *id)
+{
+    uint8_t key[LEAD_KEY_SIZE], value[sizeof(uint64_t)];
+    size_t size = 0;
+    enum ppn_error error = store_get_copy(time->pool->store, STORE_META, lead_key(id, key), value,
+                                          sizeof(value), &size);
+    return error == PPN_OK && size == sizeof(value) ? (int64_t)(ppn_read_u64(value) & INT64_MAX)
+                                                    : 0;
+}
+
+static void store_lead(const struct node_time *time, const struct ppn_node_id *id, int64_t lead_ms)
+{
+    uint8_t key[LEAD_KEY_SIZE], value[sizeof(uint64_t)];
+    struct ppn_writer writer = ppn_writer(value, sizeof(value));
+    struct store_batch batch;
+    int64_t stored_ms = stored_lead_ms(time, id);
+    int64_t wanted_ms = lead_ms > LEAD_STEP_MS / 10 ? lead_ms + LEAD_STEP_MS : 0;
+    if (wanted_ms > 0 ? lead_ms <= stored_ms && stored_ms <= wanted_ms + LEAD_STEP_MS
+                      : stored_ms <= 2 * LEAD_STEP_MS)
+        return;
+    ppn_write_u64(&writer, (uint64_t)wanted_ms);
+    store_batch_init(&batch);
+    store_batch_put(&batch, STORE_META, lead_key(id, key), ppn_written(&writer));
+    store_commit(time->pool->store, &batch, NULL, NULL);
+}
+
+static int64_t lead_of(struct node_time *time, const struct ppn_node_id *id)
 {
     int64_t own_lead_ms = node_time_now(time).unix_ms - os_clock_wall().unix_ms;
-    int64_t lead_ms = ppn_node_id_equal(id, &time->pool->identity.id)
-                          ? own_lead_ms
-                          : node_clocks_lead_ms(&time->clocks, os_clock_boottime(), id);
+    if (ppn_node_id_equal(id, &time->pool->identity.id))
+        return own_lead_ms;
+    int64_t lead_ms = node_clocks_lead_ms(&time->clocks, os_clock_boottime(), id);
+    return lead_ms != 0 ? lead_ms : stored_lead_ms(time, id);
+}
+
+int64_t node_time_local_ms(struct node_time *time, const struct ppn_node_id *id, int64_t unix_ms)
+{
+    int64_t lead_ms = lead_of(time, id);
     return lead_ms > 0 && unix_ms > lead_ms ? unix_ms - lead_ms : unix_ms;
 }
 
@@ -65,22 +110,27 @@ static void answer(struct node_link *link, uint64_t token)
         ppn_log(PPN_LOG_DEBUG, "peer-pong-unsent", "token=%llu", (unsigned long long)token);
 }
 
-void node_time_frame(struct node_time *time, struct node_link *link,
+bool node_time_frame(struct node_time *time, struct node_link *link,
                      const struct wire_peer_frame *frame)
 {
     struct node_member member;
     struct ppn_instant now = os_clock_boottime();
     if (frame->kind == WIRE_PEER_PING) {
         answer(link, frame->token);
-        return;
+        return false;
     }
     /* Ignore the answers to keepalive PINGs: their tokens are not recent times. */
     bool recent =
         frame->pong.token <= (uint64_t)now.ns &&
         (uint64_t)now.ns - frame->pong.token <= (uint64_t)ppn_seconds(ROUND_TRIP_MAX_S).ns;
-    if (recent && node_member_by_id(time->pool, node_link_peer(link), &member))
-        node_clocks_heard(&time->clocks, &member.id, member.lease_until_unix_ms != 0, now,
-                          (struct ppn_wall){(int64_t)frame->pong.unix_ms});
+    if (!recent || !node_member_by_id(time->pool, node_link_peer(link), &member))
+        return false;
+    int64_t before_ms = lead_of(time, &member.id);
+    node_clocks_heard(&time->clocks, &member.id, member.lease_until_unix_ms != 0, now,
+                      (struct ppn_wall){(int64_t)frame->pong.unix_ms});
+    int64_t lead_ms = node_clocks_lead_ms(&time->clocks, now, &member.id);
+    store_lead(time, &member.id, lead_ms);
+    return lead_ms - LEAD_STEP_MS > (before_ms > 0 ? before_ms : 0);
 }
 
 void node_time_knock(struct node_time *time, const struct ppn_node_id *id, struct ppn_wall wall)

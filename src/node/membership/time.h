@@ -27,8 +27,8 @@ int64_t node_time_local_ms(struct node_time *time, const struct ppn_node_id *id,
 
 /* Asks a member for its time. */
 void node_time_ask(struct node_time *time, const struct ppn_node_id *id);
-/* Handles PING and PONG frames. */
-void node_time_frame(struct node_time *time, struct node_link *link,
+/* Handles PING and PONG frames. True: the sender's clock is further ahead than was known. */
+bool node_time_frame(struct node_time *time, struct node_link *link,
                      const struct wire_peer_frame *frame);
 /* Records the time in the join request of a machine whose lease has ended. The lease may only seem
  * to have ended, because this machine's clock is wrong. */

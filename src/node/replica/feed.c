@@ -368,6 +368,16 @@ void node_feed_describe(const struct node_feed *feed, struct ppn_protection_stat
     memcpy(status->copy_note, feed->shown.copy_note, sizeof(status->copy_note));
 }
 
+/* The clock may have been set back since the stamp. Whole seconds keep the result steady. */
+static int64_t shown_unix_ms(const struct node_feed *feed)
+{
+    int64_t age_ms = node_replica_now_ms() - feed->core.data_ms;
+    int64_t late_s =
+        (feed->data_unix_ms + age_ms - node_time_now(feed->parts->time).unix_ms) / 1000;
+    int64_t unix_ms = feed->data_unix_ms - (late_s > 0 ? late_s + 1 : 0) * 1000;
+    return unix_ms > 0 ? unix_ms : 1;
+}
+
 static void show(struct node_feed *feed, bool wanted, int64_t now_ms)
 {
     const struct replica_source *core = &feed->core;
@@ -375,7 +385,7 @@ static void show(struct node_feed *feed, bool wanted, int64_t now_ms)
     bool whole = !ppn_node_id_is_zero(&core->good);
     struct node_member member;
     stamp(feed);
-    next.copy_unix_ms = whole ? feed->data_unix_ms : 0;
+    next.copy_unix_ms = whole ? shown_unix_ms(feed) : 0;
     if (next.copy_state != PPN_COPY_NONE &&
         node_member_by_id(feed->parts->pool, whole ? &core->good : &core->holder, &member))
         (void)ppn_text_copy(next.copy_node, sizeof(next.copy_node), member.name);
