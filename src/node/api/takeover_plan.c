@@ -41,15 +41,6 @@ static json_t *assignment_json(const struct ppn_vm_assignment *assignment)
                      node_takeover_hex(assignment->signature, PPN_ASSIGNMENT_SIGNATURE));
 }
 
-static bool read_assignment(const json_t *object, struct ppn_vm_assignment *assignment)
-{
-    assignment->attempt = (uint32_t)number_of(object, "attempt");
-    return number_of(object, "attempt") <= PPN_ATTEMPT_MAX &&
-           node_takeover_unhex(object, "signer", assignment->owner.bytes, PPN_ID_SIZE) &&
-           node_takeover_unhex(object, "signature", assignment->signature,
-                               PPN_ASSIGNMENT_SIGNATURE);
-}
-
 static json_t *offer_json(const struct node_takeover_offer *offer)
 {
     struct ppn_vm_info info = node_takeover_info(&offer->replica);
@@ -66,21 +57,6 @@ static json_t *offer_json(const struct node_takeover_offer *offer)
                      "memory_bytes", (json_int_t)info.config.demand.memory_bytes, "need_bytes",
                      (json_int_t)offer->need_bytes, "free_bytes", (json_int_t)offer->free_bytes,
                      "problem", offer->problem, "no_room", offer->no_room);
-}
-
-static bool read_offer(const json_t *offer, struct ppn_vm_info *info, struct ppn_node_id *source)
-{
-    struct ppn_vm_config *config = &info->config;
-    *info = (struct ppn_vm_info){.ownership.epoch = (uint64_t)number_of(offer, "epoch")};
-    return ppn_request_id_parse(text_of(offer, "id"), &info->id) == PPN_OK &&
-           ppn_text_copy(config->name, sizeof(config->name), text_of(offer, "name")) &&
-           ppn_text_copy(config->group, sizeof(config->group), text_of(offer, "group")) &&
-           ppn_name_valid(config->name) &&
-           node_takeover_unhex(offer, "source", source->bytes, PPN_ID_SIZE) &&
-           node_takeover_unhex(offer, "requester", info->ownership.requester.bytes, PPN_ID_SIZE) &&
-           read_assignment(json_object_get(offer, "assignment"), &info->ownership.assignment) &&
-           node_takeover_unhex(offer, "ipv6", info->status.address.ipv6,
-                               sizeof(info->status.address.ipv6));
 }
 
 json_t *node_takeover_report(const struct node_takeover_parts *parts,
@@ -119,7 +95,7 @@ void node_takeover_hear(const struct node_pool *pool, struct node_takeover_surve
     }
     for (size_t i = 0; i < json_array_size(offers); i++) {
         json_t *offer = json_array_get(offers, i);
-        if (read_offer(offer, &info, &source) &&
+        if (node_takeover_offer_read(offer, &info, &source) &&
             json_object_update_new(offer, json_pack("{ss so sb}", "node", holder.name, "node_id",
                                                     node_takeover_hex(member->bytes, PPN_ID_SIZE),
                                                     "rented",
@@ -264,7 +240,7 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
     struct ppn_vm_info offered, info;
     struct ppn_node_id source;
     struct ppn_failure failure;
-    if (offer == NULL || !read_offer(offer, &offered, &source))
+    if (offer == NULL || !node_takeover_offer_read(offer, &offered, &source))
         return;
     info = offered;
     enum ppn_error error = node_takeover_believe(planning->parts, &source, &info, &failure);
@@ -365,7 +341,7 @@ enum ppn_error node_takeover_sign(const struct node_takeover_parts *parts,
     struct ppn_vm_info info;
     *order = (struct node_takeover_order){.dead = *dead,
                                           .start = json_is_true(json_object_get(row, "start"))};
-    if (!read_offer(json_object_get(row, "offer"), &info, &source) ||
+    if (!node_takeover_offer_read(json_object_get(row, "offer"), &info, &source) ||
         !node_takeover_unhex(row, "node_id", holder.bytes, PPN_ID_SIZE))
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     enum ppn_error error = node_takeover_believe(parts, &source, &info, failure);

@@ -40,3 +40,34 @@ bool node_takeover_order_read(const json_t *object, struct node_takeover_order *
            wire_vm_grant_decode(ppn_slice(bytes, size), &order->grant) == PPN_OK &&
            node_takeover_unhex(object, "dead", order->dead.bytes, PPN_ID_SIZE);
 }
+
+static bool read_assignment(const json_t *object, struct ppn_vm_assignment *assignment)
+{
+    json_int_t attempt = json_integer_value(json_object_get(object, "attempt"));
+    assignment->attempt = (uint32_t)attempt;
+    return attempt >= 0 && attempt <= PPN_ATTEMPT_MAX &&
+           node_takeover_unhex(object, "signer", assignment->owner.bytes, PPN_ID_SIZE) &&
+           node_takeover_unhex(object, "signature", assignment->signature,
+                               PPN_ASSIGNMENT_SIGNATURE);
+}
+
+bool node_takeover_offer_read(const json_t *offer, struct ppn_vm_info *info,
+                              struct ppn_node_id *source)
+{
+    struct ppn_vm_config *config = &info->config;
+    json_int_t epoch = json_integer_value(json_object_get(offer, "epoch"));
+    const char *id = NULL, *name = NULL, *group = NULL;
+    *info = (struct ppn_vm_info){.ownership.epoch = (uint64_t)epoch};
+    return epoch >= 0 &&
+           json_unpack((json_t *)offer, "{ss ss ss}", "id", &id, "name", &name, "group", &group) ==
+               0 &&
+           ppn_request_id_parse(id, &info->id) == PPN_OK &&
+           ppn_text_copy(config->name, sizeof(config->name), name) &&
+           ppn_text_copy(config->group, sizeof(config->group), group) &&
+           ppn_name_valid(config->name) &&
+           node_takeover_unhex(offer, "source", source->bytes, PPN_ID_SIZE) &&
+           node_takeover_unhex(offer, "requester", info->ownership.requester.bytes, PPN_ID_SIZE) &&
+           read_assignment(json_object_get(offer, "assignment"), &info->ownership.assignment) &&
+           node_takeover_unhex(offer, "ipv6", info->status.address.ipv6,
+                               sizeof(info->status.address.ipv6));
+}

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a takeover is to do: as the asker sends it to the holder, and as the task stores it. */
+/* What a takeover is to do: as the asker sends it to the holder, and as the task stores it.
+ * And the offer of a holder, from which the asker makes it. No I/O. */
 
 #include <jansson.h>
 
 #include "base/ownership.h"
+#include "base/vm.h"
 
 struct node_takeover_order {
     struct ppn_vm_grant grant;
@@ -16,6 +18,10 @@ struct node_takeover_order {
 /* NULL: out of memory. */
 json_t *node_takeover_order_json(const struct node_takeover_order *order);
 bool node_takeover_order_read(const json_t *object, struct node_takeover_order *order);
+
+/* The VM that a member offers, and the machine from which its copy came. */
+bool node_takeover_offer_read(const json_t *offer, struct ppn_vm_info *info,
+                              struct ppn_node_id *source);
 
 json_t *node_takeover_hex(const uint8_t *bytes, size_t size);
 bool node_takeover_unhex(const json_t *object, const char *key, uint8_t *bytes, size_t size);
