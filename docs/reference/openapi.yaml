@@ -263,7 +263,7 @@ paths:
                       type: object
                       required: [kind, blocks, text, fix]
                       properties:
-                        kind: { type: string, enum: [admin-key, relay, tunnels, ports, copies, backups] }
+                        kind: { type: string, enum: [orphans, admin-key, relay, tunnels, ports, copies, backups] }
                         blocks: { type: boolean }
                         text: { type: string }
                         fix: { type: string }
@@ -560,7 +560,7 @@ paths:
       summary: Begins an update of the VM's copy now
       responses:
         "200":
-          description: The update is done when the VM's copy_unix_ms has reached asked_unix_ms
+          description: The update is done when the VM's copy_unix_ms, plus its clock_lead_ms, has reached asked_unix_ms
           content:
             application/json:
               schema: { type: object, required: [schema, asked_unix_ms], properties: { schema: { type: integer, enum: [1] }, asked_unix_ms: { type: integer } } }
@@ -932,6 +932,7 @@ paths:
                 place: { type: string, description: "without it, the only one" }
                 name: { type: string, description: "without it, the old name, or NAME-restored if that is taken" }
                 stopped: { type: boolean }
+                as_it_was: { type: boolean, description: "it is not started if the original was stopped at the time of the backup" }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -2123,7 +2124,8 @@ components:
         windows: { type: boolean }
         copy_state: { type: string, enum: [none, first, current, behind, damaged], description: a current copy or one that is behind can be started }
         copy_node: { type: string }
-        copy_unix_ms: { type: integer, description: "the copy has all that the guest wrote before this; 0: no copy" }
+        copy_unix_ms: { type: integer, description: "the copy has all that the guest wrote before this, by the clock of the machine that answers; 0: no copy" }
+        clock_lead_ms: { type: integer, description: "only if the clock of the VM's machine is ahead: by so much copy_unix_ms was made earlier" }
         copy_note: { type: string, description: why the copy is missing or behind }
         has_keepers: { type: boolean, description: restart_elsewhere is in force }
         keeper_note: { type: string, description: "why restart_elsewhere is not in force, or a warning about it" }

@@ -171,6 +171,8 @@ static int restore_one(const struct restore *restore, const json_t *backup, bool
                     stderr);
         (void)json_object_set_new(body, "stopped", json_true());
     }
+    if (restore->all)
+        (void)json_object_set_new(body, "as_it_was", json_true());
     (void)json_object_set_new(body, "place", json_string(restore->location));
     (void)json_object_set_new(body, "backup", json_string(cli_text(backup, "id")));
     int code = cli_task_run(restore->cli, &restore->task, "/v1/restores", body, &finished);

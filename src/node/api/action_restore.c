@@ -22,7 +22,7 @@ enum { NAME_TRIES = 99, NAME_STEM_MAX = PPN_NAME_MAX - (int)sizeof("-restored-99
 
 struct arguments {
     char place[RESTIC_LOCATION_MAX + 1], backup[RESTIC_ID_TEXT];
-    bool stopped;
+    bool stopped, as_it_was;
     struct ppn_vm_change change;
 };
 
@@ -45,6 +45,7 @@ static void read_restore(struct api_fields *fields, void *context)
     if (strspn(arguments->backup, "0123456789abcdef") != RESTIC_ID_TEXT - 1)
         api_fields_fail(fields, "field \"backup\" must be the whole id of a backup");
     api_field_bool(fields, "stopped", &arguments->stopped);
+    api_field_bool(fields, "as_it_was", &arguments->as_it_was);
     api_field_vm_change(fields, &arguments->change);
 }
 
@@ -177,6 +178,9 @@ static void on_described(void *context, const struct node_restic_result *result,
     struct ppn_failure cause;
     struct ppn_node_id node;
     restore->job = NULL;
+    if (failure == NULL && restore->arguments.as_it_was)
+        restore->arguments.stopped |=
+            json_is_true(json_object_get(json_object_get(result->answer, "manifest"), "stopped"));
     if (failure != NULL || settle(restore, result->manifest, &cause) != PPN_OK) {
         refuse(restore, failure != NULL ? failure : &cause);
     } else if (find_better_node(restore, &node)) {

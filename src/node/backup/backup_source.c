@@ -146,9 +146,10 @@ static void on_taken(void *context, const struct vm_increment *increment,
     } else if (vm_host_find(round->sources->parts->host, &round->vm, &info)) {
         ppn_request_id_text(&increment->point, point);
         round->answer = json_pack(
-            "{s:s, s:s, s:{s:I, s:b, s:b, s:o}}", "state", "ready", "point", point, "manifest",
-            "disk_bytes", (json_int_t)increment->disk_bytes, "frozen", increment->frozen,
-            "no_cloud_init", info.status.no_cloud_init, "config", vm_config_to_json(&info.config));
+            "{s:s, s:s, s:{s:I, s:b, s:b, s:b, s:o}}", "state", "ready", "point", point, "manifest",
+            "disk_bytes", (json_int_t)increment->disk_bytes, "frozen", increment->frozen, "stopped",
+            info.status.state == PPN_VM_STOPPED, "no_cloud_init", info.status.no_cloud_init,
+            "config", vm_config_to_json(&info.config));
         if (increment->outcome == VM_TRACK_TAKEN) {
             add_file(round, "increment", NODE_BACKUP_INCREMENT, increment->path);
             add_file(round, "pack", NODE_BACKUP_PACK, increment->pack_path);

@@ -225,15 +225,19 @@ static bool backup_is_due(const struct search *search, const struct node_vm *vm)
 {
     const struct node_schedule *schedule = search->schedule;
     const struct ppn_vm_status *status = &vm->info.status;
-    int64_t made_ms =
-        node_report_find(schedule->report, &vm->info.id, REPORT_MADE, schedule->key)->at_ms;
+    const struct report_event *made =
+        node_report_find(schedule->report, &vm->info.id, REPORT_MADE, schedule->key);
+    /* Also one that a person began, so that its alarm ends. */
+    bool failed =
+        node_report_find(schedule->report, &vm->info.id, REPORT_FAILED, schedule->key)->order >
+        made->order;
     bool first_boot =
         !status->ready && status->state != PPN_VM_STOPPED &&
         status->created_unix_ms > search->now.unix_ms - FIRST_BOOT_S * INT64_C(1000) &&
         status->created_unix_ms < search->now.unix_ms + FIRST_BOOT_S * INT64_C(1000) &&
         status->created_unix_ms > schedule->setting.since_ms;
     return schedule_covers(&vm->info) && !first_boot &&
-           backup_due(&schedule->setting.plan, search->now, made_ms) &&
+           (failed || backup_due(&schedule->setting.plan, search->now, made->at_ms)) &&
            (is_self(schedule, &vm->node) || node_member_alive(schedule->parts->pool, &vm->node));
 }
 

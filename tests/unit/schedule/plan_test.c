@@ -133,7 +133,8 @@ Test(plan, every_node_chooses_the_same_machine_and_a_fit_one)
                                          bits & 4,
                                          bits & 8,
                                          bits & 16,
-                                         bits & 32 ? 900 : 0};
+                                         bits & 32 ? 900 : 0,
+                                         bits & 64};
             reversed[COUNT - 1 - i] = *m;
             able[i] = m->alive && m->fits && (round % 2 || (!m->on_battery && !m->load_per_mille));
             any_alive |= m->alive;
@@ -144,5 +145,24 @@ Test(plan, every_node_chooses_the_same_machine_and_a_fit_one)
         cr_assert((runner < COUNT && seen[runner].alive) == any_alive && able[prover] == any_able);
         cr_assert(!any_alive || backup_choose_runner(reversed, COUNT) == COUNT - 1 - runner);
         cr_assert(!any_able || backup_choose_prover(reversed, COUNT, urge) == COUNT - 1 - prover);
+    }
+}
+
+Test(plan, the_machine_with_the_place_proves_unless_another_is_better)
+{
+    const struct backup_machine good = {.alive = true, .fits = true, .kvm = true};
+    struct backup_machine pair[2] = {good, good};
+    pair[1].id.bytes[0] = 1;
+    pair[1].has_place = pair[1].runs_vm = true;
+    const struct backup_machine host = pair[1];
+    for (enum backup_urge urge = BACKUP_PROOF_WHEN_IDLE; urge <= BACKUP_PROOF_NOW; urge++) {
+        for (int flaw = 0; flaw <= 4; flaw++) {
+            pair[1] = host;
+            pair[1].fits = flaw != 1;
+            pair[1].kvm = flaw != 2;
+            pair[1].on_battery = flaw == 3;
+            pair[1].load_per_mille = flaw == 4 ? BACKUP_IDLE_PER_MILLE : 0;
+            cr_assert_eq(backup_choose_prover(pair, 2, urge), flaw == 0, "flaw %d", flaw);
+        }
     }
 }
