@@ -4,6 +4,7 @@
 #include "node/images/images.h"
 #include "node/lease/leases.h"
 #include "node/membership/log.h"
+#include "node/membership/time.h"
 #include "node/mesh/mesh.h"
 #include "node/mesh/relay.h"
 #include "node/node.h"
@@ -34,11 +35,10 @@ static bool is_image_used(void *context, const struct ppn_hash *image)
 
 static enum ppn_error open_images(struct node *node, struct ppn_failure *failure)
 {
-    struct node_images_config config = {
-        .pool = &node->pool,
-        .peers = node->flows.peers,
-        .transfers = node->flows.transfers,
-        .hooks = {node, is_image_used}};
+    struct node_images_config config = {.pool = &node->pool,
+                                        .peers = node->flows.peers,
+                                        .transfers = node->flows.transfers,
+                                        .hooks = {node, is_image_used}};
     return node_images_open(&config, &node->flows.images, failure);
 }
 
@@ -133,6 +133,9 @@ static void on_others_vm(void *context, const struct node_vm *vm, bool removed)
     const struct ppn_ownership_record *record = node_owner_highest(&node->pool, &vm->info.id);
     if (!removed && ppn_vm_epoch(&vm->info.ownership) > (record != NULL ? record->epoch : 1))
         node_ownership_meet(node->flows.ownership, &vm->node);
+    /* Its clock may have been set since it was last read. */
+    if (!removed && vm->info.status.protection.copy_unix_ms != 0)
+        node_time_ask(node->flows.time, &vm->node);
     node_events_vm(node->flows.events, vm, removed);
     node_groups_changed(node->flows.groups);
     node_names_touch(node->flows.names);

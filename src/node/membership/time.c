@@ -21,6 +21,8 @@ struct node_time {
     const struct node_pool *pool;
     struct node_peers *peers;
     struct node_clocks clocks;
+    struct ppn_node_id asked; /* last, and when */
+    struct ppn_instant asked_at;
     bool told; /* the alarm about a wrong clock was raised */
 };
 
@@ -96,6 +98,12 @@ void node_time_ask(struct node_time *time, const struct ppn_node_id *id)
 {
     struct wire_peer_frame frame = {.kind = WIRE_PEER_PING,
                                     .token = (uint64_t)os_clock_boottime().ns};
+    struct ppn_instant now = os_now(time->pool->loop);
+    /* One list may bring many VMs. */
+    if (now.ns == time->asked_at.ns && ppn_node_id_equal(id, &time->asked))
+        return;
+    time->asked = *id;
+    time->asked_at = now;
     enum ppn_error error = node_peers_send(time->peers, id, &frame);
     if (error != PPN_OK)
         ppn_log(PPN_LOG_DEBUG, "clock-unasked", "cause=\"%s\"", ppn_error_text(error));
