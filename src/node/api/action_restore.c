@@ -154,21 +154,24 @@ static unsigned merit_of(void *context, const struct ppn_node_id *node)
 {
     const struct restore *restore = context;
     const struct node_pool *pool = restore->flows->pool;
+    if (!ppn_node_id_equal(node, &pool->identity.id) && !node_member_may_hear(pool, node))
+        return 0;
     if (node_place_check_runner(pool, &restore->place, node, NULL) == PPN_OK)
         return 2;
     return node_place_check_reader(pool, &restore->place, node, NULL) == PPN_OK;
 }
 
-/* A request is forwarded only once. If no machine seems to fit, the place's own says why. */
+/* A request is forwarded only once. If no machine seems to fit, the one that comes nearest decides by
+ * its numbers of this moment, and says why. */
 static bool find_better_node(struct restore *restore, struct ppn_node_id *node)
 {
-    const struct node_pool *pool = restore->flows->pool;
+    const struct ppn_node_id *self = &restore->flows->pool->identity.id;
     struct node_copy_wish wish = {restore, merit_of};
-    return api_request_asker(restore->request).local &&
-           (node_copy_place(node_copies_parts(restore->flows->copies), &restore->named.id,
-                            &restore->order, &wish, node, NULL) == PPN_OK ||
-            node_place_runner(pool, &restore->place, NULL, node, NULL) == PPN_OK) &&
-           !ppn_node_id_equal(node, &pool->identity.id);
+    *node = *self;
+    if (api_request_asker(restore->request).local)
+        (void)!node_copy_place(node_copies_parts(restore->flows->copies), &restore->named.id,
+                               &restore->order, &wish, node, NULL);
+    return !ppn_node_id_equal(node, self);
 }
 
 static void on_described(void *context, const struct node_restic_result *result,

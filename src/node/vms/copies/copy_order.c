@@ -134,11 +134,11 @@ static void as_if_idle(struct ppn_load *load)
     load->memory_available_bytes = UINT64_MAX;
 }
 
-static bool choose(const struct placement_row *rows, size_t fitting,
+static bool choose(const struct placement_row *rows, size_t count,
                    const struct node_copy_wish *wish, struct ppn_node_id *node)
 {
     unsigned best = 0;
-    for (size_t i = 0; i < fitting; i++) {
+    for (size_t i = 0; i < count; i++) {
         unsigned merit = wish != NULL ? wish->merit(wish->context, &rows[i].node->id) : 1;
         if (merit > best) {
             best = merit;
@@ -171,6 +171,8 @@ enum ppn_error node_copy_place(const struct node_move_parts *parts, const struct
     if (rows == NULL) {
         error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     } else if (!choose(rows, fitting, wish, node)) {
+        for (size_t i = count; wish != NULL && i-- > fitting;)
+            (void)choose(&rows[i], 1, wish, node);
         placement_none_text(rows + fitting, count - fitting, &request, why, sizeof(why));
         error = ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s", why);
     }

@@ -48,7 +48,7 @@ struct node_copy_wish {
 };
 
 /* At the node that is asked: the best node for an import or a restore. `wish` may be NULL.
- * NO_CANDIDATE says why there is none. */
+ * NO_CANDIDATE says why there is none; with a wish, *node is then the nearest to fitting, if any. */
 enum ppn_error node_copy_place(const struct node_move_parts *parts, const struct ppn_request_id *id,
                                const struct node_copy_order *order,
                                const struct node_copy_wish *wish, struct ppn_node_id *node,
