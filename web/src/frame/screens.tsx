@@ -1,15 +1,14 @@
 // Which screen a route shows. Each gets the rest of the route.
 import { href } from "../lib/route";
+import { Activity } from "../screens/activity/Activity";
+import { Backups } from "../screens/backups/Backups";
 import { Home } from "../screens/home/Home";
+import { Machines } from "../screens/machines/Machines";
+import { NewVm } from "../screens/new/NewVm";
+import { Settings } from "../screens/settings/Settings";
+import { VmScreen } from "../screens/vm/VmScreen";
 import { VmList } from "../screens/vms/VmList";
-import { Empty, lazy, LinkButton, Page } from "../ui";
-
-const Activity = lazy(async () => (await import("../screens/activity/Activity")).Activity);
-const Backups = lazy(async () => (await import("../screens/backups/Backups")).Backups);
-const Machines = lazy(async () => (await import("../screens/machines/Machines")).Machines);
-const NewVm = lazy(async () => (await import("../screens/new/NewVm")).NewVm);
-const Settings = lazy(async () => (await import("../screens/settings/Settings")).Settings);
-const VmScreen = lazy(async () => (await import("../screens/vm/VmScreen")).VmScreen);
+import { Empty, LinkButton, Page } from "../ui";
 
 export function Screen({ route: [first, ...route] }: { route: string[] }) {
   switch (first) {

@@ -14,9 +14,11 @@ export function bytes(count: number): string {
 export const rate = (bytesPerSecond: number): string => `${bytes(bytesPerSecond)}/s`;
 export const percent = (value: number): string => `${Math.round(value)}%`;
 
+const numbers = new Intl.NumberFormat("en");
+
 /** "1 VM", "1,200 VMs" */
 export function count(number: number, one: string, many = `${one}s`): string {
-  return `${number.toLocaleString("en")} ${number === 1 ? one : many}`;
+  return `${numbers.format(number)} ${number === 1 ? one : many}`;
 }
 
 /** "40 s", "5 min", "3 h", "2 days" */

@@ -1,5 +1,6 @@
 import type { Latest, Machine } from "../../api/types";
 import { bytes, count, percent } from "../../lib/format";
+import { memo } from "../../lib/memo";
 import { href } from "../../lib/route";
 import { isDown, isRented, machineState, type Tone } from "../../lib/states";
 import { Badge, Icon, type IconName, Meter } from "../../ui";
@@ -54,7 +55,7 @@ export function Vitals({ machine, latest }: Props) {
 }
 
 /** `safe`: whether the pool can lose it, if that is to be shown. */
-export function MachineCard({ machine, latest, safe }: Props & { safe?: boolean }) {
+export const MachineCard = memo(({ machine, latest, safe }: Props & { safe?: boolean }) => {
   return (
     <article class={isDown(machine) ? "card tile lost" : "card tile"}>
       <header>
@@ -68,4 +69,4 @@ export function MachineCard({ machine, latest, safe }: Props & { safe?: boolean 
       )}
     </article>
   );
-}
+});

@@ -115,10 +115,11 @@ export function PathMap() {
   // Most changes of a machine do not change the map.
   const shape = machines.map((machine) => `${machine.name} ${String(isDown(machine))}`).join();
   const edges = useMemo(() => edgesOf(machines, data?.nodes ?? []), [shape, data]);
+  const ring = useMemo(() => width > 0 && <Ring machines={machines} edges={edges} width={width} />, [machines, edges, width]);
   return (
     <Card title="Paths" actions={data && <span class="hint">{describe(edges)}</span>}>
       <ErrorNote error={error} />
-      <div ref={host} class={error ? "map-host stale" : "map-host"}>{width > 0 && <Ring machines={machines} edges={edges} width={width} />}</div>
+      <div ref={host} class={error ? "map-host stale" : "map-host"}>{ring}</div>
       <ul class="legend">
         {KINDS.filter((kind) => edges.some((edge) => edge.kind === kind)).map((kind) => (
           <li key={kind}><svg width="22" height="4" aria-hidden="true"><path class={`edge ${kind}`} d="M0 2H22" /></svg>{KIND_WORDS[kind]}</li>

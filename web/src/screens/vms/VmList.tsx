@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import type { Vm } from "../../api/types";
 import { ago, count } from "../../lib/format";
+import { memo } from "../../lib/memo";
 import { href } from "../../lib/route";
 import { search, TROUBLE, vmText } from "../../lib/search";
 import { copyState, vmInTrouble, vmState } from "../../lib/states";
@@ -12,6 +13,18 @@ import { Badge, Button, Card, Empty, LinkButton, Page, Search } from "../../ui";
 import { vmSize } from "./VmCard";
 
 const ROWS_STEP = 50;
+
+const Row = memo(({ vm, link, backup }: { vm: Vm; link: string; backup: string }) => (
+  <tr class="muted">
+    <th scope="row"><a href={link}>{vm.name}</a></th>
+    <td><Badge {...vmState(vm)} /></td>
+    <td>{vm.node}</td>
+    <td class="roomy-only">{vmSize(vm)}</td>
+    <td class="roomy-only">{vm.ipv4}</td>
+    <td class={`wide-only toned ${copyState(vm).tone}`}>{copyState(vm).word}</td>
+    <td class="wide-only">{backup}</td>
+  </tr>
+));
 
 export function VmTable({ vms }: { vms: readonly Vm[] }) {
   const pool = usePool();
@@ -27,17 +40,7 @@ export function VmTable({ vms }: { vms: readonly Vm[] }) {
           </tr>
         </thead>
         <tbody>
-          {vms.slice(0, most).map((vm) => (
-            <tr key={vm.id} class="muted">
-              <th scope="row"><a href={href("vms", vmKey(pool, vm))}>{vm.name}</a></th>
-              <td><Badge {...vmState(vm)} /></td>
-              <td>{vm.node}</td>
-              <td class="roomy-only">{vmSize(vm)}</td>
-              <td class="roomy-only">{vm.ipv4}</td>
-              <td class={`wide-only toned ${copyState(vm).tone}`}>{copyState(vm).word}</td>
-              <td class="wide-only">{vm.no_backup ? "left out" : ago(vm.backup_unix_ms, now)}</td>
-            </tr>
-          ))}
+          {vms.slice(0, most).map((vm) => <Row key={vm.id} vm={vm} link={href("vms", vmKey(pool, vm))} backup={vm.no_backup ? "left out" : ago(vm.backup_unix_ms, now)} />)}
         </tbody>
       </table>
       {vms.length > most && <div class="row"><Button onClick={() => setMost(most + 4 * ROWS_STEP)}>Show more</Button><span class="hint">{most} of {count(vms.length, "VM")}</span></div>}
