@@ -130,17 +130,12 @@ static bool mentions(const struct vm_qemu *config, const char *text)
     return false;
 }
 
-Test(argv, an_arriving_guest_keeps_its_generation_of_devices)
+Test(argv, devices_of_an_older_generation_and_for_windows)
 {
     struct vm_qemu config = qemu();
     config.generation = VM_DEVICES_OLDEST;
     cr_expect(mentions(&config, "devices-1") && mentions(&config, "-vnc"));
     cr_expect_not(mentions(&config, "tablet"));
-}
-
-Test(argv, windows_with_all_that_a_vm_can_have_fits_and_gets_no_seed)
-{
-    struct vm_qemu config = qemu();
     config.by_hand = config.windows = config.tpm = config.lan = true;
     config.firmware = PPN_FIRMWARE_UEFI;
     config.overlays = VM_OVERLAYS_MAX;
