@@ -20,7 +20,8 @@
 /* swtpm's messages. It holds a lock on the file for its whole life. */
 #define LOG "tpm.log"
 
-#define SWTPM PPN_SWTPM, "socket", "--tpm2", "--tpmstate=dir=" VM_TPM_FOLDER ",mode=0600"
+static const char state_option[] = "--tpmstate=dir=" VM_TPM_FOLDER ",mode=0600";
+#define SWTPM PPN_SWTPM, "socket", "--tpm2", state_option
 enum { FD_SOCKET = 3, FD_LIFELINE = 4 };
 
 static enum ppn_error failed(const char *directory, const char *name, struct ppn_failure *failure)

@@ -143,8 +143,8 @@ static void on_written(struct node_spool *spool)
     chunk->offset += chunk->size;
     chunk->size = 0;
     spool->have[chunk->which] = chunk->offset;
-    config->progress(config->context, spool->have[0] + spool->have[1],
-                     config->sizes[0] + config->sizes[1]);
+    config->progress(config->context, spool->have[VM_MANIFEST_DISK],
+                     config->sizes[VM_MANIFEST_DISK]);
     if (spool->phase == LAST_CHUNK)
         acknowledge(spool);
     if (spool->phase == NO_CONNECTION &&
