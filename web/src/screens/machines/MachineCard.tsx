@@ -41,7 +41,7 @@ export function Vitals({ machine, latest }: Props) {
   return (
     <>
       <div class={old ? "meters stale" : "meters"}>
-        <Meter label="CPU" value={cpu ?? 0} max={100} text={cpu === undefined ? "not known" : percent(cpu)} />
+        <Meter label="CPU" tone="busy" value={cpu ?? 0} max={100} text={cpu === undefined ? "not known" : percent(cpu)} />
         <Meter label="Memory" {...(latest?.memory_used_bytes === undefined ? { value: 0, max: memory, text: bytes(memory) } : of(latest.memory_used_bytes, memory))} />
         <Meter label="Disk" {...of(latest?.disk_used_bytes ?? disk - (machine.disk_free_bytes ?? 0), disk)} tone={latest?.disk_nearly_full ? "bad" : undefined} />
       </div>
