@@ -3,7 +3,7 @@ import { Terminal } from "@xterm/xterm";
 import "@xterm/xterm/css/xterm.css";
 import type { Display, DisplayOptions } from "./display";
 import { afterLog, type KeyName, KEYS, withCtrl } from "./keys";
-import { StyleShim } from "./styles";
+import { divertStyles } from "./styles";
 
 const SCROLLBACK_LINES = 5000;
 const EARLY_BYTES_MAX = 16 * 1024;
@@ -13,7 +13,7 @@ const FRAME_BYTES_MAX = 4096;
 const OSC_HYPERLINK = 8;
 
 export class Serial implements Display {
-  private readonly styles = new StyleShim();
+  private readonly restoreStyles = divertStyles();
   private readonly terminal: Terminal;
   private readonly observer: ResizeObserver;
   private socket: WebSocket | undefined;
@@ -26,7 +26,6 @@ export class Serial implements Display {
     const style = getComputedStyle(parent);
     const fit = new FitAddon();
     this.terminal = new Terminal({
-      documentOverride: this.styles.document,
       fontFamily: style.fontFamily,
       fontSize: parseFloat(style.fontSize),
       lineHeight: 1.15,
@@ -35,7 +34,7 @@ export class Serial implements Display {
     });
     this.terminal.loadAddon(fit);
     this.terminal.parser.registerOscHandler(OSC_HYPERLINK, () => true); // a guest's text stays text
-    this.styles.during(() => this.terminal.open(parent));
+    this.terminal.open(parent);
     this.terminal.textarea?.setAttribute("aria-label", options.label);
     this.terminal.textarea?.setAttribute("tabindex", "-1");
     this.terminal.onData((text) => this.send(text.length === 1 && options.takeCtrl() ? withCtrl(text) : text));
@@ -87,7 +86,7 @@ export class Serial implements Display {
     this.socket = undefined;
     this.observer.disconnect();
     this.terminal.dispose();
-    this.styles.close();
+    this.restoreStyles();
   }
 
   /** Ctrl+V pastes, and Ctrl+C copies while something is selected. */

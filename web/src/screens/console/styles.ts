@@ -1,37 +1,15 @@
 // xterm.js writes <style> elements and style attributes, which the Content-Security-Policy forbids. It allows the same
-// rules through the CSS object model, so xterm.js gets elements that take that way.
+// rules through the CSS object model, so xterm.js gets elements that take that way. Its option documentOverride would
+// not do: the scroll bar and the rows ignore it.
 
-export class StyleShim {
-  private readonly sheets: CSSStyleSheet[] = [];
-
-  /** For the option documentOverride. */
-  readonly document = new Proxy(document, {
-    get: (real, key): unknown => {
-      if (key === "createElement") return (tag: string) => this.create(tag);
-      const value: unknown = Reflect.get(real, key);
-      return typeof value === "function" ? value.bind(real) : value;
-    },
-  });
-
-  /** The scroll bar ignores documentOverride, and makes its style while the terminal opens. */
-  during(open: () => void): void {
-    Object.defineProperty(document, "createElement", { configurable: true, value: (tag: string) => this.create(tag) });
-    try {
-      open();
-    } finally {
-      Reflect.deleteProperty(document, "createElement");
-    }
-  }
-
-  close(): void {
-    document.adoptedStyleSheets = document.adoptedStyleSheets.filter((sheet) => !this.sheets.includes(sheet));
-  }
-
-  private create(tag: string): HTMLElement {
+/** Replaces document.createElement, which Preact does not use, until the function that it gives is called. */
+export function divertStyles(): () => void {
+  const sheets: CSSStyleSheet[] = [];
+  const create = (tag: string): HTMLElement => {
     const element = document.createElementNS("http://www.w3.org/1999/xhtml", tag === "style" ? "template" : tag);
     if (tag === "style") {
       const sheet = new CSSStyleSheet();
-      this.sheets.push(sheet);
+      sheets.push(sheet);
       document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet];
       Object.defineProperty(element, "textContent", { set: (rules: string) => sheet.replaceSync(rules) });
     } else if (tag === "span") {
@@ -41,5 +19,10 @@ export class StyleShim {
       };
     }
     return element;
-  }
+  };
+  Object.defineProperty(document, "createElement", { configurable: true, value: create });
+  return () => {
+    Reflect.deleteProperty(document, "createElement");
+    document.adoptedStyleSheets = document.adoptedStyleSheets.filter((sheet) => !sheets.includes(sheet));
+  };
 }
