@@ -7,7 +7,7 @@ import { everyText, keepsLess, readKeep, restoreSource, writeKeep } from "../src
 import { afterLog, isLeaveKey, keysymOf, needsShift, textChange, withCtrl } from "../src/screens/console/keys";
 import { demand, FIRST_WISH, readKeys } from "../src/screens/new/wish";
 import { channelOf, EMPTY_CHANNEL } from "../src/screens/settings/channel";
-import { freeName, nameLike } from "../src/screens/shared/names";
+import { checkedName, freeName, nameLike } from "../src/screens/shared/names";
 import { Once } from "../src/screens/shared/once";
 import { readSize, sizeChanges, typedSize } from "../src/screens/shared/sizes";
 import { copyAge, type Port, portPlaces, stateNote } from "../src/screens/vm/words";
@@ -31,6 +31,8 @@ test("names from files are valid and free", () => {
   assert.equal(nameLike("Büro.qcow2.xz", "image"), "buro");
   assert.equal(nameLike("磁盘.vmdk", "image"), "image");
   assert.equal(nameLike(`${"a".repeat(62)} b`, "image"), "a".repeat(62));
+  assert.equal(checkedName(" web-1 "), "web-1");
+  assert.throws(() => checkedName("Before update"), /Try before-update\./);
   assert.equal(freeName("web", [{ name: "web" }, { name: "web-2" }]), "web-3");
   assert.equal(freeName("a".repeat(70), [{ name: "a".repeat(63) }]), `${"a".repeat(61)}-2`);
 });

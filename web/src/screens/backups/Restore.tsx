@@ -4,7 +4,7 @@ import { useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { Checkbox, ErrorNote, FormDialog, Loading, Note, Select, TaskProgress, TextField, toast } from "../../ui";
 import { useForm, useTask } from "../shared/hooks";
-import { freeName } from "../shared/names";
+import { checkedName, freeName } from "../shared/names";
 import type { Place } from "./plan";
 
 interface Backup {
@@ -36,7 +36,7 @@ export function Restore({ places, first, vm, onClose }: Props) {
   const backup = choices.find(({ id }) => id === form.backup) ?? choices[0];
   const suggested = backup && freeName(vms.some(({ name }) => name === backup.name) ? `${backup.name}-restored` : backup.name, vms);
   const restore = async () => {
-    const name = form.name.trim() || (suggested ?? "");
+    const name = checkedName(form.name.trim() || (suggested ?? ""));
     set("name")(name);
     const { result } = await run("/v1/restores", { backup: backup?.id, place: form.key, name, stopped: !form.start });
     if (typeof result?.old_ports === "string") toast(`The original had published ${result.old_ports}. This VM has not.`);

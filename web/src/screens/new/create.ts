@@ -2,6 +2,7 @@ import { ApiError, command, request, stream } from "../../api/client";
 import type { Vm } from "../../api/types";
 import type { Step } from "../shared/AddImage";
 import type { Image } from "../shared/images";
+import { checkedName } from "../shared/names";
 import { Once } from "../shared/once";
 import { demand, readKeys, type Wish } from "./wish";
 
@@ -37,6 +38,7 @@ export class Creation {
   private login: { password: string; answer: { password_hash?: string; ssh_keys: string[] } } | undefined;
 
   async send(wish: Wish, iso: boolean, onStep: (step: Step) => void, signal: AbortSignal): Promise<Vm> {
+    checkedName(wish.name);
     onStep({ label: "Asking the pool" });
     const login = iso || wish.windows ? {} : await this.loginFields(wish);
     if (!iso) await pullIfMissing(wish, onStep, signal);

@@ -1,11 +1,11 @@
-import { path, request } from "../../api/client";
+import { path, request, toError } from "../../api/client";
 import { ago, list } from "../../lib/format";
 import { useGet, useNow, useTick } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, Checkbox, Choices, Empty, ErrorNote, FormDialog, Loading, Note, Prose, TextField, toast } from "../../ui";
 import { useForm } from "../shared/hooks";
-import { freeName } from "../shared/names";
+import { checkedName, freeName } from "../shared/names";
 import { Opens } from "../shared/Opens";
 import { channelOf, EMPTY_CHANNEL } from "./channel";
 
@@ -32,7 +32,7 @@ const TYPES = [
 function Add({ known, onDone, onClose }: { known: Channels; onDone: () => void; onClose: () => void }) {
   const { form, set, bind } = useForm(EMPTY_CHANNEL);
   const suggested = freeName(form.type, known.alerts);
-  const add = () => request("PUT", path`/v1/alerts/${form.name.trim() || suggested}`, { private: form.private, channel: channelOf(form) }).then(onDone);
+  const add = () => request("PUT", path`/v1/alerts/${checkedName(form.name.trim() || suggested)}`, { private: form.private, channel: channelOf(form) }).then(onDone);
   return (
     <FormDialog title="Add a channel for alerts" action="Add the channel" onClose={onClose} onSubmit={add}>
       <Choices label="Kind" value={form.type} options={TYPES} onChange={set("type")} />
@@ -65,7 +65,8 @@ function Add({ known, onDone, onClose }: { known: Channels; onDone: () => void; 
 
 function Row({ channel: { name, where, last_try: last }, only, onChange }: { channel: Channel; only: boolean; onChange: () => void }) {
   const now = useNow();
-  const test = () => request("POST", path`/v1/alerts/${name}/test`, {}).then(() => toast(`The server of ${name} has taken a test message.`)).finally(onChange);
+  const failed = (thrown: unknown) => toast({ code: "test", message: `${toError(thrown).message.replace(/\.$/, "")}. If the address or the secret is wrong, remove the channel and add it again.` });
+  const test = () => request("POST", path`/v1/alerts/${name}/test`, {}).then(() => toast(`The server of ${name} has taken a test message.`), failed).finally(onChange);
   const remove = (close: () => void) => (
     <FormDialog title={`Remove the channel ${name}`} action="Remove" danger onClose={close} onSubmit={() => request("DELETE", path`/v1/alerts/${name}`).then(onChange)}>
       <p>The pool forgets its address and its secret.{only && " It is the only one, so nobody is told when something fails."}</p>

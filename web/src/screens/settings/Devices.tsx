@@ -5,7 +5,7 @@ import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, Choices, Dialog, Empty, ErrorNote, FormDialog, Loading, Note, Select, TextField } from "../../ui";
 import { machineOptions, useForm } from "../shared/hooks";
-import { freeName } from "../shared/names";
+import { checkedName, freeName } from "../shared/names";
 import { Opens } from "../shared/Opens";
 import { OwnerOnly } from "../shared/OwnerOnly";
 
@@ -49,7 +49,7 @@ function Add({ devices, onAdded, onClose }: { devices: Device[]; onAdded: (added
   const { form, set, bind } = useForm<{ name: string; may: May; via: string; endpoint: string }>({ name: freeName("phone", devices), may: "look", via: "", endpoint: "" });
   const reachable = machines.some((machine) => machine.public_endpoints?.length);
   const add = async () => {
-    const fields = { name: form.name.trim(), via: form.via, endpoint: form.endpoint.trim(), right: form.may === "nothing" ? "" : form.may };
+    const fields = { name: checkedName(form.name), via: form.via, endpoint: form.endpoint.trim(), right: form.may === "nothing" ? "" : form.may };
     onAdded(await command<Added>("device-add", fields), form.may);
   };
   const hint = reachable ? "Optional: a name that follows your public address." : "No machine has a public address. With a machine’s office address, it works in the office.";

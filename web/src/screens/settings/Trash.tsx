@@ -7,7 +7,7 @@ import { useGet } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Card, Empty, ErrorNote, FormDialog, Loading, Prose, TextField } from "../../ui";
-import { freeName } from "../shared/names";
+import { checkedName, freeName } from "../shared/names";
 import { Opens } from "../shared/Opens";
 import { sizeText } from "../vm/words";
 
@@ -16,7 +16,7 @@ const HOUR_MS = 3_600_000;
 function Restore({ vm, onClose }: { vm: Vm; onClose: () => void }) {
   const [name, setName] = useState(freeName(vm.name, usePool().vms));
   const restore = async () => {
-    const body = name.trim() === vm.name ? {} : { name: name.trim() };
+    const body = name.trim() === vm.name ? {} : { name: checkedName(name) };
     go("vms", (await request<{ vm: Vm }>("POST", path`/v1/trash/${vm.id}/restore?node=${vm.node}`, body)).vm.name);
   };
   return (

@@ -1,3 +1,5 @@
+import { ApiError } from "../../api/client";
+
 const NAME_MAX = 63;
 const ENDINGS = /(\.(qcow2?|img|raw|iso|vmdk|vhdx?|vdi|ova|xz|gz|zst|bz2|zip))+$/i;
 
@@ -5,6 +7,13 @@ const ENDINGS = /(\.(qcow2?|img|raw|iso|vmdk|vhdx?|vdi|ova|xz|gz|zst|bz2|zip))+$
 export function nameLike(text: string, otherwise: string): string {
   const plain = text.replace(ENDINGS, "").normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
   return plain.replace(/[^a-z0-9]+/g, "-").slice(0, NAME_MAX).replace(/^-|-$/g, "") || otherwise;
+}
+
+/** A name is never changed in silence, because people will look for what they typed. */
+export function checkedName(typed: string): string {
+  const name = typed.trim();
+  if (name.length <= NAME_MAX && /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(name)) return name;
+  throw new ApiError("invalid", `A name has up to ${NAME_MAX} small letters, digits and dashes. Try ${nameLike(name, "one-like-this")}.`);
 }
 
 /** "web", or "web-2" if that is taken. */

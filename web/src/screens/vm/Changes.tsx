@@ -6,7 +6,7 @@ import { hasCopy } from "../../lib/states";
 import { usePool } from "../../store/live";
 import { Checkbox, FormDialog, Note, Select, TaskProgress, TextField, toast } from "../../ui";
 import { useForm, useTask } from "../shared/hooks";
-import { freeName } from "../shared/names";
+import { checkedName, freeName } from "../shared/names";
 import { SizeFields } from "../shared/SizeFields";
 import { sizeChanges, typedSize } from "../shared/sizes";
 import type { VmDialog } from "./Power";
@@ -33,7 +33,7 @@ export function Resize({ vm, onClose }: VmDialog) {
 export function Rename({ vm, onClose }: VmDialog) {
   const [name, setName] = useState(vm.name);
   return (
-    <FormDialog title={`Rename ${vm.name}`} action="Rename" disabled={name.trim() === vm.name} onClose={onClose} onSubmit={() => change(vm, { name: name.trim() })}>
+    <FormDialog title={`Rename ${vm.name}`} action="Rename" disabled={name.trim() === vm.name} onClose={onClose} onSubmit={() => change(vm, { name: checkedName(name) })}>
       <TextField label="New name" required value={name} onInput={setName} />
       <p>The name {vm.name}.ppn stops working. Addresses and published ports stay, and the VM keeps its own host name.</p>
     </FormDialog>
@@ -45,7 +45,7 @@ export function Clone({ vm, onClose }: VmDialog) {
   const snapshots = useSnapshots(vm).data?.snapshots ?? [];
   const { task, run, leadTo } = useTask();
   const clone = async () => {
-    await run(path`/v1/vms/${vm.id}/clone`, { name: form.name.trim(), snapshot: form.snapshot || undefined, stopped: !form.start });
+    await run(path`/v1/vms/${vm.id}/clone`, { name: checkedName(form.name), snapshot: form.snapshot || undefined, stopped: !form.start });
     leadTo("vms", form.name.trim());
   };
   return (

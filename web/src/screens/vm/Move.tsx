@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
+import { path, request, toError } from "../../api/client";
 import { bytes, capital } from "../../lib/format";
 import { useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
@@ -20,16 +20,30 @@ interface Plan {
 
 const WAYS = { live: "It runs on, with a pause of a moment.", restart: "It runs while its disk is copied, and then restarts once.", stopped: "It stays off." };
 
+const BUSY_TRIES = 30;
+const BUSY_PAUSE_MS = 500;
+
+/** A node makes one plan for a VM at a time, and may still be at that for the machine that was chosen before. */
+async function askPlan(url: string, node: string, signal: AbortSignal): Promise<Plan> {
+  // The plan names a restart and a rented machine before anything is done, so it may consider both.
+  const body = { node: node || undefined, dry_run: true, allow_restart: true, allow_rented: true };
+  for (let tries = 1; ; tries++) {
+    try {
+      return (await request<{ plan: Plan }>("POST", url, body, signal)).plan;
+    } catch (thrown) {
+      if (toError(thrown).code !== "busy" || tries === BUSY_TRIES) throw thrown;
+    }
+    await new Promise((resolve) => setTimeout(resolve, BUSY_PAUSE_MS));
+  }
+}
+
 export function Move({ vm, onClose }: VmDialog) {
   const [node, setNode] = useState("");
   const [from] = useState(vm.node);
   const others = usePool().machines.filter(({ name }) => name !== from);
   const url = path`/v1/vms/${vm.id}/move`;
   const { task, run } = useTask();
-  // The plan names a restart and a rented machine before anything is done, so it may consider both.
-  const { data, error } = useLoad(`plan:${node}`, (signal) =>
-    request<{ plan: Plan }>("POST", url, { node: node || undefined, dry_run: true, allow_restart: true, allow_rented: true }, signal));
-  const plan = data?.plan;
+  const { data: plan, error } = useLoad(`plan:${node}`, (signal) => askPlan(url, node, signal));
   const move = async () => {
     if (plan === undefined) return;
     await run(url, { node: plan.to, allow_restart: plan.way === "restart" });

@@ -7,7 +7,7 @@ import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Card, ErrorNote, FormDialog, Loading, TaskProgress, TextField, toast } from "../../ui";
 import { useTask } from "../shared/hooks";
-import { freeName } from "../shared/names";
+import { checkedName, freeName } from "../shared/names";
 import { Opens } from "../shared/Opens";
 import type { VmDialog } from "./Power";
 import { isOn } from "./words";
@@ -30,7 +30,7 @@ function Take({ vm, taken, onClose }: VmDialog & { taken: Snapshot[] }) {
   const [name, setName] = useState(freeName(`snapshot-${new Date().toLocaleDateString("sv")}`, taken));
   const { task, run } = useTask();
   return (
-    <FormDialog title={`Snapshot of ${vm.name}`} action="Take snapshot" onClose={onClose} onSubmit={() => run(path`/v1/vms/${vm.id}/snapshots`, { name: name.trim() })}>
+    <FormDialog title={`Snapshot of ${vm.name}`} action="Take snapshot" onClose={onClose} onSubmit={() => run(path`/v1/vms/${vm.id}/snapshots`, { name: checkedName(name) })}>
       <TextField label="Name" required value={name} onInput={setName} hint="It keeps the disk as it is now, and not the memory. The VM runs on." />
       <TaskProgress task={task} />
     </FormDialog>
