@@ -23,7 +23,7 @@ export function Systems({ images, catalog, chosen, onChoose }: Props) {
   const missing = catalog.filter((offer) => !own.some(({ name }) => name === offer.name));
   // The catalog has the newest release of each system first.
   const offers = missing.filter((offer) => all || offer.name === chosen || catalog.find((other) => family(other) === family(offer)) === offer);
-  const ofPool = own.map((image) => ({ value: image.name, title: image.name, text: `${isIso(image) ? "Installer (ISO)" : "Disk"}, ${bytes(image.size_bytes)}` }));
+  const ofPool = own.map((image) => ({ value: image.name, title: image.name, text: `${isIso(image) ? "Installer" : "Disk"}, ${bytes(image.size_bytes)}` }));
   const ofCatalog = offers.map(({ name, description }) => {
     const [title = name, text] = (description || name).split(/[;,] | (?=for )/);
     return { value: name, title, text };

@@ -1,0 +1,218 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import type { Page } from "playwright-core";
+import { SIZES } from "./chromium";
+import { button, confirm, ppn, run, until } from "./lab";
+import { act, choose, DESK, dialog, field, go, isRefused, logHas, look, type Part, sees, tick, told, vmIs, WORK } from "./month-tools";
+
+const USB = join(WORK, "usb/ppn");
+const NAS = `sftp:anna@${DESK}:backups`;
+
+const schedule = async () => (await told<{ schedule: { keep: string; at: string; place: string } | null }>("backups", "--from", USB)).schedule;
+
+export const backups: Part = async (page) => {
+  await go(page, "backups");
+  await look(page, "backups-empty");
+  await button(page, "Add a place").click();
+  await field(page, "Folder").fill("usb");
+  await isRefused(dialog(page), "Add the place", /whole path/);
+  await field(page, "Folder").fill(USB);
+  await look(page, "add-place");
+  await confirm(page, "Add the place");
+  writeFileSync(join(WORK, "password"), await page.locator("dt:text-is('Password') + dd").innerText());
+  await run("restic", "--no-cache", "--no-lock", "--password-file", join(WORK, "password"), "--repo", USB, "cat", "config");
+  await look(page, "printed");
+  await page.emulateMedia({ media: "print" });
+  assert.deepEqual([await page.locator("h1").isVisible(), await page.locator(".exact").first().isVisible()], [false, true]);
+  await page.emulateMedia({ media: null });
+  await button(page, "Print").click();
+  await button(page, "Done").click();
+
+  await until("the schedule has backed up both VMs", async () => (await page.getByText(/^Backed up/).count()) === 2);
+  await button(page, "Change the schedule").click();
+  await field(page, "At").fill("12:30");
+  await field(page, "Months").fill("");
+  await field(page, "Prove").selectOption("never");
+  await look(page, "schedule");
+  await confirm(page, "Save and delete older backups");
+  assert.deepEqual([(await schedule())?.keep, (await schedule())?.at], ["7d,4w", "12:30"]);
+  await act(page, "Leave out shop", "Leave out");
+  await vmIs("shop", { no_backup: true });
+  await button(page, "Take in shop").click();
+  await vmIs("shop", { no_backup: false });
+  await act(page, "End the schedule", "End it");
+  assert.equal(await schedule(), null);
+  await until("no task runs", async () => (await told<{ tasks: { finished: boolean }[] }>("tasks")).tasks.every(({ finished }) => finished));
+  await act(page, "Back up web now", "Back up");
+  await act(page, "Prove web", "Prove");
+  await sees(page, /Proven .*, up in \d+ s/);
+  await look(page, "backups");
+  await button(page, "Restore web").click();
+  await tick(page, "Start it", false);
+  await look(page, "restore");
+  await confirm(page, "Restore");
+  await page.waitForURL("**/#/vms/web-restored");
+  await vmIs("web-restored", { state: "stopped" });
+  await ppn("n1", "rm", "web-restored", "--yes");
+};
+
+async function forget(page: Page, place: string): Promise<void> {
+  await button(page, `Forget ${place}`).click();
+  await tick(page, "I have the printed page");
+  await confirm(page, "Forget");
+}
+
+export const places: Part = async (page) => {
+  await go(page, "backups");
+  await button(page, "Add a place").click();
+  await choose(page, "NAS");
+  await field(page, "Account and folder").fill(`anna@${DESK}:backups`);
+  await isRefused(dialog(page), "Add the place", /SHA256:/);
+  await isRefused(dialog(page), "Yes, go on", /authorized_keys/);
+  await look(page, "add-nas");
+  writeFileSync(join(WORK, "anna/.ssh/authorized_keys"), /ssh-ed25519 \S+ ppn-backup/.exec(await dialog(page).innerText())?.[0] ?? "");
+  await confirm(page, "Yes, go on");
+  await sees(dialog(page), "You need your own login");
+  await button(page, "Done").click();
+  assert.equal((await schedule())?.place, NAS);
+  await act(page, "End the schedule", "End it");
+
+  // As after a fire: the place is known only from its page.
+  await forget(page, `n1:${USB}`);
+  await button(page, "Add a place").click();
+  await field(page, "Folder").fill(USB);
+  await isRefused(dialog(page), "Add the place", /password/);
+  await field(page, "Password from the printed page").fill(readFileSync(join(WORK, "password"), "utf8"));
+  await confirm(page, "Add the place");
+  await button(page, `Print the password of n1:${USB}`).click();
+  await sees(dialog(page), readFileSync(join(WORK, "password"), "utf8"));
+  await button(page, "Done").click();
+  await button(page, "Restore a VM").click();
+  await field(page, "Place").selectOption({ label: `n1:${USB}` });
+  await field(page, "VM").selectOption({ label: "shop" });
+  await field(page, "Name of the new VM").fill("shop-old");
+  await confirm(page, "Restore");
+  await vmIs("shop-old", { state: "running" });
+  await ppn("n1", "kill", "shop-old");
+  await go(page, "backups");
+  await act(page, "Make a schedule", "Save");
+  assert.equal((await schedule())?.keep, "7d,4w,12m");
+  await act(page, "End the schedule", "End it");
+};
+
+export const alerts: Part = async (page) => {
+  const heard: string[] = [];
+  const server = createServer((request, response) => void text(request).then((body) => {
+    heard.push(`${request.url ?? ""} ${request.headers.authorization ?? ""} ${body}`);
+    response.end();
+  })).listen(8001, DESK).unref();
+  await once(server, "listening");
+  await go(page, "settings/alerts");
+  await act(page, "Add a channel", "Add the channel", { Address: `http://${DESK}:8001/topic`, Token: "sesame" });
+  await button(page, "Send a test to ntfy").click();
+  await sees(page, "has taken a test message");
+  assert.match(heard.join(), /^\/topic Bearer sesame ./);
+  server.close();
+  await button(page, "Add a channel").click();
+  await choose(page, "Mail");
+  await field(page, "Send to").fill("anna@example.org");
+  await field(page, "Mail server").fill(`${DESK}:8001`);
+  await page.getByText("More options").click();
+  await look(page, "add-channel");
+  await confirm(page, "Add the channel");
+  await button(page, "Send a test to mail").click();
+  await sees(page, /^Failed/);
+  await look(page, "alerts");
+  await button(page.locator(".toast").filter({ has: page.getByRole("alert") }), "Close the message").click();
+  await act(page, "Remove mail", "Remove");
+  assert.deepEqual((await told<{ alerts: { name: string }[] }>("alerts")).alerts.map(({ name }) => name), ["ntfy"]);
+};
+
+export const images: Part = async (page) => {
+  const has = async () => (await told<{ images: { name: string }[] }>("image", "ls")).images.some(({ name }) => name === "other");
+  writeFileSync(join(WORK, "www/other.img"), readFileSync(join(WORK, "www/halting.img")).fill(1, 4096, 8192));
+  await go(page, "settings/images");
+  await button(page, "Add a disk or an ISO").click();
+  await choose(page, "A web address");
+  await field(page, "Address").fill("http://127.0.0.1:8000/other.img");
+  await field(page, "SHA-256").fill("0".repeat(64));
+  await isRefused(dialog(page), "Download", /SHA-?256|checksum/i);
+  await field(page, "SHA-256").fill((await run("sha256sum", join(WORK, "www/other.img"))).slice(0, 64));
+  await confirm(page, "Download");
+  assert.ok(await has());
+  await look(page, "images");
+  await act(page, "Remove other", "Remove");
+  assert.ok(!(await has()));
+};
+
+export const devices: Part = async (page) => {
+  const mayOf = async () => (await told<{ devices: { name: string; may: string }[] }>("devices")).devices.find(({ name }) => name === "laptop")?.may;
+  await go(page, "settings");
+  await act(page, "Add a device", "Add the device", { Name: "laptop", "Address of that machine": "10.99.0.1" });
+  await page.getByRole("img", { name: "QR code for laptop" }).waitFor();
+  await look(page, "code");
+  const [file] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "Save the file" }).click()]);
+  assert.equal(file.suggestedFilename(), "ppn-laptop.conf");
+  assert.match(readFileSync(await file.path(), "utf8"), /PrivateKey = .{44}\n[^]*Endpoint = 10\.99\.0\.1:/);
+  await button(page, "Done").click();
+  assert.equal(await mayOf(), "look");
+  await button(page, "Change the right of laptop").click();
+  await choose(page, "Reach VMs");
+  await confirm(page, "Save");
+  assert.equal(await mayOf(), "nothing");
+  await look(page, "devices");
+  await act(page, "Remove laptop", "Remove");
+  assert.equal(await mayOf(), undefined);
+};
+
+async function typeOnPhone(phone: Page, kind: string): Promise<void> {
+  const to = kind === "Screen" ? " >/dev/ttyS0" : "";
+  await button(phone, "Keyboard").tap();
+  await phone.keyboard.insertText("echo never");
+  await button(phone, "Ctrl").tap();
+  await phone.keyboard.insertText("u");
+  await phone.keyboard.insertText(`echo "${kind}_$((6*7))"${to}`);
+  await button(phone, "Arrow left").tap();
+  await button(phone, "Arrow right").tap();
+  await button(phone, "Enter").tap();
+  await logHas("web", `\n${kind}_42`.slice(to ? 1 : 0));
+  await look(phone, `pool-${kind.split(" ")[0]?.toLowerCase() ?? ""}`);
+}
+
+export const phone: Part = async (page, here) => {
+  const open = () => here.open("http://pool.ppn/", { viewport: SIZES.phone, hasTouch: true, isMobile: true });
+  const looks = await open();
+  for (const route of ["new", "vms/web", "backups", "settings/devices", "settings/alerts", "settings/images", "settings/trash"]) {
+    await go(looks, route);
+    const names = await looks.getByRole("main").getByRole("button").evaluateAll((all) => all.map((one) => one.ariaLabel ?? one.textContent));
+    assert.deepEqual(names.filter((name) => !/^(Copy|Show) /.test(name)), [], route);
+    assert.deepEqual(await looks.getByRole("alert").allInnerTexts(), [], route);
+  }
+  await looks.close();
+  await go(page, "settings/devices");
+  await button(page, "Change the right of phone").click();
+  await choose(page, "Operate");
+  await confirm(page, "Save");
+
+  const operates = await open();
+  assert.equal(await operates.evaluate(() => isSecureContext), false);
+  for (const route of ["settings/devices", "backups"]) {
+    await go(operates, route);
+    await sees(operates, "A device may not do that.");
+    assert.equal(await operates.getByRole("button", { name: /^(Add|Print|Forget|Remove)/ }).count(), 0);
+  }
+  await go(operates, "vms/web");
+  await button(operates, "Start").tap();
+  await until("web answers", () => ppn("n1", "exec", "web", "--", "true").then(() => true, () => false));
+  await button(operates, "Serial console").tap();
+  await sees(operates.locator(".xterm-rows"), "#");
+  await typeOnPhone(operates, "Serial console");
+  await button(operates, "Screen").tap();
+  await operates.locator(".picture canvas[width='720']").waitFor();
+  await typeOnPhone(operates, "Screen");
+  await operates.close();
+};
