@@ -71,7 +71,8 @@ export const places: Part = async (page) => {
   await button(page, "Add a place").click();
   await choose(page, "NAS");
   await field(page, "Account and folder").fill(`anna@${DESK}:backups`);
-  await isRefused(dialog(page), "Add the place", /SHA256:/);
+  await button(dialog(page), "Add the place").click();
+  await sees(dialog(page), /SHA256:/);
   await isRefused(dialog(page), "Yes, go on", /authorized_keys/);
   await look(page, "add-nas");
   writeFileSync(join(WORK, "anna/.ssh/authorized_keys"), /ssh-ed25519 \S+ ppn-backup/.exec(await dialog(page).innerText())?.[0] ?? "");

@@ -98,7 +98,7 @@ export function AddPlace({ scheduled, onChange, onCreated, onClose }: Props) {
       {form.kind === "sftp" && <p class="hint">All VMs are then backed up there every night{scheduled && ", in place of the present schedule"}.</p>}
       {form.kind !== "sftp" && <TextField label="Password from the printed page" type="password" hint="Only if the place has backups already." {...bind("password")} />}
       {form.kind !== "sftp" && !scheduled && !form.password && <Checkbox label="Back up all VMs now, and then every night" checked={form.nightly} onChange={set("nightly")} />}
-      {question && <div role="alert"><Note tone="warn">{question}</Note></div>}
+      <div role="status">{question && <Note tone="warn">{question}</Note>}</div>
     </FormDialog>
   );
 }
