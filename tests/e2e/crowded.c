@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: ISC
 
-/* Makes ppn-node-crowded for tools/bench: a daemon that lists 20 VMs which do not exist, and
+/* Makes ppn-node-crowded for tools/bench: a daemon that lists PPN_CROWD VMs which do not exist, and
  * believes those of its members. So one machine can show a pool of 1,000 VMs. */
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "node/vms/moved.h"
 #include "node/vms/vm_owner.h"
 #include "vm/host/vm_host.h"
-
-enum { VMS = 20 };
 
 // NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names
 uint32_t __wrap_vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos,
@@ -30,8 +29,10 @@ uint32_t __wrap_vm_host_list(const struct vm_host *host, struct ppn_vm_info *inf
                              uint32_t capacity)
 {
     const pid_t pid = getpid();
+    const char *crowd = getenv("PPN_CROWD");
+    const uint32_t count = crowd != NULL ? (uint32_t)strtoul(crowd, NULL, 10) : 0;
     (void)host;
-    for (uint32_t i = 0; i < VMS && i < capacity; i++) {
+    for (uint32_t i = 0; i < count && i < capacity; i++) {
         infos[i] = (struct ppn_vm_info){
             .id.bytes = {1, (uint8_t)i},
             .config = {.user = "debian",
@@ -43,7 +44,7 @@ uint32_t __wrap_vm_host_list(const struct vm_host *host, struct ppn_vm_info *inf
         memcpy(infos[i].id.bytes + PPN_REQUEST_ID_SIZE - sizeof(pid), &pid, sizeof(pid));
         (void)snprintf(infos[i].config.name, sizeof(infos[i].config.name), "vm-%d-%u", (int)pid, i);
     }
-    return VMS;
+    return count;
 }
 
 bool __wrap_node_vm_assigned(const struct node_pool *pool, const struct node_vm *vm)

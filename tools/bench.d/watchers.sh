@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: ISC
 # shellcheck shell=bash
-# Sourced by tools/bench: the memory that the requests of an open page cost ppn-node. The daemons are real, and each
-# lists 20 VMs that do not exist (tests/e2e/crowded.c).
+# Sourced by tools/bench: the memory that the requests of an open page cost ppn-node. The daemons are real, and share
+# 1,000 VMs that do not exist (tests/e2e/crowded.c).
 
 watchers_get() { curl -sf --unix-socket "/run/ppn-lab/$PPN_LAB_NAME/nodes/n1/ppn.sock" "http://ppn/v1/$1" "${@:2}"; }
 watchers_kib() { awk -v field="$2:" '$1 == field {print $2}' "/proc/$1/status"; } # PID FIELD
@@ -26,9 +26,10 @@ watchers_page() { # OUTPUT
 bench_watchers() { # WORK BIN [--nodes N]
     local work=$1 bin=$2 nodes=50 pid before peak told
     [ "${3-}" != --nodes ] || nodes=$4
+    [ "$nodes" -ge 4 ] || { echo "bench: 1,000 VMs need 4 nodes or more" >&2; return 1; }
     [ -x "$bin/ppn-node-crowded" ] || { echo "bench: build the target ppn-node-crowded of the preset release, and set PPN_BIN" >&2; return 1; }
     mkdir "$work/bin" && ln -s "$bin/ppn" "$work/bin/ppn" && ln -s "$bin/ppn-node-crowded" "$work/bin/ppn-node" || return 1
-    lab up --nodes "$nodes" --mesh plain --kvm none --copies no --timeout 600 --bin "$work/bin" >/dev/null || return 1
+    lab up --nodes "$nodes" --mesh plain --kvm none --copies no --timeout 600 --env "PPN_CROWD=$((1000 / nodes))" --bin "$work/bin" >/dev/null || return 1
     for _ in $(seq 100); do
         [ "$(watchers_get status | jq .nodes_alive)" -ge $((nodes - 1)) ] && sleep 10 && break
         sleep 1
@@ -39,6 +40,6 @@ bench_watchers() { # WORK BIN [--nodes N]
     told=$(jq -s '[.[] | select(.type == "vm-updated").vm.id] | unique | length' "$work/events")
     echo "$nodes nodes: $told VMs in $(stat -c %s "$work/events") bytes of events; ppn-node has $before KiB, with a page at most $((peak - before)) KiB more (promised: 1000)"
     printf '{"schema":1,"bench":"watchers","nodes":%s,"vms":%s,"before_kib":%s,"more_kib":%s}\n' "$nodes" "$told" "$before" $((peak - before))
-    [ "$told" = $((nodes * 20)) ] && [ "$(watchers_get vms | jq '.vms | length')" = "$told" ] &&
+    [ "$told" = $((1000 - 1000 % nodes)) ] && [ "$(watchers_get vms | jq '.vms | length')" = "$told" ] &&
         grep -q '^{"type":"synced"' "$work/events" && ! grep -q '^{"type":"overrun"' "$work/events" && [ $((peak - before)) -lt 1000 ]
 }

@@ -14,6 +14,7 @@
 #include "node/takeover/takeover.h"
 #include "node/takeover/takeover_orphans.h"
 #include "node/vms/directory.h"
+#include "node/vms/own_vms.h"
 #include "node/vms/spawn/placement_view.h"
 #include "os/os_clock.h"
 #include "placement/what_if.h"
@@ -27,6 +28,7 @@ struct survey {
     struct what_if_duties *duties;
     struct ppn_vm_info **copies; /* of VMs that the directory does not hold as they are shown */
     uint32_t copy_count;
+    struct ppn_vm_info *own; /* PPN_VMS_MAX */
     bool failed;
     struct what_if_vm *vms;
     uint32_t vm_capacity;
@@ -72,15 +74,16 @@ static const struct ppn_vm_info *keep(struct survey *s, const struct node_vm *vm
     return copy;
 }
 
-static bool take_vm(void *context, const struct node_vm *vm)
+/* `info` is the VM at a place that lasts, or NULL. */
+static bool add_vm(struct survey *s, const struct node_vm *vm, const struct ppn_vm_info *info)
 {
-    struct survey *s = context;
     struct node_member requester = {0};
     const struct ppn_vm_status *status = &vm->info.status;
     if (status->state == PPN_VM_TRASHED || status->state == PPN_VM_PREPARED ||
         s->pool.vm_count == s->vm_capacity)
         return true;
-    const struct ppn_vm_info *info = keep(s, vm);
+    if (info == NULL)
+        info = keep(s, vm);
     s->failed = info == NULL;
     if (s->failed)
         return false;
@@ -95,6 +98,21 @@ static bool take_vm(void *context, const struct node_vm *vm)
                             .requester_rights = requester.rights,
                             .clock_lead_ms = lead_ms};
     return true;
+}
+
+static bool take_vm(void *context, const struct node_vm *vm)
+{
+    return add_vm(context, vm, NULL);
+}
+
+static void take_vms(struct survey *s)
+{
+    const struct node_flows *flows = s->flows;
+    struct node_vm_cursor cursor = {.part = NODE_VMS_OF_MEMBERS};
+    for (uint32_t i = 0, count = node_own_vms_list(flows->own_vms, s->own); i < count; i++)
+        (void)add_vm(s, &(struct node_vm){s->own[i], flows->pool->identity.id}, &s->own[i]);
+    while (!s->failed && node_vm_each_part(flows->directory, &cursor, take_vm, s))
+        ;
 }
 
 static void take_port(void *context, const struct ppn_publication *publication,
@@ -114,6 +132,7 @@ static void survey_free(struct survey *s)
     for (uint32_t i = 0; i < s->copy_count; i++)
         free(s->copies[i]);
     free(s->copies);
+    free(s->own);
     free(s->vms);
     free(s->effects);
 }
@@ -126,11 +145,12 @@ static bool survey(const struct node_flows *flows, struct survey *s)
     *s = (struct survey){.flows = flows};
     node_vm_each(flows->directory, count_vm, s);
     s->nodes = node_placement_view(flows->pool, flows->peers, &count);
+    s->own = malloc(PPN_VMS_MAX * sizeof(*s->own));
     s->duties = calloc(count + 1, sizeof(*s->duties));
     s->copies = calloc(s->vm_capacity + 1, sizeof(*s->copies));
     s->vms = calloc(s->vm_capacity + 1, sizeof(*s->vms));
     s->effects = malloc(EFFECTS_MAX * sizeof(*s->effects));
-    if (!s->nodes || !s->duties || !s->copies || !s->vms || !s->effects)
+    if (!s->nodes || !s->duties || !s->own || !s->copies || !s->vms || !s->effects)
         return false;
     s->pool =
         (struct what_if_pool){.nodes = s->nodes,
@@ -139,7 +159,7 @@ static bool survey(const struct node_flows *flows, struct survey *s)
                               .vms = s->vms,
                               .no_recovery = count > 0 && node_view_no_recovery(flows->pool->log),
                               .now_unix_ms = os_clock_wall().unix_ms};
-    node_vm_each(flows->directory, take_vm, s);
+    take_vms(s);
     qsort(s->vms, s->pool.vm_count, sizeof(*s->vms), what_if_order);
     node_publication_each(flows->directory, take_port, s);
     for (uint32_t cursor = 0; node_device_next(flows->pool, &cursor, &device);)
