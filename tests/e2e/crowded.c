@@ -12,7 +12,7 @@
 #include "node/vms/vm_owner.h"
 #include "vm/host/vm_host.h"
 
-// NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names
+// NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-*)
 uint32_t __wrap_vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos,
                              uint32_t capacity);
 bool __wrap_node_vm_assigned(const struct node_pool *pool, const struct node_vm *vm);
@@ -60,4 +60,4 @@ bool __wrap_node_vm_disowned(const struct node_pool *pool, const struct node_vm 
     (void)vm;
     return false;
 }
-// NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp)
+// NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-*)

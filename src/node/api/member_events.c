@@ -158,7 +158,8 @@ static void add_source(struct node_member_events *all, const struct ppn_node_id 
     struct source *source = all->sources;
     while (source != NULL && !ppn_node_id_equal(&source->member, member))
         source = source->next;
-    if (source != NULL || (source = malloc(sizeof(*source))) == NULL)
+    source = source == NULL ? malloc(sizeof(*source)) : NULL;
+    if (source == NULL)
         return;
     *source = (struct source){.flows = all->flows, .next = all->sources, .member = *member};
     all->sources = source;
