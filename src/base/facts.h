@@ -112,5 +112,6 @@ struct ppn_load {
     bool ovmf;          /* the UEFI firmware is installed; a person may do that at any time */
     bool swtpm;         /* swtpm is installed; likewise */
     bool admin_key;     /* it holds an admin key that is valid */
+    bool orphans;       /* it has a copy of a VM whose machine is revoked */
     uint64_t vm_digest; /* changes with every visible change of the node's VM list */
 };

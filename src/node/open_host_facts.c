@@ -6,6 +6,8 @@
 #include "node/mesh/relay.h"
 #include "node/node.h"
 #include "node/offer.h"
+#include "node/takeover/takeover.h"
+#include "node/takeover/takeover_orphans.h"
 #include "node/vms/autostart.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/spawn_room.h"
@@ -32,6 +34,10 @@ static void add_vms(void *context, struct ppn_load *load)
     struct fleet_reserve promised = node_spawn_target_reserved(node->flows.spawn_target);
     node_offer_reserve(usage.memory_bytes, usage.vcpus, usage.disk_bytes, load);
     node_offer_reserve(promised.memory_bytes, promised.vcpus, promised.disk_bytes, load);
+    struct node_orphans orphan;
+    load->orphans =
+        node->flows.takeovers != NULL &&
+        node_takeover_holds_orphan(node_takeovers_parts(node->flows.takeovers), &orphan);
     load->vm_count = usage.vm_count;
     load->vm_digest = node_own_vms_digest(node->flows.own_vms);
 }

@@ -20,7 +20,7 @@ struct loss {
 const char *what_if_kind_name(enum what_if_kind kind)
 {
     static const char *const names[WHAT_IF_KINDS] = {
-        "restarts",  "takeover", "no-room", "no-operator", "backup", "lost",
+        "restarts",  "takeover", "no-room", "no-operator", "backup", "lost",   "orphans",
         "admin-key", "relay",    "tunnels", "ports",       "copies", "backups"};
     PPN_ASSERT(kind < WHAT_IF_KINDS);
     return names[kind];
@@ -261,6 +261,21 @@ static bool needs_relay(const struct loss *c)
     return false;
 }
 
+static void judge_orphans(struct loss *c)
+{
+    const struct ppn_load *load = c->pool->nodes[c->lost].load;
+    const struct what_if_duties *duties = &c->pool->duties[c->lost];
+    if (load == NULL || !load->orphans)
+        return;
+    struct what_if_effect *e = add(c, WHAT_IF_ORPHANS, true);
+    say(e->text, "it has the only copy of %s, whose machine is revoked",
+        duties->orphan != NULL ? duties->orphan : "a VM");
+    if (duties->revoked != NULL)
+        say(e->fix, "ppn takeover %s", duties->revoked);
+    else
+        say(e->fix, "see which with ppn copies --node %s; then: ppn takeover NODE", c->name);
+}
+
 static void judge_roles(struct loss *c)
 {
     const struct placement_node *node = &c->pool->nodes[c->lost];
@@ -335,6 +350,7 @@ uint32_t what_if(const struct what_if_pool *pool, uint32_t lost, struct what_if_
         else if (vm->node == lost || has_only_this_copy(&c, vm))
             without_copy(&c, vm);
     }
+    judge_orphans(&c);
     judge_roles(&c);
     judge_duties(&c);
     judge_stores(&c);

@@ -26,6 +26,8 @@ struct what_if_vm {
 struct what_if_duties {
     uint32_t tunnels; /* of phones and laptops */
     uint32_t ports;   /* published ports and domains that it answers for VMs of other machines */
+    /* With `orphans` in its load: one such VM, and its revoked machine. Only the holder knows them. */
+    const char *orphan, *revoked;
 };
 
 struct what_if_pool {
@@ -47,6 +49,7 @@ enum what_if_kind {
     WHAT_IF_BACKUP,
     WHAT_IF_LOST,
     /* of the pool */
+    WHAT_IF_ORPHANS,
     WHAT_IF_ADMIN_KEY,
     WHAT_IF_RELAY,
     WHAT_IF_TUNNELS,

@@ -33,6 +33,8 @@ struct survey {
     struct what_if_vm *vms;
     uint32_t vm_capacity;
     struct what_if_effect *effects; /* EFFECTS_MAX */
+    struct node_orphans orphan;
+    char revoked[PPN_FINGERPRINT_TEXT];
 };
 
 static uint32_t index_of(const struct survey *s, const struct ppn_node_id *id)
@@ -125,6 +127,21 @@ static void take_port(void *context, const struct ppn_publication *publication,
         s->duties[node].ports++;
 }
 
+/* The own load is a few seconds old. */
+static void take_orphan(struct survey *s)
+{
+    const struct node_flows *flows = s->flows;
+    uint32_t self = index_of(s, &flows->pool->identity.id);
+    if (self == WHAT_IF_NOWHERE || flows->takeovers == NULL)
+        return;
+    struct ppn_load *load = (struct ppn_load *)s->nodes[self].load; /* the view's own copy */
+    load->orphans = node_takeover_holds_orphan(node_takeovers_parts(flows->takeovers), &s->orphan);
+    if (!load->orphans)
+        return;
+    s->duties[self].orphan = s->orphan.first;
+    s->duties[self].revoked = node_member_name(flows->pool, &s->orphan.node, s->revoked);
+}
+
 static void survey_free(struct survey *s)
 {
     free(s->nodes);
@@ -161,6 +178,7 @@ static bool survey(const struct node_flows *flows, struct survey *s)
                               .now_unix_ms = os_clock_wall().unix_ms};
     take_vms(s);
     qsort(s->vms, s->pool.vm_count, sizeof(*s->vms), what_if_order);
+    take_orphan(s);
     node_publication_each(flows->directory, take_port, s);
     for (uint32_t cursor = 0; node_device_next(flows->pool, &cursor, &device);)
         if (index_of(s, &device.node) != WHAT_IF_NOWHERE)
@@ -269,7 +287,9 @@ static int weight(const struct placement_node *node, const struct what_if_effect
         return 4;
     if (!effect->blocks)
         return 0;
-    return effect->kind == WHAT_IF_LOST ? 3 : effect->vm != NULL ? 2 : 1;
+    return effect->kind == WHAT_IF_LOST || effect->kind == WHAT_IF_ORPHANS ? 3
+           : effect->vm != NULL                                            ? 2
+                                                                           : 1;
 }
 
 /* Silence proves nothing: the machine may run behind a broken network, or this one is cut off. */
@@ -284,30 +304,6 @@ static json_t *silence_json(const struct survey *s, const char *name)
         json_sprintf("%sswitch %s on, or see what comes back: ppn takeover %s",
                      heard == 1 ? "check this machine's network: it reaches no other. Then " : "",
                      name, name));
-}
-
-/* VMs of a revoked machine are in no list; only the holders of their copies know them. */
-static json_t *revoked_json(const struct survey *s)
-{
-    struct node_orphans orphans[NODE_ORPHANS_MAX];
-    char scratch[PPN_FINGERPRINT_TEXT];
-    const struct node_flows *flows = s->flows;
-    uint32_t count = flows->takeovers != NULL
-                         ? node_takeover_orphans(node_takeovers_parts(flows->takeovers), orphans)
-                         : 0;
-    for (uint32_t i = 0; i < count; i++) {
-        if (index_of(s, &orphans[i].node) != WHAT_IF_NOWHERE)
-            continue;
-        return json_pack(
-            "{sb so so}", "safe", false, "sentence",
-            json_sprintf(
-                "You cannot lose %s: it has the only copy of %s, whose machine is revoked.",
-                flows->pool->name, orphans[i].first),
-            "fix",
-            json_sprintf("ppn takeover %s",
-                         node_member_name(flows->pool, &orphans[i].node, scratch)));
-    }
-    return NULL;
 }
 
 /* Returns the weight of the machine's worst effect, and its row in *row. */
@@ -351,8 +347,6 @@ static json_t *pool_json(struct survey *s)
                                "You can lose any one machine.", "fix", "", "nodes", rows);
     if (worst != NULL)
         (void)json_object_update(answer, worst);
-    else if (blind == NULL)
-        (void)json_object_update_new(answer, revoked_json(s));
     if (blind != NULL)
         (void)json_object_update_new(
             answer,

@@ -46,20 +46,34 @@ static bool look(void *context, const struct node_vm *vm)
     return true;
 }
 
-uint32_t node_takeover_orphans(const struct node_takeover_parts *parts,
-                               struct node_orphans orphans[static NODE_ORPHANS_MAX])
+/* The list of a revoked machine is forgotten, so only the holders know its VMs. */
+static void look_at_copies(struct search *search, const struct node_takeover_parts *parts)
 {
-    struct search search = {parts->pool, orphans, 0};
     struct node_replica replica;
     struct node_takeover_offer offer;
     struct node_member member;
-    node_vm_each(parts->directory, look, &search);
-    /* The list of a revoked machine is forgotten, so only the holders know its VMs. */
     for (uint32_t cursor = 0; node_replicas_next(parts->replicas, &cursor, &replica);) {
         if (!node_member_now(parts->pool, &replica.source, &member) &&
             node_takeover_offer(parts, &replica.vm, &offer) && offer.problem[0] == '\0' &&
             !node_member_now(parts->pool, &offer.owner, &member))
-            count(&search, &offer.owner, replica.record->config.name);
+            count(search, &offer.owner, replica.record->config.name);
     }
+}
+
+bool node_takeover_holds_orphan(const struct node_takeover_parts *parts, struct node_orphans *first)
+{
+    struct node_orphans orphans[NODE_ORPHANS_MAX] = {0};
+    struct search search = {parts->pool, orphans, 0};
+    look_at_copies(&search, parts);
+    *first = orphans[0];
+    return search.count > 0;
+}
+
+uint32_t node_takeover_orphans(const struct node_takeover_parts *parts,
+                               struct node_orphans orphans[static NODE_ORPHANS_MAX])
+{
+    struct search search = {parts->pool, orphans, 0};
+    node_vm_each(parts->directory, look, &search);
+    look_at_copies(&search, parts);
     return search.count;
 }

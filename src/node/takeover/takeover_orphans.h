@@ -14,6 +14,10 @@ struct node_orphans {
     uint32_t count;
 };
 
+/* Whether this machine has a copy of a VM whose machine is revoked. Others learn it from its load. */
+bool node_takeover_holds_orphan(const struct node_takeover_parts *parts,
+                                struct node_orphans *first);
+
 /* Returns how many machines; further ones are left out. */
 uint32_t node_takeover_orphans(const struct node_takeover_parts *parts,
                                struct node_orphans orphans[static NODE_ORPHANS_MAX]);

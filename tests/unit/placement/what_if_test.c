@@ -149,6 +149,15 @@ Test(what_if, the_only_relay_blocks_where_two_routers_need_it)
     expect(0, WHAT_IF_RELAY, true);
 }
 
+Test(what_if, every_node_knows_who_holds_the_copy_of_a_revoked_machines_vm)
+{
+    cr_assert_eq(what_if(&view, 0, effects, EFFECTS), 0);
+    ((struct ppn_load *)machines.nodes[0].load)->orphans = true;
+    cr_assert(strstr(expect(0, WHAT_IF_ORPHANS, true)->fix, "ppn copies --node n1"));
+    duties[0] = (struct what_if_duties){.orphan = "web", .revoked = "attic"};
+    cr_assert_str_eq(expect(0, WHAT_IF_ORPHANS, true)->fix, "ppn takeover attic");
+}
+
 Test(what_if, tunnels_block_if_no_other_machine_has_one)
 {
     duties[0] = (struct what_if_duties){.tunnels = 2, .ports = 1};
