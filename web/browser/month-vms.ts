@@ -255,7 +255,11 @@ export const iso: Part = async (page) => {
   await vmIs("office", { iso: "setup-cd", windows: true });
   await sees(page, "Connected");
   await button(page, "Eject setup-cd").click();
-  await vmIs("office", { iso: "" });
+  await vmIs("office", { iso: undefined });
+};
+
+export const insert: Part = async (page) => {
+  await go(page, "vms/office/screen");
   await act(page, "Insert into the second drive", "Insert");
   await vmIs("office", { iso2: "setup-cd" });
   await look(page, "vm-iso");

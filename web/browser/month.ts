@@ -2,9 +2,9 @@
 import { visit } from "./lab";
 import { alerts, backups, devices, images, phone, places } from "./month-care";
 import { CHOSEN } from "./month-tools";
-import { cancel, changes, consoles, copy, download, firstVm, iso, lost, move, ports, power, snapshots, trash } from "./month-vms";
+import { cancel, changes, consoles, copy, download, firstVm, insert, iso, lost, move, ports, power, snapshots, trash } from "./month-vms";
 
-const PARTS = { firstVm, consoles, download, power, snapshots, changes, move, copy, ports, iso, trash, backups, places, alerts, images, devices, phone, cancel, lost };
+const PARTS = { firstVm, consoles, download, power, snapshots, changes, move, copy, ports, iso, insert, trash, backups, places, alerts, images, devices, phone, cancel, lost };
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());

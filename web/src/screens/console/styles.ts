@@ -5,8 +5,9 @@
 /** Replaces document.createElement, which Preact does not use, until the function that it gives is called. */
 export function divertStyles(): () => void {
   const sheets: CSSStyleSheet[] = [];
+  const createPlain = (tag: string) => document.createElementNS("http://www.w3.org/1999/xhtml", tag.toLowerCase());
   const create = (tag: string): HTMLElement => {
-    const element = document.createElementNS("http://www.w3.org/1999/xhtml", tag === "style" ? "template" : tag);
+    const element = createPlain(tag === "style" ? "template" : tag);
     if (tag === "style") {
       const sheet = new CSSStyleSheet();
       sheets.push(sheet);
