@@ -1,0 +1,241 @@
+// An owner's first day, in a lab of two machines; tests/e2e/web starts it. n2 asks to join, and the browser is on the device "phone".
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import type { Vm } from "../src/api/types";
+import { SIZES } from "./chromium";
+import { assertAccessible, button, confirm, ppn, run, until, type Visit, visit } from "./lab";
+
+const [labTool = "", folder = ""] = process.argv.slice(2);
+/** A label has no spaces, quotes or equals signs. */
+const MARKUP = "<img/src><b>bold</b>&amp;";
+
+const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
+const heading = (page: Page, name: string | RegExp) => page.getByRole("heading", { level: 1, name }).waitFor();
+const vm = async () => (JSON.parse(await ppn("n1", "ls", "--json")) as { vms: Vm[] }).vms[0];
+const terminal = (page: Page) => page.getByRole("region", { name: "Console" });
+
+async function assertNoMarkup(page: Page): Promise<void> {
+  assert.equal(await page.locator("main img, main b, main script").count(), 0);
+}
+
+/** As the page asks, with its token. Gives the status and the body. */
+function ask(page: Page, method: string, url: string): Promise<[number, string]> {
+  return page.evaluate(async (asked): Promise<[number, string]> => {
+    const answer = await fetch(asked.url, { method: asked.method, headers: { Authorization: `Bearer ${sessionStorage.getItem("ppn-token") ?? ""}` } });
+    return [answer.status, await answer.text()];
+  }, { method, url });
+}
+
+async function openVm(page: Page, kind: "Serial console" | "Screen"): Promise<void> {
+  await go(page, "VMs");
+  await page.getByRole("link", { name: "web" }).first().click();
+  await button(page, kind).click();
+  await terminal(page).getByText("Connected", { exact: true }).waitFor();
+}
+
+let commands = 0;
+
+/** Runs a command at the serial console, as soon as the guest has a shell. */
+async function type(page: Page, command: string): Promise<void> {
+  // A booting guest loses parts of a line, so the probe has no quote or bracket that could stay open.
+  const [probe, mark] = [++commands, ++commands];
+  await terminal(page).getByText("Connected", { exact: true }).waitFor();
+  await button(page, "Keyboard").click();
+  await until("the guest has a shell", async () => {
+    await page.keyboard.insertText(`expr 7700000 + ${probe}`);
+    await page.keyboard.press("Enter");
+    return terminal(page).getByText(`${7700000 + probe}`).first().waitFor({ timeout: 2000 }).then(() => true, () => false);
+  });
+  await page.keyboard.insertText(`${command}; `);
+  await page.keyboard.type(`expr 7700000 + ${mark}\n`);
+  await terminal(page).getByText(`${7700000 + mark}`).waitFor();
+}
+
+async function admit(page: Page): Promise<void> {
+  const { words } = JSON.parse(await ppn("n2", "status", "--json")) as { words: string };
+  await go(page, "Machines");
+  await button(page, "Admit n2").click();
+  const shown = await page.getByRole("dialog").getByRole("list", { name: "The six words" }).getByRole("listitem").allInnerTexts();
+  assert.deepEqual(shown, words.split(/[\s-]+/));
+  await assertAccessible(page);
+  await confirm(page, "The words match: admit");
+  await page.getByText("2 of 2 machines up").waitFor();
+}
+
+async function firstVm(page: Page): Promise<void> {
+  await ppn("n1", "cordon", "n1"); // so that the consoles pass through another machine
+  await go(page, "Home");
+  await page.getByRole("link", { name: "New VM" }).click();
+  await button(page, "Add a disk or an ISO").click();
+  await page.getByRole("dialog").getByLabel("File", { exact: true }).setInputFiles(join(process.env.PPN_IMAGES ?? "", "tiny.qcow2"));
+  await confirm(page, "Upload");
+  await page.getByRole("radio", { name: "tiny" }).check();
+  await page.getByRole("radio", { name: "Own size" }).check();
+  await page.getByRole("spinbutton", { name: "CPUs" }).fill("1");
+  await page.getByRole("spinbutton", { name: "Memory (GiB)" }).fill("0.1875");
+  await page.getByRole("spinbutton", { name: "Disk (GiB)" }).fill("0.125");
+  await page.getByLabel("Name", { exact: true }).fill("web");
+  await page.getByLabel("Allow emulation").check();
+  await page.getByText("It goes to n2.").waitFor();
+  await assertAccessible(page);
+  await button(page, "Create VM").click();
+  await heading(page, /^web/);
+  await ppn("n1", "uncordon", "n1");
+}
+
+async function consoles(page: Page): Promise<void> {
+  await type(page, "printf '<%s src=x onerror=alert(1)><%s>bold\\n' img b");
+  await terminal(page).getByText("<img src=x onerror=alert(1)><b>bold").waitFor();
+  await assertNoMarkup(page);
+  await assertAccessible(page);
+
+  await button(page, "Screen").click();
+  await terminal(page).getByText("Connected", { exact: true }).waitFor();
+  const screen = page.getByRole("img", { name: "Screen of web" });
+  const litPixels = () => screen.evaluate((canvas: HTMLCanvasElement) =>
+    canvas.width === 0 ? 0 : canvas.getContext("2d")?.getImageData(0, 0, canvas.width, canvas.height).data.filter((value, at) => at % 4 === 1 && value > 0).length ?? 0);
+  await until("the screen shows a prompt", litPixels);
+  const before = await litPixels();
+  await screen.click();
+  await page.keyboard.type("touch /tmp/typed-on-screen\n", { delay: 60 });
+  await until("the screen shows what was typed", async () => (await litPixels()) > before + 200);
+  await button(page, "Serial console").click();
+  await type(page, "ls /tmp");
+  await terminal(page).getByText("typed-on-screen").waitFor();
+}
+
+async function snapshot(page: Page): Promise<void> {
+  await type(page, "echo early >/disk/kept; sync");
+  await button(page, "Take snapshot").click();
+  await page.getByRole("dialog").getByLabel("Name").fill("one");
+  await confirm(page, "Take snapshot");
+  await type(page, "echo late >/disk/kept; sync");
+  await button(page, "Revert to one").click();
+  await confirm(page, "Revert");
+  await type(page, "echo reverted-$(cat /disk/kept)");
+  assert.match(await terminal(page).innerText(), /reverted-early/);
+}
+
+async function otherScreens(page: Page): Promise<void> {
+  await ppn("n2", "label", `room=${MARKUP}`);
+  await go(page, "Machines");
+  await assertAccessible(page);
+  await page.getByRole("link", { name: "n2" }).last().click();
+  await page.getByText(`room=${MARKUP}`).waitFor();
+  await assertNoMarkup(page);
+  await assertAccessible(page);
+  for (const name of ["VMs", "Backups", "Activity", "Settings"]) {
+    await go(page, name);
+    await heading(page, name);
+    await assertAccessible(page);
+  }
+  for (const name of ["Alerts", "Images", "Devices"]) {
+    await page.getByRole("navigation", { name: "Settings" }).getByRole("link", { name }).click();
+    if (name !== "Devices") await assertAccessible(page);
+  }
+}
+
+async function addDevice(page: Page): Promise<void> {
+  await button(page, "Add a device").click();
+  await page.getByRole("dialog").getByLabel("Name").fill("laptop");
+  await confirm(page, "Add the device");
+  await page.getByRole("img", { name: "QR code for laptop" }).screenshot({ path: join(folder, "code.png") });
+  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "Save the file" }).click()]);
+  const settings = readFileSync(await download.path(), "utf8");
+  assert.match(settings, /^PrivateKey = /m);
+  assert.equal((await run("zbarimg", "--quiet", "--raw", "--nodbus", join(folder, "code.png"))).trim(), settings.trim());
+  await confirm(page, "Done");
+}
+
+/** Another site has learned a link and a ticket. Neither works from there, so both are still good afterwards. */
+async function foreignOrigin(here: Visit, page: Page): Promise<void> {
+  const link = new URL(await here.link());
+  const { ticket } = JSON.parse((await ask(page, "POST", "/web/tickets"))[1]) as { ticket: string };
+  const opens = (from: Page) => from.evaluate((url) => new Promise<boolean>((resolve) => {
+    const socket = new WebSocket(url);
+    socket.onerror = () => resolve(false);
+    socket.onopen = () => {
+      socket.close();
+      resolve(true);
+    };
+  }), `ws://${link.host}/web/vms/web/console?ticket=${ticket}`);
+  const site = createServer((_, response) => response.end("another site")).listen(0, "127.0.0.1").unref();
+  await once(site, "listening");
+  const foreign = await here.browser.newPage();
+  await foreign.goto(`http://127.0.0.1:${(site.address() as AddressInfo).port}/`);
+  assert.equal(await opens(foreign), false);
+  assert.equal(await opens(page), true);
+  const body = JSON.stringify({ code: link.hash.slice("#code=".length) });
+  await foreign.evaluate((asked) => fetch(asked.url, { method: "POST", mode: "no-cors", body: asked.body }).then(() => undefined, () => undefined), { url: `${link.origin}/web/session`, body });
+  await foreign.goto(link.href);
+  await foreign.getByText("as n1 sees it").waitFor();
+  await foreign.close();
+  site.close();
+}
+
+async function lookOnly(here: Visit, owner: Page): Promise<void> {
+  const phone = await here.open("http://pool.ppn/", { viewport: SIZES.phone, colorScheme: "dark" });
+  await phone.getByText("phone, may only look").waitFor();
+  await phone.getByRole("link", { name: "web" }).first().click();
+  await heading(phone, /^web/);
+  await assertAccessible(phone);
+  assert.equal(await button(phone, /^(Stop|Serial console|Take snapshot)$/).count(), 0);
+  const refused = [["POST", "/v1/vms/web/kill"], ["GET", "/v1/vms/web/logs"], ["POST", "/web/tickets"], ["POST", "/v1/invites"], ["POST", "/web/commands/device-right"]] as const;
+  for (const [method, url] of refused) assert.equal((await ask(phone, method, url))[0], 403, url);
+  assert.equal((await vm())?.state, "running");
+
+  await button(owner, "Change the right of phone").click();
+  await owner.getByRole("radio", { name: "Reach VMs" }).check();
+  await confirm(owner, "Save");
+  await phone.getByText("No contact with n1.").waitFor();
+  await phone.close();
+}
+
+async function takeover(page: Page): Promise<void> {
+  const since = Date.now();
+  await ppn("n1", "protect", "web", "--every", "2s");
+  await until("the copy is new", async () => ((await vm())?.copy_unix_ms ?? 0) > since);
+  await go(page, "Home");
+  await heading(page, "You cannot lose n1");
+  const key = join(folder, "spare.key");
+  await ppn("n1", "key", "new", key, "--no-passphrase");
+  await ppn("n1", "admin", "add", "spare", (await ppn("n1", "key", "show", key)).trim(), "--may", "admit,revoke,admin,seal,root");
+  await heading(page, "You can lose any one machine");
+  await run(labTool, "off", "n2");
+  await button(page, "Take over").waitFor();
+  await assertAccessible(page);
+  await button(page, "Take over").click();
+  await confirm(page, "Take over 1 VM");
+  assert.equal((await vm())?.node, "n1");
+  await openVm(page, "Serial console");
+  await type(page, "echo survived-$(cat /disk/kept)");
+  assert.match(await terminal(page).innerText(), /survived-early/);
+}
+
+await visit("n1", async (here) => {
+  const link = await here.link();
+  const page = await here.open(link);
+  await here.step("a link works once", async () => {
+    await page.getByText("Run your first VM").waitFor();
+    assert.ok(!page.url().includes("code"), "the code stays in the address bar");
+    await assertAccessible(page);
+    const second = await here.open(link);
+    await heading(second, "This link does not work any more");
+    assert.equal((await ask(second, "GET", "/v1/vms"))[0], 401);
+    await second.close();
+  });
+  await here.step("a machine is admitted by its six words", () => admit(page));
+  await here.step("the first VM, from an upload", () => firstVm(page));
+  await here.step("typing in both consoles", () => consoles(page));
+  await here.step("snapshot and revert", () => snapshot(page));
+  await here.step("another site is refused", () => foreignOrigin(here, page));
+  await here.step("the other screens, and markup in a label", () => otherScreens(page));
+  await here.step("a device gets its code", () => addDevice(page));
+  await here.step("a device that may only look", () => lookOnly(here, page));
+  await here.step("a machine dies and is taken over", () => takeover(page));
+});
