@@ -202,6 +202,8 @@ async function takeover(page: Page): Promise<void> {
   await until("the copy is new", async () => ((await vm())?.copy_unix_ms ?? 0) > since);
   await go(page, "Home");
   await heading(page, "You cannot lose n1");
+  // The devices' tunnels and the only admin key stand in the way.
+  for (const device of ["phone", "laptop"]) await ppn("n1", "device", "rm", device);
   const key = join(folder, "spare.key");
   await ppn("n1", "key", "new", key, "--no-passphrase");
   await ppn("n1", "admin", "add", "spare", (await ppn("n1", "key", "show", key)).trim(), "--may", "admit,revoke,admin,seal,root");
