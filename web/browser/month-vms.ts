@@ -74,7 +74,7 @@ export const consoles: Part = async (page) => {
   await sees(rows, "from-user-data");
   await button(page, "Keyboard").click();
   await typeLine(page, `printf '\\033[38;2;1;200;3m%s\\033[0m\\n' "${MARKUP}$((6*7))"`);
-  assert.equal(await rows.getByText(`${MARKUP}42`).evaluate((span) => getComputedStyle(span).color), "rgb(1, 200, 3)");
+  await until("the text is green", () => rows.getByText(`${MARKUP}42`).last().evaluate((span) => getComputedStyle(span).color === "rgb(1, 200, 3)"));
   await leavesByKey(page);
   await page.keyboard.press("Shift+Tab");
   await page.keyboard.press("Enter");
@@ -104,7 +104,7 @@ export const consoles: Part = async (page) => {
   await look(page, "screen");
   const bootId = () => ppn("n1", "exec", "web", "--", "cat", "/proc/sys/kernel/random/boot_id");
   const before = await bootId();
-  await ppn("n1", "exec", "web", "--", "sudo", "sh", "-c", "echo 1 >/proc/sys/kernel/ctrl-alt-del");
+  await ppn("n1", "exec", "web", "--", "sysctl", "-w", "kernel.ctrl-alt-del=1");
   await button(page, "Ctrl-Alt-Del").click();
   await until("the guest has rebooted", async () => (await bootId().catch(() => before)) !== before);
   await button(page, "Close the console").click();
@@ -147,7 +147,7 @@ export const power: Part = async (page) => {
 
 export const cancel: Part = async (page) => {
   // The guest then ignores its power button, so that the restart waits.
-  await ppn("n1", "exec", "web", "--", "sudo", "rm", "/etc/acpi/PWRF/00000080");
+  await ppn("n1", "exec", "web", "--", "rm", "/etc/acpi/PWRF/00000080");
   await go(page, "vms/web");
   await button(page, "Restart").click();
   await button(dialog(page), "Restart").click();

@@ -43,7 +43,7 @@ function KeyRow({ display, ctrl, onCtrl }: { display: Display | undefined; ctrl:
   // A tap must leave the focus in the console, or the phone's keyboard goes away.
   return (
     <div class="keys" role="group" aria-label="Keys" onMouseDown={(event) => event.preventDefault()}>
-      <button type="button" class="button small" aria-pressed={ctrl} onClick={onCtrl}>Ctrl</button>
+      <button type="button" class="button plain small" aria-pressed={ctrl} onClick={onCtrl}>Ctrl</button>
       {(Object.keys(KEYS) as KeyName[]).map((key) => <Button key={key} small label={KEYS[key].label} onClick={() => display?.press(key)}>{KEYS[key].face}</Button>)}
     </div>
   );
@@ -82,8 +82,8 @@ function OpenConsole({ vm, kind }: { vm: Vm; kind: ConsoleKind }) {
       <div class="row">
         <span role="status"><Badge tone={open ? "good" : runs ? "busy" : "quiet"} word={open ? "Connected" : runs ? "Connecting" : "Waits until the VM runs"} /></span>
         <span class="hint" id="console-hint">{hint}<span class="wide-only">Ctrl+] takes the keyboard back.</span></span>
-        {display?.speak && <button type="button" class="button small on-focus" aria-pressed={speaks} onClick={speak}>Screen reader mode</button>}
-        <button type="button" class="button small" ref={way} aria-describedby="console-hint" onClick={() => display?.focus()}>Keyboard</button>
+        {display?.speak && <button type="button" class="button plain small on-focus" aria-pressed={speaks} onClick={speak}>Screen reader mode</button>}
+        <button type="button" class="button plain small" ref={way} aria-describedby="console-hint" onClick={() => display?.focus()}>Keyboard</button>
         {display?.ctrlAltDel && <Button small onClick={display.ctrlAltDel}>Ctrl-Alt-Del</Button>}
         {document.fullscreenEnabled && <Button small onClick={enlarge}>Full screen</Button>}
       </div>

@@ -2,7 +2,7 @@
 
 /** What the row of keys has: a terminal's bytes, and X11's keysym. The names are those of KeyboardEvent.code. */
 export const KEYS = {
-  Escape: { face: "Esc", label: "Escape", bytes: "\x1b", keysym: 0xff1b },
+  Escape: { face: "Esc", label: "Esc", bytes: "\x1b", keysym: 0xff1b },
   Tab: { face: "Tab", label: "Tab", bytes: "\t", keysym: 0xff09 },
   ArrowLeft: { face: "←", label: "Arrow left", bytes: "\x1b[D", keysym: 0xff51 },
   ArrowUp: { face: "↑", label: "Arrow up", bytes: "\x1b[A", keysym: 0xff52 },
