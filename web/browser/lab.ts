@@ -27,8 +27,10 @@ export async function ppn(node: string, ...words: string[]): Promise<string> {
 }
 
 export async function until(what: string, holds: () => Promise<unknown>): Promise<void> {
-  for (const end = Date.now() + WAIT_MS; !(await holds()); await sleep(POLL_MS)) {
+  const end = Date.now() + WAIT_MS;
+  while (!(await holds())) {
     if (Date.now() > end) throw new errors.TimeoutError(`Waited in vain until ${what}`);
+    await sleep(POLL_MS);
   }
 }
 
