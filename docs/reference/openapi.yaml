@@ -168,6 +168,7 @@ paths:
       - { $ref: '#/components/parameters/minutes' }
     get:
       operationId: node_figures
+      x-from: members
       summary: The last day of a machine; that of another one needs the right `operate`
       responses:
         "200": { $ref: '#/components/responses/Day' }
@@ -178,6 +179,7 @@ paths:
       - { $ref: '#/components/parameters/minutes' }
     get:
       operationId: vm_figures
+      x-from: members
       summary: The last day of a VM on its present node
       responses:
         "200": { $ref: '#/components/responses/Day' }

@@ -121,6 +121,7 @@ static const struct row api[] = {
     {"POST", "/v1/vms/*/increment", OWNER},
     {"GET", "/v1/nodes/*/takeover", OWNER},
     {"POST", "/v1/takeovers", OWNER},
+    {"POST", "/v1/backup-errands", OWNER},
     {"POST", "/v1/tasks/*/asker", OWNER},
     {"GET", "/v1/events/own", OWNER},
 };
