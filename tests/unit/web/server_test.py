@@ -3,6 +3,7 @@
 
 Addresses of the loopback stand for devices. tests/e2e/web runs a browser, the daemon and a tunnel."""
 
+import contextlib
 import gzip
 import hashlib
 import http.client
@@ -29,6 +30,15 @@ BLOCK = bytes(range(256)) * 256
 FLOOD_MAX = 256 << 20
 BUFFERED_MAX = 32 << 20  # the kernel's buffers on the way hold several MB
 NOBODY = 65534
+
+
+def stored_bytes(children: pathlib.Path) -> list[int]:
+    """The sizes of the uploads that these processes hold."""
+    sizes = []
+    for pid in children.read_text().split():
+        with contextlib.suppress(OSError):
+            sizes.append(os.stat(f"/proc/{pid}/fd/4").st_size)
+    return sizes
 
 
 def until(condition: Callable[[], object]) -> None:
@@ -274,6 +284,8 @@ class Owner(Case):
         children = pathlib.Path(f"/proc/{self.web.pid}/task/{self.web.pid}/children")
         with client.raw("PUT /web/uploads/a", {"Content-Length": str(2 * len(disk))}) as broken:
             broken.sendall(disk)
+            # libmicrohttpd misses an end that arrives together with data, until its idle limit.
+            until(lambda: len(disk) in stored_bytes(children))
         until(lambda: not children.exists() or not children.read_text())
         self.assertEqual(os.listdir(self.folder), ["ppn.sock"])
 
