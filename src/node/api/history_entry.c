@@ -74,3 +74,29 @@ bool history_entry_read(const json_t *json, struct history_entry *entry)
         ppn_request_id_text(&task, entry->task);
     return entry->number > 0 && entry->unix_ms > 0 && entry->action[0] != '\0';
 }
+
+static bool are_alike(const struct history_entry *a, const struct history_entry *b)
+{
+    return strcmp(a->action, b->action) == 0 && strcmp(a->subject, b->subject) == 0 &&
+           strcmp(a->node, b->node) == 0 && strcmp(a->actor.who, b->actor.who) == 0 &&
+           strcmp(a->actor.via, b->actor.via) == 0 && a->result == b->result &&
+           strcmp(a->code, b->code) == 0;
+}
+
+bool history_visit_repeats(struct history_visits *visits, const struct history_entry *entry,
+                           struct ppn_instant now)
+{
+    const struct ppn_instant until = ppn_after(now, ppn_seconds(HISTORY_SAME_VISIT_S));
+    struct history_visit *oldest = visits->all;
+    for (struct history_visit *at = visits->all; at < visits->all + HISTORY_VISITS_MAX; at++) {
+        if (are_alike(&at->entry, entry) && !ppn_due(at->until, now)) {
+            if (entry->result != HISTORY_DONE)
+                at->until = until;
+            return true;
+        }
+        if (ppn_before(at->until, oldest->until))
+            oldest = at;
+    }
+    *oldest = (struct history_visit){*entry, until};
+    return false;
+}

@@ -11,6 +11,7 @@
 #include "api/api_actor.h"
 #include "base/error.h"
 #include "base/id.h"
+#include "base/time.h"
 
 enum { HISTORY_ACTION_MAX = 31, HISTORY_MESSAGE_MAX = 255 };
 
@@ -41,3 +42,18 @@ json_t *history_entry_json(const struct history_entry *entry, const struct ppn_n
                            const char *keeper_name);
 /* False: it is no entry. Texts are cleaned, and a result of a newer version is UNKNOWN. */
 bool history_entry_read(const json_t *json, struct history_entry *entry);
+
+/* The latest tries to open a console or SSH. Tools open SSH again for each command, and a page tries
+ * a refused console again for as long as it is open. Those would push all else out of the history. */
+enum { HISTORY_VISITS_MAX = 16, HISTORY_SAME_VISIT_S = 600 };
+struct history_visits {
+    struct history_visit {
+        struct history_entry entry;
+        struct ppn_instant until;
+    } all[HISTORY_VISITS_MAX];
+};
+
+/* True: the same person tried the same a short time ago, with the same result. A row of failures
+ * is one visit, however long it lasts. */
+bool history_visit_repeats(struct history_visits *visits, const struct history_entry *entry,
+                           struct ppn_instant now);

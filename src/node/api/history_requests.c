@@ -16,7 +16,6 @@
 
 enum {
     SLOW_MS = 1000,     /* a request that lasts longer is written as running */
-    SAME_VISIT_S = 600, /* tools open SSH again for each command */
     TELLINGS_MAX = 512, /* the tasks of one takeover, twice */
     HTTP_UPGRADE = 101,
     HTTP_OK = 200
@@ -79,6 +78,7 @@ struct note {
     struct history_entry entry;
     struct ppn_node_id asker;
     const char *pattern;
+    bool is_visit;      /* a console or a login */
     uint32_t log_count; /* when it began */
     struct os_timer slow;
     /* Set once the request has ended in a task of another node. */
@@ -90,8 +90,7 @@ struct node_requests {
     const struct node_flows *flows;
     struct note *notes;
     uint32_t tellings;
-    struct history_entry visit; /* the last console or login */
-    struct ppn_instant visited;
+    struct history_visits visits;
 };
 
 static bool starts(const char *text, const char *start)
@@ -131,8 +130,11 @@ static void detach(struct note *note)
 
 static void write_note(struct note *note, enum history_result result)
 {
+    struct node_requests *requests = note->requests;
     note->entry.result = result;
-    node_history_write(note->requests->flows->history, &note->entry, &note->asker);
+    if (!note->is_visit || !history_visit_repeats(&requests->visits, &note->entry,
+                                                  os_now(requests->flows->pool->loop)))
+        node_history_write(requests->flows->history, &note->entry, &note->asker);
 }
 
 /* ---- the beginning ---- */
@@ -205,6 +207,7 @@ void *node_requests_began(void *context, const struct api_request *request)
     json_decref(body);
     if (note == NULL)
         return NULL;
+    note->is_visit = api_request_is_stream(request) || strcmp(action, "ssh") == 0;
     note->log_count = admission_entry_count(flows->pool->log);
     os_timer_init(&note->slow, flows->pool->loop, on_slow, note);
     /* The id of a task is not known before the answer, and its entry must not stand twice. */
@@ -335,30 +338,13 @@ static void describe_success(struct note *note, const json_t *answer)
         history_text(note->entry.subject, sizeof(note->entry.subject), node);
 }
 
-static bool is_same_visit(struct note *note)
-{
-    struct node_requests *requests = note->requests;
-    const struct history_entry *entry = &note->entry, *last = &requests->visit;
-    struct ppn_instant now = os_now(requests->flows->pool->loop);
-    if (strcmp(entry->action, last->action) == 0 && strcmp(entry->subject, last->subject) == 0 &&
-        strcmp(entry->node, last->node) == 0 && strcmp(entry->actor.who, last->actor.who) == 0 &&
-        strcmp(entry->actor.via, last->actor.via) == 0 &&
-        !ppn_due(ppn_after(requests->visited, ppn_seconds(SAME_VISIT_S)), now))
-        return true;
-    requests->visit = *entry;
-    requests->visited = now;
-    return false;
-}
-
 static void conclude(struct note *note, const struct api_outcome *outcome)
 {
     const struct ppn_slice line = outcome->last_line;
     json_t *answer = line.size > 0 ? json_loadb((const char *)line.data, line.size, 0, NULL) : NULL;
     const json_t *error = json_object_get(answer, "error");
-    if (outcome->status == HTTP_UPGRADE ||
-        (outcome->status == HTTP_OK && strcmp(note->entry.action, "ssh") == 0)) {
-        if (!is_same_visit(note))
-            write_note(note, HISTORY_DONE);
+    if (outcome->status == HTTP_UPGRADE || (outcome->status == HTTP_OK && note->is_visit)) {
+        write_note(note, HISTORY_DONE);
     } else if (error != NULL) {
         describe_error(note, error);
         write_note(note, HISTORY_FAILED);
