@@ -85,20 +85,32 @@ export function watchPool(): () => void {
   };
 
   // A browser has six connections for a host, for all tabs together. So of the hidden tabs only the last one listens.
+  // Each says since when it listens, so that two which begin together do not both rest; or null, when it leaves.
   const tabs = new BroadcastChannel("ppn-events");
-  tabs.onmessage = () => {
-    if (document.hidden) rest();
+  let since = 0;
+  tabs.onmessage = ({ data }: MessageEvent<number | null>) => {
+    if (data === null && !wanted) begin();
+    else if (data !== null && data > since && document.hidden) rest();
   };
-  const wake = () => {
-    if (document.hidden && connection !== undefined) return;
+  const begin = () => {
     wanted = true;
-    tabs.postMessage("listening");
+    since = Date.now() + Math.random();
+    tabs.postMessage(since);
     connect();
   };
+  const wake = () => {
+    if (!document.hidden || connection === undefined) begin();
+  };
+  const leave = () => {
+    if (wanted) tabs.postMessage(null);
+  };
   document.addEventListener("visibilitychange", wake);
+  addEventListener("pagehide", leave);
   wake();
   return () => {
     document.removeEventListener("visibilitychange", wake);
+    removeEventListener("pagehide", leave);
+    leave();
     tabs.close();
     rest();
   };

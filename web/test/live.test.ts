@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { watchPool } from "../src/store/live";
+
+test("of the hidden tabs exactly one listens, also after they began together or one was closed", async () => {
+  const window = new EventTarget();
+  const { fetch } = globalThis;
+  const open = new Set<number>();
+  let opened = 0;
+  Object.assign(globalThis, {
+    document: Object.assign(new EventTarget(), { hidden: true }),
+    addEventListener: window.addEventListener.bind(window),
+    removeEventListener: window.removeEventListener.bind(window),
+    fetch: (_url: string, { signal }: { signal: AbortSignal }) => new Promise((_resolve, reject) => {
+      const stream = opened++;
+      open.add(stream);
+      signal.addEventListener("abort", () => {
+        open.delete(stream);
+        reject(new Error("aborted"));
+      });
+    }),
+  });
+  const onlyOneListens = async () => {
+    for (let tries = 0; open.size !== 1 && tries < 500; tries++) await pause(10);
+    assert.equal(open.size, 1);
+  };
+  const tabs = [watchPool(), watchPool()];
+  try {
+    await onlyOneListens();
+    await pause(20);
+    await onlyOneListens();
+    const [listener = 0] = open;
+    tabs.splice(listener, 1)[0]?.();
+    await onlyOneListens();
+  } finally {
+    for (const close of tabs) close();
+    Object.assign(globalThis, { fetch });
+  }
+});
