@@ -26,6 +26,17 @@ test("a request keeps its id only until a clear answer", async () => {
   assert.deepEqual(sent.map(([, fresh]) => fresh), [true, false, false, true, true]);
 });
 
+test("a request that was changed after a lost answer gets a new id", async () => {
+  const once = new Once();
+  const ids: string[] = [];
+  for (const wish of ["to ant", "to ant", "to bee"])
+    await once.send((id) => {
+      ids.push(id);
+      return Promise.reject(new ApiError("offline", ""));
+    }, wish).catch(() => undefined);
+  assert.deepEqual(ids.map((id) => ids.indexOf(id)), [0, 0, 2]);
+});
+
 test("names from files are valid and free", () => {
   assert.equal(nameLike("Win11_24H2_German_x64 (1).ISO", "image"), "win11-24h2-german-x64-1");
   assert.equal(nameLike("Büro.qcow2.xz", "image"), "buro");

@@ -56,15 +56,17 @@ function History() {
   const pool = usePool();
   const now = useNow();
   const [query, setQuery] = useState("");
-  const [older, setOlder] = useState<{ entries: HistoryEntry[]; end: boolean }>({ entries: [], end: false });
+  const [older, setOlder] = useState<{ entries: HistoryEntry[]; last?: HistoryEntry; end: boolean }>({ entries: [], end: false });
   const { data, error } = useGet<HistoryPage>(`/v1/history?limit=${PAGE_ENTRIES}`);
   // Events come last, because they are newer than what was fetched.
   const entries = mergeHistory([], [...older.entries, ...(data?.history ?? []), ...pool.history]);
   const found = search(entries, query, entryText);
   const loadOlder = async () => {
-    // One more millisecond, for entries with the same time as the last one here.
-    const { history } = await request<HistoryPage>("GET", `/v1/history?limit=${PAGE_ENTRIES}&before=${(entries.at(-1)?.time_unix_ms ?? now) + 1}`);
-    setOlder({ entries: [...entries, ...history], end: history.length < PAGE_ENTRIES });
+    // From the last fetched entry: an event may bring a much older one, whose task has just ended.
+    const last = older.last ?? data?.history.at(-1);
+    // One more millisecond, for entries with the same time.
+    const { history } = await request<HistoryPage>("GET", `/v1/history?limit=${PAGE_ENTRIES}&before=${(last?.time_unix_ms ?? now) + 1}`);
+    setOlder({ entries: [...entries, ...history], last: history.at(-1), end: history.length < PAGE_ENTRIES });
   };
   return (
     <Card title="History" actions={entries.length > 0 && <Search label="Search" value={query} onInput={setQuery} />}>

@@ -45,7 +45,7 @@ export function useTask() {
   const signal = useLifetime();
   const run = async (url: string, body: object = {}): Promise<Task> => {
     try {
-      const begun = await once.send((id) => request<{ task: Task }>("POST", url, { id, ...body }));
+      const begun = await once.send((id) => request<{ task: Task }>("POST", url, { id, ...body }), JSON.stringify([url, body]));
       return await followTask(begun.task, setTask, signal).catch(async (thrown: unknown) => {
         if (!signal.aborted) throw thrown;
         return followTask(await endOf(begun.task));

@@ -6,9 +6,15 @@ const UNSURE = new Set(["offline", "timeout", "closed", "unreachable"]);
 
 export class Once {
   private unsure: string | undefined;
+  private wish = "";
 
-  /** After a clear answer the next request gets a new id, because the daemon would repeat that answer. */
-  async send<T>(work: (id: string, fresh: boolean) => Promise<T>): Promise<T> {
+  /**
+   * After a clear answer the next request gets a new id, because the daemon would repeat that answer. So does one with
+   * another `wish`: the daemon knows a task by its id alone, and would report the first wish as done.
+   */
+  async send<T>(work: (id: string, fresh: boolean) => Promise<T>, wish = ""): Promise<T> {
+    if (wish !== this.wish) this.unsure = undefined;
+    this.wish = wish;
     const fresh = this.unsure === undefined;
     const id = (this.unsure ??= newId());
     try {
