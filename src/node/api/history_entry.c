@@ -6,6 +6,9 @@
 
 enum { KEEPER_BYTES = 4 /* of its id, in that of an entry */ };
 
+/* A member may say any time, and a browser throws an error for one that it cannot show. */
+#define YEAR_10000_MS INT64_C(253402300800000)
+
 static const char *const results[] = {[HISTORY_RUNNING] = "running",
                                       [HISTORY_DONE] = "done",
                                       [HISTORY_FAILED] = "failed",
@@ -72,7 +75,8 @@ bool history_entry_read(const json_t *json, struct history_entry *entry)
         history_text(entry->message, sizeof(entry->message), text_of(error, "message"));
     if (ppn_request_id_parse(text_of(json, "task"), &task) == PPN_OK)
         ppn_request_id_text(&task, entry->task);
-    return entry->number > 0 && entry->unix_ms > 0 && entry->action[0] != '\0';
+    return entry->number > 0 && entry->unix_ms > 0 && entry->unix_ms < YEAR_10000_MS &&
+           entry->action[0] != '\0';
 }
 
 static bool are_alike(const struct history_entry *a, const struct history_entry *b)

@@ -27,6 +27,20 @@ Test(history, a_member_speaks_only_for_itself)
     json_decref(wanted);
 }
 
+Test(history, a_time_that_no_calendar_has_is_refused)
+{
+    static const json_int_t times[] = {-1, 0, 8640000000000001, INT64_MAX};
+    struct history_entry entry;
+    json_t *said = json_pack("{ss ss sI}", "id", "11111111-7", "action", "stop", "time_unix_ms",
+                             (json_int_t)4102444800000);
+    cr_expect(history_entry_read(said, &entry));
+    for (size_t i = 0; i < sizeof(times) / sizeof(times[0]); i++) {
+        cr_assert_eq(json_object_set_new(said, "time_unix_ms", json_integer(times[i])), 0);
+        cr_expect(!history_entry_read(said, &entry), "time %zu", i);
+    }
+    json_decref(said);
+}
+
 Test(history, any_text_makes_an_entry_that_reads_back)
 {
     struct ppn_random random;
