@@ -216,9 +216,18 @@ enum ppn_error ppn_vm_config_change(struct ppn_vm_config *config,
             return error;
         ppn_field_copy(&config_rows[i], &next, &change->to);
     }
-    for (uint32_t drive = 0; drive < PPN_CDS; drive++) /* the hash and size go with the name */
-        if ((change->fields & ppn_vm_field_bit(drive == 0 ? "iso" : "iso2")) != 0)
-            next.demand.cds[drive] = change->to.demand.cds[drive];
+    for (uint32_t drive = 0; drive < PPN_CDS; drive++) { /* the hash and size go with the name */
+        const struct ppn_cd *cd = &change->to.demand.cds[drive];
+        if ((change->fields & ppn_vm_field_bit(drive == 0 ? "iso" : "iso2")) == 0)
+            continue;
+        /* Only a change of an existing VM looks the name up. A name alone never finds its file. */
+        if (cd->name[0] != '\0' && ppn_hash_is_zero(&cd->hash))
+            return ppn_fail(failure, PPN_ERROR_INVALID,
+                            "a clone, an import or a restore takes no other CD; insert it "
+                            "afterwards with ppn change VM --iso %s",
+                            cd->name);
+        next.demand.cds[drive] = *cd;
+    }
     if (next.demand.lan && !next.demand.private_only)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "it has a card on the LAN, so it stays private");
