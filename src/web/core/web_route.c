@@ -52,7 +52,6 @@ static const struct row api[] = {
     {"POST", "/v1/vms/*/change", OPERATE},
     {"POST", "/v1/vms/*/clone", OPERATE},
     {"POST", "/v1/vms/*/copy", OPERATE},
-    {"POST", "/v1/vms/*/eject", OPERATE},
     {"POST", "/v1/vms/*/kill", OPERATE},
     {"POST", "/v1/vms/*/lost", OPERATE},
     {"POST", "/v1/vms/*/move", OPERATE},
