@@ -76,7 +76,7 @@ struct vm_snapshot_plan {
     struct vm_snapshots list;
     struct vm_snapshot subject;
     enum vm_snapshot_smalls smalls; /* of `subject` */
-    const char *step;           /* reached by the last result; NULL: none */
+    const char *step;               /* reached by the last result; NULL: none */
     struct ppn_failure outcome;
 
     /* The rest is private. */
