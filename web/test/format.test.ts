@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { path } from "../src/api/client";
-import { ago, bytes, causeAndStep, duration, GIB, list } from "../src/lib/format";
+import { ago, bytes, causeAndStep, duration, GIB, list, nextStep } from "../src/lib/format";
 import { href, parseRoute } from "../src/lib/route";
 import { search, vmText } from "../src/lib/search";
 import { troubleFirst, vmState } from "../src/lib/states";
-import { actor } from "../src/screens/activity/words";
+import { actor, failureText } from "../src/screens/activity/words";
 import { poolOf } from "./pools";
 
 test("sizes, times and lists", () => {
@@ -36,4 +36,15 @@ test("a search needs every word, and a short list begins with trouble", () => {
 test("history names a person, a device or PPN", () => {
   assert.deepEqual([actor("anna", "web", "ant"), actor("", "cli", "ant"), actor("phone", "device", "ant"), actor("", "pool", "ant")],
     ["anna on ant, in the page", "somebody on ant", "phone, a device through ant", "PPN by itself, on ant"]);
+});
+
+test("a disk that is not mounted does not send the owner to the machines", () => {
+  assert.equal(nextStep({ code: "unreachable", message: "no disk is mounted for ant:/mnt/a, so it is on that machine's own disk: mount the disk" }), "");
+  assert.match(nextStep({ code: "unreachable", message: "ant does not answer" }), /under Machines/);
+});
+
+test("the history has words for an error of which it keeps only the code", () => {
+  const entry = { id: "a", time_unix_ms: 0, who: "", via: "web", node: "ant", action: "change", subject: "web", result: "failed" } as const;
+  const errors = [undefined, { code: "invalid" }, { code: "read_only" }, { code: "invalid", message: "too large" }];
+  assert.deepEqual(errors.map((error) => failureText({ ...entry, error })), [undefined, "What was asked for is not valid", "Error: read only", "too large"]);
 });

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PoolEvent, Task } from "../src/api/types";
+import { copyState } from "../src/lib/states";
+import { copyAge, fate } from "../src/screens/vm/words";
 import { applyEvents, findVm, FINISHED_TASKS_MAX, HISTORY_MAX, type Pool, vmKey } from "../src/store/pool";
 import { named, poolOf } from "./pools";
 import { seeded } from "./random";
@@ -56,5 +58,48 @@ test("a link uses the id where a name could mean another VM", () => {
   const twins = apply(pool, { type: "vm-updated", vm: { ...web, id: "twin" } });
   assert.equal(vmKey(pool, web), "web");
   assert.equal(vmKey(pool, { ...web, by_id_only: true }), web.id);
-  assert.equal(findVm(twins, vmKey(twins, web)), web);
+  assert.equal(findVm(twins, vmKey(twins, web))?.id, web.id);
+});
+
+const three = poolOf("three");
+const shop = named(three.vms, "shop");
+const home = named(three.machines, shop.node);
+const spare = named(three.machines, shop.copy_node ?? "");
+const becomes = (machine: typeof home, state: "dead" | "alive") => ({ type: `node-${state}`, detail: { ...machine, state } });
+const taken = { ...shop, node: spare.name, node_id: spare.id, copy_node: undefined };
+const shops = (now: Pool) => now.vms.filter(({ id }) => id === shop.id).map(({ node, state }) => `${state} on ${node}`);
+
+test("a VM is out of reach while its machine is dead, although no event of the VM says so", () => {
+  const dead = apply(three, becomes(home, "dead"));
+  assert.deepEqual([shops(dead), named(dead.vms, "shop").last_state], [[`lost on ${home.name}`], "running"]);
+  assert.deepEqual(shops(apply(dead, becomes(home, "alive"))), [`running on ${home.name}`]);
+  assert.deepEqual(shops(apply(pool, becomes(home, "alive"))), [`running on ${home.name}`]);
+  assert.equal(apply(three, becomes(home, "alive")).vms, three.vms);
+});
+
+test("a VM that was taken over stays when its old machine returns and trashes its disk", () => {
+  let now = apply(apply(three, becomes(home, "dead")), { type: "vm-updated", vm: taken });
+  const old = { ...shop, by_id_only: true };
+  for (const event of [becomes(home, "alive"), { type: "vm-updated", vm: { ...old, state: "stopped" as const } }, { type: "vm-updated", vm: { ...old, state: "trashed" as const } }, { type: "vm-removed", vm: old }]) {
+    now = apply(now, event);
+    assert.deepEqual(shops(now), [`running on ${spare.name}`]);
+  }
+});
+
+test("a moved VM is listed once, in whichever order its machines tell", () => {
+  for (const by_id_only of [false, true]) {
+    const events = [{ type: "vm-updated", vm: { ...taken, by_id_only } }, { type: "vm-removed", vm: shop }];
+    for (const order of [events, [...events].reverse()]) assert.deepEqual(shops(order.reduce((old, event) => apply(old, event), three)), [`running on ${spare.name}`]);
+  }
+});
+
+test("neither the trash of a dead machine nor what was taken from it comes back as a lost VM", () => {
+  const dead = apply(three, becomes(home, "dead"));
+  assert.deepEqual(shops(apply(dead, { type: "vm-updated", vm: { ...shop, state: "lost", last_state: "trashed" } })), []);
+  assert.deepEqual(shops(apply(apply(dead, { type: "vm-updated", vm: taken }), { type: "vm-removed", vm: taken })), []);
+});
+
+test("a copy on a dead machine is not shown as safety", () => {
+  const vm = named(apply(three, becomes(spare, "dead")).vms, "shop");
+  assert.deepEqual([copyState(vm).tone, copyAge(vm, 0).tone, fate(vm)], ["warn", "warn", `Its copy helps only when ${spare.name} is back`]);
 });

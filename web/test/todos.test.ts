@@ -40,7 +40,7 @@ test("the copies of a revoked machine can be taken over, and are named once", ()
     scene.status.alarms = [{ code: "takeover", text: "node barn is gone", fix: "if that machine is dead: ppn takeover barn" }];
   });
   assert.deepEqual(of(pool).map(({ act }) => act), [{ kind: "takeover", node: "barn" }]);
-  assert.deepEqual(verdict(pool), { tone: "warn", title: "You cannot lose office.", text: "it has the only copy of db, whose machine is revoked." });
+  assert.deepEqual(verdict(pool), { tone: "warn", title: "You cannot lose office.", text: "It has the only copy of db, whose machine is revoked." });
 });
 
 test("a VM without a copy gets one button, and is not told twice", () => {
@@ -65,4 +65,12 @@ test("a failing disk offers to move the VMs", () => {
 test("a node that cannot tell does not guess", () => {
   const sentence = "Whether you can lose a machine is not known: this machine has just started.";
   assert.equal(verdict(poolOf("empty", (scene) => (scene.whatIf = { safe: false, unknown: "started", sentence, fix: "", nodes: [] }))).tone, "quiet");
+});
+
+test("a machine that is down with copies is the one to look at", () => {
+  const pool = poolOf("three", (scene) => {
+    scene.whatIf = { safe: false, node: "office", sentence: "You cannot lose office: web would be gone.", fix: "switch on cellar, which has its copy", nodes: [] };
+  });
+  assert.deepEqual(of(pool).map(({ title, button }) => [title, button]), [["Switch cellar on", "See cellar"]]);
+  assert.equal(verdict(pool).text, "web would be gone.");
 });

@@ -86,6 +86,8 @@ export interface Vm {
   node_id?: string;
   state: VmState;
   last_state?: string;
+  /** Set by the page: the machine that has the copy is down. */
+  copy_down?: boolean;
   image: string;
   memory_bytes: number;
   disk_bytes?: number;

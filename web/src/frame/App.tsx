@@ -1,6 +1,6 @@
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import { useCell } from "../lib/cell";
-import { capital, clock, dateTime } from "../lib/format";
+import { clock, dateTime } from "../lib/format";
 import { href, useRoute } from "../lib/route";
 import { urgentCount } from "../screens/home/todos";
 import { useLink, usePool, watchPool } from "../store/live";
@@ -66,7 +66,7 @@ function StaleBanner() {
       {state === "stale" && (
         <p class="note warn">
           <span class="spinner" />
-          <span><strong>No contact with {node}.</strong> This is how the pool was {when}. The page keeps trying. {capital(problem) || advice}</span>
+          <span><strong>No contact with {node}.</strong> This is how the pool was {when}. The page keeps trying. {problem || advice}</span>
         </p>
       )}
     </div>

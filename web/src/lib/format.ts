@@ -52,6 +52,21 @@ export function list(names: readonly string[], most = 3): string {
 
 export const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
+/** For messages that name no next step themselves. */
+const STEPS: Partial<Record<string, string>> = {
+  busy: "Try again in a moment.",
+  timeout: "Look under Activity whether it was done, before you try again.",
+  unreachable: "See under Machines whether that machine is up.",
+  invalid: "Correct it and try again.",
+  not_found: "It may have been removed meanwhile.",
+};
+
+export function nextStep({ code, message }: { code: string; message: string }): string {
+  // A disk or a server for backups is "unreachable" too, and no machine of the pool.
+  const general = code === "unreachable" && /\bdisk\b|folder|cannot be (used|reached from \S+):/.test(message) ? undefined : STEPS[code];
+  return causeAndStep(message)[1] || (general ?? "");
+}
+
 /** The daemon writes "cause; next step" or "Cause. Next step." */
 export function causeAndStep(message: string): [cause: string, step: string] {
   const cut = /[;.]\s+|\n/.exec(message);

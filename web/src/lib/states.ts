@@ -49,6 +49,7 @@ export const vmInTrouble = (vm: Vm): boolean => ["bad", "warn"].includes(vmState
 
 export function copyState(vm: Vm): Shown {
   const node = vm.copy_node ?? "";
+  if (hasCopy(vm) && vm.copy_down) return { tone: "warn", word: `Copy on ${node}, which is down` };
   if (vm.copy_state === "current") return { tone: "quiet", word: `Copy on ${node}` };
   if (vm.copy_state === "behind") return { tone: vm.state === "lost" ? "quiet" : "warn", word: `Older copy on ${node}` };
   if (vm.copy_state === "first") return { tone: "quiet", word: `Copying to ${node}` };

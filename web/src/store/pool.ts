@@ -1,5 +1,6 @@
 // What the events have told about the pool. Pure.
 import type { HistoryEntry, Join, Machine, PoolEvent, Status, Task, Vm, WhatIf } from "../api/types";
+import { deadOf, isTrashed, listingKey, type Listings, resolve } from "./listings";
 
 export const FINISHED_TASKS_MAX = 200;
 export const HISTORY_MAX = 500;
@@ -10,6 +11,7 @@ export interface Pool {
   machines: readonly Machine[];
   /** By name, without the trash. */
   vms: readonly Vm[];
+  listings: Listings;
   joins: readonly Join[];
   status: Status | undefined;
   whatIf: WhatIf | undefined;
@@ -21,7 +23,7 @@ export interface Pool {
   seen: Readonly<Record<string, number>>;
 }
 
-export const EMPTY_POOL: Pool = { machines: [], vms: [], joins: [], status: undefined, whatIf: undefined, tasks: [], history: [], seen: {} };
+export const EMPTY_POOL: Pool = { machines: [], vms: [], listings: new Map(), joins: [], status: undefined, whatIf: undefined, tasks: [], history: [], seen: {} };
 
 const collator = new Intl.Collator("en", { numeric: true });
 const byName = (a: { name: string }, b: { name: string }) => collator.compare(a.name, b.name);
@@ -57,10 +59,20 @@ function mergeTasks(old: readonly Task[], news: readonly Task[]): readonly Task[
     .filter((task) => !task.finished || ++finished <= FINISHED_TASKS_MAX);
 }
 
+function mergeVms(pool: Pool, news: [Vm, gone: boolean][], dead: Machine[]): Pick<Pool, "vms" | "listings"> {
+  if (news.length === 0 && dead.map(idOf).join() === deadOf(pool.machines).map(idOf).join()) return { vms: pool.vms, listings: pool.listings };
+  const listings = new Map(pool.listings);
+  for (const [vm, gone] of news) {
+    listings.delete(listingKey(vm));
+    if (!gone) listings.set(listingKey(vm), vm);
+  }
+  return { vms: resolve(listings, dead).sort(byName), listings };
+}
+
 /** Events of a type that this page does not know are only counted. */
 export function applyEvents(pool: Pool, events: readonly PoolEvent[]): Pool {
   const machines: Changes<Machine> = new Map();
-  const vms: Changes<Vm> = new Map();
+  const vms: [Vm, gone: boolean][] = [];
   const joins: Changes<Join> = new Map();
   const entries: HistoryEntry[] = [];
   const tasks: Task[] = [];
@@ -73,14 +85,15 @@ export function applyEvents(pool: Pool, events: readonly PoolEvent[]): Pool {
     seen[type] = (seen[type] ?? 0) + 1;
     if (detail) machines.set(detail.id, detail);
     if (type === "node-removed") machines.set(event.node_id ?? "", null);
-    if (vm) vms.set(vm.id, type === "vm-removed" || vm.state === "trashed" ? null : vm);
+    if (vm) vms.push([vm, type === "vm-removed" || isTrashed(vm)]);
     if (join) joins.set(join.id, type === "join-ended" ? null : join);
     if (entry && type === "history") entries.push(entry);
     if (task) tasks.push(task);
   }
+  const members = merge(pool.machines, machines, idOf, byName);
   return {
-    machines: merge(pool.machines, machines, idOf, byName),
-    vms: merge(pool.vms, vms, idOf, byName),
+    machines: members,
+    ...mergeVms(pool, vms, deadOf(members)),
     joins: merge(pool.joins, joins, idOf),
     status,
     whatIf,

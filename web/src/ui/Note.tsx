@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 import type { Failure } from "../api/types";
-import { causeAndStep } from "../lib/format";
+import { causeAndStep, nextStep } from "../lib/format";
 import type { Tone } from "../lib/states";
 import { Icon } from "./Icon";
 
@@ -18,19 +18,10 @@ export function Note({ tone = "quiet", children }: { tone?: Tone; children: Comp
   );
 }
 
-/** For messages that name no next step themselves. */
-const STEPS: Partial<Record<string, string>> = {
-  busy: "Try again in a moment.",
-  timeout: "Look under Activity whether it was done, before you try again.",
-  unreachable: "See under Machines whether that machine is up.",
-  invalid: "Correct it and try again.",
-  not_found: "It may have been removed meanwhile.",
-};
-
 export function ErrorNote({ error }: { error: Failure | undefined }) {
   if (error === undefined) return null;
-  const [cause, step] = causeAndStep(error.message);
-  const next = step || STEPS[error.code];
+  const [cause] = causeAndStep(error.message);
+  const next = nextStep(error);
   return (
     <div class="note bad" role="alert">
       <Icon name="warning" />

@@ -10,7 +10,7 @@ import { usePool } from "../../store/live";
 import { mergeHistory } from "../../store/pool";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, Empty, ErrorNote, Loading, Note, Page, Prose, Search, Tabs, TaskProgress } from "../../ui";
-import { actor, byDay, entryText, RESULTS } from "./words";
+import { actor, byDay, entryText, failureText, RESULTS } from "./words";
 import "./activity.css";
 
 const PAGE_ENTRIES = 100;
@@ -38,7 +38,7 @@ function Running({ task }: { task: Task }) {
 }
 
 function Entry({ entry }: { entry: HistoryEntry }) {
-  const why = entry.error?.message ?? entry.error?.code;
+  const why = failureText(entry);
   return (
     <li>
       <time dateTime={new Date(entry.time_unix_ms).toISOString()}>{clock(entry.time_unix_ms)}</time>

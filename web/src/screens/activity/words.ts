@@ -17,6 +17,16 @@ export const RESULTS: Record<HistoryEntry["result"], Shown> = {
   unknown: { tone: "quiet", word: "End not known" },
 };
 
+const CAUSES: Partial<Record<string, string>> = {
+  invalid: "What was asked for is not valid",
+  unreachable: "A machine or a disk could not be reached",
+  no_space: "A disk is full",
+  timeout: "No answer came in time",
+};
+
+/** The history keeps only the code of an error whose text might quote a secret. */
+export const failureText = ({ error }: HistoryEntry): string | undefined => error && (error.message ?? CAUSES[error.code] ?? `Error: ${error.code.replaceAll("_", " ")}`);
+
 export const entryText = (entry: HistoryEntry): string => [entry.action, entry.subject, actor(entry.who, entry.via, entry.node), entry.result].join(" ");
 
 export function dayName(unixMs: number, now: number): string {

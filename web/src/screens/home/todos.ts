@@ -112,7 +112,11 @@ function safetyTodos(pool: Pool): Todo[] {
   }
   const { node, fix = "", safe = true } = pool.whatIf ?? {};
   const machine = pool.machines.find((other) => other.name === node);
-  if (!safe && machine !== undefined && !isDown(machine) && !bare.some((vm) => vm.node === node) && !fix.includes("ppn takeover")) {
+  const absent = /^switch on (\S+),/.exec(fix)?.[1];
+  if (!safe && absent !== undefined) {
+    const text = `It has copies that you need if ${node ?? "another machine"} dies.`;
+    todos.push({ key: "what-if", tone: "warn", title: `Switch ${absent} on`, text, button: `See ${absent}`, act: open("machines", absent) });
+  } else if (!safe && machine !== undefined && !isDown(machine) && !bare.some((vm) => vm.node === node) && !fix.includes("ppn takeover")) {
     const waits = fix.startsWith("wait for");
     const title = waits ? "A first copy is on its way" : `Make it safe to lose ${machine.name}`;
     todos.push({ key: "what-if", tone: waits ? "busy" : "warn", title, text: waits ? "It needs nothing from you." : capital(fix), button: `See ${machine.name}`, act: open("machines", machine.name) });
@@ -164,5 +168,6 @@ export function verdict(pool: Pool): { tone: Tone; title: string; text: string }
   const [title = "", ...rest] = whatIf.sentence.split(": ");
   const down = pool.machines.some((machine) => machine.name === whatIf.node && isDown(machine));
   const tone = whatIf.safe ? "good" : whatIf.unknown !== undefined ? "quiet" : down ? "bad" : "warn";
-  return { tone, title: rest.length > 0 ? `${title}.` : title, text: rest.join(": ") };
+  // A sentence may begin with the name of a VM, which keeps its small letter.
+  return { tone, title: rest.length > 0 ? `${title}.` : title, text: rest.join(": ").replace(/^(the|its?|this) /, capital) };
 }

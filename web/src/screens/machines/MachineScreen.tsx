@@ -85,7 +85,7 @@ function Paths({ machine }: { machine: Machine }) {
         </table>
       )}
       {rest}
-      {why?.reason && <p class="hint">From {self}: <Prose text={`${why.reason} ${why.advice ?? ""}`} /></p>}
+      {why?.reason && <p class="hint">From {self}: <Prose text={[why.reason, why.advice].filter(Boolean).join("; ")} /></p>}
     </Card>
   );
 }

@@ -10,7 +10,7 @@ import { AddImage, type Step } from "../shared/AddImage";
 import { throwWithoutFlags } from "../shared/flags";
 import { machineOptions, useForm, useLifetime } from "../shared/hooks";
 import { type Image, isIso, useImages } from "../shared/images";
-import { freeName, nameLike } from "../shared/names";
+import { freeName, isName, nameAdvice, nameLike } from "../shared/names";
 import { Opens } from "../shared/Opens";
 import { SizeFields } from "../shared/SizeFields";
 import { Creation } from "./create";
@@ -128,9 +128,9 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
           <More fields={fields} cloud={cloud} kvm={kvm} />
         </div>
         <div class="card stack outcome">
-          <TextField label="Name" placeholder={suggested} hint={`It is reached as ${wish.name}.ppn`} {...bind("name")} />
+          <TextField label="Name" placeholder={suggested} hint={isName(wish.name) ? `It is reached as ${wish.name}.ppn` : nameAdvice(wish.name)} {...bind("name")} />
           {!kvm && <Emulation fields={fields} />}
-          {form.system !== "" && <Placement body={demand(wish, iso)} frozen={busy} />}
+          {form.system !== "" && <Placement body={demand(isName(wish.name) ? wish : { ...wish, name: suggested }, iso)} frozen={busy} />}
           {busy && step && <><Progress {...step} /><p class="hint">Stay on this screen until the VM starts.</p></>}
           <ErrorNote error={error} />
           <Button submit kind="primary" busy={busy} disabled={form.system === ""}>Create VM</Button>

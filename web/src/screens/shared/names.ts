@@ -9,11 +9,14 @@ export function nameLike(text: string, otherwise: string): string {
   return plain.replace(/[^a-z0-9]+/g, "-").slice(0, NAME_MAX).replace(/^-|-$/g, "") || otherwise;
 }
 
+export const isName = (name: string): boolean => name.length <= NAME_MAX && /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(name);
+export const nameAdvice = (name: string): string => `A name has up to ${NAME_MAX} small letters, digits and dashes. Try ${nameLike(name, "one-like-this")}.`;
+
 /** A name is never changed in silence, because people will look for what they typed. */
 export function checkedName(typed: string): string {
   const name = typed.trim();
-  if (name.length <= NAME_MAX && /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(name)) return name;
-  throw new ApiError("invalid", `A name has up to ${NAME_MAX} small letters, digits and dashes. Try ${nameLike(name, "one-like-this")}.`);
+  if (isName(name)) return name;
+  throw new ApiError("invalid", nameAdvice(name));
 }
 
 /** "web", or "web-2" if that is taken. */

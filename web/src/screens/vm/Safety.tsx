@@ -10,7 +10,7 @@ import { Badge, Button, Card, Checkbox, Facts, FormDialog, LinkButton, Note, Pro
 import { machineOptions, useForm } from "../shared/hooks";
 import { Opens } from "../shared/Opens";
 import type { VmDialog } from "./Power";
-import { copyAge, isOutOfReach } from "./words";
+import { copyAge, fate, isOutOfReach } from "./words";
 
 function Protect({ vm, onClose }: VmDialog) {
   const { form, set } = useForm({ on: true, node: vm.copy_on ?? "", every: String(vm.copy_every_s ?? 0), rented: vm.copy === "any", elsewhere: vm.restart_elsewhere === true });
@@ -45,17 +45,16 @@ export function Safety({ vm }: { vm: Vm }) {
     await request("POST", path`/v1/vms/${vm.id}/copy`, {});
     toast("The copy is being updated.");
   };
-  const elsewhere = vm.has_keepers ? "It restarts from its copy by itself" : hasCopy(vm) ? "You start it from its copy" : vm.backup_unix_ms ? "You restore its backup" : "It is lost";
   return (
     <Card title="Copy and backup" actions={may && <Opens small icon="safe" dialog={(close) => <Protect vm={vm} onClose={close} />}>Protect</Opens>}>
       <Facts rows={[
         ["Copy", <><Badge {...copyAge(vm, now)} />{remark(vm.copy_note)}</>],
         ["Backup", <>{capital(ago(vm.backup_unix_ms, now))}{vm.no_backup && ", and the schedule leaves it out"}{remark(vm.backup_note && `the last try failed: ${vm.backup_note}`)}</>],
         ["Proof", Boolean(vm.backup_unix_ms) && <>{capital(ago(vm.proof_unix_ms, now))}{remark(vm.proof_note && `the last try failed: ${vm.proof_note}`)}</>],
-        [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{elsewhere}{remark(vm.keeper_note)}</>],
+        [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{fate(vm)}{remark(vm.keeper_note)}</>],
       ]} />
       <div class="row">
-        {may && hasCopy(vm) && <Button small onClick={update}>Update the copy now</Button>}
+        {may && hasCopy(vm) && !vm.copy_down && <Button small onClick={update}>Update the copy now</Button>}
         <LinkButton small href={href("backups")}>Go to backups</LinkButton>
       </div>
     </Card>

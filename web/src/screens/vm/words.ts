@@ -49,11 +49,18 @@ export function stateNote(vm: Vm): { tone: Tone; text: string } | undefined {
 
 export function copyAge(vm: Vm, now: number): Shown {
   const where = vm.copy_node ?? "another machine";
-  if (hasCopy(vm)) return { tone: vm.copy_state === "current" ? "good" : "warn", word: `On ${where}, ${duration(now - (vm.copy_unix_ms ?? now))} old` };
+  if (hasCopy(vm)) return { tone: vm.copy_state === "current" && !vm.copy_down ? "good" : "warn", word: `On ${where}, ${duration(now - (vm.copy_unix_ms ?? now))} old` };
   if ((vm.copy ?? "off") === "off") return { tone: "quiet", word: "Switched off" };
   if (vm.copy_state === "first") return { tone: "busy", word: `On its way to ${where}` };
   if (vm.copy_state === "damaged") return { tone: "bad", word: `Damaged on ${where}` };
   return { tone: "warn", word: "None yet" };
+}
+
+/** What becomes of it if its machine dies. */
+export function fate(vm: Vm): string {
+  if (hasCopy(vm) && vm.copy_down) return `Its copy helps only when ${vm.copy_node ?? ""} is back`;
+  if (vm.has_keepers) return "It restarts from its copy by itself";
+  return hasCopy(vm) ? "You start it from its copy" : vm.backup_unix_ms ? "You restore its backup" : "It is lost";
 }
 
 /** Where people find a published port. Only an address of the usual form, at a usual web port, becomes a link. */

@@ -18,7 +18,7 @@ export function VmCard({ vm, pool, latest }: { vm: Vm; pool: Pool; latest: Lates
         <span class="hint">on {vm.node} · {vmSize(vm)}</span>
       </header>
       <ul class="signs">
-        <li class={copy.tone}><Icon name={hasCopy(vm) ? "safe" : "unsafe"} />{copy.word}</li>
+        <li class={copy.tone}><Icon name={hasCopy(vm) && !vm.copy_down ? "safe" : "unsafe"} />{copy.word}</li>
         {cpu !== undefined && <li class="end"><Icon name="pulse" />{percent(cpu)}<span class="unseen"> CPU</span></li>}
       </ul>
     </article>
