@@ -89,6 +89,12 @@ static void on_own_vm(void *context, const struct node_vm *vm, bool removed)
         node_spawn_target_vm(node->flows.spawn_target, &vm->info.id, removed ? NULL : &vm->info);
 }
 
+static void on_own_described(void *context, const struct node_vm *vm)
+{
+    const struct node *node = context;
+    node_events_vm(node->flows.events, vm, false);
+}
+
 static void on_own_list(void *context)
 {
     const struct node *node = context;
@@ -107,7 +113,7 @@ static enum ppn_error open_own_vms(struct node *node, struct ppn_failure *failur
         .images = node->flows.images,
         .tasks = &node->flows.tasks,
         .ownership = node->flows.ownership,
-        .hooks = {node, has_room, on_own_vm, on_own_list},
+        .hooks = {node, has_room, on_own_vm, on_own_list, on_own_described},
     };
     return node_own_vms_open(&config, &node->flows.own_vms, failure);
 }

@@ -69,8 +69,16 @@ test("a node that cannot tell does not guess", () => {
 
 test("a machine that is down with copies is the one to look at", () => {
   const pool = poolOf("three", (scene) => {
+    scene.vms = scene.vms.filter((vm) => vm.node !== "cellar");
     scene.whatIf = { safe: false, node: "office", sentence: "You cannot lose office: web would be gone.", fix: "switch on cellar, which has its copy", nodes: [] };
   });
   assert.deepEqual(of(pool).map(({ title, button }) => [title, button]), [["Switch cellar on", "See cellar"]]);
   assert.equal(verdict(pool).text, "web would be gone.");
+});
+
+test("the moment after a move, before the new copy begins, asks for no command", () => {
+  const pool = poolOf("three", (scene) => {
+    scene.whatIf = { safe: false, node: "office", sentence: "You cannot lose office: web would be gone.", fix: "ppn protect web", nodes: [] };
+  });
+  assert.deepEqual(of(pool).map(({ title }) => title), ["A first copy is on its way"]);
 });

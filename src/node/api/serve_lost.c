@@ -6,6 +6,7 @@
 #include "api/api_request.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "node/api/events.h"
 #include "node/api/flows.h"
 #include "node/api/serve_internal.h"
 #include "node/membership/log.h"
@@ -50,6 +51,7 @@ static void on_done(void *context, const struct ppn_failure *failure)
     struct ppn_failure why = {0};
     if (failure == NULL && flows->ownership != NULL &&
         node_vm_disowned(flows->pool, &giving_up->vm)) {
+        node_events_vm(flows->events, &giving_up->vm, true);
         if (node_ownership_lose(flows->ownership, &giving_up->vm, on_recorded, giving_up, &why) !=
             PPN_OK)
             on_recorded(giving_up, NULL, &why);

@@ -29,6 +29,13 @@ struct describer {
     void *context;
 };
 
+/* What the hooks last heard of a VM, as far as describers write it. */
+struct reported {
+    struct ppn_request_id id;
+    enum ppn_vm_state state;
+    struct ppn_protection_status protection;
+};
+
 struct node_own_vms {
     const struct node_pool *pool;
     struct node_peers *peers;
@@ -44,6 +51,8 @@ struct node_own_vms {
     struct describer describers[DESCRIBERS_MAX];
     struct os_timer times; /* runs for TIMES_EVERY_S after new times were published */
     bool times_rest, times_changed;
+    struct reported *reported;
+    uint32_t reported_count;
 };
 
 struct vm_host *node_own_vms_host(const struct node_own_vms *own)
@@ -157,12 +166,61 @@ static void tell_all(const struct node_own_vms *own)
     }
 }
 
+static struct reported *find_reported(const struct node_own_vms *own,
+                                      const struct ppn_request_id *id)
+{
+    for (uint32_t i = 0; i < own->reported_count; i++) {
+        if (ppn_request_id_equal(&own->reported[i].id, id))
+            return &own->reported[i];
+    }
+    return NULL;
+}
+
+static void report_described(struct node_own_vms *own, const struct ppn_vm_info *infos,
+                             uint32_t count)
+{
+    static const struct reported none;
+    struct reported *now = calloc(count + 1, sizeof(*now));
+    if (now == NULL)
+        return; /* the next change reports this one too */
+    for (uint32_t i = 0; i < count; i++) {
+        const struct ppn_vm_status *status = &infos[i].status;
+        const struct reported *old = find_reported(own, &infos[i].id);
+        now[i].id = infos[i].id;
+        now[i].state = status->state;
+        memcpy(&now[i].protection, &status->protection, sizeof(status->protection));
+        if (status->state == PPN_VM_TRASHED)
+            continue;
+        if ((old != NULL && old->state != status->state) ||
+            memcmp(old != NULL ? &old->protection : &none.protection, &status->protection,
+                   sizeof(status->protection)) != 0)
+            own->hooks.vm_described(own->hooks.context,
+                                    &(struct node_vm){infos[i], own->pool->identity.id});
+    }
+    free(own->reported);
+    own->reported = now;
+    own->reported_count = count;
+}
+
+/* The host knows nothing of copies and backups, and describers may not run inside its hooks. */
+static void report_changed(struct node_own_vms *own, struct node_vm *vm)
+{
+    struct reported *last = find_reported(own, &vm->info.id);
+    if (last != NULL) {
+        last->state = vm->info.status.state;
+        vm->info.status.protection = last->protection;
+    }
+    os_defer(own->pool->loop, &own->publish);
+    own->hooks.vm_changed(own->hooks.context, vm, false);
+}
+
 static void refresh(void *context)
 {
     struct node_own_vms *own = context;
     static struct ppn_vm_info infos[PPN_VMS_MAX];
     static struct ppn_publications publications;
     uint32_t count = node_own_vms_list(own, infos);
+    report_described(own, infos, count);
     vm_host_publications(own->host, &publications);
     uint64_t digest = wire_vm_list_digest(infos, count, &publications);
     if (digest == own->digest)
@@ -354,8 +412,7 @@ static void on_changed(void *context, const struct ppn_vm_info *info)
     struct node_vm vm = {*info, own->pool->identity.id};
     ppn_log(PPN_LOG_INFO, "vm", "name=%s state=%s ready=%d reason=\"%s\"", info->config.name,
             ppn_vm_state_name(info->status.state), info->status.ready, info->status.reason);
-    os_defer(own->pool->loop, &own->publish);
-    own->hooks.vm_changed(own->hooks.context, &vm, false);
+    report_changed(own, &vm);
 }
 
 void node_own_vms_task_changed(struct node_own_vms *own, const struct ppn_request_id *id)
@@ -363,8 +420,7 @@ void node_own_vms_task_changed(struct node_own_vms *own, const struct ppn_reques
     struct node_vm vm = {.node = own->pool->identity.id};
     if (!vm_host_find(own->host, id, &vm.info) || vm.info.status.state == PPN_VM_TRASHED)
         return;
-    os_defer(own->pool->loop, &own->publish);
-    own->hooks.vm_changed(own->hooks.context, &vm, false);
+    report_changed(own, &vm);
 }
 
 static void on_removed(void *context, const struct ppn_request_id *id)
@@ -439,5 +495,6 @@ void node_own_vms_close(struct node_own_vms *own)
     os_defer_cancel(own->pool->loop, &own->publish);
     os_timer_stop(&own->obey);
     os_timer_stop(&own->times);
+    free(own->reported);
     free(own);
 }

@@ -25,6 +25,8 @@ struct node_own_vms_hooks {
     void (*vm_changed)(void *context, const struct node_vm *vm, bool removed);
     /* The list that members see changed. */
     void (*list_changed)(void *context);
+    /* What a describer says of a VM changed, such as its copy or its backup. */
+    void (*vm_described)(void *context, const struct node_vm *vm);
 };
 
 struct node_own_vms_config {

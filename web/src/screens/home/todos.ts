@@ -113,13 +113,15 @@ function safetyTodos(pool: Pool): Todo[] {
   const { node, fix = "", safe = true } = pool.whatIf ?? {};
   const machine = pool.machines.find((other) => other.name === node);
   const absent = /^switch on (\S+),/.exec(fix)?.[1];
+  const toldAbove = pool.vms.some((vm) => vm.node === absent);
   if (!safe && absent !== undefined) {
     const text = `It has copies that you need if ${node ?? "another machine"} dies.`;
-    todos.push({ key: "what-if", tone: "warn", title: `Switch ${absent} on`, text, button: `See ${absent}`, act: open("machines", absent) });
+    if (!toldAbove) todos.push({ key: "what-if", tone: "warn", title: `Switch ${absent} on`, text, button: `See ${absent}`, act: open("machines", absent) });
   } else if (!safe && machine !== undefined && !isDown(machine) && !bare.some((vm) => vm.node === node) && !fix.includes("ppn takeover")) {
-    const waits = fix.startsWith("wait for");
+    // A VM that is to have a copy gets it by itself, also after a move.
+    const waits = fix.startsWith("wait for") || pool.vms.some((vm) => fix === `ppn protect ${vm.name}` && (vm.copy ?? "off") !== "off");
     const title = waits ? "A first copy is on its way" : `Make it safe to lose ${machine.name}`;
-    todos.push({ key: "what-if", tone: waits ? "busy" : "warn", title, text: waits ? "It needs nothing from you." : capital(fix), button: `See ${machine.name}`, act: open("machines", machine.name) });
+    todos.push({ key: "what-if", tone: waits ? "busy" : "warn", title, text: waits ? "It needs nothing from you." : fix.startsWith("ppn ") ? fix : capital(fix), button: `See ${machine.name}`, act: open("machines", machine.name) });
   }
   return todos;
 }
