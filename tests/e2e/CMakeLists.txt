@@ -17,8 +17,10 @@ endfunction()
 
 set(floods chaos/members chaos/relay-flood chaos/join-flood chaos/firewall)
 # These take longest, so they start first.
-set(slowest e2e/domain e2e/upgrade e2e/reach e2e/ssh e2e/life
-    e2e/guest e2e/names chaos/spawn chaos/disk-full chaos/clocks)
+set(slowest e2e/upgrade e2e/web e2e/life e2e/move chaos/spawn chaos/killed chaos/clocks)
+# These boot many emulated guests. With them tools/test would take more than 30 minutes, so they are long tests.
+set(costly e2e/debian e2e/domain e2e/groups e2e/guest e2e/lan e2e/migrate e2e/names e2e/reach e2e/schedule e2e/ssh
+    chaos/authority-twice chaos/disk-full)
 # tools/test runs these with the programs of the preset asan, and not a second time without.
 set(sanitized e2e/life e2e/moved e2e/publish e2e/rekey e2e/rights chaos/broken-into)
 file(GLOB scripts RELATIVE ${PROJECT_SOURCE_DIR}/tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/e2e/*
@@ -30,7 +32,7 @@ if(PPN_SANITIZE)
 endif()
 foreach(test ${scripts})
     string(REPLACE "/" "_" name ${test})
-    if(test MATCHES "^long/|^e2e/(debian|migrate|schedule)$")
+    if(test MATCHES "^long/" OR test IN_LIST costly)
         system_test(${name} ${test} 7200)
         set_property(TEST ${name} APPEND PROPERTY LABELS long)
     elseif(test STREQUAL "e2e/upgrade") # it builds an earlier release first
