@@ -36,11 +36,11 @@ enum {
 };
 
 enum restic_file {
-    RESTIC_INCREMENT,
-    RESTIC_PACK,
-    RESTIC_OUTPUT,
-    RESTIC_DISK,
-    RESTIC_SMALL, /* the first of the small files */
+    RESTIC_INCREMENT = 0,
+    RESTIC_PACK = 1,
+    RESTIC_OUTPUT = 2,
+    RESTIC_DISK = 3,
+    RESTIC_SMALL = 4, /* the first of the small files */
     RESTIC_FILES = RESTIC_SMALL + VM_SMALLS
 };
 

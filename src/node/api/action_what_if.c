@@ -65,8 +65,10 @@ static const struct ppn_vm_info *keep(struct survey *s, const struct node_vm *vm
 {
     const struct ppn_vm_info *stored = node_directory_stored(s->flows->directory, vm);
     const struct ppn_vm_status *status = &vm->info.status;
-    if (stored != NULL && stored->status.state == status->state &&
-        memcmp(&stored->status.protection, &status->protection, sizeof(status->protection)) == 0)
+    /* Padding that differs only costs a copy. */
+    const void *known = stored != NULL ? &stored->status.protection : NULL;
+    if (known != NULL && stored->status.state == status->state &&
+        memcmp(known, (const uint8_t *)&status->protection, sizeof(status->protection)) == 0)
         return stored;
     struct ppn_vm_info *copy = malloc(sizeof(*copy));
     if (copy != NULL) {
@@ -148,7 +150,7 @@ static void survey_free(struct survey *s)
     free(s->duties);
     for (uint32_t i = 0; i < s->copy_count; i++)
         free(s->copies[i]);
-    free(s->copies);
+    free((void *)s->copies);
     free(s->own);
     free(s->vms);
     free(s->effects);
@@ -164,7 +166,7 @@ static bool survey(const struct node_flows *flows, struct survey *s)
     s->nodes = node_placement_view(flows->pool, flows->peers, &count);
     s->own = malloc(PPN_VMS_MAX * sizeof(*s->own));
     s->duties = calloc(count + 1, sizeof(*s->duties));
-    s->copies = calloc(s->vm_capacity + 1, sizeof(*s->copies));
+    s->copies = (struct ppn_vm_info **)calloc(s->vm_capacity + 1, sizeof(*s->copies));
     s->vms = calloc(s->vm_capacity + 1, sizeof(*s->vms));
     s->effects = malloc(EFFECTS_MAX * sizeof(*s->effects));
     if (!s->nodes || !s->duties || !s->own || !s->copies || !s->vms || !s->effects)

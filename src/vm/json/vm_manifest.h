@@ -16,8 +16,9 @@
 enum { VM_MANIFEST_VERSION = 1, VM_MANIFEST_TEXT_MAX = 32 * 1024 };
 /* The small files follow the disk, in their own order. */
 enum vm_manifest_file {
-    VM_MANIFEST_DISK,
-    VM_MANIFEST_SMALL,
+    VM_MANIFEST_DISK = 0,
+    VM_MANIFEST_SMALL = 1,
+    VM_MANIFEST_TPM = VM_MANIFEST_SMALL + VM_SMALL_TPM,
     VM_MANIFEST_FILES = VM_MANIFEST_SMALL + VM_SMALLS
 };
 

@@ -302,7 +302,7 @@ Test(disks, a_damaged_iso_is_read_within_its_bounds_and_a_cut_one_is_refused)
     for (size_t cut = DESCRIPTORS + 1; cut < size; cut += cut / 7)
         cr_assert_eq(read_iso(cut, &firmware), PPN_ERROR_INVALID, "%zu", cut);
     size_t catalog = (size_t)bytes[DESCRIPTORS + BLOCK + 71] * BLOCK;
-    for (size_t i = 0; i < 3 * 140; i++) {
+    for (size_t i = 0; i < (size_t)3 * 140; i++) {
         size_t at = (size_t[]){DESCRIPTORS, DESCRIPTORS + BLOCK, catalog}[i % 3] + i / 3;
         bytes[at] ^= 0xff;
         cr_assert_neq(read_iso(size, &firmware), PPN_ERROR_IO);

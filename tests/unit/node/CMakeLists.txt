@@ -3,7 +3,7 @@ ppn_test(unit_rejoin SOURCES rejoin_test.c ../store/store_faults.c LINK ppn_node
 ppn_test(unit_spawn_target SOURCES spawn_target_test.c LINK ppn_node)
 foreach(replaced vm_host_find vm_host_disown node_spawn_event node_spawn_core node_images_store
         image_store_by_hash node_member_operates node_member_now node_member_was vm_host_is_off node_images_fetch node_images_fetch_cancel
-        vm_host_list vm_host_snapshot_bytes fleet_hold_next node_member_name)
+        vm_host_list vm_host_snapshot_bytes fleet_hold_next node_member_name node_images_pins)
     target_link_options(unit_spawn_target PRIVATE LINKER:--wrap=${replaced})
 endforeach()
 ppn_test(unit_alarms SOURCES alarms_test.c ../admission/fixture.c LINK ppn_node)

@@ -297,3 +297,11 @@ uint64_t __wrap_vm_host_snapshot_bytes(const struct vm_host *host, const struct 
     (void)id;
     return 0;
 }
+
+struct node_image_pin **__wrap_node_images_pins(struct node_images *images);
+struct node_image_pin **__wrap_node_images_pins(struct node_images *images)
+{
+    static struct node_image_pin *pins;
+    (void)images;
+    return &pins;
+}
