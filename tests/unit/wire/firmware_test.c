@@ -37,8 +37,8 @@ Test(wire_firmware, the_images_of_an_older_node_are_for_bios)
     cr_expect(back.has_firmware);
     cr_expect_eq(back.firmware, PPN_FIRMWARE_UEFI);
 
-    bytes[3]--; /* the item's array, without its last field */
-    cr_assert_eq(wire_image_list_decode(ppn_slice(bytes, writer.size - 1), &back, 1, &count),
+    bytes[3] -= 2; /* the item's array, without the two fields that came after 0.2.0 */
+    cr_assert_eq(wire_image_list_decode(ppn_slice(bytes, writer.size - 2), &back, 1, &count),
                  PPN_OK);
     cr_expect(!back.has_firmware);
     cr_expect_eq(back.firmware, PPN_FIRMWARE_BIOS);
