@@ -14,7 +14,7 @@ if(PPN_TESTS)
     enable_testing()
 endif()
 
-foreach(folder base input wire gossip admission placement fleet ownership move replica lease figures wg vm transfer backup image host store os alert restic api web node cli)
+foreach(folder base input wire gossip admission keys placement fleet ownership move replica lease figures wg vm transfer backup image host store os alert restic api web node cli)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/src/${folder}/CMakeLists.txt)
         add_subdirectory(src/${folder})
     endif()

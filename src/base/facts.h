@@ -113,5 +113,6 @@ struct ppn_load {
     bool swtpm;         /* swtpm is installed; likewise */
     bool admin_key;     /* it holds an admin key that is valid */
     bool orphans;       /* it has a copy of a VM whose machine is revoked */
+    bool clear_swap;    /* it has swap that is not encrypted, so it runs no encrypted VM */
     uint64_t vm_digest; /* changes with every visible change of the node's VM list */
 };

@@ -23,6 +23,7 @@ static const struct words {
     {"tpm", "give a VM a TPM"},
     {"figures", "report its figures or its history"},
     {"web", "serve the page to a device"},
+    {"encryption", "run, hold or help to open an encrypted VM"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

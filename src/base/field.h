@@ -28,7 +28,8 @@ enum ppn_field_flag {
     PPN_FIELD_SHOWN = 1 << 4,    /* in the API's answers */
     PPN_FIELD_EMPTY = 1 << 5,    /* a text that may be "" */
     PPN_FIELD_LAX = 1 << 6,      /* only a request must keep to `valid`: older ones did not */
-    PPN_FIELD_IN_SPEC = 1 << 7   /* the fixed layout of a spec has it; its tag is for the list */
+    PPN_FIELD_IN_SPEC = 1 << 7,  /* the fixed layout of a spec has it; its tag is for the list */
+    PPN_FIELD_RARE = 1 << 8      /* JSON leaves it out while it is zero */
 };
 
 /* Whether a field of an existing VM can be changed, and when the guest notices. */

@@ -36,7 +36,7 @@ uint32_t ppn_demand_features(const struct ppn_demand *demand)
 {
     return (demand->firmware == PPN_FIRMWARE_UEFI ? PPN_FEATURE_UEFI : 0U) |
            (ppn_demand_by_hand(demand) ? PPN_FEATURE_SCREEN : 0U) |
-           (demand->tpm ? PPN_FEATURE_TPM : 0U);
+           (demand->tpm ? PPN_FEATURE_TPM : 0U) | (demand->encrypted ? PPN_FEATURE_ENCRYPTION : 0U);
 }
 
 const char *ppn_vm_state_name(enum ppn_vm_state state)

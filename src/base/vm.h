@@ -15,6 +15,7 @@
 #include "base/protection.h"
 #include "base/publication.h"
 #include "base/task_id.h"
+#include "base/vm_lock.h"
 
 enum { PPN_USER_MAX = 31, PPN_PASSWORD_HASH_MAX = 127, PPN_REASON_MAX = 160, PPN_MODEL_MAX = 23 };
 
@@ -54,6 +55,7 @@ struct ppn_demand {
     bool windows;                /* devices that Windows knows without drivers */
     bool tpm;                    /* a TPM 2.0, by swtpm */
     struct ppn_cd cds[PPN_CDS];
+    bool encrypted; /* it runs only on the owner's machines; a copy may be anywhere */
 };
 
 /* Such a guest gets CD drives and no seed, and nobody waits for its cloud-init. */
@@ -81,6 +83,7 @@ struct ppn_vm_config {
     bool no_network;             /* no network card; only its consoles and its channel reach it */
     enum ppn_restart restart;
     struct ppn_protection protection;
+    struct ppn_vm_lock lock; /* of an encrypted VM; zero in a request, until its node has made it */
     uint32_t publication_count;
     struct ppn_publication publications[PPN_PUBLICATIONS_OF_VM_MAX];
 };
@@ -164,6 +167,7 @@ struct ppn_vm_status {
     struct ppn_vm_sizes outdated;
     char task[PPN_TASK_KIND_MAX + 1]; /* the kind of the task that holds it, or ""; not stored */
     struct ppn_protection_status protection; /* not stored */
+    bool locked; /* it is encrypted, and its node does not have the key; not stored */
 };
 
 /* A VM as its own node publishes it. A VM's id is its request's id. */

@@ -16,7 +16,8 @@ enum {
     ASKED = PPN_FIELD_ASKED,
     SHOWN = PPN_FIELD_SHOWN,
     EMPTY = PPN_FIELD_EMPTY,
-    IN_SPEC = PPN_FIELD_IN_SPEC
+    IN_SPEC = PPN_FIELD_IN_SPEC,
+    RARE = ADDED | PPN_FIELD_RARE
 };
 
 static const char name_rule[] =
@@ -95,6 +96,11 @@ static const struct ppn_field config_rows[] = {
     {CONFIG(demand.from_iso, "from_iso", BOOL), .flags = ADDED | SHOWN, .tag = 24},
     {CONFIG(demand.windows, "windows", BOOL), .flags = ADDED | ASKED | SHOWN, .tag = 25,
      .option = "windows", .heading = "Windows"},
+    {CONFIG(demand.encrypted, "encrypted", BOOL), .flags = ADDED | ASKED | SHOWN, .tag = 26,
+     .heading = "encrypted"},
+    {CONFIG(lock.pool_key_id, "pool_key_id", BYTES), .flags = RARE, .tag = 27},
+    {CONFIG(lock.key_id, "key_id", BYTES), .flags = RARE, .tag = 28},
+    {CONFIG(lock.sealed_key, "sealed_key", BYTES), .flags = RARE, .tag = 29},
 };
 
 /* The address has a form of its own in each encoding, and so has no row. */
@@ -134,6 +140,7 @@ static const struct ppn_field status_rows[] = {
      .max = UINT32_MAX},
     {STATUS(protection.proof_note, "proof_note", TEXT), .flags = SHOWN | EMPTY, .tag = 15},
     {STATUS(protection.keeper_note, "keeper_note", TEXT), .flags = SHOWN | EMPTY, .tag = 20},
+    {STATUS(locked, "locked", BOOL), .flags = SHOWN, .tag = 21},
 };
 
 const struct ppn_fields ppn_vm_config_fields = {config_rows,
@@ -261,6 +268,19 @@ uint64_t ppn_vm_disk_rounded(const struct ppn_vm_config *config)
 {
     enum { SECTOR = 512 };
     return (config->demand.disk_bytes + SECTOR - 1) / SECTOR * SECTOR;
+}
+
+/* The volume has a header, and the qcow2 inside it has tables. It also loses a few clusters at each
+ * power cut. Room that is never written costs nothing. */
+enum { MIB = 1 << 20, LUKS_EXTRA_SHARE = 16, LUKS_EXTRA_BYTES = 64 * MIB };
+
+uint64_t ppn_vm_file_bytes(const struct ppn_vm_config *config, uint64_t disk_bytes)
+{
+    enum { SECTOR = 512 };
+    uint64_t rounded = (disk_bytes + SECTOR - 1) / SECTOR * SECTOR;
+    if (!config->demand.encrypted)
+        return rounded;
+    return (rounded + rounded / LUKS_EXTRA_SHARE + MIB - 1) / MIB * MIB + LUKS_EXTRA_BYTES;
 }
 
 struct ppn_vm_sizes ppn_vm_sizes_now(const struct ppn_vm_config *config,

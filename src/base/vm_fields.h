@@ -38,8 +38,11 @@ void ppn_vm_config_resolved(struct ppn_vm_config *config);
  * VM is known to meet, so that it never moves to a place with less isolation. */
 void ppn_vm_config_infer(struct ppn_vm_config *config, const struct ppn_vm_status *status);
 
-/* The size of the disk in its qcow2 file. QEMU rounds up to whole sectors; a config need not. */
+/* The size of the disk as the guest sees it. QEMU rounds up to whole sectors; a config need not. */
 uint64_t ppn_vm_disk_rounded(const struct ppn_vm_config *config);
+/* The virtual size of disk.qcow2 if the guest's disk has this size. It is larger for an encrypted VM,
+ * whose file holds a LUKS volume. Stored disks depend on this rule: it never changes. */
+uint64_t ppn_vm_file_bytes(const struct ppn_vm_config *config, uint64_t disk_bytes);
 
 /* The sizes that the guest has at this moment. */
 struct ppn_vm_sizes ppn_vm_sizes_now(const struct ppn_vm_config *config,

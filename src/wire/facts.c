@@ -15,6 +15,7 @@ enum {
     FLAG_ADMIN_KEY = 16,
     FLAG_SWTPM = 32,
     FLAG_ORPHANS = 64,
+    FLAG_CLEAR_SWAP = 128,
     CANDIDATE_SIZE = 1 + WIRE_SIZE_ENDPOINT + 1,
     /* The fields after the image tags. */
     TAIL_SIZE = 3 * WIRE_SIZE_U16 + 1 + PPN_CLOUD_MAX + WIRE_SIZE_U32 + WIRE_SIZE_U8,
@@ -133,13 +134,15 @@ static void load_flags(struct wire_codec *c, struct ppn_load *load)
     uint32_t flags = (load->lid_closed ? FLAG_LID_CLOSED : 0u) | (load->ovmf ? FLAG_OVMF : 0u) |
                      (load->admin_key ? FLAG_ADMIN_KEY : 0u) | (load->swtpm ? FLAG_SWTPM : 0u) |
                      (load->throttled ? FLAG_THROTTLED : 0u) | (load->orphans ? FLAG_ORPHANS : 0u) |
-                     (load->disk_failed ? FLAG_DISK_FAILED : 0u);
+                     (load->disk_failed ? FLAG_DISK_FAILED : 0u) |
+                     (load->clear_swap ? FLAG_CLEAR_SWAP : 0u);
     wire_u32(c, &flags);
     if (wire_reads(c)) {
         load->ovmf = (flags & FLAG_OVMF) != 0;
         load->swtpm = (flags & FLAG_SWTPM) != 0;
         load->admin_key = (flags & FLAG_ADMIN_KEY) != 0;
         load->orphans = (flags & FLAG_ORPHANS) != 0;
+        load->clear_swap = (flags & FLAG_CLEAR_SWAP) != 0;
         load->lid_closed = (flags & FLAG_LID_CLOSED) != 0;
         load->throttled = (flags & FLAG_THROTTLED) != 0;
         load->disk_failed = (flags & FLAG_DISK_FAILED) != 0;

@@ -26,6 +26,7 @@
 #include "vm/qemu/vm_console.h"
 #include "vm/qemu/vm_image.h"
 
+struct keys_pool_public;
 struct os_loop;
 struct os_worker;
 struct vm_host;
@@ -46,12 +47,19 @@ struct vm_host_hooks {
     void (*removed)(void *context, const struct ppn_request_id *id);
     /* A guest that is arriving has got its network cards (vm_host_expected). May be NULL. */
     void (*expected)(void *context);
+    /* Asks the pool for this key. vm_keys_put or vm_keys_refuse answers, later (vm/secret/vm_keys.h).
+     * NULL: nobody helps. */
+    void (*want_key)(void *context, const struct ppn_vm_lock *lock);
+    /* The public half of the pool's key. False, or NULL: the pool has none. */
+    bool (*pool_key)(void *context, struct keys_pool_public *key);
 };
 
 struct vm_host_config {
     struct os_loop *loop;
     struct os_worker *worker;
     const char *state_dir; /* VMs live in state_dir/vms */
+    /* On a tmpfs: for what encrypted VMs must not leave on a disk. NULL: they cannot run here. */
+    const char *runtime_dir;
     const char *qemu_path; /* NULL: qemu-system-x86_64 on PATH */
     const char *cpu;       /* -cpu under KVM, as host/kvm.h proved it; NULL or "": host */
     uint32_t uid_base;     /* 0: VM_UID_BASE; the VM in slot N runs as user uid_base + N */

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "vm/json/vm_json.h"
 
-enum { BYTES_MAX = 64 }; /* a signature */
+enum { BYTES_MAX = 80 }; /* a sealed key */
 
 static json_t *labels_value(const struct ppn_label *labels, uint32_t count)
 {
@@ -165,6 +165,8 @@ bool vm_json_store(const struct ppn_fields *fields, const void *owner, json_t *o
         const struct ppn_field *field = &fields->rows[i];
         bool observed = (field->flags & PPN_FIELD_OBSERVED) != 0;
         if ((field->flags & PPN_FIELD_STORED) == 0)
+            continue;
+        if ((field->flags & PPN_FIELD_RARE) != 0 && ppn_field_is_zero(field, owner))
             continue;
         if (observed && json_object_get(object, "observed") == NULL &&
             json_object_set_new(object, "observed", json_object()) != 0)

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The pool's key, the key of a VM, and what is derived from them (docs/internals/encryption.md).
+ * All of it is libsodium: crypto_kdf, crypto_box_seal and XChaCha20-Poly1305. It draws random
+ * numbers, so it is no core. The caller wipes every secret with sodium_memzero. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/slice.h"
+#include "base/vm_lock.h"
+
+enum { KEYS_SIZE = 32, KEYS_TEXT = 2 * KEYS_SIZE + 1 };
+
+struct keys_pool_secret {
+    uint8_t bytes[KEYS_SIZE];
+};
+
+struct keys_pool_public {
+    uint8_t box[KEYS_SIZE];  /* X25519: the keys of VMs are sealed to it */
+    uint8_t sign[KEYS_SIZE]; /* Ed25519: it checks the terms */
+};
+
+/* `seed` is the first half of the secret that admission_paper_key gives. The pool's key does not
+ * tell that seed, so whoever opens disks cannot recover the pool. */
+void keys_pool_from_paper(const uint8_t seed[static KEYS_SIZE], struct keys_pool_secret *secret);
+struct keys_pool_public keys_pool_public(const struct keys_pool_secret *secret);
+void keys_pool_id(const struct keys_pool_public *key, uint8_t id[static PPN_POOL_KEY_ID_SIZE]);
+/* The seed of the pair whose public half is `sign`. */
+void keys_pool_sign_seed(const struct keys_pool_secret *secret, uint8_t seed[static KEYS_SIZE]);
+
+struct vm_key {
+    uint8_t bytes[KEYS_SIZE];
+};
+
+void vm_key_new(struct vm_key *key);
+/* INVALID: that is no public key. */
+enum ppn_error vm_key_lock(const struct vm_key *key, const struct keys_pool_public *pool,
+                           struct ppn_vm_lock *lock) PPN_CHECK;
+/* UNAUTHORIZED: it was locked with another pool key. CORRUPT. */
+enum ppn_error vm_key_unlock(const struct ppn_vm_lock *lock, const struct keys_pool_secret *pool,
+                             struct vm_key *key, struct ppn_failure *failure) PPN_CHECK;
+/* Whether this is the key in that lock. */
+bool vm_key_fits(const struct vm_key *key, const struct ppn_vm_lock *lock);
+
+/* Each use has its own derived key. Stored data depends on the numbers. */
+enum vm_key_use {
+    VM_KEY_LUKS = 2,
+    VM_KEY_TPM = 3,
+    VM_KEY_SEED = 4,
+    VM_KEY_LOGIN = 5,
+    VM_KEY_REQUEST = 6
+};
+
+/* For QEMU and swtpm, which take a secret as text: 64 hex digits. */
+void vm_key_text(const struct vm_key *key, enum vm_key_use use, char text[static KEYS_TEXT]);
+
+/* `sealed` gets clear.size + PPN_SEAL_OVERHEAD bytes. */
+void vm_key_seal(const struct vm_key *key, enum vm_key_use use, struct ppn_slice clear,
+                 uint8_t *sealed);
+/* `clear` gets sealed.size - PPN_SEAL_OVERHEAD bytes. CORRUPT: it was changed, cut off, or sealed
+ * with another key or for another use. */
+enum ppn_error vm_key_open(const struct vm_key *key, enum vm_key_use use, struct ppn_slice sealed,
+                           uint8_t *clear) PPN_CHECK;
