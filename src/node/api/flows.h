@@ -28,6 +28,7 @@ struct node_flows {
     struct node_relay *relay;
     struct node_filter *filter;
 
+    struct node_keys *keys;
     struct node_tasks *tasks;
     struct node_images *images;
     struct node_ownership *ownership;

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Who helps whom to open the pool's key, as one node knows it (docs/internals/protocol-keys.md).
+ * Plain data without secrets. A set of members has bit i for members[i]. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/id.h"
+#include "base/vm_lock.h"
+
+enum {
+    KEYS_MEMBERS_MAX = 64, /* further members neither help nor get help */
+    KEYS_NAMED_MAX = 8     /* helpers that the terms can name */
+};
+
+struct keys_view_member {
+    struct ppn_node_id id;
+    bool self;
+    bool rented;     /* it may help, and never gets a share or a key */
+    bool old;        /* it lacks PPN_FEATURE_ENCRYPTION, and takes no part */
+    bool known;      /* it has told its state since this node started; else the sets are guesses */
+    bool helper;     /* the terms allow it to help, and it has a release key */
+    bool away;       /* it waits for `ppn unlock NODE` */
+    uint64_t shares; /* the helpers for which it has a share: any one of them opens its disks */
+    uint64_t helped; /* those of them that would answer it now, if they run */
+};
+
+struct keys_view {
+    bool on; /* false: the pool has no key, and only `paper_s` and the members are filled */
+    uint8_t pool_key_id[PPN_POOL_KEY_ID_SIZE];
+    uint64_t revision;
+    bool by_default; /* new VMs are encrypted */
+    /* 0: any other member helps. A named member may have been revoked since. */
+    uint32_t named_count;
+    struct ppn_node_id named[KEYS_NAMED_MAX];
+    uint32_t paper_s; /* for how long this node still holds a typed paper; 0: it holds none */
+    uint32_t member_count;
+    struct keys_view_member members[KEYS_MEMBERS_MAX];
+};
+
+/* The index of a member, or -1. */
+static inline int keys_view_find(const struct keys_view *view, const struct ppn_node_id *id)
+{
+    for (uint32_t i = 0; i < view->member_count; i++) {
+        if (ppn_node_id_equal(&view->members[i].id, id))
+            return (int)i;
+    }
+    return -1;
+}
+
+/* Whether members[index] could open a disk without the paper, if the set `lost` were gone. */
+static inline bool keys_view_opens(const struct keys_view *view, uint32_t index, uint64_t lost)
+{
+    return (view->members[index].shares & ~lost) != 0;
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The pool's key on this node: the shell of keys/keys.h (docs/internals/protocol-keys.md). It is
+ * flows.keys. It does not check who asks: the API does. Secrets are copied; the caller wipes its own. */
+
+#include "base/error.h"
+#include "keys/keys_view.h"
+#include "keys/vm_key.h"
+
+struct node_keys;
+struct node_link;
+struct node_peers;
+struct node_pool;
+struct ppn_endpoint;
+struct vm_host;
+struct wire_peer_frame;
+
+enum { NODE_KEYS_PAPER_S = 30 * 60 }; /* how long a typed paper is held */
+
+/* ---- questions ---- */
+
+/* False: the pool has no key. `key` may be NULL. */
+bool node_keys_public(const struct node_keys *keys, struct keys_pool_public *key);
+/* Whether a new VM is encrypted if its request does not say. */
+bool node_keys_default(const struct node_keys *keys);
+/* Whether this member, which may be this node, waits for `ppn unlock`. */
+bool node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member);
+/* Whether this member may handle encrypted VMs here, or send one. UNAUTHORIZED: it is away, and the
+ * text has the command. This node itself always may. */
+enum ppn_error node_keys_allows(const struct node_keys *keys, const struct ppn_node_id *member,
+                                struct ppn_failure *failure) PPN_CHECK;
+void node_keys_view(const struct node_keys *keys, struct keys_view *view);
+
+/* ---- what the owner does; one at a time (BUSY). After an error `done` is not called ---- */
+
+/* Called once, from the loop, within seconds. failure NULL: it is on this disk, and the members
+ * that are alive had a moment to take it over; the view tells who did. */
+typedef void node_keys_done_fn(void *context, const struct ppn_failure *failure);
+
+/* Gives the pool its key. All present members count as at home. With the key that the pool has, it
+ * only sets the default. EXISTS: the pool has another key. UNSUPPORTED: this machine is rented. */
+enum ppn_error node_keys_switch_on(struct node_keys *keys, const struct keys_pool_secret *secret,
+                                   bool by_default, node_keys_done_fn *done, void *context,
+                                   struct ppn_failure *failure) PPN_CHECK;
+
+struct node_keys_change {
+    bool sets_default, by_default;
+    bool sets_helpers;
+    uint32_t named_count; /* 0: any other member */
+    struct ppn_node_id named[KEYS_NAMED_MAX];
+};
+
+/* Signs new terms. That takes the pool's key: a helper or a held paper gives it, or `done` gets
+ * UNAUTHORIZED. CONFLICT: the pool has no key. INVALID: a named member cannot help. */
+enum ppn_error node_keys_change(struct node_keys *keys, const struct node_keys_change *change,
+                                node_keys_done_fn *done, void *context,
+                                struct ppn_failure *failure) PPN_CHECK;
+
+/* The owner says that another member is at home where it is now. INVALID: it is this node.
+ * UNREACHABLE: it does not run. UNAUTHORIZED: this machine is away itself. */
+enum ppn_error node_keys_unlock(struct node_keys *keys, const struct ppn_node_id *member,
+                                node_keys_done_fn *done, void *context,
+                                struct ppn_failure *failure) PPN_CHECK;
+
+/* Holds the secret of a paper for NODE_KEYS_PAPER_S, in place of an earlier one, and opens what waits
+ * for it. If it is this pool's, the machine is at home from now on. Any paper is taken: it may be that
+ * of an earlier pool. *own: it is this pool's. UNSUPPORTED: this machine is rented. */
+enum ppn_error node_keys_hold(struct node_keys *keys, const struct keys_pool_secret *secret,
+                              bool *own, struct ppn_failure *failure) PPN_CHECK;
+
+/* Cancels the callback with this context. Its work goes on. */
+void node_keys_forget(struct node_keys *keys, const void *context);
+
+/* The owner admits this node here. If this machine is at home, so is the new one. */
+void node_keys_admitted(struct node_keys *keys, const struct ppn_node_id *member);
+
+/* ---- for node.c ---- */
+
+struct node_keys_config {
+    const struct node_pool *pool;
+    struct node_peers *peers;
+    void *context;
+    /* Where the packets of a member come from. False: through a relay or a bridge, or not known. */
+    bool (*seen_at)(void *context, const struct ppn_node_id *member, struct ppn_endpoint *endpoint);
+    /* The view may have changed. */
+    void (*changed)(void *context);
+};
+
+/* Before the VMs, which ask for keys while they load. */
+enum ppn_error node_keys_open(const struct node_keys_config *config, struct node_keys **keys,
+                              struct ppn_failure *failure) PPN_CHECK;
+/* NULL: the VMs close. */
+void node_keys_serve(struct node_keys *keys, struct vm_host *host);
+/* After the worker is closed. NULL is allowed. */
+void node_keys_close(struct node_keys *keys);
+
+/* The hook want_key of vm_host.h. */
+void node_keys_want(struct node_keys *keys, const struct ppn_vm_lock *lock);
+/* Members, their rights, their profiles or their liveness changed. */
+void node_keys_members(struct node_keys *keys);
+enum ppn_error node_keys_frame(struct node_keys *keys, struct node_link *link,
+                               const struct wire_peer_frame *frame) PPN_CHECK;
