@@ -12,6 +12,7 @@
 #include "base/ovmf.h"
 #include "base/swtpm.h"
 #include "host/host_read.h"
+#include "host/swap.h"
 #include "os/os_file.h"
 
 enum { CGROUP_DEPTH_MAX = 16 };
@@ -189,4 +190,5 @@ void host_fill_load(const char *root, const char *vm_path, struct ppn_load *load
     load->throttled = host_throttled(root);
     load->ovmf = exists(root, PPN_OVMF_CODE) && exists(root, PPN_OVMF_VARS);
     load->swtpm = exists(root, PPN_SWTPM);
+    load->clear_swap = host_has_clear_swap(root);
 }

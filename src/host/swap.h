@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Whether memory can reach a disk in clear. A machine on which it can runs no encrypted VM.
+ * `root` is a prefix for /proc and /sys, as in facts.h. The reads are short and may run on the
+ * loop. What cannot be proven safe counts as clear. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { HOST_SWAPS_MAX = 32 /* as many as Linux has */, HOST_SWAP_PATH_MAX = 256 };
+
+struct host_swap {
+    char path[HOST_SWAP_PATH_MAX];
+    bool file; /* not a block device */
+    uint64_t used_bytes;
+};
+
+struct host_swaps {
+    uint32_t count;
+    struct host_swap areas[HOST_SWAPS_MAX];
+};
+
+/* Reads the text of /proc/swaps. Pure. False: it has a line that is not understood. */
+bool host_swaps_parse(const char *text, struct host_swaps *swaps);
+
+/* The areas in use that are not encrypted. Safe are zram without a backing device, and everything
+ * that lies wholly on dm-crypt. False: the list could not be read. */
+bool host_swaps_clear(const char *root, struct host_swaps *clear);
+
+bool host_has_clear_swap(const char *root);
