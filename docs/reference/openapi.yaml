@@ -1957,6 +1957,7 @@ components:
         allow_emulation: { type: boolean, default: false }
         firmware: { type: string, enum: [bios, uefi], description: "default: the image's" }
         tpm: { type: boolean, description: "a TPM 2.0, for life" }
+        encrypted: { type: boolean, description: "default: the pool's. Then `copy` is any unless it is given, or the VM is private" }
         isolation_min: { $ref: '#/components/schemas/Isolation' }
         network: { type: boolean, default: true, description: 'false: no network card' }
         restart: { type: string, enum: [always, never], default: always, description: after a crash or a power cut }
@@ -2055,9 +2056,10 @@ components:
         arch: { type: string }
         version: { type: string }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
+        clear_swap: { type: boolean, description: "it has swap that is not encrypted, so it runs no encrypted VM" }
         cpus: { type: integer }
         memory_total_bytes: { type: integer }
         memory_free_bytes: { type: integer, description: free memory as placement counts it }
@@ -2143,6 +2145,8 @@ components:
         cpu_model: { type: string, description: "QEMU's, at the last start, such as host" }
         firmware: { type: string, enum: [bios, uefi], description: missing for a damaged VM }
         tpm: { type: boolean }
+        encrypted: { type: boolean }
+        locked: { type: boolean, description: "it is encrypted, and its node does not have the key" }
         no_cloud_init: { type: boolean, description: "the guest runs without cloud-init: it has no IPv6 address, and none of PPN's keys" }
         lan_mac: { type: string, description: of its card in the LAN }
         private: { type: boolean, description: never on a rented machine }

@@ -55,6 +55,7 @@ struct api_run {
     struct ppn_vm_spec spec;
     bool fresh;      /* the client just made the id, so no node knows it yet */
     bool wait_ready; /* answer when the first boot has finished, not when the VM is in service */
+    bool has_encrypted, has_copy; /* the request has these fields, so no default replaces them */
 };
 
 /* A port of a VM at which a machine answers, or a domain. */

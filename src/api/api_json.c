@@ -81,6 +81,7 @@ static void add_load(struct maker *m, const struct ppn_load *load)
     add_bool(m, "disk_failed", load->disk_failed);
     add_bool(m, "ovmf", load->ovmf);
     add_bool(m, "swtpm", load->swtpm);
+    add_bool(m, "clear_swap", load->clear_swap);
 }
 
 static void add_endpoints(struct maker *m, const char *name, const struct ppn_candidate *list,

@@ -230,6 +230,8 @@ static enum ppn_error parse(const struct api_call *call, struct api_run *run, bo
         api_fields_fail(&fields, "field \"image\" is missing: name one of GET /v1/images");
     uint64_t given = read_config(&fields, &spec->config);
     demand->has_firmware = (given & ppn_vm_field_bit("firmware")) != 0;
+    run->has_encrypted = (given & ppn_vm_field_bit("encrypted")) != 0;
+    run->has_copy = (given & ppn_vm_field_bit("copy")) != 0;
     if (demand->disk_bytes != 0 && demand->disk_bytes < disk_bytes_min)
         api_fields_fail(&fields, "field \"disk_bytes\" must be 0 (the image's own size) or at "
                                  "least 1 MiB");

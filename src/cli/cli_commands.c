@@ -18,6 +18,7 @@
     "  --node NAME      only on this node\n"                                                       \
     "  --label K=V      only on nodes with this label; repeatable\n"                               \
     "  --private        never on a rented machine: its provider could read the VM\n"               \
+    "  --encrypt, --no-encrypt   whether a thief can read its disk; default: see ppn encryption\n" \
     "  --allow-emulation   also without KVM: slow, and not isolated from its host\n"               \
     "  --group NAME     the VM can talk to the VMs of this group, and to no other VM\n"            \
     "  --alone          reaches no other VM, and none reaches it\n"                                \
@@ -27,7 +28,7 @@
     "  --isolation MIN  kvm, kvm+sandbox, sev-snp, tdx\n"                                          \
     "  --uefi           boot with UEFI firmware, also if the image does not ask for it\n"          \
     "  --bios           boot with a BIOS, also if the image asks for UEFI\n"                       \
-    "  --tpm            give it a TPM 2.0; whoever has its machine can read what the TPM holds\n"  \
+    "  --tpm            give it a TPM 2.0; without --encrypt a thief reads what the TPM holds\n"   \
     "  --iso ISO        instead of IMAGE: an empty disk, and this file or added ISO as its CD\n"   \
     "  --iso2 ISO       a second CD, for example with drivers\n"                                   \
     "  --windows        devices and sizes for Windows, and a TPM unless --no-tpm\n"                \

@@ -98,15 +98,17 @@ static void measure(const struct placement_node *node, const struct ppn_demand *
     verdict->vcpus_free = vcpus_free > UINT32_MAX ? UINT32_MAX : (uint32_t)vcpus_free;
 }
 
-/* A rented machine gets no private VMs, because its provider can read them. It also may not start
- * VMs on the owner's machines without the right `operate`, because an attacker could control it. */
+/* A rented machine gets no private or encrypted VMs, because its provider can read them. It also may
+ * not start VMs on the owner's machines without the right `operate`, because an attacker could
+ * control it. */
 static enum placement_reason judge_rented(const struct placement_node *node,
                                           const struct placement_request *request)
 {
     bool rented = (node->rights & PPN_RIGHT_RENTED) != 0;
     bool asker_rented = (request->asker_rights & PPN_RIGHT_RENTED) != 0 &&
                         (request->asker_rights & PPN_RIGHT_OPERATE) == 0;
-    if (rented && (request->demand->private_only || request->demand->lan))
+    const struct ppn_demand *demand = request->demand;
+    if (rented && (demand->private_only || demand->lan || demand->encrypted))
         return PLACEMENT_RENTED;
     return asker_rented && !rented ? PLACEMENT_OWN : PLACEMENT_FITS;
 }
@@ -165,7 +167,9 @@ static enum placement_reason judge_programs(const struct ppn_load *load,
 {
     if (demand->firmware == PPN_FIRMWARE_UEFI && !load->ovmf)
         return PLACEMENT_OVMF;
-    return demand->tpm && !load->swtpm ? PLACEMENT_SWTPM : PLACEMENT_FITS;
+    if (demand->tpm && !load->swtpm)
+        return PLACEMENT_SWTPM;
+    return demand->encrypted && load->clear_swap ? PLACEMENT_SWAP : PLACEMENT_FITS;
 }
 
 /* Checks the node's profile. The request must allow emulation explicitly, whatever isolation level

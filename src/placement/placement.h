@@ -99,6 +99,7 @@ struct placement_request {
     X(FEATURE)                                                                                     \
     X(OVMF)                                                                                        \
     X(SWTPM)                                                                                       \
+    X(SWAP)                                                                                        \
     X(CORDONED)                                                                                    \
     X(BATTERY)                                                                                     \
     X(LID)                                                                                         \

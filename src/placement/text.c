@@ -100,7 +100,10 @@ static void text_of_node(const struct placement_node *node, const struct placeme
         return;
     case PLACEMENT_RENTED:
         snprintf(text, capacity, "it is rented: %s",
-                 request->demand->lan ? "it is not on your LAN" : "its provider could read the VM");
+                 request->demand->lan ? "it is not on your LAN"
+                 : request->demand->encrypted && !request->demand->private_only
+                     ? "it never gets a key, so it runs only VMs that were made with --no-encrypt"
+                     : "its provider could read the VM");
         return;
     case PLACEMENT_OWN:
         snprintf(text, capacity, "it does not run VMs for a rented machine");
@@ -129,6 +132,10 @@ static void text_of_node(const struct placement_node *node, const struct placeme
         return;
     case PLACEMENT_SWTPM:
         snprintf(text, capacity, "it lacks swtpm for the VM's TPM; run there: " PPN_SWTPM_INSTALL);
+        return;
+    case PLACEMENT_SWAP:
+        snprintf(text, capacity,
+                 "its swap is not encrypted, and could keep the VM's key; run there: sudo ppn setup");
         return;
     default:
         PPN_ASSERT(verdict->reason == PLACEMENT_ISOLATION);

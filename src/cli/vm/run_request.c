@@ -28,7 +28,9 @@ enum {
     OPTION_DRY,
     OPTION_UEFI,
     OPTION_BIOS,
-    OPTION_NO_TPM
+    OPTION_NO_TPM,
+    OPTION_ENCRYPT,
+    OPTION_NO_ENCRYPT
 };
 
 /* Beside those of the table of fields. */
@@ -45,6 +47,8 @@ static const struct option own_options[] = {
     {"uefi", no_argument, NULL, OPTION_UEFI},
     {"bios", no_argument, NULL, OPTION_BIOS},
     {"no-tpm", no_argument, NULL, OPTION_NO_TPM},
+    {"encrypt", no_argument, NULL, OPTION_ENCRYPT},
+    {"no-encrypt", no_argument, NULL, OPTION_NO_ENCRYPT},
     {"no-copy", no_argument, NULL, CLI_PROTECT_OFF},
     {"copy-on", required_argument, NULL, CLI_PROTECT_ON},
     {"copy-every", required_argument, NULL, CLI_PROTECT_EVERY},
@@ -74,6 +78,15 @@ static int add_firmware(struct cli *cli, struct run_request *ask, const char *fi
     if (before != NULL && strcmp(before, firmware) != 0)
         return cli_usage(cli, "give --uefi or --bios, not both");
     run_request_set(ask, "firmware", json_string(firmware));
+    return CLI_OK;
+}
+
+static int add_encryption(struct cli *cli, struct run_request *ask, bool encrypted)
+{
+    const json_t *before = json_object_get(ask->body, "encrypted");
+    if (before != NULL && json_is_true(before) != encrypted)
+        return cli_usage(cli, "give --encrypt or --no-encrypt, not both");
+    run_request_set(ask, "encrypted", json_boolean(encrypted));
     return CLI_OK;
 }
 
@@ -131,6 +144,9 @@ static int take_option(struct cli *cli, struct run_request *ask, int letter)
     case OPTION_NO_TPM:
         run_request_set(ask, "tpm", json_false());
         return CLI_OK;
+    case OPTION_ENCRYPT:
+    case OPTION_NO_ENCRYPT:
+        return add_encryption(cli, ask, letter == OPTION_ENCRYPT);
     case 'p':
         return add_port(cli, ask);
     default:

@@ -42,6 +42,8 @@ static void spoil_machine(enum placement_reason reason)
         profile->link = PPN_LINK_WIFI;
     if (reason == PLACEMENT_FEATURE)
         profile->features = 0;
+    if (reason == PLACEMENT_SWAP)
+        load->clear_swap = true;
     if (reason == PLACEMENT_CORDONED)
         profile->cordoned = true;
     if (reason == PLACEMENT_BATTERY)
@@ -83,6 +85,8 @@ static void spoil_request(enum placement_reason reason, struct ppn_demand *deman
         demand->firmware = PPN_FIRMWARE_UEFI;
     if (reason == PLACEMENT_SWTPM)
         demand->tpm = true;
+    if (reason == PLACEMENT_SWAP)
+        demand->encrypted = true;
     if (reason == PLACEMENT_CPUS)
         demand->vcpus = 9;
     if (reason == PLACEMENT_MEMORY_TOTAL)
@@ -117,6 +121,25 @@ Test(placement_fit, each_reason_is_given_and_told)
         placement_verdict_text(&pool.nodes[0], &request, &verdict, text, sizeof(text));
         cr_assert(strlen(text) >= 4 && strlen(text) < sizeof(text) - 1);
     }
+}
+
+Test(placement_fit, an_encrypted_vm_goes_to_no_node_that_would_show_it)
+{
+    struct ppn_demand demand = demand_of(GIB, 1);
+    struct placement_request request = {.demand = &demand, .arch = ""};
+    struct placement_verdict verdict;
+    setup();
+    pool.loads[0].clear_swap = true;
+    cr_assert_eq(placement_fit(&pool.nodes[0], &request, &verdict), PLACEMENT_FITS);
+    demand.encrypted = true;
+    cr_assert_eq(placement_start(&pool.nodes[0], &request, &verdict), PLACEMENT_SWAP);
+    pool.loads[0].clear_swap = false;
+    cr_assert_eq(placement_fit(&pool.nodes[0], &request, &verdict), PLACEMENT_FITS);
+    pool.profiles[0].features &= ~(uint32_t)PPN_FEATURE_ENCRYPTION;
+    cr_assert_eq(placement_fit(&pool.nodes[0], &request, &verdict), PLACEMENT_FEATURE);
+    pool.nodes[0].rights = PPN_RIGHTS_RENTED | PPN_RIGHT_OPERATE;
+    cr_assert_eq(placement_fit(&pool.nodes[0], &request, &verdict), PLACEMENT_RENTED);
+    cr_assert_eq(placement_start(&pool.nodes[0], &request, &verdict), PLACEMENT_RENTED);
 }
 
 Test(placement_fit, an_older_node_gets_only_requests_that_it_understands)

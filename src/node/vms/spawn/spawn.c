@@ -9,6 +9,7 @@
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
+#include "node/vms/spawn/spawn_encrypted.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
 #include "wire/fleet.h"
@@ -106,7 +107,7 @@ static void on_stored(void *context, enum ppn_error error)
 
 static void commit_row(struct node_spawn *spawn, const struct fleet_action *action)
 {
-    static uint8_t bytes[WIRE_FLEET_ROW_MAX];
+    static uint8_t bytes[WIRE_FLEET_ROW_MAX], spec[WIRE_SPEC_MAX];
     uint8_t key_bytes[WIRE_FLEET_KEY_MAX];
     struct ppn_writer key = ppn_writer(key_bytes, sizeof(key_bytes));
     struct ppn_writer value = ppn_writer(bytes, sizeof(bytes));
@@ -123,7 +124,9 @@ static void commit_row(struct node_spawn *spawn, const struct fleet_action *acti
     wire_fleet_key_encode(name, &key);
     store_batch_init(&batch);
     if (put) {
-        enum ppn_error error = wire_fleet_row_encode(action->row, &value);
+        struct fleet_row row = *action->row;
+        row.spec = node_spec_to_store(row.spec, spec);
+        enum ppn_error error = wire_fleet_row_encode(&row, &value);
         PPN_ASSERT(error == PPN_OK);
         store_batch_put(&batch, table, ppn_written(&key), ppn_written(&value));
     } else {

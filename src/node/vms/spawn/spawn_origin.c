@@ -14,6 +14,7 @@
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_report.h"
+#include "node/vms/spawn/spawn_encrypted.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
 #include "wire/vm.h"
@@ -131,6 +132,9 @@ static void choose_candidates(struct node_spawn_origin *origin, const struct fle
     if (sound && node_name_check_listed(&origin->names, &spec, &rival, NULL) != PPN_OK) {
         event.code = PPN_ERROR_EXISTS; /* this node was off or cut off when that VM was asked for */
         event.reason = "another VM got its name in the meantime; see ppn ps";
+    } else if (sound && node_spec_lost_secrets(&spec)) {
+        event.code = PPN_ERROR_CANCELLED;
+        event.reason = NODE_SECRETS_LOST_TEXT;
     } else if (sound) {
         struct ranking ranking = rank(origin, &spec);
         if (ranking.rows != NULL && ranking.fitting == 0)

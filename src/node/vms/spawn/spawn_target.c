@@ -13,6 +13,7 @@
 #include "node/vms/assignment.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_room_internal.h"
+#include "node/vms/spawn/spawn_encrypted.h"
 #include "os/os_clock.h"
 #include "placement/placement.h"
 #include "vm/core/vm.h"
@@ -185,6 +186,8 @@ static enum ppn_error check_fit(struct node_spawn_target *target, const struct f
         !ppn_request_id_equal(&spec.id, &action->request) ||
         !is_assigned_by(target->pool, action, &spec))
         return refuse(PPN_ERROR_INVALID, "the request is malformed", why);
+    if (node_spec_lost_secrets(&spec))
+        return refuse(PPN_ERROR_CANCELLED, NODE_SECRETS_LOST_TEXT, why);
     if (vm_host_is_off(target->host))
         return refuse(PPN_ERROR_REFUSED, VM_HOST_OFF_TEXT, why);
     if (target->pool->battery_low)
@@ -322,6 +325,11 @@ static void prepare(struct node_spawn_target *target, const struct fleet_action 
         return;
     if (!take_spec(work, action->spec)) {
         end_work(work, PPN_ERROR_INVALID, "the request is malformed");
+        return;
+    }
+    struct ppn_vm_info made;
+    if (node_spec_lost_secrets(&work->spec) && !vm_host_find(target->host, &work->spec.id, &made)) {
+        end_work(work, PPN_ERROR_CANCELLED, NODE_SECRETS_LOST_TEXT);
         return;
     }
     const struct ppn_demand *demand = &work->spec.config.demand;
