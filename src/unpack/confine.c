@@ -20,7 +20,7 @@ static const char harmless[] =
     "epoll_pwait rt_sigaction rt_sigprocmask rt_sigreturn sigreturn rt_sigtimedwait sigaltstack "
     "restart_syscall clock_gettime clock_gettime64 gettimeofday time clock_nanosleep "
     "clock_nanosleep_time64 nanosleep getrandom getpid gettid getuid geteuid getgid getegid "
-    "exit exit_group";
+    "getrusage exit exit_group";
 
 static int allow_harmless(scmp_filter_ctx filter)
 {

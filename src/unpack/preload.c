@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "unpack/confine.h"
@@ -14,6 +15,10 @@
 
 __attribute__((constructor)) static void confine_before_main(void)
 {
+    /* It may get the key of a disk. So it dumps no core, also not into a pipe, and other processes of
+     * its user cannot read its memory. */
+    if (prctl(PR_SET_DUMPABLE, 0) != 0)
+        _exit(1);
     unpack_confine();
 }
 

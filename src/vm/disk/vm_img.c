@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "keys/vm_key.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
@@ -19,7 +21,8 @@
 
 enum { NOBODY = 65534 };
 enum { FD_CONFINE = 3, FD_LOCK, FD_OUTPUT, FD_FIRST_LAYER };
-_Static_assert(FD_FIRST_LAYER - FD_CONFINE + VM_IMG_LAYERS_MAX <= OS_CHILD_FDS_MAX, "all fit");
+enum { FD_KEY = FD_FIRST_LAYER + VM_IMG_LAYERS_MAX };
+_Static_assert(FD_KEY + 1 - FD_CONFINE <= OS_CHILD_FDS_MAX, "all fit");
 
 /* A qemu-img that was taken over could ignore SIGTERM, so the daemon's end sends SIGKILL. The PATH
  * prefers the real program to a wrapper, which could start nothing. */
@@ -35,8 +38,10 @@ static const char *const prefix[] = {"setpriv",
                                      "LD_PRELOAD=/proc/self/fd/3",
                                      "qemu-img"};
 static const char output_name[] = UNPACK_FD_PREFIX "5";
+static const char secret_option[] =
+    "--object=secret,id=" VM_IMG_SECRET ",file=" UNPACK_FD_PREFIX "18";
 enum { PREFIX_COUNT = sizeof(prefix) / sizeof(prefix[0]) };
-_Static_assert(FD_CONFINE == 3 && FD_OUTPUT == 5, "as in the texts above");
+_Static_assert(FD_CONFINE == 3 && FD_OUTPUT == 5 && FD_KEY == 18, "as in the texts above");
 
 /* A command that waits until bitmaps are removed. */
 struct later {
@@ -60,6 +65,18 @@ static enum ppn_error add_file(struct os_child_config *child, const char *path, 
     int fd = open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
         return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+    child->fds[child->fd_count++] = (struct os_child_fd){fd, child_fd};
+    return PPN_OK;
+}
+
+static enum ppn_error add_layer(struct os_child_config *child, const struct vm_img_layer *layer,
+                                int child_fd, struct ppn_failure *failure)
+{
+    if (layer->fd <= 0)
+        return add_file(child, layer->path, layer->writable ? O_RDWR : O_RDONLY, child_fd, failure);
+    int fd = fcntl(layer->fd, F_DUPFD_CLOEXEC, 0);
+    if (fd < 0)
+        return ppn_fail(failure, os_errno(errno), "%s: %s", layer->path, strerror(errno));
     child->fds[child->fd_count++] = (struct os_child_fd){fd, child_fd};
     return PPN_OK;
 }
@@ -110,34 +127,91 @@ static enum ppn_error add_files(struct os_child_config *child, const struct vm_i
     enum ppn_error error = config->directory ? add_lock(child, config->directory, failure) : PPN_OK;
     for (uint32_t i = 0; !error && i < config->layer_count; i++) {
         const struct vm_img_layer *layer = &config->layers[i];
-        error = add_file(child, layer->path, layer->writable ? O_RDWR : O_RDONLY,
-                         FD_FIRST_LAYER + (int)i, failure);
+        error = add_layer(child, layer, FD_FIRST_LAYER + (int)i, failure);
         if (!error && layer->format == IMAGE_QCOW2)
             error = check_header(last_file(child), layer->path, failure);
     }
     return error;
 }
 
-/* The layers as one file name of QEMU. The caller frees it. NULL: out of memory. */
-static char *disk_name(const struct vm_img_config *config)
+/* A pipe, so that the key is in no file and can be read once. */
+static enum ppn_error add_key(struct os_child_config *child, const struct vm_key *key,
+                              struct ppn_failure *failure)
+{
+    char text[KEYS_TEXT];
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
+        return ppn_fail(failure, os_errno(errno), "pipe: %s", strerror(errno));
+    child->fds[child->fd_count++] = (struct os_child_fd){ends[0], FD_KEY};
+    vm_key_text(key, VM_KEY_LUKS, text);
+    bool whole = write(ends[1], text, KEYS_TEXT - 1) == KEYS_TEXT - 1;
+    sodium_memzero(text, sizeof(text));
+    close(ends[1]);
+    return whole ? PPN_OK : ppn_fail(failure, PPN_ERROR_IO, "a pipe does not take the key");
+}
+
+static json_t *file_node(uint32_t fd)
+{
+    return json_pack("{s:s, s:o}", "driver", "file", "filename",
+                     json_sprintf(UNPACK_FD_PREFIX "%u", fd));
+}
+
+json_t *vm_img_layer_file(uint32_t layer)
+{
+    return file_node(FD_FIRST_LAYER + layer);
+}
+
+static json_t *layers_node(const struct vm_img_config *config)
 {
     json_t *node = json_null();
     for (uint32_t i = config->layer_count; node && i-- > 0;) {
-        char file[sizeof(UNPACK_FD_PREFIX) + 10];
         json_t *below = node;
         enum image_format format = config->layers[i].format;
-        (void)snprintf(file, sizeof(file), UNPACK_FD_PREFIX "%u", FD_FIRST_LAYER + i);
-        node = json_pack("{s:s, s:{s:s, s:s}, s:O*}", "driver", image_format_name(format), "file",
-                         "driver", "file", "filename", file, "backing",
-                         format == IMAGE_QCOW2 ? below : NULL);
+        node = json_pack("{s:s, s:o, s:O*}", "driver", image_format_name(format), "file",
+                         vm_img_layer_file(i), "backing", format == IMAGE_QCOW2 ? below : NULL);
         json_decref(below);
     }
+    return node;
+}
+
+static json_t *qcow2_in(json_t *file)
+{
+    return json_pack("{s:s, s:o, s:n}", "driver", "qcow2", "file", file, "backing");
+}
+
+static json_t *volume_in(json_t *container)
+{
+    return json_pack("{s:s, s:s, s:o}", "driver", "luks", "key-secret", VM_IMG_SECRET, "file",
+                     container);
+}
+
+json_t *vm_img_output_clear(void)
+{
+    return qcow2_in(volume_in(qcow2_in(file_node(FD_OUTPUT))));
+}
+
+char *vm_img_name(json_t *node)
+{
     char *text = node ? json_dumps(node, JSON_COMPACT) : NULL, *name = NULL;
     if (text && asprintf(&name, "json:%s", text) < 0)
         name = NULL;
     free(text);
     json_decref(node);
     return name;
+}
+
+/* What qemu-img gets for an argument. The caller frees it. NULL: out of memory. */
+static char *expand(const struct vm_img_config *config, const char *argument)
+{
+    if (strcmp(argument, VM_IMG_DISK) == 0)
+        return vm_img_name(layers_node(config));
+    if (strcmp(argument, VM_IMG_CLEAR) == 0)
+        return vm_img_name(qcow2_in(volume_in(layers_node(config))));
+    if (strcmp(argument, VM_IMG_OUTPUT_CLEAR) == 0)
+        return vm_img_name(vm_img_output_clear());
+    if (strcmp(argument, VM_IMG_OUTPUT_VOLUME) == 0)
+        return vm_img_name(volume_in(qcow2_in(file_node(FD_OUTPUT))));
+    return strdup(strcmp(argument, VM_IMG_OUTPUT) == 0 ? output_name : argument);
 }
 
 /* qemu-img names the file before the cause, and that name is long and says nothing. */
@@ -152,10 +226,12 @@ static void on_end(void *context, const struct os_child_result *result)
     struct vm_img img = *(struct vm_img *)context;
     struct ppn_failure failure = {0};
     const char *words = result->err.size > 0 ? (const char *)result->err.data : result->text;
+    /* It exits with 0 even if its last tables cannot be written. */
+    bool unflushed = strstr(words, "Failed to flush") != NULL;
     free(context);
     if (strncmp(words, "qemu-img: ", strlen("qemu-img: ")) == 0)
         words += strlen("qemu-img: ");
-    if (!os_child_ok(result))
+    if (!os_child_ok(result) || unflushed)
         (void)vm_words_fail(&failure,
                             result->error == PPN_ERROR_TIMEOUT ? result->error : PPN_ERROR_IO,
                             "qemu-img", cause_in(words));
@@ -163,25 +239,28 @@ static void on_end(void *context, const struct os_child_result *result)
              failure.code ? &failure : NULL);
 }
 
-static void fill_argv(const char **argv, const char *const *arguments, const char *disk)
+/* The caller frees `words`, also after false, which is out of memory. */
+static bool fill_argv(const char **argv, char **words, const struct vm_img_config *config)
 {
+    size_t count = PREFIX_COUNT;
     memcpy((void *)argv, (const void *)prefix, sizeof(prefix));
-    for (size_t i = 0; arguments[i]; i++) {
+    for (size_t i = 0; config->arguments[i]; i++) {
         PPN_ASSERT(i < VM_IMG_ARGUMENTS_MAX);
-        const char *argument = arguments[i];
-        if (strcmp(argument, VM_IMG_DISK) == 0)
-            argument = disk;
-        else if (strcmp(argument, VM_IMG_OUTPUT) == 0)
-            argument = output_name;
-        argv[PREFIX_COUNT + i] = argument;
+        argv[count++] = words[i] = expand(config, config->arguments[i]);
+        if (!words[i])
+            return false;
+        if (i == 0 && config->key)
+            argv[count++] = secret_option;
     }
+    return true;
 }
 
 static enum ppn_error spawn(const struct vm_img_config *config, struct vm_img **out,
                             struct ppn_failure *failure)
 {
     PPN_ASSERT(config->layer_count <= VM_IMG_LAYERS_MAX && config->done);
-    const char *argv[PREFIX_COUNT + VM_IMG_ARGUMENTS_MAX + 1] = {0};
+    const char *argv[PREFIX_COUNT + VM_IMG_ARGUMENTS_MAX + 2] = {0};
+    char *words[VM_IMG_ARGUMENTS_MAX] = {0};
     bool root = os_process_is_root();
     struct os_child_config child = {.argv = argv,
                                     .set_user = root,
@@ -192,15 +271,14 @@ static enum ppn_error spawn(const struct vm_img_config *config, struct vm_img **
                                     .drop_bounding_set = root,
                                     .timeout = config->timeout};
     struct vm_img *img = calloc(1, sizeof(*img));
-    char *disk = config->layer_count > 0 ? disk_name(config) : strdup("");
-    if (!img || !disk) {
-        free(img);
-        free(disk);
+    if (!img)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    }
     *img = (struct vm_img){.done = config->done, .context = config->context};
-    fill_argv(argv, config->arguments, disk);
-    enum ppn_error error = add_files(&child, config, failure);
+    enum ppn_error error = fill_argv(argv, words, config)
+                               ? add_files(&child, config, failure)
+                               : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    if (!error && config->key)
+        error = add_key(&child, config->key, failure);
     uint32_t own = child.fd_count;
     if (config->output_fd > 0)
         child.fds[child.fd_count++] = (struct os_child_fd){config->output_fd, FD_OUTPUT};
@@ -208,7 +286,8 @@ static enum ppn_error spawn(const struct vm_img_config *config, struct vm_img **
         error = os_child_spawn(config->loop, &child, on_end, img, &img->child, failure);
     for (uint32_t i = 0; i < own; i++)
         close(child.fds[i].fd);
-    free(disk);
+    for (size_t i = 0; i < VM_IMG_ARGUMENTS_MAX; i++)
+        free(words[i]);
     if (error)
         free(img);
     else
@@ -332,7 +411,7 @@ enum ppn_error vm_img_run(const struct vm_img_config *config, struct vm_img **ou
     static const char *const info[] = {"info", "--output=json", VM_IMG_DISK, NULL};
     if (config->drop == VM_IMG_DROP_NONE || !vm_img_has_bitmaps(config->layers[0].path))
         return spawn(config, out, failure);
-    PPN_ASSERT(config->layer_count == 1 && config->directory);
+    PPN_ASSERT(config->layer_count == 1 && config->directory && !config->key);
     struct vm_img *img = calloc(1, sizeof(*img));
     if (img)
         *img = (struct vm_img){.later = calloc(1, sizeof(*img->later)),

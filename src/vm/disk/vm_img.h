@@ -19,11 +19,21 @@ enum { VM_IMG_LAYERS_MAX = 12, VM_IMG_ARGUMENTS_MAX = 24 };
 /* Among the arguments, these stand for the layers and for output_fd. */
 #define VM_IMG_DISK   "@disk"
 #define VM_IMG_OUTPUT "@output"
+/* With a key, for containers (vm_luks.h): the guest's disk in the layers, the same in output_fd, and
+ * the LUKS volume in output_fd. As the target of `convert -n` they need -O qcow2, or -O luks. */
+#define VM_IMG_CLEAR         "@clear"
+#define VM_IMG_OUTPUT_CLEAR  "@output-clear"
+#define VM_IMG_OUTPUT_VOLUME "@output-volume"
+/* The id of the secret that a key becomes. */
+#define VM_IMG_SECRET "key"
+
+struct vm_key;
 
 struct vm_img_layer {
     const char *path; /* no symbolic link */
     enum image_format format;
     bool writable;
+    int fd; /* > 0: this open file, and `path` is only for messages; it stays the caller's */
 };
 
 /* qemu-img applies no snapshot to a disk with bitmaps, and resizes none with a broken one: one that
@@ -47,6 +57,7 @@ struct vm_img_config {
     enum vm_img_drop drop;       /* these bitmaps first; only with one layer, and `directory` */
     int output_fd;               /* > 0: open for reading and writing; it stays the caller's */
     struct ppn_duration timeout; /* 0: none */
+    const struct vm_key *key;    /* read during the call only; not with `drop` */
     vm_img_done_fn *done;
     void *context;
 };
@@ -59,6 +70,14 @@ enum ppn_error vm_img_run(const struct vm_img_config *config, struct vm_img **im
                           struct ppn_failure *failure) PPN_CHECK;
 /* Kills it; `done` is not called. NULL is allowed. */
 void vm_img_cancel(struct vm_img *img);
+
+/* For arguments that arrange the files in another way than as layers: QEMU's options for the file of
+ * one layer, and for the guest's disk in output_fd. NULL: out of memory. */
+struct json_t;
+struct json_t *vm_img_layer_file(uint32_t layer);
+struct json_t *vm_img_output_clear(void);
+/* Options as a file name. It takes over `node`. The caller frees the result. NULL gives NULL. */
+char *vm_img_name(struct json_t *node);
 
 /* Whether the header of this qcow2 file says that it stores bitmaps. */
 bool vm_img_has_bitmaps(const char *path);

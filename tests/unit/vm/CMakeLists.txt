@@ -36,3 +36,6 @@ set_target_properties(vm_track PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE
 ppn_check(vm_track COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-move $<TARGET_FILE:vm_track>)
 target_sources(unit_vm PRIVATE increment_test.c)
 ppn_check(unit_fence COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/fence.py $<TARGET_FILE:ppn-fence> ${PROJECT_SOURCE_DIR}/dist/ppn.sleep)
+ppn_test(unit_vm_luks SOURCES luks_test.c LINK ppn_vm_shell)
+set_target_properties(unit_vm_luks PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+add_dependencies(unit_vm_luks ppn-confine)

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "keys/vm_key.h"
+#include "os/os_child.h"
+#include "os/os_file.h"
+#include "vm/disk/vm_luks.h"
+
+/* Containers, with the real qemu-img under its filter. Making one takes seconds, so each test checks
+ * much. */
+
+enum { MIB = 1 << 20 };
+
+static char folder[] = "/tmp/ppn-luks-test-XXXXXX";
+static struct os_loop *loop;
+static struct vm_key key = {{1}};
+static bool came;
+static struct ppn_failure outcome;
+
+static void set_up(void)
+{
+    cr_assert_not_null(mkdtemp(folder));
+    cr_assert_eq(chdir(folder), 0);
+    cr_assert_eq(os_loop_open(&loop, NULL), PPN_OK);
+}
+
+static void tear_down(void)
+{
+    os_loop_close(loop);
+    cr_expect_eq(os_delete(folder, NULL), PPN_OK);
+}
+
+TestSuite(luks, .init = set_up, .fini = tear_down);
+
+static void shell(const char *script)
+{
+    struct os_child_result result;
+    struct os_child_config config = {.argv = (const char *const[]){"sh", "-ec", script, NULL},
+                                     .directory = folder,
+                                     .timeout = ppn_seconds(120)};
+    cr_assert_eq(os_child_run_sync(&config, &result, NULL), PPN_OK);
+    cr_assert(os_child_ok(&result), "%s: %s%s", script, result.out.data, result.err.data);
+    os_child_result_free(&result);
+}
+
+static void on_done(void *context, const struct ppn_failure *failure)
+{
+    (void)context;
+    came = true;
+    os_loop_stop(loop);
+    outcome = failure ? *failure : (struct ppn_failure){0};
+}
+
+static void on_img(void *context, int exit_code, struct ppn_slice out,
+                   const struct ppn_failure *failure)
+{
+    (void)exit_code;
+    (void)out;
+    on_done(context, failure);
+}
+
+static enum ppn_error await(void)
+{
+    came = false;
+    while (!came)
+        os_loop_run(loop);
+    return outcome.code;
+}
+
+/* Writes the guest's disk in the container `path` to the raw file "out". */
+static enum ppn_error decrypt(const char *path, const struct vm_key *with)
+{
+    struct vm_img *img = NULL;
+    struct vm_img_config config = {
+        .loop = loop,
+        .arguments = (const char *const[]){"convert", "-Oraw", VM_IMG_CLEAR, VM_IMG_OUTPUT, NULL},
+        .layers = {{.path = path, .format = IMAGE_QCOW2}},
+        .layer_count = 1,
+        .output_fd = open("out", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600),
+        .key = with,
+        .done = on_img};
+    cr_assert_eq(vm_img_run(&config, &img, NULL), PPN_OK);
+    close(config.output_fd);
+    return await();
+}
+
+Test(luks, a_container_hides_its_image_opens_with_its_key_only_and_grows)
+{
+    struct vm_luks *job = NULL;
+    struct vm_luks_config config = {.loop = loop,
+                                    .key = &key,
+                                    .disk_bytes = (8 * MIB) - 100,
+                                    .file_bytes = 73 * MIB,
+                                    .path = "disk",
+                                    .layers = {{.path = "image", .format = IMAGE_RAW}},
+                                    .layer_count = 1,
+                                    .directory = folder,
+                                    .done = on_done};
+    shell("truncate -s 3M image; yes a known text | head -c 100352 >>image; echo old >disk");
+    cr_assert_eq(vm_luks_make(&config, &job, NULL), PPN_OK);
+    cr_assert_eq(await(), PPN_OK, "%s", outcome.text);
+    cr_assert_eq(decrypt("disk", &key), PPN_OK, "%s", outcome.text);
+    shell("truncate -s 8M image; cmp image out; test $(du -k disk | cut -f1) -lt 4096;"
+          "! grep -q 'a known text' disk");
+    cr_expect_eq(decrypt("disk", &(struct vm_key){{2}}), PPN_ERROR_IO);
+
+    /* As after a crash between the two steps. */
+    shell("qemu-img resize -q disk 81M");
+    config.disk_bytes = 16 * MIB;
+    config.file_bytes = 81 * MIB;
+    cr_assert_eq(vm_luks_grow(&config, &job, NULL), PPN_OK);
+    cr_assert_eq(await(), PPN_OK, "%s", outcome.text);
+    cr_assert_eq(decrypt("disk", &key), PPN_OK, "%s", outcome.text);
+    shell("truncate -s 16M image; cmp image out");
+}
