@@ -16,8 +16,12 @@
 
 void os_process_harden(void)
 {
-    struct rlimit none = {0, 0};
-    setrlimit(RLIMIT_CORE, &none);
+    /* Children inherit both settings. The kernel ignores a limit of 0 if it pipes dumps to a program,
+     * but not one of 1. The filter leaves all memory out of a dump that is made all the same. */
+    const struct rlimit one = {1, 1}, none = {0, 0};
+    if (setrlimit(RLIMIT_CORE, &one) != 0)
+        setrlimit(RLIMIT_CORE, &none);
+    (void)!os_file_write_control("/proc/self/coredump_filter", "0", NULL);
     prctl(PR_SET_DUMPABLE, 0);
     umask(077);
 }

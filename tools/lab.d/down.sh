@@ -51,6 +51,7 @@ lab_down() { # [--check]
     [ $# = 0 ] || lab_crashes >&2 || status=1
     remove_cgroups
     network_remove
+    [ ! -L "$lab/runtime" ] || rm -rf --one-file-system "$(readlink "$lab/runtime")"
     rm -rf --one-file-system "$lab"
     lock_labs
     if [ -e "$labs/.made-wireguard" ] && [ -z "$(list_labs)" ]; then

@@ -54,6 +54,9 @@ node_launch() {
     if [ -s "$lab/copies" ] && grep -qF copy-grace "$lab/bin/ppn-node"; then
         set -- --copies "$(cat "$lab/copies")" "$@"
     fi
+    if [ -d "$lab/runtime" ] && grep -qF runtime-dir "$lab/bin/ppn-node"; then
+        set -- --runtime-dir "$lab/runtime/$node" "$@"
+    fi
     rm -f "$directory/pid"
     (
         trap - INT TERM EXIT
@@ -174,7 +177,7 @@ node_off() {
     mapfile -t pids < <(node_processes "$1")
     node_kill "$1"
     kill -KILL "${pids[@]}" 2>/dev/null
-    rm -f "$lab/nodes/$1/paused"
+    rm -rf "$lab/nodes/$1/paused" "$lab/runtime/$1"
 }
 
 node_resume() {

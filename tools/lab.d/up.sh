@@ -65,6 +65,8 @@ lab_make() { # COUNT MESH
     lock_labs
     [ -d /run/wireguard ] || { mkdir -p /run/wireguard "$labs" && touch "$labs/.made-wireguard"; }
     mkdir -p "$lab/nodes" "$lab/bin" && chmod 0755 "$labs" "$lab" || die "cannot write to $labs"
+    # Keys need a tmpfs, which /run is not in every container.
+    ln -s "$(mktemp -d "/dev/shm/ppn-lab-$name.XXXXXX")" "$lab/runtime" || die "cannot write to /dev/shm"
     unlock_labs
     : >"$lab/faults"
     echo "$2" >"$lab/mesh"

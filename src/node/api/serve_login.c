@@ -40,8 +40,13 @@ static bool find_guest(const struct node_flows *flows, struct api_request *reque
     if (!node_serve_find(flows, request, ref, vm))
         return false;
     const char *name = vm->info.config.name;
-    if (!vm_host_guest(node_own_vms_host(flows->own_vms), &vm->info.id, guest))
+    struct ppn_failure why = {0};
+    enum ppn_error error =
+        vm_host_guest(node_own_vms_host(flows->own_vms), &vm->info.id, guest, &why);
+    if (error == PPN_ERROR_NOT_FOUND)
         api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is damaged; see ppn ps", name);
+    else if (error != PPN_OK)
+        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s allows no login: %s", name, why.text);
     else if (vm_is_legacy(guest->login_secret))
         api_reply_error(request, PPN_ERROR_CONFLICT,
                         "VM %s was made by PPN 0.1.0 and knows only the keys that you gave it; "

@@ -264,6 +264,8 @@ enum ppn_error node_options_set(struct node_options *o, const char *key, const c
         return set_text(key, value, o->state_dir, sizeof(o->state_dir), failure);
     if (strcmp(key, "socket") == 0)
         return set_text(key, value, o->socket, sizeof(o->socket), failure);
+    if (strcmp(key, "runtime-dir") == 0)
+        return set_text(key, value, o->runtime_dir, sizeof(o->runtime_dir), failure);
     if (strcmp(key, "interface") == 0)
         return set_text(key, value, o->interface, sizeof(o->interface), failure);
     if (strcmp(key, "listen") == 0)
@@ -456,6 +458,7 @@ static const struct option long_options[] = {
     {"name", required_argument, NULL, OPTION_KEYED},
     {"state-dir", required_argument, NULL, OPTION_KEYED},
     {"socket", required_argument, NULL, OPTION_KEYED},
+    {"runtime-dir", required_argument, NULL, OPTION_KEYED},
     {"listen", required_argument, NULL, OPTION_KEYED},
     {"advertise", required_argument, NULL, OPTION_KEYED},
     {"interface", required_argument, NULL, OPTION_KEYED},

@@ -41,6 +41,7 @@ struct node_options {
     char name[PPN_NAME_MAX + 1];    /* "": the host name, made valid */
     char state_dir[NODE_PATH_MAX + 1];
     char socket[NODE_PATH_MAX + 1];
+    char runtime_dir[NODE_PATH_MAX + 1]; /* "": "secret" beside the socket */
     struct node_host listen; /* host "": every address */
     uint32_t advertise_count;
     struct node_host advertise[PPN_ENDPOINTS_MAX];

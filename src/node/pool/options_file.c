@@ -61,6 +61,7 @@ bool node_options_path_as_written(const struct input_setting *setting)
     bool invite = ppn_slice_equal(setting->key, input_string("token")) && input_begins(path, "@");
     if (ppn_slice_equal(path, setting->value) ||
         !(invite || ppn_slice_equal(setting->key, input_string("state-dir")) ||
+          ppn_slice_equal(setting->key, input_string("runtime-dir")) ||
           ppn_slice_equal(setting->key, input_string("socket"))))
         return false;
     /* In "/mnt/disk #2/ppn", the folder "disk #2" is enough to show that this is no comment. */

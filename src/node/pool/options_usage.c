@@ -17,6 +17,7 @@ static const char usage_text[] =
     "  --name NAME             this node's name (default: the host name)\n"
     "  --state-dir DIR         keys, log and VMs (default: /var/lib/ppn)\n"
     "  --socket PATH           where ppn talks to this node (default: /run/ppn/ppn.sock)\n"
+    "  --runtime-dir DIR       on a tmpfs: keys of encrypted VMs (default: secret, beside the socket)\n"
     "  --listen [ADDR:]PORT    UDP and TCP port for other machines (default: 51820)\n"
     "  --advertise HOST[:PORT] public address or name others reach this node at (repeatable)\n"
     "  --interface NAME        the mesh interface (default: ppn0)\n"

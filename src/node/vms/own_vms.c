@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/own_vms.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,6 +9,7 @@
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "host/swap.h"
 #include "node/images/images.h"
 #include "node/peers/peers.h"
 #include "node/pool/loans.h"
@@ -17,6 +19,7 @@
 #include "node/vms/obey.h"
 #include "node/vms/ownership.h"
 #include "node/vms/vm_owner.h"
+#include "os/os_file.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/move/vm_moves.h"
 #include "vm/replica/vm_track.h"
@@ -437,7 +440,31 @@ static void on_expected(void *context)
     own->hooks.list_changed(own->hooks.context);
 }
 
+static const char *unfit_for_keys(void *context)
+{
+    const struct node_own_vms *own = context;
+    if ((node_rights(own->pool) & PPN_RIGHT_RENTED) != 0)
+        return "its machine is rented, and never gets the key of an encrypted VM; bring it to one "
+               "of your own with: ppn move VM";
+    if (host_has_clear_swap(""))
+        return "its machine has swap that is not encrypted, where its key could end up; run there: "
+               "sudo swapoff -a, and see ppn doctor";
+    return NULL;
+}
+
+/* The default follows the socket, so that two nodes on one machine do not share it. */
+static void find_runtime_dir(const struct node_options *options, char path[static OS_PATH_MAX])
+{
+    const char *slash = strrchr(options->socket, '/');
+    int length = slash != NULL ? (int)(slash + 1 - options->socket) : 0;
+    if (options->runtime_dir[0] != '\0')
+        (void)ppn_text_copy(path, OS_PATH_MAX, options->runtime_dir);
+    else
+        (void)snprintf(path, OS_PATH_MAX, "%.*ssecret", length, options->socket);
+}
+
 static const struct vm_host_hooks host_hooks = {
+    .unfit = unfit_for_keys,
     .image = find_image,
     .room = room,
     .may_run = may_run,
@@ -455,10 +482,13 @@ enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
     struct node_own_vms *own = calloc(1, sizeof(*own));
     if (own == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    char runtime_dir[OS_PATH_MAX];
+    find_runtime_dir(&config->pool->options, runtime_dir);
     struct vm_host_config host = {
         .loop = config->pool->loop,
         .worker = config->pool->worker,
         .state_dir = config->pool->options.state_dir,
+        .runtime_dir = runtime_dir,
         .network = true,
         .hooks = &host_hooks,
         .context = own,

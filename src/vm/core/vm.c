@@ -388,6 +388,25 @@ static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct 
     }
 }
 
+static void on_key(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
+                   struct vm_update *update)
+{
+    bool changed = vm->locked != event->locked;
+    vm->locked = event->locked;
+    if (vm->record.status.state == PPN_VM_WAITING && !vm->kept_off && !vm->record.transit.sealed) {
+        if (changed && !vm->locked) {
+            vm->start_at = now;
+            vm_set_reason(vm, NULL);
+        }
+        if (event->text && strncmp(vm->record.status.reason, event->text, PPN_REASON_MAX) != 0) {
+            vm_set_reason(vm, event->text);
+            changed = true;
+        }
+    }
+    if (changed)
+        vm_add_update(update, VM_UPDATE_PUBLISH);
+}
+
 static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                     struct vm_update *update)
 {
@@ -419,6 +438,9 @@ static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event
     case VM_EVENT_TRANSIT:
         vm->record.transit = event->transit;
         vm_add_update(update, VM_UPDATE_PERSIST);
+        return;
+    case VM_EVENT_KEY:
+        on_key(vm, now, event, update);
         return;
     case VM_EVENT_HOUR:
         if (!vm->hold[0])

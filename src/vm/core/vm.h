@@ -27,6 +27,9 @@
  * A sealed VM (struct vm_transit) is neither launched nor continued, and takes no request but
  * KILL, DISOWN and OWN.
  *
+ * An encrypted VM whose key is not here is WAITING, whatever its restart rule, and is due at once
+ * when the key comes.
+ *
  * A guest that does not boot stays RUNNING, with its likely cause (vm_boot.h). */
 
 #include "base/error.h"
@@ -73,12 +76,13 @@ enum vm_event_kind {
     VM_EVENT_HOLD,      /* a task holds it: text: why, or NULL for no more; keep_off */
     VM_EVENT_HALT,      /* for that task, as HOST_OFF: stop_timeout; force */
     VM_EVENT_TRANSIT,   /* transit */
+    VM_EVENT_KEY,       /* locked; text: why, or NULL */
     VM_EVENT_HOUR,      /* TRASHED: one more hour */
     /* Observed. */
     VM_EVENT_RESTORED_ALIVE, /* first event of a record read back from the disk: a process ... */
     VM_EVENT_RESTORED_DEAD,  /* ... holds the VM's lock, or none does; text: it has just arrived */
     VM_EVENT_LAUNCHED,       /* text: a missing feature, for people, or NULL */
-    VM_EVENT_LAUNCH_FAILED,  /* text */
+    VM_EVENT_LAUNCH_FAILED,  /* text; locked: only its key is missing, so it waits */
     VM_EVENT_RUNNING,        /* QMP negotiated, and QEMU says that the guest's CPUs run */
     VM_EVENT_PAUSED,         /* QEMU paused the guest: text; disk_full */
     VM_EVENT_BEGUN,          /* the guest's cloud-init said that it begins */
@@ -105,6 +109,7 @@ struct vm_event {
     bool keep_off;                    /* HOLD: no launch */
     bool force;                       /* HALT: without asking the guest */
     bool errors;
+    bool locked; /* its node does not have its key */
     struct vm_transit transit;
     uint64_t disk_bytes;
     const struct ppn_vm_config *config;
@@ -164,6 +169,7 @@ struct vm {
     char hold[PPN_REASON_MAX + 1]; /* why a task holds it; "": none does */
     enum vm_pause pause;
     bool tpm_lost;
+    bool locked;
     char note[PPN_REASON_MAX + 1]; /* a feature that this process lacks */
     struct vm_boot boot;           /* of this process */
     uint32_t crashes;              /* in a row */
@@ -225,5 +231,6 @@ struct vm_limits {
     uint64_t memory_bytes;
     uint32_t cpus;  /* CPU time, as a number of CPUs */
     uint32_t tasks; /* processes and threads */
+    bool no_swap;   /* swap without encryption may be switched on while it runs */
 };
 struct vm_limits vm_limits(const struct vm_record *record);

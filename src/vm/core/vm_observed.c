@@ -73,6 +73,12 @@ static void on_launch(struct vm *vm, struct ppn_instant now, const struct vm_eve
     if (event->kind == VM_EVENT_LAUNCH_FAILED) {
         if (vm->first_process)
             vm->record.disk = VM_DISK_FRESH;
+        if (event->locked && !vm_ending(vm)) {
+            vm_process_ended(vm);
+            vm->locked = true;
+            wait(vm, ppn_after(now, ppn_seconds(VM_LOOK_AGAIN_S)), event->text, update);
+            return;
+        }
         no_process(vm, now, event->text, update);
         return;
     }

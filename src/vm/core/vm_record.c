@@ -48,6 +48,7 @@ struct ppn_vm_info vm_info(const struct vm *vm)
                                .ownership = record->ownership,
                                .status = record->status};
     info.status.problem = problem_of(vm);
+    info.status.locked = vm->locked;
     if (record->status.state == PPN_VM_TRASHED && record->trash_hours < vm->config.trash_hours)
         info.status.trash_hours = vm->config.trash_hours - record->trash_hours;
     (void)ppn_text_copy(info.status.reason, sizeof(info.status.reason), reason_of(vm));
@@ -74,12 +75,24 @@ bool vm_hardware_valid(const struct ppn_vm_hardware *hardware)
            (!type[0] || memcmp(type, family, sizeof(family) - 1) == 0);
 }
 
+/* An encrypted VM has a lock, and neither a secret in clear nor a base image. */
+static bool secrets_valid(const struct vm_record *record)
+{
+    const struct ppn_vm_lock *lock = &record->config.lock;
+    if (!record->config.demand.encrypted)
+        return ppn_all_zero((const uint8_t *)lock, sizeof(*lock));
+    return !ppn_all_zero(lock->key_id, sizeof(lock->key_id)) &&
+           !ppn_all_zero(lock->sealed_key, sizeof(lock->sealed_key)) &&
+           ppn_all_zero(record->login_secret, sizeof(record->login_secret)) &&
+           vm_standalone(record);
+}
+
 enum ppn_error vm_record_check(const struct vm_record *record)
 {
     if (ppn_fields_check(&ppn_vm_config_fields, &record->config) ||
         ppn_fields_check(&ppn_vm_status_fields, &record->status))
         return PPN_ERROR_INVALID;
-    if (record->transit.overlays > VM_OVERLAYS_MAX)
+    if (record->transit.overlays > VM_OVERLAYS_MAX || !secrets_valid(record))
         return PPN_ERROR_INVALID;
     if (record->config.demand.memory_bytes < VM_MEMORY_MIN ||
         record->config.demand.memory_bytes > VM_MEMORY_MAX || record->config.demand.vcpus < 1 ||
@@ -130,5 +143,6 @@ struct vm_limits vm_limits(const struct vm_record *record)
         .memory_bytes = memory + MEMORY_MARGIN,
         .cpus = sizes.vcpus + 1, /* one for the disks and the network */
         .tasks = VM_TASKS_MAX,
+        .no_swap = record->config.demand.encrypted,
     };
 }

@@ -41,9 +41,15 @@ bool vm_is_legacy(const uint8_t login_secret[static VM_LOGIN_SECRET])
     return sodium_is_zero(login_secret, VM_LOGIN_SECRET) == 1;
 }
 
+/* An encrypted VM has no login secret in clear either, and its seed stays as it was sealed. */
+static bool has_old_seed(const struct vm_record *record)
+{
+    return !record->config.demand.encrypted && vm_is_legacy(record->login_secret);
+}
+
 bool vm_legacy_lacks_address(const struct vm_record *record)
 {
-    return vm_is_legacy(record->login_secret) && !record->config.no_network &&
+    return has_old_seed(record) && !record->config.no_network &&
            !vm_address_set(&record->status.address);
 }
 
@@ -138,7 +144,7 @@ enum ppn_error vm_legacy_renew_seed(const char *directory, const struct vm_recor
     char path[OS_PATH_MAX];
     uint8_t *old = NULL;
     size_t size = 0;
-    if (!vm_is_legacy(record->login_secret) || !vm_address_set(&record->status.address))
+    if (!has_old_seed(record) || !vm_address_set(&record->status.address))
         return PPN_OK;
     enum ppn_error error = os_path_join(path, sizeof(path), directory, VM_LEGACY_SEED);
     if (!error)

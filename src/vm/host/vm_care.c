@@ -9,6 +9,7 @@
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_log_jobs.h"
 #include "vm/host/vm_tpm_care.h"
+#include "vm/secret/vm_keys.h"
 
 /* Periodic work of vm_host. Every few seconds it checks logs and disks. Every hour it ages the
  * trash. While a VM waits to start, it checks for room. */
@@ -91,7 +92,8 @@ static void on_start(void *context)
         char why[PPN_REASON_MAX + 1] = "";
         if (instance->fenced) {
             vm_instance_event(instance, VM_EVENT_NO_ROOM, VM_FENCED_TEXT);
-        } else if (host->hooks.room(host->context, &due[i]->record, why)) {
+        } else if (vm_instance_has_key(instance, why) &&
+                   host->hooks.room(host->context, &due[i]->record, why)) {
             vm_instance_event(instance, VM_EVENT_AUTOSTART, NULL);
             booting++;
         } else {
@@ -119,6 +121,7 @@ void vm_care_look(struct vm_host *host)
 void vm_host_allow_starts(struct vm_host *host)
 {
     host->may_start = true;
+    vm_keys_retry(host);
     vm_care_look(host);
 }
 
@@ -231,6 +234,7 @@ static void on_care(void *context)
         if (vm_tpm_care(host->instances[i]))
             vm_instance_event(host->instances[i], VM_EVENT_TPM_LOST, NULL);
     look_at_disk(host);
+    vm_keys_care(host);
     if (host->care_for_moves)
         host->care_for_moves(host);
     if (ppn_due(host->next_hour, os_now(host->loop))) {

@@ -45,12 +45,16 @@ static const struct ppn_field rows[] = {
     {RECORD(transit.sealed, "sealed", BOOL), .flags = ADDED},
     {RECORD(transit.mirror, "mirror", NUMBER), .flags = ADDED, .max = VM_MIRROR_LOST},
     {RECORD(login_secret, "login_secret", BYTES), .flags = STORED},
+    {RECORD(login_sealed, "login_sealed", BYTES), .flags = ADDED | PPN_FIELD_RARE},
+    {RECORD(encrypting, "encrypting", BOOL), .flags = ADDED | PPN_FIELD_RARE},
 };
 static const struct ppn_fields record_fields = {rows, sizeof(rows) / sizeof(rows[0])};
 
 uint32_t vm_file_version(const struct vm_record *record)
 {
     const struct vm_transit *transit = &record->transit;
+    if (record->config.demand.encrypted || record->encrypting)
+        return VM_FILE_ENCRYPTED_VERSION;
     if (ppn_demand_by_hand(&record->config.demand) || record->config.demand.tpm)
         return VM_FILE_DEVICES_VERSION;
     if (ppn_vm_epoch(&record->ownership) > 1 || vm_standalone(record) || transit->overlays > 0 ||
@@ -118,10 +122,12 @@ static enum ppn_error read_root(const json_t *root, struct vm_record *record,
         wrong = "firmware";
     if (!wrong && version < VM_FILE_MOVED_VERSION && vm_standalone(record))
         wrong = "image_hash";
+    if (!wrong && version < VM_FILE_ENCRYPTED_VERSION && record->config.demand.encrypted)
+        wrong = "version";
     if (!error && wrong)
         error = ppn_fail(&cause, PPN_ERROR_INVALID, "\"%s\" is missing or wrong", wrong);
     /* A version above the one that we would write stands for something that we do not know. */
-    bool damaged = error && version <= VM_FILE_DEVICES_VERSION;
+    bool damaged = error && version <= VM_FILE_ENCRYPTED_VERSION;
     if (!damaged && version > vm_file_version(record))
         return ppn_fail(failure, PPN_ERROR_VERSION,
                         "a newer version of PPN wrote its record; upgrade this machine");

@@ -15,6 +15,7 @@
 #include "vm/host/vm_instance.h"
 #include "vm/qemu/vm_cgroup.h"
 #include "vm/qemu/vm_log.h"
+#include "vm/secret/vm_keys.h"
 
 void vm_host_directory(const struct vm_host *host, const struct ppn_request_id *id, char *path)
 {
@@ -81,9 +82,12 @@ enum ppn_error vm_host_open(const struct vm_host_config *config, struct vm_host 
         error = os_worker_open(host->loop, 1, &host->writer, failure);
     if (!error)
         error = os_worker_open(host->loop, 1, &host->log_reader, failure);
+    if (!error && !vm_keys_open(host, config->runtime_dir))
+        error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     if (!error && config->network)
         error = vm_nic_open(host->loop, on_network, host, &host->nic, failure);
     if (error) {
+        vm_keys_close(host);
         os_worker_close(host->log_reader);
         if (host->writer)
             os_worker_close(host->writer);
@@ -115,6 +119,7 @@ void vm_host_close(struct vm_host *host)
     for (uint32_t i = host->preparation_count; i-- > 0;)
         vm_preparation_close(host->preparations[i]);
     vm_care_close(host);
+    vm_keys_close(host);
     vm_nic_close(host->nic);
     host->nic = NULL;
     if (host->jobs == 0)
@@ -194,9 +199,16 @@ bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id,
 
 enum ppn_error vm_host_start(struct vm_host *host, const struct ppn_request_id *id)
 {
+    struct vm_instance *instance = vm_instance_find(host, id);
+    char why[PPN_REASON_MAX + 1];
     if (host->off)
         return PPN_ERROR_CONFLICT;
-    return ask(host, id, &(struct vm_event){.kind = VM_EVENT_START});
+    if (!instance || instance->vm.kept_off || vm_instance_has_key(instance, why))
+        return ask(host, id, &(struct vm_event){.kind = VM_EVENT_START});
+    enum ppn_error error = vm_host_want(host, id);
+    if (!error)
+        vm_instance_event(instance, VM_EVENT_NO_ROOM, why);
+    return error;
 }
 
 enum ppn_error vm_host_want(struct vm_host *host, const struct ppn_request_id *id)
@@ -317,17 +329,16 @@ bool vm_host_find(const struct vm_host *host, const struct ppn_request_id *id,
     return true;
 }
 
-bool vm_host_guest(const struct vm_host *host, const struct ppn_request_id *id,
-                   struct vm_guest *guest)
+enum ppn_error vm_host_guest(struct vm_host *host, const struct ppn_request_id *id,
+                             struct vm_guest *guest, struct ppn_failure *failure)
 {
     const struct vm_instance *instance = vm_instance_find(host, id);
     if (!instance)
-        return false;
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such VM on this node");
     const struct vm_record *record = &instance->vm.record;
     *guest = (struct vm_guest){.address = record->status.address};
     memcpy(guest->user, record->config.user, sizeof(guest->user));
-    memcpy(guest->login_secret, record->login_secret, sizeof(guest->login_secret));
-    return true;
+    return vm_host_login_secret(host, record, guest->login_secret, failure);
 }
 
 uint32_t vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos, uint32_t capacity)
@@ -350,7 +361,7 @@ bool vm_host_uses_image(const struct vm_host *host, const struct ppn_hash *hash)
         if (ppn_demand_uses(&host->instances[i]->vm.record.config.demand, hash))
             return true;
     for (uint32_t i = 0; i < host->preparation_count; i++)
-        if (ppn_demand_uses(&host->preparations[i]->record.config.demand, hash))
+        if (ppn_demand_uses(&host->preparations[i]->demand, hash))
             return true;
     for (uint32_t i = 0; i < host->expected_count; i++)
         if (ppn_demand_uses(&host->expected[i]->record.config.demand, hash))
@@ -414,8 +425,8 @@ enum ppn_error vm_host_log_read(struct vm_host *host, const struct ppn_request_i
     const struct vm_instance *instance = vm_instance_find(host, id);
     if (!instance)
         return PPN_ERROR_NOT_FOUND;
-    return vm_log_read(instance->directory, instance->log_base, offset, bytes, capacity, size,
-                       next_offset);
+    return vm_log_read(vm_instance_log(instance).path, instance->log_base, offset, bytes, capacity,
+                       size, next_offset);
 }
 
 static enum ppn_error reach(struct vm_host *host, const struct ppn_request_id *id,

@@ -10,7 +10,8 @@
  * On the disk: STATE/vms/UUID/ has record.json, disk.qcow2, seed.img, console.log, qemu.log, lock,
  * the sockets, and with UEFI uefi-vars.fd. QEMU holds a lock on `lock` for its whole life, which is
  * how a later daemon knows, without trusting a pid file, whether it is alive. disk.qcow2 is an
- * overlay: the VM also needs its image in STATE/images.
+ * overlay: the VM also needs its image in STATE/images. An encrypted VM needs none, and has its
+ * console.log in the runtime folder (vm/secret/vm_runtime.h).
  *
  * By itself, vm_host starts the VMs that should run and do not (vm_start.h), resumes guests that a
  * full disk paused, and empties the trash. No file of a VM that ran is deleted in any other way. */
@@ -52,6 +53,8 @@ struct vm_host_hooks {
     void (*want_key)(void *context, const struct ppn_vm_lock *lock);
     /* The public half of the pool's key. False, or NULL: the pool has none. */
     bool (*pool_key)(void *context, struct keys_pool_public *key);
+    /* Why this machine must hold no key, with the next step. NULL, from it or in its place: it may. */
+    const char *(*unfit)(void *context);
 };
 
 struct vm_host_config {
@@ -147,7 +150,8 @@ bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id,
  * disk. Removing fits any state but DAMAGED, one being prepared included (its done then gets
  * CANCELLED): once it returned OK, `removed` follows. */
 enum ppn_error vm_host_start(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
-/* As start, but the VM is WAITING until the hook `room` agrees. */
+/* As start, but the VM is WAITING until the hook `room` agrees. Both wait for a key that is not
+ * here. */
 enum ppn_error vm_host_want(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
 enum ppn_error vm_host_stop(struct vm_host *host, const struct ppn_request_id *id,
                             struct ppn_duration timeout) PPN_CHECK; /* 0: 60 s, then killed */
@@ -195,9 +199,9 @@ struct vm_guest {
     uint8_t login_secret[32];  /* vm_login.h */
     struct vm_address address; /* not set: it has no network card */
 };
-/* False: no such VM, or its record is damaged. */
-bool vm_host_guest(const struct vm_host *host, const struct ppn_request_id *id,
-                   struct vm_guest *guest);
+/* NOT_FOUND: no such VM, or its record is damaged. Else as vm_keys_need. */
+enum ppn_error vm_host_guest(struct vm_host *host, const struct ppn_request_id *id,
+                             struct vm_guest *guest, struct ppn_failure *failure) PPN_CHECK;
 
 /* At most `capacity` VMs, those in the trash and damaged ones included; returns how many there are:
  * PPN_VMS_MAX at most. */
@@ -218,7 +222,10 @@ uint64_t vm_host_disk_free(const struct vm_host *host);
 /* The serial log, written by QEMU itself; kept to about VM_CONSOLE_LOG_MAX. Offsets also count the
  * bytes that were cut off. A read at such an offset continues at the oldest remaining byte. Returns
  * bytes read (0: nothing new, poll again) and the next offset. It blocks: see vm_log_jobs.h. */
-enum { VM_CONSOLE_LOG_MAX = 4 * 1024 * 1024 };
+enum {
+    VM_CONSOLE_LOG_MAX = 4 * 1024 * 1024,
+    VM_CONSOLE_MEMORY_MAX = 1024 * 1024 /* in its place, for an encrypted VM */
+};
 enum ppn_error vm_host_log_read(struct vm_host *host, const struct ppn_request_id *id,
                                 uint64_t offset, uint8_t *bytes, size_t capacity, size_t *size,
                                 uint64_t *next_offset) PPN_CHECK;

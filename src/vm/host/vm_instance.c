@@ -16,6 +16,7 @@
 #include "vm/guest/vm_legacy.h"
 #include "vm/qemu/vm_log.h"
 #include "vm/qemu/vm_tpm.h"
+#include "vm/secret/vm_keys.h"
 
 static void forget_process(struct vm_instance *instance)
 {
@@ -68,6 +69,13 @@ static void tell(struct vm_instance *instance, const struct vm_event *event)
     PPN_ASSERT(error == PPN_OK);
 }
 
+static void on_negotiated(void *context)
+{
+    struct vm_instance *instance = context;
+    if (instance->vm.record.config.demand.encrypted)
+        vm_qmp_drop_secret(instance->qmp);
+}
+
 static void on_running(void *context)
 {
     vm_instance_event(context, VM_EVENT_RUNNING, NULL);
@@ -104,13 +112,13 @@ static void on_disk_counters(void *context, uint64_t read_bytes, uint64_t writte
 {
     static uint8_t console[VM_BOOT_CONSOLE_BYTES];
     struct vm_instance *instance = context;
-    uint64_t end = vm_log_end(instance->directory, instance->log_base);
+    uint64_t end = vm_log_end(vm_instance_log(instance).path, instance->log_base);
     uint64_t from = instance->log_boot, next = 0;
     size_t size = 0;
     if (end > from + sizeof(console))
         from = end - sizeof(console);
-    if (vm_log_read(instance->directory, instance->log_base, from, console, sizeof(console), &size,
-                    &next))
+    if (vm_log_read(vm_instance_log(instance).path, instance->log_base, from, console,
+                    sizeof(console), &size, &next))
         size = 0;
     struct vm_boot_sample sample = {.read_bytes = read_bytes,
                                     .written_bytes = written_bytes,
@@ -127,7 +135,7 @@ static void on_guest_off(void *context)
 static void on_guest_reset(void *context)
 {
     struct vm_instance *instance = context;
-    instance->log_boot = vm_log_end(instance->directory, instance->log_base);
+    instance->log_boot = vm_log_end(vm_instance_log(instance).path, instance->log_base);
     vm_instance_event(instance, VM_EVENT_GUEST_RESET, NULL);
 }
 
@@ -151,7 +159,8 @@ static bool open_directory(struct vm_instance *instance)
 
 static void connect_qmp(struct vm_instance *instance)
 {
-    static const struct vm_qmp_handler handler = {.on_running = on_running,
+    static const struct vm_qmp_handler handler = {.on_negotiated = on_negotiated,
+                                                  .on_running = on_running,
                                                   .on_paused = on_paused,
                                                   .on_begun = on_begun,
                                                   .on_ready = on_ready,
@@ -175,90 +184,6 @@ static void connect_qmp(struct vm_instance *instance)
         ppn_log(PPN_LOG_WARN, "vm-qmp", "vm=%s %s", instance->vm.record.config.name, failure.text);
         vm_instance_event(instance, VM_EVENT_QMP_LOST, NULL);
     }
-}
-
-/* The message names the file, because an image with the same name may be another version. */
-static void without_image(struct vm_instance *instance)
-{
-    const uint8_t *hash = instance->vm.record.config.demand.image_hash.bytes;
-    char text[PPN_REASON_MAX + 1];
-    (void)snprintf(text, sizeof(text),
-                   "its base image is missing here: copy images/%02x%02x%02x%02x* from the machine "
-                   "or the backup where the VM was, and restart ppn-node",
-                   hash[0], hash[1], hash[2], hash[3]);
-    vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, text);
-}
-
-/* A VM of 0.1.0 gets an address, which is stored with the next change of its record. */
-static enum ppn_error prepare_legacy(struct vm_instance *instance, struct ppn_failure *failure)
-{
-    struct vm_record *record = &instance->vm.record;
-    enum ppn_error error = PPN_OK;
-    if (instance->host->nic && vm_legacy_lacks_address(record))
-        error = vm_host_choose_address(instance->host, false, &record->status.address, failure);
-    return error ? error : vm_legacy_renew_seed(instance->directory, record, failure);
-}
-
-bool vm_instance_may_run(const struct vm_instance *instance, char why[static PPN_REASON_MAX + 1])
-{
-    const struct vm_host *host = instance->host;
-    return !host->hooks.may_run || host->hooks.may_run(host->context, &instance->vm.record, why);
-}
-
-static void launch(struct vm_instance *instance)
-{
-    struct vm_host *host = instance->host;
-    struct ppn_failure failure = {0};
-    struct vm_image image;
-    char why[PPN_REASON_MAX + 1] = "";
-    if (!vm_instance_may_run(instance, why)) {
-        vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, why);
-        return;
-    }
-    if (instance->fenced) {
-        vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, VM_FENCED_TEXT);
-        return;
-    }
-    if (!vm_host_image(host, &instance->vm.record, &image)) {
-        without_image(instance);
-        return;
-    }
-    if (prepare_legacy(instance, &failure)) {
-        vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, failure.text);
-        return;
-    }
-    char lacks[PPN_REASON_MAX + 1] = "";
-    struct vm_launch what = {
-        .loop = host->loop,
-        .directory = instance->directory,
-        .record = &instance->vm.record,
-        .image = &image,
-        .program = host->program,
-        .cpu = host->cpu,
-        .tap_fd = -1,
-        .lan_fd = -1,
-        .uid = vm_host_uid(host, instance->vm.record.slot),
-        .on_exit = on_process_end,
-        .context = instance,
-    };
-    if (!vm_host_open_cards(host, &what, false, lacks)) {
-        instance->wants_tap = true;
-        instance->pending |= 1u << VM_UPDATE_LAUNCH;
-        return;
-    }
-    vm_cds_open(host, &what);
-    vm_cds_note(&what, lacks);
-    instance->log_boot = vm_log_end(instance->directory, instance->log_base);
-    enum ppn_error error = vm_launch(&what, &instance->process, &failure);
-    vm_cds_close(&what);
-    if (what.tap_fd >= 0)
-        close(what.tap_fd);
-    if (what.lan_fd >= 0)
-        close(what.lan_fd);
-    if (error)
-        vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, failure.text);
-    else
-        vm_instance_event(instance, VM_EVENT_LAUNCHED, lacks[0] ? lacks : NULL);
 }
 
 static void remove_files(struct vm_instance *instance)
@@ -314,7 +239,7 @@ static void carry(struct vm_instance *instance, enum vm_update_kind kind)
         publish(instance);
         return;
     case VM_UPDATE_LAUNCH:
-        launch(instance);
+        vm_instance_launch(instance, on_process_end);
         return;
     case VM_UPDATE_CONNECT:
         connect_qmp(instance);
@@ -483,7 +408,7 @@ void vm_instance_adopt(struct vm_instance *instance)
         instance->find_tries = 0;
         ppn_log(PPN_LOG_INFO, "vm-adopted", "vm=%s pid=%d", instance->vm.record.config.name,
                 (int)pid);
-        uint64_t end = vm_log_end(instance->directory, instance->log_base);
+        uint64_t end = vm_log_end(vm_instance_log(instance).path, instance->log_base);
         instance->log_boot = end > VM_ADOPTED_LOG_BYTES ? end - VM_ADOPTED_LOG_BYTES : 0;
         restored(instance, VM_EVENT_RESTORED_ALIVE);
     } else if (++instance->find_tries <= VM_FIND_TRIES) {
@@ -545,6 +470,8 @@ struct vm_instance *vm_instance_add(struct vm_host *host, const struct vm_record
     instance->host = host;
     instance->directory_fd = -1;
     vm_init(&instance->vm, &config, record);
+    instance->vm.locked =
+        record->config.demand.encrypted && !vm_keys_have(host, &record->config.lock, NULL);
     ppn_request_id_text(&record->id, instance->uuid);
     vm_host_directory(host, &record->id, instance->directory);
     instance->snapshot_bytes = vm_snapshots_held_bytes(instance->directory);

@@ -10,6 +10,7 @@
 #include "os/os_worker.h"
 #include "vm/core/vm.h"
 #include "vm/guest/vm_fat.h"
+#include "vm/host/vm_encrypted.h"
 #include "vm/host/vm_cds.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
@@ -77,17 +78,20 @@ struct vm_instance {
 struct vm_preparation {
     struct vm_host *host;
     struct vm_record record;
-    struct ppn_vm_spec spec;
+    struct ppn_demand demand; /* as asked: it names the image that is being copied in */
+    struct os_closure cut_short;
     char directory[VM_PATH_MAX + 1];
     vm_prepared_fn *done;
     void *context;
     struct os_child *disk;
+    struct vm_luks *container; /* in its place, for an encrypted VM */
     bool seed_pending;
     bool cancelled;
     bool recorded;              /* waits for the record of its instance */
     struct ppn_failure failure; /* the first one; code PPN_OK: none */
     struct ppn_failure seed_failure;
-    uint8_t image[VM_FAT_BYTES];
+    struct vm_key key; /* of an encrypted VM */
+    uint8_t seed[VM_SEED_BYTES_MAX];
 };
 
 /* A directory whose record cannot be used. */
@@ -123,6 +127,7 @@ struct vm_host {
     uid_t uid_base;                           /* 0: our own user */
     bool closing;
     uint32_t jobs;      /* of the worker, not yet reported */
+    struct vm_keys *keys;
     struct vm_nic *nic; /* NULL: no network asked for */
     bool member;        /* this machine is a member, and the block below is valid */
     struct vm_block block;
@@ -189,6 +194,12 @@ void vm_instance_files_removed(struct vm_instance *instance, enum ppn_error erro
 /* Carries out the pending updates that are possible now. Call it after a write, or when the
  * firewall rules are loaded. */
 void vm_instance_continue(struct vm_instance *instance);
+/* Carries out VM_UPDATE_LAUNCH (vm_instance_launch.c). */
+void vm_instance_launch(struct vm_instance *instance, os_child_exit_fn *on_exit);
+/* False: it is encrypted and cannot start now; the pool is asked for the key. */
+bool vm_instance_has_key(const struct vm_instance *instance, char why[static PPN_REASON_MAX + 1]);
+/* The folder of its console.log. */
+struct vm_log_folder vm_instance_log(const struct vm_instance *instance);
 /* Finds and watches the process that holds the lock. */
 void vm_instance_adopt(struct vm_instance *instance);
 
@@ -239,7 +250,8 @@ bool vm_slot_taken(const struct vm_host *host, uint32_t slot);
 /* The lowest free slot. FULL. */
 enum ppn_error vm_host_choose_slot(const struct vm_host *host, uint32_t *slot,
                                    struct ppn_failure *failure) PPN_CHECK;
-/* The first record of a new VM, with a slot, an address and a login secret. */
+/* The first record of a new VM, with a slot, an address and a login secret. An encrypted one gets a
+ * new key unless its config has a lock; errors include those of vm_keys_need. */
 enum ppn_error vm_host_new_record(struct vm_host *host, const struct vm_prepare *prepare,
                                   const struct vm_image *image, struct vm_record *record,
                                   struct ppn_failure *failure) PPN_CHECK;

@@ -13,12 +13,17 @@ struct vm_log_job {
     struct vm_host *host;
     struct vm_log_read read;
     char directory[VM_PATH_MAX + 1];
-    uint64_t base, cut_bytes;
+    uint64_t base, cut_bytes, max_bytes;
     enum ppn_error error;
     size_t size;
     uint64_t next_offset;
     uint8_t bytes[];
 };
+
+static uint64_t log_max(const struct vm_instance *instance)
+{
+    return instance->vm.record.config.demand.encrypted ? VM_CONSOLE_MEMORY_MAX : VM_CONSOLE_LOG_MAX;
+}
 
 /* Reads backwards. The newline that ends the line before the wanted ones is number lines + 1. */
 static uint64_t find_tail(struct vm_log_job *job)
@@ -69,7 +74,8 @@ static struct vm_log_job *submit(const struct vm_instance *instance, const struc
     if (job == NULL)
         return NULL;
     *job = (struct vm_log_job){.host = instance->host, .read = *read, .base = instance->log_base};
-    (void)ppn_text_copy(job->directory, sizeof(job->directory), instance->directory);
+    (void)ppn_text_copy(job->directory, sizeof(job->directory), vm_instance_log(instance).path);
+    job->max_bytes = log_max(instance);
     if (os_worker_submit(job->host->log_reader, work, done, job) != PPN_OK) {
         free(job);
         return NULL;
@@ -98,7 +104,7 @@ void vm_log_job_forget(struct vm_log_job *job)
 static void trim_log(void *context)
 {
     struct vm_log_job *job = context;
-    vm_log_trim(job->directory, VM_CONSOLE_LOG_MAX, &job->cut_bytes);
+    vm_log_trim(job->directory, job->max_bytes, &job->cut_bytes);
 }
 
 static void on_trimmed(void *context, bool cancelled)
@@ -117,6 +123,7 @@ static void on_trimmed(void *context, bool cancelled)
 void vm_log_job_trim(struct vm_instance *instance)
 {
     const struct vm_log_read which = {.vm = instance->vm.record.id};
-    if (!instance->log_trimming && vm_log_end(instance->directory, 0) > VM_CONSOLE_LOG_MAX)
+    if (!instance->log_trimming &&
+        vm_log_end(vm_instance_log(instance).path, 0) > log_max(instance))
         instance->log_trimming = submit(instance, &which, trim_log, on_trimmed) != NULL;
 }

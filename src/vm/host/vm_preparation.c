@@ -13,10 +13,12 @@
 #include "base/name.h"
 #include "base/vm_fields.h"
 #include "os/os_file.h"
+#include "vm/disk/vm_luks.h"
 #include "vm/guest/vm_seed.h"
 #include "vm/host/vm_instance.h"
 #include "vm/qemu/vm_tpm.h"
 #include "vm/qemu/vm_uefi.h"
+#include "vm/secret/vm_keys.h"
 
 static enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
                                      const struct vm_image *image, uint64_t bytes,
@@ -55,6 +57,13 @@ static void vm_disk_failure(const struct os_child_result *result, struct ppn_fai
                        "the disk cannot be made: qemu-img: %s", result->text);
 }
 
+static void wipe_and_free(struct vm_preparation *preparation)
+{
+    os_defer_cancel(preparation->host->loop, &preparation->cut_short);
+    sodium_memzero(&preparation->key, sizeof(preparation->key));
+    free(preparation);
+}
+
 static void free_preparation(struct vm_preparation *preparation)
 {
     struct vm_host *host = preparation->host;
@@ -63,8 +72,7 @@ static void free_preparation(struct vm_preparation *preparation)
         at++;
     PPN_ASSERT(at < host->preparation_count && !preparation->disk && !preparation->seed_pending);
     host->preparations[at] = host->preparations[--host->preparation_count];
-    free(preparation->spec.user_data);
-    free(preparation);
+    wipe_and_free(preparation);
 }
 
 /* Ends a preparation that failed, and removes all that it made. */
@@ -105,7 +113,7 @@ void vm_preparation_recorded(struct vm_preparation *preparation, const struct pp
 /* The disk or the seed is finished. Continues when both are. */
 static void part_done(struct vm_preparation *preparation)
 {
-    if (preparation->disk || preparation->seed_pending)
+    if (preparation->disk || preparation->container || preparation->seed_pending)
         return;
     if (!preparation->failure.code && preparation->cancelled)
         (void)ppn_fail(&preparation->failure, PPN_ERROR_CANCELLED, "the preparation was cancelled");
@@ -133,23 +141,62 @@ static void on_disk(void *context, const struct os_child_result *result)
     part_done(preparation);
 }
 
+static void on_container(void *context, const struct ppn_failure *failure)
+{
+    struct vm_preparation *preparation = context;
+    preparation->container = NULL;
+    if (failure && !preparation->failure.code)
+        (void)ppn_fail(&preparation->failure, failure->code, "the disk cannot be made: %s",
+                       failure->text);
+    part_done(preparation);
+}
+
+/* The image is copied in. The file needs no temporary name: without a record, the folder is swept. */
+static enum ppn_error make_container(struct vm_preparation *preparation,
+                                     const struct vm_image *image, struct ppn_failure *failure)
+{
+    const struct ppn_vm_config *config = &preparation->record.config;
+    char path[OS_PATH_MAX];
+    struct vm_luks_config luks = {.loop = preparation->host->loop,
+                                  .key = &preparation->key,
+                                  .disk_bytes = config->demand.disk_bytes,
+                                  .file_bytes = ppn_vm_file_bytes(config, config->demand.disk_bytes),
+                                  .path = path,
+                                  .layers = {{image->path, image->format}},
+                                  .layer_count = image->path[0] != '\0' ? 1 : 0,
+                                  .done = on_container,
+                                  .context = preparation};
+    enum ppn_error error = os_path_join(path, sizeof(path), preparation->directory, "disk.qcow2");
+    if (!error)
+        error = vm_keys_need(preparation->host, &config->lock, &preparation->key, failure);
+    return error ? error : vm_luks_make(&luks, &preparation->container, failure);
+}
+
+static void stop_disk(struct vm_preparation *preparation)
+{
+    os_child_kill(preparation->disk);
+    preparation->disk = NULL;
+    vm_luks_cancel(preparation->container);
+    preparation->container = NULL;
+}
+
+static void cut_short(void *context)
+{
+    stop_disk(context);
+    part_done(context);
+}
+
 static enum ppn_error write_seed(struct vm_preparation *preparation)
 {
     struct ppn_failure *failure = &preparation->seed_failure;
-    struct vm_seed seed = {.spec = &preparation->spec,
-                           .login_secret = preparation->record.login_secret,
-                           .address = preparation->record.status.address};
-    enum ppn_error error = vm_seed_build(&seed, preparation->image);
-    if (error)
-        return ppn_fail(failure, error, "the first-boot data cannot be made: %s",
-                        ppn_error_text(error));
+    size_t size = vm_seed_bytes(&preparation->record.config);
     int fd = -1;
-    error = os_file_open_beneath(preparation->directory, "seed.img", O_WRONLY | O_CREAT | O_EXCL,
-                                 0600, &fd, failure);
+    enum ppn_error error = os_file_open_beneath(preparation->directory, VM_SEED_FILE,
+                                                O_WRONLY | O_CREAT | O_EXCL, 0600, &fd, failure);
     if (error)
         return error;
-    ssize_t written = write(fd, preparation->image, sizeof(preparation->image));
-    bool ok = written == (ssize_t)sizeof(preparation->image) && fdatasync(fd) == 0;
+    ssize_t written = write(fd, preparation->seed, size);
+    bool ok = written == (ssize_t)size && fdatasync(fd) == 0;
     int number = written >= 0 && !ok && errno == 0 ? ENOSPC : errno;
     close(fd);
     if (!ok)
@@ -158,7 +205,7 @@ static enum ppn_error write_seed(struct vm_preparation *preparation)
     return os_directory_sync(preparation->directory, failure);
 }
 
-/* In a worker thread; the loop touches neither seed_failure nor image until seed_done. */
+/* In a worker thread; the loop touches neither seed_failure nor seed until seed_done. */
 static void seed_work(void *context)
 {
     struct vm_preparation *preparation = context;
@@ -166,7 +213,9 @@ static void seed_work(void *context)
         preparation->record.config.demand.firmware == PPN_FIRMWARE_UEFI)
         (void)!vm_uefi_create("", preparation->directory, &preparation->seed_failure);
     if (!preparation->seed_failure.code && preparation->record.config.demand.tpm)
-        (void)!vm_tpm_create(preparation->directory, &preparation->seed_failure);
+        (void)!vm_tpm_create(preparation->directory,
+                             preparation->record.config.demand.encrypted ? &preparation->key : NULL,
+                             &preparation->seed_failure);
 }
 
 static void seed_done(void *context, bool cancelled)
@@ -255,6 +304,9 @@ enum ppn_error vm_host_new_record(struct vm_host *host, const struct vm_prepare 
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the image needs a disk of at least %" PRIu64 " MiB",
                         (image->virtual_bytes + (1 << 20) - 1) >> 20);
+    enum ppn_error error = vm_host_lock_record(host, record, failure);
+    if (error)
+        return error;
     if (vm_record_check(record))
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "memory, CPUs or disk are out of range (memory at least 32 MiB, at most "
@@ -262,8 +314,8 @@ enum ppn_error vm_host_new_record(struct vm_host *host, const struct vm_prepare 
                         VM_VCPUS_MAX);
     if (!host->nic || spec->config.no_network)
         return PPN_OK;
-    enum ppn_error error = vm_host_choose_address(host, record->config.group[0] != 0,
-                                                  &record->status.address, failure);
+    error = vm_host_choose_address(host, record->config.group[0] != 0, &record->status.address,
+                                   failure);
     if (!error && demand->lan)
         vm_address_lan_mac(&record->id, record->status.address.lan_mac);
     return error;
@@ -287,26 +339,15 @@ static enum ppn_error make_directory(struct vm_preparation *preparation,
     return PPN_OK;
 }
 
-static enum ppn_error copy_spec(struct vm_preparation *preparation, const struct ppn_vm_spec *spec)
-{
-    preparation->spec = *spec;
-    preparation->spec.user_data = NULL;
-    if (spec->user_data_size == 0)
-        return PPN_OK;
-    preparation->spec.user_data = malloc(spec->user_data_size);
-    if (!preparation->spec.user_data)
-        return PPN_ERROR_NO_MEMORY;
-    memcpy(preparation->spec.user_data, spec->user_data, spec->user_data_size);
-    return PPN_OK;
-}
-
 /* Both parts are begun before either can end; a part that cannot begin ends the other. */
 static enum ppn_error begin(struct vm_preparation *preparation, const struct vm_image *image,
                             struct ppn_failure *failure)
 {
     struct vm_host *host = preparation->host;
     enum ppn_error error = make_directory(preparation, failure);
-    if (!error)
+    if (!error && preparation->record.config.demand.encrypted)
+        error = make_container(preparation, image, failure);
+    else if (!error)
         error = vm_disk_create(host, preparation->directory, image,
                                preparation->record.config.demand.disk_bytes, on_disk, preparation,
                                &preparation->disk, failure);
@@ -314,8 +355,7 @@ static enum ppn_error begin(struct vm_preparation *preparation, const struct vm_
         return error;
     error = os_worker_submit(host->worker, seed_work, seed_done, preparation);
     if (error) {
-        os_child_kill(preparation->disk);
-        preparation->disk = NULL;
+        stop_disk(preparation);
         return ppn_fail(failure, error, "this node is too busy; try again");
     }
     preparation->seed_pending = true;
@@ -350,17 +390,18 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
     if (!preparation)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     preparation->host = host;
+    os_closure_init(&preparation->cut_short, cut_short, preparation);
+    preparation->demand = spec->config.demand;
     preparation->done = prepare->done;
     preparation->context = prepare->context;
     error = vm_host_new_record(host, prepare, &image, &preparation->record, failure);
     vm_host_directory(host, &spec->id, preparation->directory);
     if (!error)
-        error = copy_spec(preparation, spec);
+        error = vm_host_new_seed(host, &preparation->record, spec, false, preparation->seed, failure);
     if (!error)
         error = begin(preparation, &image, failure);
     if (error) {
-        free(preparation->spec.user_data);
-        free(preparation);
+        wipe_and_free(preparation);
         return error;
     }
     host->preparations[host->preparation_count++] = preparation;
@@ -379,12 +420,13 @@ struct vm_preparation *vm_preparation_find(const struct vm_host *host,
 void vm_preparation_cancel(struct vm_preparation *preparation)
 {
     preparation->cancelled = true;
+    if (preparation->container) /* a large image takes minutes */
+        os_defer(preparation->host->loop, &preparation->cut_short);
 }
 
 void vm_preparation_close(struct vm_preparation *preparation)
 {
-    os_child_kill(preparation->disk);
-    preparation->disk = NULL;
+    stop_disk(preparation);
     if (!preparation->seed_pending)
         free_preparation(preparation);
 }

@@ -15,6 +15,7 @@
  * With any change to the devices, raise VM_DEVICES_GENERATION. */
 enum { FIRST_CARD_SLOT = 5 };
 enum { BASE_FD_SET = 1 };
+enum { SEED_FD_SET = 0, LOG_FD_SET = BASE_FD_SET }; /* an encrypted VM has no base */
 
 static void add(struct vm_argv *argv, const char *argument)
 {
@@ -190,6 +191,42 @@ void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
     PPN_ASSERT(length > 0 && length < VM_BLOCKDEV_TEXT);
 }
 
+void vm_luks_blockdev(const char *below, char text[static VM_BLOCKDEV_TEXT])
+{
+    int length = snprintf(text, VM_BLOCKDEV_TEXT,
+                          "{\"driver\":\"luks\",\"node-name\":\"" VM_NODE_LUKS "\",\"file\":\"%s\","
+                          "\"key-secret\":\"" VM_SECRET "\"}",
+                          below);
+    PPN_ASSERT(length > 0 && length < VM_BLOCKDEV_TEXT);
+}
+
+/* A cluster that the guest discards is used again, so the volume grows no more than it must. */
+static struct vm_layer add_volume(struct vm_argv *argv, const struct vm_layer *top)
+{
+    char text[VM_BLOCKDEV_TEXT];
+    add(argv, "-object");
+    addf(argv, "secret,id=" VM_SECRET ",file=/dev/fd/%d", VM_FD_KEY);
+    vm_luks_blockdev(top->node, text);
+    add(argv, "-blockdev");
+    addf(argv, "%s", text);
+    option(argv, "-blockdev",
+           "{\"driver\":\"qcow2\",\"node-name\":\"" VM_NODE_CLEAR "\",\"file\":\"" VM_NODE_LUKS
+           "\",\"backing\":null,\"discard\":\"unmap\"}");
+    return (struct vm_layer){.node = VM_NODE_CLEAR};
+}
+
+/* The name by which QEMU opens a file of the folder, or in its place the descriptor in memory. */
+static const char *file_or_fd(struct vm_argv *argv, const struct vm_qemu *qemu, const char *file,
+                              int fd, int set)
+{
+    static const char *const sets[] = {"/dev/fdset/0", "/dev/fdset/1"};
+    if (!qemu->encrypted)
+        return file;
+    add(argv, "-add-fd");
+    addf(argv, "fd=%d,set=%d", fd, set);
+    return sets[set];
+}
+
 static void add_base(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     add(argv, "-add-fd");
@@ -253,6 +290,8 @@ static void add_cd(struct vm_argv *argv, uint32_t drive, uint32_t set)
 static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     struct vm_layer below = add_layers(argv, qemu);
+    if (qemu->encrypted)
+        below = add_volume(argv, &below);
     /* Any failed write pauses the guest. If the guest saw the error, it would treat its file system
      * as broken. */
     add(argv, "-device");
@@ -265,9 +304,11 @@ static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
             add_cd(argv, drive, qemu->cd_sets[drive]);
         return;
     }
-    option(argv, "-blockdev",
-           "{\"driver\":\"file\",\"node-name\":\"seed-file\",\"filename\":\"seed.img\","
-           "\"read-only\":true}");
+    const char *seed = file_or_fd(argv, qemu, "seed.img", VM_FD_SEED, SEED_FD_SET);
+    add(argv, "-blockdev");
+    addf(argv,
+         "{\"driver\":\"file\",\"node-name\":\"seed-file\",\"filename\":\"%s\",\"read-only\":true}",
+         seed);
     option(argv, "-blockdev",
            "{\"driver\":\"raw\",\"node-name\":\"seed\",\"file\":\"seed-file\","
            "\"read-only\":true}");
@@ -315,9 +356,10 @@ static void add_ports(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     option(argv, "-device", "virtio-rng-pci,addr=0x3");
     add_monitor(argv);
+    const char *log = file_or_fd(argv, qemu, "console.log", VM_FD_LOG, LOG_FD_SET);
     add(argv, "-chardev");
-    addf(argv, "socket,id=console,fd=%d,server=on,wait=off,logfile=console.log,logappend=on",
-         VM_FD_CONSOLE);
+    addf(argv, "socket,id=console,fd=%d,server=on,wait=off,logfile=%s,logappend=on", VM_FD_CONSOLE,
+         log);
     option(argv, "-serial", "chardev:console");
     option(argv, "-device", "virtio-serial-pci,addr=0x4");
     add(argv, "-chardev");
@@ -341,6 +383,7 @@ enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu)
     if (!ppn_name_valid(qemu->name) || (qemu->cpu && !cpu_valid(qemu->cpu)) ||
         (qemu->incoming_cpu && !cpu_valid(qemu->incoming_cpu)))
         return PPN_ERROR_INVALID;
+    PPN_ASSERT(qemu->standalone || !qemu->encrypted);
     begin(argv, qemu);
     ppn_request_id_text(&qemu->id, argv->uuid);
     add_machine(argv, qemu);

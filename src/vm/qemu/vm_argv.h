@@ -3,7 +3,8 @@
 
 /* QEMU's argument vector for one VM. Pure. QEMU is started in the VM's directory and opens only
  * the disk's layers, seed.img, console.log and the UEFI variables there, by name. Everything else but the
- * firmware comes as an open descriptor, so that it needs no path and no right outside. The VM's id
+ * firmware comes as an open descriptor, so that it needs no path and no right outside. So do the key,
+ * the seed and the log of an encrypted VM. The VM's id
  * is in the vector (-uuid), which is how a process is recognised later. */
 
 #include <stdbool.h>
@@ -29,6 +30,9 @@ enum {
     VM_FD_LAN = 9,
     VM_FD_AGENT = 10,
     VM_FD_CD = 14,   /* of the first drive; that of the second follows */
+    VM_FD_KEY = 16,  /* these three only for an encrypted VM */
+    VM_FD_SEED = 17,
+    VM_FD_LOG = 18,
     VM_FD_TPM = 20,
     VM_FD_TPM_LIFELINE = 21, /* QEMU only keeps it open (vm_tpm.h) */
     VM_FD_VHOST = 11         /* of the first card; that of the second follows */
@@ -63,6 +67,14 @@ uint32_t vm_layer_of_node(const char *node);
 void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
                        char text[static VM_BLOCKDEV_TEXT]);
 
+/* An encrypted guest's device has the first node, which lies in the second, and that in the top
+ * layer. The secret is needed only to open them. */
+#define VM_NODE_CLEAR "clear"
+#define VM_NODE_LUKS  "luks"
+#define VM_SECRET     "disk-key"
+/* The JSON that opens VM_NODE_LUKS on this node, for -blockdev and blockdev-reopen. */
+void vm_luks_blockdev(const char *below, char text[static VM_BLOCKDEV_TEXT]);
+
 enum { VM_SCREEN_VIEWERS_MAX = 4 };
 
 /* QEMU's names of the devices, each followed by a number from 0. Only the cards for Windows have
@@ -88,6 +100,7 @@ struct vm_qemu {
     enum image_format base_format;
     bool standalone; /* there is no base image */
     uint32_t overlays;
+    bool encrypted;
     const char *incoming_cpu; /* not NULL: it waits for a running guest that has this -cpu */
     bool network; /* a tap comes as VM_FD_TAP */
     uint8_t mac[6];

@@ -100,7 +100,8 @@ int vm_cgroup_make(const char *uuid, const struct vm_limits *limits)
     if (!group_path(uuid, path) || (mkdir(path, 0755) < 0 && errno != EEXIST))
         return -1;
     (void)write_value(path, "memory.max", "%" PRIu64, limits->memory_bytes);
-    (void)write_value(path, "memory.swap.max", "%" PRIu64, limits->memory_bytes);
+    (void)write_value(path, "memory.swap.max", "%" PRIu64,
+                      limits->no_swap ? 0 : limits->memory_bytes);
     (void)write_value(path, "cpu.max", "%" PRIu32 " %d", limits->cpus * CPU_PERIOD_US,
                       CPU_PERIOD_US);
     (void)write_value(path, "pids.max", "%" PRIu32, limits->tasks);

@@ -19,11 +19,15 @@
 #include "vm/qemu/vm_cgroup.h"
 #include "vm/qemu/vm_tpm.h"
 #include "vm/qemu/vm_uefi.h"
+#include "vm/secret/vm_handover.h"
+#include "vm/secret/vm_sealed.h"
 
 /* Everything that is open only until QEMU has its own copies. */
 struct handles {
     int directory, lock, qmp, console, channel, agent, base, log, cgroup, vhost[VM_CARDS_MAX];
+    int key, seed, console_log; /* of an encrypted VM */
 };
+static const struct handles no_handles = {-1, -1, -1, -1, -1, -1, -1, -1, -1, {-1, -1}, -1, -1, -1};
 
 void vm_socket_path(int directory_fd, const char *name, char path[static VM_SOCKET_PATH])
 {
@@ -34,7 +38,8 @@ void vm_socket_path(int directory_fd, const char *name, char path[static VM_SOCK
 static void close_all(struct handles *h)
 {
     int *fds[] = {&h->directory, &h->lock,   &h->qmp,   &h->console,  &h->channel, &h->base,
-                  &h->log,       &h->cgroup, &h->agent, &h->vhost[0], &h->vhost[1]};
+                  &h->log,       &h->cgroup, &h->agent, &h->vhost[0], &h->vhost[1], &h->key,
+                  &h->seed,      &h->console_log};
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
         if (*fds[i] >= 0)
             close(*fds[i]);
@@ -83,22 +88,13 @@ static enum ppn_error give_file(const struct vm_launch *launch, int directory, c
 static enum ppn_error give_files(const struct vm_launch *launch, int directory,
                                  struct ppn_failure *failure)
 {
-    int log = openat(directory, "console.log", O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (log < 0)
-        return ppn_fail(failure, os_errno(errno), "%s/console.log: %s", launch->directory,
-                        strerror(errno));
-    close(log);
     if (launch->uid == 0)
         return PPN_OK;
     /* A folder from another machine or a backup may get a new slot, and so a new user. That user
      * needs access. */
     if (chown(launch->directory, 0, launch->uid) < 0)
         return ppn_fail(failure, os_errno(errno), "%s: %s", launch->directory, strerror(errno));
-    if (fchownat(directory, "seed.img", 0, launch->uid, AT_SYMLINK_NOFOLLOW) < 0 ||
-        fchmodat(directory, "seed.img", 0640, 0) < 0)
-        return ppn_fail(failure, os_errno(errno), "%s/seed.img: %s", launch->directory,
-                        strerror(errno));
-    enum ppn_error error = give_file(launch, directory, "console.log", failure);
+    enum ppn_error error = PPN_OK;
     for (uint32_t i = 0; !error && i <= launch->record->transit.overlays; i++)
         error = give_file(launch, directory, vm_layer(i).file, failure);
     if (error)
@@ -110,6 +106,53 @@ static enum ppn_error give_files(const struct vm_launch *launch, int directory,
         return ppn_fail(failure, os_errno(errno), "%s/" VM_UEFI_VARS ": %s", launch->directory,
                         strerror(errno));
     return PPN_OK;
+}
+
+/* A record from before "ppn encrypt" would give the guest its ciphertext to write on. */
+static bool seed_is_sealed(int directory)
+{
+    uint8_t start[VM_SEED_MAGIC_BYTES];
+    int fd = openat(directory, VM_SEED_FILE, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool whole = read(fd, start, sizeof(start)) == (ssize_t)sizeof(start);
+    close(fd);
+    return whole && vm_seed_is_sealed(ppn_slice(start, sizeof(start)));
+}
+
+static enum ppn_error give_seed_and_log(const struct vm_launch *launch, int directory,
+                                        struct ppn_failure *failure)
+{
+    if (seed_is_sealed(directory))
+        return ppn_fail(failure, PPN_ERROR_CORRUPT,
+                        "its files are encrypted, but its record is older and has no key: take "
+                        "record.json from its copy or a backup");
+    int log = openat(directory, "console.log", O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (log < 0)
+        return ppn_fail(failure, os_errno(errno), "%s/console.log: %s", launch->directory,
+                        strerror(errno));
+    close(log);
+    if (launch->uid == 0)
+        return PPN_OK;
+    if (fchownat(directory, VM_SEED_FILE, 0, launch->uid, AT_SYMLINK_NOFOLLOW) < 0 ||
+        fchmodat(directory, VM_SEED_FILE, 0640, 0) < 0)
+        return ppn_fail(failure, os_errno(errno), "%s/" VM_SEED_FILE ": %s", launch->directory,
+                        strerror(errno));
+    return give_file(launch, directory, "console.log", failure);
+}
+
+static enum ppn_error open_secrets(const struct vm_launch *launch, struct handles *h,
+                                   struct ppn_failure *failure)
+{
+    if (!launch->key)
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "it is encrypted, and its key is missing");
+    enum ppn_error error = vm_handover_seed(launch->directory, launch->key, &h->seed, failure);
+    if (!error)
+        error = vm_handover_key(launch->key, VM_KEY_LUKS, launch->uid, &h->key, failure);
+    if (!error)
+        error = os_file_open_beneath(launch->log_folder, "console.log",
+                                     O_WRONLY | O_CREAT | O_APPEND, 0600, &h->console_log, failure);
+    return error;
 }
 
 static enum ppn_error listen_at(int directory, const char *name, int *fd,
@@ -151,7 +194,11 @@ static enum ppn_error open_all(const struct vm_launch *launch, struct handles *h
     if (h->log < 0)
         return ppn_fail(failure, os_errno(errno), "%s/qemu.log: %s", launch->directory,
                         strerror(errno));
-    error = give_files(launch, h->directory, failure);
+    error = launch->record->config.demand.encrypted
+                ? open_secrets(launch, h, failure)
+                : give_seed_and_log(launch, h->directory, failure);
+    if (!error)
+        error = give_files(launch, h->directory, failure);
     if (!error)
         error = listen_at(h->directory, "qmp.sock", &h->qmp, failure);
     if (!error)
@@ -188,7 +235,7 @@ static enum ppn_error spawn_with_tpm(const struct vm_launch *launch, struct os_c
                                      struct os_child **child, struct ppn_failure *failure)
 {
     struct vm_tpm_ends ends = {-1, -1};
-    enum ppn_error error = vm_tpm_start(launch->loop, config, &ends, failure);
+    enum ppn_error error = vm_tpm_start(launch->loop, config, launch->key, &ends, failure);
     if (!error) {
         pass(config, ends.control, VM_FD_TPM);
         pass(config, ends.lifeline, VM_FD_TPM_LIFELINE);
@@ -229,6 +276,12 @@ static enum ppn_error spawn(const struct vm_launch *launch, const struct handles
     pass(&config, h->agent, VM_FD_AGENT);
     if (h->base >= 0)
         pass(&config, h->base, VM_FD_BASE);
+    if (h->key >= 0) {
+        pass(&config, h->key, VM_FD_KEY);
+        pass(&config, h->console_log, VM_FD_LOG);
+    }
+    if (h->seed >= 0 && !ppn_demand_by_hand(&launch->record->config.demand))
+        pass(&config, h->seed, VM_FD_SEED);
     if (launch->tap_fd >= 0)
         pass(&config, launch->tap_fd, VM_FD_TAP);
     if (launch->lan_fd >= 0)
@@ -248,7 +301,7 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
                          struct ppn_failure *failure)
 {
     const struct vm_record *record = launch->record;
-    struct handles h = {-1, -1, -1, -1, -1, -1, -1, -1, -1, {-1, -1}};
+    struct handles h = no_handles;
     h.vhost[0] = open_vhost(launch, launch->tap_fd);
     h.vhost[1] = open_vhost(launch, launch->lan_fd);
     struct ppn_vm_sizes sizes = ppn_vm_sizes_now(&record->config, &record->status);
@@ -266,6 +319,7 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
         .base_format = vm_standalone(record) ? IMAGE_RAW : launch->image->format,
         .standalone = vm_standalone(record),
         .overlays = record->transit.overlays,
+        .encrypted = record->config.demand.encrypted,
         .incoming_cpu = launch->incoming_cpu,
         .network = launch->tap_fd >= 0,
         .lan = launch->lan_fd >= 0,
@@ -283,6 +337,8 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
     enum ppn_error error = vm_argv_build(&argv, &qemu);
     if (error)
         (void)ppn_fail(failure, error, "the VM's name or CPU model is not valid");
+    else if (record->encrypting)
+        error = ppn_fail(failure, PPN_ERROR_BUSY, "ppn encrypt has not finished with its files");
     else if (record->config.demand.firmware == PPN_FIRMWARE_UEFI)
         error = vm_uefi_check("", launch->directory, failure);
     if (!error)
@@ -301,7 +357,7 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
 enum ppn_error vm_launch_disk(const struct vm_launch *launch, struct os_child **child,
                               struct ppn_failure *failure)
 {
-    struct handles h = {-1, -1, -1, -1, -1, -1, -1, -1, -1, {-1, -1}};
+    struct handles h = no_handles;
     bool standalone = vm_standalone(launch->record);
     struct vm_qemu qemu = {.program = launch->program,
                            .base_format = standalone ? IMAGE_RAW : launch->image->format,

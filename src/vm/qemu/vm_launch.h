@@ -14,6 +14,8 @@
 #include "vm/core/vm_msg.h"
 #include "vm/qemu/vm_image.h"
 
+struct vm_key;
+
 struct vm_launch {
     struct os_loop *loop;
     const char *directory; /* of the VM */
@@ -27,6 +29,9 @@ struct vm_launch {
     int tap_fd; /* -1: no network card; stays the caller's */
     int lan_fd; /* likewise, of the card on the LAN */
     uid_t uid;  /* 0: our own user */
+    /* Of an encrypted VM; vm_host_launch sets them. */
+    const struct vm_key *key;
+    const char *log_folder;
     os_child_exit_fn *on_exit;
     void *context;
 };
@@ -37,7 +42,7 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
                          struct ppn_failure *failure) PPN_CHECK;
 
 /* The same for a QEMU that has only the disk of a VM that is off (vm_argv_build_disk). It ends with
- * the daemon. */
+ * the daemon. It needs no key, and sees only the ciphertext of an encrypted VM. */
 enum ppn_error vm_launch_disk(const struct vm_launch *launch, struct os_child **child,
                               struct ppn_failure *failure) PPN_CHECK;
 

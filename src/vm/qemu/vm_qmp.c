@@ -22,7 +22,8 @@ enum {
     ID_READY,
     ID_COUNTERS,
     ID_MACHINE_TYPE,
-    ID_CPU_MODEL
+    ID_CPU_MODEL,
+    ID_SECRET
 };
 enum { LOOKS_MAX = 20, LOOK_MS = 50 }; /* polls for the line after the guest opened the port */
 
@@ -295,6 +296,15 @@ bool vm_qmp_negotiated(const struct vm_qmp *qmp)
 void vm_qmp_disk_counters(struct vm_qmp *qmp)
 {
     send_command(qmp, "query-blockstats", ID_COUNTERS);
+}
+
+void vm_qmp_drop_secret(struct vm_qmp *qmp)
+{
+    char line[128];
+    (void)snprintf(line, sizeof(line),
+                   "{\"execute\":\"object-del\",\"arguments\":{\"id\":\"" VM_SECRET "\"},\"id\":%d}\n",
+                   ID_SECRET);
+    send_text(qmp, line);
 }
 
 void vm_qmp_powerdown(struct vm_qmp *qmp)

@@ -82,6 +82,8 @@ void vm_qmp_close(struct vm_qmp *qmp);
 bool vm_qmp_negotiated(const struct vm_qmp *qmp);
 /* Asks for on_disk_counters. */
 void vm_qmp_disk_counters(struct vm_qmp *qmp);
+/* Deletes VM_SECRET, if QEMU still has it. The disk stays open. */
+void vm_qmp_drop_secret(struct vm_qmp *qmp);
 /* The ACPI power button. on_disk_counters follows. */
 void vm_qmp_powerdown(struct vm_qmp *qmp);
 /* Resumes a paused guest. on_running or on_paused reports the result. */

@@ -16,13 +16,25 @@
 #include "os/os_file.h"
 #include "vm/qemu/vm_small_file.h"
 #include "vm/qemu/vm_words.h"
+#include "vm/secret/vm_handover.h"
 
 /* swtpm's messages. It holds a lock on the file for its whole life. */
 #define LOG "tpm.log"
 
 static const char state_option[] = "--tpmstate=dir=" VM_TPM_FOLDER ",mode=0600";
 #define SWTPM PPN_SWTPM, "socket", "--tpm2", state_option
-enum { FD_SOCKET = 3, FD_LIFELINE = 4 };
+enum { FD_SOCKET = 3, FD_LIFELINE = 4, FD_KEY = 5 };
+
+/* The last argument; NULL without a key. */
+static const char *key_option(int key_fd)
+{
+    return key_fd >= 0 ? "--key=fd=5,format=hex,mode=aes-256-cbc" : NULL;
+}
+
+static enum ppn_error open_key(const struct vm_key *key, int *fd, struct ppn_failure *failure)
+{
+    return key ? vm_handover_key(key, VM_KEY_TPM, 0, fd, failure) : PPN_OK;
+}
 
 static enum ppn_error failed(const char *directory, const char *name, struct ppn_failure *failure)
 {
@@ -55,10 +67,10 @@ static enum ppn_error copy_state(const char *directory, const char *name,
 /* ---- a new TPM ---- */
 
 /* swtpm makes a TPM, finds that its client has gone, and ends. */
-static enum ppn_error manufacture(const char *directory, struct ppn_failure *failure)
+static enum ppn_error manufacture(const char *directory, int key_fd, struct ppn_failure *failure)
 {
-    static const char *const argv[] = {SWTPM, "--flags=not-need-init", "--terminate", "--fd=3",
-                                       NULL};
+    const char *const argv[] = {SWTPM,    "--flags=not-need-init", "--terminate",
+                                "--fd=3", key_option(key_fd),      NULL};
     struct os_child_result result;
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
@@ -66,8 +78,8 @@ static enum ppn_error manufacture(const char *directory, struct ppn_failure *fai
     close(pair[1]);
     struct os_child_config config = {.argv = argv,
                                      .directory = directory,
-                                     .fds = {{pair[0], FD_SOCKET}},
-                                     .fd_count = 1,
+                                     .fds = {{pair[0], FD_SOCKET}, {key_fd, FD_KEY}},
+                                     .fd_count = key_fd >= 0 ? 2 : 1,
                                      .no_new_privileges = true,
                                      .ends_with_us = true};
     enum ppn_error error = os_child_run_sync(&config, &result, failure);
@@ -81,8 +93,10 @@ static enum ppn_error manufacture(const char *directory, struct ppn_failure *fai
     return error;
 }
 
-enum ppn_error vm_tpm_create(const char *directory, struct ppn_failure *failure)
+enum ppn_error vm_tpm_create(const char *directory, const struct vm_key *key,
+                             struct ppn_failure *failure)
 {
+    int key_fd = -1;
     char folder[OS_PATH_MAX];
     enum ppn_error error = check_program(failure);
     if (!error)
@@ -90,7 +104,11 @@ enum ppn_error vm_tpm_create(const char *directory, struct ppn_failure *failure)
     if (!error)
         error = os_directory_make(folder, 0700, failure);
     if (!error)
-        error = manufacture(directory, failure);
+        error = open_key(key, &key_fd, failure);
+    if (!error)
+        error = manufacture(directory, key_fd, failure);
+    if (key_fd >= 0)
+        close(key_fd);
     return error ? error : copy_state(directory, VM_TPM_STATE, failure);
 }
 
@@ -137,7 +155,7 @@ static enum ppn_error prepare_folder(int at, const struct os_child_config *qemu,
 
 /* Everything that is open only until swtpm has its own copies. */
 struct handles {
-    int directory, log, socket, lifeline;
+    int directory, log, socket, lifeline, key;
 };
 
 static enum ppn_error open_handles(const struct os_child_config *qemu, struct handles *h,
@@ -174,7 +192,8 @@ static bool tie(int lifeline, pid_t pid)
 static enum ppn_error spawn(struct os_loop *loop, const struct os_child_config *qemu,
                             const struct handles *h, struct ppn_failure *failure)
 {
-    static const char *const argv[] = {SWTPM, "--terminate", "--ctrl=type=unixio,clientfd=3", NULL};
+    const char *const argv[] = {SWTPM, "--terminate", "--ctrl=type=unixio,clientfd=3",
+                                key_option(h->key), NULL};
     struct os_child *child = NULL;
     struct os_child_config config = *qemu;
     config.argv = argv;
@@ -183,7 +202,8 @@ static enum ppn_error spawn(struct os_loop *loop, const struct os_child_config *
     config.group_count = 0;
     config.fds[0] = (struct os_child_fd){h->socket, FD_SOCKET};
     config.fds[1] = (struct os_child_fd){h->lifeline, FD_LIFELINE};
-    config.fd_count = 2;
+    config.fds[2] = (struct os_child_fd){h->key, FD_KEY};
+    config.fd_count = h->key >= 0 ? 3 : 2;
     enum ppn_error error = os_child_spawn(loop, &config, NULL, NULL, &child, failure);
     if (error)
         return error;
@@ -197,17 +217,20 @@ static enum ppn_error spawn(struct os_loop *loop, const struct os_child_config *
 }
 
 enum ppn_error vm_tpm_start(struct os_loop *loop, const struct os_child_config *qemu,
-                            struct vm_tpm_ends *ends, struct ppn_failure *failure)
+                            const struct vm_key *key, struct vm_tpm_ends *ends,
+                            struct ppn_failure *failure)
 {
-    struct handles h = {-1, -1, -1, -1};
+    struct handles h = {-1, -1, -1, -1, -1};
     enum ppn_error error = check_program(failure);
     if (!error)
         error = check_state(qemu->directory, failure);
     if (!error)
         error = open_handles(qemu, &h, ends, failure);
     if (!error)
+        error = open_key(key, &h.key, failure);
+    if (!error)
         error = spawn(loop, qemu, &h, failure);
-    const int fds[] = {h.directory, h.log, h.socket, h.lifeline};
+    const int fds[] = {h.directory, h.log, h.socket, h.lifeline, h.key};
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
         if (fds[i] >= 0)
             close(fds[i]);

@@ -25,8 +25,12 @@
 
 #define VM_TPM_LAST "tpm.last"
 
+/* Each `key` below is that of an encrypted VM, or NULL. With it, swtpm encrypts all that it stores. */
+struct vm_key;
+
 /* Makes the state of a new TPM, durably. In a worker thread. */
-enum ppn_error vm_tpm_create(const char *directory, struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error vm_tpm_create(const char *directory, const struct vm_key *key,
+                             struct ppn_failure *failure) PPN_CHECK;
 
 /* What QEMU must inherit, and the caller must close. swtpm lives as long as `lifeline` is open
  * anywhere. */
@@ -36,7 +40,8 @@ struct vm_tpm_ends {
 /* Starts swtpm with the user and the control group that `qemu` has, in whose directory the state is.
  * The caller holds the VM's lock. */
 enum ppn_error vm_tpm_start(struct os_loop *loop, const struct os_child_config *qemu,
-                            struct vm_tpm_ends *ends, struct ppn_failure *failure) PPN_CHECK;
+                            const struct vm_key *key, struct vm_tpm_ends *ends,
+                            struct ppn_failure *failure) PPN_CHECK;
 bool vm_tpm_alive(const char *directory);
 
 /* Brings the state to the disk, and copies it to VM_TPM_LAST if it is whole. In a worker thread. */

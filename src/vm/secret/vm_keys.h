@@ -32,3 +32,21 @@ void vm_keys_forget(struct vm_host *host);
  * key; the text has the command. UNSUPPORTED as above. */
 enum ppn_error vm_keys_make(struct vm_host *host, struct ppn_vm_lock *lock, struct vm_key *key,
                             struct ppn_failure *failure) PPN_CHECK;
+
+/* UNSUPPORTED: this machine must hold no key, and the text says why. */
+enum ppn_error vm_keys_check_machine(struct vm_host *host, struct ppn_failure *failure) PPN_CHECK;
+/* The runtime folder (vm_runtime.h), in which others may make folders of their own. NULL: there is
+ * none. */
+const char *vm_keys_folder(const struct vm_host *host);
+
+/* ---- for vm_host ---- */
+
+/* Whether the key is here. It asks nobody. `key` may be NULL. */
+bool vm_keys_have(const struct vm_host *host, const struct ppn_vm_lock *lock, struct vm_key *key);
+
+/* False: out of memory. A folder that cannot be used only keeps encrypted VMs from running. */
+bool vm_keys_open(struct vm_host *host, const char *runtime_dir);
+void vm_keys_close(struct vm_host *host);
+/* Every few seconds: asks for the keys that VMs lack, and drops the keys and the logs of VMs that
+ * have gone. */
+void vm_keys_care(struct vm_host *host);

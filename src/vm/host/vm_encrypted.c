@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: ISC
+#include "vm/host/vm_encrypted.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "vm/guest/vm_seed.h"
+#include "vm/host/vm_instance.h"
+#include "vm/secret/vm_keys.h"
+#include "vm/secret/vm_runtime.h"
+
+struct vm_log_folder vm_host_log_folder(const struct vm_host *host, const struct vm_record *record,
+                                        const char *directory)
+{
+    struct vm_log_folder folder = {""};
+    const char *runtime = vm_keys_folder(host);
+    char uuid[PPN_UUID_TEXT];
+    ppn_request_id_text(&record->id, uuid);
+    if (!record->config.demand.encrypted)
+        (void)ppn_text_copy(folder.path, sizeof(folder.path), directory);
+    else if (runtime != NULL)
+        (void)snprintf(folder.path, sizeof(folder.path), "%s/" VM_RUNTIME_LOGS "/%s", runtime, uuid);
+    return folder;
+}
+
+enum ppn_error vm_host_launch(struct vm_host *host, const struct vm_launch *launch,
+                              struct os_child **child, struct ppn_failure *failure)
+{
+    enum { FOLDER_MODE = 0700 };
+    const struct vm_record *record = launch->record;
+    if (!record->config.demand.encrypted)
+        return vm_launch(launch, child, failure);
+    struct vm_key key;
+    struct vm_log_folder log = vm_host_log_folder(host, record, launch->directory);
+    struct vm_launch with_key = *launch;
+    with_key.key = &key;
+    with_key.log_folder = log.path;
+    enum ppn_error error = vm_keys_need(host, &record->config.lock, &key, failure);
+    if (error == PPN_OK)
+        error = os_directory_make(log.path, FOLDER_MODE, failure);
+    if (error == PPN_OK)
+        error = vm_launch(&with_key, child, failure);
+    sodium_memzero(&key, sizeof(key));
+    return error;
+}
+
+enum ppn_error vm_host_lock_record(struct vm_host *host, struct vm_record *record,
+                                   struct ppn_failure *failure)
+{
+    struct ppn_vm_lock *lock = &record->config.lock;
+    struct vm_key key;
+    if (!record->config.demand.encrypted)
+        return PPN_OK;
+    enum ppn_error error = ppn_all_zero(lock->key_id, sizeof(lock->key_id))
+                               ? vm_keys_make(host, lock, &key, failure)
+                               : vm_keys_need(host, lock, &key, failure);
+    if (error != PPN_OK)
+        return error;
+    vm_login_seal(record, &key);
+    sodium_memzero(&key, sizeof(key));
+    record->config.demand.image_hash = (struct ppn_hash){0};
+    return PPN_OK;
+}
+
+/* A guest that runs can be reached also on a machine that may start no more. */
+static enum ppn_error key_of(struct vm_host *host, const struct vm_record *record,
+                             struct vm_key *key, struct ppn_failure *failure)
+{
+    const struct ppn_vm_lock *lock = &record->config.lock;
+    return vm_keys_have(host, lock, key) ? PPN_OK : vm_keys_need(host, lock, key, failure);
+}
+
+enum ppn_error vm_host_login_secret(struct vm_host *host, const struct vm_record *record,
+                                    uint8_t secret[static VM_LOGIN_SECRET],
+                                    struct ppn_failure *failure)
+{
+    struct vm_key key;
+    if (!record->config.demand.encrypted) {
+        memcpy(secret, record->login_secret, VM_LOGIN_SECRET);
+        return PPN_OK;
+    }
+    enum ppn_error error = key_of(host, record, &key, failure);
+    if (error == PPN_OK)
+        error = vm_login_open(record, &key, secret, failure);
+    sodium_memzero(&key, sizeof(key));
+    return error;
+}
+
+static enum ppn_error seal_in_place(struct vm_host *host, const struct vm_record *record,
+                                    uint8_t file[static VM_SEED_BYTES_MAX],
+                                    struct ppn_failure *failure)
+{
+    struct vm_key key;
+    uint8_t *clear = malloc(VM_FAT_BYTES);
+    if (clear == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    memcpy(clear, file, VM_FAT_BYTES);
+    enum ppn_error error = key_of(host, record, &key, failure);
+    if (error == PPN_OK)
+        vm_seed_seal(&key, ppn_slice(clear, VM_FAT_BYTES), file);
+    sodium_memzero(&key, sizeof(key));
+    sodium_memzero(clear, VM_FAT_BYTES);
+    free(clear);
+    return error;
+}
+
+enum ppn_error vm_host_new_seed(struct vm_host *host, const struct vm_record *record,
+                                const struct ppn_vm_spec *spec, bool copied,
+                                uint8_t file[static VM_SEED_BYTES_MAX], struct ppn_failure *failure)
+{
+    uint8_t secret[VM_LOGIN_SECRET];
+    struct vm_seed seed = {
+        .spec = spec, .login_secret = secret, .address = record->status.address, .copied = copied};
+    enum ppn_error error = vm_host_login_secret(host, record, secret, failure);
+    if (error != PPN_OK)
+        return error;
+    error = vm_seed_build(&seed, file);
+    sodium_memzero(secret, sizeof(secret));
+    if (error != PPN_OK)
+        return ppn_fail(failure, error, "the first-boot data cannot be made: %s",
+                        ppn_error_text(error));
+    return record->config.demand.encrypted ? seal_in_place(host, record, file, failure) : PPN_OK;
+}

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What differs between a plain and an encrypted VM when it is made, launched and read. Each function
+ * takes both kinds, so callers need not ask. Errors include those of vm_keys_need. */
+
+#include "base/error.h"
+#include "vm/core/vm_msg.h"
+#include "vm/qemu/vm_launch.h"
+#include "vm/secret/vm_sealed.h"
+
+struct vm_host;
+
+/* vm_launch, with the key, the opened seed and the log in memory that an encrypted VM needs. */
+enum ppn_error vm_host_launch(struct vm_host *host, const struct vm_launch *launch,
+                              struct os_child **child, struct ppn_failure *failure) PPN_CHECK;
+
+/* The folder that has the VM's console.log, for vm_log.h. `directory` is the VM's own. */
+struct vm_log_folder {
+    char path[VM_PATH_MAX + 1];
+};
+struct vm_log_folder vm_host_log_folder(const struct vm_host *host, const struct vm_record *record,
+                                        const char *directory);
+
+/* The content of seed.img for a record from vm_host_new_record: vm_seed_bytes of them. `copied`: as
+ * in struct vm_seed. */
+enum ppn_error vm_host_new_seed(struct vm_host *host, const struct vm_record *record,
+                                const struct ppn_vm_spec *spec, bool copied,
+                                uint8_t file[static VM_SEED_BYTES_MAX],
+                                struct ppn_failure *failure) PPN_CHECK;
+
+/* For vm_host_new_record: makes the key unless the config has a lock, and seals the login secret. */
+enum ppn_error vm_host_lock_record(struct vm_host *host, struct vm_record *record,
+                                   struct ppn_failure *failure) PPN_CHECK;
+
+/* The caller wipes it. */
+enum ppn_error vm_host_login_secret(struct vm_host *host, const struct vm_record *record,
+                                    uint8_t secret[static VM_LOGIN_SECRET],
+                                    struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,284 @@
+// SPDX-License-Identifier: ISC
+#include "vm/secret/vm_keys.h"
+
+/*   unknown --need--> asked --put--> here --no VM for KEEP_S, or forget--> unknown
+ *                      ^  |
+ *     ASK_AGAIN_S, or  |  | refuse
+ *     retry            |  v
+ *                     refused
+ *
+ * VMs hear of a change from the loop, so a caller never finds its VM changed by its own call. */
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/name.h"
+#include "vm/host/vm_instance.h"
+#include "vm/secret/vm_runtime.h"
+
+enum { ASK_AGAIN_S = 10, KEEP_S = 600, WISH_S = 60, WISHES_MAX = VM_RUNTIME_KEYS };
+
+/* A key that somebody needs, and that is not here. */
+struct wish {
+    struct ppn_vm_lock lock;
+    struct ppn_instant ask_at, until;
+    char refusal[PPN_REASON_MAX + 1]; /* "": no answer yet */
+};
+
+struct vm_keys {
+    struct vm_runtime runtime;
+    struct ppn_failure problem; /* of the runtime folder */
+    struct os_closure tell;
+    struct ppn_instant keep_until[VM_RUNTIME_KEYS];
+    uint32_t wish_count;
+    struct wish wishes[WISHES_MAX];
+};
+
+static struct ppn_instant in_seconds(const struct vm_host *host, int64_t seconds)
+{
+    return ppn_after(os_now(host->loop), ppn_seconds(seconds));
+}
+
+/* ---- the table ---- */
+
+/* VM_RUNTIME_KEYS: no place has this id. A free place has the id zero. */
+static uint32_t place_of(const struct vm_keys *keys, const uint8_t id[static PPN_KEY_ID_SIZE])
+{
+    for (uint32_t i = 0; keys->runtime.keys != NULL && i < VM_RUNTIME_KEYS; i++)
+        if (memcmp(keys->runtime.keys[i].id, id, PPN_KEY_ID_SIZE) == 0)
+            return i;
+    return VM_RUNTIME_KEYS;
+}
+
+bool vm_keys_have(const struct vm_host *host, const struct ppn_vm_lock *lock, struct vm_key *key)
+{
+    struct vm_keys *keys = host->keys;
+    uint32_t place = place_of(keys, lock->key_id);
+    if (place == VM_RUNTIME_KEYS || !vm_key_fits(&keys->runtime.keys[place].key, lock))
+        return false;
+    keys->keep_until[place] = in_seconds(host, KEEP_S);
+    if (key != NULL)
+        *key = keys->runtime.keys[place].key;
+    return true;
+}
+
+const char *vm_keys_folder(const struct vm_host *host)
+{
+    return host->keys->runtime.keys != NULL ? host->keys->runtime.path : NULL;
+}
+
+enum ppn_error vm_keys_check_machine(struct vm_host *host, struct ppn_failure *failure)
+{
+    const char *why = host->hooks.unfit != NULL ? host->hooks.unfit(host->context) : NULL;
+    if (why == NULL && vm_keys_folder(host) == NULL)
+        why = host->keys->problem.text;
+    return why != NULL ? ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "%s", why) : PPN_OK;
+}
+
+/* ---- asking ---- */
+
+static struct wish *find_wish(struct vm_keys *keys, const struct ppn_vm_lock *lock)
+{
+    for (uint32_t i = 0; i < keys->wish_count; i++)
+        if (memcmp(&keys->wishes[i].lock, lock, sizeof(*lock)) == 0)
+            return &keys->wishes[i];
+    return NULL;
+}
+
+static void ask(struct vm_host *host, struct wish *wish)
+{
+    struct ppn_vm_lock lock = wish->lock;
+    wish->ask_at = in_seconds(host, ASK_AGAIN_S);
+    if (host->hooks.want_key != NULL)
+        host->hooks.want_key(host->context, &lock);
+    else
+        vm_keys_refuse(host, &lock, "it waits for its key; run: ppn unlock --paper");
+}
+
+enum ppn_error vm_keys_need(struct vm_host *host, const struct ppn_vm_lock *lock,
+                            struct vm_key *key, struct ppn_failure *failure)
+{
+    struct vm_keys *keys = host->keys;
+    enum ppn_error error = vm_keys_check_machine(host, failure);
+    if (error != PPN_OK || vm_keys_have(host, lock, key))
+        return error;
+    struct wish *wish = find_wish(keys, lock);
+    if (wish == NULL && keys->wish_count < WISHES_MAX) {
+        wish = &keys->wishes[keys->wish_count++];
+        *wish = (struct wish){.lock = *lock};
+    }
+    if (wish != NULL) {
+        wish->until = in_seconds(host, WISH_S);
+        if (ppn_due(wish->ask_at, os_now(host->loop)))
+            ask(host, wish);
+    }
+    if (vm_keys_have(host, lock, key))
+        return PPN_OK; /* the hook had it at hand */
+    if (wish != NULL && wish->refusal[0] != '\0')
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "%s", wish->refusal);
+    return ppn_fail(failure, PPN_ERROR_BUSY,
+                    "it asks the other machines for its key; if none is left, run: ppn unlock "
+                    "--paper");
+}
+
+void vm_keys_refuse(struct vm_host *host, const struct ppn_vm_lock *lock, const char *why)
+{
+    struct wish *wish = find_wish(host->keys, lock);
+    if (wish == NULL)
+        return;
+    (void)snprintf(wish->refusal, sizeof(wish->refusal), "%s", why);
+    os_defer(host->loop, &host->keys->tell);
+}
+
+void vm_keys_retry(struct vm_host *host)
+{
+    struct vm_keys *keys = host->keys;
+    for (uint32_t i = 0; i < keys->wish_count; i++) {
+        keys->wishes[i].refusal[0] = '\0';
+        keys->wishes[i].ask_at = (struct ppn_instant){0};
+    }
+    os_defer(host->loop, &keys->tell);
+}
+
+enum ppn_error vm_keys_put(struct vm_host *host, const struct ppn_vm_lock *lock,
+                           const struct vm_key *key, struct ppn_failure *failure)
+{
+    static const uint8_t free_id[PPN_KEY_ID_SIZE];
+    struct vm_keys *keys = host->keys;
+    enum ppn_error error = vm_keys_check_machine(host, failure);
+    if (error != PPN_OK)
+        return error;
+    if (!vm_key_fits(key, lock))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "that is the key of another VM");
+    uint32_t place = place_of(keys, lock->key_id);
+    if (place == VM_RUNTIME_KEYS)
+        place = place_of(keys, free_id);
+    if (place == VM_RUNTIME_KEYS)
+        return ppn_fail(failure, PPN_ERROR_FULL,
+                        "this node holds %d keys already; try again in %d s", VM_RUNTIME_KEYS,
+                        KEEP_S);
+    memcpy(keys->runtime.keys[place].id, lock->key_id, PPN_KEY_ID_SIZE);
+    keys->runtime.keys[place].key = *key;
+    keys->keep_until[place] = in_seconds(host, KEEP_S);
+    struct wish *wish = find_wish(keys, lock);
+    if (wish != NULL)
+        *wish = (struct wish){.lock = *lock};
+    os_defer(host->loop, &keys->tell);
+    return PPN_OK;
+}
+
+void vm_keys_forget(struct vm_host *host)
+{
+    struct vm_runtime_key *table = host->keys->runtime.keys;
+    if (table != NULL)
+        sodium_memzero(table, VM_RUNTIME_KEYS * sizeof(*table));
+    os_defer(host->loop, &host->keys->tell);
+}
+
+enum ppn_error vm_keys_make(struct vm_host *host, struct ppn_vm_lock *lock, struct vm_key *key,
+                            struct ppn_failure *failure)
+{
+    struct keys_pool_public pool;
+    enum ppn_error error = vm_keys_check_machine(host, failure);
+    if (error != PPN_OK)
+        return error;
+    vm_key_new(key);
+    if (host->hooks.pool_key != NULL && host->hooks.pool_key(host->context, &pool) &&
+        vm_key_lock(key, &pool, lock) == PPN_OK)
+        error = vm_keys_put(host, lock, key, failure);
+    else
+        error = ppn_fail(failure, PPN_ERROR_CONFLICT,
+                         "the pool has no key for disks yet; run: ppn encryption on");
+    if (error != PPN_OK)
+        sodium_memzero(key, sizeof(*key));
+    return error;
+}
+
+/* ---- the VMs ---- */
+
+static void tell_instance(struct vm_instance *instance)
+{
+    const struct vm_record *record = &instance->vm.record;
+    struct vm_host *host = instance->host;
+    struct ppn_failure why = {0};
+    if (!record->config.demand.encrypted)
+        return;
+    /* A machine that may not start a guest yet has not heard of its pool. */
+    if (host->may_start && record->status.state != PPN_VM_TRASHED)
+        (void)!vm_keys_need(host, &record->config.lock, NULL, &why);
+    struct vm_event event = {.kind = VM_EVENT_KEY,
+                             .locked = !vm_keys_have(host, &record->config.lock, NULL),
+                             .text = why.code != PPN_OK ? why.text : NULL};
+    if (event.locked || instance->vm.locked)
+        (void)!vm_instance_step(instance, &event);
+}
+
+static void tell_all(void *context)
+{
+    struct vm_host *host = context;
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        tell_instance(host->instances[i]);
+}
+
+static bool sweep_log(void *context, const char *name)
+{
+    struct vm_host *host = context;
+    struct ppn_request_id id;
+    char logs[OS_PATH_MAX];
+    if (ppn_request_id_parse(name, &id) == PPN_OK && vm_instance_find(host, &id) == NULL &&
+        vm_expected_find(host, &id) == NULL && vm_damaged_find(host, &id) == NULL &&
+        os_path_join(logs, sizeof(logs), vm_keys_folder(host), VM_RUNTIME_LOGS) == PPN_OK)
+        (void)!os_directory_remove(logs, name, NULL);
+    return true;
+}
+
+static void sweep(struct vm_host *host)
+{
+    struct vm_keys *keys = host->keys;
+    char logs[OS_PATH_MAX];
+    for (uint32_t i = 0; i < host->preparation_count; i++)
+        (void)vm_keys_have(host, &host->preparations[i]->record.config.lock, NULL);
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        (void)vm_keys_have(host, &host->expected[i]->record.config.lock, NULL);
+    for (uint32_t i = 0; i < VM_RUNTIME_KEYS; i++)
+        if (ppn_due(keys->keep_until[i], os_now(host->loop)))
+            sodium_memzero(&keys->runtime.keys[i], sizeof(keys->runtime.keys[i]));
+    if (os_path_join(logs, sizeof(logs), keys->runtime.path, VM_RUNTIME_LOGS) == PPN_OK)
+        (void)!os_directory_each(logs, sweep_log, host, NULL);
+}
+
+void vm_keys_care(struct vm_host *host)
+{
+    struct vm_keys *keys = host->keys;
+    tell_all(host);
+    for (uint32_t i = keys->wish_count; i-- > 0;)
+        if (ppn_due(keys->wishes[i].until, os_now(host->loop)))
+            keys->wishes[i] = keys->wishes[--keys->wish_count];
+    if (vm_keys_folder(host) != NULL)
+        sweep(host);
+}
+
+bool vm_keys_open(struct vm_host *host, const char *runtime_dir)
+{
+    struct vm_keys *keys = calloc(1, sizeof(*keys));
+    if (keys == NULL)
+        return false;
+    host->keys = keys;
+    os_closure_init(&keys->tell, tell_all, host);
+    (void)!vm_runtime_open(runtime_dir, &keys->runtime, &keys->problem);
+    for (uint32_t i = 0; i < VM_RUNTIME_KEYS; i++)
+        keys->keep_until[i] = in_seconds(host, KEEP_S);
+    return true;
+}
+
+void vm_keys_close(struct vm_host *host)
+{
+    if (host->keys == NULL)
+        return;
+    os_defer_cancel(host->loop, &host->keys->tell);
+    vm_runtime_close(&host->keys->runtime);
+    free(host->keys);
+    host->keys = NULL;
+}

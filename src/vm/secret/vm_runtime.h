@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The runtime folder: a folder in memory that only ppn-node can enter. It outlives ppn-node, and
+ * ends with the power.
+ *
+ *   keys                    a table of the keys of this node's VMs, locked into memory
+ *   logs/UUID/console.log   what an encrypted guest has written to its serial port
+ *
+ * A place of the table is a key's id and the key. ppn-node may die while it writes one, so a place
+ * counts only if the two fit. */
+
+#include "base/error.h"
+#include "base/limits.h"
+#include "keys/vm_key.h"
+#include "vm/qemu/vm_image.h"
+
+#define VM_RUNTIME_LOGS "logs"
+
+enum { VM_RUNTIME_KEYS = 2 * PPN_VMS_MAX }; /* as many again for VMs that come and go */
+
+struct vm_runtime_key {
+    uint8_t id[PPN_KEY_ID_SIZE];
+    struct vm_key key;
+};
+
+struct vm_runtime {
+    char path[VM_PATH_MAX + 1];
+    int table_fd;                /* its lock keeps other nodes of this machine out */
+    struct vm_runtime_key *keys; /* VM_RUNTIME_KEYS of them; NULL: the folder is not open */
+};
+
+/* Makes the folder if it is missing. UNSUPPORTED: it would be on a disk, or `path` is NULL; nothing
+ * was made. The text has the next step. */
+enum ppn_error vm_runtime_open(const char *path, struct vm_runtime *runtime,
+                               struct ppn_failure *failure) PPN_CHECK;
+/* The keys stay in the folder. */
+void vm_runtime_close(struct vm_runtime *runtime);
