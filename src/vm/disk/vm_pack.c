@@ -35,6 +35,11 @@ static bool is_plain(const char *name)
     return is_seed(name) || strcmp(name, log_name) == 0 || vm_snapshots_own_file(name);
 }
 
+static bool is_no_log(const char *name)
+{
+    return is_plain(name) && strcmp(name, log_name) != 0;
+}
+
 static bool travels(const char *name)
 {
     return is_plain(name) || vm_small_named(name) < VM_SMALLS;
@@ -201,7 +206,11 @@ static enum ppn_error write_pack(const char *directory, const char *name, const 
 
 enum ppn_error vm_pack_write(const char *directory, const char *record, struct ppn_failure *failure)
 {
-    return write_pack(directory, VM_PACK_FILE, record, is_plain, failure);
+    /* A log that an encrypted VM has in its folder is from before, and in clear. */
+    json_t *root = json_loads(record, 0, NULL);
+    bool encrypted = json_is_true(json_object_get(root, "encrypted"));
+    json_decref(root);
+    return write_pack(directory, VM_PACK_FILE, record, encrypted ? is_no_log : is_plain, failure);
 }
 
 enum ppn_error vm_pack_write_needed(const char *directory, const char *name, const char *record,

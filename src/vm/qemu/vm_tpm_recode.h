@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Encrypts or decrypts the state of a TPM. swtpm reads no state that was stored with another key or
+ * with none, so one swtpm hands the state to a second one, as in a live move. */
+
+#include "base/error.h"
+#include "base/slice.h"
+#include "keys/vm_key.h"
+
+/* `from` and `to` are keys of VMs; NULL: in clear. `scratch` is a folder in which it makes and
+ * removes one of its own, which gets both states: use the runtime folder if there is one. The caller
+ * frees *bytes. It blocks. */
+enum ppn_error vm_tpm_recode(const char *scratch, struct ppn_slice state, const struct vm_key *from,
+                             const struct vm_key *to, uint8_t **bytes, size_t *size,
+                             struct ppn_failure *failure) PPN_CHECK;
