@@ -40,7 +40,7 @@ static void while_preparing(struct fleet *fleet, struct request *request,
     work->heard = fleet->now;
     switch (message->kind) {
     case FLEET_MSG_WORKING:
-        if (fleet_is_progress(&work->percent_max, message->percent))
+        if (fleet_is_progress(&work->percent_max, message->step, message->percent))
             work->since = fleet->now;
         fleet_news_step(fleet, request, message->step, message->percent);
         break;

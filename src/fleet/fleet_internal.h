@@ -239,11 +239,13 @@ enum ppn_error fleet_on_restore(struct fleet *fleet, const struct fleet_row *row
 /* Deletes expired records. False when there was no room for all actions. */
 bool fleet_expire(struct fleet *fleet);
 
-/* Only a new record counts, so a preparation cannot be kept alive for ever. */
-static inline bool fleet_is_progress(uint32_t *percent_max, uint32_t percent)
+/* Only a new record counts, so a preparation cannot be kept alive for ever. The percents of the
+ * disk come after those of the image. */
+static inline bool fleet_is_progress(uint32_t *percent_max, enum fleet_step step, uint32_t percent)
 {
-    if (percent <= *percent_max || percent > 100)
+    uint32_t reached = step == FLEET_STEP_DISK && percent > 0 ? 100 + percent : percent;
+    if (reached <= *percent_max || percent > 100)
         return false;
-    *percent_max = percent;
+    *percent_max = reached;
     return true;
 }

@@ -530,7 +530,7 @@ static enum ppn_error on_vm_event(struct fleet *fleet, const struct fleet_event 
         if (event->kind == FLEET_EVENT_WORKING &&
             (hold->state == FLEET_HOLD_PREPARING || hold->state == FLEET_HOLD_LAUNCHING)) {
             if (hold->state == FLEET_HOLD_PREPARING &&
-                fleet_is_progress(&hold->percent_max, event->percent))
+                fleet_is_progress(&hold->percent_max, event->step, event->percent))
                 hold->since = fleet->now;
             hold->step = event->step;
             hold->percent = event->percent;

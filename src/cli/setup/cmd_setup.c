@@ -34,7 +34,7 @@ static const char *const keys[] = {
     "found",     "admin-key",     "recovery-key",  "guest-range", "seed",       "token",
     "name",      "state-dir",     "listen",        "advertise",   "interface",  "mesh",
     "open",      "label",         "relay-ports",   "relay-tcp",   "relay-rate", "memory-reserve",
-    "log-level", "vcpus-per-cpu", "transfer-rate", "copies",      "copy-grace"};
+    "log-level", "vcpus-per-cpu", "transfer-rate", "copies",      "copy-grace", "runtime-dir"};
 enum { KEY_COUNT = sizeof(keys) / sizeof(keys[0]) };
 
 struct setup {

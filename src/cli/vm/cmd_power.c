@@ -44,8 +44,13 @@ static int post(struct cli *cli, const char *vm, const char *rest, json_t *body)
     if (!cli_target(target, sizeof(target), "vms", vm, rest))
         return cli_usage(cli, "\"%.40s...\" is too long for a name", vm);
     int code = cli_simple(cli, API_POST, target, json_incref(body), &answer);
+    const json_t *now = json_object_get(answer, "vm");
+    const char *state = cli_text(now, "state");
     if (code == CLI_OK && !cli->json)
-        (void)printf("%s %s\n", vm, cli_text(json_object_get(answer, "vm"), "state"));
+        (void)printf("%s %s\n", vm, state);
+    if (code == CLI_OK && cli_flag(now, "locked") && strcmp(state, "waiting") == 0)
+        (void)fprintf(stderr, "%s is encrypted, and starts by itself once it has its key: %s\n", vm,
+                      cli_text(now, "reason"));
     json_decref(answer);
     return code;
 }

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: ISC
+#include "vm/host/vm_preparation.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -13,6 +15,7 @@
 #include "base/name.h"
 #include "base/vm_fields.h"
 #include "os/os_file.h"
+#include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_luks.h"
 #include "vm/guest/vm_seed.h"
 #include "vm/host/vm_instance.h"
@@ -415,6 +418,17 @@ struct vm_preparation *vm_preparation_find(const struct vm_host *host,
         if (ppn_request_id_equal(&host->preparations[i]->record.id, id))
             return host->preparations[i];
     return NULL;
+}
+
+uint32_t vm_preparation_percent(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    const struct vm_preparation *preparation = vm_preparation_find(host, id);
+    struct vm_image image = {0};
+    if (!preparation || !preparation->container ||
+        !host->hooks.image(host->context, &preparation->demand.image_hash, &image))
+        return 0;
+    uint64_t used = vm_layer_used_bytes(preparation->directory, 0);
+    return used < image.virtual_bytes ? (uint32_t)(used * 100 / image.virtual_bytes) : 100;
 }
 
 void vm_preparation_cancel(struct vm_preparation *preparation)

@@ -17,6 +17,7 @@
 #include "os/os_clock.h"
 #include "placement/placement.h"
 #include "vm/core/vm.h"
+#include "vm/host/vm_preparation.h"
 #include "wire/vm.h"
 
 /* An action of the core that is in progress. */
@@ -32,6 +33,7 @@ struct work {
     struct ppn_vm_spec spec; /* IMAGE, DISK: user_data owned */
     bool emulated;
     uint32_t percent;
+    struct os_timer look; /* DISK */
 };
 
 static void free_work(struct work *work)
@@ -40,9 +42,12 @@ static void free_work(struct work *work)
     while (*at != work)
         at = &(*at)->next;
     *at = work->next;
+    os_timer_stop(&work->look);
     free(work->spec.user_data);
     free(work);
 }
+
+static void look_at_disk(void *context);
 
 static struct work *new_work(struct node_spawn_target *target, enum work_kind kind,
                              const struct fleet_action *action)
@@ -57,6 +62,7 @@ static struct work *new_work(struct node_spawn_target *target, enum work_kind ki
     work->id = action->request;
     work->origin = action->origin;
     work->attempt = action->attempt;
+    os_timer_init(&work->look, target->pool->loop, look_at_disk, work);
     work->next = target->works;
     target->works = work;
     return work;
@@ -232,6 +238,18 @@ static void on_prepared(void *context, const struct ppn_request_id *id,
              failure != NULL ? failure->text : NULL);
 }
 
+/* An encrypted VM gets a copy of its image. Without news, a long copy would be given up. */
+static void look_at_disk(void *context)
+{
+    struct work *work = context;
+    uint32_t percent = vm_preparation_percent(work->target->host, &work->id);
+    os_timer_after(&work->look, ppn_seconds(1));
+    if (percent <= work->percent)
+        return;
+    work->percent = percent;
+    working(work, FLEET_STEP_DISK, percent);
+}
+
 static void make_disk(struct work *work)
 {
     struct node_spawn_target *target = work->target;
@@ -252,6 +270,9 @@ static void make_disk(struct work *work)
     default_firmware(target, demand);
     work->spec.ownership.node = pool->identity.id; /* is_assigned_by has verified it */
     work->kind = WORK_DISK;
+    work->percent = 0;
+    if (demand->encrypted)
+        os_timer_after(&work->look, ppn_seconds(1));
     working(work, FLEET_STEP_DISK, 0);
     if (vm_host_prepare(target->host, &prepare, &failure) == PPN_OK)
         return;
