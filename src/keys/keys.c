@@ -1,0 +1,327 @@
+// SPDX-License-Identifier: ISC
+
+/* The turn of the core: takes messages and terms in, and gives the updates out. */
+
+#include <sodium.h>
+#include <string.h>
+
+#include "keys/keys_internal.h"
+
+size_t keys_size(void)
+{
+    return sizeof(struct keys);
+}
+
+void keys_init(struct keys *keys, const struct keys_stored *stored, const struct keys_random *seed)
+{
+    memset(keys, 0, sizeof(*keys));
+    keys->random = *seed;
+    keys->visit = keys_random_number(&keys->random);
+    if (stored != NULL) {
+        memcpy(&keys->stored, stored, sizeof(*stored));
+        memcpy(&keys->durable, stored, sizeof(*stored));
+    }
+    keys_know_own_keys(keys);
+    keys->durable_release = keys->release;
+    keys->durable_earlier = keys->earlier;
+}
+
+const struct keys_terms *keys_terms(const struct keys *keys)
+{
+    const struct keys_terms *terms =
+        keys->order == KEYS_ORDER_WRITING ? &keys->before.terms : &keys->stored.terms;
+    return terms->revision != 0 ? terms : NULL;
+}
+
+const struct keys_pool_secret *keys_paper(const struct keys *keys)
+{
+    return keys->has_paper ? &keys->paper : NULL;
+}
+
+void keys_want(struct keys *keys)
+{
+    keys->wanted = true;
+}
+
+/* ---- messages that come ---- */
+
+/* The first key is taken from a member that could have switched encryption on itself. After that,
+ * only the paper of another key, typed here, makes this node take that one. */
+static bool may_take_key(const struct keys *keys, const struct keys_peer *peer,
+                         const struct keys_terms *terms)
+{
+    return (!keys_on(keys) && peer->member.operates && !peer->member.rented) ||
+           (keys->has_paper && keys_same_pool(&keys->paper_public, &terms->pool));
+}
+
+/* Returns whether the sender has the same pool key as this node. */
+static bool take_terms(struct keys *keys, const struct keys_peer *peer,
+                       const struct keys_terms *terms)
+{
+    struct keys_stored *stored = &keys->stored;
+    bool same = keys_on(keys) && keys_same_pool(&terms->pool, &stored->terms.pool);
+    if (same ? !keys_terms_higher(terms, &stored->terms) : !may_take_key(keys, peer, terms))
+        return same;
+    if (keys->order == KEYS_ORDER_WRITING || !keys_terms_signed(&stored->network, terms))
+        return same;
+    stored->terms = *terms;
+    if (!same) {
+        keys_drop_secret(keys);
+        keys->pass = (struct keys_signature){0};
+        for (uint32_t i = 1; i < stored->count; i++) {
+            memset(&stored->members[i].share, 0, sizeof(struct keys_share));
+            keys->peers[i].fresh = false;
+        }
+    }
+    keys_tidy(keys);
+    return true;
+}
+
+void keys_receive(struct keys *keys, const struct ppn_node_id *from,
+                  const struct keys_message *message, struct ppn_instant now)
+{
+    uint32_t index = keys_find(keys, from);
+    struct keys_peer *peer = &keys->peers[index];
+    if (index == 0 || message->news.visit == 0)
+        return;
+    bool same = take_terms(keys, peer, &message->news.terms);
+    peer->rival = !same && keys_on(keys) && message->news.terms.revision != 0;
+    if (!same) {
+        peer->fresh = false;
+        return;
+    }
+    keys_judge(keys, now);
+    if (!peer->fresh || peer->news.visit != message->news.visit) {
+        peer->place = KEYS_UNKNOWN;
+        peer->visit_at = now;
+        peer->due = true;
+        /* It may have started after the question was sent. */
+        if (peer->ask == KEYS_ASK_SENT && peer->news.visit != message->news.visit &&
+            KEYS_NONE(&message->answered))
+            peer->ask = KEYS_ASK_DUE;
+    }
+    peer->news = message->news;
+    peer->print = message->print;
+    peer->fresh = true;
+    peer->heard_at = now;
+    if (!keys_point_equal(&peer->news.release, &keys->stored.members[index].release) &&
+        !keys_point_valid(&peer->news.release))
+        peer->news.release = (struct keys_point){0};
+    keys_judge_news(keys, index, now);
+    if (peer->place == KEYS_HOME && !KEYS_NONE(&peer->news.release))
+        keys->stored.members[index].release = peer->news.release;
+    keys_take_exchange(keys, index, message, now);
+}
+
+/* ---- the disk ---- */
+
+static bool write_is_wanted(const struct keys *keys)
+{
+    return (keys_on(keys) || keys->durable.terms.revision != 0) &&
+           (keys->write_failed || memcmp(&keys->stored, &keys->durable, sizeof(keys->stored)) != 0);
+}
+
+/* An order that cannot be written leaves nothing behind. */
+static void undo_change(struct keys *keys, enum ppn_error error)
+{
+    struct keys_stored *stored = &keys->stored;
+    const struct keys_stored *before = &keys->before;
+    stored->terms = before->terms;
+    if (!keys->revoked) {
+        stored->release = before->release;
+        stored->earlier = before->earlier;
+        stored->used = before->used;
+        stored->stale |= before->stale;
+    }
+    for (uint32_t i = 1; i < stored->count; i++) {
+        memset(&stored->members[i].share, 0, sizeof(struct keys_share));
+        for (uint32_t j = 1; j < before->count; j++) {
+            if (ppn_node_id_equal(&before->members[j].first, &stored->members[i].first))
+                stored->members[i].share = before->members[j].share;
+        }
+    }
+    if (!keys_on(keys)) {
+        memset(keys->welcomes, 0, sizeof(keys->welcomes));
+        keys->pass = (struct keys_signature){0};
+    }
+    keys_know_own_keys(keys);
+    keys_drop_secret(keys);
+    keys_end_order(keys, error);
+}
+
+void keys_written(struct keys *keys, enum ppn_error error, struct ppn_instant now)
+{
+    keys->is_writing = false;
+    keys->write_failed = error != PPN_OK;
+    if (error == PPN_OK) {
+        memcpy(&keys->durable, &keys->writing, sizeof(keys->durable));
+        keys->durable_release = keys_point_of(&keys->durable.release);
+        keys->durable_earlier = keys_point_of(&keys->durable.earlier);
+    } else if (keys->order == KEYS_ORDER_WRITING) {
+        undo_change(keys, error);
+    }
+    keys->write_at = error == PPN_OK ? now : ppn_after(now, ppn_seconds(KEYS_AGAIN_S));
+    sodium_memzero(&keys->writing, sizeof(keys->writing));
+}
+
+/* ---- messages that go ---- */
+
+static void gather_news(const struct keys *keys, struct keys_news *news)
+{
+    const struct keys_stored *durable = &keys->durable;
+    memset(news, 0, sizeof(*news));
+    if (!ppn_hash_equal(&durable->network, &keys->stored.network))
+        return;
+    memcpy(&news->terms, &durable->terms, sizeof(news->terms));
+    news->visit = keys->visit;
+    news->pass = keys->pass;
+    news->release = keys->durable_release;
+    news->earlier = keys->durable_earlier;
+    for (uint32_t i = 1; i < durable->count; i++) {
+        const struct keys_kept *kept = &durable->members[i];
+        if (!KEYS_NONE(&kept->share.helper) && !keys->peers[keys_find(keys, &kept->id)].share_bad)
+            news->has[news->has_count++] = keys_point_tag(&kept->share.helper);
+    }
+    for (uint32_t i = 1; i < keys->stored.count; i++) {
+        const struct keys_peer *peer = &keys->peers[i];
+        if (!peer->fresh || peer->place == KEYS_UNKNOWN)
+            continue;
+        struct keys_verdict *verdict = &news->verdicts[news->verdict_count++];
+        verdict->member = peer->member.id;
+        verdict->visit = peer->news.visit;
+        verdict->home = peer->place == KEYS_HOME;
+    }
+}
+
+/* News goes to all members, so changes that come close together are told together. */
+static void note_news(struct keys *keys, struct ppn_instant now)
+{
+    gather_news(keys, &keys->message.news);
+    keys->has_news |= memcmp(&keys->message.news, &keys->told, sizeof(keys->told)) != 0;
+    memcpy(&keys->told, &keys->message.news, sizeof(keys->told));
+    if (!keys->has_news || !ppn_due(keys->news_at, now))
+        return;
+    keys->has_news = false;
+    keys->news_at = ppn_after(now, ppn_ms(KEYS_EAGER_MS));
+    for (uint32_t i = 1; i < keys->stored.count; i++)
+        keys->peers[i].due = true;
+}
+
+static bool next_message(struct keys *keys, struct ppn_instant now, struct keys_update *update)
+{
+    struct keys_message *message = &keys->message;
+    for (uint32_t i = 1; keys->told.terms.revision != 0 && i < keys->stored.count; i++) {
+        struct keys_peer *peer = &keys->peers[i];
+        const struct keys_kept *kept = &keys->stored.members[i];
+        if (!keys_may_hear(keys, i) ||
+            !(peer->due || peer->gifts_due || peer->ask == KEYS_ASK_DUE ||
+              !KEYS_NONE(&peer->answered) || ppn_due(peer->tell_at, now)))
+            continue;
+        peer->due = false;
+        peer->tell_at = ppn_after(now, ppn_seconds(peer->fresh ? KEYS_TELL_S : KEYS_AGAIN_S));
+        memset(message, 0, sizeof(*message));
+        message->news = keys->told;
+        /* Each fingerprint tells a little about the router, and a thief may admit many nodes. */
+        message->print = kept->met ? keys_print(&keys->router, &kept->first) : 0;
+        keys_give_exchange(keys, i, message, now);
+        *update = (struct keys_update){.kind = KEYS_DO_SEND, .to = kept->id, .message = message};
+        return true;
+    }
+    return false;
+}
+
+/* ---- the turn ---- */
+
+static bool is_alone(const struct keys *keys)
+{
+    for (uint32_t i = 1; i < keys->stored.count; i++) {
+        if (!keys->peers[i].member.old)
+            return false;
+    }
+    return true;
+}
+
+static void follow_paper(struct keys *keys, struct ppn_instant now)
+{
+    if (keys->has_paper && ppn_due(keys->paper_until, now)) {
+        sodium_memzero(&keys->paper, sizeof(keys->paper));
+        keys->has_paper = false;
+    }
+    if (keys->has_paper && keys->inside && keys_on(keys) &&
+        keys_same_pool(&keys->paper_public, &keys->stored.terms.pool)) {
+        keys_take_secret(keys, &keys->paper, now);
+        if (keys->paper_visit == keys->visit)
+            keys->secret_visit = keys->visit;
+    }
+}
+
+/* The only machine of a pool keeps the key until a second one has joined: nothing else could make
+ * their shares, and it has the keys of all VMs anyway. */
+static void let_secret_go(struct keys *keys, struct ppn_instant now)
+{
+    if (!keys->has_secret || keys->order == KEYS_ORDER_WRITING)
+        return;
+    if (is_alone(keys))
+        keys->secret_until = ppn_after(now, ppn_seconds(KEYS_WELCOME_S));
+    else if (ppn_due(keys->secret_until, now) || keys_settled(keys))
+        keys_drop_secret(keys);
+}
+
+static bool take_flag(bool *flag)
+{
+    bool was = *flag;
+    *flag = false;
+    return was;
+}
+
+static bool next_answer(struct keys *keys, struct keys_update *update)
+{
+    if (take_flag(&keys->forget_due)) {
+        *update = (struct keys_update){.kind = KEYS_DO_FORGET};
+    } else if (keys->has_secret && keys->order != KEYS_ORDER_WRITING && take_flag(&keys->wanted)) {
+        *update = (struct keys_update){.kind = KEYS_DO_OPEN, .secret = &keys->secret};
+    } else if (take_flag(&keys->refuse_due)) {
+        *update = (struct keys_update){.kind = KEYS_DO_REFUSE, .why = keys->why};
+    } else if (take_flag(&keys->retry_due)) {
+        *update = (struct keys_update){.kind = KEYS_DO_RETRY};
+    } else if (keys->order == KEYS_ORDER_ENDED) {
+        keys->order = KEYS_ORDER_NONE;
+        *update = (struct keys_update){
+            .kind = KEYS_DO_FINISH, .error = keys->order_error, .why = keys->order_why};
+    } else {
+        return false;
+    }
+    return true;
+}
+
+bool keys_next(struct keys *keys, struct ppn_instant now, struct keys_update *update)
+{
+    follow_paper(keys, now);
+    keys_follow_order(keys, now);
+    keys_tidy(keys);
+    keys_judge(keys, now);
+    keys_open(keys, now);
+    note_news(keys, now);
+    if (!keys->is_writing && ppn_due(keys->write_at, now) && write_is_wanted(keys)) {
+        keys->is_writing = true;
+        memcpy(&keys->writing, &keys->stored, sizeof(keys->writing));
+        *update = (struct keys_update){.kind = KEYS_DO_WRITE, .stored = &keys->writing};
+        return true;
+    }
+    if (next_answer(keys, update) || next_message(keys, now, update))
+        return true;
+    let_secret_go(keys, now);
+    return false;
+}
+
+struct ppn_duration keys_pause(const struct keys *keys, struct ppn_instant now)
+{
+    bool eager = keys->opening || keys->has_news || keys->order != KEYS_ORDER_NONE ||
+                 (keys->chore_pause.ns != 0 &&
+                  ppn_between(now, keys->chore_at).ns < ppn_ms(KEYS_TICK_MS).ns);
+    for (uint32_t i = 1; i < keys->stored.count; i++)
+        eager |= keys->peers[i].fresh && keys->peers[i].place == KEYS_UNKNOWN;
+    if (eager)
+        return ppn_ms(KEYS_EAGER_MS);
+    return ppn_ms(keys_on(keys) || keys->has_paper || write_is_wanted(keys) ? KEYS_TICK_MS : 0);
+}

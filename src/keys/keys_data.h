@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What members tell each other about the pool's key, and what each one stores
+ * (docs/internals/protocol-keys.md). wire/keys.h encodes both. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/id.h"
+#include "keys/keys_view.h"
+#include "keys/vm_key.h"
+
+enum {
+    KEYS_SIGNATURE_SIZE = 64,
+    KEYS_BOX_SIZE = KEYS_SIZE + 16,
+    KEYS_PRINT_MAX = 1 << 16, /* fingerprints of networks are 1..KEYS_PRINT_MAX; 0: none */
+    KEYS_GUESSES_MAX = 8      /* wrong fingerprints, after which the right one does not count */
+};
+
+/* Of ristretto255. All zeros: none. */
+struct keys_point {
+    uint8_t bytes[KEYS_SIZE];
+};
+
+struct keys_scalar {
+    uint8_t bytes[KEYS_SIZE];
+};
+
+struct keys_signature {
+    uint8_t bytes[KEYS_SIGNATURE_SIZE];
+};
+
+/* The pool's key, locked to the release key of one helper. */
+struct keys_share {
+    struct keys_point helper; /* the public half of that key; zero: there is no share */
+    struct keys_point point;
+    uint8_t box[KEYS_BOX_SIZE];
+};
+
+struct keys_terms {
+    uint64_t revision; /* 0: the pool has no key */
+    struct keys_pool_public pool;
+    bool by_default;
+    uint32_t named_count;
+    struct ppn_node_id named[KEYS_NAMED_MAX]; /* the first identities of these machines */
+    struct keys_signature signature;
+};
+
+/* What the sender thinks of a member's present visit. */
+struct keys_verdict {
+    struct ppn_node_id member;
+    uint64_t visit;
+    bool home;
+};
+
+/* The part of a message that is the same for all receivers. It tells only what is on the disk. */
+struct keys_news {
+    struct keys_terms terms;
+    uint64_t visit;             /* random; new after a start, a sleep and a change of the network */
+    struct keys_signature pass; /* of the pool's key, over the visit; zero: none */
+    struct keys_point release;
+    struct keys_point earlier; /* the release key that it is replacing */
+    uint32_t has_count;
+    uint64_t has[KEYS_MEMBERS_MAX]; /* tags of the release keys for which it has a share */
+    uint32_t verdict_count;
+    struct keys_verdict verdicts[KEYS_MEMBERS_MAX];
+};
+
+struct keys_gift {
+    struct ppn_node_id helper;
+    struct keys_share share;
+};
+
+struct keys_message {
+    struct keys_news news;
+    uint32_t print; /* of the sender's network, for this receiver */
+    struct keys_point ask_key, ask;     /* "multiply this point with that release key" */
+    struct keys_point answered, answer; /* the point that was asked; the product, or zero: no */
+    uint32_t gift_count;
+    struct keys_gift gifts[KEYS_MEMBERS_MAX];
+};
+
+/* What a node remembers of a member. Of itself, only the ids and `print`. */
+struct keys_kept {
+    struct ppn_node_id id, first;
+    bool rented;
+    bool met; /* it was at home once */
+    uint8_t address[16];
+    uint32_t print, wrong_print;
+    uint32_t wrong_count;
+    struct keys_point release;
+    struct keys_share share;
+};
+
+struct keys_stored {
+    struct ppn_hash network;
+    struct ppn_node_id self, first; /* `first` is the salt of all fingerprints here */
+    struct keys_terms terms;
+    struct keys_scalar release, earlier;
+    bool used;  /* there may be shares for `release` */
+    bool stale; /* a machine that left may have such a share, or `release` itself */
+    uint32_t count;
+    struct keys_kept members[KEYS_MEMBERS_MAX];
+};

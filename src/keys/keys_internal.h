@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The state of the core. Index 0 of the members is this node. */
+
+#include "keys/keys.h"
+
+enum keys_ask {
+    KEYS_ASK_NONE,
+    KEYS_ASK_DUE,
+    KEYS_ASK_SENT,
+    KEYS_ASK_EARLY, /* it said no, but has not decided yet where this node is */
+    KEYS_ASK_REFUSED
+};
+
+struct keys_peer {
+    struct keys_member member;
+    struct keys_news news; /* its last; visit 0: none since this node started */
+    uint32_t print;
+    bool fresh, rival;
+    struct ppn_instant heard_at, visit_at;
+    enum keys_place place; /* HOME lasts for the visit */
+    bool share_bad;        /* an answer did not open it */
+
+    bool due, gifts_due;
+    struct ppn_instant tell_at, gifts_at;
+    struct keys_point answered, answer;
+
+    enum keys_ask ask;
+    struct ppn_instant asked_at;
+    struct keys_share asked_share;
+    struct keys_scalar blind;
+    struct keys_point blinded;
+};
+
+enum keys_order {
+    KEYS_ORDER_NONE,
+    KEYS_ORDER_OPENING,
+    KEYS_ORDER_WRITING,
+    KEYS_ORDER_SPREADING,
+    KEYS_ORDER_ENDED
+};
+
+struct keys_welcome {
+    struct ppn_node_id member;
+    struct ppn_instant until;
+};
+
+struct keys {
+    struct keys_random random;
+    bool inside, revoked, forgot, forget_due;
+    struct keys_stored stored, writing, durable; /* wanted; on its way; on the disk */
+    bool is_writing, write_failed;
+    struct ppn_instant write_at;
+    struct keys_point release, earlier; /* the public halves of those in `stored` */
+    struct keys_point durable_release, durable_earlier;
+    struct keys_peer peers[KEYS_MEMBERS_MAX];
+
+    struct ppn_hash router, last_router;
+    uint64_t visit;
+    struct keys_signature pass;
+    bool at_home;
+    struct keys_welcome welcomes[KEYS_MEMBERS_MAX];
+
+    struct keys_news told;
+    bool has_news;
+    struct ppn_instant news_at;
+    struct keys_message message;
+
+    bool has_secret, has_paper;
+    struct keys_pool_secret secret, paper;
+    struct keys_pool_public paper_public;
+    struct ppn_instant secret_until, paper_until;
+    uint64_t secret_visit, paper_visit; /* during which they came */
+
+    bool wanted, opening, refuse_due, retry_due;
+    struct ppn_instant round_until, chore_at;
+    struct ppn_duration chore_pause;
+    uint64_t ways;
+    enum keys_why why;
+
+    enum keys_order order;
+    enum ppn_error order_error;
+    enum keys_why order_why;
+    struct ppn_instant order_until;
+    struct keys_change change;  /* its named members are first identities */
+    struct ppn_node_id unlocked; /* zero: the order is a change of the terms */
+    struct keys_stored before;   /* of a change, for when it cannot be written */
+};
+
+static inline uint64_t keys_bit(uint32_t index)
+{
+    return (uint64_t)1 << index;
+}
+
+static inline bool keys_on(const struct keys *keys)
+{
+    return keys->stored.terms.revision != 0;
+}
+
+static inline bool keys_same_pool(const struct keys_pool_public *a,
+                                  const struct keys_pool_public *b)
+{
+    return __builtin_memcmp(a, b, sizeof(*a)) == 0;
+}
+
+/* ---- state.c ---- */
+
+/* The index of another member, or 0. */
+uint32_t keys_find(const struct keys *keys, const struct ppn_node_id *id);
+bool keys_is_helper(const struct keys *keys, uint32_t index);
+/* Whether a message to it may arrive. */
+bool keys_may_hear(const struct keys *keys, uint32_t index);
+/* True for this node: the others decide whether they agree. */
+bool keys_is_home(const struct keys *keys, uint32_t index);
+bool keys_has_tag(const struct keys_news *news, const struct keys_point *release);
+void keys_know_own_keys(struct keys *keys);
+void keys_drop_secret(struct keys *keys);
+void keys_end_order(struct keys *keys, enum ppn_error error);
+
+/* ---- members.c ---- */
+
+/* Erases and replaces what the terms and the members no longer allow. */
+void keys_tidy(struct keys *keys);
+
+/* ---- home.c ---- */
+
+/* What this member last said of the present visit of `whom`. */
+enum keys_place keys_said(const struct keys *keys, uint32_t index, uint32_t whom);
+void keys_judge(struct keys *keys, struct ppn_instant now);
+/* After a message of this member. */
+void keys_judge_news(struct keys *keys, uint32_t index, struct ppn_instant now);
+void keys_welcome(struct keys *keys, const struct ppn_node_id *member, struct ppn_instant until);
+bool keys_self_away(const struct keys *keys);
+
+/* ---- shares.c ---- */
+
+/* The helpers for which this member, or this node, should get a share now. */
+uint64_t keys_lacks(const struct keys *keys, uint32_t index);
+void keys_take_secret(struct keys *keys, const struct keys_pool_secret *secret,
+                      struct ppn_instant until);
+/* Uses the pool's key if it is here, and else asks for it if it is needed. */
+void keys_open(struct keys *keys, struct ppn_instant now);
+/* The question, the answer and the gifts of a message. */
+void keys_take_exchange(struct keys *keys, uint32_t index, const struct keys_message *message,
+                        struct ppn_instant now);
+void keys_give_exchange(struct keys *keys, uint32_t index, struct keys_message *message,
+                        struct ppn_instant now);
+
+/* ---- orders.c ---- */
+
+void keys_follow_order(struct keys *keys, struct ppn_instant now);
+/* Whether all members that run have what the terms give them. */
+bool keys_settled(const struct keys *keys);

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: ISC
+
+/* What the owner asks for: new terms, the unlocking of a member, and a typed paper. */
+
+#include <string.h>
+
+#include "keys/keys_internal.h"
+
+static enum ppn_error check_order(const struct keys *keys, bool needs_secret)
+{
+    if (keys->order != KEYS_ORDER_NONE)
+        return PPN_ERROR_BUSY;
+    if (!keys->inside)
+        return PPN_ERROR_CONFLICT;
+    return needs_secret && keys->peers[0].member.rented ? PPN_ERROR_UNSUPPORTED : PPN_OK;
+}
+
+/* The terms and this node's shares under them go to the disk in one write. */
+static void sign_change(struct keys *keys, struct ppn_instant now)
+{
+    const struct keys_change *change = &keys->change;
+    struct keys_terms *terms = &keys->stored.terms;
+    memcpy(&keys->before, &keys->stored, sizeof(keys->before));
+    terms->revision++;
+    if (change->sets_default)
+        terms->by_default = change->by_default;
+    if (change->sets_helpers) {
+        terms->named_count = change->named_count;
+        memcpy(terms->named, change->named, sizeof(terms->named));
+    }
+    keys_terms_sign(&keys->stored.network, &keys->secret, terms);
+    keys_take_secret(keys, &keys->secret, ppn_after(now, ppn_seconds(KEYS_SETTLE_S)));
+    keys->order = KEYS_ORDER_WRITING;
+    keys->write_at = now;
+}
+
+enum ppn_error keys_switch_on(struct keys *keys, const struct keys_pool_secret *secret,
+                              bool by_default, struct ppn_instant now)
+{
+    struct keys_pool_public pool = keys_pool_public(secret);
+    enum ppn_error error = check_order(keys, true);
+    if (error != PPN_OK)
+        return error;
+    if (keys_on(keys) && !keys_same_pool(&pool, &keys->stored.terms.pool))
+        return PPN_ERROR_EXISTS;
+    /* Only the first time: later, a member that runs may have been stolen. */
+    for (uint32_t i = 1; !keys_on(keys) && i < keys->stored.count; i++) {
+        if (keys->peers[i].member.reachable)
+            keys_welcome(keys, &keys->stored.members[i].id,
+                         ppn_after(now, ppn_seconds(KEYS_SETTLE_S)));
+    }
+    keys->change = (struct keys_change){.sets_default = true, .by_default = by_default};
+    keys->unlocked = (struct ppn_node_id){0};
+    keys_take_secret(keys, secret, now);
+    keys->secret_visit = keys->visit;
+    sign_change(keys, now);
+    return PPN_OK;
+}
+
+/* Its release key must be known, or the change would erase shares and make none. */
+static bool can_be_named(const struct keys *keys, uint32_t index)
+{
+    const struct keys_peer *peer = &keys->peers[index];
+    return peer->fresh && peer->place == KEYS_HOME && !KEYS_NONE(&peer->news.release) &&
+           !keys_terms_higher(&keys->stored.terms, &peer->news.terms);
+}
+
+enum ppn_error keys_change(struct keys *keys, const struct keys_change *change, uint32_t *culprit,
+                           struct ppn_instant now)
+{
+    struct keys_change made = *change;
+    enum ppn_error error = check_order(keys, true);
+    if (error != PPN_OK)
+        return error;
+    if (!keys_on(keys))
+        return PPN_ERROR_CONFLICT;
+    made.named_count = change->sets_helpers ? change->named_count : 0;
+    memset(made.named, 0, sizeof(made.named));
+    for (uint32_t i = 0; i < made.named_count; i++) {
+        uint32_t index = keys_find(keys, &change->named[i]);
+        *culprit = i;
+        if (index == 0 ? !ppn_node_id_equal(&change->named[i], &keys->stored.self)
+                       : !can_be_named(keys, index))
+            return PPN_ERROR_INVALID;
+        made.named[i] = keys->stored.members[index].first;
+    }
+    keys->change = made;
+    keys->unlocked = (struct ppn_node_id){0};
+    keys->order = KEYS_ORDER_OPENING;
+    keys_follow_order(keys, now);
+    return PPN_OK;
+}
+
+enum ppn_error keys_unlock(struct keys *keys, const struct ppn_node_id *member,
+                           struct ppn_instant now)
+{
+    enum ppn_error error = check_order(keys, false);
+    uint32_t index = keys_find(keys, member);
+    if (error != PPN_OK)
+        return error;
+    if (!keys_on(keys))
+        return PPN_ERROR_CONFLICT;
+    if (ppn_node_id_equal(member, &keys->stored.self))
+        return PPN_ERROR_INVALID;
+    if (index == 0)
+        return PPN_ERROR_NOT_FOUND;
+    if (!keys->at_home || keys_self_away(keys))
+        return PPN_ERROR_UNAUTHORIZED;
+    if (!keys->peers[index].fresh && !keys->peers[index].member.reachable)
+        return PPN_ERROR_UNREACHABLE;
+    keys->unlocked = *member;
+    keys->order = KEYS_ORDER_SPREADING;
+    keys->order_until = ppn_after(now, ppn_seconds(KEYS_SPREAD_S));
+    keys->peers[index].due = true;
+    keys_welcome(keys, member, keys->order_until);
+    return PPN_OK;
+}
+
+enum ppn_error keys_hold(struct keys *keys, const struct keys_pool_secret *paper,
+                         struct ppn_instant now)
+{
+    if (keys->inside && keys->peers[0].member.rented)
+        return PPN_ERROR_UNSUPPORTED;
+    keys->paper = *paper;
+    keys->paper_public = keys_pool_public(paper);
+    keys->paper_until = ppn_after(now, ppn_seconds(KEYS_PAPER_S));
+    keys->paper_visit = keys->visit;
+    keys->has_paper = keys->retry_due = true;
+    return PPN_OK;
+}
+
+void keys_admitted(struct keys *keys, const struct ppn_node_id *member, struct ppn_instant now)
+{
+    if (keys->inside && keys_on(keys) && keys->at_home && !keys_self_away(keys))
+        keys_welcome(keys, member, ppn_after(now, ppn_seconds(KEYS_WELCOME_S)));
+}
+
+bool keys_settled(const struct keys *keys)
+{
+    if (memcmp(&keys->stored, &keys->durable, sizeof(keys->stored)) != 0 || keys_lacks(keys, 0) != 0)
+        return false;
+    for (uint32_t i = 1; i < keys->stored.count; i++) {
+        const struct keys_peer *peer = &keys->peers[i];
+        if (peer->member.old || peer->member.lapsed || (!peer->fresh && !peer->member.reachable) ||
+            peer->place == KEYS_AWAY)
+            continue;
+        if (!peer->fresh || peer->place != KEYS_HOME || KEYS_NONE(&peer->news.release) ||
+            keys_terms_higher(&keys->stored.terms, &peer->news.terms) || keys_lacks(keys, i) != 0 ||
+            keys_said(keys, i, 0) != KEYS_HOME)
+            return false;
+    }
+    return true;
+}
+
+static void follow_spreading(struct keys *keys, struct ppn_instant now)
+{
+    bool home = KEYS_NONE(&keys->unlocked) || keys_place(keys, &keys->unlocked) == KEYS_HOME;
+    if (home && keys_settled(keys))
+        keys_end_order(keys, PPN_OK);
+    else if (ppn_due(keys->order_until, now))
+        keys_end_order(keys, home ? PPN_OK : PPN_ERROR_UNREACHABLE);
+}
+
+void keys_follow_order(struct keys *keys, struct ppn_instant now)
+{
+    if (keys->order == KEYS_ORDER_OPENING && keys->has_secret)
+        sign_change(keys, now);
+    if (keys->order == KEYS_ORDER_WRITING &&
+        !keys_terms_higher(&keys->stored.terms, &keys->durable.terms) &&
+        keys_same_pool(&keys->stored.terms.pool, &keys->durable.terms.pool)) {
+        keys->order = KEYS_ORDER_SPREADING;
+        keys->order_until = ppn_after(now, ppn_seconds(KEYS_SPREAD_S));
+    }
+    if (keys->order == KEYS_ORDER_SPREADING)
+        follow_spreading(keys, now);
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The cryptography of the release: the exchange of McCallum and Relyea, as in Tang, on ristretto255;
+ * and what the pool's key signs. Pure: random numbers come from a struct keys_random.
+ *
+ *   helper       s, and S = s*G
+ *   a share      C = c*G and the pool's key in a box whose key comes from c*S; c is forgotten
+ *   the asker    sends X = C + e*G with a new e, so X is a uniformly random point
+ *   the helper   answers Y = s*X
+ *   the asker    has c*S = Y - e*S */
+
+#include "base/slice.h"
+#include "keys/keys_data.h"
+
+/* Each draw replaces the seed, so it does not tell earlier draws. */
+struct keys_random {
+    uint8_t seed[KEYS_SIZE];
+};
+
+uint64_t keys_random_number(struct keys_random *random); /* never 0 */
+void keys_random_scalar(struct keys_random *random, struct keys_scalar *scalar);
+
+#define KEYS_NONE(value) ppn_all_zero((value)->bytes, sizeof((value)->bytes))
+
+bool keys_point_equal(const struct keys_point *a, const struct keys_point *b);
+/* Canonical, and not the identity. */
+bool keys_point_valid(const struct keys_point *point);
+/* Zero for a scalar of zeros. */
+struct keys_point keys_point_of(const struct keys_scalar *scalar);
+uint64_t keys_point_tag(const struct keys_point *point);
+
+/* These four are false if a point is not valid. */
+bool keys_share_make(const struct keys_pool_secret *secret, const struct keys_point *helper,
+                     struct keys_random *random, struct keys_share *share);
+bool keys_share_ask(const struct keys_share *share, struct keys_random *random,
+                    struct keys_scalar *blind, struct keys_point *ask);
+bool keys_share_answer(const struct keys_scalar *release, const struct keys_point *ask,
+                       struct keys_point *answer);
+/* Also false if the answer or the share is wrong. */
+bool keys_share_open(const struct keys_share *share, const struct keys_scalar *blind,
+                     const struct keys_point *answer, struct keys_pool_secret *secret);
+
+void keys_terms_sign(const struct ppn_hash *network, const struct keys_pool_secret *secret,
+                     struct keys_terms *terms);
+bool keys_terms_signed(const struct ppn_hash *network, const struct keys_terms *terms);
+/* Of terms with the same key: whether a replaces b. */
+bool keys_terms_higher(const struct keys_terms *a, const struct keys_terms *b);
+
+/* A pass proves that a member had the pool's key during a visit. */
+struct keys_signature keys_pass_make(const struct ppn_hash *network,
+                                     const struct keys_pool_secret *secret,
+                                     const struct ppn_node_id *member, uint64_t visit);
+bool keys_pass_valid(const struct ppn_hash *network, const struct keys_pool_public *pool,
+                     const struct ppn_node_id *member, uint64_t visit,
+                     const struct keys_signature *pass);
+
+/* The fingerprint of a router for the member whose first identity is `salt`; 0 for a zero hash.
+ * It is short on purpose: a stolen machine has those of its own office, and a long one would let the
+ * thief search for the router's address, and so answer the other members. */
+uint32_t keys_print(const struct ppn_hash *router, const struct ppn_node_id *salt);

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: ISC
+
+/* Small questions and changes that all parts of the core need. */
+
+#include <sodium.h>
+
+#include "keys/keys_internal.h"
+
+uint32_t keys_find(const struct keys *keys, const struct ppn_node_id *id)
+{
+    for (uint32_t i = 1; keys->inside && i < keys->stored.count; i++) {
+        if (ppn_node_id_equal(&keys->stored.members[i].id, id))
+            return keys->peers[i].member.lapsed ? 0 : i;
+    }
+    return 0;
+}
+
+bool keys_is_helper(const struct keys *keys, uint32_t index)
+{
+    const struct keys_terms *terms = &keys->stored.terms;
+    for (uint32_t i = 0; i < terms->named_count; i++) {
+        if (ppn_node_id_equal(&terms->named[i], &keys->stored.members[index].first))
+            return true;
+    }
+    return keys_on(keys) && terms->named_count == 0;
+}
+
+bool keys_may_hear(const struct keys *keys, uint32_t index)
+{
+    const struct keys_peer *peer = &keys->peers[index];
+    return keys->inside && !peer->member.lapsed &&
+           (peer->fresh || (peer->member.speaks && peer->member.reachable));
+}
+
+void keys_know_own_keys(struct keys *keys)
+{
+    keys->release = keys_point_of(&keys->stored.release);
+    keys->earlier = keys_point_of(&keys->stored.earlier);
+}
+
+bool keys_has_tag(const struct keys_news *news, const struct keys_point *release)
+{
+    for (uint32_t i = 0; i < news->has_count; i++) {
+        if (news->has[i] == keys_point_tag(release))
+            return !KEYS_NONE(release);
+    }
+    return false;
+}
+
+void keys_drop_secret(struct keys *keys)
+{
+    sodium_memzero(&keys->secret, sizeof(keys->secret));
+    keys->has_secret = false;
+}
+
+void keys_end_order(struct keys *keys, enum ppn_error error)
+{
+    keys->order = KEYS_ORDER_ENDED;
+    keys->order_error = error;
+    keys->order_why = keys->why;
+    sodium_memzero(&keys->before, sizeof(keys->before));
+}
+
+bool keys_is_home(const struct keys *keys, uint32_t index)
+{
+    return index == 0 || (keys->peers[index].fresh && keys->peers[index].place == KEYS_HOME);
+}

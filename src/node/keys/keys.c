@@ -1,0 +1,434 @@
+// SPDX-License-Identifier: ISC
+
+/* Runs the core: tells it the members, and carries out its updates. */
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admission/admission.h"
+#include "base/assert.h"
+#include "base/log.h"
+#include "node/keys/keys_internal.h"
+#include "node/keys/reasons.h"
+#include "node/peers/peers.h"
+#include "node/pool/pool.h"
+#include "os/os_random.h"
+#include "vm/secret/vm_keys.h"
+#include "wire/keys.h"
+
+_Static_assert((int)NODE_KEYS_PAPER_S == (int)KEYS_PAPER_S, "the header tells the core's time");
+
+static struct ppn_instant now_of(const struct node_keys *keys)
+{
+    return os_now(keys->config.pool->loop);
+}
+
+static void take_turn_soon(struct node_keys *keys)
+{
+    if (!keys->config.pool->stopping)
+        os_defer(keys->config.pool->loop, &keys->turn);
+}
+
+/* ---- what the core is told ---- */
+
+static struct keys_member *add_member(const struct node_pool *pool, const struct ppn_node_id *id,
+                                      struct keys_members *members)
+{
+    struct ppn_node_id ids[ADMISSION_IDENTITIES_MAX];
+    uint32_t count = admission_identities(pool->log, id, ids);
+    struct keys_member *member = &members->list[members->count++];
+    *member = (struct keys_member){.id = *id, .first = ids[count - 1]};
+    return member;
+}
+
+static void describe(const struct node_keys *keys, const struct node_member *from,
+                     struct keys_member *member)
+{
+    static struct ppn_profile profile;
+    const struct node_pool *pool = keys->config.pool;
+    bool self = ppn_node_id_equal(&from->id, &pool->identity.id);
+    bool known = self || node_profile_by_id(pool, &from->id, &profile);
+    member->rented = (from->rights & PPN_RIGHT_RENTED) != 0;
+    member->operates = (from->rights & PPN_RIGHT_OPERATE) != 0;
+    member->speaks = self || (known && (profile.features & PPN_FEATURE_ENCRYPTION) != 0);
+    member->old = known && !member->speaks;
+    member->reachable =
+        self || (node_peers_up(keys->config.peers) && node_member_may_hear(pool, &from->id));
+    if (!self)
+        keys->config.sight(keys->config.context, &from->id, &member->sight);
+}
+
+static void tell_members(struct node_keys *keys)
+{
+    static struct keys_members members;
+    const struct node_pool *pool = keys->config.pool;
+    struct node_member member;
+    if (pool->phase != NODE_MEMBER || !node_member_by_id(pool, &pool->identity.id, &member)) {
+        keys_outside(keys->core,
+                     admission_membership(pool->log, &pool->identity.id) == ADMISSION_REVOKED);
+        return;
+    }
+    members.network = pool->network;
+    members.count = 0;
+    describe(keys, &member, add_member(pool, &member.id, &members));
+    /* Those that it knows come first, so that in a large pool no newcomer takes their places. */
+    const struct ppn_node_id *id;
+    for (uint32_t cursor = 0; (id = keys_remembered(keys->core, &cursor)) != NULL;) {
+        if (members.count < KEYS_MEMBERS_MAX && !ppn_node_id_equal(id, &pool->identity.id) &&
+            node_member_by_id(pool, id, &member))
+            describe(keys, &member, add_member(pool, id, &members));
+    }
+    for (uint32_t cursor = 0;
+         members.count < KEYS_MEMBERS_MAX && node_member_next(pool, &cursor, &member);) {
+        if (!keys_members_have(&members, &member.id))
+            describe(keys, &member, add_member(pool, &member.id, &members));
+    }
+    for (uint32_t cursor = 0; (id = keys_remembered(keys->core, &cursor)) != NULL;) {
+        if (members.count < KEYS_MEMBERS_MAX &&
+            admission_membership(pool->log, id) == ADMISSION_EXPIRED)
+            add_member(pool, id, &members)->lapsed = true;
+    }
+    keys_members(keys->core, &members, now_of(keys));
+}
+
+static void look_at_router(struct node_keys *keys, bool slept)
+{
+    struct ppn_hash router;
+    bool moved = node_router_look(&keys->router, &keys->config.pool->network, &router);
+    keys_network(keys->core, &router, moved || slept);
+}
+
+void node_keys_refresh(struct node_keys *keys)
+{
+    tell_members(keys);
+    look_at_router(keys, false);
+    take_turn_soon(keys);
+}
+
+void node_keys_members(struct node_keys *keys)
+{
+    if (keys == NULL || keys->config.pool->stopping)
+        return;
+    tell_members(keys);
+    take_turn_soon(keys);
+}
+
+void node_keys_resumed(struct node_keys *keys)
+{
+    if (keys_terms(keys->core) != NULL)
+        look_at_router(keys, true);
+    take_turn_soon(keys);
+}
+
+static void on_tick(void *context)
+{
+    node_keys_members(context);
+}
+
+enum ppn_error node_keys_frame(struct node_keys *keys, struct node_link *link,
+                               const struct wire_peer_frame *frame)
+{
+    static struct keys_message message;
+    enum ppn_error error = wire_keys_decode(frame->keys, &message);
+    if (error != PPN_OK)
+        return error == PPN_ERROR_VERSION ? PPN_ERROR_UNSUPPORTED : error;
+    node_keys_refresh(keys);
+    keys_receive(keys->core, node_link_peer(link), &message, now_of(keys));
+    return PPN_OK;
+}
+
+/* ---- the keys of VMs ---- */
+
+static bool is_for(const struct ppn_vm_lock *lock, const struct keys_pool_public *pool)
+{
+    uint8_t id[PPN_POOL_KEY_ID_SIZE];
+    keys_pool_id(pool, id);
+    return memcmp(id, lock->pool_key_id, sizeof(id)) == 0;
+}
+
+static void refuse(struct node_keys *keys, const struct ppn_vm_lock *lock, const char *why)
+{
+    char text[PPN_REASON_MAX + 1];
+    (void)ppn_text_copy(text, sizeof(text), why);
+    vm_keys_refuse(keys->host, lock, text);
+}
+
+static void open_lock(struct node_keys *keys, const struct ppn_vm_lock *lock,
+                      const struct keys_pool_secret *secret)
+{
+    struct ppn_failure failure = {0};
+    struct vm_key key;
+    if (vm_key_unlock(lock, secret, &key, &failure) != PPN_OK ||
+        vm_keys_put(keys->host, lock, &key, &failure) != PPN_OK)
+        refuse(keys, lock, failure.text);
+    sodium_memzero(&key, sizeof(key));
+}
+
+/* Answers may make the VMs ask again, so each lock leaves the list first. */
+static struct ppn_vm_lock take_wanted(struct node_keys *keys, uint32_t index)
+{
+    struct ppn_vm_lock lock = keys->wanted[index];
+    keys->wanted[index] = keys->wanted[--keys->wanted_count];
+    return lock;
+}
+
+/* Answers the locks for which no helper is needed, or of no use. */
+static void sort_wanted(struct node_keys *keys)
+{
+    const struct keys_pool_secret *paper = keys_paper(keys->core);
+    const struct keys_terms *terms = keys_terms(keys->core);
+    struct keys_pool_public typed = {0};
+    char why[PPN_REASON_MAX + 1];
+    if (paper != NULL && keys->wanted_count > 0)
+        typed = keys_pool_public(paper);
+    for (uint32_t i = keys->wanted_count; i-- > 0;) {
+        bool by_paper = paper != NULL && is_for(&keys->wanted[i], &typed);
+        if (!by_paper && (terms == NULL || is_for(&keys->wanted[i], &terms->pool)))
+            continue;
+        struct ppn_vm_lock lock = take_wanted(keys, i);
+        node_keys_reason_foreign(keys->config.pool, paper != NULL, why);
+        if (by_paper)
+            open_lock(keys, &lock, paper);
+        else
+            refuse(keys, &lock, why);
+    }
+    if (keys->wanted_count > 0)
+        keys_want(keys->core);
+}
+
+static void answer_wanted(struct node_keys *keys, const struct keys_update *update)
+{
+    static struct keys_view view;
+    char why[PPN_REASON_MAX + 1] = "";
+    if (update->kind == KEYS_DO_OPEN) {
+        ppn_log(PPN_LOG_INFO, "keys-opened", "vms=%" PRIu32, keys->wanted_count);
+    } else {
+        node_keys_view(keys, &view);
+        node_keys_reason(keys->config.pool, update->why, &view, why);
+    }
+    for (uint32_t i = keys->wanted_count; i-- > 0;) {
+        struct ppn_vm_lock lock = take_wanted(keys, i);
+        if (update->kind == KEYS_DO_OPEN)
+            open_lock(keys, &lock, update->secret);
+        else
+            refuse(keys, &lock, why);
+    }
+}
+
+void node_keys_want(struct node_keys *keys, const struct ppn_vm_lock *lock)
+{
+    for (uint32_t i = 0; i < keys->wanted_count; i++) {
+        if (memcmp(&keys->wanted[i], lock, sizeof(*lock)) == 0)
+            return;
+    }
+    if (keys->wanted_count < NODE_KEYS_WANTED_MAX)
+        keys->wanted[keys->wanted_count++] = *lock;
+    take_turn_soon(keys);
+}
+
+/* ---- the file ---- */
+
+static void write_file(void *context)
+{
+    struct node_keys *keys = context;
+    keys->write_result = (struct ppn_failure){0};
+    keys->write_result.code = node_release_write(&keys->file, keys->writing, &keys->write_result);
+}
+
+static void on_written(void *context, bool cancelled)
+{
+    struct node_keys *keys = context;
+    const struct keys_stored *stored = keys->writing;
+    uint32_t shares = 0;
+    if (cancelled)
+        (void)ppn_fail(&keys->write_result, PPN_ERROR_BUSY, "the node is busy: try again");
+    for (uint32_t i = 0; i < stored->count; i++)
+        shares += !KEYS_NONE(&stored->members[i].share.helper);
+    if (keys->write_result.code == PPN_OK)
+        ppn_log(PPN_LOG_INFO, "keys-stored",
+                "revision=%" PRIu64 " shares=%" PRIu32 " release_keys=%d", stored->terms.revision,
+                shares, !KEYS_NONE(&stored->release) + !KEYS_NONE(&stored->earlier));
+    else if (keys->write_failure.code == PPN_OK)
+        ppn_log(PPN_LOG_WARN, "keys-unstored", "text=\"%s\"", keys->write_result.text);
+    keys->write_failure = keys->write_result;
+    keys_written(keys->core, keys->write_failure.code, now_of(keys));
+    take_turn_soon(keys);
+}
+
+/* ---- the turn ---- */
+
+static void send_message(struct node_keys *keys, const struct keys_update *update)
+{
+    static uint8_t bytes[WIRE_KEYS_MAX];
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const struct keys_message *message = update->message;
+    const char *to = node_member_name(keys->config.pool, &update->to, scratch);
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    enum ppn_error error = wire_keys_encode(message, &writer);
+    PPN_ASSERT(error == PPN_OK);
+    struct wire_peer_frame frame = {.kind = WIRE_PEER_KEYS, .keys = ppn_written(&writer)};
+    if (node_peers_send(keys->config.peers, &update->to, &frame) != PPN_OK)
+        return;
+    if (!KEYS_NONE(&message->answer))
+        ppn_log(PPN_LOG_INFO, "keys-helped", "node=%s", to);
+    if (message->gift_count > 0)
+        ppn_log(PPN_LOG_INFO, "keys-given", "node=%s shares=%" PRIu32, to, message->gift_count);
+}
+
+static void finish_order(struct node_keys *keys, const struct keys_update *update)
+{
+    struct ppn_failure failure = keys->write_failure;
+    node_keys_done_fn *done = keys->done;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    keys->done = NULL;
+    if (update->error == PPN_ERROR_UNAUTHORIZED)
+        (void)ppn_fail(&failure, update->error,
+                       "this takes the pool's key, and %s. With the paper: sudo ppn unlock --paper; "
+                       "then run this again",
+                       update->why == KEYS_WHY_AWAY ? "this machine is on another network"
+                                                    : "no helper answers");
+    else if (update->error == PPN_ERROR_UNREACHABLE)
+        (void)ppn_fail(&failure, update->error, "%s does not answer; see ppn nodes, and try again",
+                       node_member_name(keys->config.pool, &keys->unlocking, scratch));
+    if (done != NULL)
+        done(keys->done_context, update->error == PPN_OK ? NULL : &failure);
+}
+
+static void carry_out(struct node_keys *keys, const struct keys_update *update)
+{
+    switch (update->kind) {
+    case KEYS_DO_WRITE:
+        keys->writing = update->stored;
+        if (os_worker_submit(keys->config.pool->worker, write_file, on_written, keys) != PPN_OK)
+            on_written(keys, true);
+        return;
+    case KEYS_DO_SEND:
+        send_message(keys, update);
+        return;
+    case KEYS_DO_OPEN:
+    case KEYS_DO_REFUSE:
+        answer_wanted(keys, update);
+        return;
+    case KEYS_DO_RETRY:
+        vm_keys_retry(keys->host);
+        return;
+    case KEYS_DO_FORGET:
+        vm_keys_forget(keys->host);
+        return;
+    case KEYS_DO_FINISH:
+        finish_order(keys, update);
+        return;
+    }
+}
+
+static void tell_changes(struct node_keys *keys)
+{
+    static struct keys_view view;
+    const struct node_pool *pool = keys->config.pool;
+    const struct ppn_node_id *rival = keys_rival(keys->core);
+    char scratch[PPN_FINGERPRINT_TEXT];
+    if (rival != NULL && !keys->told_rival)
+        ppn_log(PPN_LOG_WARN, "keys-differ",
+                "node=%s text=\"it has another pool key. On the machine that is wrong, type the "
+                "right paper: sudo ppn unlock --paper\"",
+                node_member_name(pool, rival, scratch));
+    keys->told_rival = rival != NULL;
+    node_keys_view(keys, &view);
+    view.paper_s = view.paper_s != 0;
+    if (memcmp(&view, &keys->view, sizeof(view)) == 0)
+        return;
+    for (uint32_t i = 0; i < view.member_count; i++) {
+        int was = keys_view_find(&keys->view, &view.members[i].id);
+        if (view.members[i].away && (was < 0 || !keys->view.members[was].away))
+            ppn_log(PPN_LOG_WARN, "keys-away", "node=%s text=\"it is on another network\"",
+                    node_member_name(pool, &view.members[i].id, scratch));
+    }
+    bool matters = view.on || keys->view.on;
+    memcpy(&keys->view, &view, sizeof(view));
+    if (matters)
+        keys->config.changed(keys->config.context);
+}
+
+static void take_turn(void *context)
+{
+    struct node_keys *keys = context;
+    struct keys_update update;
+    if (keys->host == NULL)
+        return;
+    /* No message may claim a visit that has ended. */
+    if (keys_terms(keys->core) != NULL)
+        look_at_router(keys, false);
+    sort_wanted(keys);
+    while (keys_next(keys->core, now_of(keys), &update))
+        carry_out(keys, &update);
+    tell_changes(keys);
+    struct ppn_duration pause = keys_pause(keys->core, now_of(keys));
+    struct ppn_instant at = ppn_after(now_of(keys), pause);
+    if (pause.ns != 0 && (!os_timer_armed(&keys->tick) || ppn_before(at, keys->tick_at))) {
+        keys->tick_at = at;
+        os_timer_at(&keys->tick, at);
+    }
+}
+
+/* ---- open and close ---- */
+
+void node_keys_view(const struct node_keys *keys, struct keys_view *view)
+{
+    keys_view(keys->core, now_of(keys), view);
+}
+
+static enum ppn_error load(struct node_keys *keys, struct ppn_failure *failure)
+{
+    struct keys_stored stored;
+    struct keys_random seed;
+    struct ppn_failure why = {0};
+    enum ppn_error error =
+        node_release_read(&keys->file, keys->config.pool->options.state_dir, &stored, &why);
+    os_random_bytes(&seed, sizeof(seed));
+    keys_init(keys->core, error == PPN_OK ? &stored : NULL, !keys->file.whole, &seed);
+    sodium_memzero(&stored, sizeof(stored));
+    sodium_memzero(&seed, sizeof(seed));
+    if (error == PPN_ERROR_CORRUPT)
+        ppn_log(PPN_LOG_ERROR, "keys-damaged", "text=\"%s\"", why.text);
+    else if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)
+        return ppn_fail(failure, error, "%s", why.text);
+    return PPN_OK;
+}
+
+enum ppn_error node_keys_open(const struct node_keys_config *config, struct node_keys **out,
+                              struct ppn_failure *failure)
+{
+    struct node_keys *keys = calloc(1, sizeof(*keys));
+    struct keys *core = keys != NULL && sodium_init() >= 0 ? sodium_malloc(keys_size()) : NULL;
+    if (core == NULL) {
+        free(keys);
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    keys->config = *config;
+    keys->core = core;
+    os_timer_init(&keys->tick, config->pool->loop, on_tick, keys);
+    os_closure_init(&keys->turn, take_turn, keys);
+    *out = keys;
+    return load(keys, failure);
+}
+
+void node_keys_serve(struct node_keys *keys, struct vm_host *host)
+{
+    if (keys == NULL)
+        return;
+    keys->host = host;
+    if (host != NULL)
+        os_timer_after(&keys->tick, ppn_ms(0));
+}
+
+void node_keys_close(struct node_keys *keys)
+{
+    if (keys == NULL)
+        return;
+    os_timer_stop(&keys->tick);
+    os_defer_cancel(keys->config.pool->loop, &keys->turn);
+    sodium_free(keys->core);
+    free(keys);
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What keys.c, which runs the core, shares with orders.c. */
+
+#include "base/limits.h"
+#include "keys/keys.h"
+#include "node/keys/keys.h"
+#include "node/keys/release_file.h"
+#include "node/keys/router.h"
+#include "os/os_loop.h"
+
+enum { NODE_KEYS_WANTED_MAX = 2 * PPN_VMS_MAX }; /* VMs, and as many that arrive */
+
+struct node_keys {
+    struct node_keys_config config;
+    struct keys *core; /* from sodium_malloc: never in swap or a core dump */
+    struct vm_host *host;
+    struct os_timer tick;
+    struct os_closure turn;
+    struct node_router router;
+    struct ppn_instant looked_at;
+
+    struct node_release_file file;
+    const struct keys_stored *writing;
+    struct ppn_failure write_failure; /* of the last write */
+    bool told_unwritten;
+
+    uint32_t wanted_count;
+    struct ppn_vm_lock wanted[NODE_KEYS_WANTED_MAX];
+
+    node_keys_done_fn *done;
+    void *done_context;
+    struct ppn_node_id unlocking;
+
+    struct keys_view view; /* as last told */
+    bool told_rival;
+};
+
+/* Gives the core the present members and network, and a turn soon. */
+void node_keys_refresh(struct node_keys *keys);

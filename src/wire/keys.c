@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: ISC
+#include "wire/keys.h"
+
+#include <string.h>
+
+#include "wire/codec.h"
+
+enum {
+    KEYS_MAJOR = 1,
+    SHARE_SIZE = 1 + 2 * WIRE_SIZE_BIN32 + 2 + KEYS_BOX_SIZE,
+    /* Of a member: its row in the file, or its verdict, tag and gift in a message. */
+    MEMBER_SIZE = 4 * WIRE_SIZE_BIN32 + 3 * WIRE_SIZE_UINT + SHARE_SIZE + 8,
+    REST_SIZE = 1024
+};
+
+_Static_assert(REST_SIZE + KEYS_MEMBERS_MAX * MEMBER_SIZE <= WIRE_KEYS_MAX, "all members fit");
+
+static const struct wire_scan_limits limits = {.bytes_max = 2 * WIRE_KEYS_MAX,
+                                               .items_max = 32 * KEYS_MEMBERS_MAX,
+                                               .depth_max = WIRE_DEPTH_MAX,
+                                               .minimal = true};
+
+#define BYTES(c, value) wire_bytes((c), (value).bytes, sizeof((value).bytes))
+
+static void share_fields(struct wire_codec *c, struct keys_share *share)
+{
+    wire_tuple(c, 3);
+    BYTES(c, share->helper);
+    BYTES(c, share->point);
+    wire_bytes(c, share->box, sizeof(share->box));
+    wire_end(c);
+}
+
+/* They are signed, so nothing can be appended. */
+static void terms_fields(struct wire_codec *c, struct keys_terms *terms)
+{
+    wire_tuple(c, 6);
+    wire_u64(c, &terms->revision);
+    wire_bytes(c, terms->pool.box, KEYS_SIZE);
+    wire_bytes(c, terms->pool.sign, KEYS_SIZE);
+    wire_bool(c, &terms->by_default);
+    wire_list(c, &terms->named_count, KEYS_NAMED_MAX);
+    for (uint32_t i = 0; i < terms->named_count; i++)
+        BYTES(c, terms->named[i]);
+    wire_end(c);
+    BYTES(c, terms->signature);
+    wire_end(c);
+}
+
+static void news_fields(struct wire_codec *c, struct keys_news *news)
+{
+    wire_array(c, 7);
+    terms_fields(c, &news->terms);
+    wire_u64(c, &news->visit);
+    BYTES(c, news->pass);
+    BYTES(c, news->release);
+    BYTES(c, news->earlier);
+    wire_list(c, &news->has_count, KEYS_MEMBERS_MAX);
+    for (uint32_t i = 0; i < news->has_count; i++)
+        wire_u64(c, &news->has[i]);
+    wire_end(c);
+    wire_list(c, &news->verdict_count, KEYS_MEMBERS_MAX);
+    for (uint32_t i = 0; i < news->verdict_count; i++) {
+        wire_array(c, 3);
+        BYTES(c, news->verdicts[i].member);
+        wire_u64(c, &news->verdicts[i].visit);
+        wire_bool(c, &news->verdicts[i].home);
+        wire_end(c);
+    }
+    wire_end(c);
+    wire_end(c);
+}
+
+static void message_fields(struct wire_codec *c, struct keys_message *message)
+{
+    wire_message(c, KEYS_MAJOR, 8);
+    news_fields(c, &message->news);
+    wire_range(c, &message->print, 0, KEYS_PRINT_MAX);
+    BYTES(c, message->ask_key);
+    BYTES(c, message->ask);
+    BYTES(c, message->answered);
+    BYTES(c, message->answer);
+    wire_list(c, &message->gift_count, KEYS_MEMBERS_MAX);
+    for (uint32_t i = 0; i < message->gift_count; i++) {
+        wire_array(c, 2);
+        BYTES(c, message->gifts[i].helper);
+        share_fields(c, &message->gifts[i].share);
+        wire_end(c);
+    }
+    wire_end(c);
+    wire_end(c);
+}
+
+enum ppn_error wire_keys_encode(const struct keys_message *message, struct ppn_writer *writer)
+{
+    struct wire_codec c = wire_writing(writer);
+    message_fields(&c, (struct keys_message *)message);
+    return wire_finish(&c);
+}
+
+enum ppn_error wire_keys_decode(struct ppn_slice bytes, struct keys_message *message)
+{
+    struct wire_codec c = wire_reading(bytes, &limits);
+    memset(message, 0, sizeof(*message));
+    message_fields(&c, message);
+    return wire_finish(&c);
+}
+
+static void kept_fields(struct wire_codec *c, struct keys_kept *kept)
+{
+    wire_array(c, 10);
+    BYTES(c, kept->id);
+    BYTES(c, kept->first);
+    wire_bool(c, &kept->rented);
+    wire_bool(c, &kept->met);
+    wire_bytes(c, kept->address, sizeof(kept->address));
+    wire_range(c, &kept->print, 0, KEYS_PRINT_MAX);
+    wire_range(c, &kept->wrong_print, 0, KEYS_PRINT_MAX);
+    wire_range(c, &kept->wrong_count, 0, KEYS_GUESSES_MAX);
+    BYTES(c, kept->release);
+    share_fields(c, &kept->share);
+    wire_end(c);
+}
+
+static void stored_fields(struct wire_codec *c, struct keys_stored *stored)
+{
+    wire_message(c, KEYS_MAJOR, 10);
+    BYTES(c, stored->network);
+    BYTES(c, stored->self);
+    BYTES(c, stored->first);
+    terms_fields(c, &stored->terms);
+    BYTES(c, stored->release);
+    BYTES(c, stored->earlier);
+    wire_bool(c, &stored->used);
+    wire_bool(c, &stored->stale);
+    wire_list(c, &stored->count, KEYS_MEMBERS_MAX);
+    for (uint32_t i = 0; i < stored->count; i++)
+        kept_fields(c, &stored->members[i]);
+    wire_end(c);
+    wire_end(c);
+}
+
+enum ppn_error wire_keys_stored_encode(const struct keys_stored *stored, struct ppn_writer *writer)
+{
+    struct wire_codec c = wire_writing(writer);
+    stored_fields(&c, (struct keys_stored *)stored);
+    return wire_finish(&c);
+}
+
+static bool has_twins(const struct keys_stored *stored)
+{
+    for (uint32_t i = 0; i < stored->count; i++) {
+        for (uint32_t j = 0; j < i; j++) {
+            if (ppn_node_id_equal(&stored->members[i].id, &stored->members[j].id))
+                return true;
+        }
+    }
+    return false;
+}
+
+enum ppn_error wire_keys_stored_decode(struct ppn_slice bytes, struct keys_stored *stored)
+{
+    struct wire_codec c = wire_reading(bytes, &limits);
+    memset(stored, 0, sizeof(*stored));
+    stored_fields(&c, stored);
+    if (has_twins(stored))
+        wire_fail(&c, PPN_ERROR_INVALID);
+    return wire_finish(&c);
+}

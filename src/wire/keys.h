@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The payload of KEYS, and the file in which a node keeps its shares and its release key
+ * (docs/internals/protocol-keys.md). The core checks points and signatures. */
+
+#include "base/slice.h"
+#include "keys/keys_data.h"
+
+enum { WIRE_KEYS_MAX = 24 * 1024 }; /* of either */
+
+enum ppn_error wire_keys_encode(const struct keys_message *message,
+                                struct ppn_writer *writer) PPN_CHECK;
+enum ppn_error wire_keys_decode(struct ppn_slice bytes, struct keys_message *message) PPN_CHECK;
+
+enum ppn_error wire_keys_stored_encode(const struct keys_stored *stored,
+                                       struct ppn_writer *writer) PPN_CHECK;
+enum ppn_error wire_keys_stored_decode(struct ppn_slice bytes,
+                                       struct keys_stored *stored) PPN_CHECK;
