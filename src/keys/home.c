@@ -138,14 +138,12 @@ static void judge_self(struct keys *keys)
         kept->print = print;
 }
 
-/* Only its address tells where a member is that says nothing, such as one of an older release. */
-static enum keys_place judge_silent(struct keys *keys, uint32_t index, struct ppn_instant now)
+/* Only its address tells where a member of an older release is. */
+static enum keys_place judge_silent(const struct keys *keys, uint32_t index)
 {
     const struct keys_peer *peer = &keys->peers[index];
     if (!peer->member.reachable || !peer->member.old)
         return KEYS_UNKNOWN;
-    if (is_seen(peer) && use_welcome(keys, index, now))
-        learn_address(keys, index);
     return is_seen_at_home(keys, index) ? KEYS_HOME : KEYS_AWAY;
 }
 
@@ -159,7 +157,7 @@ void keys_judge(struct keys *keys, struct ppn_instant now)
         if (peer->member.lapsed || ppn_due(ppn_after(peer->heard_at, ppn_seconds(KEYS_FRESH_S)), now))
             peer->fresh = false;
         if (!peer->fresh)
-            peer->place = judge_silent(keys, i, now);
+            peer->place = judge_silent(keys, i);
         else if (use_welcome(keys, i, now) || peer->place == KEYS_HOME ||
                  is_seen_at_home(keys, i) || is_vouched_for(keys, i))
             come_home(keys, i);

@@ -12,10 +12,11 @@ size_t keys_size(void)
     return sizeof(struct keys);
 }
 
-void keys_init(struct keys *keys, const struct keys_stored *stored, const struct keys_random *seed)
+void keys_init(struct keys *keys, const struct keys_stored *stored, bool rewrite, const struct keys_random *seed)
 {
     memset(keys, 0, sizeof(*keys));
     keys->random = *seed;
+    keys->write_failed = rewrite;
     keys->visit = keys_random_number(&keys->random);
     if (stored != NULL) {
         memcpy(&keys->stored, stored, sizeof(*stored));

@@ -51,6 +51,8 @@ struct keys_members {
     struct keys_member list[KEYS_MEMBERS_MAX]; /* this node first, the lapsed ones last */
 };
 
+bool keys_members_have(const struct keys_members *members, const struct ppn_node_id *id);
+
 /* Why the pool's key cannot be had. */
 enum keys_why {
     KEYS_WHY_OFF,      /* this node knows of no key */
@@ -87,8 +89,9 @@ struct keys_update {
 struct keys;
 
 size_t keys_size(void);
-/* `keys` has keys_size bytes. stored: NULL if there is nothing. */
-void keys_init(struct keys *keys, const struct keys_stored *stored, const struct keys_random *seed);
+/* `keys` has keys_size bytes. stored: NULL if there is nothing. rewrite: it is to be written
+ * again, changed or not. */
+void keys_init(struct keys *keys, const struct keys_stored *stored, bool rewrite, const struct keys_random *seed);
 bool keys_next(struct keys *keys, struct ppn_instant now, struct keys_update *update);
 /* Zero: no tick is needed. */
 struct ppn_duration keys_pause(const struct keys *keys, struct ppn_instant now);

@@ -95,7 +95,7 @@ static void swap_bytes(void *a, void *b, size_t size)
     }
 }
 
-static bool is_listed(const struct keys_members *members, const struct ppn_node_id *id)
+bool keys_members_have(const struct keys_members *members, const struct ppn_node_id *id)
 {
     for (uint32_t i = 0; i < members->count; i++) {
         if (ppn_node_id_equal(&members->list[i].id, id))
@@ -117,7 +117,7 @@ static uint32_t place_for(const struct keys *keys, const struct keys_members *me
     }
     for (uint32_t i = from; i < KEYS_MEMBERS_MAX; i++) {
         const struct keys_kept *kept = &keys->stored.members[i];
-        if (is_listed(members, &kept->id))
+        if (keys_members_have(members, &kept->id))
             continue;
         if (ppn_node_id_equal(&kept->first, &member->first))
             return i;
@@ -149,8 +149,10 @@ static void seat(struct keys *keys, uint32_t index, const struct keys_member *me
     if (!peer->member.reachable && member->reachable)
         peer->due = true;
     kept->first = member->first;
-    kept->rented = member->rented;
+    if (!member->lapsed)
+        kept->rented = member->rented;
     peer->member = *member;
+    peer->member.rented = kept->rented;
 }
 
 /* Whether a machine that had shares has left, or is rented now. */

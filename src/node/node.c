@@ -12,6 +12,7 @@
 #include "node/api/page.h"
 #include "node/founded.h"
 #include "node/host_facts.h"
+#include "node/keys/keys.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_client.h"
 #include "node/membership/join_server.h"
@@ -481,6 +482,7 @@ static void on_mesh_ready(void *context, const struct ppn_failure *failure)
     node_relay_start(node->flows.relay);
     node_host_facts_publish(node->host_facts);
     node_gossip_start(node->flows.gossip);
+    node_keys_members(node->flows.keys);
     (void)snprintf(text, sizeof(text), "STATUS=member of %s as %s", node->pool.network_name,
                    node->pool.name);
     os_notify(text);
@@ -556,6 +558,7 @@ static void on_self(void *context, bool member)
         become_member(node);
     else
         become_revoked(node);
+    node_keys_members(node->flows.keys);
 }
 
 void node_stop(struct node *node)
@@ -587,6 +590,8 @@ void node_stop(struct node *node)
         os_worker_close(node->pool.worker);
     if (node->pool.store != NULL)
         store_close(node->pool.store);
+    node_keys_close(node->flows.keys);
+    node->flows.keys = NULL;
     node_free_membership(node);
     node_peers_free(node->flows.peers);
     node_loans_free(&node->pool);

@@ -9,6 +9,7 @@
 #include "node/api/remote.h"
 #include "node/figures/reports.h"
 #include "node/images/images.h"
+#include "node/keys/keys.h"
 #include "node/lease/leases.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_server.h"
@@ -107,8 +108,10 @@ void node_notify_gossip(void *context, const struct node_change *change)
     if (!self && (change->what & GOSSIP_CHANGED_LOAD) != 0 && node_member_load(&member, &load) &&
         load.disk_failed)
         node_tell_alarms(&node->pool);
-    if ((change->what & (GOSSIP_CHANGED_STATE | GOSSIP_CHANGED_PROFILE)) != 0)
+    if ((change->what & (GOSSIP_CHANGED_STATE | GOSSIP_CHANGED_PROFILE)) != 0) {
         node_publish_changed(node->flows.publish);
+        node_keys_members(node->flows.keys);
+    }
     node_events_gossip(node->flows.events, change);
 }
 
@@ -116,6 +119,7 @@ void node_notify_resumed(void *context)
 {
     struct node *node = context;
     node_mesh_resumed(node->flows.mesh);
+    node_keys_resumed(node->flows.keys);
     node_tell_self(&node->pool);
 }
 
@@ -151,6 +155,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     node_moved_touch(node->flows.moved);
     node_publish_changed(node->flows.publish);
     node_ownership_members(node->flows.ownership);
+    node_keys_members(node->flows.keys);
     node_shared_sync_members(node->flows.shared_sync);
     node_relay_members(node->flows.relay);
     node_replicas_touch(node->flows.replicas);
@@ -241,6 +246,8 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
         return node_replicas_frame(node->flows.replicas, link, frame);
     case WIRE_PEER_ALERTS:
         return node_alerts_frame(node->flows.alerts, node_link_peer(link), frame);
+    case WIRE_PEER_KEYS:
+        return node_keys_frame(node->flows.keys, link, frame);
     case WIRE_PEER_LEASE:
         return node_leases_frame(node->flows.leases, node_link_peer(link), frame);
     case WIRE_PEER_FLEET:

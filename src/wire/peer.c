@@ -206,6 +206,9 @@ static void payload(struct wire_codec *c, struct wire_peer_frame *frame)
     case WIRE_PEER_ALERTS:
         wire_bin(c, &frame->alerts, 1, WIRE_OPAQUE_MAX);
         return;
+    case WIRE_PEER_KEYS:
+        wire_bin(c, &frame->keys, 1, WIRE_OPAQUE_MAX);
+        return;
     case WIRE_PEER_LEASE:
         wire_bin(c, &frame->lease, 1, WIRE_OPAQUE_MAX);
         return;

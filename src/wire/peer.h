@@ -80,6 +80,7 @@ enum wire_peer_rule {
     X(REPLICA, 71, CONNECTION, 1)     /* an order or a state of the copy of a VM */                \
     X(FIGURES_WANT, 110, OPENER, 0)                                                                \
     X(FIGURES, 111, ANSWERER, 1)      /* the latest figures; ends the stream */                    \
+    X(KEYS, 115, CONNECTION, 1)       /* all that concerns the pool's key */                       \
     X(API_REQUEST, 32, OPENER, 6)     /* method, path, query, body, flags */                       \
     X(API_HEAD, 33, ANSWERER, 2)      /* status, content type */                                   \
     X(API_DATA, 34, EITHER, 1)        /* body bytes; from the opener only if it set `streaming` */ \
@@ -229,6 +230,7 @@ struct wire_peer_frame {
         struct ppn_slice lease;  /* wire/lease.h */
         struct ppn_slice replica; /* wire/replica.h */
         struct ppn_slice figures; /* wire/figures.h */
+        struct ppn_slice keys;    /* wire/keys.h */
         struct wire_join_note join;
         struct wire_transfer transfer;
         uint64_t known_digest;    /* VM_LIST_WANT, VM_CHANGED: digest of a VM list */

@@ -8,11 +8,11 @@
 #include "keys/keys_view.h"
 #include "keys/vm_key.h"
 
+struct keys_sight;
 struct node_keys;
 struct node_link;
 struct node_peers;
 struct node_pool;
-struct ppn_endpoint;
 struct vm_host;
 struct wire_peer_frame;
 
@@ -81,8 +81,8 @@ struct node_keys_config {
     const struct node_pool *pool;
     struct node_peers *peers;
     void *context;
-    /* Where the packets of a member come from. False: through a relay or a bridge, or not known. */
-    bool (*seen_at)(void *context, const struct ppn_node_id *member, struct ppn_endpoint *endpoint);
+    /* Fills in where a member answers pings, unless that is through a relay or not known. */
+    void (*sight)(void *context, const struct ppn_node_id *member, struct keys_sight *sight);
     /* The view may have changed. */
     void (*changed)(void *context);
 };
@@ -99,5 +99,7 @@ void node_keys_close(struct node_keys *keys);
 void node_keys_want(struct node_keys *keys, const struct ppn_vm_lock *lock);
 /* Members, their rights, their profiles or their liveness changed. */
 void node_keys_members(struct node_keys *keys);
+/* The machine has slept. */
+void node_keys_resumed(struct node_keys *keys);
 enum ppn_error node_keys_frame(struct node_keys *keys, struct node_link *link,
                                const struct wire_peer_frame *frame) PPN_CHECK;

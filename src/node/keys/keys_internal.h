@@ -17,14 +17,14 @@ struct node_keys {
     struct keys *core; /* from sodium_malloc: never in swap or a core dump */
     struct vm_host *host;
     struct os_timer tick;
+    struct ppn_instant tick_at;
     struct os_closure turn;
     struct node_router router;
-    struct ppn_instant looked_at;
 
     struct node_release_file file;
     const struct keys_stored *writing;
-    struct ppn_failure write_failure; /* of the last write */
-    bool told_unwritten;
+    struct ppn_failure write_result;  /* the worker's */
+    struct ppn_failure write_failure; /* of the last write that has ended */
 
     uint32_t wanted_count;
     struct ppn_vm_lock wanted[NODE_KEYS_WANTED_MAX];

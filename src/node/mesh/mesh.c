@@ -326,6 +326,11 @@ const struct path_candidate *node_mesh_proven_path(const struct node_mesh *mesh,
     return candidate != NULL && candidate->proven ? candidate : NULL;
 }
 
+bool node_mesh_on_link(const struct node_mesh *mesh, const uint8_t address[static 16])
+{
+    return node_networks_hold(&mesh->networks, address);
+}
+
 bool node_mesh_whose_relay(const struct node_mesh *mesh, const struct ppn_endpoint *endpoint,
                            struct ppn_node_id *id)
 {

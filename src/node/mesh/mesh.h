@@ -55,6 +55,8 @@ const struct path *node_mesh_core(const struct node_mesh *mesh, const struct ppn
 /* The path in use to a member, if it is proven; else NULL. */
 const struct path_candidate *node_mesh_proven_path(const struct node_mesh *mesh,
                                                    const struct ppn_node_id *id);
+/* Whether the address is in a network of this machine. */
+bool node_mesh_on_link(const struct node_mesh *mesh, const uint8_t address[static 16]);
 bool node_mesh_whose_relay(const struct node_mesh *mesh, const struct ppn_endpoint *endpoint,
                            struct ppn_node_id *id);
 /* See node_paths_seen. */
