@@ -24,9 +24,12 @@ ppn_library(node_images SOURCES ${sources}
     LINK ppn_node_transfer ppn_image ppn_api)
 file(RELATIVE_PATH helpers ${CMAKE_INSTALL_FULL_SBINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/ppn)
 set_source_files_properties(images/images.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
+file(GLOB sources CONFIGURE_DEPENDS keys/*.c)
+ppn_library(node_keys SOURCES ${sources}
+    LINK ppn_node_peers ppn_keys ppn_vm_shell)
 file(GLOB sources CONFIGURE_DEPENDS vms/*.c)
 ppn_library(node_vms SOURCES ${sources}
-    LINK ppn_node_images ppn_node_tasks ppn_vm ppn_vm_shell ppn_host)
+    LINK ppn_node_images ppn_node_keys ppn_node_tasks ppn_vm ppn_vm_shell ppn_host)
 file(GLOB sources CONFIGURE_DEPENDS vms/spawn/*.c)
 ppn_library(node_spawn SOURCES ${sources}
     LINK ppn_node_vms ppn_placement ppn_fleet)

@@ -74,6 +74,10 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure) PPN
 /* Leaves the VMs running. */
 void node_close_vms(struct node *node);
 
+/* ---- open_keys.c: opens node/keys and implements its hooks; node_open_vms calls it ---- */
+
+enum ppn_error node_open_keys(struct node *node, struct ppn_failure *failure) PPN_CHECK;
+
 /* ---- open_leases.c: opens node/lease and implements its hooks ---- */
 
 /* node_open_vms and node_close_vms call these. */

@@ -2,6 +2,7 @@
 #include "node/api/events.h"
 #include "node/api/views.h"
 #include "node/images/images.h"
+#include "node/keys/keys.h"
 #include "node/lease/leases.h"
 #include "node/membership/log.h"
 #include "node/membership/time.h"
@@ -111,11 +112,15 @@ static enum ppn_error open_own_vms(struct node *node, struct ppn_failure *failur
         .pool = &node->pool,
         .peers = node->flows.peers,
         .images = node->flows.images,
+        .keys = node->flows.keys,
         .tasks = &node->flows.tasks,
         .ownership = node->flows.ownership,
         .hooks = {node, has_room, on_own_vm, on_own_list, on_own_described},
     };
-    return node_own_vms_open(&config, &node->flows.own_vms, failure);
+    enum ppn_error error = node_own_vms_open(&config, &node->flows.own_vms, failure);
+    if (error == PPN_OK)
+        node_keys_serve(node->flows.keys, node_own_vms_host(node->flows.own_vms));
+    return error;
 }
 
 static bool is_informed(void *context)
@@ -326,6 +331,8 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
     if (error == PPN_OK)
         error = open_ownership(node, failure);
     if (error == PPN_OK)
+        error = node_open_keys(node, failure);
+    if (error == PPN_OK)
         error = open_own_vms(node, failure);
     if (error == PPN_OK)
         error = node_open_leases(node, failure);
@@ -355,6 +362,7 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
  * while it closes, and its hooks still call those flows. */
 void node_close_vms(struct node *node)
 {
+    node_keys_serve(node->flows.keys, NULL);
     node_close_leases(node);
     node_power_close(node->power);
     node_autostart_close(node->autostart);

@@ -7,6 +7,7 @@
 #include "node/api/remote.h"
 #include "node/api/serve_internal.h"
 #include "node/api/views.h"
+#include "node/keys/keys.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "vm/host/vm_host.h"
@@ -22,6 +23,19 @@ enum {
     TAIL_SCAN_MAX = 1024 * 1024
 };
 
+/* A thief who boots a laptop at home must not use its rights on the encrypted VMs of others. */
+static bool may_handle(const struct node_flows *flows, struct api_request *request,
+                       const struct node_vm *vm)
+{
+    struct api_asker asker = api_request_asker(request);
+    struct ppn_failure failure;
+    if (asker.local || !vm->info.config.demand.encrypted ||
+        node_keys_allows(flows->keys, &asker.member, &failure) == PPN_OK)
+        return true;
+    api_reply_failure(request, &failure);
+    return false;
+}
+
 bool node_serve_is_here(const struct node_flows *flows, struct api_request *request,
                         const char *name, const struct node_vm *vm)
 {
@@ -35,7 +49,7 @@ bool node_serve_is_here(const struct node_flows *flows, struct api_request *requ
         return false;
     }
     if (here)
-        return true;
+        return may_handle(flows, request, vm);
     if (node_gossip_member(flows->pool, &vm->node, &member) != PPN_OK ||
         member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE ||
         member.state == GOSSIP_LEFT) {
@@ -111,7 +125,7 @@ bool node_serve_find(const struct node_flows *flows, struct api_request *request
         return node_serve_which(flows, request, ref, vm) &&
                node_serve_is_here(flows, request, ref->text, vm);
     if (node_vm_of(flows->directory, &asker.member, ref, vm) == PPN_OK)
-        return true;
+        return may_handle(flows, request, vm);
     api_reply_error(request, PPN_ERROR_NOT_FOUND, "no VM %s of yours on %s; see ppn ps", ref->text,
                     flows->pool->name);
     return false;

@@ -11,6 +11,7 @@
 #include "base/name.h"
 #include "host/swap.h"
 #include "node/images/images.h"
+#include "node/keys/keys.h"
 #include "node/peers/peers.h"
 #include "node/pool/loans.h"
 #include "node/pool/pool.h"
@@ -45,6 +46,7 @@ struct node_own_vms {
     struct node_images *images;
     struct node_tasks *const *tasks;
     struct node_ownership *ownership;
+    struct node_keys *keys;
     struct node_own_vms_hooks hooks;
     struct vm_host *host;
     uint64_t digest;
@@ -463,7 +465,21 @@ static void find_runtime_dir(const struct node_options *options, char path[stati
         (void)snprintf(path, OS_PATH_MAX, "%.*ssecret", length, options->socket);
 }
 
+static void want_key(void *context, const struct ppn_vm_lock *lock)
+{
+    const struct node_own_vms *own = context;
+    node_keys_want(own->keys, lock);
+}
+
+static bool pool_key(void *context, struct keys_pool_public *key)
+{
+    const struct node_own_vms *own = context;
+    return node_keys_public(own->keys, key);
+}
+
 static const struct vm_host_hooks host_hooks = {
+    .want_key = want_key,
+    .pool_key = pool_key,
     .unfit = unfit_for_keys,
     .image = find_image,
     .room = room,
@@ -498,6 +514,7 @@ enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
     own->images = config->images;
     own->tasks = config->tasks;
     own->ownership = config->ownership;
+    own->keys = config->keys;
     own->hooks = config->hooks;
     os_timer_init(&own->obey, config->pool->loop, obey_later, own);
     os_timer_init(&own->times, config->pool->loop, on_times_rested, own);

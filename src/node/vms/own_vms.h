@@ -9,6 +9,7 @@
 #include "vm/host/vm_host.h"
 
 struct node_images;
+struct node_keys;
 struct node_link;
 struct node_own_vms;
 struct node_ownership;
@@ -33,6 +34,7 @@ struct node_own_vms_config {
     const struct node_pool *pool;
     struct node_peers *peers;
     struct node_images *images;
+    struct node_keys *keys;
     struct node_ownership *ownership;
     struct node_tasks *const *tasks; /* they close first, and are NULL from then on */
     struct node_own_vms_hooks hooks;
