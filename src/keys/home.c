@@ -10,8 +10,8 @@
 void keys_network(struct keys *keys, const struct ppn_hash *router, bool moved)
 {
     bool known = !KEYS_NONE(router);
-    if (moved || (known && !KEYS_NONE(&keys->last_router) &&
-                  !ppn_hash_equal(router, &keys->last_router))) {
+    if (moved ||
+        (known && !KEYS_NONE(&keys->last_router) && !ppn_hash_equal(router, &keys->last_router))) {
         keys->visit = keys_random_number(&keys->random);
         keys->pass = (struct keys_signature){0};
         keys->last_router = (struct ppn_hash){0};
@@ -154,7 +154,8 @@ void keys_judge(struct keys *keys, struct ppn_instant now)
     judge_self(keys);
     for (uint32_t i = 1; i < keys->stored.count; i++) {
         struct keys_peer *peer = &keys->peers[i];
-        if (peer->member.lapsed || ppn_due(ppn_after(peer->heard_at, ppn_seconds(KEYS_FRESH_S)), now))
+        if (peer->member.lapsed ||
+            ppn_due(ppn_after(peer->heard_at, ppn_seconds(KEYS_FRESH_S)), now))
             peer->fresh = false;
         if (!peer->fresh)
             peer->place = judge_silent(keys, i);

@@ -12,7 +12,8 @@ size_t keys_size(void)
     return sizeof(struct keys);
 }
 
-void keys_init(struct keys *keys, const struct keys_stored *stored, bool rewrite, const struct keys_random *seed)
+void keys_init(struct keys *keys, const struct keys_stored *stored, bool rewrite,
+               const struct keys_random *seed)
 {
     memset(keys, 0, sizeof(*keys));
     keys->random = *seed;

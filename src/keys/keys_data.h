@@ -74,7 +74,7 @@ struct keys_gift {
 
 struct keys_message {
     struct keys_news news;
-    uint32_t print; /* of the sender's network, for this receiver */
+    uint32_t print;                     /* of the sender's network, for this receiver */
     struct keys_point ask_key, ask;     /* "multiply this point with that release key" */
     struct keys_point answered, answer; /* the point that was asked; the product, or zero: no */
     uint32_t gift_count;

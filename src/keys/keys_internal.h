@@ -3,7 +3,7 @@
 
 /* The state of the core. Index 0 of the members is this node. */
 
-#include "keys/keys.h"
+#include "keys/keys_core.h"
 
 enum keys_ask {
     KEYS_ASK_NONE,
@@ -83,7 +83,7 @@ struct keys {
     enum ppn_error order_error;
     enum keys_why order_why;
     struct ppn_instant order_until;
-    struct keys_change change;  /* its named members are first identities */
+    struct keys_change change;   /* its named members are first identities */
     struct ppn_node_id unlocked; /* zero: the order is a change of the terms */
     struct keys_stored before;   /* of a change, for when it cannot be written */
 };

@@ -118,8 +118,9 @@ static uint64_t ways(const struct keys *keys)
 static bool has_chores(const struct keys *keys)
 {
     for (uint32_t i = 0; i < keys->stored.count; i++) {
-        if (keys_lacks(keys, i) != 0 || (i != 0 && keys_is_home(keys, i) && KEYS_NONE(&keys->pass) &&
-                                         keys_said(keys, i, 0) == KEYS_AWAY))
+        if (keys_lacks(keys, i) != 0 ||
+            (i != 0 && keys_is_home(keys, i) && KEYS_NONE(&keys->pass) &&
+             keys_said(keys, i, 0) == KEYS_AWAY))
             return true;
     }
     return false;
@@ -134,7 +135,8 @@ static bool chore_is_due(struct keys *keys, struct ppn_instant now)
     if (keys->chore_pause.ns != 0 && !ppn_due(keys->chore_at, now))
         return false;
     if (keys->chore_pause.ns < ppn_seconds(KEYS_CHORE_MAX_S).ns)
-        keys->chore_pause.ns = keys->chore_pause.ns == 0 ? ppn_ms(250).ns : 2 * keys->chore_pause.ns;
+        keys->chore_pause.ns =
+            keys->chore_pause.ns == 0 ? ppn_ms(250).ns : 2 * keys->chore_pause.ns;
     keys->chore_at = ppn_after(now, keys->chore_pause);
     return true;
 }
@@ -184,9 +186,9 @@ enum keys_why keys_why(const struct keys *keys)
     if (!keys_on(keys))
         return KEYS_WHY_OFF;
     for (uint32_t i = 1; i < keys->stored.count; i++)
-        has_share |= has_good_share(keys, i) &&
-                     (!keys->peers[i].fresh ||
-                      is_key_of(keys, i, &keys->stored.members[i].share.helper));
+        has_share |=
+            has_good_share(keys, i) &&
+            (!keys->peers[i].fresh || is_key_of(keys, i, &keys->stored.members[i].share.helper));
     if (keys_self_away(keys))
         return KEYS_WHY_AWAY;
     return has_share ? KEYS_WHY_SILENCE : KEYS_WHY_NO_SHARE;
@@ -223,8 +225,8 @@ static void take_question(struct keys *keys, uint32_t index, const struct keys_m
     else if (keys_point_equal(&message->ask_key, &keys->earlier))
         key = &keys->stored.earlier;
     peer->answered = message->ask;
-    if (key == NULL || !keys_is_helper(keys, 0) || peer->member.rented || !keys_is_home(keys, index) ||
-        !keys_share_answer(key, &message->ask, &peer->answer))
+    if (key == NULL || !keys_is_helper(keys, 0) || peer->member.rented ||
+        !keys_is_home(keys, index) || !keys_share_answer(key, &message->ask, &peer->answer))
         peer->answer = (struct keys_point){0};
 }
 

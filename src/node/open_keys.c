@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "keys/keys.h"
+#include "keys/keys_core.h"
 #include "node/keys/keys.h"
 #include "node/mesh/mesh.h"
 #include "node/node.h"

@@ -314,7 +314,7 @@ static void fill_backend(struct api_backend *backend, struct node_flows *flows)
         .log = node_serve_log,
         .log_export = node_serve_log_export,
         .log_latest = node_serve_log_latest,
-        .log_submit = node_serve_log_submit,
+        .log_submit = node_serve_log_submit_here,
         .images = node_serve_images,
         .image_put = node_serve_image_put,
         .image_remove = node_serve_image_remove,

@@ -10,6 +10,7 @@
 #include "node/api/serve_internal.h"
 #include "node/api/versions.h"
 #include "node/api/views.h"
+#include "node/keys/keys.h"
 #include "node/membership/joins.h"
 #include "node/membership/log.h"
 #include "node/membership/time.h"
@@ -219,6 +220,8 @@ void node_serve_join_admit(void *context, struct api_request *request,
     admission_keypair_wipe(&pair);
     struct deciding *deciding =
         error == PPN_OK ? new_deciding(flows, request, &admit.node, admit.name) : NULL;
+    if (deciding != NULL)
+        node_keys_admitted(flows->keys, &admit.node);
     if (error != PPN_OK)
         api_reply_failure(request, &why);
     else if (deciding != NULL)
@@ -553,4 +556,18 @@ void node_serve_log_submit(void *context, struct api_request *request,
     api_reply_error(request, PPN_ERROR_INVALID,
                     "entry %u is incomplete or malformed; send what ppn log --export wrote",
                     count + 1);
+}
+
+void node_serve_log_submit_here(void *context, struct api_request *request,
+                                const struct api_entries *entries)
+{
+    const struct node_flows *flows = context;
+    struct ppn_slice all = entries->bytes;
+    struct admission_envelope parts;
+    struct admission_entry entry;
+    if (all.size >= 4 && ppn_read_u32(all.data) == all.size - 4 &&
+        admission_envelope_decode(ppn_slice(all.data + 4, all.size - 4), &parts) == PPN_OK &&
+        admission_body_decode(parts.body, &entry) == PPN_OK && entry.kind == ADMISSION_ADMIT)
+        node_keys_admitted(flows->keys, &entry.as.admit.node);
+    node_serve_log_submit(context, request, entries);
 }

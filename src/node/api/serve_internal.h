@@ -69,6 +69,9 @@ void node_serve_log_latest(void *context, struct api_request *request,
                            const struct api_latest *latest);
 void node_serve_log_submit(void *context, struct api_request *request,
                            const struct api_entries *entries);
+/* For a person on this machine: a node that is admitted here counts as at home (node_keys_admitted). */
+void node_serve_log_submit_here(void *context, struct api_request *request,
+                                const struct api_entries *entries);
 
 void node_serve_images(void *context, struct api_request *request);
 void node_serve_image_put(void *context, struct api_request *request,

@@ -284,11 +284,12 @@ static void finish_order(struct node_keys *keys, const struct keys_update *updat
     char scratch[PPN_FINGERPRINT_TEXT];
     keys->done = NULL;
     if (update->error == PPN_ERROR_UNAUTHORIZED)
-        (void)ppn_fail(&failure, update->error,
-                       "this takes the pool's key, and %s. With the paper: sudo ppn unlock --paper; "
-                       "then run this again",
-                       update->why == KEYS_WHY_AWAY ? "this machine is on another network"
-                                                    : "no helper answers");
+        (void)ppn_fail(
+            &failure, update->error,
+            "this takes the pool's key, and %s. With the paper: sudo ppn unlock --paper; "
+            "then run this again",
+            update->why == KEYS_WHY_AWAY ? "this machine is on another network"
+                                         : "no helper answers");
     else if (update->error == PPN_ERROR_UNREACHABLE)
         (void)ppn_fail(&failure, update->error, "%s does not answer; see ppn nodes, and try again",
                        node_member_name(keys->config.pool, &keys->unlocking, scratch));

@@ -4,7 +4,7 @@
 /* What keys.c, which runs the core, shares with orders.c. */
 
 #include "base/limits.h"
-#include "keys/keys.h"
+#include "keys/keys_core.h"
 #include "node/keys/keys.h"
 #include "node/keys/release_file.h"
 #include "node/keys/router.h"

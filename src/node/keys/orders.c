@@ -116,7 +116,8 @@ enum ppn_error node_keys_change(struct node_keys *keys, const struct node_keys_c
         return ppn_fail(failure, error, "%s is on another network; first run: ppn unlock %s", name,
                         name);
     return ppn_fail(failure, error,
-                    "%s must run and have room on its disk to become a helper; see ppn nodes", name);
+                    "%s must run and have room on its disk to become a helper; see ppn nodes",
+                    name);
 }
 
 enum ppn_error node_keys_unlock(struct node_keys *keys, const struct ppn_node_id *member,
@@ -129,10 +130,11 @@ enum ppn_error node_keys_unlock(struct node_keys *keys, const struct ppn_node_id
                         "the PPN of %s is too old for encrypted VMs: upgrade it first", name);
     enum ppn_error error = keys_unlock(keys->core, member, refreshed(keys));
     if (error == PPN_ERROR_INVALID)
-        return ppn_fail(failure, error,
-                        "a machine cannot unlock itself. Run ppn unlock %s on a machine at home, or "
-                        "here: sudo ppn unlock --paper",
-                        name);
+        return ppn_fail(
+            failure, error,
+            "a machine cannot unlock itself. Run ppn unlock %s on a machine at home, or "
+            "here: sudo ppn unlock --paper",
+            name);
     if (error == PPN_ERROR_UNAUTHORIZED)
         return ppn_fail(failure, error,
                         "this machine is on another network itself. Use a machine at home, or on "

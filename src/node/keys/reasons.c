@@ -24,8 +24,8 @@ static void list_helpers(const struct node_pool *pool, const struct keys_view *v
             used = 0;
             break;
         }
-        used += (size_t)snprintf(names + used, NAMES_MAX + 1 - used, "%s%s", used ? " or " : "",
-                                 name);
+        used +=
+            (size_t)snprintf(names + used, NAMES_MAX + 1 - used, "%s%s", used ? " or " : "", name);
     }
     if (used == 0)
         (void)snprintf(names, NAMES_MAX + 1, "a helper (see ppn encryption)");
@@ -49,13 +49,15 @@ void node_keys_reason(const struct node_pool *pool, enum keys_why why, const str
         return;
     case KEYS_WHY_OUTSIDE:
         (void)snprintf(text, PPN_REASON_MAX + 1,
-                       WAITS "this machine is no member, so nobody helps it. With the paper: " PAPER);
+                       WAITS
+                       "this machine is no member, so nobody helps it. With the paper: " PAPER);
         return;
     case KEYS_WHY_RENTED:
-        (void)snprintf(text, PPN_REASON_MAX + 1,
-                       "%.24s is rented, and never gets the key: ppn move takes the VM to a machine "
-                       "of your own",
-                       name);
+        (void)snprintf(
+            text, PPN_REASON_MAX + 1,
+            "%.24s is rented, and never gets the key: ppn move takes the VM to a machine "
+            "of your own",
+            name);
         return;
     case KEYS_WHY_AWAY:
         (void)snprintf(text, PPN_REASON_MAX + 1,

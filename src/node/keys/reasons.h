@@ -4,7 +4,7 @@
 /* Why a key cannot be had, for people: the cause and the command. */
 
 #include "base/vm.h"
-#include "keys/keys.h"
+#include "keys/keys_core.h"
 
 struct node_pool;
 

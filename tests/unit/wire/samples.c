@@ -11,6 +11,7 @@
 #include "wire/fleet.h"
 #include "wire/gossip.h"
 #include "wire/join.h"
+#include "wire/keys.h"
 #include "wire/lease.h"
 #include "wire/log.h"
 #include "wire/move.h"
@@ -462,6 +463,41 @@ static void add_leases(struct samples *samples, bool maximal)
     add(samples, "lease", "row", maximal, decode_lease_row, error, ppn_written(&writer));
 }
 
+static enum ppn_error decode_keys(struct ppn_slice bytes)
+{
+    static struct keys_message message;
+    return wire_keys_decode(bytes, &message);
+}
+
+static enum ppn_error decode_keys_stored(struct ppn_slice bytes)
+{
+    static struct keys_stored stored;
+    return wire_keys_stored_decode(bytes, &stored);
+}
+
+static void add_keys(struct samples *samples, bool maximal)
+{
+    uint64_t number = maximal ? UINT64_MAX : 1;
+    uint32_t count = maximal ? KEYS_MEMBERS_MAX : 1, print = maximal ? KEYS_PRINT_MAX : 1;
+    struct keys_terms terms = {.revision = number, .named_count = maximal ? KEYS_NAMED_MAX : 1};
+    struct keys_message message = {
+        .news = {.terms = terms, .visit = number, .has_count = count, .verdict_count = count},
+        .print = print,
+        .gift_count = count};
+    struct keys_stored stored = {.terms = terms, .count = count};
+    for (uint32_t i = 0; i < count; i++) {
+        message.news.has[i] = message.news.verdicts[i].visit = number;
+        stored.members[i] = (struct keys_kept){
+            .id = {{(uint8_t)i}}, .print = print, .wrong_print = print, .wrong_count = 1};
+    }
+    struct ppn_writer writer = ppn_writer(scratch, WIRE_KEYS_MAX);
+    enum ppn_error error = wire_keys_encode(&message, &writer);
+    add(samples, "keys", "message", maximal, decode_keys, error, ppn_written(&writer));
+    writer = ppn_writer(scratch, WIRE_KEYS_MAX);
+    error = wire_keys_stored_encode(&stored, &writer);
+    add(samples, "keys", "stored", maximal, decode_keys_stored, error, ppn_written(&writer));
+}
+
 static void add_fleet(struct samples *samples, bool maximal)
 {
     struct ppn_writer writer = start();
@@ -557,6 +593,7 @@ static void add_plain_frames(struct samples *samples, bool maximal)
         {.kind = WIRE_PEER_SHARED_SUMMARY, .shared = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_ALERTS, .alerts = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_LEASE, .lease = ppn_slice(filler, small)},
+        {.kind = WIRE_PEER_KEYS, .keys = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_FIGURES_WANT, .stream = 3},
         {.kind = WIRE_PEER_FIGURES, .stream = 3, .figures = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_MOVE_ASK, .stream = 3, .move = ppn_slice(filler, small)},
@@ -794,6 +831,7 @@ void samples_make(struct samples *samples)
         add_fleet(samples, maximal);
         add_moves(samples, maximal);
         add_leases(samples, maximal);
+        add_keys(samples, maximal);
         add_replicas(samples, maximal);
         add_figures(samples, maximal);
         add_frames(samples, maximal);

@@ -66,13 +66,13 @@ enum keys_why {
 enum keys_place { KEYS_UNKNOWN, KEYS_HOME, KEYS_AWAY };
 
 enum keys_update_kind {
-    KEYS_DO_WRITE,   /* store `stored`, which stays as it is until keys_written */
-    KEYS_DO_SEND,    /* `message` to `to`; it may be lost */
-    KEYS_DO_OPEN,    /* `secret` is the pool's key: open all that waits */
-    KEYS_DO_REFUSE,  /* tell `why` to all that waits */
-    KEYS_DO_RETRY,   /* what was refused may get another answer now */
-    KEYS_DO_FORGET,  /* this machine must not keep the keys of VMs */
-    KEYS_DO_FINISH   /* the owner's order ends with `error`; UNAUTHORIZED has `why` */
+    KEYS_DO_WRITE,  /* store `stored`, which stays as it is until keys_written */
+    KEYS_DO_SEND,   /* `message` to `to`; it may be lost */
+    KEYS_DO_OPEN,   /* `secret` is the pool's key: open all that waits */
+    KEYS_DO_REFUSE, /* tell `why` to all that waits */
+    KEYS_DO_RETRY,  /* what was refused may get another answer now */
+    KEYS_DO_FORGET, /* this machine must not keep the keys of VMs */
+    KEYS_DO_FINISH  /* the owner's order ends with `error`; UNAUTHORIZED has `why` */
 };
 
 /* Pointers are valid until the next call. */
@@ -91,7 +91,8 @@ struct keys;
 size_t keys_size(void);
 /* `keys` has keys_size bytes. stored: NULL if there is nothing. rewrite: it is to be written
  * again, changed or not. */
-void keys_init(struct keys *keys, const struct keys_stored *stored, bool rewrite, const struct keys_random *seed);
+void keys_init(struct keys *keys, const struct keys_stored *stored, bool rewrite,
+               const struct keys_random *seed);
 bool keys_next(struct keys *keys, struct ppn_instant now, struct keys_update *update);
 /* Zero: no tick is needed. */
 struct ppn_duration keys_pause(const struct keys *keys, struct ppn_instant now);
