@@ -20,8 +20,8 @@ struct loss {
 const char *what_if_kind_name(enum what_if_kind kind)
 {
     static const char *const names[WHAT_IF_KINDS] = {
-        "restarts",  "takeover", "no-room", "no-operator", "backup", "lost",   "orphans",
-        "admin-key", "relay",    "tunnels", "ports",       "copies", "backups"};
+        "restarts",  "takeover", "no-room", "no-operator", "sealed", "backup",  "lost", "orphans",
+        "admin-key", "relay",    "tunnels", "ports",       "copies", "backups", "keys"};
     PPN_ASSERT(kind < WHAT_IF_KINDS);
     return names[kind];
 }
@@ -113,6 +113,22 @@ static const char *another(const struct loss *c, bool (*is)(const struct placeme
     return NULL;
 }
 
+static bool has_helper(const struct loss *c, uint32_t node)
+{
+    for (uint32_t i = 0; i < c->pool->node_count; i++)
+        if (remains(c, i) && (c->pool->duties[node].helpers & c->pool->duties[i].as_helper) != 0)
+            return true;
+    return false;
+}
+
+static bool any_opens(const struct loss *c)
+{
+    for (uint32_t i = 0; i < c->pool->node_count; i++)
+        if (remains(c, i) && has_helper(c, i))
+            return true;
+    return false;
+}
+
 /* ---- VMs ---- */
 
 static bool has_copy(const struct loss *c, const struct what_if_vm *vm)
@@ -151,6 +167,24 @@ static bool has_room(const struct loss *c, const struct what_if_vm *last,
     return verdict.reason == PLACEMENT_FITS;
 }
 
+static void from_sealed_copy(const struct loss *c, const struct what_if_vm *vm, const char *age,
+                             struct what_if_effect *e)
+{
+    const char *name = vm->info->config.name;
+    bool has_own = another(c, is_operator) != NULL;
+    e->kind = WHAT_IF_SEALED;
+    e->needs_paper = !any_opens(c);
+    say(e->text, "%s would survive on %s, with data %s old, but a rented machine cannot run it: %s",
+        name, e->node, age,
+        !has_own         ? "it needs a new machine of yours, and the paper"
+        : e->needs_paper ? "it needs a machine of yours, and the paper"
+                         : "it needs a machine of yours");
+    if (has_own)
+        say(e->fix, "keep the copy on a machine of yours: ppn protect %s --on NODE", name);
+    else
+        say(e->fix, "add a second machine of your own: sudo ppn enroll USER@HOST");
+}
+
 static void from_copy(struct loss *c, const struct what_if_vm *vm)
 {
     const struct ppn_protection_status *status = &vm->info->status.protection;
@@ -161,7 +195,11 @@ static void from_copy(struct loss *c, const struct what_if_vm *vm)
     e->node = c->pool->nodes[vm->copy_node].name;
     e->data_age_ms = age_of(c, status->copy_unix_ms - vm->clock_lead_ms);
     (void)age_text(e->data_age_ms, age);
-    if (another(c, is_operator) == NULL) {
+    bool encrypted = vm->info->config.demand.encrypted;
+    e->needs_paper = encrypted && !has_helper(c, vm->copy_node);
+    if (encrypted && (c->pool->nodes[vm->copy_node].rights & PPN_RIGHT_RENTED) != 0) {
+        from_sealed_copy(c, vm, age, e);
+    } else if (another(c, is_operator) == NULL) {
         e->kind = WHAT_IF_NO_OPERATOR;
         say(e->text, "%s has a copy on %s, but no machine of yours would be left to start it", name,
             e->node);
@@ -173,11 +211,12 @@ static void from_copy(struct loss *c, const struct what_if_vm *vm)
             e->node, name);
     } else {
         bool itself = status->automatic && !stays_off(vm->info);
-        e->kind = itself ? WHAT_IF_RESTARTS : WHAT_IF_TAKEOVER;
+        e->kind = itself && !e->needs_paper ? WHAT_IF_RESTARTS : WHAT_IF_TAKEOVER;
         e->blocks = status->copy_state == PPN_COPY_BEHIND;
-        say(e->text, "%s would %s on %s %s%s, with data %s old", name,
+        say(e->text, "%s would %s on %s %s%s%s, with data %s old", name,
             stays_off(vm->info) ? "be, stopped," : "start", e->node,
-            itself ? "by itself" : "after ppn takeover ", itself ? "" : c->name, age);
+            itself ? "by itself" : "after ppn takeover ", itself ? "" : c->name,
+            e->needs_paper ? " once you type the paper there (ppn unlock --paper)" : "", age);
         if (e->blocks)
             say(e->fix, "see why its copy is behind: ppn show %s", name);
     }
@@ -221,8 +260,9 @@ static void without_copy(struct loss *c, const struct what_if_vm *vm)
     } else {
         e->kind = WHAT_IF_BACKUP;
         e->data_age_ms = age_of(c, status->backup_unix_ms);
-        say(e->text, "%s would have only its backup, with data %s old", vm->info->config.name,
-            age_text(e->data_age_ms, age));
+        e->needs_paper = vm->info->config.demand.encrypted && !any_opens(c);
+        say(e->text, "%s would have only its backup, with data %s old%s", vm->info->config.name,
+            age_text(e->data_age_ms, age), e->needs_paper ? ", which only the paper opens" : "");
     }
 }
 
@@ -335,6 +375,26 @@ static void judge_stores(struct loss *c)
             "backups would stop, because only %s reaches their place", c->name);
 }
 
+/* The VMs of the other machines run on, because their keys are in memory. */
+static void judge_keys(struct loss *c)
+{
+    const struct what_if_vm *first = NULL;
+    uint32_t count = 0;
+    for (const struct what_if_vm *vm = c->pool->vms; vm < c->pool->vms + c->pool->vm_count; vm++) {
+        if (!vm->info->config.demand.encrypted || !remains(c, vm->node) || has_helper(c, vm->node))
+            continue;
+        first = count++ == 0 ? vm : first;
+    }
+    if (first == NULL)
+        return;
+    struct what_if_effect *e = add(c, WHAT_IF_KEYS, false);
+    e->needs_paper = true;
+    say(e->text, "no helper would be left for %s: after a reboot, %s%s would wait for the paper",
+        c->pool->nodes[first->node].name, first->info->config.name,
+        count > 1 ? " and other encrypted VMs" : "");
+    say(e->fix, "keep the paper at hand (ppn unlock --paper), or add a helper: see ppn encryption");
+}
+
 uint32_t what_if(const struct what_if_pool *pool, uint32_t lost, struct what_if_effect *effects,
                  uint32_t capacity)
 {
@@ -354,5 +414,6 @@ uint32_t what_if(const struct what_if_pool *pool, uint32_t lost, struct what_if_
     judge_roles(&c);
     judge_duties(&c);
     judge_stores(&c);
+    judge_keys(&c);
     return c.count;
 }

@@ -5,7 +5,8 @@
  * else would stop. Pure; all input is borrowed.
  *
  * A machine *can be lost* if each of its VMs starts from a current copy, and the pool keeps an admin
- * key, a needed relay and a tunnel for phones. Machines that are down now count as gone too. */
+ * key, a needed relay and a tunnel for phones. Machines that are down now count as gone too. That
+ * an encrypted VM then needs the paper is said, but is no loss. */
 
 #include "placement/placement.h"
 
@@ -28,6 +29,8 @@ struct what_if_duties {
     uint32_t ports;   /* published ports and domains that it answers for VMs of other machines */
     /* With `orphans` in its load: one such VM, and its revoked machine. Only the holder knows them. */
     const char *orphan, *revoked;
+    /* The helpers, of which any one opens its encrypted disks; and its own bit in such sets. */
+    uint64_t helpers, as_helper;
 };
 
 struct what_if_pool {
@@ -46,6 +49,7 @@ enum what_if_kind {
     WHAT_IF_TAKEOVER,
     WHAT_IF_NO_ROOM,     /* it has a copy that cannot start where it is */
     WHAT_IF_NO_OPERATOR, /* it has a copy, and no machine is left that may say `takeover` */
+    WHAT_IF_SEALED,      /* its copy is on a rented machine, which never gets its key */
     WHAT_IF_BACKUP,
     WHAT_IF_LOST,
     /* of the pool */
@@ -56,12 +60,14 @@ enum what_if_kind {
     WHAT_IF_PORTS,
     WHAT_IF_COPIES,
     WHAT_IF_BACKUPS,
+    WHAT_IF_KEYS,
     WHAT_IF_KINDS
 };
 
 struct what_if_effect {
     enum what_if_kind kind;
     bool blocks;                  /* because of this, the machine cannot be lost */
+    bool needs_paper;             /* somebody would have to type it */
     const struct ppn_vm_info *vm; /* NULL: it is about the pool */
     const char *node;             /* where the VM would run, or "" */
     int64_t data_age_ms;          /* -1: no data is left, or it is about the pool */

@@ -10,6 +10,7 @@
 #include "node/api/action.h"
 #include "node/api/serve_internal.h"
 #include "node/api/views.h"
+#include "node/keys/keys.h"
 #include "node/membership/time.h"
 #include "node/takeover/takeover.h"
 #include "node/takeover/takeover_orphans.h"
@@ -144,6 +145,19 @@ static void take_orphan(struct survey *s)
     s->duties[self].revoked = node_member_name(flows->pool, &s->orphan.node, s->revoked);
 }
 
+static void take_keys(struct survey *s)
+{
+    struct keys_view view;
+    node_keys_view(s->flows->keys, &view);
+    for (uint32_t i = 0; i < view.member_count; i++) {
+        uint32_t node = index_of(s, &view.members[i].id);
+        if (node == WHAT_IF_NOWHERE)
+            continue;
+        s->duties[node].as_helper = UINT64_C(1) << i;
+        s->duties[node].helpers = view.members[i].away ? 0 : view.members[i].shares;
+    }
+}
+
 static void survey_free(struct survey *s)
 {
     free(s->nodes);
@@ -181,6 +195,7 @@ static bool survey(const struct node_flows *flows, struct survey *s)
     take_vms(s);
     qsort(s->vms, s->pool.vm_count, sizeof(*s->vms), what_if_order);
     take_orphan(s);
+    take_keys(s);
     node_publication_each(flows->directory, take_port, s);
     for (uint32_t cursor = 0; node_device_next(flows->pool, &cursor, &device);)
         if (index_of(s, &device.node) != WHAT_IF_NOWHERE)
@@ -237,6 +252,8 @@ static json_t *effect_json(const struct what_if_effect *e)
     json_t *json =
         json_pack("{ss sb ss ss}", e->vm != NULL ? "fate" : "kind", what_if_kind_name(e->kind),
                   "blocks", e->blocks, "text", e->text, "fix", e->fix);
+    if (e->needs_paper)
+        (void)json_object_set_new(json, "needs_paper", json_true());
     if (e->vm == NULL)
         return json;
     ppn_request_id_text(&e->vm->id, id);
@@ -314,13 +331,17 @@ static int judge(struct survey *s, uint32_t index, json_t **row)
     const struct placement_node *node = &s->nodes[index];
     const struct what_if_effect *worst = NULL;
     uint32_t more = 0;
+    bool needs_paper = false;
     for (uint32_t i = 0, count = lose(s, index); i < count; i++) {
         const struct what_if_effect *effect = &s->effects[i];
+        needs_paper |= effect->needs_paper;
         more += worst != NULL && weight(node, effect) > 0;
         if (weight(node, effect) > (worst != NULL ? weight(node, worst) : 0))
             worst = effect;
     }
     *row = json_pack("{ss sb}", "node", node->name, "safe", worst == NULL);
+    if (needs_paper)
+        (void)json_object_set_new(*row, "needs_paper", json_true());
     if (worst == NULL)
         return 0;
     (void)json_object_update_new(
@@ -337,16 +358,24 @@ static json_t *pool_json(struct survey *s)
 {
     const char *blind = blindness(s);
     json_t *rows = json_array(), *worst = NULL;
+    const char *paper_without = NULL;
     int most = 0;
     for (uint32_t i = 0; blind == NULL && i < s->pool.node_count; i++) {
         json_t *row;
         int weighs = judge(s, i, &row);
+        if (paper_without == NULL && json_object_get(row, "needs_paper") != NULL)
+            paper_without = s->nodes[i].name;
         worst = weighs > most ? row : worst;
         most = weighs > most ? weighs : most;
         (void)json_array_append_new(rows, row);
     }
     json_t *answer = json_pack("{sb ss ss so}", "safe", blind == NULL && worst == NULL, "sentence",
                                "You can lose any one machine.", "fix", "", "nodes", rows);
+    if (paper_without != NULL)
+        (void)json_object_set_new(
+            answer, "sentence",
+            json_sprintf("You can lose any one machine. Without %s, encrypted VMs need the paper.",
+                         paper_without));
     if (worst != NULL)
         (void)json_object_update(answer, worst);
     if (blind != NULL)

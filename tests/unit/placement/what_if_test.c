@@ -182,3 +182,46 @@ Test(what_if, counts_what_does_not_fit_into_the_list)
     cr_assert_eq(what_if(&view, 0, effects, 1), 2);
     cr_assert_null(effects[1].vm);
 }
+
+static void helps(uint32_t helper, uint32_t node)
+{
+    duties[helper].as_helper = UINT64_C(1) << helper;
+    duties[node].helpers |= duties[helper].as_helper;
+}
+
+Test(what_if, an_encrypted_copy_without_a_helper_needs_the_paper_and_is_no_loss)
+{
+    add_vm(GIB, 1)->automatic = true;
+    infos[0].config.demand.encrypted = true;
+    machines.profiles[1].features = PPN_FEATURES_ALL;
+    helps(0, 1);
+    cr_assert(expect(0, WHAT_IF_TAKEOVER, false)->needs_paper);
+    cr_assert_not_null(strstr(effects[0].text, "ppn unlock --paper"));
+    helps(2, 1);
+    cr_assert_not(expect(0, WHAT_IF_RESTARTS, false)->needs_paper);
+    machines.nodes[2].state = PLACEMENT_STATE_DEAD;
+    cr_assert(expect(0, WHAT_IF_TAKEOVER, false)->needs_paper);
+}
+
+Test(what_if, the_loss_of_the_last_helper_is_said_for_the_vms_of_other_machines)
+{
+    (void)add_vm(GIB, 2);
+    vms[0].node = 1;
+    helps(0, 1);
+    cr_assert_eq(what_if(&view, 0, effects, EFFECTS), 0);
+    infos[0].config.demand.encrypted = true;
+    cr_assert(expect(0, WHAT_IF_KEYS, false)->needs_paper);
+    helps(2, 1);
+    cr_assert_eq(what_if(&view, 0, effects, EFFECTS), 0);
+}
+
+Test(what_if, a_rented_holder_cannot_run_an_encrypted_vm)
+{
+    (void)add_vm(GIB, 1);
+    infos[0].config.demand.encrypted = true;
+    machines.nodes[1].rights |= PPN_RIGHT_RENTED;
+    helps(1, 2);
+    cr_assert_not(expect(0, WHAT_IF_SEALED, true)->needs_paper);
+    machines.nodes[2].state = PLACEMENT_STATE_DEAD;
+    cr_assert(expect(0, WHAT_IF_SEALED, true)->needs_paper);
+}
