@@ -23,7 +23,9 @@ static const struct {
     [ALERT_COPY] = {"copy", {"the copy of ", " is too old", " was too old"}},
     [ALERT_BACKUP] = {"backup",
                       {"the backup of ", " failed or is overdue", " had failed or was overdue"}},
-    [ALERT_PROOF] = {"proof", {"the backup of ", " is not proven", " was not proven"}}};
+    [ALERT_PROOF] = {"proof", {"the backup of ", " is not proven", " was not proven"}},
+    [ALERT_LOCKED] = {"locked", {"", " waits for its key", " waited for its key"}},
+    [ALERT_AWAY] = {"away", {"", " is on another network", " was on another network"}}};
 
 const char *alert_kind_name(const struct alert_key *key)
 {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/vm.h"
 
 struct alert_key alert_node_key(enum alert_kind kind, const struct ppn_node_id *node)
 {
@@ -88,6 +89,16 @@ enum alert_verdict alert_judge_vm(enum alert_kind kind, const struct ppn_protect
     trouble->level = 1;
     describe(trouble, note, backup ? "good backup" : "good proof", "backups",
              backup ? status->backup_unix_ms : status->proof_unix_ms, now);
+    return ALERT_TROUBLE;
+}
+
+enum alert_verdict alert_judge_key(const struct ppn_vm_status *status,
+                                   struct alert_trouble *trouble)
+{
+    if (!status->locked || status->state != PPN_VM_WAITING)
+        return ALERT_WELL;
+    trouble->level = 1;
+    describe(trouble, status->reason, "", "show", 0, (struct ppn_wall){0});
     return ALERT_TROUBLE;
 }
 

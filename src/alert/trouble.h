@@ -11,6 +11,8 @@
 #include "base/protection.h"
 #include "base/time.h"
 
+struct ppn_vm_status;
+
 /* The numbers are sent and stored. A message lists the kinds in this order. */
 enum alert_kind {
     ALERT_SILENT,
@@ -20,6 +22,8 @@ enum alert_kind {
     ALERT_COPY,
     ALERT_BACKUP,
     ALERT_PROOF,
+    ALERT_LOCKED,
+    ALERT_AWAY, /* its subject is a node, but it is kept and spread like the troubles of VMs */
     ALERT_KINDS
 };
 
@@ -65,6 +69,10 @@ struct alert_key alert_vm_key(enum alert_kind kind, const struct ppn_request_id 
 enum alert_verdict alert_judge_vm(enum alert_kind kind, const struct ppn_protection *asked,
                                   const struct ppn_protection_status *status, struct ppn_wall now,
                                   struct alert_trouble *trouble);
+
+/* The same for ALERT_LOCKED. */
+enum alert_verdict alert_judge_key(const struct ppn_vm_status *status,
+                                   struct alert_trouble *trouble);
 
 /* Nearly full is less than a tenth and less than 20 GiB free. A disk that was needs a fifth more. */
 bool alert_is_nearly_full(uint64_t total_bytes, uint64_t free_bytes, bool was);

@@ -76,7 +76,8 @@ static enum ppn_error open_replicas(struct node *node, struct ppn_failure *failu
 static enum ppn_error open_alerts(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
-    struct node_alerts_config config = {&node->pool, flows->peers, flows->shared, flows->directory};
+    struct node_alerts_config config = {&node->pool, flows->peers, flows->shared, flows->directory,
+                                        flows->keys};
     flows->alerts = node_alerts_open(&config);
     return flows->alerts ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }

@@ -8,6 +8,7 @@
 
 struct node_alerts;
 struct node_directory;
+struct node_keys;
 struct wire_peer_frame;
 
 enum { NODE_ALERT_CHANNELS_MAX = 8 };
@@ -17,6 +18,7 @@ struct node_alerts_config {
     struct node_peers *peers;
     struct node_shared *shared;
     const struct node_directory *directory;
+    const struct node_keys *keys;
 };
 
 /* NULL: out of memory. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/alerts/health.h"
+#include "node/keys/keys.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_settings.h"
@@ -51,6 +52,10 @@ static enum alert_verdict judge_node(const struct node_observer *observer, enum 
         return ALERT_WELL;
     if (kind == ALERT_SILENT)
         return seen.state == GOSSIP_SUSPECT ? ALERT_UNKNOWN : ALERT_TROUBLE;
+    if (kind == ALERT_AWAY && node_keys_away(observer->keys, id))
+        return ALERT_TROUBLE;
+    if (kind == ALERT_AWAY)
+        return alive ? ALERT_WELL : ALERT_UNKNOWN;
     const struct alert_health *health = node_health_of(observer->health, id);
     enum alert_verdict verdict = kind == ALERT_DISK_FULL ? health->full : health->failing;
     /* A daemon whose disk fails ends within seconds, and says why in its load. */
@@ -136,6 +141,20 @@ static void observe_node(struct node_observer *observer, const struct node_membe
     }
 }
 
+static void observe_away(struct node_observer *observer, const struct node_member *member)
+{
+    struct alert_trouble trouble = {.key = alert_node_key(ALERT_AWAY, &member->id), .level = 1};
+    if (judge_node(observer, ALERT_AWAY, &member->id) != ALERT_TROUBLE)
+        return;
+    (void)ppn_text_copy(trouble.name, sizeof(trouble.name), member->name);
+    (void)snprintf(
+        trouble.text, sizeof(trouble.text),
+        "It gets no keys for encrypted VMs there. If it is in your hands, run on another "
+        "machine: ppn unlock %s. If it was stolen: ppn revoke %s",
+        member->name, member->name);
+    add(observer, &trouble);
+}
+
 /* ---- VMs ---- */
 
 /* The list of a node that is silent, or has not answered yet, says nothing about the present. */
@@ -151,6 +170,8 @@ static bool is_current(const struct node_observer *observer, const struct node_v
 static enum alert_verdict judge_vm(const struct node_pool *pool, enum alert_kind kind,
                                    const struct ppn_vm_info *info, struct alert_trouble *trouble)
 {
+    if (kind == ALERT_LOCKED)
+        return alert_judge_key(&info->status, trouble);
     if (kind == ALERT_COPY ? info->partial : !node_shared_trusted(pool, &pool->identity.id))
         return ALERT_UNKNOWN;
     return alert_judge_vm(kind, &info->config.protection, &info->status.protection, os_clock_wall(),
@@ -190,7 +211,7 @@ static bool observe_vm(void *context, const struct node_vm *vm)
     uint32_t before = observer->count;
     memcpy(trouble.name, info->config.name, sizeof(trouble.name));
     observe_restart(observer, vm, &trouble);
-    for (enum alert_kind kind = ALERT_COPY; kind <= ALERT_PROOF; kind++) {
+    for (enum alert_kind kind = ALERT_COPY; kind <= ALERT_LOCKED; kind++) {
         trouble.key = alert_vm_key(kind, &info->id);
         if (judge_vm(observer->pool, kind, info, &trouble) == ALERT_TROUBLE)
             add(observer, &trouble);
@@ -226,7 +247,7 @@ static bool is_well(const void *context, const struct alert_key *key)
     struct node_vm vm;
     memcpy(node.bytes, key->subject, sizeof(node.bytes));
     memcpy(id.bytes, key->subject, sizeof(id.bytes));
-    if (!alert_is_about_vm(key))
+    if (!alert_is_about_vm(key) || key->kind == ALERT_AWAY)
         return judge_node(observer, key->kind, &node) == ALERT_WELL;
     if (key->kind == ALERT_RESTARTED ||
         !node_member_operates(observer->pool, &observer->pool->identity.id))
@@ -246,8 +267,11 @@ struct alert_view node_observe(struct node_observer *observer)
     observer->count = 0;
     while (node_member_next(pool, &cursor, &member))
         observe_node(observer, &member);
-    if (node_member_operates(pool, &pool->identity.id))
+    if (node_member_operates(pool, &pool->identity.id)) {
+        for (cursor = 0; node_member_next(pool, &cursor, &member);)
+            observe_away(observer, &member);
         node_vm_each(observer->directory, observe_vm, observer);
+    }
     return (struct alert_view){.now = os_now(pool->loop),
                                .wall = os_clock_wall(),
                                .troubles = observer->troubles,

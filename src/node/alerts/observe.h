@@ -8,15 +8,17 @@
 
 struct node_directory;
 struct node_health;
+struct node_keys;
 struct node_pool;
 
 enum { NODE_TROUBLES_MAX = 2 * ALERT_LEDGER_MAX };
 
-/* Zero but for the first three at first. */
+/* Zero but for the first four at first. */
 struct node_observer {
     const struct node_pool *pool;
     const struct node_directory *directory;
     const struct node_health *health;
+    const struct node_keys *keys;
     struct alert_trouble *troubles;
     uint32_t count, capacity;
 };

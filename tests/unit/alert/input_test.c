@@ -4,6 +4,7 @@
 
 #include "alert/send/channel.h"
 #include "alert/send/smart.h"
+#include "base/vm.h"
 
 static json_t *parse(const char *quoted)
 {
@@ -119,4 +120,16 @@ Test(trouble, a_disk_at_the_limit_does_not_flap)
     cr_expect_not(alert_is_nearly_full(100 * gib, 11 * gib, false));
     cr_expect(alert_is_nearly_full(100 * gib, 11 * gib, true));
     cr_expect_not(alert_is_nearly_full(4000 * gib, 25 * gib, true));
+}
+
+Test(trouble, only_a_vm_that_should_run_waits_for_its_key)
+{
+    struct ppn_vm_status status = {.state = PPN_VM_STOPPED, .locked = true, .reason = "no helper"};
+    struct alert_trouble trouble = {.name = "web"};
+    cr_expect_eq(alert_judge_key(&status, &trouble), ALERT_WELL);
+    status.state = PPN_VM_WAITING;
+    cr_expect_eq(alert_judge_key(&status, &trouble), ALERT_TROUBLE);
+    cr_expect_str_eq(trouble.text, "no helper. To see more: ppn show web");
+    status.locked = false;
+    cr_expect_eq(alert_judge_key(&status, &trouble), ALERT_WELL);
 }
