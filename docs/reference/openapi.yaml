@@ -195,6 +195,86 @@ paths:
             text/plain:
               schema: { type: string }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/encryption:
+    get:
+      operationId: encryption
+      summary: Whether the pool encrypts, which machine helps which, and which VMs wait for their key
+      responses:
+        "200":
+          description: As this node knows it
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Encryption' }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: encryption_terms
+      summary: Sets the default for new VMs, or which machines may help
+      description: It takes the pool's key, so a helper must run, or this node must hold the paper. Refused on a rented machine.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                default: { type: boolean }
+                helpers: { type: array, maxItems: 8, items: { type: string }, description: "names of nodes; empty: any other member" }
+      responses:
+        "200":
+          description: The state after it
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Encryption' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/encryption/key:
+    parameters:
+      - { name: default, in: query, required: true, schema: { type: integer, enum: [0, 1] }, description: whether new VMs are encrypted }
+    put:
+      operationId: encryption_key
+      summary: Gives the pool its key. Use `ppn encryption on`, which first checks the paper
+      description: Refused through the page, and on a rented machine. Fails with `exists` if the pool has another key.
+      requestBody:
+        description: The 32 bytes that ppn derives from the words on the paper
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+      responses:
+        "200":
+          description: The state after it
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Encryption' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/encryption/paper:
+    put:
+      operationId: encryption_paper
+      summary: Lets this node hold the key of a paper for 30 minutes, also that of another pool
+      description: Refused through the page, and on a rented machine.
+      requestBody:
+        description: The 32 bytes that ppn derives from the words on the paper
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+      responses:
+        "200":
+          description: The state after it, with `own_paper`
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Encryption' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/unlock:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    post:
+      operationId: node_unlock
+      summary: Says that another node is at home on the network where it is now, so that it gets keys again
+      description: Refused for devices, on a rented machine, and on one that is away itself.
+      responses:
+        "200":
+          description: The state after it
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Encryption' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/what-if:
     get:
       operationId: what_if
@@ -222,6 +302,7 @@ paths:
                       properties:
                         node: { type: string }
                         safe: { type: boolean }
+                        needs_paper: { type: boolean, description: "without it, some encrypted VM opens only with the paper" }
                         sentence: { type: string }
                         fix: { type: string }
         default: { $ref: '#/components/responses/Failure' }
@@ -253,7 +334,8 @@ paths:
                       properties:
                         id: { type: string }
                         name: { type: string }
-                        fate: { type: string, enum: [restarts, takeover, no-room, no-operator, backup, lost] }
+                        fate: { type: string, enum: [restarts, takeover, no-room, no-operator, sealed, backup, lost] }
+                        needs_paper: { type: boolean, description: "it is encrypted, and no helper would be left" }
                         node: { type: string, description: "where its copy is; empty: nowhere" }
                         data_age_ms: { type: integer, description: of the copy or the backup }
                         blocks: { type: boolean }
@@ -265,7 +347,8 @@ paths:
                       type: object
                       required: [kind, blocks, text, fix]
                       properties:
-                        kind: { type: string, enum: [orphans, admin-key, relay, tunnels, ports, copies, backups] }
+                        kind: { type: string, enum: [orphans, admin-key, relay, tunnels, ports, copies, backups, keys] }
+                        needs_paper: { type: boolean }
                         blocks: { type: boolean }
                         text: { type: string }
                         fix: { type: string }
@@ -2026,11 +2109,47 @@ components:
         alarms: { type: array, items: { $ref: '#/components/schemas/Alarm' }, description: "faults that the admission log proves or this node sees; absent if there are none" }
         findings: { type: array, items: { type: object }, description: 'what the daemon found about KVM, power, disks and alerts: code, severity (ok, hint, problem), text, fix' }
         problem: { type: string }
+    Encryption:
+      type: object
+      required: [schema, "on", default, helpers, paper_seconds, nodes, encrypted_vms, plain_vms, waiting]
+      properties:
+        schema: { type: integer, enum: [1] }
+        "on": { type: boolean, description: the pool has a key }
+        default: { type: boolean, description: new VMs are encrypted }
+        helpers: { type: array, items: { type: string }, description: "only these may help; empty: any other member" }
+        paper_seconds: { type: integer, description: for how long this node still holds a typed paper }
+        own_paper: { type: boolean, description: the paper that was just given is this pool's }
+        encrypted_vms: { type: integer }
+        plain_vms: { type: integer }
+        nodes:
+          type: array
+          items:
+            type: object
+            required: [name, id, fingerprint, self, alive, known, helper, opens, helped_by]
+            properties:
+              name: { type: string }
+              id: { type: string }
+              fingerprint: { type: string }
+              self: { type: boolean }
+              alive: { type: boolean }
+              known: { type: boolean, description: "it has told its state since this node started; else the rest is a guess" }
+              helper: { type: boolean }
+              opens: { type: string, enum: [itself, paper, away, swap, rented, old], description: "how its encrypted VMs start after a reboot; with the last three they never do" }
+              helped_by: { type: array, items: { type: string }, description: any one of them is enough }
+        waiting:
+          type: array
+          items:
+            type: object
+            required: [name, node, reason]
+            properties:
+              name: { type: string }
+              node: { type: string }
+              reason: { type: string }
     Alarm:
       type: object
       required: [code, text, fix]
       properties:
-        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, proof-failed, clock-off] }
+        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, proof-failed, clock-off, away, vm-locked] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
     Node:

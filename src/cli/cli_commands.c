@@ -45,6 +45,7 @@
 
 /* Commands that are defined beside their options. */
 extern const struct cli_command cli_alerts;
+extern const struct cli_command cli_encryption, cli_unlock;
 extern const struct cli_command cli_kill;
 extern const struct cli_command cli_drain;
 extern const struct cli_command cli_takeover;
@@ -205,13 +206,15 @@ const struct cli_command *const cli_commands[] = {
     COMMAND("devices", "", "Lists phones and laptops that reach VMs without PPN", "", cmd_devices,
             CLI_GROUP_REACH, "ppn devices\n"),
 
-    COMMAND("setup", "[--check] [KEY=VALUE]...",
+    COMMAND("setup", "[--check] [--encrypt | --no-encrypt] [--swap HOW] [KEY=VALUE]...",
             "Makes this machine a node, or changes its settings; asks on a terminal",
             "  found=NAME       start a new pool: this is the first machine\n"
             "  seed=HOST        join through a member, and wait to be admitted\n"
             "  token=@FILE      join with an invite; @- is standard input\n"
             "  advertise=HOST   the public address of this machine, if it has one\n"
             "  KEY=VALUE        any other option of ppn-node; it replaces the one with that key\n"
+            "  --encrypt, --no-encrypt   whether the pool encrypts new VMs; see ppn encryption\n"
+            "  --swap HOW       encrypt, off or keep: encrypted VMs need the first or second\n"
             "  --check          only check the settings; change nothing\n",
             cmd_setup, CLI_GROUP_MACHINES,
             "ppn setup found=office\n"
@@ -328,6 +331,8 @@ const struct cli_command *const cli_commands[] = {
         "                   makes the admin key in FILE; prints the settings for ppn setup\n"
         "  --no-passphrase  anyone who has the file can use the key\n",
         cmd_key, CLI_GROUP_KEYS, "ppn key new admin.key\n"),
+    &cli_encryption,
+    &cli_unlock,
     COMMAND("policy",
             "[--admit N] [--revoke N] [--admin N] [--root N] [--version N] "
             "[--key FILE]...",

@@ -3,7 +3,9 @@
 
 #include "cli/setup/settings.h"
 #include "cli/setup/survey.h"
+#include "cli/setup/swap_tables.h"
 #include "fuzz.h"
+#include "host/swap.h"
 #include "input/text.h"
 
 /* The first line is a value, the rest a settings file: the merged file must give that value. */
@@ -24,12 +26,39 @@ static void merge(struct ppn_slice file)
     free(out.data);
 }
 
+static bool is_sda2(const void *context, struct ppn_slice source)
+{
+    (void)context;
+    return ppn_slice_equal(source, input_string("/dev/sda2"));
+}
+
+/* As an fstab, a second change adds nothing. As /proc/swaps, it only must not crash. */
+static void swap(struct ppn_slice file)
+{
+    static const struct setup_swap_area area = {"UUID=1", "ppnswap_1", is_sda2, NULL};
+    static struct host_swaps swaps;
+    size_t capacity = 2 * file.size + 2 * (size_t)SETUP_SWAP_SOURCE_MAX;
+    struct ppn_writer once = ppn_writer(malloc(capacity), capacity);
+    struct ppn_writer twice = ppn_writer(malloc(capacity), capacity);
+    PPN_ASSERT(once.data != NULL && twice.data != NULL);
+    (void)setup_swap_fstab(file, &area, &once);
+    PPN_ASSERT(setup_swap_fstab(ppn_written(&once), &area, &twice) && !once.overflow);
+    PPN_ASSERT(ppn_slice_equal(ppn_written(&once), ppn_written(&twice)));
+    twice.size = 0;
+    ppn_write(&twice, file);
+    ppn_write_u8(&twice, 0);
+    (void)host_swaps_parse((const char *)twice.data, &swaps);
+    free(once.data);
+    free(twice.data);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct ppn_failure failure = {0};
     char version[ENROLL_FACT_MAX + 1];
     bool packaged;
     merge(ppn_slice(data, size));
+    swap(ppn_slice(data, size));
     (void)enroll_version(ppn_slice(data, size), version, &packaged);
     (void)!enroll_check_machine(ppn_slice(data, size), 0, 0, &failure);
     for (const char *at = failure.text; *at != '\0'; at++)

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
@@ -17,6 +18,7 @@ struct cli_revoked cli_revoked_before(struct cli *cli, const char *who)
                         ppn_unhex(cli_text(node, "id"), revoked.id.bytes, PPN_ID_SIZE) == PPN_OK;
     }
     json_decref(nodes);
+    revoked.keys = cli_encryption_state(cli);
     return revoked;
 }
 
@@ -35,6 +37,9 @@ static bool settle_ports(struct cli *cli, struct cli_revoked *revoked, enum cli_
 int cli_revoked_after(struct cli *cli, struct cli_revoked *revoked, int code, const char *word,
                       bool may_ask)
 {
+    if (code == CLI_OK)
+        cli_encryption_revoked(revoked->keys, revoked->who, stderr);
+    json_decref(revoked->keys);
     /* A revocation that timed out may be in the log, so its ports are named, but not changed. */
     if (code != CLI_OK) {
         cli_ports_name(cli, revoked->ports);

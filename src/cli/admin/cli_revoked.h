@@ -11,6 +11,7 @@ struct cli_revoked {
     bool known; /* it was a member, with this id */
     struct ppn_node_id id;
     json_t *ports;
+    json_t *keys; /* the state of encryption; may be NULL */
 };
 
 /* Call this before the revocation of `who`, because its name may then pass to another member. */

@@ -4,6 +4,7 @@
 
 #include "admission/admin/admin_key.h"
 #include "admission/paper.h"
+#include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
@@ -159,6 +160,16 @@ static void fill(struct recovering *asked, const struct cli_admin *admin)
     qsort(recover->recovery, recover->recovery_count, sizeof(recover->recovery[0]), compare_hashes);
 }
 
+static void keep_paper(struct cli *cli)
+{
+    json_t *state = cli_encryption_state(cli);
+    if (state == NULL || cli_flag(state, "on"))
+        (void)fputs("Keep the old paper if you have encrypted VMs: a new recovery key does not "
+                    "open them.\n",
+                    stderr);
+    json_decref(state);
+}
+
 int cmd_recover(struct cli *cli, int argc, char **argv)
 {
     static const struct option options[] = {
@@ -177,6 +188,7 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
         return code != CLI_OK ? code : cli->exit;
     if (asked.recover.root_count == 0)
         return cli_usage(cli, "name the new root key: ppn key new FILE prints it");
+    bool replaces_paper = asked.next_count > 0;
     if (asked.drawer.count == 0)
         (void)cli_keys_add(cli, &asked.drawer, "paper");
     code = cli_admin_open_log(cli, &admin);
@@ -196,6 +208,8 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
                      asked.recover.root_count == 1 ? "is" : "are");
     if (code == CLI_OK)
         cli_name_open_invites(&admin);
+    if (code == CLI_OK && replaces_paper)
+        keep_paper(cli);
     cli_admin_close(&admin);
     return cli_finish(code);
 }

@@ -437,6 +437,8 @@ static void check_vms(struct doctor *doctor, const json_t *vms)
         if (problem[0] != '\0')
             find(doctor, PROBLEM, "vm-guest", "\"ppn logs VM\" shows what the guest printed",
                  "VM %s on %s: %s", cli_text(vm, "name"), cli_text(vm, "node"), problem);
+        if (cli_flag(vm, "locked") && strcmp(state, "waiting") == 0)
+            continue; /* an alarm says it */
         const char *copy = cli_text(vm, "copy_state");
         if (strcmp(state, "lost") == 0 &&
             (strcmp(copy, "current") == 0 || strcmp(copy, "behind") == 0)) {
@@ -504,10 +506,26 @@ static void ask(struct doctor *doctor, const char *target,
     char *text = NULL;
     if (api_client_do(cli_api(doctor->cli), &call, &text, &failure) == PPN_OK) {
         json_t *answer = json_loads(text, 0, NULL);
-        check(doctor, json_object_get(answer, strrchr(target, '/') + 1));
+        const json_t *list = json_object_get(answer, strrchr(target, '/') + 1);
+        check(doctor, list != NULL ? list : answer);
         json_decref(answer);
     }
     free(text);
+}
+
+static void check_keys(struct doctor *doctor, const json_t *state)
+{
+    const json_t *nodes = json_object_get(state, "nodes");
+    const char *opens = "";
+    for (size_t i = 0; cli_flag(state, "on") && i < json_array_size(nodes); i++)
+        if (cli_flag(json_array_get(nodes, i), "self"))
+            opens = cli_text(json_array_get(nodes, i), "opens");
+    if (strcmp(opens, "swap") == 0)
+        find(doctor, HINT, "clear-swap", "sudo ppn setup --swap encrypt",
+             "no encrypted VM runs here, because the swap is not encrypted");
+    else if (strcmp(opens, "paper") == 0)
+        find(doctor, HINT, "no-helper", "add a machine, or name a helper: see ppn encryption",
+             "no other machine can help: after a reboot, encrypted VMs here wait for the paper");
 }
 
 static void check_domains(struct doctor *doctor, const json_t *ports)
@@ -559,6 +577,7 @@ int cmd_doctor(struct cli *cli, int argc, char **argv)
         json_t *status = json_loads(status_text, 0, NULL), *nodes = json_loads(nodes_text, 0, NULL);
         check_daemon(&doctor, status, json_object_get(nodes, "nodes"));
         ask(&doctor, "/v1/vms", check_vms);
+        ask(&doctor, "/v1/encryption", check_keys);
         ask(&doctor, "/v1/ports", check_ports);
         ask(&doctor, "/v1/ports", check_domains);
         json_decref(status);

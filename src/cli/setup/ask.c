@@ -26,6 +26,26 @@ static bool ask(const char *question, char answer[static ANSWER_MAX])
     return true;
 }
 
+bool setup_ask_yes(const char *question)
+{
+    char answer[ANSWER_MAX];
+    return ask(question, answer) &&
+           (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0);
+}
+
+int setup_ask_number(int count)
+{
+    char answer[ANSWER_MAX];
+    while (ask("Which one? [1] ", answer)) {
+        if (answer[0] == '\0')
+            return 1;
+        if (answer[0] >= '1' && answer[0] <= '0' + count && answer[1] == '\0')
+            return answer[0] - '0';
+        (void)printf("  Type a number from 1 to %d.\n", count);
+    }
+    return 0;
+}
+
 static void complain(struct ppn_failure *failure)
 {
     cli_clean(failure->text);

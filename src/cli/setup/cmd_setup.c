@@ -11,6 +11,7 @@
 #include "cli/common/cli_print.h"
 #include "cli/setup/ask.h"
 #include "cli/setup/next_steps.h"
+#include "cli/setup/offer_encryption.h"
 #include "cli/setup/program.h"
 #include "cli/setup/service.h"
 #include "cli/setup/settings.h"
@@ -26,7 +27,7 @@
 
 #define FOUNDED SETUP_CONFIG ".founded"
 
-enum { OPTION_CHECK = CLI_LONG, OPTION_KEYED };
+enum { OPTION_CHECK = CLI_LONG, OPTION_ENCRYPT, OPTION_NO_ENCRYPT, OPTION_SWAP, OPTION_KEYED };
 enum { LOCK_WAIT_MS = 180000 };
 
 /* These are also options, as for ppn-node. */
@@ -41,6 +42,7 @@ struct setup {
     struct cli *cli;
     bool check, terminal;
     struct setup_settings given;
+    struct setup_encryption encryption;
     struct ppn_slice old, merged; /* the text of the settings file */
     json_t *status;               /* before the change; NULL: there is no node */
     char socket[PATH_MAX];
@@ -91,9 +93,26 @@ static int take_pair(struct setup *setup, const char *pair)
     return take_setting(setup, ppn_slice(pair, size), pair + size + 1);
 }
 
+static int take_encryption(struct setup *setup, int letter)
+{
+    struct setup_encryption *wish = &setup->encryption;
+    if (letter == OPTION_SWAP)
+        return setup_swap_wish_parse(optarg, &wish->swap)
+                   ? CLI_OK
+                   : cli_usage(setup->cli, "--swap: encrypt, off or keep");
+    if (wish->sets_default && wish->by_default != (letter == OPTION_ENCRYPT))
+        return cli_usage(setup->cli, "give --encrypt or --no-encrypt, not both");
+    wish->sets_default = true;
+    wish->by_default = letter == OPTION_ENCRYPT;
+    return CLI_OK;
+}
+
 static int read_arguments(struct setup *setup, int argc, char **argv)
 {
     static const struct option others[] = {{"check", no_argument, NULL, OPTION_CHECK},
+                                           {"encrypt", no_argument, NULL, OPTION_ENCRYPT},
+                                           {"no-encrypt", no_argument, NULL, OPTION_NO_ENCRYPT},
+                                           {"swap", required_argument, NULL, OPTION_SWAP},
                                            CLI_COMMON_OPTIONS};
     struct option options[KEY_COUNT + sizeof(others) / sizeof(others[0])];
     for (int i = 0; i < KEY_COUNT; i++)
@@ -103,6 +122,8 @@ static int read_arguments(struct setup *setup, int argc, char **argv)
     while (code == CLI_OK && (letter = cli_getopt(setup->cli, argc, argv, "h", options)) != -1) {
         if (letter == OPTION_CHECK)
             setup->check = true;
+        else if (letter < OPTION_KEYED)
+            code = take_encryption(setup, letter);
         else
             code = take_setting(setup, input_string(keys[letter - OPTION_KEYED]), optarg);
     }
@@ -380,6 +401,14 @@ static int run(struct setup *setup)
         code = read_present(setup);
     if (code != CLI_OK)
         return code;
+    const struct setup_encryption *wish = &setup->encryption;
+    code = setup_encryption_check(setup->cli, wish, setup_given(&setup->given, "found") != NULL);
+    if (code != CLI_OK)
+        return code;
+    /* Alone, these options leave the settings and the service as they are. */
+    if (!setup->check && setup->given.count == 0 &&
+        (wish->sets_default ? is_member(setup) : wish->swap != SETUP_SWAP_ASK))
+        return setup_encryption_apply(setup->cli, wish, setup->terminal && wish->by_default);
     if (setup->terminal && !setup->check && setup->given.count == 0 &&
         !has_pool(setup, setup->old) && !setup_ask(&setup->given)) {
         (void)fputs("ppn setup: no answer; nothing was changed\n", stderr);
@@ -390,8 +419,11 @@ static int run(struct setup *setup)
         (void)fputs("The settings can be used.\n", setup_out(setup->cli));
     if (code != CLI_OK || setup->check)
         return code;
+    bool asks = setup->terminal && (setup->given.count == 0 || setup_gives_pool(&setup->given));
     code = add_recovery_key(setup);
-    return code == CLI_OK ? apply(setup) : code;
+    if (code == CLI_OK)
+        code = apply(setup);
+    return code == CLI_OK ? setup_encryption_apply(setup->cli, wish, asks) : code;
 }
 
 int cmd_setup(struct cli *cli, int argc, char **argv)

@@ -1,5 +1,5 @@
 # ppn setup reads invites and paths with the code that ppn-node uses for them.
-target_link_libraries(ppn_cli PUBLIC ppn_node_pool)
+target_link_libraries(ppn_cli PUBLIC ppn_node_pool ppn_host)
 
 # ppn enroll sends remote.sh to the other machine, so the program holds its bytes.
 file(READ ${CMAKE_CURRENT_LIST_DIR}/remote.sh script HEX)

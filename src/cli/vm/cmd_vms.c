@@ -26,7 +26,7 @@ static void note_cell(struct cli_table *table, const json_t *vm)
 {
     const char *task = cli_text(vm, "task"), *reason = cli_text(vm, "reason");
     if (task[0] == '\0')
-        cli_cell(table, CLI_DIM, "%s", reason);
+        cli_cell(table, cli_flag(vm, "locked") ? CLI_YELLOW : CLI_DIM, "%s", reason);
     else
         cli_cell(table, CLI_YELLOW, "task: %s%s%s", task, reason[0] != '\0' ? "; " : "", reason);
 }

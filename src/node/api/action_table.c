@@ -58,6 +58,11 @@
     X(alert_remove)                                                                                \
     X(alert_test)                                                                                  \
     X(history)                                                                                     \
+    X(encryption)                                                                                  \
+    X(encryption_terms)                                                                            \
+    X(encryption_key)                                                                              \
+    X(encryption_paper)                                                                            \
+    X(unlock)                                                                                      \
     X(devices)                                                                                     \
     X(paths)                                                                                       \
     X(own_events)                                                                                  \

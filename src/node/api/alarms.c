@@ -7,7 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/api/encryption_view.h"
 #include "node/backup/schedule.h"
+#include "node/keys/keys.h"
 #include "node/membership/log.h"
 #include "node/membership/time.h"
 #include "node/mesh/filter.h"
@@ -222,6 +224,29 @@ static void add_backups(const struct node_flows *flows, struct node_alarms *alar
             "%s", text);
 }
 
+static void add_keys(const struct node_flows *flows, struct node_alarms *alarms)
+{
+    static struct node_vm vms[NODE_ALARMS_LOCKED_MAX];
+    struct node_member member;
+    char scratch[PPN_FINGERPRINT_TEXT], fix[NODE_ALARM_TEXT];
+    uint32_t cursor = 0, count = 0;
+    while (count < NODE_ALARMS_AWAY_MAX && node_member_next(flows->pool, &cursor, &member)) {
+        if (!node_keys_away(flows->keys, &member.id))
+            continue;
+        count++;
+        (void)snprintf(fix, sizeof(fix),
+                       "if it is in your hands, on another machine: ppn unlock %s. If it was "
+                       "stolen: ppn revoke %s",
+                       member.name, member.name);
+        add(alarms, "away", fix, "node %s is on another network than before, and gets no keys",
+            member.name);
+    }
+    count = node_vms_waiting_for_keys(flows, vms, NODE_ALARMS_LOCKED_MAX);
+    for (uint32_t i = 0; i < count; i++)
+        add(alarms, "vm-locked", vms[i].info.status.reason, "the VM %s on %s waits for its key",
+            vms[i].info.config.name, node_member_name(flows->pool, &vms[i].node, scratch));
+}
+
 void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms)
 {
     struct admission_alarms found;
@@ -273,6 +298,7 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
             "sudo apt install haproxy",
             "this machine does not pass on connections for published domains: %s", domains);
     add_orphans(flows, alarms);
+    add_keys(flows, alarms);
     add_disk_low(flows->pool, alarms);
     add_disks(flows, alarms);
     add_refusing(flows, alarms);

@@ -61,6 +61,9 @@ static const struct words words[] = {
     {API_POST, "backup-places", "add backup place"},
     {API_DELETE, "backup-places/*", "forget backup place"},
     {API_POST, "backup-places/*/page", "show backup key"},
+    {API_POST, "encryption", "change encryption"},
+    {API_PUT, "encryption/key", "switch encryption on"},
+    {API_PUT, "encryption/paper", "unlock with paper"},
     {API_POST, "tasks/*/cancel", "cancel task"},
     /* Questions, and parts of a command that is noted by another request. */
     {API_POST, "placement", NULL},

@@ -23,6 +23,7 @@ static const struct row api[] = {
     {"GET", "/v1/backups", LOOK},
     {"GET", "/v1/copies", LOOK},
     {"GET", "/v1/devices", LOOK},
+    {"GET", "/v1/encryption", LOOK},
     {"GET", "/v1/events?all=1", LOOK},
     {"GET", "/v1/figures", LOOK},
     {"GET", "/v1/history", LOOK},
@@ -98,6 +99,11 @@ static const struct row api[] = {
     {"POST", "/v1/host/vms-off", OWNER},
     {"POST", "/v1/leave", OWNER},
     {"POST", "/v1/rekey", OWNER},
+    {"POST", "/v1/encryption", OWNER},
+    {"POST", "/v1/nodes/*/unlock", OWNER},
+    /* ppn-node refuses these from here: the paper never passes through a browser. */
+    {"PUT", "/v1/encryption/key", OWNER},
+    {"PUT", "/v1/encryption/paper", OWNER},
     {"POST", "/v1/vms/*/login", OWNER},
     /* A place is a path of a machine, and with its password it gives away every disk. */
     {"POST", "/v1/backup-places", OWNER},

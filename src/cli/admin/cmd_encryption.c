@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: ISC
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/admin/cli_encryption.h"
+#include "cli/common/cli_print.h"
+#include "cli/sign/cli_admin.h"
+#include "cli/sign/cli_paper.h"
+#include "keys/keys_view.h"
+
+enum { OPTION_DEFAULT = CLI_LONG, OPTION_NO_DEFAULT, OPTION_NEW_PAPER, OPTION_ANY, OPTION_PAPER };
+enum { SECONDS_A_MINUTE = 60 };
+
+json_t *cli_encryption_state(struct cli *cli)
+{
+    struct api_client_call call = {.method = API_GET, .target = "/v1/encryption"};
+    struct api_client_failure failure;
+    char *text = NULL;
+    if (api_client_do(cli_api(cli), &call, &text, &failure) != PPN_OK)
+        return NULL;
+    json_t *state = json_loads(text, 0, NULL);
+    free(text);
+    return state;
+}
+
+const json_t *cli_encryption_self(const json_t *state)
+{
+    const json_t *nodes = json_object_get(state, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (cli_flag(json_array_get(nodes, i), "self"))
+            return json_array_get(nodes, i);
+    return NULL;
+}
+
+static int refuse(const struct cli *cli, const char *why)
+{
+    (void)fprintf(stderr, "ppn %s: %s\n", cli->command->name, why);
+    return CLI_REFUSED;
+}
+
+static int check_place(struct cli *cli, const json_t *state)
+{
+    if (strcmp(cli_text(cli_encryption_self(state), "opens"), "rented") == 0)
+        return refuse(cli, "this machine is rented: its provider could read the words, and with "
+                           "them every VM. Type them on a machine of your own");
+    return CLI_OK;
+}
+
+/* ---- ppn encryption ---- */
+
+/* The hashes of the recovery keys that count now. */
+static uint32_t recovery_hashes(const struct admission *log,
+                                struct ppn_hash hashes[static ADMISSION_RECOVERY_MAX])
+{
+    struct admission_entry entry;
+    struct ppn_hash ruling = admission_roots_by(log);
+    uint32_t index = 0;
+    if (!admission_record_find(log, &ruling, &index))
+        return 0;
+    admission_record_entry(log, index, &entry);
+    bool recovered = entry.kind == ADMISSION_RECOVER;
+    memcpy(hashes, recovered ? entry.as.recover.recovery : entry.as.genesis.recovery,
+           ADMISSION_RECOVERY_MAX * sizeof(*hashes));
+    return recovered ? entry.as.recover.recovery_count : entry.as.genesis.recovery_count;
+}
+
+/* The pool's paper if it has one, so that the owner keeps only one. */
+static int take_paper(struct cli *cli, bool new_paper, struct cli_paper *paper)
+{
+    struct ppn_hash hashes[ADMISSION_RECOVERY_MAX];
+    struct cli_admin admin;
+    int code = cli_admin_open_log(cli, &admin);
+    uint32_t count = code == CLI_OK ? recovery_hashes(admin.log, hashes) : 0;
+    cli_admin_close(&admin);
+    if (code != CLI_OK)
+        return code;
+    if (new_paper || count == 0)
+        return cli_paper_new(cli, paper);
+    (void)fputs("The recovery key that was shown when this pool was founded will also open its "
+                "disks.\nIf you do not have it on paper: ppn encryption on --new-paper\n",
+                stderr);
+    code = cli_paper_ask(cli, paper);
+    if (code != CLI_OK)
+        return code;
+    struct ppn_hash hash = admission_recovery_hash(admission_crypto_sodium(), &paper->key);
+    for (uint32_t i = 0; i < count; i++)
+        if (memcmp(&hash, &hashes[i], sizeof(hash)) == 0)
+            return CLI_OK;
+    return refuse(cli, "these words are not the recovery key of this pool; nothing was changed. If "
+                       "that paper is gone: ppn encryption on --new-paper");
+}
+
+static int give_key(struct cli *cli, const json_t *state, bool by_default, bool new_paper,
+                    json_t **answer)
+{
+    struct cli_paper paper = {0};
+    if (cli_encryption_self(state) == NULL)
+        return refuse(cli, "this machine is in no pool yet; see ppn status");
+    int code = check_place(cli, state);
+    (void)sodium_mlock(&paper, sizeof(paper));
+    if (code == CLI_OK)
+        code = take_paper(cli, new_paper, &paper);
+    if (code == CLI_OK)
+        code = cli_paper_send(
+            cli, &paper,
+            by_default ? "/v1/encryption/key?default=1" : "/v1/encryption/key?default=0", answer);
+    (void)sodium_munlock(&paper, sizeof(paper));
+    return code;
+}
+
+int cli_encryption_on(struct cli *cli, bool by_default, bool new_paper)
+{
+    json_t *answer = NULL;
+    int code = CLI_OK;
+    json_t *state = cli_call(cli, API_GET, "/v1/encryption", NULL, NULL, &code);
+    if (state == NULL)
+        return code;
+    if (!cli_flag(state, "on"))
+        code = give_key(cli, state, by_default, new_paper, &answer);
+    else if (new_paper)
+        code =
+            refuse(cli, "this pool has its key already, and its disks open only with that "
+                        "paper. See \"A lost paper\" in /usr/share/doc/ppn/manual/encryption.md");
+    else
+        code = cli_simple(cli, API_POST, "/v1/encryption", json_pack("{sb}", "default", by_default),
+                          &answer);
+    if (answer != NULL && !cli->json) {
+        (void)printf("Encryption is on. %s\n",
+                     by_default ? "New VMs are encrypted, unless you say --no-encrypt."
+                                : "A new VM is encrypted if you say: ppn run --encrypt");
+        if (cli_number(answer, "plain_vms", 0) > 0)
+            (void)puts("The VMs that you have stay readable until: ppn encrypt VM");
+        cli_encryption_warn(answer, stdout);
+    }
+    json_decref(answer);
+    json_decref(state);
+    return code;
+}
+
+/* body NULL: it only asks. */
+static int show(struct cli *cli, json_t *body)
+{
+    json_t *answer = NULL;
+    int code = cli_simple(cli, body != NULL ? API_POST : API_GET, "/v1/encryption", body, &answer);
+    if (answer != NULL && !cli->json)
+        cli_encryption_print(cli, answer);
+    json_decref(answer);
+    return code;
+}
+
+static int name_helpers(struct cli *cli, bool any, int count, char **names)
+{
+    if (any == (count > 0) || count > KEYS_NAMED_MAX)
+        return cli_usage(cli, "name 1 to %d machines, or say --any", KEYS_NAMED_MAX);
+    json_t *list = json_array();
+    for (int i = 0; i < count; i++) {
+        if (json_array_append_new(list, json_string(names[i])) != 0) {
+            json_decref(list);
+            return cli_usage(cli, "that is no name of a machine; see ppn nodes");
+        }
+    }
+    return show(cli, json_pack("{so}", "helpers", list));
+}
+
+/* Without an option, a pool that has a key keeps its default. */
+static int switch_on(struct cli *cli, int wish, bool new_paper)
+{
+    json_t *state = wish == 0 && !new_paper ? cli_encryption_state(cli) : NULL;
+    bool on = cli_flag(state, "on");
+    json_decref(state);
+    return on ? show(cli, NULL) : cli_encryption_on(cli, wish != OPTION_NO_DEFAULT, new_paper);
+}
+
+static int run_encryption(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"default", no_argument, NULL, OPTION_DEFAULT},
+                                            {"no-default", no_argument, NULL, OPTION_NO_DEFAULT},
+                                            {"new-paper", no_argument, NULL, OPTION_NEW_PAPER},
+                                            {"any", no_argument, NULL, OPTION_ANY},
+                                            CLI_COMMON_OPTIONS};
+    int wish = 0;
+    bool any = false;
+    bool new_paper = false;
+    for (int option; (option = cli_getopt(cli, argc, argv, "h", options)) != -1;) {
+        if (option == OPTION_ANY)
+            any = true;
+        else if (option == OPTION_NEW_PAPER)
+            new_paper = true;
+        else if (wish != 0 && wish != option)
+            return cli_usage(cli, "say --default or --no-default, not both");
+        else
+            wish = option;
+    }
+    if (!cli_arguments(cli, argc, 0, argc))
+        return cli->exit;
+    int count = argc - optind;
+    const char *word = count > 0 ? argv[optind] : "";
+    bool for_on = wish != 0 || new_paper;
+    if (count == 0 && !any && !for_on)
+        return cli_finish(show(cli, NULL));
+    if (count == 1 && strcmp(word, "on") == 0 && !any)
+        return cli_finish(switch_on(cli, wish, new_paper));
+    if (strcmp(word, "helpers") == 0 && !for_on)
+        return cli_finish(name_helpers(cli, any, count - 1, argv + optind + 1));
+    if (strcmp(word, "off") == 0)
+        return cli_usage(cli,
+                         "encrypted VMs stay so; for new ones: ppn encryption on --no-default");
+    return cli_usage(cli,
+                     "write on [--no-default] [--new-paper], helpers NODE..., or helpers --any");
+}
+
+const struct cli_command cli_encryption = {
+    .name = "encryption",
+    .synopsis = "[on [--default | --no-default] [--new-paper] | helpers NODE... | helpers --any]",
+    .summary = "Switches encryption of VMs on, or shows which machine helps which to open them",
+    .options = "  on               asks for the words on the paper, once for the pool\n"
+               "  --default        new VMs are encrypted (this is what on starts with)\n"
+               "  --no-default     only those of ppn run --encrypt are\n"
+               "  --new-paper      show new words for the disks, instead of the pool's own\n"
+               "  helpers NODE...  only these help; choose machines in another building\n"
+               "  helpers --any    any other member helps\n",
+    .run = run_encryption,
+    .group = CLI_GROUP_KEYS,
+    .examples = "ppn encryption on\nppn encryption helpers server\nppn encryption\n",
+    .complete = "on helpers|/v1/nodes|..."};
+
+/* ---- ppn unlock ---- */
+
+static int unlock_with_paper(struct cli *cli, const json_t *state, const char *who)
+{
+    struct cli_paper paper = {0};
+    json_t *answer = NULL;
+    if (who != NULL && strcmp(who, cli_text(cli_encryption_self(state), "name")) != 0)
+        return cli_usage(cli, "the paper unlocks only the machine on which you type it");
+    int code = check_place(cli, state);
+    (void)sodium_mlock(&paper, sizeof(paper));
+    if (code == CLI_OK)
+        code = cli_paper_ask(cli, &paper);
+    if (code == CLI_OK)
+        code = cli_paper_send(cli, &paper, "/v1/encryption/paper", &answer);
+    (void)sodium_munlock(&paper, sizeof(paper));
+    int64_t held_s = cli_number(answer, "paper_seconds", 0);
+    if (answer != NULL && !cli->json)
+        (void)printf(
+            "%s\nIt forgets the paper in %lld min.\n",
+            cli_flag(answer, "own_paper")
+                ? "This machine is unlocked. VMs that wait for their key start; see ppn ps."
+                : "These words are not the key of this pool. They open only VMs, exports "
+                  "and backups\nof the pool that they were made for.",
+            (long long)((held_s + SECONDS_A_MINUTE - 1) / SECONDS_A_MINUTE));
+    json_decref(answer);
+    return code;
+}
+
+static int unlock_node(struct cli *cli, const char *who)
+{
+    char target[API_TARGET_MAX];
+    if (!cli_target(target, sizeof(target), "nodes", who, "/unlock"))
+        return cli_usage(cli, "give the name of a node");
+    int code = cli_simple(cli, API_POST, target, NULL, NULL);
+    if (code == CLI_OK && !cli->json)
+        (void)printf("%s is at home where it is now. Its VMs that wait for their key start; see "
+                     "ppn ps.\n",
+                     who);
+    return code;
+}
+
+static int run_unlock(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"paper", no_argument, NULL, OPTION_PAPER},
+                                            CLI_COMMON_OPTIONS};
+    bool paper = false;
+    int code = CLI_OK;
+    while (cli_getopt(cli, argc, argv, "h", options) != -1)
+        paper = true;
+    if (!cli_arguments(cli, argc, 0, 1))
+        return cli->exit;
+    const char *who = optind < argc ? argv[optind] : NULL;
+    if (who != NULL && !paper)
+        return cli_finish(unlock_node(cli, who));
+    json_t *state = cli_call(cli, API_GET, "/v1/encryption", NULL, NULL, &code);
+    if (state != NULL && paper) {
+        code = unlock_with_paper(cli, state, who);
+    } else if (state != NULL) {
+        cli_encryption_warn(state, stderr);
+        code = cli_usage(cli, "name the machine that is away, or say --paper for this one");
+    }
+    json_decref(state);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_unlock = {
+    .name = "unlock",
+    .synopsis = "NODE | --paper",
+    .summary = "Lets a machine open its encrypted VMs: after a move, or when no other one is left",
+    .options = "  NODE             it is on another network, and in your hands; type this on\n"
+               "                   another machine\n"
+               "  --paper          unlock this machine with the words on the paper\n",
+    .run = run_unlock,
+    .group = CLI_GROUP_KEYS,
+    .examples = "ppn unlock attic\nppn unlock --paper\n",
+    .complete = "/v1/nodes"};

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: ISC
+#include <stdarg.h>
+#include <string.h>
+
+#include "cli/admin/cli_encryption.h"
+#include "cli/common/cli_print.h"
+#include "cli/sign/cli_admin.h"
+
+enum { LINE_MAX_BYTES = 640, SECONDS_A_MINUTE = 60 };
+
+__attribute__((format(printf, 2, 3))) static void say(FILE *out, const char *format, ...)
+{
+    char line[LINE_MAX_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(line, sizeof(line), format, arguments);
+    va_end(arguments);
+    cli_clean(line);
+    (void)fprintf(out, "%s\n", line);
+}
+
+static const char *joined(const json_t *names, char text[static CLI_CELL_MAX])
+{
+    size_t used = 0;
+    text[0] = '\0';
+    for (size_t i = 0; i < json_array_size(names) && used < CLI_CELL_MAX; i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        used += (size_t)snprintf(text + used, CLI_CELL_MAX - used, "%s%s", i > 0 ? ", " : "",
+                                 name != NULL ? name : "?");
+    }
+    return text;
+}
+
+static bool opens(const json_t *node, const char *how)
+{
+    return strcmp(cli_text(node, "opens"), how) == 0;
+}
+
+static void add_node(struct cli_table *table, const json_t *node)
+{
+    static const struct {
+        const char *word, *text;
+        enum cli_colour colour;
+    } ways[] = {{"itself", "by themselves", CLI_GREEN},
+                {"paper", "only with the paper", CLI_YELLOW},
+                {"away", "after ppn unlock: it is away", CLI_RED},
+                {"swap", "never: its swap is not encrypted", CLI_YELLOW},
+                {"rented", "never: it is rented", CLI_PLAIN},
+                {"old", "never: it needs an upgrade", CLI_YELLOW}};
+    char names[CLI_CELL_MAX];
+    size_t way = 0;
+    while (way + 1 < sizeof(ways) / sizeof(*ways) && !opens(node, ways[way].word))
+        way++;
+    cli_cell(table, CLI_BOLD, "%s%s", cli_text(node, "name"),
+             cli_flag(node, "alive") ? "" : " (silent)");
+    cli_cell(table, CLI_PLAIN, "%s", cli_flag(node, "helper") ? "yes" : "no");
+    cli_cell(table, CLI_PLAIN, "%s", joined(json_object_get(node, "helped_by"), names));
+    cli_cell(table, ways[way].colour, "%s", ways[way].text);
+}
+
+static void warn_of_node(const json_t *state, const json_t *node, FILE *out)
+{
+    const char *name = cli_text(node, "name");
+    if (opens(node, "away"))
+        say(out,
+            "%s is on another network than before. If it is in your hands, on another machine: "
+            "ppn unlock %s. If it was stolen: ppn revoke %s",
+            name, name, name);
+    else if (opens(node, "swap"))
+        say(out,
+            "%s runs no encrypted VM, because its swap is not encrypted. There: sudo ppn setup",
+            name);
+    else if (opens(node, "paper") && cli_flag(node, "alive"))
+        say(out,
+            "No other machine can help %s: after each reboot its encrypted VMs wait until you type "
+            "the paper there (ppn unlock --paper). %s",
+            name,
+            json_array_size(json_object_get(state, "helpers")) > 0
+                ? "Name one more helper: ppn encryption helpers NODE..."
+                : "A second machine ends that, also a rented one: sudo ppn enroll USER@HOST");
+}
+
+void cli_encryption_warn(const json_t *state, FILE *out)
+{
+    const json_t *nodes = json_object_get(state, "nodes");
+    const json_t *waiting = json_object_get(state, "waiting");
+    for (size_t i = 0; cli_flag(state, "on") && i < json_array_size(nodes); i++)
+        warn_of_node(state, json_array_get(nodes, i), out);
+    for (size_t i = 0; i < json_array_size(waiting); i++) {
+        const json_t *vm = json_array_get(waiting, i);
+        say(out, "%s on %s: %s", cli_text(vm, "name"), cli_text(vm, "node"),
+            cli_text(vm, "reason"));
+    }
+}
+
+void cli_encryption_print(const struct cli *cli, const json_t *state)
+{
+    static const char *const heads[] = {"NODE", "HELPS", "HELPED BY",
+                                        "ITS ENCRYPTED VMS START AFTER A REBOOT"};
+    const json_t *nodes = json_object_get(state, "nodes");
+    int64_t paper_s = cli_number(state, "paper_seconds", 0);
+    char names[CLI_CELL_MAX];
+    struct cli_table table;
+    if (!cli_flag(state, "on")) {
+        (void)puts("Encryption is off: whoever takes a machine can read its VMs and its copies.\n"
+                   "To switch it on, with the paper at hand: ppn encryption on");
+    } else {
+        cli_fact(cli, "new VMs", CLI_BOLD, "%s",
+                 cli_flag(state, "default") ? "are encrypted, unless you say --no-encrypt"
+                                            : "are encrypted only with ppn run --encrypt");
+        cli_fact(cli, "VMs", CLI_PLAIN, "%lld encrypted, %lld not%s",
+                 (long long)cli_number(state, "encrypted_vms", 0),
+                 (long long)cli_number(state, "plain_vms", 0),
+                 cli_number(state, "plain_vms", 0) > 0 ? " (ppn encrypt VM)" : "");
+        (void)joined(json_object_get(state, "helpers"), names);
+        cli_fact(cli, "helpers", CLI_PLAIN, "%s%s", names[0] != '\0' ? "only " : "any other member",
+                 names);
+    }
+    if (paper_s > 0)
+        cli_fact(cli, "paper", CLI_YELLOW, "this machine holds its key for %lld more min",
+                 (long long)((paper_s + SECONDS_A_MINUTE - 1) / SECONDS_A_MINUTE));
+    if (cli_flag(state, "on")) {
+        (void)putchar('\n');
+        cli_table_init(&table, heads, sizeof(heads) / sizeof(*heads));
+        for (size_t i = 0; i < json_array_size(nodes); i++)
+            add_node(&table, json_array_get(nodes, i));
+        cli_table_print(cli, &table, stdout);
+    }
+    cli_encryption_warn(state, stdout);
+}
+
+void cli_encryption_revoked(const json_t *state, const char *who, FILE *out)
+{
+    const json_t *nodes = json_object_get(state, "nodes");
+    const char *name = who;
+    if (!cli_flag(state, "on"))
+        return;
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (cli_node_meant(json_array_get(nodes, i), who))
+            name = cli_text(json_array_get(nodes, i), "name");
+    say(out,
+        "A machine that has this revocation never helps %s again, so its encrypted disks stay shut "
+        "once it was off. What runs or sleeps there still has its keys in memory. The paper still "
+        "opens those disks: ppn decrypt",
+        name);
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        const json_t *helpers = json_object_get(node, "helped_by");
+        const char *only = json_string_value(json_array_get(helpers, 0));
+        if (json_array_size(helpers) == 1 && only != NULL && strcmp(only, name) == 0)
+            say(out,
+                "%s was the only helper of %s: after a reboot its encrypted VMs wait for the paper "
+                "(ppn unlock --paper). See ppn encryption",
+                name, cli_text(node, "name"));
+    }
+}

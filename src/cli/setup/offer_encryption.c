@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: ISC
+#include "cli/setup/offer_encryption.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/admin/cli_encryption.h"
+#include "cli/common/cli_print.h"
+#include "cli/setup/ask.h"
+#include "cli/setup/next_steps.h"
+#include "cli/setup/program.h"
+#include "cli/setup/swap.h"
+#include "host/swap.h"
+
+enum { NOTICE_MS = 12000 /* ppn-node looks at the swap every 10 s */, POLL_MS = 250 };
+
+bool setup_swap_wish_parse(const char *word, enum setup_swap_wish *wish)
+{
+    static const char *const words[] = {
+        [SETUP_SWAP_ENCRYPT] = "encrypt", [SETUP_SWAP_OFF] = "off", [SETUP_SWAP_KEEP] = "keep"};
+    for (enum setup_swap_wish i = SETUP_SWAP_ENCRYPT; i <= SETUP_SWAP_KEEP; i++) {
+        if (strcmp(word, words[i]) == 0) {
+            *wish = i;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_terminal(void)
+{
+    int fd = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
+    if (fd >= 0)
+        (void)close(fd);
+    return fd >= 0;
+}
+
+int setup_encryption_check(struct cli *cli, const struct setup_encryption *wish, bool founds)
+{
+    if (!wish->by_default || has_terminal())
+        return CLI_OK;
+    json_t *state = cli_encryption_state(cli);
+    bool needs_paper = !cli_flag(state, "on") && (founds || cli_encryption_self(state) != NULL);
+    json_decref(state);
+    if (!needs_paper)
+        return CLI_OK;
+    (void)fputs("ppn setup: --encrypt: the pool has no key yet, and its paper must be typed back "
+                "once. Nothing was changed.\n"
+                "Leave the option out now, and later run on a terminal: sudo ppn encryption on\n",
+                stderr);
+    return CLI_REFUSED;
+}
+
+static bool self_opens(const json_t *state, const char *how)
+{
+    return strcmp(cli_text(cli_encryption_self(state), "opens"), how) == 0;
+}
+
+static void wait_for_notice(struct cli *cli)
+{
+    for (int64_t end_ms = setup_clock_ms() + NOTICE_MS; setup_clock_ms() < end_ms;) {
+        json_t *state = cli_encryption_state(cli);
+        bool stale = self_opens(state, "swap");
+        json_decref(state);
+        if (!stale)
+            return;
+        setup_pause_ms(POLL_MS);
+    }
+}
+
+static enum setup_swap_wish ask_swap(void)
+{
+    static const enum setup_swap_wish wishes[] = {SETUP_SWAP_KEEP, SETUP_SWAP_ENCRYPT,
+                                                  SETUP_SWAP_OFF, SETUP_SWAP_KEEP};
+    (void)puts(
+        "\nThis machine's swap is not encrypted. It could keep a VM's memory and key, so no\n"
+        "encrypted VM runs here. After 1 or 2, the machine can no longer hibernate.\n"
+        "  1  Encrypt it, with a new key at each boot; you never type one\n"
+        "  2  Switch it off\n"
+        "  3  Leave it as it is");
+    return wishes[setup_ask_number(3)];
+}
+
+static int settle_swap(struct cli *cli, enum setup_swap_wish wish, bool asks)
+{
+    if (wish == SETUP_SWAP_ASK && asks && host_has_clear_swap(""))
+        wish = ask_swap();
+    if (wish != SETUP_SWAP_ENCRYPT && wish != SETUP_SWAP_OFF)
+        return CLI_OK;
+    int code = setup_swap_secure(cli, wish == SETUP_SWAP_ENCRYPT);
+    if (code == CLI_OK)
+        wait_for_notice(cli);
+    return code;
+}
+
+static bool ask_default(const json_t *state)
+{
+    (void)puts("\nPPN can encrypt new VMs, so that whoever takes a machine cannot read them. You "
+               "type\nthe words on the paper once. After that, the machines open each other's "
+               "disks.");
+    if (json_array_size(json_object_get(state, "nodes")) < 2)
+        (void)puts("Until there is a second machine, you type the words after each reboot too.");
+    return setup_ask_yes("Encrypt new VMs? [y/N] ");
+}
+
+/* Standard output of ppn setup --json has only the status. */
+static int set_default(struct cli *cli, bool by_default)
+{
+    int saved = cli->json ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0) : -1;
+    (void)fflush(stdout);
+    if (saved >= 0)
+        (void)dup2(STDERR_FILENO, STDOUT_FILENO);
+    int code = cli_encryption_on(cli, by_default, false);
+    (void)fflush(stdout);
+    if (saved >= 0) {
+        (void)dup2(saved, STDOUT_FILENO);
+        (void)close(saved);
+    }
+    return code;
+}
+
+int setup_encryption_apply(struct cli *cli, const struct setup_encryption *wish, bool asks)
+{
+    json_t *state = asks || wish->sets_default ? cli_encryption_state(cli) : NULL;
+    bool on = cli_flag(state, "on");
+    bool sets = wish->sets_default && (wish->by_default || on);
+    bool by_default = wish->by_default;
+    asks = asks && !cli->json && cli_encryption_self(state) != NULL && !self_opens(state, "rented");
+    if (asks && !wish->sets_default && !on)
+        sets = by_default = ask_default(state);
+    json_decref(state);
+    int code = settle_swap(cli, wish->swap, asks && (on || sets));
+    if (code == CLI_OK && sets)
+        code = set_default(cli, by_default);
+    if (code != CLI_OK && sets)
+        (void)fputs("The rest is set up. To try that again: sudo ppn setup\n", stderr);
+    return code;
+}

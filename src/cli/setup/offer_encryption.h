@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What ppn setup does about encrypted VMs: the pool's default, and this machine's swap. */
+
+#include "cli/common/cli.h"
+
+enum setup_swap_wish { SETUP_SWAP_ASK, SETUP_SWAP_ENCRYPT, SETUP_SWAP_OFF, SETUP_SWAP_KEEP };
+
+struct setup_encryption {
+    bool sets_default, by_default; /* --encrypt or --no-encrypt */
+    enum setup_swap_wish swap;
+};
+
+/* The value of --swap. */
+bool setup_swap_wish_parse(const char *word, enum setup_swap_wish *wish);
+
+/* Before anything changes: refuses --encrypt if the paper would have to be typed, and cannot. */
+int setup_encryption_check(struct cli *cli, const struct setup_encryption *wish, bool founds);
+
+/* Carries out the options. With `asks`, it offers on the terminal what they leave open. */
+int setup_encryption_apply(struct cli *cli, const struct setup_encryption *wish, bool asks);

@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Ends the unencrypted swap of this machine, now and after each boot. */
+
+#include "cli/common/cli.h"
+
+/* With `encrypt` each area gets a random key at each boot; else it is switched off. An area for which
+ * that fails is left as it was. Says what it did, and returns an exit code. */
+int setup_swap_secure(struct cli *cli, bool encrypt);

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The paper, as the key of encrypted disks. Its words come only from the terminal, without echo, and
+ * never leave this process. */
+
+#include "admission/crypto.h"
+#include "cli/common/cli.h"
+#include "keys/vm_key.h"
+
+enum { CLI_PAPER_TRIES = 3 };
+
+struct cli_paper {
+    struct admission_key key; /* the public half of the recovery key */
+    struct keys_pool_secret secret;
+};
+
+/* Asks for the words, again after a typing error. From then on the process dumps no core, and locks
+ * as much of its memory as it may. Returns an exit code, and has printed the error. Wipe *paper. */
+int cli_paper_ask(struct cli *cli, struct cli_paper *paper);
+
+/* Shows new words, and has them typed back. */
+int cli_paper_new(struct cli *cli, struct cli_paper *paper);
+
+/* PUTs the secret. *answer, which the caller releases, is NULL after an error. */
+int cli_paper_send(struct cli *cli, const struct cli_paper *paper, const char *target,
+                   json_t **answer);

@@ -1,0 +1,49 @@
+"""paper.py FILE COMMAND...: runs the command at a terminal, with a person who keeps the paper in FILE.
+
+The person writes down words that are shown, types them when asked, and presses Enter at other
+questions. The exit code and the output are the command's.
+"""
+import os
+import pty
+import re
+import select
+import signal
+import sys
+import time
+from pathlib import Path
+
+LIMIT_S = 300
+WORDS = re.compile(rb"^    ((?:[a-z]{3,6} ){5}[a-z]{3,6})\r?$", re.MULTILINE)
+QUESTION = re.compile(rb"(on paper:|as you type\):|remaining words:|\[[Yy]/[Nn]\]|\[1\]) $")
+
+
+def answer(paper: Path, said: bytes) -> bytes:
+    if said.endswith(b"on paper: "):
+        paper.write_bytes(b" ".join(WORDS.findall(said)[-2:]) + b"\n")
+    if said.endswith(b"as you type): ") and paper.exists():
+        return paper.read_bytes().strip() + b"\n"
+    return b"\n"
+
+
+def main() -> int:
+    pid, terminal = pty.fork()
+    if pid == 0:
+        os.execvp(sys.argv[2], sys.argv[2:])
+    said, end = b"", time.monotonic() + LIMIT_S
+    while select.select([terminal], [], [], max(0, end - time.monotonic()))[0]:
+        try:
+            data = os.read(terminal, 4096)
+        except OSError:
+            break
+        if not data:
+            break
+        said += data
+        if QUESTION.search(said[-80:]):
+            os.write(terminal, answer(Path(sys.argv[1]), said))
+    else:
+        os.kill(pid, signal.SIGKILL)
+    sys.stdout.write(said.decode(errors="replace").replace("\r", ""))
+    return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+
+
+sys.exit(main())
