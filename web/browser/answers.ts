@@ -87,6 +87,10 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
   "GET /v1/vms/{vm}/figures": (_scene, who, query) => day(who, Number(query.get("minutes") ?? 1440), false),
   "GET /v1/paths": paths,
   "GET /v1/nodes/{who}/path": (_scene, who) => ({ node: who, path: "lan" }),
+  "GET /v1/encryption": ({ vms, machines }) => ({
+    on: false, default: false, helpers: [], paper_seconds: 0, encrypted_vms: 0, plain_vms: vms.length, waiting: [],
+    nodes: machines.map(({ id, name, self = false }) => ({ id, name, fingerprint: "", self, alive: true, known: true, helper: false, opens: "paper", helped_by: [] })),
+  }),
   "GET /v1/trash": () => ({ vms: [] }),
   "GET /v1/log": (scene) => ({
     entries: scene.machines.map(({ id, name }, index) => ({ id, kind: "admit", author_name: "office", time_unix_ms: NOW - (90 - index) * 1440 * MINUTE, effective: true, text: `admits ${name}` })),

@@ -136,7 +136,19 @@ export interface Vm {
   from_iso?: boolean;
   windows?: boolean;
   tpm?: boolean;
+  encrypted?: boolean;
+  /** Its machine does not have its key. */
+  locked?: boolean;
   pending?: Record<string, { now: number; next: number }>;
+}
+
+export interface Encryption {
+  on: boolean;
+  default: boolean;
+  helpers: string[];
+  encrypted_vms: number;
+  plain_vms: number;
+  nodes: { id: string; name: string; self: boolean; opens: "itself" | "paper" | "away" | "swap" | "rented" | "old"; helped_by: string[] }[];
 }
 
 export interface Task {

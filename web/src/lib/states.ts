@@ -19,8 +19,9 @@ export function vmState(vm: Vm): Shown {
     case "stopping":
       return { tone: "busy", word };
     case "paused":
-    case "waiting":
       return { tone: "warn", word };
+    case "waiting":
+      return { tone: "warn", word: vm.locked ? "Waits for its key" : word };
     case "failed":
     case "damaged":
       return { tone: "bad", word };

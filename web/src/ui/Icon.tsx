@@ -18,6 +18,7 @@ const PATHS = {
   next: "M9.5 6l6 6l-6 6",
   safe: `${SHIELD}M8.8 12l2.3 2.3l4.2-4.6`,
   unsafe: `${SHIELD}M12 8v4.5M12 15.5v.1`,
+  lock: `${box(5, 10.5, 14, 10)}M8 10.5V8a4 4 0 0 1 8 0v2.5`,
   warning: "M12 4l9 15.5H3zM12 10v4M12 16.8v.1",
   info: `${ring(12, 12, 8.5)}M12 11v5M12 8v.1`,
   search: `${ring(10.5, 10.5, 6)}M15 15l5 5`,

@@ -14,6 +14,7 @@ import { DrainDialog } from "../machines/DrainDialog";
 import { AdmitDialog, InviteDialog } from "../machines/Joining";
 import { MachineCard } from "../machines/MachineCard";
 import { TakeoverDialog } from "../machines/TakeoverDialog";
+import { UnlockDialog } from "../machines/UnlockDialog";
 import { VmCard } from "../vms/VmCard";
 import { type Act, type Todo, todos, TODOS_SHOWN, verdict } from "./todos";
 import "./home.css";
@@ -44,6 +45,7 @@ function TodoButton({ todo: { act, button }, first, onOpen }: { todo: Todo; firs
   const may = useMay();
   const kind = first ? "primary" : "plain";
   if (act.kind === "open") return act.operate && !may.operate ? null : <LinkButton kind={kind} href={act.href}>{button}</LinkButton>;
+  if (act.kind === "unlock" && !may.own) return <Button kind={kind} onClick={() => onOpen({ kind: "explain", alarm: act.alarm })}>Show the fix</Button>;
   if (act.kind !== "explain" && !(act.kind === "admit" || act.kind === "invite" ? may.own : may.operate)) return null;
   return <Button kind={kind} onClick={() => (act.kind === "protect" ? protect(act.vms) : onOpen(act))}>{button}</Button>;
 }
@@ -55,6 +57,8 @@ function ActDialog({ act, onClose }: { act: Act | undefined; onClose: () => void
       return <TakeoverDialog node={act.node} onClose={onClose} />;
     case "drain":
       return <DrainDialog node={act.node} onClose={onClose} />;
+    case "unlock":
+      return <UnlockDialog node={act.node} onClose={onClose} />;
     case "admit":
       return <AdmitDialog join={act.join} onClose={onClose} />;
     case "invite":

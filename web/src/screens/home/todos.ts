@@ -9,6 +9,8 @@ export const TODOS_SHOWN = 3;
 
 export type Act =
   | { kind: "takeover" | "drain"; node: string }
+  /** Those who may not unlock get the explanation. */
+  | { kind: "unlock"; node: string; alarm: Alarm }
   | { kind: "admit"; join: Join }
   | { kind: "invite" }
   | { kind: "protect"; vms: Vm[] }
@@ -27,6 +29,7 @@ export interface Todo {
 
 const names = (items: readonly { name: string }[]) => list(items.map((item) => item.name));
 const open = (...route: string[]): Act => ({ kind: "open", href: href(...route) });
+const waitsForKey = (vm: Vm) => vm.state === "waiting" && vm.locked === true;
 const strandedOn = (pool: Pool, machine: Machine) => pool.vms.filter((vm) => vm.node_id === machine.id);
 
 function downTodo(machine: Machine, vms: Vm[], now: number): Todo {
@@ -60,13 +63,27 @@ function alarmTodo(alarm: Alarm): Todo {
   return { ...base, button: "Show the fix", act: { kind: "explain", alarm } };
 }
 
+/** A machine cannot unlock itself, and the paper is never typed into a browser. */
+function keyTodos(pool: Pool): Todo[] {
+  const away = (pool.status?.alarms ?? []).filter((alarm) => alarm.code === "away").map((alarm) => ({ alarm, node: /ppn revoke (\S+)$/.exec(alarm.fix)?.[1] ?? "" }));
+  const waiting = pool.vms.filter(waitsForKey);
+  const machines = away.map(({ alarm, node }): Todo => {
+    const vms = waiting.filter((vm) => vm.node === node);
+    const text = `${vms.length > 0 ? `${names(vms)} cannot start there.` : "It gets no keys there."} Unlock it if it is in your hands. If it was stolen, revoke it.`;
+    const base = { key: `away ${node}`, tone: "bad" as const, title: `${node} is on another network`, text };
+    return node === pool.status?.name ? { ...base, button: "Show the fix", act: { kind: "explain", alarm } } : { ...base, button: "Unlock", act: { kind: "unlock", node, alarm } };
+  });
+  return [...machines, ...waiting.filter((vm) => !away.some(({ node }) => node === vm.node)).map((vm) => vmTodo(pool, vm, "bad", "waits for its key"))];
+}
+
 function urgent(pool: Pool, now: number): Todo[] {
   const down = pool.machines.filter(isDown).map((machine) => [machine, strandedOn(pool, machine)] as const).filter(([, vms]) => vms.length > 0);
   const broken = pool.vms.filter((vm) => vm.state === "failed" || vm.state === "damaged");
   return [
     ...down.map(([machine, vms]) => downTodo(machine, vms, now)),
     ...revokedTodos(pool),
-    ...(pool.status?.alarms ?? []).filter((alarm) => alarm.code !== "takeover").map(alarmTodo),
+    ...keyTodos(pool),
+    ...(pool.status?.alarms ?? []).filter((alarm) => !["takeover", "away", "vm-locked"].includes(alarm.code)).map(alarmTodo),
     ...broken.map((vm) => vmTodo(pool, vm, "bad", vm.state === "failed" ? "has failed" : "is damaged")),
   ];
 }
@@ -146,7 +163,7 @@ export function todos(pool: Pool, figures: ReadonlyMap<string, Latest>, now: num
     key: `join ${join.id}`, tone: "busy", title: `${join.name} asks to join`, text: "Admit it only if it shows the same six words.", button: "Compare the words", act: { kind: "admit", join },
   }));
   const machines = pool.machines.flatMap((machine) => machineTodos(machine, figures.get(machine.id)));
-  const ailing = pool.vms.filter((vm) => vm.state === "paused" || vm.state === "waiting" || (vm.state === "running" && vm.problem));
+  const ailing = pool.vms.filter((vm) => vm.state === "paused" || (vm.state === "waiting" && !vm.locked) || (vm.state === "running" && vm.problem));
   // Anybody who reaches a machine can ask to join, so only one request may push other work off the list.
   return [
     ...urgent(pool, now),
@@ -167,6 +184,8 @@ export function verdict(pool: Pool): { tone: Tone; title: string; text: string }
   }
   if (whatIf === undefined) return { tone: "quiet", title: "Whether you can lose a machine is not known yet.", text: "" };
   if (whatIf.unknown === undefined && pool.vms.length === 0 && pool.machines.length < 2) return { tone: "busy", title: "Your pool is ready.", text: "" };
+  const paper = /^(You can lose any one machine\.) (.+)/.exec(whatIf.sentence);
+  if (paper) return { tone: "good", title: paper[1] ?? "", text: paper[2] ?? "" };
   const [title = "", ...rest] = whatIf.sentence.split(": ");
   const down = pool.machines.some((machine) => machine.name === whatIf.node && isDown(machine));
   const tone = whatIf.safe ? "good" : whatIf.unknown !== undefined ? "quiet" : down ? "bad" : "warn";

@@ -13,6 +13,7 @@ import { type Image, isIso, useImages } from "../shared/images";
 import { freeName, isName, nameAdvice, nameLike } from "../shared/names";
 import { Opens } from "../shared/Opens";
 import { SizeFields } from "../shared/SizeFields";
+import { useEncryption } from "../shared/useEncryption";
 import { Creation } from "./create";
 import "./new.css";
 import { Placement } from "./Placement";
@@ -61,6 +62,12 @@ function Login({ fields: { form, bind } }: { fields: Fields }) {
 
 function Emulation({ fields: { form, set } }: { fields: Fields }) {
   return <Checkbox label="Allow emulation" hint="For a machine without KVM. The VM is slow, and the machine is not protected from it." checked={form.emulation} onChange={set("emulation")} />;
+}
+
+function Encryption({ fields: { form, set } }: { fields: Fields }) {
+  const { data } = useEncryption();
+  if (!data?.on) return null;
+  return <Checkbox label="Encrypt it" hint="Whoever takes its machine cannot read it." checked={form.encrypted ?? data.default} onChange={set("encrypted")} />;
 }
 
 function More({ fields, cloud, kvm }: { fields: Fields; cloud: boolean; kvm: boolean }) {
@@ -129,6 +136,7 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
         </div>
         <div class="card stack outcome">
           <TextField label="Name" placeholder={suggested} hint={isName(wish.name) ? `It is reached as ${wish.name}.ppn` : nameAdvice(wish.name)} {...bind("name")} />
+          <Encryption fields={fields} />
           {!kvm && <Emulation fields={fields} />}
           {form.system !== "" && <Placement body={demand(isName(wish.name) ? wish : { ...wish, name: suggested }, iso)} frozen={busy} />}
           {busy && step && <><Progress {...step} /><p class="hint">Stay on this screen until the VM starts.</p></>}

@@ -2,6 +2,7 @@ import { href } from "../../lib/route";
 import { Page, Tabs } from "../../ui";
 import { Alerts } from "./Alerts";
 import { Devices } from "./Devices";
+import { Encryption } from "./Encryption";
 import { Images } from "./Images";
 import "./settings.css";
 import { Trash } from "./Trash";
@@ -9,6 +10,7 @@ import { Trash } from "./Trash";
 const PARTS = [
   { key: "devices", text: "Devices", Part: Devices },
   { key: "alerts", text: "Alerts", Part: Alerts },
+  { key: "encryption", text: "Encryption", Part: Encryption },
   { key: "images", text: "Images", Part: Images },
   { key: "trash", text: "Trash", Part: Trash },
 ] as const;

@@ -7,6 +7,7 @@ import { Button, Card, ErrorNote, Facts, FormDialog, Note, Select } from "../../
 import { isIso, useImages } from "../shared/images";
 import { Opens } from "../shared/Opens";
 import { change, Clone, Options, Remove, Rename, Resize } from "./Changes";
+import { Encrypt } from "./Encrypt";
 import { Move } from "./Move";
 import type { VmDialog } from "./Power";
 import { isOutOfReach, sizeText } from "./words";
@@ -39,6 +40,18 @@ function Cd({ vm, drive, may }: { vm: Vm; drive: Drive; may: boolean }) {
   );
 }
 
+/** The dialog outlasts its button, which goes when the VM is encrypted. */
+function Disk({ vm, may }: { vm: Vm; may: boolean }) {
+  const [asks, setAsks] = useState(false);
+  return (
+    <div class="row">
+      {vm.encrypted ? "Encrypted" : "Not encrypted"}
+      {may && !vm.encrypted && <Button small label={`Encrypt ${vm.name}`} disabled={Boolean(vm.task)} onClick={() => setAsks(true)}>Encrypt</Button>}
+      {asks && <Encrypt vm={vm} onClose={() => setAsks(false)} />}
+    </div>
+  );
+}
+
 const DIALOGS = [["Resize", Resize], ["Move", Move], ["Rename", Rename], ["Clone", Clone], ["Options", Options]] as const;
 
 export function Details({ vm }: { vm: Vm }) {
@@ -54,6 +67,7 @@ export function Details({ vm }: { vm: Vm }) {
         ["Machine", <><a href={href("machines", vm.node)}>{vm.node}</a>{rules.filter(Boolean).map((rule) => `, ${String(rule)}`)}</>],
         ["Size", sizeText(vm)],
         ["System", [vm.from_iso ? `Installed from ${vm.image}` : vm.image, vm.windows && "Windows", vm.firmware?.toUpperCase(), vm.tpm && "TPM"].filter(Boolean).join(", ")],
+        ["Disk", <Disk vm={vm} may={may} />],
         ["CD drive", drives && <Cd vm={vm} drive="iso" may={may} />],
         ["Second drive", drives && <Cd vm={vm} drive="iso2" may={may} />],
         ["Group", vm.group === vm.id ? "Alone" : vm.group],

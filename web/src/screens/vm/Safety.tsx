@@ -7,8 +7,10 @@ import { useNow } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, Checkbox, Facts, FormDialog, LinkButton, Note, Prose, Select, toast } from "../../ui";
+import { copyNeeds } from "../shared/encryption";
 import { machineOptions, useForm } from "../shared/hooks";
 import { Opens } from "../shared/Opens";
+import { useEncryption } from "../shared/useEncryption";
 import type { VmDialog } from "./Power";
 import { copyAge, fate, isOutOfReach } from "./words";
 
@@ -28,7 +30,7 @@ function Protect({ vm, onClose }: VmDialog) {
             <Select label="Where" value={form.node} options={machineOptions(others, "Automatic")} onChange={set("node")} />
             <Select label="Updated" value={form.every} options={[["0", "Automatic"], ...intervals]} onChange={set("every")} />
           </div>
-          {!vm.private && <Checkbox label="A rented machine may hold it" hint="Its provider can read the copy." checked={form.rented} onChange={set("rented")} />}
+          {!vm.private && <Checkbox label="A rented machine may hold it" hint={vm.encrypted ? "It cannot read or run the copy." : "Its provider can read the copy."} checked={form.rented} onChange={set("rented")} />}
           <Checkbox label="Restart it there without me" hint="It needs three machines. If your switch or router fails, this VM stands still until they hear each other again." checked={form.elsewhere} onChange={set("elsewhere")} />
         </>
       ) : <Note tone="warn">If {vm.node} dies, {vm.name} can then come back only from a backup.</Note>}
@@ -41,6 +43,7 @@ const remark = (text: string | undefined) => text && <span class="hint"><Prose t
 export function Safety({ vm }: { vm: Vm }) {
   const now = useNow();
   const may = useMay().operate && !isOutOfReach(vm);
+  const keys = useEncryption(vm.encrypted === true).data;
   const update = async () => {
     await request("POST", path`/v1/vms/${vm.id}/copy`, {});
     toast("The copy is being updated.");
@@ -51,7 +54,7 @@ export function Safety({ vm }: { vm: Vm }) {
         ["Copy", <><Badge {...copyAge(vm, now)} />{remark(vm.copy_note)}</>],
         ["Backup", <>{capital(ago(vm.backup_unix_ms, now))}{vm.no_backup && ", and the schedule leaves it out"}{remark(vm.backup_note && `the last try failed: ${vm.backup_note}`)}</>],
         ["Proof", Boolean(vm.backup_unix_ms) && <>{capital(ago(vm.proof_unix_ms, now))}{remark(vm.proof_note && `the last try failed: ${vm.proof_note}`)}</>],
-        [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{fate(vm)}{remark(vm.keeper_note)}</>],
+        [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{(hasCopy(vm) && !vm.copy_down && copyNeeds(vm, keys)) || fate(vm)}{remark(vm.keeper_note)}</>],
       ]} />
       <div class="row">
         {may && hasCopy(vm) && !vm.copy_down && <Button small onClick={update}>Update the copy now</Button>}

@@ -36,7 +36,7 @@ export function stateNote(vm: Vm): { tone: Tone; text: string } | undefined {
     case "damaged":
       return note("bad", "PPN cannot read the record of this VM. Its disk is not damaged.", said);
     case "waiting":
-      return note("warn", "It starts by itself as soon as it can.", said);
+      return note("warn", vm.locked ? "It starts as soon as its machine has the key." : "It starts by itself as soon as it can.", said);
     case "paused":
       return note("warn", "It stands still, and loses nothing.", said);
     case "running":

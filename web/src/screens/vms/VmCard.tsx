@@ -19,6 +19,7 @@ export function VmCard({ vm, pool, latest }: { vm: Vm; pool: Pool; latest: Lates
       </header>
       <ul class="signs">
         <li class={copy.tone}><Icon name={hasCopy(vm) && !vm.copy_down ? "safe" : "unsafe"} />{copy.word}</li>
+        {vm.encrypted && <li><Icon name="lock" />Encrypted</li>}
         {cpu !== undefined && <li class="end"><Icon name="pulse" />{percent(cpu)}<span class="unseen"> CPU</span></li>}
       </ul>
     </article>

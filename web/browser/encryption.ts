@@ -1,0 +1,62 @@
+// Encryption on the page, in a lab where n2 is away and its VM "far" waits; tests/long/encryption-commands starts it.
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import type { Encryption, Vm } from "../src/api/types";
+import { assertAccessible, button, confirm, ppn, until, visit } from "./lab";
+
+const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
+const card = (page: Page, name: string) => page.getByRole("article").filter({ has: page.getByRole("link", { name, exact: true }) });
+const vm = async (name: string) => (JSON.parse(await ppn("n1", "ps", "--json")) as { vms: Vm[] }).vms.find((one) => one.name === name);
+
+async function look(page: Page, name: string): Promise<void> {
+  await assertAccessible(page);
+  const folder = process.env.PPN_SCREENSHOTS;
+  if (folder !== undefined) await page.screenshot({ path: join(folder, `${name}.png`), fullPage: true });
+}
+
+void visit("n1", async (current) => {
+  const page = await current.open(await current.link());
+
+  await current.step("a machine that is away is unlocked", async () => {
+    await page.getByText("n2 is on another network").waitFor();
+    await card(page, "far").getByText("Waits for its key").waitFor();
+    await card(page, "far").getByText("Encrypted").waitFor();
+    await look(page, "away");
+    await button(page, "Unlock").click();
+    await confirm(page, "I know where it is: unlock");
+    await card(page, "far").getByText("Running").waitFor();
+    await page.getByText("n2 is on another network").waitFor({ state: "detached" });
+  });
+
+  await current.step("the default of the pool, and a new VM", async () => {
+    await go(page, "Settings");
+    await page.getByRole("link", { name: "Encryption" }).click();
+    await button(page, "Encrypt new VMs").click();
+    await button(page, "Stop encrypting new VMs").waitFor();
+    assert.ok((JSON.parse(await ppn("n1", "encryption", "--json")) as Encryption).default);
+    await look(page, "settings");
+    await go(page, "Home");
+    await page.getByRole("link", { name: "New VM" }).first().click();
+    const choice = page.getByRole("checkbox", { name: "Encrypt it" });
+    assert.ok(await choice.isChecked());
+    await choice.uncheck();
+    await page.getByRole("textbox", { name: "Name" }).fill("plain");
+    await page.getByRole("checkbox", { name: "Allow emulation" }).check();
+    await page.getByRole("radio", { name: "Own size" }).check();
+    await page.getByLabel("Memory (GiB)").fill("0.25");
+    await page.getByLabel("CPUs", { exact: true }).fill("1");
+    await page.getByLabel("Disk (GiB)").fill("1");
+    await button(page, "Create VM").click();
+    await page.getByRole("heading", { level: 1, name: "plain" }).waitFor();
+    assert.equal((await vm("plain"))?.encrypted, false);
+  });
+
+  await current.step("an existing VM is encrypted", async () => {
+    await ppn("n1", "kill", "plain");
+    await button(page, "Encrypt plain").click();
+    await button(page.getByRole("dialog"), "Encrypt").click();
+    await page.getByRole("dialog", { name: "plain is encrypted" }).getByText(/remain/i).waitFor();
+    await until("the daemon says so too", async () => (await vm("plain"))?.encrypted);
+  });
+});

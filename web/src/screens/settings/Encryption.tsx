@@ -1,0 +1,62 @@
+import { request } from "../../api/client";
+import type { Encryption as State } from "../../api/types";
+import { count, list } from "../../lib/format";
+import { useMay } from "../../store/session";
+import { Badge, Button, Card, Empty, ErrorNote, Facts, Loading, Prose } from "../../ui";
+import { UnlockDialog } from "../machines/UnlockDialog";
+import { opening } from "../shared/encryption";
+import { Opens } from "../shared/Opens";
+import { OwnerOnly } from "../shared/OwnerOnly";
+import { useEncryption } from "../shared/useEncryption";
+
+function Row({ node }: { node: State["nodes"][number] }) {
+  const { tone, word, text } = opening(node);
+  const unlocks = useMay().own && node.opens === "away" && !node.self;
+  return (
+    <li>
+      <div>
+        <strong>{node.name}</strong>
+        <span class="hint"><Prose text={text} /></span>
+      </div>
+      <Badge tone={tone} word={word} />
+      {unlocks && <Opens small label={`Unlock ${node.name}`} dialog={(close) => <UnlockDialog node={node.name} onClose={close} />}>Unlock</Opens>}
+    </li>
+  );
+}
+
+function On({ state, onChange }: { state: State; onChange: () => void }) {
+  const flip = () => request("POST", "/v1/encryption", { default: !state.default }).then(onChange);
+  const button = useMay().own && <Button small onClick={flip}>{state.default ? "Stop encrypting new VMs" : "Encrypt new VMs"}</Button>;
+  return (
+    <>
+      <Card title="Encryption" actions={button}>
+        <Facts rows={[
+          ["New VMs", state.default ? "Encrypted, unless you choose otherwise" : "Encrypted only if you choose it"],
+          ["Encrypted", `${state.encrypted_vms} of ${count(state.encrypted_vms + state.plain_vms, "VM")}`],
+          ["Helpers", state.helpers.length > 0 ? `Only ${list(state.helpers)}` : "Any other machine of the pool"],
+        ]} />
+        <p class="hint">Against the theft of all machines at once, name a helper in another building: <code>ppn encryption helpers NODE</code></p>
+        <OwnerOnly what="change this or to unlock a machine" />
+      </Card>
+      <Card title="Encrypted VMs after a reboot">
+        <ul class="rows">{state.nodes.map((node) => <Row key={node.id} node={node} />)}</ul>
+      </Card>
+    </>
+  );
+}
+
+export function Encryption() {
+  const { data, error, reload } = useEncryption();
+  if (data?.on) return <div class="stack"><ErrorNote error={error} /><On state={data} onChange={reload} /></div>;
+  return (
+    <Card title="Encryption">
+      <ErrorNote error={error} />
+      {!data && !error && <Loading />}
+      {data && (
+        <Empty icon="lock" title="Whoever takes a machine can read its VMs">
+          To change that, run <code>ppn encryption on</code> on a machine of your own. It asks for the words on your paper. Never type them into a browser.
+        </Empty>
+      )}
+    </Card>
+  );
+}

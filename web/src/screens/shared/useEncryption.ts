@@ -1,0 +1,11 @@
+import type { Encryption } from "../../api/types";
+import { type Loaded, useGet, useTick } from "../../store/hooks";
+import { usePool } from "../../store/live";
+
+/** No event tells that a share has arrived. */
+const POLL_MS = 10_000;
+
+export function useEncryption(wanted = true): Loaded<Encryption> {
+  const { seen, status } = usePool();
+  return useGet<Encryption>(wanted ? "/v1/encryption" : null, [seen.history, status?.alarms?.length, useTick(POLL_MS)]);
+}
