@@ -297,6 +297,14 @@ static bool is_relayed(void *context, const struct ppn_node_id *member)
     return path != NULL && path_mailbox_class(path->class);
 }
 
+static enum node_pool_encrypts pool_encrypts(void *context)
+{
+    const struct node *node = context;
+    if (!node_keys_public(node->flows.keys, NULL))
+        return NODE_ENCRYPTS_NEVER;
+    return node_keys_default(node->flows.keys) ? NODE_ENCRYPTS_BY_DEFAULT : NODE_ENCRYPTS_IF_ASKED;
+}
+
 static enum ppn_error open_spawn(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
@@ -311,7 +319,7 @@ static enum ppn_error open_spawn(struct node *node, struct ppn_failure *failure)
         .images = flows->images,
         .directory = flows->directory,
         .spawn = flows->spawn,
-        .hooks = {node, answer_run, is_relayed},
+        .hooks = {node, answer_run, is_relayed, pool_encrypts},
     };
     struct node_spawn_target_config target = {
         .pool = &node->pool,

@@ -5,9 +5,32 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/rights.h"
 
 /* Stands in the place of the password's hash, where no request can have it. */
 static const char lost_mark[] = "!";
+
+enum ppn_error node_run_encryption(const struct api_run *asked, enum node_pool_encrypts pool,
+                                   uint32_t rights, struct ppn_vm_config *config,
+                                   struct ppn_failure *failure)
+{
+    /* The VMs of such a machine run only on rented ones, and those get no key. */
+    bool confined = (rights & PPN_RIGHT_RENTED) != 0 && (rights & PPN_RIGHT_OPERATE) == 0;
+    if (!asked->has_encrypted)
+        config->demand.encrypted = pool == NODE_ENCRYPTS_BY_DEFAULT && !confined;
+    if (!config->demand.encrypted)
+        return PPN_OK;
+    if (confined)
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "a rented machine gets no encrypted VM: ask on one of your own");
+    if (pool == NODE_ENCRYPTS_NEVER)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "the pool has no key for disks yet. Have its paper at hand, and run: "
+                        "ppn encryption on");
+    if (!asked->has_copy && !config->demand.private_only)
+        config->protection.copy = PPN_COPY_ANY;
+    return PPN_OK;
+}
 
 struct ppn_slice node_spec_to_store(struct ppn_slice spec, uint8_t bytes[static WIRE_SPEC_MAX])
 {

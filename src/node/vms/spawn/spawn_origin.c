@@ -14,7 +14,7 @@
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_report.h"
-#include "node/vms/spawn/spawn_encrypted.h"
+#include "node/vms/spawn/spawn_members.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
 #include "wire/vm.h"
@@ -147,54 +147,6 @@ static void choose_candidates(struct node_spawn_origin *origin, const struct fle
         free_ranking(&ranking);
     }
     node_spawn_event(origin->spawn, &event);
-}
-
-/* A member without `operate` is believed only if a trusted owner signed that it runs this VM. */
-static bool is_doubted(const struct node_spawn_origin *origin, const struct node_member *member,
-                       const struct ppn_request_id *id)
-{
-    struct node_vm vm;
-    return (member->rights & PPN_RIGHT_OPERATE) == 0 &&
-           (node_vm_by_id(origin->directory, id, &vm) != PPN_OK ||
-            !node_vm_trusted(origin->pool, &vm) || !ppn_node_id_equal(&vm.node, &member->id));
-}
-
-static void list_members(struct node_spawn_origin *origin, const struct fleet_action *action)
-{
-    struct node_pool *pool = origin->pool;
-    struct fleet_event event = {.kind = FLEET_EVENT_MEMBERS, .request = action->request};
-    struct node_member member;
-    uint32_t cursor = 0, members = 0;
-    int64_t wall = os_clock_wall().unix_ms;
-    while (node_member_next(pool, &cursor, &member))
-        members++;
-    struct fleet_member *list = calloc(members + 1, sizeof(*list));
-    if (list == NULL) {
-        node_fatal(pool, "requests", "out of memory");
-        return;
-    }
-    cursor = 0;
-    while (event.count < members && node_member_next(pool, &cursor, &member)) {
-        struct fleet_member *row = &list[event.count];
-        struct gossip_member seen;
-        if (ppn_node_id_equal(&member.id, &pool->identity.id))
-            continue;
-        *row = (struct fleet_member){.id = member.id,
-                                     .name = member.name,
-                                     .doubted = is_doubted(origin, &member, &action->request)};
-        if (node_gossip_member(pool, &member.id, &seen) == PPN_OK) {
-            row->reachable = seen.state == GOSSIP_ALIVE || seen.state == GOSSIP_SUSPECT;
-            if (seen.heard.ns != INT64_MIN)
-                row->last_heard_unix_ms =
-                    wall - ppn_to_ms(ppn_between(seen.heard, os_now(pool->loop)));
-            if (seen.state == GOSSIP_LEFT)
-                continue;
-        }
-        event.count++;
-    }
-    event.members = list;
-    node_spawn_event(origin->spawn, &event);
-    free(list);
 }
 
 /* ---- a run ---- */
@@ -446,6 +398,12 @@ static struct run *new_run(struct node_spawn_origin *origin, struct api_request 
     run->next = origin->runs;
     origin->runs = run;
     run->spec.user_data = NULL;
+    struct ppn_failure failure;
+    if (node_run_encryption(asked, origin->hooks.encrypts(origin->hooks.context),
+                            node_rights(origin->pool), &run->spec.config, &failure) != PPN_OK) {
+        fail_run(run, failure.code, failure.text);
+        return NULL;
+    }
     if (asked->spec.user_data_size > 0) {
         run->spec.user_data = malloc(asked->spec.user_data_size);
         if (run->spec.user_data == NULL) {
@@ -538,7 +496,7 @@ void node_spawn_origin_act(struct node_spawn_origin *origin, const struct fleet_
     else if (action->kind == FLEET_DO_NEED_CANDIDATES)
         choose_candidates(origin, action);
     else if (action->kind == FLEET_DO_NEED_MEMBERS)
-        list_members(origin, action);
+        node_spawn_members(origin->pool, origin->directory, origin->spawn, action);
 }
 
 void node_spawn_origin_frame(struct node_spawn_origin *origin, struct node_link *link,

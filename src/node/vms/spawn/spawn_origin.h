@@ -7,6 +7,7 @@
 #include "api/api_request.h"
 #include "base/error.h"
 #include "fleet/fleet.h"
+#include "node/vms/spawn/spawn_encrypted.h"
 
 struct node_directory;
 struct node_images;
@@ -25,6 +26,7 @@ struct node_spawn_origin_hooks {
     void (*answer)(void *context, struct api_request *request, const struct node_vm *vm);
     /* Packets to that member go through a relay. */
     bool (*is_relayed)(void *context, const struct ppn_node_id *member);
+    enum node_pool_encrypts (*encrypts)(void *context);
 };
 
 struct node_spawn_origin_config {
