@@ -144,7 +144,7 @@ static enum vm_snapshot_action apply(struct vm_snapshot_plan *plan,
     plan->subject = *wanted;
     if (!plan->applied)
         return VM_SNAPSHOT_DO_APPLY;
-    if (!plan->grown && plan->disk_bytes < facts->here.disk_bytes)
+    if (!plan->grown && plan->disk_bytes < facts->file_bytes)
         return VM_SNAPSHOT_DO_GROW;
     plan->list.reverting = nobody;
     if (plan->undoing)

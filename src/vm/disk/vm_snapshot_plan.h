@@ -19,6 +19,7 @@
  *
  *   what fails                   then
  *   the daemon, guest frozen     ppn-freeze thaws by itself; the next run thaws once more
+ *   the daemon, guest paused     the next run lets it go on; only an encrypted one is paused
  *   the daemon, any time         qemu-img ends with it; the next run goes on
  *   QEMU, qemu-img or the power  reference counts are repaired, and the work goes on without QEMU
  *   no space, take or remove     it fails, and the list says what is in the disk
@@ -44,7 +45,7 @@ enum vm_snapshot_action {
     VM_SNAPSHOT_DO_WRITE,   /* `list`, after the copy that `smalls` asks for */
     VM_SNAPSHOT_DO_LOOK,    /* at the disk; report with vm_snapshot_plan_saw */
     VM_SNAPSHOT_DO_REPAIR,  /* qemu-img check -r all */
-    VM_SNAPSHOT_DO_RECOVER, /* thaw, in case an earlier run left the guest frozen */
+    VM_SNAPSHOT_DO_RECOVER, /* in case an earlier run left the guest frozen or paused */
     VM_SNAPSHOT_DO_FREEZE,  /* a failure: the guest is not frozen. THAW follows either way */
     VM_SNAPSHOT_DO_THAW,    /* a failure: it was not frozen all the time */
     VM_SNAPSHOT_DO_CREATE,  /* these three with `subject` */
@@ -64,6 +65,7 @@ struct vm_snapshot_facts {
     bool runs;
     bool paused;
     bool room;               /* the node's disk is not nearly full */
+    uint64_t file_bytes;     /* the virtual size that disk.qcow2 should have */
     struct vm_snapshot here; /* the time and the VM, for a new snapshot */
 };
 

@@ -24,6 +24,11 @@ enum {
     DISK_WORK_S = 3600 /* QEMU and qemu-img walk all tables of the disk */
 };
 
+/* QEMU takes snapshots only through a node that has no parent, and the disk of an encrypted VM lies
+ * below its LUKS volume. So it gets a second parent for that moment. */
+#define HANDLE_NODE "snapshots"
+enum side_call { ADD_HANDLE, STOP_GUEST, CONTINUE_GUEST, DELETE_HANDLE, SIDE_CALLS };
+
 /* It has copies of all it needs, since it runs in another thread. */
 struct write_job {
     struct vm_snapshot_op *op; /* NULL: abandoned */
@@ -41,7 +46,7 @@ struct vm_snapshot_op {
     struct vm_snapshot_plan plan;
     struct os_timer timer;
     struct ppn_instant settled; /* when the guest last ran or was off */
-    struct vm_qmp_call call;
+    struct vm_qmp_call call, sides[SIDE_CALLS];
     struct vm_freeze freeze;
     struct vm_img *img;
     struct write_job *job;
@@ -57,6 +62,7 @@ static struct vm_snapshot_facts facts_of(const struct vm_instance *instance)
         /* Twice the room at which paused guests go on: each write now needs a new cluster. */
         .room = os_file_space(instance->directory, &space, NULL) == PPN_OK &&
                 space.free_bytes >= 2 * vm_room_bytes(space.total_bytes),
+        .file_bytes = ppn_vm_file_bytes(config, config->demand.disk_bytes),
         .here = {.created_unix_ms = os_clock_wall().unix_ms,
                  .memory_bytes = config->demand.memory_bytes,
                  .disk_bytes = config->demand.disk_bytes,
@@ -172,14 +178,13 @@ static void on_img(void *context, int exit_code, struct ppn_slice out,
     json_decref(image);
 }
 
-/* None of these reads data, so the base image is not needed. */
+/* None of these reads data, so neither the base image nor a key is needed. */
 static enum ppn_error run_img(struct vm_snapshot_op *op, const struct vm_instance *instance,
                               struct ppn_failure *failure)
 {
     char tag[VM_SNAPSHOT_TAG], size[sizeof("18446744073709551615")], path[OS_PATH_MAX];
     vm_snapshot_tag(&op->plan.subject, tag);
-    (void)snprintf(size, sizeof(size), "%" PRIu64,
-                   ppn_vm_disk_rounded(&instance->vm.record.config));
+    (void)snprintf(size, sizeof(size), "%" PRIu64, facts_of(instance).file_bytes);
     (void)snprintf(path, sizeof(path), "%s/disk.qcow2", instance->directory);
     const char *const arguments[][6] = {
         [VM_SNAPSHOT_DO_LOOK] = {"info", "--output=json", VM_IMG_DISK},
@@ -214,6 +219,28 @@ static void execute(struct vm_snapshot_op *op, const char *name, json_t *argumen
                                             .timeout = ppn_seconds(DISK_WORK_S),
                                             .done = done,
                                             .context = op});
+}
+
+static void ignore(void *context, json_t *result, const struct ppn_failure *failure)
+{
+    (void)context;
+    (void)result;
+    (void)failure;
+}
+
+/* Nobody waits for these, so QEMU runs them without a gap. If the first two fail, so does the
+ * snapshot; the other two are sent again after a crash. */
+static void execute_side(struct vm_snapshot_op *op, enum side_call side)
+{
+    static const char *const names[SIDE_CALLS] = {"blockdev-add", "stop", "cont", "blockdev-del"};
+    struct vm_qmp_command command = {
+        .name = names[side], .timeout = ppn_seconds(DISK_WORK_S), .done = ignore};
+    if (side == ADD_HANDLE)
+        command.arguments =
+            json_pack("{s:s, s:s, s:s}", "driver", "raw", "node-name", HANDLE_NODE, "file", "disk");
+    else if (side == DELETE_HANDLE)
+        command.arguments = json_pack("{s:s}", "node-name", HANDLE_NODE);
+    vm_qmp_execute(&op->sides[side], op->loop, vm_hold_qmp(op->hold), &command);
 }
 
 static const json_t *item_with(const json_t *list, const char *key, const char *text)
@@ -273,11 +300,39 @@ static bool table_fits(const struct vm_snapshot_op *op)
            space.free_bytes >> 20 >= TABLE_ROOM_MIB;
 }
 
-static void run_qmp(struct vm_snapshot_op *op)
+static void change(struct vm_snapshot_op *op, const char *node)
 {
     char tag[VM_SNAPSHOT_TAG];
-    enum vm_snapshot_action action = op->plan.action;
+    PPN_ASSERT(op->plan.action == VM_SNAPSHOT_DO_CREATE ||
+               op->plan.action == VM_SNAPSHOT_DO_DELETE);
     vm_snapshot_tag(&op->plan.subject, tag);
+    execute(op,
+            op->plan.action == VM_SNAPSHOT_DO_CREATE ? "blockdev-snapshot-internal-sync"
+                                                     : "blockdev-snapshot-delete-internal-sync",
+            json_pack("{s:s, s:s}", "device", node, "name", tag), on_changed);
+}
+
+/* While it takes a snapshot, QEMU holds back only the requests that come through the named node, and
+ * the guest's do not. Stopping the guest also flushes the tables of the image inside the volume. */
+static void change_encrypted(struct vm_snapshot_op *op)
+{
+    bool creates = op->plan.action == VM_SNAPSHOT_DO_CREATE;
+    execute_side(op, ADD_HANDLE);
+    if (creates)
+        execute_side(op, STOP_GUEST);
+    change(op, HANDLE_NODE);
+    if (creates)
+        execute_side(op, CONTINUE_GUEST);
+    execute_side(op, DELETE_HANDLE);
+}
+
+static void run_qmp(struct vm_snapshot_op *op, bool encrypted)
+{
+    enum vm_snapshot_action action = op->plan.action;
+    if (encrypted && action == VM_SNAPSHOT_DO_RECOVER)
+        execute_side(op, CONTINUE_GUEST);
+    if (encrypted && action == VM_SNAPSHOT_DO_LOOK)
+        execute_side(op, DELETE_HANDLE);
     if (action == VM_SNAPSHOT_DO_LOOK) {
         execute(op, "query-named-block-nodes", json_pack("{s:b}", "flat", 1), on_nodes);
     } else if (action == VM_SNAPSHOT_DO_FREEZE || action == VM_SNAPSHOT_DO_RECOVER) {
@@ -289,12 +344,10 @@ static void run_qmp(struct vm_snapshot_op *op)
                        "there; make that room first",
                        TABLE_ROOM_MIB);
         report(op, &failure);
+    } else if (encrypted) {
+        change_encrypted(op);
     } else {
-        PPN_ASSERT(action == VM_SNAPSHOT_DO_CREATE || action == VM_SNAPSHOT_DO_DELETE);
-        execute(op,
-                action == VM_SNAPSHOT_DO_CREATE ? "blockdev-snapshot-internal-sync"
-                                                : "blockdev-snapshot-delete-internal-sync",
-                json_pack("{s:s, s:s}", "device", "disk", "name", tag), on_changed);
+        change(op, "disk");
     }
 }
 
@@ -306,6 +359,8 @@ void vm_snapshot_abandon(struct vm_snapshot_op *op)
         return;
     os_timer_stop(&op->timer);
     vm_qmp_cancel(&op->call);
+    for (enum side_call side = 0; side < SIDE_CALLS; side++)
+        vm_qmp_cancel(&op->sides[side]);
     vm_freeze_forget(&op->freeze);
     vm_img_cancel(op->img);
     if (op->job)
@@ -356,7 +411,7 @@ static void act(struct vm_snapshot_op *op, const struct vm_instance *instance)
         return;
     default:
         if (facts.runs)
-            run_qmp(op);
+            run_qmp(op, instance->vm.record.config.demand.encrypted);
         else if (run_img(op, instance, &failure))
             report(op, &failure);
     }

@@ -142,7 +142,7 @@ static enum ppn_error operate(enum vm_snapshot_verb verb, uint8_t id, const char
     begin(verb, id, name);
     for (int i = 0; i < ACTIONS_MAX; i++) {
         struct vm_snapshot_facts facts = {
-            .runs = world.runs, .room = true, .here.disk_bytes = world.wanted_bytes};
+            .runs = world.runs, .room = true, .file_bytes = world.wanted_bytes};
         enum vm_snapshot_action action = vm_snapshot_plan_next(&world.plan, &facts);
         enum fault fault = NONE;
         if (faults > 0 && one_in(5)) {
