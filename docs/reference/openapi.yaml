@@ -820,7 +820,7 @@ paths:
       description: |
         The task's result has "manifest". Fetch the files that it lists with task_file_get, and then remove them. The
         node removes them by itself when nothing was fetched for 15 minutes. A tar of manifest.json and those files is
-        what `ppn export` writes.
+        what `ppn export` writes. The disk and the TPM state of an encrypted VM are ciphertext.
       requestBody:
         content:
           application/json:
@@ -836,7 +836,8 @@ paths:
       description: |
         Send the files with task_file_put. The task fails when nothing came for 15 minutes. It also takes the fields of
         vm_change, for the new VM; the manifest's group, node, labels, LAN and emulation are not used. The task's result
-        is as for vm_clone.
+        is as for vm_clone. An encrypted VM (a manifest of version 2) stays so. Another node takes it only from a machine of
+        the owner with `operate`, and one of another pool only while that pool's paper is held there.
       requestBody:
         content:
           application/json:
@@ -865,7 +866,7 @@ paths:
         - { name: place, in: query, schema: { type: string }, description: "its key or location; without it, the only place" }
       responses:
         "200":
-          description: '"place", and "backups" with "id", "vm", "name", "sequence", "time_unix_ms", "data_bytes" and "this_pool"'
+          description: '"place", and "backups" with "id", "vm", "name", "sequence", "time_unix_ms", "data_bytes", "this_pool" and "encrypted"'
           content:
             application/json:
               schema: { type: object }
@@ -1004,7 +1005,8 @@ paths:
       summary: Begins a task that makes a new VM from a backup, on a machine of the owner; the VM gets the task's id
       description: |
         It also takes the fields of vm_change, for the new VM. The task's result is as for vm_clone, and has
-        "old_ports" if the original had published any: "8080:80/tcp example.org". They are not published.
+        "old_ports" if the original had published any: "8080:80/tcp example.org". They are not published. An encrypted
+        VM needs its key, as for vm_import.
       requestBody:
         content:
           application/json:
@@ -1729,7 +1731,7 @@ paths:
     get:
       operationId: task_files
       x-from: members
-      summary: How many bytes of each file an export offers, or an import has; 404 once the import has all, or has failed
+      summary: How many bytes of each file an export offers, or an import has; busy while an import waits for its key; 404 once it has all, or has failed
       responses:
         "200":
           description: The sizes, by the names of the files

@@ -50,6 +50,7 @@ static enum ppn_error open_moves_and_copies(struct node *node, struct ppn_failur
                                     .spawn = flows->spawn,
                                     .spawn_target = flows->spawn_target,
                                     .own_vms = flows->own_vms,
+                                    .keys = flows->keys,
                                     .host = node_own_vms_host(flows->own_vms)};
     flows->copies = node_copies_open(&parts, node_spawn_origin_names(flows->spawn_origin));
     if (flows->copies == NULL)

@@ -5,7 +5,12 @@
 
 #include "restic/restic_place.h"
 
-enum { RESTIC_FORMAT = 1, RESTIC_SNAPSHOTS_MAX = 32768 };
+enum {
+    RESTIC_FORMAT_PLAIN = 1,
+    RESTIC_FORMAT_ENCRYPTED = 2,
+    RESTIC_FORMAT = RESTIC_FORMAT_ENCRYPTED, /* the newest that this release reads */
+    RESTIC_SNAPSHOTS_MAX = 32768
+};
 
 struct restic_snapshot {
     char id[RESTIC_ID_TEXT];

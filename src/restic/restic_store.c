@@ -384,9 +384,9 @@ static enum ppn_error write_manifest(struct store *store)
     uint32_t count;
     struct ppn_hash digest = restic_pieces_digest(&store->pieces, &count);
     ppn_hex(digest.bytes, sizeof(digest.bytes), sums);
-    json_t *manifest =
-        json_pack("{s:s, s:i, s:i, s:I, s:s}", "format", "ppn-backup", "version", RESTIC_FORMAT,
-                  "piece_bytes", RESTIC_PIECE_BYTES, "pieces", (json_int_t)count, "sums", sums);
+    json_t *manifest = json_pack("{s:s, s:i, s:i, s:I, s:s}", "format", "ppn-backup", "version",
+                                 (int)store->next.format, "piece_bytes", RESTIC_PIECE_BYTES,
+                                 "pieces", (json_int_t)count, "sums", sums);
     errno = ENOMEM;
     bool written =
         json_object_update_missing(manifest, json_object_get(store->job->order, "manifest")) == 0 &&

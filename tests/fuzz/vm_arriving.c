@@ -31,6 +31,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     machine(input);
     if (size >= VM_PACK_ENTRY && !vm_pack_entry_parse(data, &entry))
         PPN_ASSERT(!strchr(entry.name, '/') && !strstr(entry.name, "qcow2"));
+    struct ppn_slice content;
+    if (vm_pack_find(input, "record.json", &content))
+        PPN_ASSERT(content.data > data && content.data + content.size < data + size);
     PPN_ASSERT(vm_small_size(VM_SMALL_TPM, input) <= size);
     (void)!vm_layer_check(input, &disk_bytes, NULL);
     return 0;

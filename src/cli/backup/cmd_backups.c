@@ -59,7 +59,8 @@ static void print_backups(const struct cli *cli, const json_t *all)
         cli_cell(&table, CLI_PLAIN, "%s", age);
         cli_cell(&table, CLI_PLAIN, "%s", size);
         cli_cell(&table, CLI_DIM, "%.8s", cli_text(backup, "id"));
-        cli_cell(&table, CLI_PLAIN, "%s%s", cli_text(backup, "place"),
+        cli_cell(&table, CLI_PLAIN, "%s%s%s", cli_text(backup, "place"),
+                 cli_flag(backup, "encrypted") ? " (encrypted VM)" : "",
                  cli_flag(backup, "this_pool") ? "" : " (of another pool)");
     }
     cli_table_print(cli, &table, stdout);

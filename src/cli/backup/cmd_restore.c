@@ -159,10 +159,30 @@ static void publish_again(const struct restore *restore, const json_t *result, b
     free(ports);
 }
 
+/* A VM's earlier backups stay as they were, so the newest tells whether it was encrypted later. */
+static bool undoes_encryption(const struct restore *restore, const json_t *backup)
+{
+    const char *id = cli_text(backup, "vm");
+    bool later = cli_flag(vm_with(restore, "id", id), "encrypted");
+    for (size_t i = 0; i < json_array_size(restore->backups); i++) {
+        const json_t *other = json_array_get(restore->backups, i);
+        later |= strcmp(cli_text(other, "vm"), id) == 0 && cli_flag(other, "encrypted");
+    }
+    return later && !cli_flag(backup, "encrypted");
+}
+
 static int restore_one(const struct restore *restore, const json_t *backup, bool retired)
 {
-    json_t *body = json_deep_copy(restore->body), *finished = NULL;
     char when[CLI_TEXT_MAX];
+    if (undoes_encryption(restore, backup)) {
+        int code = cli_confirm(restore->cli, restore->task.yes,
+                               "This backup is from before %.64s was encrypted. Its disk will lie "
+                               "on a machine in clear, until you run ppn encrypt. Restore it?",
+                               cli_text(backup, "name"));
+        if (code != CLI_OK)
+            return code;
+    }
+    json_t *body = json_deep_copy(restore->body), *finished = NULL;
     cli_when_text(time_of(backup), when);
     (void)fprintf(stderr, "Restoring %s as it was %s (backup %.8s).\n", cli_text(backup, "name"),
                   when, cli_text(backup, "id"));
@@ -263,7 +283,8 @@ const struct cli_command cli_restore = {
         "  --at WHEN        the last backup up to 2026-01-31 or \"2026-01-31 14:00\", or an id\n"
         "  --name NAME      without it, its old name, or NAME-restored if that is taken\n"
         "  --node NODE      where it is to run\n" COPY_OPTIONS_HELP CLI_PLACE_PASSWORD_HELP
-        "  --yes            trust the host key that an SFTP server shows\n" CLI_DETACH_HELP,
+        "  --yes            trust the host key that an SFTP server shows, and take a backup from\n"
+        "                   before the VM was encrypted\n" CLI_DETACH_HELP,
     .run = run,
     .group = CLI_GROUP_VMS,
     .examples = "ppn restore web\nppn restore web --at 2026-01-31 --name web-january\n"

@@ -108,6 +108,7 @@ static bool read_disk(void *context, uint64_t offset, uint8_t *bytes, size_t siz
 static bool check_disk(struct import_file *file)
 {
     static uint8_t header[IMAGE_HEADER_MAX];
+    const struct ppn_vm_config *config = &file->manifest.config;
     uint64_t size = file->manifest.sizes[VM_MANIFEST_DISK];
     struct ppn_slice head =
         ppn_slice(header, size < sizeof(header) ? (size_t)size : sizeof(header));
@@ -121,7 +122,9 @@ static bool check_disk(struct import_file *file)
         return DISK_FAIL(&file->work, "its disk is refused: %s", failure.text);
     if (facts.format != IMAGE_QCOW2 || ppn_read_u32(header + QCOW2_VERSION_AT) != QCOW2_VERSION)
         return DISK_FAIL(&file->work, "its disk is damaged, or no qcow2 file of version 3");
-    return facts.virtual_bytes <= ppn_vm_disk_rounded(&file->manifest.config) ||
+    if (vm_manifest_check_disk(config, &reader, &failure) != PPN_OK)
+        return DISK_FAIL(&file->work, "%s", failure.text);
+    return facts.virtual_bytes <= ppn_vm_file_bytes(config, config->demand.disk_bytes) ||
            DISK_FAIL(&file->work, "its disk is larger than its manifest says");
 }
 

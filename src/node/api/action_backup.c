@@ -209,10 +209,12 @@ static json_t *backup_json(const struct restic_snapshot *snapshot, const struct 
 {
     char vm[PPN_UUID_TEXT];
     ppn_request_id_text(&snapshot->vm, vm);
-    return json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:b}", "id", snapshot->id, "vm", vm, "name",
-                     snapshot->name, "time_unix_ms", (json_int_t)snapshot->unix_ms, "data_bytes",
-                     (json_int_t)snapshot->data_bytes, "sequence", (json_int_t)snapshot->sequence,
-                     "this_pool", ppn_hash_equal(&snapshot->pool, pool));
+    return json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:b, s:b}", "id", snapshot->id, "vm", vm,
+                     "name", snapshot->name, "time_unix_ms", (json_int_t)snapshot->unix_ms,
+                     "data_bytes", (json_int_t)snapshot->data_bytes, "sequence",
+                     (json_int_t)snapshot->sequence, "this_pool",
+                     ppn_hash_equal(&snapshot->pool, pool), "encrypted",
+                     snapshot->format == RESTIC_FORMAT_ENCRYPTED);
 }
 
 static void on_listed(void *context, const struct node_restic_result *result,

@@ -10,6 +10,7 @@
 #include "node/api/action.h"
 #include "node/api/remote.h"
 #include "node/vms/copies/copy.h"
+#include "node/vms/copies/copy_key.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
 #include "node/vms/spawn/name_claims.h"
@@ -280,7 +281,9 @@ static void run_import(const struct node_call *call)
         !ppn_node_id_equal(&arguments->node, &pool->identity.id))
         node_remote_forward(call->flows->remote, call->request, &arguments->node);
     else if (settle_config(call, NODE_IMPORT, &failure) != PPN_OK ||
-             check_new_vm(call, &failure) != PPN_OK)
+             check_new_vm(call, &failure) != PPN_OK ||
+             node_copy_key_check(parts_of(call), &call->asker, &arguments->order.manifest.config,
+                                 &failure) != PPN_OK)
         api_reply_failure(call->request, &failure);
     else if (arguments->dry_run)
         api_reply_json(call->request, json_pack("{s:s}", "node", pool->name));

@@ -51,12 +51,13 @@ static bool find_address(const struct node_call *call, struct address *address)
 static struct node_spool *find_spool(const struct node_call *call, const struct address *address)
 {
     struct node_copies *copies = call->flows->copies;
-    struct node_spool *spool = node_copies_spool(copies, &address->task);
+    bool soon;
+    struct node_spool *spool = node_copies_spool(copies, &address->task, &soon);
     if (spool != NULL && (api_request_asker(call->request).local ||
                           ppn_node_id_equal(node_spool_asker(spool), &call->asker)))
         return spool;
-    api_reply_error(call->request, PPN_ERROR_NOT_FOUND, "%s has no files of this task",
-                    call->flows->pool->name);
+    api_reply_error(call->request, soon ? PPN_ERROR_BUSY : PPN_ERROR_NOT_FOUND,
+                    "%s has no files of this task%s", call->flows->pool->name, soon ? " yet" : "");
     return NULL;
 }
 

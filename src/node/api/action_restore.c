@@ -11,6 +11,7 @@
 #include "node/api/action.h"
 #include "node/api/remote.h"
 #include "node/backup/restore.h"
+#include "node/vms/copies/copy_key.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
 #include "node/vms/spawn/name_claims.h"
@@ -98,7 +99,9 @@ static void on_name(void *context, const struct ppn_failure *failure)
     node_ownership_first(flows->pool, id, config->name, config->group, &flows->pool->identity.id,
                          &first);
     restore->order.assignment = first.assignment;
-    if (node_copy_fit(node_copies_parts(flows->copies), id, &restore->order, &cause) != PPN_OK) {
+    const struct node_move_parts *parts = node_copies_parts(flows->copies);
+    if (node_copy_fit(parts, id, &restore->order, &cause) != PPN_OK ||
+        node_copy_key_check(parts, &restore->asker, config, &cause) != PPN_OK) {
         refuse(restore, &cause);
         return;
     }

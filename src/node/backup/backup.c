@@ -17,6 +17,9 @@
 #include "os/os_clock.h"
 #include "os/os_file.h"
 #include "vm/json/vm_json.h"
+#include "vm/json/vm_manifest.h"
+
+_Static_assert((int)RESTIC_FORMAT_ENCRYPTED == (int)VM_MANIFEST_ENCRYPTED_VERSION, "one numbering");
 
 enum {
     POLL_MS = 250,
@@ -197,7 +200,7 @@ static void choose_parent(struct node_backup *backup, const struct node_restic_r
     for (size_t i = 0; i < result->count; i++) {
         const struct restic_snapshot *snapshot = &result->snapshots[i];
         if (!ppn_request_id_equal(&snapshot->vm, &backup->made.vm) ||
-            snapshot->format != RESTIC_FORMAT)
+            snapshot->format > RESTIC_FORMAT)
             continue;
         if (!snapshot->complete)
             backup->sweep = true;
@@ -338,6 +341,9 @@ static bool read_taken(struct node_backup *backup, const json_t *answer)
     if (point == NULL || ppn_request_id_parse(point, &backup->made.point) != PPN_OK ||
         vm_config_from_json(json_object_get(manifest, "config"), &config, NULL) != PPN_OK)
         return false;
+    backup->made.format = (uint32_t)vm_manifest_version(&config);
+    if (vm_manifest_contradiction(backup->made.format, &config) != NULL)
+        return false;
     if (node_backup_terms(backup->backups->parts.pool, &backup->listed, &config) &&
         json_object_set_new(manifest, "config", vm_config_to_json(&config)) != 0)
         return false;
@@ -376,12 +382,21 @@ static bool is_off(const struct node_pool *pool, const struct ppn_node_id *node)
            (member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE);
 }
 
+/* "ppn encrypt" has changed every block, so there is nothing to compare. */
+static void drop_plain_parent(struct node_backup *backup, const struct node_vm *vm)
+{
+    if (!vm->info.config.demand.encrypted || !backup->parent.complete ||
+        backup->parent.format != RESTIC_FORMAT_PLAIN)
+        return;
+    node_task_note(backup->task, "The VM is encrypted now, so its whole disk is stored. The "
+                                 "password of the place alone still opens its earlier backups.");
+    backup->parent.complete = false;
+    backup->kind = VM_TRACK_FLAT;
+}
+
 static void take(struct node_backup *backup)
 {
     const struct node_move_parts *parts = &backup->backups->parts;
-    struct node_backup_question question = {.kind = backup->kind, .point = backup->parent.point};
-    const char *sums =
-        backup->kind == VM_TRACK_DIFFERENCES ? backup->paths[NODE_BACKUP_SUMS] : NULL;
     struct ppn_failure failure = {PPN_ERROR_NOT_FOUND, "the VM is gone"};
     char scratch[PPN_FINGERPRINT_TEXT];
     struct ppn_profile profile;
@@ -405,6 +420,10 @@ static void take(struct node_backup *backup)
         fail(backup, &failure);
         return;
     }
+    drop_plain_parent(backup, &vm);
+    struct node_backup_question question = {.kind = backup->kind, .point = backup->parent.point};
+    const char *sums =
+        backup->kind == VM_TRACK_DIFFERENCES ? backup->paths[NODE_BACKUP_SUMS] : NULL;
     /* By this clock, and before the source acts: so the data is never older than is said. */
     backup->made.unix_ms = os_clock_wall().unix_ms;
     backup->listed = vm;
@@ -469,7 +488,6 @@ static void take_up(void *context, struct node_task *task)
     backup->backups = backups;
     backup->task = task;
     backup->until = ppn_after(os_now(loop), ppn_seconds(KNOWN_S));
-    backup->made.format = RESTIC_FORMAT;
     backup->link = (struct node_backup_link){
         .parts = &backups->parts, .sources = backups->sources, .context = backup, .news = on_news};
     while (*last != NULL)

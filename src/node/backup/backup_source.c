@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/features.h"
 #include "base/log.h"
 #include "node/transfer/transfer.h"
 #include "os/os_file.h"
@@ -227,10 +228,26 @@ static enum ppn_error make_room(struct node_backup_sources *sources, const struc
     return PPN_OK;
 }
 
+/* An older runner would store the ciphertext as a plain disk, and without its lock. */
+static enum ppn_error check_runner(const struct round *wanted, struct ppn_failure *failure)
+{
+    const struct node_move_parts *parts = wanted->sources->parts;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct ppn_profile profile;
+    struct ppn_vm_info info;
+    if (!vm_host_find(parts->host, &wanted->vm, &info) || !info.config.demand.encrypted ||
+        !node_profile_by_id(parts->pool, &wanted->runner, &profile) ||
+        (profile.features & PPN_FEATURE_ENCRYPTION) != 0)
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
+                    "it is encrypted, and %s runs an older version of PPN: upgrade it",
+                    node_member_name(parts->pool, &wanted->runner, scratch));
+}
+
 static struct round *begin(struct node_backup_sources *sources, const struct round *wanted,
                            const char *sums, struct ppn_failure *failure)
 {
-    if (make_room(sources, wanted, failure) != PPN_OK)
+    if (check_runner(wanted, failure) != PPN_OK || make_room(sources, wanted, failure) != PPN_OK)
         return NULL;
     struct round *round = malloc(sizeof(*round));
     if (round == NULL) {

@@ -6,12 +6,16 @@
 #include <string.h>
 
 #include "base/vm_fields.h"
+#include "node/keys/keys.h"
+#include "node/vms/copies/copy_key.h"
 #include "node/vms/copies/copy_order.h"
 #include "node/vms/directory.h"
 #include "node/vms/spawn/placement_view.h"
 #include "os/os_clock.h"
 #include "vm/move/vm_trial.h"
 #include "vm/qemu/vm_launch.h"
+
+enum { KEY_POLL_MS = 100 };
 
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
 
@@ -23,6 +27,8 @@ struct proof {
     char snapshot[RESTIC_ID_TEXT];
     bool reports; /* its guest has cloud-init */
     struct node_restic *job;
+    struct vm_manifest manifest;
+    struct os_timer key_timer;
     struct vm_arrival *arrival;
     struct vm_trial *trial;
     bool removing;
@@ -48,6 +54,7 @@ static void unbind(struct ppn_vm_config *config)
 
 static void stop_work(struct proof *proof)
 {
+    os_timer_stop(&proof->key_timer);
     node_restic_cancel(proof->job);
     vm_trial_close(proof->trial);
     proof->job = NULL;
@@ -214,6 +221,10 @@ static enum ppn_error make_arrival(struct proof *proof, const struct vm_manifest
     struct node_vm vm;
     if (node_vm_by_id(parts->directory, &proof->event.vm, &vm) != PPN_OK)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
+    if (vm.info.config.demand.encrypted && !manifest->config.demand.encrypted)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "it is from before the VM was encrypted, and would lie on this machine in "
+                        "clear; make a new one with ppn backup");
     order = (struct node_copy_order){.manifest = *manifest,
                                      .assignment.owner = parts->pool->identity.id};
     unbind(&order.manifest.config);
@@ -235,20 +246,32 @@ static enum ppn_error make_arrival(struct proof *proof, const struct vm_manifest
     return error;
 }
 
-static void on_described(void *context, const struct node_restic_result *result,
-                         const struct ppn_failure *failure)
+static void arrive(void *context)
 {
     struct proof *proof = context;
     struct ppn_failure cause;
-    proof->job = NULL;
-    if (failure != NULL)
-        fail(proof, failure);
-    else if (make_arrival(proof, result->manifest, &cause) != PPN_OK)
+    enum ppn_error error = node_copy_key_need(proof->parts, &proof->manifest.config, &cause);
+    if (error == PPN_ERROR_BUSY)
+        os_timer_after(&proof->key_timer, ppn_ms(KEY_POLL_MS));
+    else if (error != PPN_OK || make_arrival(proof, &proof->manifest, &cause) != PPN_OK)
         fail(proof, &cause);
     else
         node_task_step(proof->task, &(struct node_task_step){.name = "fetch",
                                                              .text = "Restoring the disk",
                                                              .done = on_fetch_step});
+}
+
+static void on_described(void *context, const struct node_restic_result *result,
+                         const struct ppn_failure *failure)
+{
+    struct proof *proof = context;
+    proof->job = NULL;
+    if (failure != NULL) {
+        fail(proof, failure);
+        return;
+    }
+    proof->manifest = *result->manifest;
+    arrive(proof);
 }
 
 static void on_listed(void *context, const struct node_restic_result *result,
@@ -292,6 +315,7 @@ static struct proof *take_up(struct node_proofs *proofs, struct node_task *task)
     proof->proofs = proofs;
     proof->parts = node_backups_parts(proofs->backups);
     proof->task = task;
+    os_timer_init(&proof->key_timer, proof->parts->pool->loop, arrive, proof);
     (void)!ppn_request_id_parse(vm != NULL ? vm : "", &proof->event.vm);
     node_task_set_work(task, proof);
     return proof;
@@ -357,14 +381,40 @@ void node_proof_describe(const struct ppn_vm_info *vm, const struct restic_place
 
 /* ---- the prover ---- */
 
-static struct backup_machine judge(const struct placement_node *node,
+static bool runs(const struct node_pool *pool, const struct ppn_node_id *id)
+{
+    struct gossip_member member;
+    return ppn_node_id_equal(id, &pool->identity.id) ||
+           (node_gossip_member(pool, id, &member) == PPN_OK && member.state == GOSSIP_ALIVE);
+}
+
+static bool gets_key(const struct node_move_parts *parts, const struct ppn_node_id *id,
+                     const struct node_vm *vm)
+{
+    static struct keys_view view;
+    if (!vm->info.config.demand.encrypted ||
+        (ppn_node_id_equal(id, &vm->node) && !vm->info.status.locked))
+        return true;
+    node_keys_view(parts->keys, &view);
+    int index = keys_view_find(&view, id);
+    bool gets = index >= 0 && view.members[index].self && view.paper_s > 0;
+    for (uint32_t i = 0; index >= 0 && i < view.member_count; i++)
+        gets |=
+            (view.members[index].helped >> i & 1) != 0 && runs(parts->pool, &view.members[i].id);
+    return gets;
+}
+
+static struct backup_machine judge(const struct node_move_parts *parts,
+                                   const struct placement_node *node,
                                    const struct placement_request *request,
                                    const struct node_vm *vm, struct ppn_failure *reasons)
 {
     struct placement_verdict verdict;
-    char why[PPN_REASON_MAX + 1];
-    if (placement_fit(node, request, &verdict) != PLACEMENT_FITS) {
+    char why[PPN_REASON_MAX + 1] = "no member would release the key to it; see ppn encryption";
+    bool fits = placement_fit(node, request, &verdict) == PLACEMENT_FITS;
+    if (!fits)
         placement_verdict_text(node, request, &verdict, why, sizeof(why));
+    if (!fits || !gets_key(parts, &node->id, vm)) {
         size_t size = strlen(reasons->text);
         (void)snprintf(reasons->text + size, sizeof(reasons->text) - size,
                        "%s%s cannot boot it: %s", size > 0 ? "; " : "", node->name, why);
@@ -397,7 +447,7 @@ enum ppn_error node_proof_choose(const struct node_backups *backups,
     for (size_t i = 0; machines != NULL && i < count; i++) {
         if (node_place_check_reader(parts->pool, place, &nodes[i].id, NULL) != PPN_OK)
             continue;
-        machines[i] = judge(&nodes[i], &request, vm, &reasons);
+        machines[i] = judge(parts, &nodes[i], &request, vm, &reasons);
         machines[i].has_place =
             node_place_check_runner(parts->pool, place, &nodes[i].id, NULL) == PPN_OK;
     }

@@ -13,7 +13,7 @@
  *
  *   what fails                              then
  *   the backup is damaged, or does not boot it is disproven
- *   the place, the room, QEMU               it is untried, and the schedule tries again
+ *   the place, the room, the key, QEMU      it is untried, and the schedule tries again
  *   the daemon or the power                 the next daemon removes the guest; nothing is reported */
 
 #include "backup/backup_plan.h"

@@ -87,8 +87,15 @@ static enum ppn_error read_manifest(const json_t *object, struct vm_manifest *ma
     json_int_t disk_bytes = json_integer_value(json_object_get(object, "disk_bytes"));
     if (disk_bytes <= 0)
         return ppn_fail(failure, PPN_ERROR_CORRUPT, "the manifest of the backup has no disk");
+    const char *wrong = vm_manifest_contradiction(
+        json_integer_value(json_object_get(object, "version")), &manifest->config);
+    if (wrong != NULL)
+        return ppn_fail(failure, PPN_ERROR_CORRUPT, "the manifest of the backup is damaged: %s",
+                        wrong);
     manifest->no_cloud_init = json_is_true(json_object_get(object, "no_cloud_init"));
-    manifest->config.demand.disk_bytes = (uint64_t)disk_bytes;
+    /* That of an encrypted VM is the size of its volume, and the guest's disk grows to the config's. */
+    if (!manifest->config.demand.encrypted)
+        manifest->config.demand.disk_bytes = (uint64_t)disk_bytes;
     return PPN_OK;
 }
 

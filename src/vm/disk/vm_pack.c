@@ -61,6 +61,26 @@ enum ppn_error vm_pack_entry_parse(const uint8_t bytes[static VM_PACK_ENTRY],
     return valid ? PPN_OK : PPN_ERROR_INVALID;
 }
 
+bool vm_pack_find(struct ppn_slice pack, const char *name, struct ppn_slice *content)
+{
+    struct vm_pack_entry entry;
+    size_t at = strlen(magic);
+    bool found = false;
+    if (pack.size < at || memcmp(pack.data, magic, at) != 0)
+        return false;
+    while (pack.size - at >= VM_PACK_ENTRY && !vm_pack_entry_parse(pack.data + at, &entry)) {
+        at += VM_PACK_ENTRY;
+        if (!entry.name[0] || entry.size > pack.size - at)
+            return found && !entry.name[0];
+        if (strcmp(entry.name, name) == 0) {
+            *content = ppn_slice(pack.data + at, (size_t)entry.size);
+            found = true;
+        }
+        at += (size_t)entry.size;
+    }
+    return false;
+}
+
 /* A pack that is being written or read. The first error stays. */
 struct pack {
     const char *directory;

@@ -22,6 +22,10 @@ struct vm_pack_entry {
 enum ppn_error vm_pack_entry_parse(const uint8_t bytes[static VM_PACK_ENTRY],
                                    struct vm_pack_entry *entry) PPN_CHECK;
 
+/* The content of an entry, in a pack that is in memory. False: it has none of this name, or is damaged
+ * or cut off anywhere. Pure. */
+bool vm_pack_find(struct ppn_slice pack, const char *name, struct ppn_slice *content);
+
 /* `record` is the text of the VM's record. It fails if that VM lacks one of its small files, so that
  * a pack without it never replaces a good one. */
 enum ppn_error vm_pack_write(const char *directory, const char *record,

@@ -26,6 +26,26 @@ enum vm_manifest_file vm_manifest_file_named(const char *name)
     return file;
 }
 
+int vm_manifest_version(const struct ppn_vm_config *config)
+{
+    return config->demand.encrypted ? VM_MANIFEST_ENCRYPTED_VERSION : VM_MANIFEST_PLAIN_VERSION;
+}
+
+const char *vm_manifest_contradiction(int64_t version, const struct ppn_vm_config *config)
+{
+    const struct ppn_vm_lock *lock = &config->lock;
+    bool whole = !ppn_all_zero(lock->pool_key_id, sizeof(lock->pool_key_id)) &&
+                 !ppn_all_zero(lock->key_id, sizeof(lock->key_id)) &&
+                 !ppn_all_zero(lock->sealed_key, sizeof(lock->sealed_key));
+    if (version == VM_MANIFEST_PLAIN_VERSION && config->demand.encrypted)
+        return "an encrypted VM has version 2";
+    if (config->demand.encrypted)
+        return whole ? NULL : "it lacks the VM's key";
+    if (version != VM_MANIFEST_PLAIN_VERSION || !ppn_all_zero((const uint8_t *)lock, sizeof(*lock)))
+        return "it is of an encrypted VM, and only ppn decrypt makes a plain one of that";
+    return NULL;
+}
+
 json_t *vm_manifest_to_json(const struct vm_manifest *manifest)
 {
     json_t *files = json_object();
@@ -41,9 +61,10 @@ json_t *vm_manifest_to_json(const struct vm_manifest *manifest)
             return NULL;
         }
     }
-    return json_pack("{s:s, s:i, s:o, s:b, s:o}", "format", FORMAT, "version", VM_MANIFEST_VERSION,
-                     "config", vm_config_to_json(&manifest->config), "no_cloud_init",
-                     manifest->no_cloud_init, "files", files);
+    return json_pack("{s:s, s:i, s:o, s:b, s:o}", "format", FORMAT, "version",
+                     vm_manifest_version(&manifest->config), "config",
+                     vm_config_to_json(&manifest->config), "no_cloud_init", manifest->no_cloud_init,
+                     "files", files);
 }
 
 static enum ppn_error damaged(const char *why, struct ppn_failure *failure)
@@ -91,11 +112,12 @@ static enum ppn_error read_files(const json_t *files, struct vm_manifest *manife
     }
     if (json_object_size(files) != known)
         return damaged("it lists an unknown file", failure);
-    if (demand->disk_bytes == 0 || demand->disk_bytes > IMAGE_VIRTUAL_MAX)
+    uint64_t file_bytes = ppn_vm_file_bytes(&manifest->config, demand->disk_bytes);
+    if (demand->disk_bytes == 0 || file_bytes > IMAGE_VIRTUAL_MAX)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "its disk is empty, or over the limit of 4 TiB");
     if (manifest->sizes[VM_MANIFEST_DISK] >
-        demand->disk_bytes + demand->disk_bytes / TABLES_SHARE + TABLES_MIN_BYTES)
+        file_bytes + file_bytes / TABLES_SHARE + TABLES_MIN_BYTES)
         return damaged("the file of the disk is larger than the disk", failure);
     return PPN_OK;
 }
@@ -109,14 +131,17 @@ enum ppn_error vm_manifest_from_json(const json_t *object, struct vm_manifest *m
     memset(manifest, 0, sizeof(*manifest));
     if (format == NULL || strcmp(format, FORMAT) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID, "its manifest is not one of ppn export");
-    if (version > VM_MANIFEST_VERSION)
+    if (version > VM_MANIFEST_ENCRYPTED_VERSION)
         return ppn_fail(failure, PPN_ERROR_VERSION,
                         "a newer PPN wrote it (format %lld; this one reads %d): upgrade PPN here",
-                        (long long)version, VM_MANIFEST_VERSION);
+                        (long long)version, VM_MANIFEST_ENCRYPTED_VERSION);
     if (version < 1)
         return damaged("it has no version", failure);
     if (vm_config_from_json(json_object_get(object, "config"), &manifest->config, &cause) != PPN_OK)
         return damaged(cause.text, failure);
+    const char *contradiction = vm_manifest_contradiction(version, &manifest->config);
+    if (contradiction != NULL)
+        return damaged(contradiction, failure);
     manifest->no_cloud_init = json_is_true(json_object_get(object, "no_cloud_init"));
     return read_files(json_object_get(object, "files"), manifest, failure);
 }
@@ -134,6 +159,34 @@ enum ppn_error vm_manifest_parse(struct ppn_slice text, struct vm_manifest *mani
                                           : damaged("it is no JSON", failure);
     json_decref(object);
     return error;
+}
+
+static uint64_t number_at(const struct image_reader *disk, uint64_t offset)
+{
+    uint8_t bytes[sizeof(uint64_t)];
+    bool inside = disk->size_bytes >= sizeof(bytes) && offset <= disk->size_bytes - sizeof(bytes);
+    return inside && disk->read(disk->context, offset, bytes, sizeof(bytes)) ? ppn_read_u64(bytes)
+                                                                             : 0;
+}
+
+/* It follows the first entries of the tables (docs/interop/qcow2.txt of QEMU). No disk that boots
+ * begins with a LUKS header, and ppn export compresses nothing. */
+enum ppn_error vm_manifest_check_disk(const struct ppn_vm_config *config,
+                                      const struct image_reader *disk, struct ppn_failure *failure)
+{
+    enum { L1_AT = 40 };
+    static const uint64_t offset_mask = UINT64_C(0x00fffffffffffe00);
+    static const uint64_t compressed = UINT64_C(1) << 62, luks_1 = UINT64_C(0x4c554b53babe0001);
+    uint64_t l2 = number_at(disk, number_at(disk, L1_AT)) & offset_mask;
+    uint64_t entry = l2 != 0 ? number_at(disk, l2) : 0;
+    bool luks = (entry & compressed) == 0 && number_at(disk, entry & offset_mask) == luks_1;
+    if (luks == config->demand.encrypted)
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_INVALID, "%s",
+                    luks ? "its disk is encrypted, and its manifest says that it is not; only ppn "
+                           "decrypt makes a plain VM of the unchanged file"
+                         : "its manifest says that its disk is encrypted, and it is not, or it is "
+                           "compressed; use the file as ppn export wrote it");
 }
 
 void vm_config_of_copy(struct ppn_vm_config *config)

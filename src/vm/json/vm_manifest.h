@@ -10,10 +10,16 @@
 #include "base/slice.h"
 #include "base/vm.h"
 #include "base/vm_small.h"
+#include "image/image_reader.h"
 
 #define VM_MANIFEST_NAME "manifest.json"
 
-enum { VM_MANIFEST_VERSION = 1, VM_MANIFEST_TEXT_MAX = 32 * 1024 };
+/* A backup's manifest has the same versions. */
+enum {
+    VM_MANIFEST_PLAIN_VERSION = 1,
+    VM_MANIFEST_ENCRYPTED_VERSION = 2,
+    VM_MANIFEST_TEXT_MAX = 32 * 1024
+};
 /* The small files follow the disk, in their own order. */
 enum vm_manifest_file {
     VM_MANIFEST_DISK = 0,
@@ -41,6 +47,16 @@ enum ppn_error vm_manifest_from_json(const json_t *object, struct vm_manifest *m
                                      struct ppn_failure *failure) PPN_CHECK;
 enum ppn_error vm_manifest_parse(struct ppn_slice text, struct vm_manifest *manifest,
                                  struct ppn_failure *failure) PPN_CHECK;
+
+/* The lowest version whose readers understand such a VM. */
+int vm_manifest_version(const struct ppn_vm_config *config);
+/* Why a manifest of this version cannot have this config; NULL: it can. */
+const char *vm_manifest_contradiction(int64_t version, const struct ppn_vm_config *config);
+/* INVALID: the disk is encrypted and the config is not, or the reverse. The disk has passed
+ * image_qcow2_check. */
+enum ppn_error vm_manifest_check_disk(const struct ppn_vm_config *config,
+                                      const struct image_reader *disk,
+                                      struct ppn_failure *failure) PPN_CHECK;
 
 /* Makes a VM's config that of a copy: no base image, no published ports, no required node. */
 void vm_config_of_copy(struct ppn_vm_config *config);

@@ -13,6 +13,7 @@
 #include "vm/disk/vm_pack.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_seed.h"
+#include "vm/host/vm_encrypted.h"
 #include "vm/host/vm_file.h"
 #include "vm/move/vm_move_internal.h"
 #include "vm/move/vm_steps.h"
@@ -133,7 +134,7 @@ static enum ppn_error write_record(struct vm_work *work)
     char path[OS_PATH_MAX];
     enum ppn_error error = os_path_join(path, sizeof(path), work->directory, "seed.img");
     if (!error && work->data)
-        error = os_file_replace(path, ppn_slice(work->data, VM_FAT_BYTES), 0600, &work->failure);
+        error = os_file_replace(path, ppn_slice(work->data, work->bytes), 0600, &work->failure);
     if (!error)
         error = vm_file_write(work->directory, work->text, &work->failure);
     return error ? error : os_directory_sync(work->other, &work->failure);
@@ -144,7 +145,8 @@ void vm_arrival_write_record(struct vm_script *script)
     const struct vm_arrival *arrival = script->owner;
     struct vm_work work = {.run = write_record,
                            .text = vm_file_text(&arrival->expected.record),
-                           .data = arrival->seed ? malloc(VM_FAT_BYTES) : NULL};
+                           .data = arrival->seed ? malloc(VM_SEED_BYTES_MAX) : NULL,
+                           .bytes = vm_seed_bytes(&arrival->expected.record.config)};
     if (!work.text || (arrival->seed && !work.data)) {
         free(work.text);
         free(work.data);
@@ -152,7 +154,7 @@ void vm_arrival_write_record(struct vm_script *script)
         return;
     }
     if (work.data)
-        memcpy(work.data, arrival->seed, VM_FAT_BYTES);
+        memcpy(work.data, arrival->seed, work.bytes);
     memcpy(work.other, script->host->moves->incoming, sizeof(work.other));
     vm_script_work(script, &work);
 }
@@ -311,17 +313,13 @@ enum ppn_error vm_arrival_create(struct vm_host *host, const struct vm_prepare *
     if (error)
         return error;
     make_local(&record, record.slot, prepare->kvm, prepare->isolation);
-    struct vm_seed seed = {.spec = prepare->spec,
-                           .login_secret = record.login_secret,
-                           .address = record.status.address,
-                           .copied = true};
-    uint8_t *image = malloc(VM_FAT_BYTES);
-    error = image ? vm_seed_build(&seed, image) : PPN_ERROR_NO_MEMORY;
+    uint8_t *image = malloc(VM_SEED_BYTES_MAX);
+    error = image ? vm_host_new_seed(host, &record, prepare->spec, true, image, failure)
+                  : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     if (!error)
         return open_folder(host, &record, image, arrival, failure);
     free(image);
-    return ppn_fail(failure, error, "the first-boot data cannot be made: %s",
-                    ppn_error_text(error));
+    return error;
 }
 
 static void restore(struct vm_host *host, const struct ppn_request_id *id)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "vm/host/vm_encrypted.h"
 #include "vm/move/vm_move_internal.h"
 #include "vm/qemu/vm_log.h"
 
@@ -13,6 +14,7 @@ enum { SAMPLE_MS = 1000, SILENT_S = 120 /* QEMU itself, not its guest */ };
 
 struct vm_trial {
     const struct vm_script *folder; /* the arrival's host, id and directory */
+    struct vm_log_folder log;
     struct vm_proof proof;
     struct ppn_failure failure;
     struct vm_qmp *qmp;
@@ -70,7 +72,7 @@ static void on_counters(void *context, uint64_t read_bytes, uint64_t written_byt
 {
     static uint8_t text[VM_BOOT_CONSOLE_BYTES];
     struct vm_trial *trial = context;
-    const char *directory = trial->folder->directory;
+    const char *directory = trial->log.path;
     uint64_t end = vm_log_end(directory, 0), next = 0;
     uint64_t from = end > trial->log_boot + sizeof(text) ? end - sizeof(text) : trial->log_boot;
     size_t size = 0;
@@ -94,7 +96,7 @@ static void on_guest_off(void *context)
 static void on_guest_reset(void *context)
 {
     struct vm_trial *trial = context;
-    trial->log_boot = vm_log_end(trial->folder->directory, 0);
+    trial->log_boot = vm_log_end(trial->log.path, 0);
     vm_boot_reset(&trial->proof.boot, now_of(trial));
 }
 
@@ -165,7 +167,7 @@ static enum ppn_error launch(const struct vm_arrival *arrival, struct ppn_failur
                              .tap_fd = -1,
                              .lan_fd = -1,
                              .uid = vm_host_uid(host, arrival->expected.record.slot)};
-    enum ppn_error error = vm_launch(&what, &child, failure);
+    enum ppn_error error = vm_host_launch(host, &what, &child, failure);
     if (error == PPN_OK)
         os_child_abandon(child);
     return error;
@@ -180,6 +182,8 @@ enum ppn_error vm_trial_begin(struct vm_arrival *arrival, bool reports, vm_trial
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     *trial = (struct vm_trial){
         .folder = &arrival->script,
+        .log = vm_host_log_folder(arrival->script.host, &arrival->expected.record,
+                                  arrival->script.directory),
         .proof = vm_proof_begin(os_now(loop), arrival->expected.record.kvm, reports),
         .directory_fd = open(arrival->script.directory, O_PATH | O_DIRECTORY | O_CLOEXEC),
         .heard = os_now(loop),

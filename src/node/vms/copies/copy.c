@@ -6,6 +6,7 @@
 
 #include "node/images/vm_files.h"
 #include "node/vms/copies/copy_files.h"
+#include "node/vms/copies/copy_key.h"
 #include "node/vms/copies/copy_source.h"
 #include "node/vms/spawn/name_claims.h"
 #include "node/vms/vm_owner.h"
@@ -144,20 +145,8 @@ static void delete_files(struct copy *copy)
 
 static void explain(struct copy *copy, const struct ppn_failure *cause)
 {
-    const char *kind = kinds[copy->kind].name, *subject = node_task_subject(copy->task);
-    if (copy->failure.code != PPN_OK)
-        return;
-    if (cause->code == PPN_ERROR_CANCELLED)
-        (void)ppn_fail(&copy->failure, cause->code, "the %s of %s was cancelled", kind, subject);
-    else if (cause->code == PPN_ERROR_NO_SPACE)
-        (void)ppn_fail(
-            &copy->failure, cause->code,
-            "the %s of %s failed: the disk of %s is too full for a copy. Make room there, "
-            "and try again",
-            kind, subject, copy->copies->parts.pool->name);
-    else
-        (void)ppn_fail(&copy->failure, cause->code, "the %s of %s failed: %s", kind, subject,
-                       cause->text);
+    if (copy->failure.code == PPN_OK)
+        node_copy_explain(copy->task, copy->copies->parts.pool->name, cause, &copy->failure);
 }
 
 /* The files go before the step is written, because that may need their room. */
@@ -286,6 +275,8 @@ static struct ppn_vm_spec *spec_of(const struct copy *copy)
 static enum ppn_error make_arrival(struct copy *copy, struct ppn_failure *failure)
 {
     const struct node_move_parts *parts = &copy->copies->parts;
+    if (node_copy_key_need(parts, &copy->order.manifest.config, failure) != PPN_OK)
+        return failure->code;
     struct vm_prepare prepare = {.spec = spec_of(copy),
                                  .kvm = copy->order.isolation != PPN_ISOLATION_TCG,
                                  .isolation = copy->order.isolation,
@@ -312,6 +303,7 @@ static void take(void *context, const struct ppn_failure *unfetched)
     struct copy *copy = context;
     (void)unfetched; /* a CD that cannot be had is no reason to lose the disk */
     node_copy_note_cds(copy->task, &copy->copies->parts, &copy->order);
+    node_copy_key_notes(copy->task, &copy->copies->parts, &copy->order.manifest.config);
     vm_arrival_take(copy->arrival, 0, on_taken, copy);
 }
 
@@ -487,12 +479,10 @@ static void cancel_copy(void *context, struct node_task *task)
 }
 
 #define KIND(word)                                                                                 \
-    {.name = (word),                                                                               \
-     .version = 1,                                                                                 \
-     .start = start_copy,                                                                          \
-     .resume = resume_copy,                                                                        \
-     .cancel = cancel_copy,                                                                        \
-     .close = close_copy}
+    {                                                                                              \
+        .name = (word), .version = 1, .start = start_copy, .resume = resume_copy,                  \
+        .cancel = cancel_copy, .close = close_copy                                                 \
+    }
 static const struct node_task_kind kinds[NODE_COPY_KINDS] = {[NODE_CLONE] = KIND("clone"),
                                                              [NODE_EXPORT] = KIND("export"),
                                                              [NODE_IMPORT] = KIND("import"),
@@ -520,11 +510,15 @@ bool node_copies_busy_for(const struct node_copies *copies, const struct ppn_nod
 }
 
 struct node_spool *node_copies_spool(const struct node_copies *copies,
-                                     const struct ppn_request_id *task)
+                                     const struct ppn_request_id *task, bool *soon)
 {
-    for (const struct copy *copy = copies->first; copy != NULL; copy = copy->next)
-        if (ppn_request_id_equal(node_task_id(copy->task), task))
+    *soon = false;
+    for (const struct copy *copy = copies->first; copy != NULL; copy = copy->next) {
+        if (ppn_request_id_equal(node_task_id(copy->task), task)) {
+            *soon = copy->step == RECEIVE && copy->spool == NULL;
             return copy->spool;
+        }
+    }
     return node_export_spool(&copies->exports, task);
 }
 

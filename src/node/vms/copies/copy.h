@@ -19,6 +19,7 @@
  *   the link to the asker            `receive` waits, and fails after NODE_SPOOL_IDLE_S
  *   the disk is nearly full          undo: the copy is deleted first, so that the guests have room
  *   a file is damaged or unsafe      undo, before any QEMU has seen it
+ *   nobody releases the VM's key     undo, before a byte is copied (copy_key.h)
  *   another VM got the name          undo
  *   the new VM cannot start          it stays, and the task says why it does not run */
 
@@ -60,6 +61,6 @@ void node_copy_describe(enum node_copy_kind kind, const struct node_copy_order *
                         struct node_task_request *request);
 /* Whether this member has a copy under way here, or an export that waits. */
 bool node_copies_busy_for(const struct node_copies *copies, const struct ppn_node_id *member);
-/* The files that this task offers or waits for; NULL: none. */
+/* The files that this task offers or waits for; NULL: none. *soon: it is about to wait for some. */
 struct node_spool *node_copies_spool(const struct node_copies *copies,
-                                     const struct ppn_request_id *task);
+                                     const struct ppn_request_id *task, bool *soon);

@@ -158,7 +158,10 @@ static enum ppn_error check_disk(struct files *files, struct ppn_failure *failur
     enum ppn_error error = image_inspect(head, size, &facts, failure);
     if (error == PPN_OK && facts.format != IMAGE_QCOW2)
         return ppn_fail(failure, PPN_ERROR_INVALID, "the disk is no qcow2 file");
-    return error != PPN_OK ? error : image_qcow2_check(&reader, &last, failure);
+    if (error == PPN_OK)
+        error = image_qcow2_check(&reader, &last, failure);
+    return error != PPN_OK ? error
+                           : vm_manifest_check_disk(&files->expected.config, &reader, failure);
 }
 
 static enum ppn_error check_file(struct files *files, struct ppn_failure *failure)

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/copies/copy_order.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/features.h"
 #include "node/images/vm_files.h"
 #include "node/tasks/tasks.h"
+#include "node/vms/copies/copy_key.h"
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
@@ -75,6 +77,21 @@ bool node_copy_order_read(const json_t *state, struct node_copy_order *order)
                PPN_OK;
 }
 
+void node_copy_explain(const struct node_task *task, const char *node,
+                       const struct ppn_failure *cause, struct ppn_failure *failure)
+{
+    const char *kind = node_task_kind_name(task), *subject = node_task_subject(task);
+    if (cause->code == PPN_ERROR_CANCELLED)
+        (void)ppn_fail(failure, cause->code, "the %s of %s was cancelled", kind, subject);
+    else if (cause->code == PPN_ERROR_NO_SPACE)
+        (void)ppn_fail(failure, cause->code,
+                       "the %s of %s failed: the disk of %s is too full for a copy. Make room "
+                       "there, and try again",
+                       kind, subject, node);
+    else
+        (void)ppn_fail(failure, cause->code, "the %s of %s failed: %s", kind, subject, cause->text);
+}
+
 void node_copy_failure_read(const json_t *state, struct ppn_failure *failure)
 {
     const char *text = json_string_value(json_object_get(state, "text"));
@@ -134,12 +151,16 @@ static void as_if_idle(struct ppn_load *load)
     load->memory_available_bytes = UINT64_MAX;
 }
 
+/* `favourite` may be NULL. */
 static bool choose(const struct placement_row *rows, size_t count,
-                   const struct node_copy_wish *wish, struct ppn_node_id *node)
+                   const struct node_copy_wish *wish, const struct ppn_node_id *favourite,
+                   struct ppn_node_id *node)
 {
     unsigned best = 0;
     for (size_t i = 0; i < count; i++) {
         unsigned merit = wish != NULL ? wish->merit(wish->context, &rows[i].node->id) : 1;
+        if (merit > 0 && favourite != NULL && ppn_node_id_equal(favourite, &rows[i].node->id))
+            merit = UINT_MAX;
         if (merit > best) {
             best = merit;
             *node = rows[i].node->id;
@@ -157,6 +178,9 @@ enum ppn_error node_copy_place(const struct node_move_parts *parts, const struct
                                         .arch = "",
                                         .asker_rights = node_rights(parts->pool),
                                         .features_required = PPN_FEATURE_VM_CHANGES};
+    /* The paper of another pool is typed where the person is. */
+    const struct ppn_node_id *favourite =
+        node_copy_key_is_foreign(parts, &order->manifest.config) ? &parts->pool->identity.id : NULL;
     char why[PPN_FAILURE_TEXT_MAX];
     size_t count = 0;
     struct placement_node *nodes = node_placement_view(parts->pool, parts->peers, &count);
@@ -170,9 +194,9 @@ enum ppn_error node_copy_place(const struct node_move_parts *parts, const struct
     size_t fitting = rows != NULL ? placement_rank(nodes, count, &request, rows) : 0;
     if (rows == NULL) {
         error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    } else if (!choose(rows, fitting, wish, node)) {
+    } else if (!choose(rows, fitting, wish, favourite, node)) {
         for (size_t i = count; wish != NULL && i-- > fitting;)
-            (void)choose(&rows[i], 1, wish, node);
+            (void)choose(&rows[i], 1, wish, NULL, node);
         placement_none_text(rows + fitting, count - fitting, &request, why, sizeof(why));
         error = ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s", why);
     }

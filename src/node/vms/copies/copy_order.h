@@ -29,6 +29,9 @@ bool node_copy_order_read(const json_t *state, struct node_copy_order *order);
 json_t *node_copy_assignment_json(const struct ppn_vm_assignment *assignment);
 bool node_copy_assignment_read(const json_t *object, struct ppn_vm_assignment *assignment);
 
+/* Says why a task of this node has failed. */
+void node_copy_explain(const struct node_task *task, const char *node,
+                       const struct ppn_failure *cause, struct ppn_failure *failure);
 /* Reads why a task is being undone. */
 void node_copy_failure_read(const json_t *state, struct ppn_failure *failure);
 /* Tells the asker what to know about the new VM. */

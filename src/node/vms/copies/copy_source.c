@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/disk.h"
+#include "base/vm_fields.h"
 #include "node/vms/copies/copy_files.h"
 #include "os/os_delete.h"
 #include "vm/disk/vm_img.h"
@@ -170,7 +171,8 @@ static uint64_t expected_bytes(const struct node_source *source, const struct vm
 {
     const struct ppn_demand *demand = &record->config.demand;
     uint64_t all = vm_snapshots_disk_used(vm_hold_directory(source->hold)) + demand->image_bytes;
-    return all < demand->disk_bytes ? all : demand->disk_bytes;
+    uint64_t most = ppn_vm_file_bytes(&record->config, demand->disk_bytes);
+    return all < most ? all : most;
 }
 
 /* The copy gives up before a guest finds the disk full, and never fills the cache. */

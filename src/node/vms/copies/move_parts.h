@@ -18,5 +18,6 @@ struct node_move_parts {
     struct node_spawn_target *spawn_target;
     struct node_own_vms *own_vms;
     struct node_replicas *replicas;
+    struct node_keys *keys;
     struct vm_host *host;
 };
