@@ -52,13 +52,14 @@ static bool limit(unsigned resource, uint64_t most)
     return setrlimit(resource, &now) == 0;
 }
 
+/* A core limit of 1, unlike 0, also stops a dump into a pipe. */
 static bool set_limits(const struct disk_helper *helper)
 {
 #ifndef __SANITIZE_ADDRESS__ /* it reserves terabytes */
     if (!limit(RLIMIT_AS, (uint64_t)MEMORY_MIB << 20))
         return false;
 #endif
-    return limit(RLIMIT_CPU, CPU_SECONDS + (helper->input_bytes >> 20)) && limit(RLIMIT_CORE, 0) &&
+    return limit(RLIMIT_CPU, CPU_SECONDS + (helper->input_bytes >> 20)) && limit(RLIMIT_CORE, 1) &&
            limit(RLIMIT_FSIZE, helper->output_bytes) && signal(SIGXFSZ, SIG_IGN) != SIG_ERR;
 }
 

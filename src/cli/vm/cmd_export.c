@@ -1,30 +1,23 @@
 // SPDX-License-Identifier: ISC
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
-#include <libgen.h>
-#include <limits.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "cli/common/cli_print.h"
 #include "cli/vm/copy_link.h"
+#include "cli/vm/export_file.h"
 #include "os/os_file.h"
 
-enum { BLOCK = 512, FLUSH_BYTES = 32 * 1024 * 1024, HEADERS_BYTES = VM_MANIFEST_TEXT_MAX };
+enum { BLOCK = EXPORT_BLOCK, FLUSH_BYTES = 32 * 1024 * 1024, HEADERS_BYTES = VM_MANIFEST_TEXT_MAX };
 
 struct export
 {
     struct cli *cli;
-    const char *path;
-    bool replaces;
-    char part[PATH_MAX]; /* its name until it is whole; "": it has none */
-    int fd;
+    struct export_file out;
     uint64_t size, flushed; /* of the tar so far */
     struct api_client_failure failure;
     struct copy_link link;
@@ -38,80 +31,28 @@ struct export
 static bool cannot_write(struct export *export, int number)
 {
     (void)ppn_fail(&export->failure.failure, os_errno(number), "cannot write %.200s: %s",
-                   export->path, strerror(number));
+                   export->out.path, strerror(number));
     return false;
 }
 
-/* ---- the file ---- */
-
-static int open_folder(const char *path, int flags)
+static bool written(struct export *export, int number)
 {
-    char copy[PATH_MAX];
-    (void)snprintf(copy, sizeof(copy), "%s", path);
-    return open(dirname(copy), flags | O_CLOEXEC, 0600);
-}
-
-static void name_part(struct export *export)
-{
-    (void)snprintf(export->part, sizeof(export->part), "%s.%d.part", export->path, (int)getpid());
-}
-
-/* Where the file system allows it the file has no name yet, so that no crash leaves a part. */
-static bool create(struct export *export)
-{
-    export->fd = open_folder(export->path, O_TMPFILE | O_WRONLY);
-    if (export->fd < 0 && errno == EOPNOTSUPP) {
-        name_part(export);
-        export->fd = open(export->part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    }
-    if (export->fd >= 0)
-        return true;
-    export->part[0] = '\0';
-    return cannot_write(export, errno);
-}
-
-static bool give_name(struct export *export)
-{
-    char self[64];
-    (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", export->fd);
-    if (fsync(export->fd) != 0)
-        return cannot_write(export, errno);
-    if (export->part[0] == '\0') {
-        name_part(export);
-        if (linkat(AT_FDCWD, self, AT_FDCWD, export->part, AT_SYMLINK_FOLLOW) != 0) {
-            export->part[0] = '\0';
-            return cannot_write(export, errno);
-        }
-    }
-    int result = renameat2(AT_FDCWD, export->part, AT_FDCWD, export->path,
-                           export->replaces ? 0 : RENAME_NOREPLACE);
-    if (result != 0 && errno == EINVAL &&
-        access(export->path, F_OK) != 0) /* NFS has no such flag */
-        result = rename(export->part, export->path);
-    if (result != 0)
-        return cannot_write(export, errno);
-    export->part[0] = '\0';
-    int folder = open_folder(export->path, O_RDONLY | O_DIRECTORY);
-    if (folder >= 0) { /* a folder may be writable and not readable */
-        (void)fsync(folder);
-        (void)close(folder);
-    }
-    return true;
+    return number == 0 || cannot_write(export, number);
 }
 
 static bool append(struct export *export, struct ppn_slice bytes)
 {
     for (size_t done = 0; done < bytes.size;) {
-        ssize_t written = write(export->fd, bytes.data + done, bytes.size - done);
-        if (written <= 0)
-            return cannot_write(export, written < 0 ? errno : ENOSPC);
-        done += (size_t)written;
+        ssize_t size = write(export->out.fd, bytes.data + done, bytes.size - done);
+        if (size <= 0)
+            return cannot_write(export, size < 0 ? errno : ENOSPC);
+        done += (size_t)size;
     }
     export->size += bytes.size;
     if (export->size - export->flushed < FLUSH_BYTES)
         return true;
     export->flushed = export->size; /* a full cache would stall the guests of this machine */
-    return fdatasync(export->fd) == 0 || cannot_write(export, errno);
+    return fdatasync(export->out.fd) == 0 || cannot_write(export, errno);
 }
 
 /* ---- tar ---- */
@@ -123,31 +64,10 @@ static bool pad(struct export *export, size_t more_blocks)
                   ppn_slice(zeros, (BLOCK - export->size % BLOCK) % BLOCK + more_blocks * BLOCK));
 }
 
-/* POSIX ustar. From 8 GiB on the size is in base 256, which all current tars read. */
 static bool append_header(struct export *export, const char *name, uint64_t size)
 {
-    enum { MODE = 100, SIZE = 124, TIME = 136, SUM = 148, TYPE = 156, MAGIC = 257, NUMBER = 12 };
-    static const char owner[] = "0000600\0"
-                                "0000000\0"
-                                "0000000",
-                      magic[] = "ustar\0"
-                                "00";
-    char header[BLOCK] = "";
-    unsigned sum = 0;
-    (void)snprintf(header, MODE, "%s", name);
-    memcpy(header + MODE, owner, sizeof(owner));
-    if (snprintf(header + SIZE, NUMBER, "%011" PRIo64, size) >= NUMBER) {
-        struct ppn_writer writer = ppn_writer(header + SIZE, NUMBER);
-        ppn_write_u32(&writer, UINT32_C(1) << 31);
-        ppn_write_u64(&writer, size);
-    }
-    (void)snprintf(header + TIME, NUMBER, "%011" PRIo32, (uint32_t)time(NULL));
-    memset(header + SUM, ' ', TYPE - SUM);
-    header[TYPE] = '0';
-    memcpy(header + MAGIC, magic, sizeof(magic));
-    for (size_t i = 0; i < BLOCK; i++)
-        sum += (uint8_t)header[i];
-    (void)snprintf(header + SUM, TYPE - SUM - 1, "%06o", sum & 0777777);
+    char header[BLOCK];
+    export_tar_header(name, size, header);
     return append(export, ppn_slice(header, BLOCK));
 }
 
@@ -232,14 +152,14 @@ static bool has_room(struct export *export)
     uint64_t size = HEADERS_BYTES;
     for (enum vm_manifest_file file = 0; file < VM_MANIFEST_FILES; file++)
         size += export->manifest.sizes[file];
-    if (fstatvfs(export->fd, &about) != 0 || about.f_blocks == 0 ||
+    if (fstatvfs(export->out.fd, &about) != 0 || about.f_blocks == 0 ||
         about.f_bavail * about.f_frsize >= size)
         return true;
     cli_size_text(size, needed);
     cli_size_text(about.f_bavail * about.f_frsize, left);
     (void)ppn_fail(&export->failure.failure, PPN_ERROR_NO_SPACE,
                    "%.200s needs %s, and its disk has only %s free; choose another folder",
-                   export->path, needed, left);
+                   export->out.path, needed, left);
     return false;
 }
 
@@ -259,7 +179,8 @@ static bool write_file(struct export *export, const json_t *task)
             pad(export, 0);
     for (enum vm_manifest_file file = VM_MANIFEST_SMALL; whole && file < VM_MANIFEST_FILES; file++)
         whole = fetch(export, file);
-    whole = whole && fetch(export, VM_MANIFEST_DISK) && pad(export, 2) && give_name(export);
+    whole = whole && fetch(export, VM_MANIFEST_DISK) && pad(export, 2) &&
+            written(export, export_file_finish(&export->out));
     EVP_MD_CTX_free(export->sha);
     free(text);
     cli_progress_clear(&export->progress);
@@ -275,25 +196,29 @@ static void report(const struct export *export, const json_t *task)
     if (export->cli->json)
         cli_print_json(json_pack("{s:i, s:O, s:I}", "schema", API_SCHEMA, "task", task,
                                  "size_bytes", (json_int_t) export->size));
+    else if (export->manifest.config.demand.encrypted)
+        (void)printf("%s is in %s (%s). Its disk stays encrypted: only this pool or its paper "
+                     "opens it. For a plain file: ppn decrypt\n",
+                     export->manifest.config.name, export->out.path, size);
     else
         (void)printf("%s is in %s (%s). The file is not encrypted: it has all that the VM's disk "
                      "has.\n",
-                     export->manifest.config.name, export->path, size);
+                     export->manifest.config.name, export->out.path, size);
 }
 
 static int ask_to_replace(struct export *export, bool yes)
 {
     struct stat about;
-    size_t length = strlen(export->path);
-    if (length == 0 || strcmp(export->path, "-") == 0 || export->path[length - 1] == '/')
+    size_t length = strlen(export->out.path);
+    if (length == 0 || strcmp(export->out.path, "-") == 0 || export->out.path[length - 1] == '/')
         return cli_usage(export->cli, "give the name of a file, such as web.ppnvm");
-    if (lstat(export->path, &about) != 0)
+    if (lstat(export->out.path, &about) != 0)
         return CLI_OK;
     if (!S_ISREG(about.st_mode))
         return cli_usage(export->cli, "%s exists and is no regular file; give a new name",
-                         export->path);
-    export->replaces = true;
-    return cli_confirm(export->cli, yes, "%s exists. Replace it?", export->path);
+                         export->out.path);
+    export->out.replaces = true;
+    return cli_confirm(export->cli, yes, "%s exists. Replace it?", export->out.path);
 }
 
 static int export_vm(struct export *export, const char *vm, const char *snapshot)
@@ -304,16 +229,13 @@ static int export_vm(struct export *export, const char *vm, const char *snapshot
         return cli_usage(export->cli, "--snapshot: that is no name");
     copy_link_open(&export->link, export->cli, body);
     int code = CLI_OK;
-    if (create(export))
+    if (written(export, export_file_create(&export->out)))
         code = cli_task_run_on(export->cli, &task, vm, "export", json_incref(body), &finished);
-    if (code == CLI_OK && export->fd >= 0 && write_file(export, finished))
+    if (code == CLI_OK && export->out.fd >= 0 && write_file(export, finished))
         report(export, finished);
     else if (code == CLI_OK)
         code = cli_failed(export->cli, &export->failure);
-    if (export->part[0] != '\0')
-        (void)unlink(export->part);
-    if (export->fd >= 0)
-        (void)close(export->fd);
+    export_file_close(&export->out);
     copy_link_release(&export->link, finished != NULL);
     json_decref(finished);
     json_decref(body);
@@ -332,7 +254,7 @@ static int run(struct cli *cli, int argc, char **argv)
         snapshot = optarg;
     if (!cli_arguments(cli, argc, 2, 2))
         return cli->exit;
-    export = (struct export){.cli = cli, .path = argv[optind + 1], .progress.cli = cli};
+    export = (struct export){.cli = cli, .out.path = argv[optind + 1], .progress.cli = cli};
     int code = ask_to_replace(&export, task.yes);
     return code != CLI_OK ? code : export_vm(&export, argv[optind], snapshot);
 }

@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: ISC
+/* Makes a plain export, or a plain disk, from an encrypted VM and the paper alone.
+ *
+ * The disk is written straight into the tar, so the output needs no more room than its own. Its size
+ * and checksum are known last, so the manifest before it is filled up with spaces. */
+
+#include <errno.h>
+#include <libgen.h>
+#include <openssl/evp.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/vm_fields.h"
+#include "cli/image/image_stream.h"
+#include "cli/sign/cli_paper.h"
+#include "cli/vm/decrypt_disk.h"
+#include "os/os_process.h"
+#include "vm/qemu/vm_tpm_recode.h"
+
+enum {
+    DISK_START = VM_MANIFEST_TEXT_MAX,
+    MANIFEST_BYTES = DISK_START - (2 * EXPORT_BLOCK),
+    READ_BYTES = 256 * 1024
+};
+
+struct decrypt {
+    struct cli *cli;
+    struct decrypt_source source;
+    struct export_file out;
+    bool disk_only;
+    struct vm_key key;
+    struct vm_manifest manifest; /* of the output */
+    uint64_t size;
+};
+
+static bool cannot_write(struct decrypt *decrypt, int number)
+{
+    return DISK_FAIL(&decrypt->source.file.work, "cannot write %.200s: %s", decrypt->out.path,
+                     strerror(number));
+}
+
+static bool write_at(struct decrypt *decrypt, uint64_t offset, const void *bytes, size_t size)
+{
+    errno = ENOSPC;
+    return pwrite(decrypt->out.fd, bytes, size, (off_t)offset) == (ssize_t)size ||
+           cannot_write(decrypt, errno);
+}
+
+/* ---- the export ---- */
+
+static bool write_header(struct decrypt *decrypt, uint64_t start, const char *name, uint64_t size)
+{
+    char header[EXPORT_BLOCK];
+    export_tar_header(name, size, header);
+    return write_at(decrypt, start - EXPORT_BLOCK, header, sizeof(header));
+}
+
+/* Takes the file that has been written from `start` on into the tar and the manifest. */
+static bool add_entry(struct decrypt *decrypt, enum vm_manifest_file file, uint64_t start,
+                      uint64_t size)
+{
+    static uint8_t bytes[READ_BYTES];
+    EVP_MD_CTX *sha = EVP_MD_CTX_new();
+    bool whole = sha != NULL && EVP_DigestInit_ex(sha, EVP_sha256(), NULL) == 1;
+    for (uint64_t at = 0; whole && at < size; at += READ_BYTES) {
+        size_t piece = size - at < READ_BYTES ? (size_t)(size - at) : READ_BYTES;
+        whole = pread(decrypt->out.fd, bytes, piece, (off_t)(start + at)) == (ssize_t)piece &&
+                EVP_DigestUpdate(sha, bytes, piece) == 1;
+        if (file == VM_MANIFEST_DISK && !decrypt->cli->json)
+            cli_progress_bytes(&decrypt->source.file.work.progress, at + piece, size,
+                               "Computing the checksum");
+    }
+    whole = whole && EVP_DigestFinal_ex(sha, decrypt->manifest.hashes[file].bytes, NULL) == 1;
+    EVP_MD_CTX_free(sha);
+    decrypt->manifest.sizes[file] = size;
+    decrypt->size = start + ((size + EXPORT_BLOCK - 1) / EXPORT_BLOCK * EXPORT_BLOCK);
+    return whole ? write_header(decrypt, start, vm_manifest_file_name(file), size)
+                 : cannot_write(decrypt, EIO);
+}
+
+static bool write_manifest(struct decrypt *decrypt)
+{
+    static char text[MANIFEST_BYTES];
+    json_t *object = vm_manifest_to_json(&decrypt->manifest);
+    memset(text, ' ', sizeof(text));
+    size_t size = json_dumpb(object, text, sizeof(text), JSON_INDENT(2));
+    json_decref(object);
+    if (size == 0 || size >= sizeof(text))
+        return cannot_write(decrypt, ENOMEM);
+    text[sizeof(text) - 1] = '\n';
+    return write_header(decrypt, EXPORT_BLOCK, VM_MANIFEST_NAME, sizeof(text)) &&
+           write_at(decrypt, EXPORT_BLOCK, text, sizeof(text));
+}
+
+static bool finish_export(struct decrypt *decrypt)
+{
+    static const uint8_t end[2 * EXPORT_BLOCK];
+    const struct decrypt_source *source = &decrypt->source;
+    struct ppn_vm_config *config = &decrypt->manifest.config;
+    decrypt->manifest.no_cloud_init = source->file.manifest.no_cloud_init;
+    *config = source->file.manifest.config;
+    ppn_vm_config_resolved(config);
+    vm_config_of_copy(config);
+    config->demand.encrypted = false;
+    config->lock = (struct ppn_vm_lock){0};
+    bool whole = add_entry(decrypt, VM_MANIFEST_DISK, DISK_START, decrypt->size - DISK_START);
+    for (enum vm_small small = 0; whole && small < VM_SMALLS; small++) {
+        uint64_t start = decrypt->size + EXPORT_BLOCK;
+        if (source->smalls[small] != NULL && vm_small_wanted(small, &config->demand))
+            whole =
+                write_at(decrypt, start, source->smalls[small], source->small_sizes[small]) &&
+                add_entry(decrypt, VM_MANIFEST_SMALL + small, start, source->small_sizes[small]);
+    }
+    whole = whole && write_at(decrypt, decrypt->size, end, sizeof(end)) && write_manifest(decrypt);
+    decrypt->size += sizeof(end);
+    return whole;
+}
+
+/* swtpm works only in a folder, so it gets one in memory. */
+static bool decrypt_tpm(struct decrypt *decrypt)
+{
+    struct decrypt_source *source = &decrypt->source;
+    struct ppn_failure failure = {PPN_ERROR_IO, "it is missing or cut off"};
+    uint8_t *sealed = source->smalls[VM_SMALL_TPM], *clear = NULL;
+    size_t size = 0;
+    if (decrypt->disk_only || !source->file.manifest.config.demand.tpm)
+        return true;
+    if (sealed != NULL)
+        failure.code =
+            vm_tpm_recode("/dev/shm", ppn_slice(sealed, source->small_sizes[VM_SMALL_TPM]),
+                          &decrypt->key, NULL, &clear, &size, &failure);
+    if (failure.code != PPN_OK)
+        return DISK_FAIL(&source->file.work,
+                         "its TPM state cannot be decrypted: %s. For the disk alone, give an "
+                         "output that ends in .qcow2",
+                         failure.text);
+    free(sealed);
+    source->smalls[VM_SMALL_TPM] = clear;
+    source->small_sizes[VM_SMALL_TPM] = size;
+    return true;
+}
+
+static bool write_output(struct decrypt *decrypt)
+{
+    struct decrypt_source *source = &decrypt->source;
+    struct stat about;
+    if (!decrypt_tpm(decrypt) || (source->is_export && !import_file_check_sums(&source->file)) ||
+        !decrypt_disk(source, &decrypt->key, &decrypt->out, decrypt->disk_only ? 0 : DISK_START) ||
+        !decrypt_source_unchanged(source))
+        return false;
+    if (fstat(decrypt->out.fd, &about) != 0)
+        return cannot_write(decrypt, errno);
+    decrypt->size = (uint64_t)about.st_size;
+    if (!decrypt->disk_only && !finish_export(decrypt))
+        return false;
+    int number = export_file_finish(&decrypt->out);
+    return number == 0 || cannot_write(decrypt, number);
+}
+
+/* ---- the command ---- */
+
+static int refuse(const struct decrypt *decrypt, enum ppn_error error)
+{
+    cli_image_error_line(decrypt->cli, error, decrypt->source.file.work.said);
+    return error == PPN_ERROR_UNAUTHORIZED ? CLI_REFUSED : CLI_FAILED;
+}
+
+static int open_key(struct decrypt *decrypt)
+{
+    struct disk_work *work = &decrypt->source.file.work;
+    static struct cli_paper paper;
+    (void)os_process_lock_memory(&paper, sizeof(paper));
+    (void)os_process_lock_memory(&decrypt->key, sizeof(decrypt->key));
+    int code = cli_paper_ask(decrypt->cli, &paper);
+    if (code != CLI_OK)
+        return code;
+    enum ppn_error error = vm_key_unlock(&decrypt->source.file.manifest.config.lock, &paper.secret,
+                                         &decrypt->key, NULL);
+    sodium_memzero(&paper, sizeof(paper));
+    if (error == PPN_OK)
+        return CLI_OK;
+    disk_say(work, "%s",
+             error == PPN_ERROR_UNAUTHORIZED
+                 ? "these words are of another pool; use the paper of the pool that it is from"
+                 : "the words are right, but its sealed key is damaged; try another copy");
+    return refuse(decrypt, error);
+}
+
+static void report(const struct decrypt *decrypt)
+{
+    const char *name = decrypt->source.file.manifest.config.name;
+    char size[CLI_TEXT_MAX];
+    cli_size_text(decrypt->size, size);
+    if (decrypt->cli->json)
+        cli_print_json(json_pack("{s:i, s:s, s:s, s:I}", "schema", API_SCHEMA, "name", name, "kind",
+                                 decrypt->disk_only ? "disk" : "export", "size_bytes",
+                                 (json_int_t)decrypt->size));
+    else
+        (void)printf("%s is in %s (%s), in clear. %s takes it.\n", name, decrypt->out.path, size,
+                     decrypt->disk_only ? "QEMU or ppn image add" : "ppn import");
+}
+
+static int decrypt_vm(struct decrypt *decrypt)
+{
+    struct disk_work *work = &decrypt->source.file.work;
+    if (!decrypt_source_open(&decrypt->source))
+        return refuse(decrypt, PPN_ERROR_INVALID);
+    int number = export_file_create(&decrypt->out);
+    if (number != 0 && !cannot_write(decrypt, number))
+        return refuse(decrypt, PPN_ERROR_IO);
+    (void)fprintf(stderr,
+                  "Warning: %s will hold the disk of %s in clear, and deleting the file does not "
+                  "wipe it. Do not do this on a rented machine.\n",
+                  decrypt->out.path, decrypt->source.file.manifest.config.name);
+    int code = open_key(decrypt);
+    if (code == CLI_OK && !write_output(decrypt))
+        code = refuse(decrypt, PPN_ERROR_IO);
+    cli_progress_clear(&work->progress);
+    if (code == CLI_OK)
+        report(decrypt);
+    return code;
+}
+
+static int check_output(struct cli *cli, const char *source, const char *path)
+{
+    struct stat about, folder;
+    char copy[PATH_MAX];
+    size_t length = strlen(path);
+    if (length == 0 || strcmp(path, "-") == 0 || path[length - 1] == '/')
+        return cli_usage(cli, "give the name of a file, such as web.ppnvm");
+    if (lstat(path, &about) == 0)
+        return cli_usage(cli, "%s exists, and is never overwritten; give a new name", path);
+    (void)snprintf(copy, sizeof(copy), "%s", path);
+    if (stat(source, &about) == 0 && stat(dirname(copy), &folder) == 0 &&
+        about.st_dev == folder.st_dev && about.st_ino == folder.st_ino)
+        return cli_usage(cli, "the output must lie outside of %s", source);
+    return CLI_OK;
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {CLI_COMMON_OPTIONS};
+    static struct decrypt decrypt;
+    (void)cli_getopt(cli, argc, argv, "h", options);
+    if (!cli_arguments(cli, argc, 2, 2))
+        return cli->exit;
+    const char *path = argv[optind + 1], *suffix = strrchr(path, '.');
+    int code = check_output(cli, argv[optind], path);
+    if (code != CLI_OK)
+        return code;
+    os_process_harden();
+    decrypt = (struct decrypt){.cli = cli,
+                               .source.file.work = {.source = argv[optind], .progress.cli = cli},
+                               .out = {.path = path, .fd = -1},
+                               .disk_only = suffix != NULL && strcasecmp(suffix, ".qcow2") == 0};
+    code = decrypt_vm(&decrypt);
+    sodium_memzero(&decrypt.key, sizeof(decrypt.key));
+    export_file_close(&decrypt.out);
+    decrypt_source_close(&decrypt.source);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_decrypt = {
+    .name = "decrypt",
+    .synopsis = "SOURCE OUTPUT",
+    .summary = "Opens an encrypted VM with the paper alone, and writes it into a file in clear",
+    .options =
+        "  SOURCE           the folder of a VM or of a copy, or a file of ppn export\n"
+        "  OUTPUT           a new file for ppn import; if it ends in .qcow2, only the disk\n",
+    .run = run,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn decrypt web.ppnvm web-plain.ppnvm\n"
+                "ppn decrypt /mnt/var/lib/ppn/vms/ID web.qcow2\n",
+    .complete = ":files|:files"};

@@ -1,0 +1,1 @@
+target_link_libraries(ppn_cli PUBLIC ppn_vm_shell)

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What `ppn decrypt` reads: the folder of a VM, the folder of a copy, or an export. It may come from
+ * a stolen or a rented machine, and is only opened for reading. A function that returns false has
+ * printed why. */
+
+#include <sys/stat.h>
+
+#include "cli/vm/import_file.h"
+#include "vm/core/vm_msg.h"
+
+enum { DECRYPT_LAYERS_MAX = VM_OVERLAYS_MAX + 1 };
+
+/* A qcow2 file, which may be a part of a larger file. */
+struct decrypt_layer {
+    int fd;
+    uint64_t start, size;
+    struct timespec changed;
+};
+
+struct decrypt_source {
+    struct import_file
+        file; /* set work.source and work.progress.cli. Its manifest has the config */
+    bool is_export;
+    int lock_fd;                                     /* keeps the VM from starting; -1: none */
+    struct decrypt_layer layers[DECRYPT_LAYERS_MAX]; /* the lowest first */
+    uint32_t layer_count;
+    uint8_t *smalls[VM_SMALLS]; /* NULL: it has none */
+    size_t small_sizes[VM_SMALLS];
+};
+
+/* All that takes no time and no key. Close it also after a failure. */
+bool decrypt_source_open(struct decrypt_source *source);
+/* False: a file of the disk has changed since then. */
+bool decrypt_source_unchanged(struct decrypt_source *source);
+void decrypt_source_close(struct decrypt_source *source);

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: ISC
+#include "cli/vm/export_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/slice.h"
+
+static int open_folder(const char *path, int flags)
+{
+    char copy[PATH_MAX];
+    (void)snprintf(copy, sizeof(copy), "%s", path);
+    return open(dirname(copy), flags | O_CLOEXEC, 0600);
+}
+
+static void name_part(struct export_file *file)
+{
+    (void)snprintf(file->part, sizeof(file->part), "%s.%d.part", file->path, (int)getpid());
+}
+
+/* Where the file system allows it the file has no name yet, so that no crash leaves a part. */
+int export_file_create(struct export_file *file)
+{
+    file->fd = open_folder(file->path, O_TMPFILE | O_RDWR);
+    if (file->fd < 0 && errno == EOPNOTSUPP) {
+        name_part(file);
+        file->fd = open(file->part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    }
+    if (file->fd >= 0)
+        return 0;
+    file->part[0] = '\0';
+    return errno;
+}
+
+int export_file_finish(struct export_file *file)
+{
+    char self[64];
+    (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", file->fd);
+    if (fsync(file->fd) != 0)
+        return errno;
+    if (file->part[0] == '\0') {
+        name_part(file);
+        if (linkat(AT_FDCWD, self, AT_FDCWD, file->part, AT_SYMLINK_FOLLOW) != 0) {
+            file->part[0] = '\0';
+            return errno;
+        }
+    }
+    int result = renameat2(AT_FDCWD, file->part, AT_FDCWD, file->path,
+                           file->replaces ? 0 : RENAME_NOREPLACE);
+    if (result != 0 && errno == EINVAL && access(file->path, F_OK) != 0) /* NFS has no such flag */
+        result = rename(file->part, file->path);
+    if (result != 0)
+        return errno;
+    file->part[0] = '\0';
+    int folder = open_folder(file->path, O_RDONLY | O_DIRECTORY);
+    if (folder >= 0) { /* a folder may be writable and not readable */
+        (void)fsync(folder);
+        (void)close(folder);
+    }
+    return 0;
+}
+
+void export_file_close(struct export_file *file)
+{
+    if (file->part[0] != '\0')
+        (void)unlink(file->part);
+    if (file->fd >= 0)
+        (void)close(file->fd);
+    file->part[0] = '\0';
+    file->fd = -1;
+}
+
+/* POSIX ustar. From 8 GiB on the size is in base 256, which all current tars read. */
+void export_tar_header(const char *name, uint64_t size, char header[static EXPORT_BLOCK])
+{
+    enum { MODE = 100, SIZE = 124, TIME = 136, SUM = 148, TYPE = 156, MAGIC = 257, NUMBER = 12 };
+    static const char owner[] = "0000600\0"
+                                "0000000\0"
+                                "0000000",
+                      magic[] = "ustar\0"
+                                "00";
+    unsigned sum = 0;
+    memset(header, 0, EXPORT_BLOCK);
+    (void)snprintf(header, MODE, "%s", name);
+    memcpy(header + MODE, owner, sizeof(owner));
+    if (snprintf(header + SIZE, NUMBER, "%011" PRIo64, size) >= NUMBER) {
+        struct ppn_writer writer = ppn_writer(header + SIZE, NUMBER);
+        ppn_write_u32(&writer, UINT32_C(1) << 31);
+        ppn_write_u64(&writer, size);
+    }
+    (void)snprintf(header + TIME, NUMBER, "%011" PRIo32, (uint32_t)time(NULL));
+    memset(header + SUM, ' ', TYPE - SUM);
+    header[TYPE] = '0';
+    memcpy(header + MAGIC, magic, sizeof(magic));
+    for (size_t i = 0; i < EXPORT_BLOCK; i++)
+        sum += (uint8_t)header[i];
+    (void)snprintf(header + SUM, TYPE - SUM - 1, "%06o", sum & 0777777);
+}

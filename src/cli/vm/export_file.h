@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The file that `ppn export` or `ppn decrypt` writes. It gets its name only when it is whole. An int
+ * is 0 or an errno. */
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { EXPORT_BLOCK = 512 }; /* of a tar */
+
+struct export_file {
+    const char *path;
+    bool replaces;       /* a file that has this name */
+    char part[PATH_MAX]; /* its name until it is whole; "": it has none */
+    int fd;
+};
+
+/* Set `path` and `replaces` first. */
+int export_file_create(struct export_file *file);
+/* Makes it durable, and gives it its name. */
+int export_file_finish(struct export_file *file);
+/* A file that was not finished is gone then. */
+void export_file_close(struct export_file *file);
+
+void export_tar_header(const char *name, uint64_t size, char header[static EXPORT_BLOCK]);
