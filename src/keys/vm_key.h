@@ -46,7 +46,13 @@ enum ppn_error vm_key_unlock(const struct ppn_vm_lock *lock, const struct keys_p
 bool vm_key_fits(const struct vm_key *key, const struct ppn_vm_lock *lock);
 
 /* Each use has its own derived key. Stored data depends on the numbers. */
-enum vm_key_use { VM_KEY_LUKS = 2, VM_KEY_TPM = 3, VM_KEY_SEED = 4, VM_KEY_LOGIN = 5 };
+enum vm_key_use {
+    VM_KEY_LUKS = 2,
+    VM_KEY_TPM = 3,
+    VM_KEY_SEED = 4,
+    VM_KEY_LOGIN = 5,
+    VM_KEY_MOVE = 7
+};
 
 /* For QEMU and swtpm, which take a secret as text: 64 hex digits. */
 void vm_key_text(const struct vm_key *key, enum vm_key_use use, char text[static KEYS_TEXT]);

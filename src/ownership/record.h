@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/ownership.h"
+#include "base/vm_lock.h"
 
 enum ownership_signature {
     OWNERSHIP_GRANT,   /* by `issuer` */
@@ -21,6 +22,15 @@ bool ownership_signed(const struct ppn_hash *network, const struct ppn_ownership
                       enum ownership_signature which, const struct ppn_node_id *signer);
 
 struct ppn_hash ownership_naming(const char *name, const char *group);
+
+/* The one term that an extension can have in this version: the VM is encrypted, with the key of this
+ * id. Zeros stand for a VM that is not, whose extension is empty. `record` of the reader may be NULL. */
+void ownership_set_key_id(struct ppn_ownership_record *record,
+                          const uint8_t key_id[static PPN_KEY_ID_SIZE]);
+void ownership_key_id(const struct ppn_ownership_record *record,
+                      uint8_t key_id[static PPN_KEY_ID_SIZE]);
+/* False: the extension has terms of a later version. */
+bool ownership_terms_known(const struct ppn_ownership_record *record);
 
 /* Whether its fields fit its kind. */
 bool ownership_well_formed(const struct ppn_ownership_record *record);

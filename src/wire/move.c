@@ -72,11 +72,19 @@ static void plan_fields(struct wire_codec *c, struct move_plan *plan)
     wire_end(c);
 }
 
+/* Only an encrypted VM has this field. */
+static void proof_field(struct wire_codec *c, struct ppn_slice *proof)
+{
+    if (wire_reads(c) ? wire_more(c) : proof->size > 0)
+        wire_bin(c, proof, 0, WIRE_MOVE_PROOF_MAX);
+}
+
 static void order_fields(struct wire_codec *c, struct wire_move *message)
 {
     struct move_order *order = &message->order;
     static const uint32_t fields[] = {5, 3, 4, 4, 3};
-    wire_array(c, fields[order->kind]);
+    bool proves = order->kind == MOVE_ORDER_LISTEN && message->proof.size > 0;
+    wire_array(c, fields[order->kind] + proves);
     known(c, &order->kind, MOVE_ORDER_ABORT);
     wire_range(c, &order->layer, 0, MOVE_OVERLAYS_MAX);
     wire_bool(c, &order->last);
@@ -85,15 +93,16 @@ static void order_fields(struct wire_codec *c, struct wire_move *message)
         vm_fields(c, &message->vm);
     } else if (order->kind == MOVE_ORDER_LISTEN) {
         wire_bin(c, &message->machine, 1, WIRE_MOVE_MACHINE_MAX);
+        proof_field(c, &message->proof);
     } else if (order->kind == MOVE_ORDER_RELEASE) {
         wire_ownership_record(c, &message->grant.record);
     }
     wire_end(c);
 }
 
-static void status_fields(struct wire_codec *c, struct move_status *status)
+static void status_fields(struct wire_codec *c, struct move_status *status, struct ppn_slice *proof)
 {
-    wire_array(c, 7);
+    wire_array(c, proof->size > 0 ? 8 : 7);
     known(c, &status->state, MOVE_STATE_LOST);
     wire_u32(c, &status->layers);
     wire_bool(c, &status->promised);
@@ -101,6 +110,7 @@ static void status_fields(struct wire_codec *c, struct move_status *status)
     wire_u64(c, &status->total_bytes);
     wire_enum(c, &status->arrival, MOVE_ARRIVAL_FROM_DISK, MOVE_ARRIVAL_UNKNOWN);
     failure_fields(c, &status->failure);
+    proof_field(c, proof);
     wire_end(c);
 }
 
@@ -133,7 +143,7 @@ static void body_fields(struct wire_codec *c, struct wire_move *message)
         order_fields(c, message);
         return;
     case WIRE_MOVE_STATUS:
-        status_fields(c, &message->status);
+        status_fields(c, &message->status, &message->proof);
         return;
     }
     wire_end(c);

@@ -13,6 +13,7 @@
 enum {
     WIRE_MOVE_RECORD_MAX = 64 * 1024, /* the text of a VM's record */
     WIRE_MOVE_MACHINE_MAX = 16 * 1024,
+    WIRE_MOVE_PROOF_MAX = 128,
     WIRE_MOVE_TASK_MAX = 32 * 1024,
     WIRE_MOVE_MAX = 96 * 1024
 };
@@ -49,6 +50,7 @@ struct wire_move {
     struct ppn_slice task; /* JSON; empty: none */
     struct move_order order;
     struct move_status status;
+    struct ppn_slice proof; /* LISTEN and STATUS: the sender has the VM's key; empty: none */
 };
 
 enum ppn_error wire_move_encode(const struct wire_move *message,

@@ -83,7 +83,8 @@ static void note_place(const struct move *move)
              "name in .ppn, and other VMs and "
              "phones do not reach it. Your machines and its published ports still do",
              target, name);
-    else if (!is_rented(&move->target) && is_rented(&move->source))
+    else if (!is_rented(&move->target) && is_rented(&move->source) &&
+             !move->config->demand.encrypted)
         note(move,
              "on %s, %s reaches the VMs of its group. The provider of %s could have changed it, "
              "and knows its login keys; only a clone gets new ones",

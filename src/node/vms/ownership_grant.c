@@ -73,6 +73,7 @@ struct ppn_ownership_record node_ownership_begin(const struct node_pool *pool,
     if (ipv6[15] >= ADMISSION_VM_FIRST && ipv6[15] <= ADMISSION_VM_LAST &&
         admission_guest_home(pool->log, ipv6, &record.home))
         record.number = ipv6[15];
+    ownership_set_key_id(&record, info->config.lock.key_id);
     return record;
 }
 
@@ -183,6 +184,12 @@ enum ppn_error node_ownership_grant(const struct node_pool *pool, const struct n
     *record = node_ownership_begin(pool, info, PPN_OWNERSHIP_MOVE);
     record->node = *target;
     record->from = vm->node;
+    if ((rights_of(pool, &vm->node) & PPN_RIGHT_RENTED) != 0) {
+        uint8_t
+            key_id[PPN_KEY_ID_SIZE]; /* not by its list, but by the record that brought it there */
+        ownership_key_id(node_owner_highest(pool, &info->id), key_id);
+        ownership_set_key_id(record, key_id);
+    }
     record->task = *task;
     record->naming = ownership_naming(info->config.name, info->config.group);
     record->attempt = ownership_move_attempt(&info->ownership, node_owner_highest(pool, &info->id));
@@ -247,7 +254,7 @@ enum ppn_error node_ownership_check_grant(const struct node_pool *pool,
         !ownership_signed(&pool->network, record, OWNERSHIP_GRANT, &record->issuer))
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "this move was not signed for %s",
                         pool->name);
-    if (record->extension_size != 0)
+    if (!ownership_terms_known(record))
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "%s needs a newer PPN for this move",
                         pool->name);
     if (ownership_table_news(pool->owners, record) == OWNERSHIP_FULL)
@@ -320,7 +327,7 @@ enum ppn_error node_ownership_check_takeover(const struct node_pool *pool,
     if (fault != OWNERSHIP_SOUND)
         return node_ownership_refuse(fault, failure);
     if ((record->kind != PPN_OWNERSHIP_TAKEOVER && record->kind != PPN_OWNERSHIP_FAILOVER) ||
-        record->ended_unix_ms != 0 || record->extension_size != 0 ||
+        record->ended_unix_ms != 0 || !ownership_terms_known(record) ||
         !ppn_node_id_equal(&record->node, &pool->identity.id) ||
         !node_ownership_signed(pool, record) ||
         !ppn_node_id_equal(&grant->assignment.owner, &record->issuer) ||

@@ -381,9 +381,10 @@ static enum ppn_error check_layer(struct vm_work *work)
 static void check_header(struct vm_script *script)
 {
     const struct vm_arrival *arrival = script->owner;
+    const struct ppn_vm_config *config = &arrival->expected.record.config;
     struct vm_work work = {.run = check_layer,
                            .number = arrival->layer,
-                           .bytes = ppn_vm_disk_rounded(&arrival->expected.record.config)};
+                           .bytes = ppn_vm_file_bytes(config, config->demand.disk_bytes)};
     if (arrival->layer < arrival->layers)
         vm_script_return(script);
     else if (arrival->layer > arrival->layers)

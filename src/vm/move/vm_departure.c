@@ -190,74 +190,9 @@ void vm_departure_describe(struct vm_departure *departure, struct vm_machine *ma
 
 /* ---- freeze ---- */
 
-static uint32_t layer_of(const struct vm_script *script)
-{
-    return ((const struct vm_departure *)script->owner)->layer;
-}
-
-static enum ppn_error create_layer(struct vm_work *work)
-{
-    return vm_layer_create(work->directory, work->number, work->user, &work->failure);
-}
-
-static void make_overlay(struct vm_script *script)
-{
-    uint32_t layer = layer_of(script), overlays = vm_transit_of(script).overlays;
-    uid_t user = vm_host_uid(script->host, script->instance->vm.record.slot);
-    if (layer >= VM_OVERLAYS_MAX)
-        vm_script_fail(script, PPN_ERROR_FULL, "the disk has %d overlays already", VM_OVERLAYS_MAX);
-    else if (overlays == layer)
-        vm_script_work(script,
-                       &(struct vm_work){.run = create_layer, .number = layer + 1, .user = user});
-    else if (overlays != layer + 1)
-        vm_script_fail(script, PPN_ERROR_CONFLICT,
-                       "the disk has other overlays than the move expects; try again");
-}
-
-static void record_overlay(struct vm_script *script)
-{
-    struct vm_transit transit = vm_transit_of(script);
-    transit.overlays = layer_of(script) + 1;
-    vm_transit_set(script->instance, transit);
-}
-
-/* An earlier daemon may have opened it. */
-static void close_overlay(struct vm_script *script)
-{
-    if (script->top == vm_transit_of(script).overlays)
-        vm_script_return(script);
-    else if (script->top != layer_of(script))
-        vm_script_fail(script, PPN_ERROR_CONFLICT, "QEMU lacks an overlay of the move; try again");
-    else
-        vm_script_try(script, "blockdev-del",
-                      json_pack("{s:s}", "node-name", vm_layer(script->top + 1).node));
-}
-
-static void open_overlay(struct vm_script *script)
-{
-    char text[VM_BLOCKDEV_TEXT];
-    vm_layer_blockdev(script->top + 1, NULL, false, text);
-    vm_script_command(script, "blockdev-add", json_loads(text, 0, NULL));
-}
-
-static void put_on_top(struct vm_script *script)
-{
-    vm_script_command(script, "blockdev-snapshot",
-                      json_pack("{s:s, s:s}", "node", vm_layer(script->top).node, "overlay",
-                                vm_layer(script->top + 1).node));
-}
-
-static void switch_qemu(struct vm_script *script)
-{
-    static vm_script_step *const steps[] = {vm_step_find_top, close_overlay, open_overlay,
-                                            put_on_top, NULL};
-    if (vm_has_process(script))
-        vm_script_call(script, steps);
-}
-
 static void sync_frozen(struct vm_script *script)
 {
-    vm_sync_layer(script, layer_of(script));
+    vm_sync_layer(script, script->layer);
 }
 
 /* The frozen layer has all that was ever mirrored from it. */
@@ -272,10 +207,9 @@ static void forget_mirror(struct vm_script *script)
 void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done_fn *done,
                          void *context)
 {
-    static vm_script_step *const steps[] = {await_merge,     make_overlay,   record_overlay,
-                                            vm_step_written, vm_step_settle, switch_qemu,
-                                            sync_frozen,     forget_mirror,  NULL};
-    departure->layer = layer;
+    static vm_script_step *const steps[] = {await_merge, vm_step_add_overlay, sync_frozen,
+                                            forget_mirror, NULL};
+    departure->script.layer = layer;
     begin(departure, steps, done, context);
 }
 

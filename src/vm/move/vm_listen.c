@@ -13,6 +13,7 @@
 
 #include "base/vm_fields.h"
 #include "os/os_stream.h"
+#include "vm/host/vm_encrypted.h"
 #include "vm/move/vm_flusher.h"
 #include "vm/move/vm_move_internal.h"
 
@@ -218,7 +219,8 @@ static void launch(struct vm_script *script)
         return;
     }
     vm_cds_open(host, &what);
-    if (match_cards(arrival, &what, lacks, &failure) || vm_launch(&what, &child, &failure))
+    if (match_cards(arrival, &what, lacks, &failure) ||
+        vm_host_launch(host, &what, &child, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
     else
         os_child_abandon(child);

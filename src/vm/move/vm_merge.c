@@ -3,27 +3,37 @@
  *
  * A live commit ends with QEMU turning from the top overlay to disk.qcow2. If the guest wrote after
  * that while the record still named the overlays, a crash would put old data over its writes. So the
- * guest is paused from before the pivot until the record is on the disk. */
+ * guest is paused from before the pivot until the record is on the disk.
+ *
+ * QEMU commits no layer on which the inner image of an encrypted VM lies (vm_pass.c has the cause).
+ * So while such a guest runs, new overlays freeze its writes and these are committed. Then it is
+ * paused, its luks node is parked on a node that fails all I/O, and the small rest is committed. */
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "os/os_delete.h"
 #include "vm/move/vm_move_internal.h"
 #include "vm/move/vm_steps.h"
 
-#define JOB "merge"
+#define JOB         "merge"
+#define ROOT        "merge-root" /* a filter on the top layer: a commit must name a node without parents */
+#define PARKED      "parked" /* its child is named PARKED_FROM and the layer's node */
+#define PARKED_FROM "parked-from-"
 
 enum {
     START_FIRST_S = 3, /* a VM that waits may start first, and is merged while it runs */
-    AGAIN_S = 20
+    AGAIN_S = 20,
+    SMALL_BYTES = 8 * 1024 * 1024, /* a top layer that is committed while the guest is paused */
+    FREEZES_MAX = 3                /* in one try */
 };
 
 struct vm_merge {
     struct vm_script script;
     struct os_timer again;
     struct ppn_instant begun;
-    uint32_t slot, layer;
+    uint32_t slot, layer, freezes;
 };
 
 static void release(struct vm_instance *instance)
@@ -37,6 +47,70 @@ static void record_overlays(struct vm_script *script, uint32_t overlays)
     struct vm_transit transit = vm_transit_of(script);
     transit.overlays = overlays;
     vm_transit_set(script->instance, transit);
+}
+
+/* ---- the nodes of an encrypted guest ---- */
+
+static void put_luks_on(struct vm_script *script, const char *node)
+{
+    char text[VM_BLOCKDEV_TEXT];
+    vm_luks_blockdev(node, text);
+    vm_script_command(script, "blockdev-reopen",
+                      json_pack("{s:[o]}", "options", json_loads(text, 0, NULL)));
+}
+
+static void add_parking(struct vm_script *script)
+{
+    vm_script_command(
+        script, "blockdev-add",
+        json_pack("{s:s, s:s, s:{s:s, s:o}, s:[{s:s, s:s}, {s:s, s:s}]}", "driver", "blkdebug",
+                  "node-name", PARKED, "image", "driver", "null-co", "node-name",
+                  json_sprintf(PARKED_FROM "%s", vm_layer(script->top).node), "inject-error",
+                  "event", "none", "iotype", "read", "event", "none", "iotype", "write"));
+}
+
+static void park(struct vm_script *script)
+{
+    put_luks_on(script, PARKED);
+}
+
+static void unpark_on_disk(struct vm_script *script)
+{
+    put_luks_on(script, vm_layer(0).node);
+}
+
+static void ask_nodes(struct vm_script *script)
+{
+    vm_script_command(script, "query-blockstats", NULL);
+}
+
+/* However far the commit came, the overlay on disk.qcow2 is still the guest's disk. */
+static void unpark(struct vm_script *script)
+{
+    const char *name = json_string_value(
+        json_object_get(json_object_get(vm_beneath_luks(script), "parent"), "node-name"));
+    if (!name || strncmp(name, PARKED_FROM, strlen(PARKED_FROM)) != 0)
+        return;
+    uint32_t layer = vm_layer_of_node(name + strlen(PARKED_FROM));
+    if (layer <= VM_OVERLAYS_MAX)
+        put_luks_on(script, vm_layer(layer).node);
+}
+
+static void close_parking(struct vm_script *script)
+{
+    vm_script_try(script, "blockdev-del", json_pack("{s:s}", "node-name", PARKED));
+}
+
+static void close_root(struct vm_script *script)
+{
+    vm_script_try(script, "blockdev-del", json_pack("{s:s}", "node-name", ROOT));
+}
+
+static void mend_nodes(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {ask_nodes, unpark, close_parking, close_root, NULL};
+    if (vm_is_encrypted(script))
+        vm_script_call(script, steps);
 }
 
 /* ---- the guest runs ---- */
@@ -72,9 +146,9 @@ static void allow_guest(struct vm_script *script)
 /* From wherever a commit was cut off, to a guest that runs on what the record says. */
 static void end_commit(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {cancel_job,    await_no_job, vm_step_find_top,
-                                            record_turn,   await_record, allow_guest,
-                                            vm_step_go_on, NULL};
+    static vm_script_step *const steps[] = {cancel_job,       await_no_job,  mend_nodes,
+                                            vm_step_find_top, record_turn,   await_record,
+                                            allow_guest,      vm_step_go_on, NULL};
     if (vm_has_process(script) && !vm_transit_of(script).sealed)
         vm_script_call(script, steps);
 }
@@ -112,13 +186,70 @@ static void await_end(struct vm_script *script)
     vm_script_job(script, JOB, VM_QMP_JOB_CONCLUDED, NULL);
 }
 
+/* The filter needs a group. It has no limits, and stays for the next merge. */
+static void add_group(struct vm_script *script)
+{
+    if (script->below == 0)
+        vm_script_return(script);
+    else
+        vm_script_try(script, "object-add",
+                      json_pack("{s:s, s:s}", "qom-type", "throttle-group", "id", ROOT));
+}
+
+static void add_root(struct vm_script *script)
+{
+    vm_script_command(script, "blockdev-add",
+                      json_pack("{s:s, s:s, s:s, s:s}", "driver", "throttle", "node-name", ROOT,
+                                "throttle-group", ROOT, "file", vm_layer(script->top).node));
+}
+
+static void start_frozen_job(struct vm_script *script)
+{
+    vm_script_command(script, "block-commit",
+                      json_pack("{s:s, s:s, s:s, s:s, s:b}", "job-id", JOB, "device", ROOT,
+                                "top-node", vm_layer(script->below).node, "base-node",
+                                vm_layer(0).node, "auto-dismiss", false));
+}
+
+/* The record goes on naming these layers. They hold what disk.qcow2 gets, so they do no harm. */
+static void commit_frozen(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {add_group, add_root,   start_frozen_job,
+                                            await_end, close_root, NULL};
+    vm_script_call(script, steps);
+}
+
+static void freeze_if_large(struct vm_script *script)
+{
+    struct vm_merge *merge = script->owner;
+    if (script->top == 0) {
+        vm_script_return(script);
+    } else if (script->top < VM_OVERLAYS_MAX && merge->freezes++ < FREEZES_MAX &&
+               vm_layer_used_bytes(script->directory, script->top) > SMALL_BYTES) {
+        script->layer = script->top;
+        vm_script_back(script, 3);
+        vm_step_add_overlay(script);
+    }
+}
+
+/* The guest waits for the flush at the end of the commit. */
+static void sync_disk(struct vm_script *script)
+{
+    vm_sync_layer(script, 0);
+}
+
 static void commit_live(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {start_job, await_ready, stop_guest, complete_job,
+    static vm_script_step *const plain[] = {start_job, await_ready, stop_guest, complete_job,
                                             await_end, end_commit,  NULL};
+    static vm_script_step *const encrypted[] = {
+        vm_step_find_top, commit_frozen,  freeze_if_large, sync_disk,   add_parking,
+        stop_guest,       park,           start_job,       await_ready, complete_job,
+        await_end,        unpark_on_disk, end_commit,      NULL};
     struct vm_merge *merge = script->owner;
     merge->layer = VM_OVERLAYS_MAX;
-    vm_script_call(script, steps);
+    merge->freezes = 0;
+    vm_script_call(script, vm_is_encrypted(script) ? encrypted : plain);
 }
 
 static void close_overlays(struct vm_script *script)

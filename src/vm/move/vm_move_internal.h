@@ -53,7 +53,7 @@ void vm_merge_want(struct vm_instance *instance);
 const struct ppn_failure *vm_merge_failure(const struct vm_instance *instance);
 void vm_merges_close(struct vm_host *host);
 
-/* ---- the source (vm_departure.c, vm_send.c) ---- */
+/* ---- the source (vm_departure.c, vm_send.c, vm_pass.c) ---- */
 
 struct vm_sending {
     struct vm_relay *relay;
@@ -69,16 +69,26 @@ struct vm_sending {
     uint64_t seen_bytes;
     uint64_t disk_sent, disk_total, memory_sent, memory_total;
     uint32_t downtime_ms, paused_ms;
+    /* An encrypted disk goes in passes (vm_pass.c). */
+    uint32_t passes;
+    uint64_t passed_bytes; /* of those that have ended */
+    struct ppn_instant pass_begun;
 };
 
 struct vm_departure {
     struct vm_inspection inspection;
     struct vm_script script;
-    uint32_t layer;
     struct vm_machine *machine;
     struct vm_record *packed; /* as the target knows it; NULL: not packed by this daemon */
     struct vm_sending sending;
 };
+
+/* Steps in place of the mirror: until little is left; once more; the rest of a paused guest. */
+void vm_pass_catch_up(struct vm_script *script);
+void vm_pass_once(struct vm_script *script);
+void vm_pass_last(struct vm_script *script);
+/* For blockdev-add and blockdev-reopen. */
+json_t *vm_send_peer(bool read_only);
 
 /* Closes the connections to the target. */
 void vm_send_cut(struct vm_departure *departure);

@@ -59,7 +59,7 @@ struct vm_script {
     uint8_t *data;              /* likewise */
     struct ppn_failure refusal; /* of the last command or job that was only tried */
     struct ppn_failure failure; /* the first one */
-    uint32_t top;               /* for vm_steps.h */
+    uint32_t top, below, layer; /* for vm_steps.h */
 
     struct vm_plan plan;
     vm_script_step *const *next[VM_SCRIPT_DEPTH];

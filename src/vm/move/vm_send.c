@@ -3,7 +3,8 @@
  *
  * The mirror runs in the background, so no write of the guest waits for the target. QEMU itself waits
  * for it at two moments, and the guest with it: at the NBD greeting, and in the switch. A watchdog
- * ends both by shutting the connections down, which needs no answer from QEMU. */
+ * ends both by shutting the connections down, which needs no answer from QEMU. An encrypted disk has
+ * passes in place of the mirror (vm_pass.c). */
 
 #include <string.h>
 #include <sys/socket.h>
@@ -149,6 +150,8 @@ static void on_watchdog(void *context)
     struct vm_sending *sending = sending_of(script);
     struct ppn_instant now = os_now(script->host->loop);
     uint64_t bytes = sending->memory ? sending->memory_sent : vm_relay_bytes(sending->relay);
+    if (sending->memory && sending->passes > 0) /* nobody asks about the memory during a pass */
+        bytes += vm_relay_bytes(sending->relay);
     if (bytes != sending->seen_bytes)
         sending->moved = now;
     sending->seen_bytes = bytes;
@@ -212,6 +215,13 @@ static void pass_disk(struct vm_script *script)
         vm_script_pass(script, VM_DISK_FD, sending_of(script)->disk_fd);
 }
 
+json_t *vm_send_peer(bool read_only)
+{
+    return json_pack("{s:s, s:s, s:s, s:s, s:b, s:{s:s, s:s}}", "driver", "nbd", "node-name",
+                     VM_PEER_NODE, "export", VM_EXPORT, "discard", "unmap", "read-only", read_only,
+                     "server", "type", "fd", "str", VM_DISK_FD);
+}
+
 static void open_peer(struct vm_script *script)
 {
     struct vm_sending *sending = sending_of(script);
@@ -219,15 +229,11 @@ static void open_peer(struct vm_script *script)
     sending->blocked = sending->moved = os_now(script->host->loop);
     os_timer_after(&sending->watchdog, ppn_ms(WATCH_MS));
     vm_qmp_watch(&sending->events, script->host->loop, vm_script_qmp(script), on_event, script);
-    vm_script_command(script, "blockdev-add",
-                      json_pack("{s:s, s:s, s:s, s:s, s:{s:s, s:s}}", "driver", "nbd", "node-name",
-                                VM_PEER_NODE, "export", VM_EXPORT, "discard", "unmap", "server",
-                                "type", "fd", "str", VM_DISK_FD));
+    vm_script_command(script, "blockdev-add", vm_send_peer(false));
 }
 
 static void start_mirror(struct vm_script *script)
 {
-    sending_of(script)->blocked = PPN_NEVER;
     vm_script_command(script, "blockdev-mirror",
                       json_pack("{s:s, s:s, s:s, s:s, s:i, s:b}", "job-id", VM_MIRROR_JOB, "device",
                                 vm_layer(script->top).node, "target", VM_PEER_NODE, "sync", "top",
@@ -246,18 +252,43 @@ static void await_mirror(struct vm_script *script)
     vm_script_job(script, VM_MIRROR_JOB, VM_QMP_JOB_READY, on_mirrored);
 }
 
+static void send_disk(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {start_mirror, await_mirror, NULL};
+    sending_of(script)->blocked = PPN_NEVER;
+    if (vm_is_encrypted(script))
+        vm_pass_catch_up(script);
+    else
+        vm_script_call(script, steps);
+}
+
+static void keep_up(struct vm_script *script)
+{
+    if (vm_is_encrypted(script) && sending_of(script)->stopped.ns == PPN_NEVER.ns)
+        vm_pass_once(script);
+}
+
 /* Without `force`, a mirror that has caught up copies the rest and flushes the target. */
 static void end_mirror(struct vm_script *script)
 {
-    struct vm_sending *sending = sending_of(script);
-    if (sending->stopped.ns == PPN_NEVER.ns)
-        sending->stopped = os_now(script->host->loop);
     vm_script_command(script, "block-job-cancel", json_pack("{s:s}", "device", VM_MIRROR_JOB));
 }
 
 static void await_mirror_end(struct vm_script *script)
 {
     vm_script_job(script, VM_MIRROR_JOB, VM_QMP_JOB_CONCLUDED, NULL);
+}
+
+static void send_rest(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {end_mirror, await_mirror_end, NULL};
+    struct vm_sending *sending = sending_of(script);
+    if (sending->stopped.ns == PPN_NEVER.ns)
+        sending->stopped = os_now(script->host->loop);
+    if (vm_is_encrypted(script))
+        vm_pass_last(script);
+    else
+        vm_script_call(script, steps);
 }
 
 /* ---- the memory ---- */
@@ -327,7 +358,7 @@ static void read_migration(struct vm_script *script)
 static void poll_again(struct vm_script *script)
 {
     struct vm_sending *sending = sending_of(script);
-    vm_script_back(script, 3);
+    vm_script_back(script, 4);
     sending->asleep = !sending->news;
     if (sending->asleep)
         vm_script_sleep(script, ppn_ms(POLL_MS));
@@ -335,7 +366,8 @@ static void poll_again(struct vm_script *script)
 
 static void await_migration(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {poll_migration, read_migration, poll_again, NULL};
+    static vm_script_step *const steps[] = {poll_migration, read_migration, keep_up, poll_again,
+                                            NULL};
     vm_script_call(script, steps);
 }
 
@@ -363,11 +395,12 @@ static void undo_if_sealed(struct vm_script *script)
 void vm_departure_send(struct vm_departure *departure, int disk_fd, int memory_fd,
                        struct ppn_duration limit, vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {
-        vm_step_settle,   check_guest, vm_step_written, vm_send_undo,    vm_step_find_top,
-        pass_disk,        open_peer,   start_mirror,    await_mirror,    set_capabilities,
-        set_parameters,   pass_memory, migrate,         await_migration, end_mirror,
-        await_mirror_end, switch_over, await_migration, note_pause,      NULL};
+    static vm_script_step *const steps[] = {vm_step_settle,  check_guest,      vm_step_written,
+                                            vm_send_undo,    vm_step_find_top, pass_disk,
+                                            open_peer,       send_disk,        set_capabilities,
+                                            set_parameters,  pass_memory,      migrate,
+                                            await_migration, send_rest,        switch_over,
+                                            await_migration, note_pause,       NULL};
     static vm_script_step *const undo[] = {cut, undo_if_sealed, NULL};
     struct vm_script *script = &departure->script;
     struct vm_sending *sending = &departure->sending;

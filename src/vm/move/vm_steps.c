@@ -62,6 +62,11 @@ bool vm_has_process(const struct vm_script *script)
     return script->instance->vm.process == VM_PROCESS_ALIVE;
 }
 
+bool vm_is_encrypted(const struct vm_script *script)
+{
+    return script->instance->vm.record.config.demand.encrypted;
+}
+
 void vm_step_settle(struct vm_script *script)
 {
     const struct vm_instance *instance = script->instance;
@@ -82,11 +87,43 @@ void vm_step_written(struct vm_script *script)
 
 static void ask_disks(struct vm_script *script)
 {
-    vm_script_command(script, "query-block", NULL);
+    vm_script_command(script, vm_is_encrypted(script) ? "query-blockstats" : "query-block", NULL);
+}
+
+const json_t *vm_beneath_luks(const struct vm_script *script)
+{
+    for (size_t i = 0; i < json_array_size(script->result); i++) {
+        const json_t *luks = json_object_get(json_array_get(script->result, i), "parent");
+        const char *name = json_string_value(json_object_get(luks, "node-name"));
+        if (name && strcmp(name, VM_NODE_LUKS) == 0)
+            return json_object_get(luks, "parent");
+    }
+    return NULL;
+}
+
+/* Above VM_OVERLAYS_MAX: it is no layer. */
+static uint32_t layer_of_stats(const json_t *node)
+{
+    const char *name = json_string_value(json_object_get(node, "node-name"));
+    return vm_layer_of_node(name ? name : "");
+}
+
+static bool read_encrypted_top(struct vm_script *script)
+{
+    const json_t *top = vm_beneath_luks(script);
+    while (top && layer_of_stats(top) > VM_OVERLAYS_MAX) /* the filter of a job */
+        top = json_object_get(top, "parent");
+    script->top = layer_of_stats(top);
+    script->below = layer_of_stats(json_object_get(top, "backing"));
+    if (script->below >= script->top)
+        script->below = 0;
+    return script->top <= vm_transit_of(script).overlays;
 }
 
 static void read_top(struct vm_script *script)
 {
+    if (vm_is_encrypted(script) && read_encrypted_top(script))
+        return;
     for (size_t i = 0; i < json_array_size(script->result); i++) {
         const char *node = NULL;
         if (json_unpack(json_array_get(script->result, i), "{s:{s:s}}", "inserted", "node-name",
@@ -105,6 +142,13 @@ void vm_step_find_top(struct vm_script *script)
     vm_script_call(script, steps);
 }
 
+void vm_step_flush(struct vm_script *script)
+{
+    if (vm_is_encrypted(script) && vm_has_process(script))
+        vm_script_command(script, "human-monitor-command",
+                          json_pack("{s:s}", "command-line", "qemu-io " VM_NODE_CLEAR " flush"));
+}
+
 bool vm_status_is(const struct vm_script *script, const char *status)
 {
     const char *word = json_string_value(json_object_get(script->result, "status"));
@@ -119,7 +163,9 @@ static void ask_status(struct vm_script *script)
 static void go_on(struct vm_script *script)
 {
     char why[PPN_REASON_MAX + 1] = "";
-    if (vm_status_is(script, "paused") || vm_status_is(script, "postmigrate")) {
+    /* A write that waited for the target of a move has failed with it, and is repeated. */
+    bool cut_off = vm_is_encrypted(script) && vm_status_is(script, "io-error");
+    if (vm_status_is(script, "paused") || vm_status_is(script, "postmigrate") || cut_off) {
         if (vm_instance_may_run(script->instance, why))
             vm_script_command(script, "cont", NULL);
         else

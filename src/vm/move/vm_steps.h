@@ -9,12 +9,22 @@ struct vm_transit vm_transit_of(const struct vm_script *script);
 /* Changes the record; vm_step_written waits for the disk. */
 void vm_transit_set(struct vm_instance *instance, struct vm_transit transit);
 bool vm_has_process(const struct vm_script *script);
+bool vm_is_encrypted(const struct vm_script *script);
 
 /* Waits until the VM is off, or its QEMU answers. */
 void vm_step_settle(struct vm_script *script);
 void vm_step_written(struct vm_script *script);
-/* Sets script->top to the layer into which the running guest writes. */
+/* Sets script->top to the layer into which the running guest writes. For an encrypted VM, script->below
+ * is the layer on which QEMU has that one, or 0. */
 void vm_step_find_top(struct vm_script *script);
+/* What the result of query-blockstats says about the node beneath QEMU's luks driver. NULL: there is
+ * none. Its "parent" is the next node towards the file. */
+const json_t *vm_beneath_luks(const struct vm_script *script);
+/* Freezes script->layer, by an overlay on top of it that the record names first. Repeatable. */
+void vm_step_add_overlay(struct vm_script *script);
+/* An encrypted guest's writes are in its layers only when QEMU has written the tables of the inner
+ * image. The guest waits for this, so sync the top layer first. */
+void vm_step_flush(struct vm_script *script);
 /* Lets a guest go on that is paused for a move or a merge, if this copy may run. */
 void vm_step_go_on(struct vm_script *script);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/endpoint.h"
+#include "base/slice.h"
 #include "base/vm_fields.h"
 #include "vm/net/vm_address.h"
 
@@ -23,6 +24,24 @@ static bool has_own_card(const struct vm_record *record)
     vm_address_lan_mac(&record->id, mac);
     return record->config.demand.lan &&
            memcmp(record->status.address.lan_mac, mac, sizeof(mac)) == 0;
+}
+
+static enum ppn_error check_encryption(const struct vm_terms *terms,
+                                       const struct ppn_vm_config *config,
+                                       struct ppn_failure *failure)
+{
+    if (memcmp(config->lock.key_id, terms->key_id, PPN_KEY_ID_SIZE) != 0)
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "the record of %s is not encrypted as your machines know it; somebody may "
+                        "have changed it",
+                        config->name);
+    for (uint32_t i = 0; terms->from_rented && config->demand.encrypted && i < PPN_CDS; i++)
+        if (!ppn_hash_is_zero(&config->demand.cds[i].hash))
+            return ppn_fail(failure, PPN_ERROR_REFUSED,
+                            "%s is encrypted, so it comes from a rented machine only with empty CD "
+                            "drives; see ppn help change",
+                            config->name);
+    return PPN_OK;
 }
 
 enum ppn_error vm_terms_check(const struct vm_terms *terms, const struct vm_record *record,
@@ -45,7 +64,21 @@ enum ppn_error vm_terms_check(const struct vm_terms *terms, const struct vm_reco
                         "the record of %s names a LAN card that is not its own; somebody may have "
                         "changed it",
                         name);
-    return PPN_OK;
+    return check_encryption(terms, &record->config, failure);
+}
+
+enum vm_copy_verdict vm_terms_judge_copy(const struct vm_copy_claim *claim)
+{
+    bool encrypted = !ppn_all_zero(claim->key_id, PPN_KEY_ID_SIZE);
+    bool was_encrypted = claim->known && !ppn_all_zero(claim->known_key_id, PPN_KEY_ID_SIZE);
+    if (was_encrypted && memcmp(claim->key_id, claim->known_key_id, PPN_KEY_ID_SIZE) == 0)
+        return VM_COPY_BELIEVED;
+    if (was_encrypted && (claim->on_rented || claim->of_rented))
+        return VM_COPY_REFUSED;
+    if (was_encrypted && !encrypted)
+        return VM_COPY_PLAIN;
+    /* It may be the disk of another VM, in one whose console a rented machine can open. */
+    return encrypted && claim->of_rented ? VM_COPY_REFUSED : VM_COPY_BELIEVED;
 }
 
 static bool same_config(const struct ppn_vm_config *first, const struct ppn_vm_config *last)

@@ -7,6 +7,8 @@
  *   id, name, group, requester     must be as the grant signs them
  *   addresses                      must follow from the grant's home and number
  *   card in the LAN                never from a rented machine; its MAC follows from the id
+ *   encrypted or not, and its key  must be as the grant signs it
+ *   CDs of an encrypted VM         none from a rented machine: one could boot, and read the disk
  *   published ports                each has its own signature, which is checked where it is used
  *   ownership                      comes from the release
  *   slot, kvm, isolation, state,   are set by the target
@@ -22,13 +24,30 @@
 #include "vm/core/vm_msg.h"
 
 struct vm_terms {
-    struct vm_address address; /* by the grant, without a lan_mac; zeros: it names none */
+    struct vm_address address;       /* by the grant, without a lan_mac; zeros: it names none */
+    uint8_t key_id[PPN_KEY_ID_SIZE]; /* by the grant; zeros: the VM is not encrypted */
     bool from_rented;
 };
 
 /* REFUSED: the record claims more than the terms give. */
 enum ppn_error vm_terms_check(const struct vm_terms *terms, const struct vm_record *record,
                               struct ppn_failure *failure) PPN_CHECK;
+
+/* Whether a copy may be taken for the VM, as far as its encryption goes. Ids of zeros mean that it is
+ * not encrypted. */
+struct vm_copy_claim {
+    uint8_t key_id[PPN_KEY_ID_SIZE];
+    bool known; /* a machine of the owner has said which key the VM has: */
+    uint8_t known_key_id[PPN_KEY_ID_SIZE];
+    bool on_rented; /* the copy is there */
+    bool of_rented; /* the VM ran there, or was asked for from there */
+};
+enum vm_copy_verdict {
+    VM_COPY_BELIEVED,
+    VM_COPY_PLAIN, /* it is from before the VM was encrypted */
+    VM_COPY_REFUSED
+};
+enum vm_copy_verdict vm_terms_judge_copy(const struct vm_copy_claim *claim);
 
 /* Whether `last` differs from `first` only in what may change during a move: its ports, whether it
  * is wanted, and what its node observes. */

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "ownership/ownership.h"
+#include "ownership/record.h"
 
 static const struct ppn_ownership_record grant = {.epoch = 2,
                                                   .kind = PPN_OWNERSHIP_MOVE,
@@ -28,4 +29,21 @@ Test(grant, it_expires_after_a_day)
     cr_expect_not(ownership_grant_expired(&grant, 0));
     cr_expect_not(ownership_grant_expired(&grant, end_ms));
     cr_expect(ownership_grant_expired(&grant, end_ms + 1));
+}
+
+Test(grant, its_extension_names_the_key_of_an_encrypted_vm)
+{
+    static const uint8_t key_id[PPN_KEY_ID_SIZE] = {[15] = 7}, none[PPN_KEY_ID_SIZE];
+    struct ppn_ownership_record record = grant;
+    uint8_t found[PPN_KEY_ID_SIZE];
+    ownership_set_key_id(&record, key_id);
+    ownership_key_id(&record, found);
+    cr_expect(ownership_terms_known(&record));
+    cr_expect_arr_eq(found, key_id, sizeof(found));
+    record.extension[0]++;
+    ownership_key_id(&record, found);
+    cr_expect_not(ownership_terms_known(&record));
+    cr_expect_arr_eq(found, none, sizeof(found));
+    ownership_set_key_id(&record, none);
+    cr_expect_eq(record.extension_size, 0);
 }

@@ -16,6 +16,7 @@
 #include "vm/move/vm_moves.h"
 #include "vm/qemu/vm_launch.h"
 #include "vm/replica/vm_track.h"
+#include "vm/secret/vm_keys.h"
 
 enum { MIB = 1024 * 1024, STRIDE_BYTES = 256 * 512, LOG_MAX = 4 * MIB };
 enum { DISK_BYTES = 1024 * MIB - 100 }; /* as with --disk 0.3G, QEMU rounds it up */
@@ -139,6 +140,23 @@ static void on_removed(void *context, const struct ppn_request_id *id)
     (void)id;
 }
 
+static const struct keys_pool_secret pool_secret = {{1}};
+
+static bool pool_key(void *context, struct keys_pool_public *key)
+{
+    (void)context;
+    *key = keys_pool_public(&pool_secret);
+    return true;
+}
+
+static void want_key(void *context, const struct ppn_vm_lock *lock)
+{
+    const struct node *node = context;
+    struct vm_key key;
+    CHECK(!vm_key_unlock(lock, &pool_secret, &key, &rig.failure));
+    CHECK(!vm_keys_put(node->host, lock, &key, &rig.failure));
+}
+
 void node_start(struct node *node)
 {
     static const struct vm_host_hooks hooks = {.image = find_image,
@@ -146,9 +164,15 @@ void node_start(struct node *node)
                                                .may_run = may_run,
                                                .has_task = has_task,
                                                .changed = on_changed,
-                                               .removed = on_removed};
-    struct vm_host_config config = {
-        .loop = rig.loop, .worker = worker, .state_dir = node->state, .hooks = &hooks};
+                                               .removed = on_removed,
+                                               .want_key = want_key,
+                                               .pool_key = pool_key};
+    struct vm_host_config config = {.loop = rig.loop,
+                                    .worker = worker,
+                                    .state_dir = node->state,
+                                    .runtime_dir = rig.runtime ? node->runtime : NULL,
+                                    .hooks = &hooks,
+                                    .context = node};
     CHECK(!vm_host_open(&config, &node->host, &rig.failure));
     CHECK(!vm_host_restore(node->host, &rig.failure));
     CHECK(!vm_moves_open(node->host, &rig.failure));
@@ -241,6 +265,9 @@ void rig_open(const char *directory)
     for (int i = 0; i < 2; i++) {
         (void)snprintf(rig.nodes[i].state, sizeof(rig.nodes[i].state), "%s/%d", directory, i);
         CHECK(!os_directory_make(rig.nodes[i].state, 0700, &rig.failure));
+        if (rig.runtime)
+            (void)snprintf(rig.nodes[i].runtime, sizeof(rig.nodes[i].runtime), "%s/%d", rig.runtime,
+                           i);
         node_start(&rig.nodes[i]);
     }
 }
@@ -274,6 +301,7 @@ void guest_run(struct node *node, enum ppn_firmware firmware)
                                                    .memory_bytes = (uint64_t)64 * MIB,
                                                    .disk_bytes = DISK_BYTES,
                                                    .vcpus = 1,
+                                                   .encrypted = rig.runtime != NULL,
                                                    .firmware = firmware}}};
     struct vm_prepare prepare = {
         .spec = &rig.spec, .isolation = PPN_ISOLATION_TCG, .done = on_prepared};
@@ -288,7 +316,11 @@ struct count guest_count(const struct node *node, const char *place)
     struct count count = {0};
     uint8_t *log = NULL;
     size_t size = 0;
-    if (os_file_read(node_file(node, place, "console.log"), LOG_MAX, &log, &size, NULL))
+    struct node in_memory = {0};
+    memcpy(in_memory.state, node->runtime, sizeof(in_memory.state));
+    if (os_file_read(rig.runtime ? node_file(&in_memory, "logs", "console.log")
+                                 : node_file(node, place, "console.log"),
+                     LOG_MAX, &log, &size, NULL))
         return count;
     for (char *line = (char *)log, *end; (end = strchr(line, '\n')); line = end + 1) {
         uint32_t number = 0;
@@ -312,6 +344,25 @@ void guest_counts(const struct node *node)
     UNTIL(guest_count(node, "vms").last > last);
 }
 
+/* A kill, or the instant of the look, may leave a cluster unused, which is exit code 3. */
+static void decrypt(const struct node *node, const char *raw)
+{
+    static const char script[] =
+        "set -e; key=secret,id=key,data=$1; "
+        "disk=driver=qcow2,file.driver=luks,file.key-secret=key,file.file.driver=qcow2,"
+        "file.file.file.filename=$2; "
+        "qemu-img check -q -U --object $key --image-opts $disk 2>/dev/null || [ $? = 3 ]; "
+        "qemu-img convert -U --object $key --image-opts $disk -O raw $3";
+    struct vm_record record = node_record(node);
+    struct vm_key key;
+    char text[KEYS_TEXT];
+    CHECK(!vm_key_unlock(&record.config.lock, &pool_secret, &key, &rig.failure));
+    vm_key_text(&key, VM_KEY_LUKS, text);
+    CHECK(node_signal(node, "vms", SIGSTOP));
+    CHECK(RUN("sh", "-c", script, "sh", text, node_file(node, "vms", "disk.qcow2"), raw));
+    CHECK(node_signal(node, "vms", SIGCONT));
+}
+
 void guest_lost_nothing(const struct node *node)
 {
     char raw[sizeof(rig.base) + 8];
@@ -319,8 +370,11 @@ void guest_lost_nothing(const struct node *node)
     guest_counts(node);
     uint32_t last = guest_count(node, "vms").last;
     CHECK(!os_file_exists(node_file(node, "vms", "overlay-1.qcow2")));
-    CHECK(RUN("qemu-img", "convert", "-U", "-f", "qcow2", "-O", "raw",
-              node_file(node, "vms", "disk.qcow2"), raw));
+    if (rig.runtime)
+        decrypt(node, raw);
+    else
+        CHECK(RUN("qemu-img", "convert", "-U", "-f", "qcow2", "-O", "raw",
+                  node_file(node, "vms", "disk.qcow2"), raw));
     int fd = open(raw, O_RDONLY | O_CLOEXEC);
     for (uint32_t number = 1; number <= last; number++) {
         uint16_t found = 0;

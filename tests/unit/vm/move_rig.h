@@ -9,7 +9,7 @@
 #include "vm/move/vm_arrival.h"
 
 struct node {
-    char state[256];
+    char state[256], runtime[256];
     struct vm_host *host; /* NULL: its daemon is down */
 };
 
@@ -18,10 +18,11 @@ struct rig {
     struct node nodes[2];
     struct ppn_vm_spec spec;
     char base[256];
-    bool taken;    /* by a third node: no guest may run */
-    bool taskless; /* no task has the VM */
-    bool pauses;   /* the test has paused the guest */
-    bool ended;    /* the step that got rig_done */
+    const char *runtime; /* on a tmpfs; set before rig_open, it makes the guests encrypted */
+    bool taken;          /* by a third node: no guest may run */
+    bool taskless;       /* no task has the VM */
+    bool pauses;         /* the test has paused the guest */
+    bool ended;          /* the step that got rig_done */
     struct ppn_failure failure;
 };
 extern struct rig rig;
@@ -61,11 +62,12 @@ void guest_run(struct node *node, enum ppn_firmware firmware);
 struct count {
     uint32_t boots, last;
 };
-/* What a console log says. Its numbers must rise. */
+/* What a console log says. Its numbers must rise. That of an encrypted guest stays on its node. */
 struct count guest_count(const struct node *node, const char *place);
 /* Waits for two more writes. */
 void guest_counts(const struct node *node);
-/* The VM has one disk file, and plain qemu-img finds every number in it. */
+/* The VM has one disk file, and plain qemu-img finds every number in it. The inner image of an
+ * encrypted one passes `qemu-img check`. */
 void guest_lost_nothing(const struct node *node);
 
 /* Runs a program to its end; true if it exits with 0. */

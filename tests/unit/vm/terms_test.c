@@ -21,7 +21,7 @@ static struct vm_record honest(void)
 
 static bool passes(const struct vm_record *record, bool from_rented)
 {
-    struct vm_terms terms = {granted, from_rented};
+    struct vm_terms terms = {.address = granted, .from_rented = from_rented};
     return vm_terms_check(&terms, record, NULL) == PPN_OK;
 }
 
@@ -70,4 +70,40 @@ Test(terms, the_last_record_keeps_what_was_checked)
     changed[7].status.outdated.memory_bytes = 2ULL << 30;
     for (size_t i = 0; i < sizeof(changed) / sizeof(changed[0]); i++)
         cr_expect_not(vm_terms_kept(&first, &changed[i]), "%zu", i);
+}
+
+Test(terms, encrypted_only_as_the_grant_says)
+{
+    struct vm_terms terms = {.address = granted, .key_id = {7}, .from_rented = true};
+    struct vm_record record = honest();
+    cr_expect_eq(vm_terms_check(&terms, &record, NULL), PPN_ERROR_REFUSED, "it was made plain");
+    record.config.demand.encrypted = true;
+    record.config.lock.key_id[0] = 8;
+    cr_expect_eq(vm_terms_check(&terms, &record, NULL), PPN_ERROR_REFUSED, "another VM's disk");
+    cr_expect_not(passes(&record, true), "an encrypted disk in a plain VM");
+    record.config.lock.key_id[0] = 7;
+    cr_expect_eq(vm_terms_check(&terms, &record, NULL), PPN_OK);
+    record.config.demand.cds[1].hash.bytes[0] = 1;
+    cr_expect_eq(vm_terms_check(&terms, &record, NULL), PPN_ERROR_REFUSED, "a CD");
+    terms.from_rented = false;
+    cr_expect_eq(vm_terms_check(&terms, &record, NULL), PPN_OK);
+}
+
+Test(terms, a_rented_machine_cannot_change_the_encryption_of_a_copy)
+{
+    static const struct {
+        struct vm_copy_claim claim;
+        enum vm_copy_verdict verdict;
+    } cases[] = {
+        {{.known = true, .on_rented = true, .of_rented = true}, VM_COPY_BELIEVED},
+        {{.key_id = {7}, .known = true, .known_key_id = {7}, .of_rented = true}, VM_COPY_BELIEVED},
+        {{.key_id = {7}, .on_rented = true}, VM_COPY_BELIEVED},                /* after a fire */
+        {{.key_id = {7}, .known = true, .on_rented = true}, VM_COPY_BELIEVED}, /* an old list */
+        {{.known = true, .known_key_id = {7}}, VM_COPY_PLAIN},
+        {{.known = true, .known_key_id = {7}, .on_rented = true}, VM_COPY_REFUSED},
+        {{.known = true, .known_key_id = {7}, .of_rented = true}, VM_COPY_REFUSED},
+        {{.key_id = {8}, .known = true, .known_key_id = {7}, .on_rented = true}, VM_COPY_REFUSED},
+        {{.key_id = {7}, .of_rented = true}, VM_COPY_REFUSED}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        cr_expect_eq(vm_terms_judge_copy(&cases[i].claim), cases[i].verdict, "%zu", i);
 }

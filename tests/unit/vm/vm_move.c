@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 
-/* vm_move DIRECTORY [live|merge|orphans]: overlays, departures and arrivals with real QEMU
+/* vm_move DIRECTORY [live|merge|orphans|encrypted RUNTIME]: overlays, departures and arrivals with real QEMU
  * (move_rig.h). The words choose long tests: the first two with a fault at one turn of the loop after
- * the other, the last with moves that have lost their task or their VM. */
+ * the other, the last with moves that have lost their task or their VM. "encrypted" has both
+ * kinds of faults for an encrypted VM, whose keys go into the folder RUNTIME. */
 
 #include "vm_move.h"
 
@@ -26,6 +27,7 @@ struct node *here = &rig.nodes[0], *there = &rig.nodes[1];
 struct vm_departure *departure;
 struct vm_arrival *arrival;
 static struct vm_machine machine;
+static struct count at_source, at_target; /* of an encrypted guest, just before the switch */
 
 static void restart_here(bool with_guest)
 {
@@ -143,6 +145,8 @@ static void switch_nodes(void)
 {
     struct ppn_vm_ownership ownership = node_record(here).ownership;
     ownership.epoch = ppn_vm_epoch(&ownership) + 1;
+    at_source = guest_count(here, "vms");
+    at_target = guest_count(there, "incoming");
     MUST(vm_departure_leave, departure);
     vm_departure_close(departure);
     departure = NULL;
@@ -159,6 +163,8 @@ static void switch_nodes(void)
 static void arrived_whole(uint32_t more_boots)
 {
     struct count before = guest_count(there, "outgoing");
+    if (rig.runtime)
+        before = (struct count){.boots = at_target.boots, .last = at_source.last};
     guest_lost_nothing(here);
     struct count now = guest_count(here, "vms");
     CHECK(now.boots == before.boots + more_boots && now.last > before.last && before.last > 0);
@@ -392,6 +398,8 @@ static void survives_each_turn_of_a_merge(bool with_guest)
         restart_here(with_guest && turns % 2 == 0);
         MUST(vm_departure_freeze, departure, 0);
         guest_counts(here);
+        if (rig.runtime) /* a large overlay is merged in more steps */
+            CHECK(RUN("fallocate", "-n", "-l", "16M", node_file(here, "vms", "overlay-1.qcow2")));
         rig.ended = false;
         vm_departure_merge(departure, rig_done, NULL);
         more = interrupted_after(turns);
@@ -515,11 +523,24 @@ static void quick(void)
     given_disks();
 }
 
+static void encrypted(void)
+{
+    overlays_merge_when_off();
+    moves_live();
+    boots_when_the_target_lost_it();
+    survives_a_fault_in_a_send(0);
+    survives_a_fault_in_a_send(SIGKILL);
+    survives_a_fault_in_a_send(SIGSTOP);
+    survives_each_turn_of_a_merge(false);
+    survives_each_turn_of_a_merge(true);
+}
+
 int main(int argc, char **argv)
 {
     if (argc < 2)
         return 2;
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    rig.runtime = argc > 3 ? argv[3] : NULL;
     rig_open(argv[1]);
     guest_run(here, PPN_FIRMWARE_BIOS);
     guest_counts(here);
@@ -531,6 +552,8 @@ int main(int argc, char **argv)
         survives_a_fault_in_a_send(SIGKILL);
         survives_a_fault_in_a_send(SIGSTOP);
         moves_uefi_live();
+    } else if (rig.runtime) {
+        encrypted();
     } else if (strcmp(argv[2], "orphans") == 0) {
         loses_a_seal_without_a_task(false);
         loses_a_seal_without_a_task(true);

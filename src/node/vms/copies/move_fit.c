@@ -7,13 +7,17 @@
 
 #include "base/vm_fields.h"
 #include "node/images/images.h"
+#include "node/keys/keys.h"
+#include "node/pool/loans.h"
 #include "node/replica/replicas.h"
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_room.h"
+#include "ownership/record.h"
 #include "vm/host/vm_file.h"
 #include "vm/move/vm_arrival.h"
+#include "vm/move/vm_terms.h"
 
 void node_move_measure(const struct node_move_parts *parts, const struct vm_departure *departure,
                        const struct ppn_demand *demand, struct wire_move_vm *vm)
@@ -193,6 +197,41 @@ enum ppn_error node_move_fit(const struct node_move_parts *parts, const struct w
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot take %s: %s", parts->pool->name,
                     record->config.name, why);
+}
+
+enum ppn_error node_move_check_home(const struct node_move_parts *parts,
+                                    const struct ppn_vm_config *config,
+                                    const struct ppn_node_id *member, struct ppn_failure *failure)
+{
+    struct node_member other = {0};
+    (void)node_member_by_id(parts->pool, member, &other);
+    if (!config->demand.encrypted ||
+        ((other.rights | node_rights(parts->pool)) & PPN_RIGHT_RENTED) != 0)
+        return PPN_OK;
+    return node_keys_allows(parts->keys, member, failure);
+}
+
+enum ppn_error node_move_check_terms(const struct node_move_parts *parts,
+                                     const struct ppn_ownership_record *grant,
+                                     const struct vm_record *record, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = parts->pool;
+    struct admission_vm numbered = {.home = grant->home, .number = grant->number};
+    struct vm_terms terms = {.address.ipv4_range = (uint8_t)admission_guest_range(pool->log).bits};
+    struct node_member source;
+    terms.from_rented =
+        !node_member_by_id(pool, &grant->from, &source) || (source.rights & PPN_RIGHT_RENTED) != 0;
+    ownership_key_id(grant, terms.key_id);
+    if (admission_vm_addresses(pool->log, &numbered, terms.address.ipv4, terms.address.ipv6)) {
+        const struct admission_loan *loan = node_loan_at(pool, terms.address.ipv6);
+        if (loan != NULL && !ppn_request_id_equal(&loan->vm, &grant->vm))
+            terms.address = (struct vm_address){0};
+    }
+    enum ppn_error error = vm_terms_check(&terms, record, failure);
+    if (error == PPN_OK)
+        error = node_move_check_home(parts, &record->config, &grant->from, failure);
+    return error != PPN_OK ? error
+                           : node_move_check_home(parts, &record->config, &grant->issuer, failure);
 }
 
 bool node_move_lacks_image(const struct node_move_parts *parts, const struct vm_record *record)

@@ -30,5 +30,19 @@ node_move_rank(const struct node_move_parts *parts, const struct vm_record *reco
 enum ppn_error node_move_fit(const struct node_move_parts *parts, const struct wire_move_vm *vm,
                              struct vm_record *record, struct ppn_failure *failure) PPN_CHECK;
 
+/* Whether this member may send the VM, or ask for its move. UNAUTHORIZED: the VM is encrypted and the
+ * member is away, so a thief may be bringing it to where it gets its key. A rented machine has no home,
+ * and judges nobody: the grant binds what comes from there. */
+enum ppn_error node_move_check_home(const struct node_move_parts *parts,
+                                    const struct ppn_vm_config *config,
+                                    const struct ppn_node_id *member,
+                                    struct ppn_failure *failure) PPN_CHECK;
+
+/* At the target: that, for source and issuer, and whether the record keeps to the grant (vm_terms.h). */
+enum ppn_error node_move_check_terms(const struct node_move_parts *parts,
+                                     const struct ppn_ownership_record *grant,
+                                     const struct vm_record *record,
+                                     struct ppn_failure *failure) PPN_CHECK;
+
 /* At the target: whether the VM's base image has to come first. */
 bool node_move_lacks_image(const struct node_move_parts *parts, const struct vm_record *record);

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admission/admission.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "node/membership/time.h"
-#include "node/pool/loans.h"
 #include "node/pool/owners.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/copies/move_fit.h"
@@ -16,7 +16,6 @@
 #include "node/vms/ownership.h"
 #include "placement/placement.h"
 #include "vm/host/vm_file.h"
-#include "vm/move/vm_terms.h"
 
 /* Of a member without `operate`. The limit on its share counts only VMs that have arrived. */
 enum { ARRIVALS_OF_MEMBER_MAX = 1 };
@@ -248,9 +247,21 @@ static void send_status(const struct node_move_parts *parts, const struct ppn_no
     node_move_send(parts, to, &message);
 }
 
+static void report(struct move *move)
+{
+    const struct node_move_parts *parts = move->ins->parts;
+    struct wire_move message = {.kind = WIRE_MOVE_STATUS, .id = granted(move)->task};
+    uint8_t proof[NODE_MOVE_PROOF_SIZE];
+    move_target_status(&move->core, &message.status);
+    if (move->lost)
+        message.status.state = MOVE_STATE_LOST;
+    if (message.status.state == MOVE_STATE_LISTENING)
+        message.proof = node_move_prove(parts->host, granted(move), NODE_MOVE_TARGET, proof);
+    node_move_send(parts, &granted(move)->from, &message);
+}
+
 static void act(struct move *move, enum move_target_do action)
 {
-    struct move_status status;
     switch (action) {
     case MOVE_TARGET_SAVE:
     case MOVE_TARGET_FORGET:
@@ -275,10 +286,7 @@ static void act(struct move *move, enum move_target_do action)
         node_move_pull_interrupt(&move->pull);
         break;
     case MOVE_TARGET_SEND:
-        move_target_status(&move->core, &status);
-        if (move->lost)
-            status.state = MOVE_STATE_LOST;
-        send_status(move->ins->parts, &granted(move)->from, &granted(move)->task, &status);
+        report(move);
         break;
     case MOVE_TARGET_FINISH:
         break;
@@ -389,23 +397,6 @@ void node_move_ins_owners_changed(struct node_move_ins *ins)
 
 /* ---- orders ---- */
 
-static enum ppn_error check_terms(const struct node_pool *pool,
-                                  const struct ppn_ownership_record *grant,
-                                  const struct vm_record *record, struct ppn_failure *failure)
-{
-    struct admission_vm numbered = {.home = grant->home, .number = grant->number};
-    struct vm_terms terms = {.address.ipv4_range = (uint8_t)admission_guest_range(pool->log).bits};
-    struct node_member source;
-    terms.from_rented =
-        !node_member_by_id(pool, &grant->from, &source) || (source.rights & PPN_RIGHT_RENTED) != 0;
-    if (admission_vm_addresses(pool->log, &numbered, terms.address.ipv4, terms.address.ipv6)) {
-        const struct admission_loan *loan = node_loan_at(pool, terms.address.ipv6);
-        if (loan != NULL && !ppn_request_id_equal(&loan->vm, &grant->vm))
-            terms.address = (struct vm_address){0};
-    }
-    return vm_terms_check(&terms, record, failure);
-}
-
 static enum ppn_error check_offer(const struct node_move_ins *ins, const struct ppn_node_id *from,
                                   const struct wire_move *message, struct ppn_failure *failure)
 {
@@ -438,7 +429,7 @@ static enum ppn_error check_offer(const struct node_move_ins *ins, const struct 
                         "for %s this move was asked for over a day ago; ask again, and if that "
                         "fails, set the clock of the machine where you ask",
                         pool->name);
-    return error != PPN_OK ? error : check_terms(pool, offered, &record, failure);
+    return error != PPN_OK ? error : node_move_check_terms(ins->parts, offered, &record, failure);
 }
 
 static void take_offer(struct node_move_ins *ins, const struct ppn_node_id *from,
@@ -495,6 +486,8 @@ void node_move_ins_order(struct node_move_ins *ins, const struct ppn_node_id *fr
     if (order->kind == MOVE_ORDER_LISTEN &&
         vm_machine_decode(message->machine, &move->pull.machine) != PPN_OK)
         return;
+    if (message->proof.size == sizeof(move->pull.proof))
+        memcpy(move->pull.proof, message->proof.data, message->proof.size);
     if (order->kind == MOVE_ORDER_RELEASE && move->core.record.dropping)
         move->lost = true;
     else if (order->kind == MOVE_ORDER_RELEASE)

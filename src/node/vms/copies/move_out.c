@@ -10,6 +10,7 @@
 #include "node/vms/copies/move_fit.h"
 #include "node/vms/copies/move_link.h"
 #include "node/vms/copies/move_report.h"
+#include "node/vms/copies/move_secret.h"
 #include "node/vms/copies/move_state.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
@@ -370,13 +371,15 @@ static void send_order(struct move *move, const struct move_order *order)
                                 .id = granted(move)->task,
                                 .order = *order,
                                 .grant = node_ownership_offer(&move->stored.grant)};
-    uint8_t machine[VM_MACHINE_BYTES_MAX];
+    uint8_t machine[VM_MACHINE_BYTES_MAX], proof[NODE_MOVE_PROOF_SIZE];
     struct ppn_vm_info info;
     char *text = NULL;
     if (order->kind == MOVE_ORDER_RELEASE && record != NULL)
         message.grant.record = *record;
-    if (order->kind == MOVE_ORDER_LISTEN)
+    if (order->kind == MOVE_ORDER_LISTEN) {
         message.machine = ppn_slice(machine, vm_machine_encode(&move->machine, machine));
+        message.proof = node_move_prove(move->parts->host, granted(move), NODE_MOVE_SOURCE, proof);
+    }
     if (order->kind == MOVE_ORDER_OFFER) {
         text = vm_departure_record(move->departure);
         if (text == NULL || !vm_host_find(move->parts->host, &granted(move)->vm, &info)) {
@@ -563,7 +566,8 @@ void node_move_out_status(const struct node_move_parts *parts, const struct ppn_
                 strcmp(node_task_kind_name(task), NODE_MOVE_KIND) == 0;
     struct move *move = open ? node_task_work(task) : NULL;
     if (move != NULL && ppn_node_id_equal(from, &granted(move)->node)) {
-        move_source_status(&move->core, status, now(move));
+        struct move_status believed = node_move_believe(parts->host, granted(move), message);
+        move_source_status(&move->core, &believed, now(move));
         if (!move->sending && status->layers == move->core.record.layer && status->total_bytes > 0)
             node_task_progress(task, status->done_bytes, status->total_bytes);
         pump(move);

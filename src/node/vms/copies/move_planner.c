@@ -11,17 +11,22 @@
 #include "node/reach/movable.h"
 #include "node/vms/copies/move_fit.h"
 #include "node/vms/copies/move_out.h"
+#include "node/vms/copies/move_secret.h"
 #include "node/vms/copies/move_state.h"
 #include "node/vms/ownership.h"
 #include "placement/placement.h"
 #include "vm/host/vm_file.h"
 #include "vm/move/vm_arrival.h"
+#include "vm/secret/vm_keys.h"
 
 enum {
     QUESTIONS_MAX = 2 * PPN_VMS_MAX,
     QUESTIONS_OF_MEMBER_MAX = 4, /* without `operate`; a probe starts a QEMU */
-    PROBE_PATIENCE_S = 30
+    PROBE_PATIENCE_S = 30,
+    KEY_REFUSAL_S = 2
 };
+
+_Static_assert(NODE_MOVE_KEY_S + 0 < PROBE_PATIENCE_S, "a target says why it lacks the key");
 
 _Static_assert(VM_MACHINE_BYTES_MAX + 0 <= WIRE_MOVE_MACHINE_MAX, "a machine fits a message");
 _Static_assert(VM_FILE_MAX + 0 <= WIRE_MOVE_RECORD_MAX, "a record fits a message");
@@ -41,6 +46,8 @@ struct node_move_question {
     void *context;
 
     struct vm_fitting *fitting;
+    struct node_move_wait key;
+    bool asks_live;
 
     struct node_vm vm;
     struct vm_record record;
@@ -64,6 +71,7 @@ static void finish(struct node_move_question *question, const struct ppn_failure
         at = &(*at)->next;
     *at = question->next;
     vm_fitting_cancel(question->fitting);
+    (void)node_move_wait_cancel(&question->key);
     vm_departure_close(question->departure);
     node_move_call_cancel(&question->call);
     question->done(question->context, failure == NULL ? &question->answer : NULL, failure);
@@ -83,12 +91,42 @@ static void on_fitted(void *context, const struct ppn_failure *failure)
     finish(question, NULL);
 }
 
+static void fit_guest(void *context, const struct ppn_failure *no_key)
+{
+    struct node_move_question *question = context;
+    const struct node_move_parts *parts = question->parts;
+    struct ppn_failure failure;
+    if (no_key != NULL) {
+        (void)ppn_fail(&failure, PPN_ERROR_REFUSED, "%s could not start %s: %s", parts->pool->name,
+                       question->record.config.name, no_key->text);
+        finish(question, &failure);
+        return;
+    }
+    bool kvm = !placement_emulated(&parts->pool->profile, &question->record.config.demand);
+    (void)ppn_fail(&failure, PPN_ERROR_VERSION, "%s has an older version of PPN",
+                   parts->pool->name);
+    if (!question->asks_live || vm_host_fits(parts->host, &question->machine, kvm, on_fitted,
+                                             question, &question->fitting, &failure) != PPN_OK)
+        on_fitted(question, &failure);
+}
+
+/* A VM that is off, or waits for its key already, loses nothing where there is none. */
+static bool needs_key(const struct node_move_question *question)
+{
+    const struct vm_record *record = &question->record;
+    enum ppn_vm_state state = record->status.state;
+    return record->config.demand.encrypted && (question->asks_live || state == PPN_VM_STARTING ||
+                                               state == PPN_VM_RUNNING || state == PPN_VM_PAUSED);
+}
+
 static void answer_probe(struct node_move_question *question)
 {
     const struct node_move_parts *parts = question->parts;
     const struct wire_move *asked = &question->asked;
+    const struct ppn_vm_config *config = &question->record.config;
     struct ppn_failure failure;
-    if (node_move_fit(parts, &asked->vm, &question->record, &failure) != PPN_OK) {
+    if (node_move_fit(parts, &asked->vm, &question->record, &failure) != PPN_OK ||
+        node_move_check_home(parts, config, &question->asker, &failure) != PPN_OK) {
         finish(question, &failure);
         return;
     }
@@ -96,14 +134,13 @@ static void answer_probe(struct node_move_question *question)
         question->answer.plan.image_bytes = asked->vm.image_bytes;
     question->answer.plan.image_bytes +=
         node_cds_lacking_bytes(parts->images, &question->record.config.demand);
-    bool kvm = !placement_emulated(&parts->pool->profile, &question->record.config.demand);
-    (void)ppn_fail(&failure, PPN_ERROR_VERSION, "%s has an older version of PPN",
-                   parts->pool->name);
-    if (asked->machine.size == 0 ||
-        vm_machine_decode(asked->machine, &question->machine) != PPN_OK ||
-        vm_host_fits(parts->host, &question->machine, kvm, on_fitted, question, &question->fitting,
-                     &failure) != PPN_OK)
-        on_fitted(question, &failure);
+    question->asks_live =
+        asked->machine.size > 0 && vm_machine_decode(asked->machine, &question->machine) == PPN_OK;
+    if (needs_key(question))
+        node_move_wait_begin(&question->key, parts->pool->loop, parts->host, &config->lock,
+                             KEY_REFUSAL_S, fit_guest, question);
+    else
+        fit_guest(question, NULL);
 }
 
 /* ---- at the source: the task ---- */
@@ -305,6 +342,8 @@ static enum ppn_error check_vm(struct node_move_question *question, struct ppn_f
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no such VM: see ppn ps", pool->name);
     const char *name = info->config.name;
     enum ppn_error error = node_tasks_check_free(question->parts->tasks, &info->id, failure);
+    if (error == PPN_OK)
+        error = node_move_check_home(question->parts, &info->config, &question->asker, failure);
     if (error != PPN_OK)
         return error;
     if (ppn_node_id_equal(&asked->wish.target, &pool->identity.id))
@@ -364,8 +403,18 @@ static enum ppn_error read_vm(struct node_move_question *question, struct ppn_fa
     return PPN_OK;
 }
 
+static bool lacks_key(const struct node_move_question *question)
+{
+    const struct ppn_vm_config *config = &question->record.config;
+    struct ppn_failure failure;
+    return config->demand.encrypted &&
+           vm_keys_need(question->parts->host, &config->lock, NULL, &failure) != PPN_OK;
+}
+
 static void make_plan(struct node_move_question *question)
 {
+    static const struct ppn_failure no_key = {PPN_ERROR_REFUSED,
+                                              "its machine does not have its key any more"};
     static const struct ppn_failure asked_for = {PPN_ERROR_REFUSED, "a restart was asked for"};
     const struct wire_move *asked = &question->asked;
     const struct ppn_node_id *target =
@@ -375,6 +424,8 @@ static void make_plan(struct node_move_question *question)
         node_move_rank(question->parts, &question->record, &question->offered, target,
                        question->candidates, &question->candidate_count, &failure) != PPN_OK)
         finish(question, &failure);
+    else if (question->runs && lacks_key(question))
+        on_described(question, &no_key);
     else if (question->runs && !asked->wish.restart)
         vm_departure_describe(question->departure, &question->machine, on_described, question);
     else

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/copies/move_pull.h"
 
+#include "base/vm_fields.h"
 #include "node/images/images.h"
 #include "node/images/vm_files.h"
 #include "node/tasks/tasks.h"
@@ -68,7 +69,8 @@ static void name_image(struct node_move_pull *pull)
 /* A layer holds at most the whole disk and its tables. Layer 0 also has the snapshots. */
 static uint64_t layer_bytes_max(const struct node_move_pull *pull)
 {
-    uint64_t disk_bytes = vm_arrival_record(pull->arrival)->config.demand.disk_bytes;
+    const struct ppn_vm_config *config = &vm_arrival_record(pull->arrival)->config;
+    uint64_t disk_bytes = ppn_vm_file_bytes(config, config->demand.disk_bytes);
     return disk_bytes + disk_bytes / TABLES_SHARE + TABLES_MIN_BYTES +
            (pull->layer == 0 ? pull->disk_bytes : 0);
 }
@@ -119,6 +121,26 @@ static void unpack(struct node_move_pull *pull)
     vm_arrival_unpack(pull->arrival, proceed, pull);
 }
 
+/* The plan has got it, but this machine may have lost its power since. */
+static void await_key(struct node_move_pull *pull)
+{
+    const struct ppn_vm_config *config = &vm_arrival_record(pull->arrival)->config;
+    if (config->demand.encrypted)
+        node_move_wait_begin(&pull->key, pull->parts->pool->loop, pull->parts->host, &config->lock,
+                             NODE_MOVE_KEY_S, proceed, pull);
+    else
+        proceed(pull, NULL);
+}
+
+static void check_source(struct node_move_pull *pull)
+{
+    static const struct ppn_failure unproven = {
+        PPN_ERROR_UNAUTHORIZED, "no guest is taken from a machine that lacks the VM's key"};
+    bool proven = node_move_proven(pull->parts->host, pull->move, NODE_MOVE_SOURCE,
+                                   ppn_slice(pull->proof, sizeof(pull->proof)));
+    proceed(pull, proven ? NULL : &unproven);
+}
+
 static void on_tunnels(void *context)
 {
     proceed(context, NULL);
@@ -164,8 +186,8 @@ void node_move_pull_layer(struct node_move_pull *pull, uint32_t layer, bool last
 
 void node_move_pull_listen(struct node_move_pull *pull, uint32_t layer)
 {
-    static node_move_stage *const stages[] = {hang_up,        pull_pack,  unpack,
-                                              expect_tunnels, start_qemu, NULL};
+    static node_move_stage *const stages[] = {hang_up, await_key,      check_source, pull_pack,
+                                              unpack,  expect_tunnels, start_qemu,   NULL};
     begin(pull, layer, stages);
 }
 
@@ -176,12 +198,13 @@ void node_move_pull_interrupt(struct node_move_pull *pull)
         node_pull_cancel(pull->file);
     if (pull->fetching)
         node_files_cancel(pull->parts->images, pull);
-    if (pull->fetching || pull->awaits_tunnels)
+    if (node_move_wait_cancel(&pull->key) || pull->fetching || pull->awaits_tunnels)
         proceed(pull, NULL);
 }
 
 void node_move_pull_close(struct node_move_pull *pull)
 {
+    (void)node_move_wait_cancel(&pull->key);
     node_pull_forget(pull->file);
     if (pull->fetching)
         node_files_cancel(pull->parts->images, pull);

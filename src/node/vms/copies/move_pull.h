@@ -5,6 +5,7 @@
  * for a live switch. */
 
 #include "node/vms/copies/move_link.h"
+#include "node/vms/copies/move_secret.h"
 #include "vm/move/vm_arrival.h"
 
 struct node_move_pull;
@@ -15,8 +16,9 @@ struct node_move_pull {
     const struct node_move_parts *parts;
     const struct ppn_ownership_record *move;
     struct vm_arrival *arrival;
-    uint64_t image_bytes, disk_bytes; /* as offered */
-    struct vm_machine machine;        /* for `listen` */
+    uint64_t image_bytes, disk_bytes;    /* as offered */
+    struct vm_machine machine;           /* for `listen` */
+    uint8_t proof[NODE_MOVE_PROOF_SIZE]; /* likewise; the source's */
     struct move_target *progress;
     vm_done_fn *done; /* once for each piece of work; perhaps from inside the call */
     void *context;
@@ -25,6 +27,7 @@ struct node_move_pull {
     uint32_t layer;
     struct node_pull *file;
     struct node_move_tunnels tunnels;
+    struct node_move_wait key;
     bool fetching, awaits_tunnels, interrupted;
 };
 

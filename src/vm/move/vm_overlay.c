@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: ISC
+/* Puts a new overlay on a VM's disk, whether the guest runs or not. */
+
+#include "vm/move/vm_steps.h"
+
+static enum ppn_error create_layer(struct vm_work *work)
+{
+    return vm_layer_create(work->directory, work->number, work->user, &work->failure);
+}
+
+static void make_overlay(struct vm_script *script)
+{
+    uint32_t layer = script->layer, overlays = vm_transit_of(script).overlays;
+    uid_t user = vm_host_uid(script->host, script->instance->vm.record.slot);
+    if (layer >= VM_OVERLAYS_MAX)
+        vm_script_fail(script, PPN_ERROR_FULL, "the disk has %d overlays already", VM_OVERLAYS_MAX);
+    else if (overlays == layer)
+        vm_script_work(script,
+                       &(struct vm_work){.run = create_layer, .number = layer + 1, .user = user});
+    else if (overlays != layer + 1)
+        vm_script_fail(script, PPN_ERROR_CONFLICT,
+                       "the disk has other overlays than the move expects; try again");
+}
+
+static void record_overlay(struct vm_script *script)
+{
+    struct vm_transit transit = vm_transit_of(script);
+    transit.overlays = script->layer + 1;
+    vm_transit_set(script->instance, transit);
+}
+
+/* An earlier daemon may have opened it. */
+static void close_overlay(struct vm_script *script)
+{
+    if (script->top == vm_transit_of(script).overlays)
+        vm_script_return(script);
+    else if (script->top != script->layer)
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "QEMU lacks an overlay of the move; try again");
+    else
+        vm_script_try(script, "blockdev-del",
+                      json_pack("{s:s}", "node-name", vm_layer(script->top + 1).node));
+}
+
+static void open_overlay(struct vm_script *script)
+{
+    char text[VM_BLOCKDEV_TEXT];
+    vm_layer_blockdev(script->top + 1, NULL, false, text);
+    vm_script_command(script, "blockdev-add", json_loads(text, 0, NULL));
+}
+
+static void put_on_top(struct vm_script *script)
+{
+    vm_script_command(script, "blockdev-snapshot",
+                      json_pack("{s:s, s:s}", "node", vm_layer(script->top).node, "overlay",
+                                vm_layer(script->top + 1).node));
+}
+
+static void switch_qemu(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_step_find_top, close_overlay, open_overlay,
+                                            vm_step_flush,    put_on_top,    NULL};
+    if (vm_has_process(script))
+        vm_script_call(script, steps);
+}
+
+void vm_step_add_overlay(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {make_overlay,   record_overlay, vm_step_written,
+                                            vm_step_settle, switch_qemu,    NULL};
+    vm_script_call(script, steps);
+}
