@@ -149,7 +149,8 @@ void cli_protect_show(const struct cli *cli, const json_t *vm)
     if (named[0] != '\0')
         cli_fact(cli, "copy", CLI_PLAIN, "only on %s", named);
     if (strcmp(cli_text(vm, "copy"), "any") == 0)
-        cli_fact(cli, "copy", CLI_PLAIN, "may be on a rented machine, whose provider can read it");
+        cli_fact(cli, "copy", CLI_PLAIN, "may be on a rented machine, whose provider %s read it",
+                 cli_flag(vm, "encrypted") ? "cannot" : "can");
     cli_keepers_show(cli, vm);
 }
 

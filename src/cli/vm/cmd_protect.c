@@ -149,17 +149,19 @@ const struct cli_command cli_protect = {
     .name = "protect",
     .synopsis = "VM [OPTION]...",
     .summary = "Keeps a copy of a VM on a second machine, and updates it now",
-    .options = "  --on NODE        only on this machine\n"
-               "  --anywhere       on any machine that suits (the default)\n"
-               "  --every TIME     between updates; auto is 30s, or minutes on battery or a thin "
-               "line\n"
-               "  --allow-rented   also on a rented machine: its provider can read the copy\n"
-               "  --no-allow-rented   only on your own machines (the default)\n"
-               "  --restart-elsewhere   start it from its copy, without a person, when its machine "
-               "dies\n"
-               "  --no-restart-elsewhere   only ppn takeover does that (the default)\n"
-               "  --off            keep no copy, and delete the one that there is\n"
-               "  --no-wait        do not wait until the copy is up to date\n",
+    .options =
+        "  --on NODE        only on this machine\n"
+        "  --anywhere       on any machine that suits (the default)\n"
+        "  --every TIME     between updates; auto is 30s, or minutes on battery or a thin "
+        "line\n"
+        "  --allow-rented   also on a rented machine: its provider can read the copy, unless\n"
+        "                   the VM is encrypted\n"
+        "  --no-allow-rented   only on your own machines (the default without encryption)\n"
+        "  --restart-elsewhere   start it from its copy, without a person, when its machine "
+        "dies\n"
+        "  --no-restart-elsewhere   only ppn takeover does that (the default)\n"
+        "  --off            keep no copy, and delete the one that there is\n"
+        "  --no-wait        do not wait until the copy is up to date\n",
     .run = cmd_protect,
     .group = CLI_GROUP_VMS,
     .examples = "ppn protect web\nppn protect web --on attic --every 5m\n",

@@ -34,13 +34,14 @@ static enum ppn_error check_holder(const struct node_pool *pool, const struct pp
     if (ppn_node_id_equal(&member.id, &pool->identity.id))
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "it runs on %s, and its copy needs another machine", name);
+    bool encrypted = next->demand.encrypted;
     if ((member.rights & PPN_RIGHT_RENTED) != 0 && next->protection.copy != PPN_COPY_ANY)
-        return ppn_fail(
-            failure, PPN_ERROR_REFUSED,
-            "%s is rented, so its provider could read the copy; if you accept that, add "
-            "--allow-rented",
-            name);
-    return node_check_features(pool, &member.id, PPN_FEATURE_COPIES, failure);
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "%s is rented, %s the copy; if you accept that, add --allow-rented", name,
+                        encrypted ? "though its provider could not read"
+                                  : "so its provider could read");
+    return node_check_features(
+        pool, &member.id, PPN_FEATURE_COPIES | (encrypted ? PPN_FEATURE_ENCRYPTION : 0u), failure);
 }
 
 static enum ppn_error settle(const struct node_call *call, struct ppn_vm_config *next,
@@ -51,7 +52,8 @@ static enum ppn_error settle(const struct node_call *call, struct ppn_vm_config 
     bool names = (change.fields & ppn_vm_field_bit("copy_on")) != 0;
     if ((change.fields & rule) == 0 && next->protection.copy == PPN_COPY_OFF) {
         change.fields |= rule;
-        change.to.protection.copy = PPN_COPY_OWN;
+        change.to.protection.copy =
+            next->demand.encrypted && !next->demand.private_only ? PPN_COPY_ANY : PPN_COPY_OWN;
     }
     if (ppn_vm_config_change(next, &change, failure) != PPN_OK)
         return failure->code;
@@ -159,7 +161,7 @@ static json_t *copy_json(const struct node_pool *pool, const struct node_replica
     ppn_request_id_text(&replica->vm, id);
     ppn_hex(replica->source.bytes, sizeof(replica->source.bytes), source);
     return json_pack(
-        "{s:s, s:s, s:s, s:s, s:I, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "id", id, "name",
+        "{s:s, s:s, s:s, s:s, s:I, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:b}", "id", id, "name",
         replica->name, "source",
         ppn_node_id_is_zero(&replica->source) ? ""
                                               : node_member_name(pool, &replica->source, scratch),
@@ -167,7 +169,8 @@ static json_t *copy_json(const struct node_pool *pool, const struct node_replica
         state->words[replica->state], "problem", replica->problem, "data_unix_ms",
         (json_int_t)replica->data_unix_ms, "age_ms", (json_int_t)replica->age_ms, "used_bytes",
         (json_int_t)replica->used_bytes, "disk_bytes", (json_int_t)replica->disk_bytes,
-        "memory_bytes", (json_int_t)demand->memory_bytes, "vcpus", (json_int_t)demand->vcpus);
+        "memory_bytes", (json_int_t)demand->memory_bytes, "vcpus", (json_int_t)demand->vcpus,
+        "encrypted", demand->encrypted);
 }
 
 static void list(const struct node_call *call)

@@ -10,6 +10,7 @@
 #include "node/images/images.h"
 #include "node/images/vm_files.h"
 #include "node/transfer/transfer.h"
+#include "node/vms/directory.h"
 #include "os/os_clock.h"
 #include "vm/replica/vm_replica.h"
 #include "vm/replica/vm_replica_pack.h"
@@ -149,7 +150,10 @@ static void pull(struct node_held *held, enum node_replica_file file)
         .from = held->source,
         .path = path,
         .patience = ppn_seconds(PULL_PATIENCE_S),
-        .max_bytes = pack ? VM_REPLICA_PACK_MAX : node_replica_increment_max(held->disk_bytes),
+        .max_bytes = pack ? VM_REPLICA_PACK_MAX
+                          : node_replica_increment_max(held->file_bytes > held->disk_bytes
+                                                           ? held->file_bytes
+                                                           : held->disk_bytes),
         .context = held,
         .done = proceed};
     if (node_pull_start(held->parts->transfers, &config, &held->pull, &failure) != PPN_OK)
@@ -174,6 +178,11 @@ static void pull_pack(struct node_held *held)
         pull(held, NODE_REPLICA_PACK);
 }
 
+static bool has_key_id(const struct node_held *held, const struct vm_record *record)
+{
+    return memcmp(record->config.lock.key_id, held->key_id, PPN_KEY_ID_SIZE) == 0;
+}
+
 /* Room was promised by the last ASK. BUSY makes the source ask again, with the sizes of today. */
 static enum ppn_error admit(void *context, const struct vm_record *record,
                             struct ppn_failure *failure)
@@ -182,6 +191,8 @@ static enum ppn_error admit(void *context, const struct vm_record *record,
     const struct ppn_demand *demand = &record->config.demand;
     if (demand->disk_bytes > held->disk_bytes)
         return ppn_fail(failure, PPN_ERROR_BUSY, "the VM's disk has grown meanwhile");
+    if (!has_key_id(held, record))
+        return ppn_fail(failure, PPN_ERROR_BUSY, "the VM was encrypted meanwhile");
     if (!ppn_hash_equal(&demand->image_hash, &held->image_hash))
         return ppn_fail(failure, PPN_ERROR_INVALID, "the VM's record names another image");
     return PPN_OK;
@@ -217,6 +228,14 @@ static void apply(struct node_held *held)
 
 static void sum(struct node_held *held)
 {
+    static const struct ppn_failure other = {PPN_ERROR_NOT_FOUND, "the VM has been encrypted"};
+    struct vm_replica_status status = vm_replica_status(replica_of(held));
+    /* Without sums the source sends all. A copy whose record is lost may be a plain one. */
+    if (status.record != NULL ? !has_key_id(held, status.record)
+                              : !ppn_all_zero(held->key_id, PPN_KEY_ID_SIZE)) {
+        proceed(held, &other);
+        return;
+    }
     node_replica_log_step(held->name, "sums", false);
     vm_replica_offer_sums(replica_of(held), proceed, held);
 }
@@ -238,11 +257,22 @@ static void withdraw_sums(const struct node_held *held)
     node_transfer_withdraw(held->parts->transfers, &key);
 }
 
+static bool is_encrypted(const struct node_held *held)
+{
+    struct node_vm listed;
+    return !ppn_all_zero(held->key_id, PPN_KEY_ID_SIZE) ||
+           (node_vm_by_id(held->parts->directory, &held->vm, &listed) == PPN_OK &&
+            listed.info.config.demand.encrypted);
+}
+
 enum ppn_error node_held_drop(struct node_held *held, const char *why, struct ppn_failure *failure)
 {
     struct vm_replica *replica = replica_of(held);
     withdraw_sums(held);
-    enum ppn_error error = replica != NULL ? vm_replica_remove(replica, failure) : PPN_OK;
+    enum ppn_error error = PPN_OK;
+    if (replica != NULL)
+        error = is_encrypted(held) ? vm_replica_remove_plain(replica, failure)
+                                   : vm_replica_remove(replica, failure);
     if (error != PPN_OK)
         return error;
     ppn_log(PPN_LOG_INFO, "copy-dropped", "vm=%s text=\"%s\"", held->name, why);

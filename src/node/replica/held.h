@@ -25,7 +25,9 @@ struct node_held {
     struct ppn_hash image_hash;
     struct ppn_cd cds[PPN_CDS];
     uint64_t image_bytes, disk_bytes;
-    uint64_t owner_epoch; /* of the VM's record, when the copy last told its owner */
+    uint64_t file_bytes;             /* ppn_vm_file_bytes */
+    uint8_t key_id[PPN_KEY_ID_SIZE]; /* zeros: it is not encrypted, or there was no ASK */
+    uint64_t owner_epoch;            /* of the VM's record, when the copy last told its owner */
 
     bool resync, has_pack; /* of core.order */
     void (*const *steps)(struct node_held *held);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/vm_fields.h"
 #include "node/images/images.h"
 #include "node/pool/owners.h"
 #include "node/replica/replica_fit.h"
@@ -81,6 +82,13 @@ static uint64_t limited_bytes(const struct node_holdings *holdings, const struct
     return sum;
 }
 
+static bool is_encrypted(const struct node_held *held)
+{
+    const struct vm_replica *replica = vm_replica_find(held->store, &held->vm);
+    const struct vm_record *record = replica != NULL ? vm_replica_status(replica).record : NULL;
+    return record != NULL && record->config.demand.encrypted;
+}
+
 static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm *shown,
                             const struct wire_replica *message, struct ppn_failure *failure)
 {
@@ -94,6 +102,10 @@ static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm
                                        .image_bytes = message->image_bytes,
                                        .held_bytes = held != NULL ? held->disk_bytes : 0,
                                        .limited_bytes = limited_bytes(holdings, held)};
+    if (held != NULL && !config->demand.encrypted && is_encrypted(held))
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "%s has an encrypted copy of it, and takes no plain one; see ppn copies",
+                        pool->name);
     if (node_replica_admit(holdings->parts, &offer, failure) != PPN_OK)
         return failure->code;
     if (vm_replica_open(holdings->store, &message->vm, config, &replica, &cause) != PPN_OK)
@@ -113,6 +125,10 @@ static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm
     held->round = message->order.round;
     held->image_hash = config->demand.image_hash;
     memcpy(held->cds, config->demand.cds, sizeof(held->cds));
+    if (config->demand.encrypted && (node_rights(pool) & PPN_RIGHT_RENTED) != 0)
+        memset(held->cds, 0, sizeof(held->cds)); /* the VM never gets a CD from here */
+    held->file_bytes = ppn_vm_file_bytes(config, config->demand.disk_bytes);
+    memcpy(held->key_id, config->lock.key_id, sizeof(held->key_id));
     held->image_bytes = message->image_bytes;
     memcpy(held->name, config->name, sizeof(held->name));
     return PPN_OK;

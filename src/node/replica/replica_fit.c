@@ -46,6 +46,7 @@ static void describe(const struct ppn_vm_info *info, uint64_t image_bytes, uint3
     stores->vcpus = 0;
     stores->private_only |= stores->lan;
     stores->kvm_required = stores->lan = false;
+    stores->encrypted = false; /* a holder has no key, so it may be rented or have clear swap */
     stores->allow_emulation = true;
     stores->isolation_min = PPN_ISOLATION_TCG;
     stores->firmware = PPN_FIRMWARE_BIOS;
@@ -57,6 +58,8 @@ static void describe(const struct ppn_vm_info *info, uint64_t image_bytes, uint3
            sizeof(uint64_t));
     wish->to_store = wish->to_run;
     wish->to_store.demand = stores;
+    if (runs->encrypted)
+        wish->to_store.features_required |= PPN_FEATURE_ENCRYPTION;
 }
 
 static void as_if_idle(struct ppn_load *load)
@@ -69,6 +72,13 @@ static void as_if_idle(struct ppn_load *load)
 static bool is_rented(const struct placement_node *node)
 {
     return (node->rights & PPN_RIGHT_RENTED) != 0;
+}
+
+/* All that it can have is a plain copy from before. */
+static bool is_too_old(const struct ppn_vm_config *config, const struct placement_node *node)
+{
+    return config->demand.encrypted && node->profile != NULL &&
+           (node->profile->features & PPN_FEATURE_ENCRYPTION) == 0;
 }
 
 static bool is_forbidden(const struct ppn_vm_config *config, const struct placement_node *node)
@@ -115,7 +125,9 @@ static struct rating rate(struct placement_node *node, const struct wish *wish, 
     enum placement_reason reason = placement_fit(node, &wish->to_run, &verdict);
     bool if_idle = reason == PLACEMENT_FITS || reason == PLACEMENT_CORDONED;
     rating.tier = now ? RUNS_NOW : if_idle ? RUNS_IF_IDLE : ONLY_STORES;
-    if (is_holder && !if_idle)
+    /* That is no fault: a takeover brings an encrypted VM on to a machine of the owner. */
+    bool only_stores = wish->runs.encrypted && is_rented(node);
+    if (is_holder && !if_idle && !only_stores)
         placement_verdict_text(node, &wish->to_run, &verdict, survey->cannot_run,
                                sizeof(survey->cannot_run));
     return rating;
@@ -124,7 +136,7 @@ static struct rating rate(struct placement_node *node, const struct wish *wish, 
 static enum replica_fit fit_of(const struct ppn_vm_config *config, const struct placement_row *row)
 {
     enum placement_reason reason = row->verdict.reason;
-    if (is_forbidden(config, row->node))
+    if (is_forbidden(config, row->node) || is_too_old(config, row->node))
         return REPLICA_FORBIDDEN;
     if (is_other_than_named(config, row->node) || reason == PLACEMENT_LABEL ||
         reason == PLACEMENT_NO_HOST || reason == PLACEMENT_OWN || reason == PLACEMENT_FEATURE)

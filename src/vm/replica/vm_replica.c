@@ -12,6 +12,7 @@
 #include "base/vm_fields.h"
 #include "vm/move/vm_move_internal.h"
 #include "vm/replica/vm_replica_internal.h"
+#include "vm/replica/vm_replica_shred.h"
 
 enum { FIRST_CARE_MS = 100 };
 
@@ -336,6 +337,17 @@ enum ppn_error vm_replica_remove(struct vm_replica *replica, struct ppn_failure 
     return PPN_OK;
 }
 
+enum ppn_error vm_replica_remove_plain(struct vm_replica *replica, struct ppn_failure *failure)
+{
+    char aside[VM_PATH_MAX + 1];
+    vm_shred_name(replica->script.directory, aside);
+    if (replica->known <= VM_REPLICA_GOOD &&
+        !(replica->has_record && replica->record.config.demand.encrypted) &&
+        rename(replica->script.directory, aside) == 0)
+        vm_shred_soon(replica->replicas);
+    return vm_replica_remove(replica, failure);
+}
+
 void vm_replicas_detach(struct vm_replicas *replicas, const void *context)
 {
     for (uint32_t i = 0; i < replicas->count; i++)
@@ -482,6 +494,8 @@ enum ppn_error vm_replicas_open(const struct vm_replicas_config *config, struct 
         vm_replicas_close(replicas);
         return error;
     }
+    if (os_file_exists(replicas->root))
+        vm_shred_soon(replicas);
     host->replicas = replicas;
     host->replicas_need = needs_image;
     host->replicas_room = room;
@@ -501,6 +515,7 @@ void vm_replicas_close(struct vm_replicas *replicas)
             (void)work_now(replica, vm_replica_work_save, &job, NULL);
         free_at(replicas, replicas->count - 1);
     }
+    vm_shred_close(replicas);
     os_timer_stop(&replicas->care);
     os_timer_stop(&replicas->sweep);
     replicas->config.host->replicas = NULL;

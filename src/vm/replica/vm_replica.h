@@ -17,6 +17,8 @@
  * - An increment is checked to its last byte before one write makes it the journal. Until then
  *   the old state is untouched; from then on the new one can be made from the journal.
  * - A point names one content. Damage gives the replica a point that no source has.
+ * - An encrypted replica never becomes a plain one. A plain one becomes encrypted only by a full
+ *   increment, and its old files are then overwritten. Nothing here needs the VM's key.
  * - Only a GOOD replica is promoted, and only after `check`. Its data is never newer than it says.
  *
  *   what happens                          then
@@ -120,6 +122,9 @@ enum ppn_error vm_replica_open(struct vm_replicas *replicas, const struct ppn_re
 /* Ends its step, whose `done` comes with CANCELLED, and deletes the folder in the background. End
  * pulls into it first. REFUSED: it is UNREADABLE or NEWER, and stays. */
 enum ppn_error vm_replica_remove(struct vm_replica *replica, struct ppn_failure *failure) PPN_CHECK;
+/* The same, for a VM that is encrypted by now: a copy that is not is also overwritten. */
+enum ppn_error vm_replica_remove_plain(struct vm_replica *replica,
+                                       struct ppn_failure *failure) PPN_CHECK;
 /* The caller goes away: no `done` with this context comes. A step that has begun goes on. */
 void vm_replica_detach(struct vm_replica *replica, const void *context);
 /* The same for all, also for one that was removed a moment ago. */

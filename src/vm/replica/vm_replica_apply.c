@@ -97,7 +97,13 @@ static void check_record(struct vm_script *script)
     script->data = NULL;
     if (!increment->has_disk)
         replica->received->disk_bytes = replica->facts.disk_bytes;
-    if (replica->received->disk_bytes > ppn_vm_disk_rounded(&record_of(script)->config))
+    const struct ppn_vm_config *next = &record_of(script)->config;
+    const struct ppn_vm_config *held = replica->has_record ? &replica->record.config : next;
+    if (held->demand.encrypted && !next->demand.encrypted)
+        vm_script_fail(script, PPN_ERROR_INVALID, "the copy is encrypted, and this record is not");
+    else if (!is_full(script) && memcmp(held->lock.key_id, next->lock.key_id, PPN_KEY_ID_SIZE) != 0)
+        vm_script_fail(script, PPN_ERROR_INVALID, "the VM's record names another key");
+    else if (replica->received->disk_bytes > ppn_vm_file_bytes(next, next->demand.disk_bytes))
         vm_script_fail(script, PPN_ERROR_INVALID,
                        "the disk has %" PRIu64 " bytes, more than the VM's record says",
                        replica->received->disk_bytes);

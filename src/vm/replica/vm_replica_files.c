@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "vm/replica/vm_replica_pack.h"
+#include "vm/replica/vm_replica_shred.h"
 #include "vm/replica/vm_sums.h"
 
 /* In the header of a qcow2 file. */
@@ -261,12 +262,40 @@ static enum ppn_error merge_sums(struct vm_work *work, bool anew)
     return vm_sums_merge(&merging, &work->failure);
 }
 
+static bool is_encrypted(struct vm_work *work, const char *pack)
+{
+    bool encrypted = !read_record(work, pack) && job_of(work)->record.config.demand.encrypted;
+    work->failure = (struct ppn_failure){0};
+    return encrypted;
+}
+
+/* If an encrypted copy replaces a plain one. The files gather in a folder, which goes to the shredder
+ * when it is complete. */
+static enum ppn_error set_plain_aside(struct vm_work *work)
+{
+    static const char *const names[] = {VM_REPLICA_DISK, VM_REPLICA_TABLE, VM_REPLICA_OWN_PACK};
+    struct path folder = own(work, "plain"), aside;
+    bool due = os_file_exists(own(work, VM_REPLICA_DISK).text) &&
+               !is_encrypted(work, VM_REPLICA_OWN_PACK) && is_encrypted(work, VM_REPLICA_NEXT_PACK);
+    if (!due && !os_file_exists(folder.text))
+        return PPN_OK;
+    enum ppn_error error = os_directory_make(folder.text, 0700, &work->failure);
+    for (size_t i = 0; !error && i < sizeof(names) / sizeof(names[0]); i++)
+        if (rename(own(work, names[i]).text, path_in(folder.text, names[i]).text) != 0 &&
+            errno != ENOENT)
+            error = fail_file(work, names[i]);
+    vm_shred_name(work->directory, aside.text);
+    return !error && rename(folder.text, aside.text) != 0 ? fail_file(work, folder.text) : error;
+}
+
 /* A rename over a large file would free all its blocks at once (os_delete.h). */
 static enum ppn_error replace_disk(struct vm_work *work)
 {
     if (!os_file_exists(own(work, VM_REPLICA_NEXT_DISK).text))
         return PPN_OK;
-    enum ppn_error error = os_file_remove(own(work, VM_REPLICA_DISK).text, &work->failure);
+    enum ppn_error error = set_plain_aside(work);
+    if (!error)
+        error = os_file_remove(own(work, VM_REPLICA_DISK).text, &work->failure);
     return error ? error : move(work, VM_REPLICA_NEXT_DISK, VM_REPLICA_DISK);
 }
 

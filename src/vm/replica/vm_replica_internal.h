@@ -70,7 +70,8 @@ struct vm_replicas {
     uint32_t count, next_care;
     struct vm_replica *all[VM_REPLICAS_MAX];
     const struct vm_replica *scrubbing; /* one at a time */
-    bool surplus;                       /* folders beyond VM_REPLICAS_MAX are left alone */
+    struct vm_shredding *shredding;
+    bool surplus; /* folders beyond VM_REPLICAS_MAX are left alone */
 };
 
 static inline enum vm_replica_state vm_replica_state(const struct vm_replica *replica)

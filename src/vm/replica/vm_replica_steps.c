@@ -11,6 +11,7 @@
 #include "os/os_random.h"
 #include "vm/move/vm_move_internal.h"
 #include "vm/replica/vm_replica_internal.h"
+#include "vm/replica/vm_replica_shred.h"
 
 enum { CHECK_FOUND_LEAKS = 3 }; /* an exit code of qemu-img; a kill in a commit leaves leaks */
 enum { DAMAGED_JOURNAL_RETRY_S = 300 };
@@ -299,6 +300,8 @@ static void close_journal(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
     vm_replica_restamp(script);
+    if (replica->facts.journal == VM_JOURNAL_REPLACE && replica->record.config.demand.encrypted)
+        vm_shred_soon(replica->replicas);
     replica->facts.journal = VM_JOURNAL_NONE;
     replica->holdup[0] = 0;
     /* No stamp has watched over the files since the journal was written. */

@@ -98,7 +98,9 @@ static bool others_go_first(const struct vm_instance *instance)
     if (is_held(instance) || instance->departing || transit->overlays > 0 || transit->merging ||
         transit->sealed || (instance->host->growth_look && vm_disk_due(vm)))
         return true;
-    if (instance->find_tries > 0 || vm->record.status.state == PPN_VM_PREPARED)
+    /* While it is `encrypting`, the record says so already and the disk may still be in clear. */
+    if (instance->find_tries > 0 || vm->record.status.state == PPN_VM_PREPARED ||
+        vm->record.encrypting)
         return true;
     return vm->process != VM_PROCESS_NONE &&
            (!vm->record.want_running || vm->host_off || vm->killed || vm->guest_off ||

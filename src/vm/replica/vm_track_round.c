@@ -19,6 +19,7 @@
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
+#include "vm/move/vm_steps.h"
 #include "vm/qemu/vm_small_file.h"
 #include "vm/qemu/vm_words.h"
 #include "vm/replica/vm_sums.h"
@@ -75,6 +76,23 @@ static void find_differences(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {vm_session_compare, note_time, vm_session_query, NULL};
     if (vm_session_of(script)->kind == VM_TRACK_DIFFERENCES)
+        vm_script_call(script, steps);
+}
+
+/* An idle guest costs no sync. */
+static void sync_if_written(struct vm_script *script)
+{
+    struct vm_bitmap_key key = vm_session_key(script);
+    const json_t *bitmap = vm_bitmap_find(vm_session_node(script, VM_TRACK_NODE), &key);
+    if (!bitmap || vm_bitmap_bytes(bitmap) > 0)
+        vm_sync_layer(script, 0);
+}
+
+/* After note_time, so that the increment has all that the guest wrote before that time. */
+static void flush_inner_image(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {sync_if_written, vm_step_flush, vm_session_query, NULL};
+    if (vm_is_encrypted(script) && !vm_session_of(script)->off)
         vm_script_call(script, steps);
 }
 
@@ -371,10 +389,23 @@ static void keep_points(struct vm_script *script)
 
 static void take(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {
-        read_size,    find_differences, decide,           claim_room, make_pack, make_target,
-        open_target,  freeze,           start_job,        thaw,       await_job, keep_points,
-        flush_target, vm_session_clean, take_target_back, NULL};
+    static vm_script_step *const steps[] = {read_size,
+                                            find_differences,
+                                            flush_inner_image,
+                                            decide,
+                                            claim_room,
+                                            make_pack,
+                                            make_target,
+                                            open_target,
+                                            freeze,
+                                            start_job,
+                                            thaw,
+                                            await_job,
+                                            keep_points,
+                                            flush_target,
+                                            vm_session_clean,
+                                            take_target_back,
+                                            NULL};
     vm_script_call(script, steps);
 }
 

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: ISC
+#include "vm/replica/vm_replica_shred.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "os/os_delete.h"
+#include "os/os_random.h"
+#include "os/os_worker.h"
+#include "vm/replica/vm_replica_internal.h"
+
+#define PREFIX "plain-"
+
+/* One sync at the end would hold up the syncs of all guests. */
+enum { PIECE_BYTES = 256 * 1024, SYNC_BYTES = 32 * 1024 * 1024 };
+
+struct vm_shredding {
+    struct vm_replicas *replicas; /* NULL: they were closed */
+    struct os_worker *worker;
+    bool again;
+    char root[VM_PATH_MAX + 1], folder[OS_PATH_MAX];
+    uint8_t zeros[PIECE_BYTES];
+};
+
+void vm_shred_name(const char *directory, char path[static VM_PATH_MAX + 1])
+{
+    (void)snprintf(path, VM_PATH_MAX + 1, "%.*s/" PREFIX "%016" PRIx64,
+                   (int)(strrchr(directory, '/') - directory), directory, os_random_u64());
+}
+
+/* Holes stay, so it needs no room. False: see errno. */
+static bool overwrite(const struct vm_shredding *job, int fd)
+{
+    off_t at = 0, unsynced = 0;
+    while ((at = lseek(fd, at, SEEK_DATA)) >= 0 && !os_worker_stopping(job->worker)) {
+        off_t left = lseek(fd, at, SEEK_HOLE) - at;
+        ssize_t size =
+            left > 0 ? pwrite(fd, job->zeros, (size_t)(left < PIECE_BYTES ? left : PIECE_BYTES), at)
+                     : -1;
+        if (size <= 0)
+            return false;
+        at += size;
+        unsynced = (unsynced + size) % SYNC_BYTES;
+        if (unsynced < size && fdatasync(fd) != 0)
+            return false;
+    }
+    return (at >= 0 || errno == ENXIO) && fdatasync(fd) == 0;
+}
+
+/* A file with a second name is a VM's disk. */
+static bool shred_file(void *context, const char *name)
+{
+    const struct vm_shredding *job = context;
+    char path[OS_PATH_MAX];
+    struct stat about;
+    if (os_path_join(path, sizeof(path), job->folder, name) || lstat(path, &about) != 0 ||
+        !S_ISREG(about.st_mode) || about.st_nlink > 1)
+        return true;
+    int fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 || !overwrite(job, fd))
+        ppn_log(PPN_LOG_WARN, "copy-not-overwritten", "file=%s cause=\"%s\"", path,
+                strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    return !os_worker_stopping(job->worker);
+}
+
+static bool shred_folder(void *context, const char *name)
+{
+    struct vm_shredding *job = context;
+    if (strncmp(name, PREFIX, strlen(PREFIX)) != 0 ||
+        os_path_join(job->folder, sizeof(job->folder), job->root, name))
+        return true;
+    enum ppn_error error = os_directory_each(job->folder, shred_file, job, NULL);
+    if (os_worker_stopping(job->worker))
+        return false;
+    if (!error && !os_delete(job->folder, NULL))
+        ppn_log(PPN_LOG_INFO, "copy-overwritten", "directory=%s", job->folder);
+    return true;
+}
+
+static void shred(void *context)
+{
+    struct vm_shredding *job = context;
+    (void)!os_directory_each(job->root, shred_folder, job, NULL);
+}
+
+static void on_shredded(void *context, bool cancelled)
+{
+    struct vm_shredding *job = context;
+    struct vm_replicas *replicas = job->replicas;
+    bool again = job->again && !cancelled;
+    free(job);
+    if (!replicas)
+        return;
+    replicas->shredding = NULL;
+    if (again)
+        vm_shred_soon(replicas);
+}
+
+void vm_shred_soon(struct vm_replicas *replicas)
+{
+    if (replicas->shredding) {
+        replicas->shredding->again = true;
+        return;
+    }
+    struct vm_shredding *job = calloc(1, sizeof(*job));
+    if (!job)
+        return; /* the next start does it */
+    job->replicas = replicas;
+    job->worker = replicas->config.host->mover;
+    memcpy(job->root, replicas->root, sizeof(job->root));
+    if (os_worker_submit(job->worker, shred, on_shredded, job))
+        free(job);
+    else
+        replicas->shredding = job;
+}
+
+void vm_shred_close(struct vm_replicas *replicas)
+{
+    if (replicas->shredding)
+        replicas->shredding->replicas = NULL;
+}
