@@ -8,6 +8,8 @@ enum ppn_error node_open_takeovers(struct node *node, struct ppn_failure *failur
 {
     struct node_flows *flows = &node->flows;
     struct node_takeover_parts parts = {.pool = &node->pool,
+                                        .peers = flows->peers,
+                                        .keys = flows->keys,
                                         .tasks = flows->tasks,
                                         .ownership = flows->ownership,
                                         .directory = flows->directory,

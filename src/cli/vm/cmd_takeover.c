@@ -8,10 +8,17 @@
 
 /* A node that has just started needs a minute to know that another one is gone. */
 enum { UNSURE_PATIENCE_MS = 75000 };
+/* Until this node has heard that the holder has the VM. */
+enum { LISTED_PATIENCE_MS = 20000 };
 
 static bool has_problem(const json_t *vm)
 {
     return cli_text(vm, "problem")[0] != '\0';
+}
+
+static bool moves_on(const json_t *vm)
+{
+    return cli_text(vm, "onward")[0] != '\0';
 }
 
 /* The texts may come from any member. */
@@ -42,8 +49,12 @@ static void print_vm(FILE *out, const json_t *vm)
     else
         (void)snprintf(age, sizeof(age), "%lld hours", (long long)(age_s + 3599) / 3600);
     (void)fprintf(out, "%s will %s on %s%s, with data that is at most %s old.\n", name,
-                  cli_flag(vm, "start") ? "run" : "be stopped", cli_text(vm, "node"),
-                  cli_flag(vm, "rented") ? ", a rented machine" : "", age);
+                  cli_flag(vm, "start") ? "run" : "be stopped",
+                  cli_text(vm, moves_on(vm) ? "onward" : "node"),
+                  cli_flag(vm, "rented") && !moves_on(vm) ? ", a rented machine" : "", age);
+    if (moves_on(vm))
+        print_line(out, "  It is moved there from its encrypted copy on ", cli_text(vm, "node"),
+                   ", which does not start it");
     if (cli_text(vm, "warning")[0] != '\0')
         print_line(out, "  ", "But ", cli_text(vm, "warning"));
 }
@@ -119,12 +130,49 @@ static int follow(struct cli *cli, const struct cli_task *task, json_t *vm)
         print_vm(stderr, vm);
         return CLI_REFUSED;
     }
-    quiet.quiet = cli->json;
-    if (task->detach && cli->json)
+    quiet.quiet = cli->json || moves_on(vm);
+    quiet.detach &= !moves_on(vm);
+    if (quiet.detach && cli->json)
         return CLI_OK;
     int code = cli_task_follow(cli, &quiet, json_object_get(vm, "task"), &finished);
     if (finished != NULL)
         (void)json_object_set_new(vm, "task", finished);
+    return code;
+}
+
+static void await_listing(struct cli *cli, const char *target, json_t *body)
+{
+    struct api_client_call call = {.method = API_POST, .target = target, .body = body};
+    struct api_client_failure failure = {0};
+    int64_t until_ms = cli_now_ms() + LISTED_PATIENCE_MS;
+    char *text = NULL;
+    while (api_client_do(cli_api(cli), &call, &text, &failure) != PPN_OK && cli_now_ms() < until_ms)
+        (void)nanosleep(&(struct timespec){.tv_nsec = 200000000}, NULL);
+    free(text);
+    json_decref(body);
+}
+
+/* The holder has the VM now, and must not run it. */
+static int move_on(struct cli *cli, const struct cli_task *task, json_t *vm)
+{
+    const char *name = cli_text(vm, "name"), *onward = cli_text(vm, "onward");
+    struct cli_task quiet = *task;
+    char target[API_TARGET_MAX];
+    json_t *finished = NULL;
+    if (!cli_target(target, sizeof(target), "vms", cli_text(vm, "id"), "/move"))
+        return CLI_REFUSED;
+    quiet.quiet = cli->json;
+    quiet.detach &= !cli->json;
+    await_listing(cli, target, json_pack("{sb ss}", "dry_run", true, "node", onward));
+    int code = cli_task_run(cli, &quiet, target, json_pack("{ss}", "node", onward), &finished);
+    if (finished != NULL)
+        (void)json_object_set_new(vm, "move", finished);
+    if (code != CLI_OK)
+        (void)fprintf(stderr, "%s waits on %s. To bring it on: ppn move %s %s\n", name,
+                      cli_text(vm, "node"), name, onward);
+    else if (cli_flag(vm, "needs_paper"))
+        (void)fprintf(stderr, "%s needs the paper for its start. On %s: ppn unlock --paper\n", name,
+                      onward);
     return code;
 }
 
@@ -138,6 +186,8 @@ static int carry_out(struct cli *cli, const struct cli_task *task, const char *t
     for (size_t i = 0; i < json_array_size(begun); i++) {
         json_t *vm = json_array_get(begun, i);
         int one = follow(cli, task, vm);
+        if (one == CLI_OK && moves_on(vm))
+            one = move_on(cli, task, vm);
         code = code != CLI_OK ? code : one;
         for (size_t k = 0; k < json_array_size(planned); k++) {
             if (strcmp(cli_text(json_array_get(planned, k), "id"), cli_text(vm, "id")) == 0)

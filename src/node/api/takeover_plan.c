@@ -8,6 +8,7 @@
 #include "base/endpoint.h"
 #include "node/takeover/takeover.h"
 #include "node/takeover/takeover_offer.h"
+#include "node/takeover/takeover_secret.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
 #include "vm/replica/vm_replica.h"
@@ -44,9 +45,10 @@ static json_t *assignment_json(const struct ppn_vm_assignment *assignment)
 static json_t *offer_json(const struct node_takeover_offer *offer)
 {
     struct ppn_vm_info info = node_takeover_info(&offer->replica);
+    const struct ppn_vm_lock *lock = &info.config.lock;
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(&info.id, id);
-    return json_pack("{ss ss ss sI so so so so sI sb sI sI sI ss ss}", "id", id, "name",
+    return json_pack("{ss ss ss sI so so so so sI sb sI sI sI ss ss ss so so}", "id", id, "name",
                      info.config.name, "group", info.config.group, "epoch",
                      (json_int_t)info.ownership.epoch, "source",
                      node_takeover_hex(offer->replica.source.bytes, PPN_ID_SIZE), "requester",
@@ -56,7 +58,9 @@ static json_t *offer_json(const struct node_takeover_offer *offer)
                      "age_ms", (json_int_t)offer->replica.age_ms, "wanted", offer->wanted,
                      "memory_bytes", (json_int_t)info.config.demand.memory_bytes, "need_bytes",
                      (json_int_t)offer->need_bytes, "free_bytes", (json_int_t)offer->free_bytes,
-                     "problem", offer->problem, "no_room", offer->no_room);
+                     "problem", offer->problem, "no_room", offer->no_room, "onward", offer->onward,
+                     "key_id", node_takeover_hex(lock->key_id, PPN_KEY_ID_SIZE), "pool_key_id",
+                     node_takeover_hex(lock->pool_key_id, PPN_POOL_KEY_ID_SIZE));
 }
 
 json_t *node_takeover_report(const struct node_takeover_parts *parts,
@@ -229,13 +233,76 @@ static const char *warning_for(const struct node_takeover_parts *parts,
     return "";
 }
 
+static void add_warning(json_t *row, const char *text)
+{
+    (void)json_object_set_new(
+        row, "warning",
+        json_sprintf("%s%s%s", text_of(row, "warning"), has(row, "warning") ? "; and " : "", text));
+}
+
+static void warn_of_key(json_t *row, enum node_key_outlook outlook, const char *runner)
+{
+    char text[TEXT_MAX];
+    if (outlook == NODE_KEY_PAPER)
+        (void)snprintf(text, sizeof(text),
+                       "it is encrypted, and starts only with the paper. On %s: ppn unlock --paper",
+                       runner);
+    else if (outlook == NODE_KEY_AWAY)
+        (void)snprintf(text, sizeof(text),
+                       "it is encrypted, and %s is away from home, so it waits for: ppn unlock %s",
+                       runner, runner);
+    else
+        (void)snprintf(text, sizeof(text),
+                       "it is encrypted, and waits until a helper of %s is on; see ppn encryption",
+                       runner);
+    (void)json_object_set_new(row, "needs_paper", json_boolean(outlook == NODE_KEY_PAPER));
+    if (outlook != NODE_KEY_COMES)
+        add_warning(row, text);
+}
+
+/* False: the row has got a problem. */
+static bool judge_encryption(const struct planning *planning, json_t *row,
+                             const struct ppn_vm_info *info)
+{
+    const struct node_takeover_parts *parts = planning->parts;
+    const json_t *offer = json_object_get(row, "offer");
+    bool rented = json_is_true(json_object_get(offer, "rented"));
+    bool moves = info->config.demand.encrypted && (rented || has(offer, "onward"));
+    enum vm_copy_verdict verdict =
+        node_takeover_judge_copy(parts, &planning->wish->dead, info, rented);
+    struct node_member runner;
+    (void)json_object_set_new(row, "encrypted", json_boolean(info->config.demand.encrypted));
+    if (verdict == VM_COPY_REFUSED) {
+        refuse(row,
+               "its copy is not encrypted as the VM was, and a rented machine may have changed it",
+               "see ppn backups");
+        return false;
+    }
+    if (verdict == VM_COPY_PLAIN)
+        add_warning(row, "its copy is from before it was encrypted: repeat ppn encrypt afterwards");
+    if (!info->config.demand.encrypted)
+        return true;
+    if (!node_member_by_name(parts->pool, text_of(offer, moves ? "onward" : "node"), &runner) ||
+        (runner.rights & PPN_RIGHT_RENTED) != 0) {
+        refuse(row, has(offer, "problem") ? text_of(offer, "problem") : "no machine can run it",
+               "its copy stays. Try again when a machine of your own can take it");
+        return false;
+    }
+    if (moves)
+        (void)json_object_set_new(row, "onward", json_string(runner.name));
+    warn_of_key(row,
+                node_takeover_outlook(parts, &info->config.lock, &runner.id, &planning->wish->dead),
+                runner.name);
+    return true;
+}
+
 /* used: the memory that earlier rows take, by node. */
 static void judge(const struct planning *planning, json_t *row, json_t *used)
 {
     const json_t *offer = json_object_get(row, "offer");
     const char *node = text_of(offer, "node"), *no_room = text_of(offer, "no_room");
     bool start = json_is_true(json_object_get(offer, "wanted")) && !planning->wish->stopped;
-    int64_t need = number_of(offer, "need_bytes"), taken = number_of(used, node);
+    int64_t need = number_of(offer, "need_bytes");
     char problem[TEXT_MAX], fix[TEXT_MAX];
     struct ppn_vm_info offered, info;
     struct ppn_node_id source;
@@ -250,6 +317,10 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
                   json_object_get(offer, "node_id"), "rented", json_object_get(offer, "rented"),
                   "data_age_ms", (json_int_t)number_of(offer, "age_ms"), "start", start, "warning",
                   warning_for(planning->parts, &offered, &info), "problem", "", "fix", ""));
+    if (!judge_encryption(planning, row, &info))
+        return;
+    const char *runner = has(row, "onward") ? text_of(row, "onward") : node;
+    int64_t taken = number_of(used, runner);
     if (no_room[0] == '\0' && need > number_of(offer, "free_bytes") - taken)
         no_room = "the other VMs take its memory";
     if (has(offer, "problem") || error != PPN_OK) {
@@ -257,14 +328,14 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
                        has(offer, "problem") ? text_of(offer, "problem") : failure.text);
         refuse(row, problem, "if that cannot be mended, see ppn backups");
     } else if (start && no_room[0] != '\0') {
-        (void)snprintf(problem, sizeof(problem), "%s cannot start it: %s", node, no_room);
+        (void)snprintf(problem, sizeof(problem), "%s cannot start it: %s", runner, no_room);
         (void)snprintf(fix, sizeof(fix),
                        "stop other VMs on %s. Or take it without a start, and then resize or move "
                        "it: ppn takeover %s %s --stopped",
-                       node, planning->wish->dead_name, info.config.name);
+                       runner, planning->wish->dead_name, info.config.name);
         refuse(row, problem, fix);
     } else if (start) {
-        (void)json_object_set_new(used, node, json_integer(taken + need));
+        (void)json_object_set_new(used, runner, json_integer(taken + need));
     }
 }
 

@@ -163,7 +163,7 @@ static void explain_stall(const struct node_owned_vm *vm, const struct ppn_vm_in
                        node_member_name(pool, &term->witness, scratch[1]));
 }
 
-static void explain_keepers(const struct node_owned_vm *vm, char *note, size_t size)
+static void explain_keepers(const struct node_owned_vm *vm, bool encrypted, char *note, size_t size)
 {
     const struct node_leases_config *config = &vm->owned->side->config;
     char scratch[2][PPN_FINGERPRINT_TEXT];
@@ -180,8 +180,9 @@ static void explain_keepers(const struct node_owned_vm *vm, char *note, size_t s
         (void)ppn_text_copy(note, size, vm->fence.failure.text);
     else if (vm->core.troubled)
         (void)snprintf(note, size,
-                       "%.24s cannot be its keeper now: it is silent, shuts down, or lacks room",
-                       node_member_name(config->pool, &vm->core.trouble, scratch[0]));
+                       "%.24s cannot be its keeper now: it is silent, shuts down, or lacks room%s",
+                       node_member_name(config->pool, &vm->core.trouble, scratch[0]),
+                       encrypted ? " or a way to its key" : "");
     else
         (void)ppn_text_copy(note, size, "it is getting its keepers");
 }
@@ -208,7 +209,7 @@ static void show(struct node_owned_vm *vm, const struct ppn_vm_info *info, struc
     if (info != NULL)
         explain_stall(vm, info, now, shown);
     if (info != NULL && node_lease_asked_for(info))
-        explain_keepers(vm, shown->note, sizeof(shown->note));
+        explain_keepers(vm, info->config.demand.encrypted, shown->note, sizeof(shown->note));
     log_changes(vm, shown);
     if (shown->in_force == vm->shown.in_force && shown->frozen == vm->shown.frozen &&
         strcmp(shown->note, vm->shown.note) == 0 && strcmp(shown->stall, vm->shown.stall) == 0)

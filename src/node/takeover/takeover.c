@@ -10,6 +10,7 @@
 #include "node/takeover/takeover_offer.h"
 #include "node/takeover/takeover_order.h"
 #include "node/takeover/takeover_ports.h"
+#include "node/takeover/takeover_secret.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
 #include "os/os_clock.h"
@@ -20,7 +21,8 @@
 enum {
     AGAIN_MS = 1000,
     POLL_MS = 100,
-    LAUNCH_PATIENCE_S = 20 /* then the task ends, and the VM says itself what it waits for */
+    LAUNCH_PATIENCE_S = 20, /* then the task ends, and the VM says itself what it waits for */
+    KEY_PATIENCE_S = 5
 };
 
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
@@ -46,7 +48,7 @@ struct takeover {
     struct node_takeover_order order;
     struct node_knock *knock;
     struct os_timer timer;
-    struct ppn_instant launch_until;
+    struct ppn_instant accepted_at;
     bool seized, accepting;
 };
 
@@ -58,6 +60,11 @@ static const struct ppn_request_id *vm_of(const struct takeover *takeover)
 static bool by_person(const struct node_takeover_order *order)
 {
     return order->grant.record.kind == PPN_OWNERSHIP_TAKEOVER;
+}
+
+static bool is_rented(const struct node_pool *pool)
+{
+    return (node_rights(pool) & PPN_RIGHT_RENTED) != 0;
 }
 
 static struct vm_replica *replica_of(const struct takeover *takeover)
@@ -131,8 +138,8 @@ static enum ppn_error find_offer(const struct node_takeover_parts *parts,
                         offer->problem);
     if (start && offer->no_room[0] != '\0')
         return ppn_fail(failure, PPN_ERROR_REFUSED,
-                        "%s cannot start %s: %s. Make room there, or add --stopped", self, name,
-                        offer->no_room);
+                        "%s cannot start %s: %s. Make room there, or add --stopped",
+                        offer->onward[0] != '\0' ? offer->onward : self, name, offer->no_room);
     return PPN_OK;
 }
 
@@ -202,9 +209,15 @@ static void accept_arrival(struct takeover *takeover, struct vm_arrival *arrival
     struct ppn_vm_ownership ownership = ownership_of_record(&takeover->order.grant.record);
     struct ppn_vm_config config = vm_arrival_record(arrival)->config;
     ownership.assignment = takeover->order.grant.assignment;
-    node_takeover_ports(takeover->parts, &takeover->order.dead, &config, takeover->task);
+    const struct node_pool *pool = takeover->parts->pool;
+    if (config.demand.encrypted && is_rented(pool)) {
+        node_takeover_ports_wait(takeover->parts, &takeover->order.dead, &config, takeover->task);
+        memset(config.demand.cds, 0, sizeof(config.demand.cds)); /* see vm_terms.h */
+    } else {
+        node_takeover_ports(takeover->parts, &takeover->order.dead, &config, takeover->task);
+    }
     vm_arrival_amend(arrival, &config, takeover->order.start);
-    vm_arrival_pin(arrival, takeover->parts->pool->name);
+    vm_arrival_pin(arrival, pool->name);
     takeover->accepting = true;
     vm_arrival_accept(arrival, &ownership, on_accepted, takeover);
 }
@@ -251,10 +264,13 @@ static void wait_for_launch(struct takeover *takeover, const struct ppn_vm_info 
     char message[2 * PPN_NAME_MAX + PPN_REASON_MAX + 32];
     if (replica != NULL)
         (void)!vm_replica_remove(replica, &kept); /* else it removes itself later */
-    if (takeover->launch_until.ns == 0)
-        takeover->launch_until = ppn_after(os_now(pool->loop), ppn_seconds(LAUNCH_PATIENCE_S));
+    if (takeover->accepted_at.ns == 0)
+        takeover->accepted_at = os_now(pool->loop);
+    int64_t patience_s = info->status.locked ? KEY_PATIENCE_S : LAUNCH_PATIENCE_S;
+    if (info->config.demand.encrypted && (is_rented(pool) || pool->load.clear_swap))
+        patience_s = 0;
     if ((state == PPN_VM_WAITING || state == PPN_VM_STARTING) &&
-        !ppn_due(takeover->launch_until, os_now(pool->loop))) {
+        !ppn_due(ppn_after(takeover->accepted_at, ppn_seconds(patience_s)), os_now(pool->loop))) {
         os_timer_after(&takeover->timer, ppn_ms(POLL_MS));
         return;
     }
@@ -486,7 +502,8 @@ static enum ppn_error find_own_offer(const struct node_takeover_parts *parts,
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
                         "%s is rented or lacks the right operate, so it takes no VM by itself",
                         parts->pool->name);
-    return find_offer(parts, vm, true, offer, failure);
+    enum ppn_error error = find_offer(parts, vm, true, offer, failure);
+    return error != PPN_OK ? error : node_takeover_check_unattended(parts, offer, failure);
 }
 
 enum ppn_error node_takeover_check(const struct node_takeovers *takeovers,

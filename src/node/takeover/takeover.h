@@ -13,6 +13,8 @@
  *      forward: it repeats what fails.
  *   3. A task that ended without its record never writes it.
  *   4. A person's takeover is recorded only while the old machine does not answer here.
+ *   5. An encrypted VM never starts on a rented machine. It waits there, with empty CD drives, for
+ *      the move that the plan names.
  *
  * WHAT CAN FAIL
  *   the replica is damaged            the task fails; `ppn restore` is the way out
@@ -56,8 +58,8 @@ struct ppn_request_id node_takeover_new_id(void);
 
 /* ---- by lease: neither function asks whether the VM's machine is alive ---- */
 
-/* Whether this node could start its replica by itself now: a whole copy, the right, and room. It
- * reads no file. */
+/* Whether this node could start its replica by itself now: a whole copy, the right, room, and a
+ * way to the key of an encrypted VM. It reads no file. */
 enum ppn_error node_takeover_check(const struct node_takeovers *takeovers,
                                    const struct ppn_request_id *vm,
                                    struct ppn_failure *failure) PPN_CHECK;

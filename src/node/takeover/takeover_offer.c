@@ -8,8 +8,10 @@
 #include "base/endpoint.h"
 #include "node/pool/loans.h"
 #include "node/pool/owners.h"
+#include "node/takeover/takeover_secret.h"
 #include "node/vms/directory.h"
 #include "node/vms/spawn/spawn_room.h"
+#include "ownership/record.h"
 #include "placement/placement.h"
 #include "vm/move/vm_arrival.h"
 #include "vm/move/vm_terms.h"
@@ -68,7 +70,14 @@ static void measure(const struct node_takeover_parts *parts, struct node_takeove
 static void find_problem(const struct node_takeover_parts *parts, struct node_takeover_offer *offer)
 {
     struct ppn_failure cause;
+    char nowhere[PPN_REASON_MAX + 1];
     const char *why = "";
+    bool rented = (node_rights(parts->pool) & PPN_RIGHT_RENTED) != 0;
+    /* With clear swap it may stay here, as long as it is not started. */
+    if (offer->replica.record->config.demand.encrypted &&
+        (rented || parts->pool->load.clear_swap) &&
+        !node_takeover_find_onward(parts, offer, nowhere) && rented)
+        why = nowhere;
     if (offer->replica.state == PPN_COPY_FIRST)
         why = "its first copy was not finished";
     else if (offer->replica.state == PPN_COPY_DAMAGED)
@@ -175,6 +184,7 @@ enum ppn_error node_takeover_check_terms(const struct node_pool *pool,
                              .from_rented = true};
     if (!was_rented(pool, &replica->source))
         return PPN_OK;
+    ownership_key_id(grant, terms.key_id);
     (void)admission_vm_addresses(pool->log, &numbered, terms.address.ipv4, terms.address.ipv6);
     return vm_terms_check(&terms, replica->record, failure);
 }

@@ -12,6 +12,9 @@ struct node_takeover_offer {
     bool wanted;              /* it ran, or should have */
     bool kvm;
     enum ppn_isolation isolation;
+    /* An encrypted VM that must not run here waits for a move to this machine of the owner. The
+     * memory and `no_room` are then those of that machine. "": it stays here. */
+    char onward[PPN_NAME_MAX + 1];
     uint64_t need_bytes, free_bytes;  /* of memory */
     char problem[PPN_REASON_MAX + 1]; /* why it cannot be taken over here, or "" */
     char no_room[PPN_REASON_MAX + 1]; /* why it could not start here, or "" */

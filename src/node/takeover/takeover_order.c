@@ -51,6 +51,18 @@ static bool read_assignment(const json_t *object, struct ppn_vm_assignment *assi
                                PPN_ASSIGNMENT_SIGNATURE);
 }
 
+/* Only the ids. A plain VM has zeros or none. */
+static bool read_lock(const json_t *offer, struct ppn_vm_config *config)
+{
+    struct ppn_vm_lock *lock = &config->lock;
+    bool valid =
+        json_object_get(offer, "key_id") == NULL ||
+        (node_takeover_unhex(offer, "key_id", lock->key_id, PPN_KEY_ID_SIZE) &&
+         node_takeover_unhex(offer, "pool_key_id", lock->pool_key_id, PPN_POOL_KEY_ID_SIZE));
+    config->demand.encrypted = !ppn_all_zero(lock->key_id, PPN_KEY_ID_SIZE);
+    return valid;
+}
+
 bool node_takeover_offer_read(const json_t *offer, struct ppn_vm_info *info,
                               struct ppn_node_id *source)
 {
@@ -58,7 +70,7 @@ bool node_takeover_offer_read(const json_t *offer, struct ppn_vm_info *info,
     json_int_t epoch = json_integer_value(json_object_get(offer, "epoch"));
     const char *id = NULL, *name = NULL, *group = NULL;
     *info = (struct ppn_vm_info){.ownership.epoch = (uint64_t)epoch};
-    return epoch >= 0 &&
+    return epoch >= 0 && read_lock(offer, config) &&
            json_unpack((json_t *)offer, "{ss ss ss}", "id", &id, "name", &name, "group", &group) ==
                0 &&
            ppn_request_id_parse(id, &info->id) == PPN_OK &&

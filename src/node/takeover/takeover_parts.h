@@ -7,6 +7,8 @@
 
 struct node_takeover_parts {
     const struct node_pool *pool;
+    struct node_peers *peers;
+    struct node_keys *keys;
     struct node_tasks *tasks;
     struct node_ownership *ownership;
     struct node_directory *directory;

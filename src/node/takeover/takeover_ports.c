@@ -78,6 +78,21 @@ static void take_over(const struct node_takeover_parts *parts, const struct ppn_
                           publication);
 }
 
+void node_takeover_ports_wait(const struct node_takeover_parts *parts,
+                              const struct ppn_node_id *dead, const struct ppn_vm_config *config,
+                              struct node_task *task)
+{
+    char label[LABEL_SIZE];
+    for (uint32_t i = 0; i < config->publication_count; i++) {
+        const struct ppn_publication *publication = &config->publications[i];
+        label_of(publication, label);
+        if (node_member_was(parts->pool, dead, &publication->node) ||
+            node_member_was(parts->pool, dead, &publication->signer))
+            node_task_note(task, "%s depends on the old machine: publish it again after the move.",
+                           label);
+    }
+}
+
 void node_takeover_ports(const struct node_takeover_parts *parts, const struct ppn_node_id *dead,
                          struct ppn_vm_config *config, struct node_task *task)
 {

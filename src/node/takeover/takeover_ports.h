@@ -13,3 +13,7 @@ struct node_task;
 /* Changes the publications in *config, and tells people by notes of the task. */
 void node_takeover_ports(const struct node_takeover_parts *parts, const struct ppn_node_id *dead,
                          struct ppn_vm_config *config, struct node_task *task);
+/* For a VM that only passes through this machine, whose addresses must get none of its ports. */
+void node_takeover_ports_wait(const struct node_takeover_parts *parts,
+                              const struct ppn_node_id *dead, const struct ppn_vm_config *config,
+                              struct node_task *task);
