@@ -399,6 +399,9 @@ paths:
                         fix: { type: string }
                         warning: { type: string }
                         node: { type: string, description: that has the copy }
+                        encrypted: { type: boolean }
+                        needs_paper: { type: boolean, description: "it will start only after ppn unlock --paper" }
+                        onward: { type: string, description: "node must not run this encrypted VM: when the task has ended, move the VM to this machine" }
                         node_id: { type: string }
                         rented: { type: boolean }
                         data_age_ms: { type: integer, description: the copy has all that the guest wrote before this long ago }
@@ -674,6 +677,7 @@ paths:
                       type: object
                       required: [id, name, source, source_id, epoch, state, problem, data_unix_ms, age_ms, used_bytes, disk_bytes, memory_bytes, vcpus]
                       properties:
+                        encrypted: { type: boolean }
                         id: { type: string, description: of the VM }
                         name: { type: string }
                         source: { type: string, description: the node that had the VM at this epoch }
