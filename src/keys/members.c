@@ -16,9 +16,11 @@ static void destroy_release_keys(struct keys *keys)
     keys_know_own_keys(keys);
 }
 
-/* Whether no member needs the earlier key any more. One that is off may. */
+/* Whether no member needs the earlier key any more; one that is off may. While no other way to the
+ * pool's key is left, a machine that was revoked may come back with the last one. */
 static bool earlier_is_unused(const struct keys *keys)
 {
+    bool has_way = false;
     if (memcmp(&keys->durable.release, &keys->stored.release, KEYS_SIZE) != 0)
         return false;
     for (uint32_t i = 1; i < keys->stored.count; i++) {
@@ -26,8 +28,10 @@ static bool earlier_is_unused(const struct keys *keys)
         bool never_had = peer->member.old && KEYS_NONE(&keys->stored.members[i].release);
         if (!peer->member.rented && !never_had && !keys_has_tag(&peer->news, &keys->release))
             return false;
+        has_way |= (!peer->member.rented && !never_had) ||
+                   (!KEYS_NONE(&keys->stored.members[i].share.helper) && !peer->share_bad);
     }
-    return true;
+    return has_way;
 }
 
 static void tidy_release_keys(struct keys *keys)

@@ -176,6 +176,16 @@ static void run_round(struct keys *keys, struct ppn_instant now)
         keys_end_order(keys, PPN_ERROR_UNAUTHORIZED);
 }
 
+/* A helper refuses, though this node sees no sign that it has moved. */
+static bool is_doubted(const struct keys *keys)
+{
+    for (uint32_t i = 1; keys->ways == 0 && i < keys->stored.count; i++) {
+        if (has_good_share(keys, i) && keys_said(keys, i, 0) == KEYS_AWAY)
+            return true;
+    }
+    return false;
+}
+
 enum keys_why keys_why(const struct keys *keys)
 {
     bool has_share = false;
@@ -189,7 +199,7 @@ enum keys_why keys_why(const struct keys *keys)
         has_share |=
             has_good_share(keys, i) &&
             (!keys->peers[i].fresh || is_key_of(keys, i, &keys->stored.members[i].share.helper));
-    if (keys_self_away(keys))
+    if (keys_self_away(keys) || is_doubted(keys))
         return KEYS_WHY_AWAY;
     return has_share ? KEYS_WHY_SILENCE : KEYS_WHY_NO_SHARE;
 }
@@ -197,9 +207,10 @@ enum keys_why keys_why(const struct keys *keys)
 void keys_open(struct keys *keys, struct ppn_instant now)
 {
     uint64_t found = ways(keys);
-    enum keys_why why = keys_why(keys);
-    keys->retry_due |= (found & ~keys->ways) != 0 || why != keys->why;
+    keys->retry_due |= (found & ~keys->ways) != 0;
     keys->ways = found;
+    enum keys_why why = keys_why(keys);
+    keys->retry_due |= why != keys->why;
     keys->why = why;
     if (keys->has_secret) {
         use_secret(keys, now);

@@ -6,6 +6,22 @@
 #include "node/mesh/mesh.h"
 #include "node/node.h"
 
+/* False for the address of a router that the member is behind: its neighbours are not ours. */
+static bool is_own_address(const struct node *node, const struct ppn_node_id *member,
+                           const uint8_t address[static 16])
+{
+    static struct ppn_profile profile;
+    if (!node_profile_by_id(&node->pool, member, &profile))
+        return false;
+    for (uint32_t i = 0; i < profile.candidate_count; i++) {
+        const struct ppn_candidate *candidate = &profile.candidates[i];
+        if (candidate->kind != PPN_ENDPOINT_OBSERVED &&
+            memcmp(candidate->endpoint.address, address, sizeof(candidate->endpoint.address)) == 0)
+            return true;
+    }
+    return false;
+}
+
 static void sight_of(void *context, const struct ppn_node_id *member, struct keys_sight *sight)
 {
     const struct node *node = context;
@@ -14,7 +30,8 @@ static void sight_of(void *context, const struct ppn_node_id *member, struct key
         (path->class != PATH_LAN && path->class != PATH_PUBLIC && path->class != PATH_PUNCHED))
         return;
     memcpy(sight->address, path->endpoint.address, sizeof(sight->address));
-    sight->on_link = node_mesh_on_link(node->flows.mesh, sight->address);
+    sight->on_link = node_mesh_on_link(node->flows.mesh, sight->address) &&
+                     is_own_address(node, member, sight->address);
     sight->at = path->proven_at;
 }
 

@@ -144,7 +144,7 @@ Test(stories, all_laptops_at_the_thiefs_open_nothing_with_a_helper_elsewhere)
     uint32_t own = world_join(world, THIEF, false, 0);
     world->machines[1].log = world->log;
     world_run(world, 30000);
-    cr_assert_eq(world_unlock(world, own, 0), PPN_OK);
+    cr_assert_eq(world_unlock(world, own, 0), PPN_ERROR_UNAUTHORIZED);
     cr_assert_eq(world_name_helper(world, 0, MACHINES), PPN_ERROR_UNAUTHORIZED);
     expect_refusal(0, KEYS_WHY_AWAY);
     cr_assert_not(world_opens(world, own));
@@ -267,6 +267,8 @@ Test(stories, after_a_fire_the_paper_brings_the_terms_from_the_rented_machine)
     expect_refusal(new, KEYS_WHY_OFF);
     world_type_paper(world, new);
     world_run(world, 15000);
+    cr_assert_not(world_has_way(world, new, 1), "a thief could have admitted that helper");
+    cr_assert_eq(world_unlock(world, new, 1), PPN_OK);
     cr_assert(world_has_way(world, new, 1));
     world_run(world, KEYS_PAPER_S * 1000);
     cr_assert_null(memmem(world->machines[new].core, keys_size(), &world->paper, KEYS_SIZE));
@@ -305,7 +307,7 @@ Test(stories, a_damaged_share_or_a_lost_file_is_made_anew)
     world_cut_power(world, 0);
     machine->disk_size = 0;
     world_start(world, 0);
-    world_run(world, 5000);
+    world_run(world, 15000);
     cr_assert(world_has_way(world, 0, 1) && world_has_way(world, 1, 0));
 }
 

@@ -343,6 +343,7 @@ void world_admit(struct world *world, uint32_t m, bool rented, uint32_t replaces
     if (at == MACHINES || !world->machines[at].on)
         return;
     world->machines[at].log = world->log;
+    look(world, &world->machines[at]);
     keys_admitted(world->machines[at].core, &id, world->now);
 }
 
@@ -387,6 +388,7 @@ bool world_opens(struct world *world, uint32_t m)
     struct machine *machine = &world->machines[m];
     struct ppn_instant limit = ppn_after(world->now, ppn_seconds(KEYS_ROUND_S + 1));
     machine->opened = machine->refused = 0;
+    look(world, machine);
     keys_want(machine->core);
     world_turn(world, m);
     while (machine->opened + machine->refused == 0 && !ppn_due(limit, world->now))

@@ -6,16 +6,19 @@
  * change left no own machine with a helper. PPN_WORLDS=N plays more histories. */
 
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "world.h"
 
-enum { WORLDS = 6, CHANGES = 6, NOBODY = MACHINES };
+enum { WORLDS = 6, CHANGES = 6, NOBODY = MACHINES, TOLD_MAX = 32 };
 
 struct history {
     struct world *world;
     uint32_t named;     /* a machine, or NOBODY */
     uint64_t newcomers; /* the machines that had no share and no helper's key before this change */
+    char told[CHANGES * TOLD_MAX];
+    size_t used;
 };
 
 static uint32_t below(struct history *history, uint32_t bound)
@@ -108,6 +111,8 @@ static void change(struct history *history)
     struct world *world = history->world;
     uint32_t at = pick(history, is_own, NOBODY), m = pick(history, takes_part, at);
     uint32_t what = m == NOBODY ? 0 : below(history, 9);
+    history->used += (size_t)snprintf(history->told + history->used, TOLD_MAX,
+                                      " change %u of %u at %u;", what, m, at);
     if (what <= 1 && !world->machines[MACHINES - 1].exists) {
         enum site site = (enum site)below(history, THIEF);
         history->newcomers |= 1U << world_join(world, site, site == CLOUD, at);
@@ -187,12 +192,17 @@ static void check_shares(const struct history *history)
     struct world *world = history->world;
     for (uint32_t m = 0; m < MACHINES; m++) {
         bool has_way = false;
+        /* Its share may be the last way, for which a helper keeps its earlier key. */
+        if (!world_is_member(world, m) && survivor(history) == NOBODY)
+            continue;
         for (uint32_t helper = 0; world->machines[m].exists && helper < MACHINES; helper++) {
             if (!world->machines[helper].exists ||
                 (world->machines[m].site == THIEF && world->machines[helper].site == THIEF))
                 continue;
             bool wanted = m != helper && is_own(world, m) && helps(history, helper);
-            WORLD_CHECK(world, world_has_way(world, m, helper) == wanted);
+            cr_assert_eq(world_has_way(world, m, helper), wanted,
+                         "world %d:%s %u with helper %u should be %d", (int)world->seed,
+                         history->told, m, helper, wanted);
             has_way |= wanted;
         }
         if (has_way)
@@ -204,7 +214,7 @@ Test(worlds, every_change_leaves_all_ways_and_no_other)
 {
     const char *more = getenv("PPN_WORLDS");
     for (uint64_t seed = 1; seed <= (more != NULL ? strtoull(more, NULL, 10) : WORLDS); seed++) {
-        struct history history = {world_new(seed, 2 + (uint32_t)(seed % 3)), NOBODY, 0};
+        struct history history = {.world = world_new(seed, 2 + (uint32_t)(seed % 3)), .named = NOBODY};
         history.world->relayed = seed % 2 == 0;
         cr_assert_eq(world_switch_on(history.world, 0), PPN_OK);
         for (uint32_t i = 0; i < CHANGES; i++) {

@@ -1,0 +1,1 @@
+ppn_fuzz(wire_keys SOURCES wire_keys.c LINK ppn_wire)
