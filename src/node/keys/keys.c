@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "node/keys/keys_internal.h"
 #include "node/keys/reasons.h"
+#include "node/keys/relock.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "os/os_random.h"
@@ -122,9 +123,18 @@ void node_keys_resumed(struct node_keys *keys)
     take_turn_soon(keys);
 }
 
+/* A VM with a foreign lock is here from the start, or its key came by a paper. */
 static void on_tick(void *context)
 {
-    node_keys_members(context);
+    struct node_keys *keys = context;
+    const struct keys_terms *terms = keys_terms(keys->core);
+    if (terms != NULL && keys->host != NULL &&
+        (keys->relock_due || keys_paper(keys->core) != NULL ||
+         memcmp(&keys->relocked_to, &terms->pool, sizeof(terms->pool)) != 0)) {
+        keys->relocked_to = terms->pool;
+        keys->relock_due = node_keys_relock(keys->host, &terms->pool);
+    }
+    node_keys_members(keys);
 }
 
 enum ppn_error node_keys_frame(struct node_keys *keys, struct node_link *link,
@@ -148,13 +158,6 @@ static bool is_for(const struct ppn_vm_lock *lock, const struct keys_pool_public
     return memcmp(id, lock->pool_key_id, sizeof(id)) == 0;
 }
 
-static void refuse(struct node_keys *keys, const struct ppn_vm_lock *lock, const char *why)
-{
-    char text[PPN_REASON_MAX + 1];
-    (void)ppn_text_copy(text, sizeof(text), why);
-    vm_keys_refuse(keys->host, lock, text);
-}
-
 static void open_lock(struct node_keys *keys, const struct ppn_vm_lock *lock,
                       const struct keys_pool_secret *secret)
 {
@@ -162,7 +165,7 @@ static void open_lock(struct node_keys *keys, const struct ppn_vm_lock *lock,
     struct vm_key key;
     if (vm_key_unlock(lock, secret, &key, &failure) != PPN_OK ||
         vm_keys_put(keys->host, lock, &key, &failure) != PPN_OK)
-        refuse(keys, lock, failure.text);
+        vm_keys_refuse(keys->host, lock, failure.text);
     sodium_memzero(&key, sizeof(key));
 }
 
@@ -192,7 +195,7 @@ static void sort_wanted(struct node_keys *keys)
         if (by_paper)
             open_lock(keys, &lock, paper);
         else
-            refuse(keys, &lock, why);
+            vm_keys_refuse(keys->host, &lock, why);
     }
     if (keys->wanted_count > 0)
         keys_want(keys->core);
@@ -213,7 +216,7 @@ static void answer_wanted(struct node_keys *keys, const struct keys_update *upda
         if (update->kind == KEYS_DO_OPEN)
             open_lock(keys, &lock, update->secret);
         else
-            refuse(keys, &lock, why);
+            vm_keys_refuse(keys->host, &lock, why);
     }
 }
 

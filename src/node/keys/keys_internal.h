@@ -29,6 +29,9 @@ struct node_keys {
     uint32_t wanted_count;
     struct ppn_vm_lock wanted[NODE_KEYS_WANTED_MAX];
 
+    bool relock_due;
+    struct keys_pool_public relocked_to;
+
     node_keys_done_fn *done;
     void *done_context;
     struct ppn_node_id unlocking;

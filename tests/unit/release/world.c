@@ -233,8 +233,10 @@ static void live(struct world *world, uint32_t m)
     struct machine *machine = &world->machines[m];
     bool news = machine->log.length != world->log.length && machine->site != THIEF &&
                 ppn_random_below(&world->random, 10) == 0;
-    if (news)
+    if (news) {
         machine->log = world->log;
+        look(world, machine);
+    }
     if (machine->writing != NULL && ppn_due(machine->written_at, world->now)) {
         if (!machine->full)
             put_on_disk(world, machine);
