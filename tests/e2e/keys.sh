@@ -18,7 +18,7 @@ waits() { # NODE NAME PATTERN [SECONDS]
     within 90 reason_is "$1" "$2" "$3" || fail "$2 does not say '$3': $(on "$1" ppn ps)"
     stays "${4:-15}" is_shut "$1" || fail "$2 has started: $(on "$1" ppn encryption)"
 }
-# NODE has a share for exactly these helpers, and each would answer.
+# NODE has a share for exactly these helpers.
 helped_by() { # NODE HELPER...
     encryption_is "$1" "any(.nodes[]; .name == \"$1\" and (.helped_by | sort | join(\" \")) == \"${*:2}\")"
 }
