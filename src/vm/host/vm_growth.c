@@ -2,6 +2,7 @@
 #include "vm/host/vm_growth.h"
 
 #include <inttypes.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,12 +10,15 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/vm_fields.h"
-#include "vm/disk/vm_img.h"
+#include "vm/disk/vm_luks_live.h"
 #include "vm/host/vm_hold.h"
 #include "vm/host/vm_instance.h"
+#include "vm/qemu/vm_argv.h"
 #include "vm/qemu/vm_qmp_call.h"
+#include "vm/secret/vm_keys.h"
 
 enum { IMG_TIMEOUT_S = 120 };
+#define HOLD_TEXT "its disk grows"
 
 struct job {
     struct job *next;
@@ -24,6 +28,8 @@ struct job {
     struct vm_qmp_call call;
     struct vm_hold *hold;
     struct vm_img *img;
+    struct vm_luks *luks;
+    struct vm_luks_live *live;
 };
 
 struct vm_growth {
@@ -48,6 +54,8 @@ static void free_job(struct job *job)
     *link = job->next;
     vm_qmp_cancel(&job->call);
     vm_img_cancel(job->img);
+    vm_luks_cancel(job->luks);
+    vm_luks_live_abandon(job->live);
     vm_hold_release(job->hold);
     free(job);
 }
@@ -86,17 +94,40 @@ static void on_resized(void *context, json_t *result, const struct ppn_failure *
     finish(job, failure ? 0 : job->bytes, failure);
 }
 
-static uint64_t size_in(const json_t *nodes)
+static bool may_continue(void *context)
 {
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const char *name = NULL;
-        json_int_t bytes = 0;
-        if (json_unpack(json_array_get(nodes, i), "{s:s, s:{s:I}}", "node-name", &name, "image",
-                        "virtual-size", &bytes) == 0 &&
-            strcmp(name, "disk") == 0 && bytes > 0)
-            return (uint64_t)bytes;
-    }
-    return 0;
+    const struct job *job = context;
+    const struct vm_instance *instance = vm_instance_find(job->growth->host, &job->id);
+    char why[PPN_REASON_MAX + 1];
+    return instance && vm_instance_may_run(instance, why);
+}
+
+static void on_volume(void *context, const struct ppn_failure *failure)
+{
+    struct job *job = context;
+    job->live = NULL;
+    if (failure && failure->code == PPN_ERROR_CLOSED)
+        free_job(job); /* the guest may be paused, so the disk stays due */
+    else
+        finish(job, failure ? 0 : job->bytes, failure);
+}
+
+static void grow_volume(struct job *job, const struct vm_luks_nodes *nodes, uint64_t file_bytes)
+{
+    struct vm_host *host = job->growth->host;
+    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct vm_luks_live_config config = {.loop = host->loop,
+                                         .qmp = vm_host_qmp(host, &job->id),
+                                         .nodes = *nodes,
+                                         .disk_bytes = job->bytes,
+                                         .file_bytes = file_bytes,
+                                         .may_continue = may_continue,
+                                         .done = on_volume,
+                                         .context = job};
+    if (vm_hold_take(host, &job->id, HOLD_TEXT, NULL, NULL, &job->hold, &failure) == PPN_OK)
+        job->live = vm_luks_live_grow(&config);
+    if (!job->live)
+        finish(job, 0, &failure);
 }
 
 /* block_resize would also shrink a disk, so the size is asked for first. */
@@ -106,9 +137,19 @@ static void on_nodes(void *context, json_t *nodes, const struct ppn_failure *fai
     struct job *job = context;
     struct vm_host *host = job->growth->host;
     const struct vm_instance *instance = vm_instance_find(host, &job->id);
-    uint64_t bytes = size_in(nodes);
-    if (!instance || !vm_disk_due(&instance->vm))
+    if (!instance || !vm_disk_due(&instance->vm)) {
         free_job(job); /* a task or a stop came between */
+        return;
+    }
+    const struct ppn_vm_config *config = &instance->vm.record.config;
+    struct vm_luks_nodes sizes = vm_luks_nodes(nodes);
+    bool encrypted = config->demand.encrypted;
+    uint64_t bytes = encrypted ? sizes.disk_bytes : sizes.file_bytes;
+    uint64_t file_bytes = ppn_vm_file_bytes(config, job->bytes);
+    if (!sizes.gap && instance->vm.pause != VM_PAUSE_NONE)
+        free_job(job); /* it is due again when the guest goes on */
+    else if (encrypted && (sizes.gap || (bytes > 0 && sizes.file_bytes < file_bytes)))
+        grow_volume(job, &sizes, file_bytes);
     else if (bytes == 0)
         finish(job, 0, failure ? failure : &unsaid);
     else if (bytes >= job->bytes)
@@ -117,7 +158,8 @@ static void on_nodes(void *context, json_t *nodes, const struct ppn_failure *fai
         vm_qmp_execute(
             &job->call, host->loop, vm_host_qmp(host, &job->id),
             &(struct vm_qmp_command){.name = "block_resize",
-                                     .arguments = json_pack("{s:s, s:I}", "node-name", "disk",
+                                     .arguments = json_pack("{s:s, s:I}", "node-name",
+                                                            encrypted ? VM_NODE_CLEAR : "disk",
                                                             "size", (json_int_t)job->bytes),
                                      .done = on_resized,
                                      .context = job});
@@ -145,6 +187,35 @@ static void on_img(void *context, int exit_code, struct ppn_slice out,
     finish(job, failure ? 0 : job->bytes, failure);
 }
 
+static void on_container(void *context, const struct ppn_failure *failure)
+{
+    struct job *job = context;
+    job->luks = NULL;
+    finish(job, failure ? 0 : job->bytes, failure);
+}
+
+static enum ppn_error grow_container(struct job *job, const struct vm_instance *instance,
+                                     const char *path, struct ppn_failure *failure)
+{
+    struct vm_host *host = job->growth->host;
+    const struct ppn_vm_config *vm = &instance->vm.record.config;
+    struct vm_key key;
+    if (!vm_keys_have(host, &vm->lock, &key))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "it is encrypted, and its node waits for the key; see ppn encryption");
+    struct vm_luks_config config = {.loop = host->loop,
+                                    .key = &key,
+                                    .disk_bytes = job->bytes,
+                                    .file_bytes = ppn_vm_file_bytes(vm, job->bytes),
+                                    .path = path,
+                                    .directory = instance->directory,
+                                    .done = on_container,
+                                    .context = job};
+    enum ppn_error error = vm_luks_grow(&config, &job->luks, failure);
+    sodium_memzero(&key, sizeof(key));
+    return error;
+}
+
 /* Without --shrink, qemu-img refuses a disk that is larger. It needs no base image, because that
  * ends below the old size. */
 static void grow_stopped(struct job *job, const struct vm_instance *instance)
@@ -165,8 +236,9 @@ static void grow_stopped(struct job *job, const struct vm_instance *instance)
         .done = on_img,
         .context = job,
     };
-    if (vm_hold_take(host, &job->id, "its disk grows", NULL, NULL, &job->hold, &failure) ||
-        vm_img_run(&config, &job->img, &failure))
+    if (vm_hold_take(host, &job->id, HOLD_TEXT, NULL, NULL, &job->hold, &failure) ||
+        (instance->vm.record.config.demand.encrypted ? grow_container(job, instance, path, &failure)
+                                                     : vm_img_run(&config, &job->img, &failure)))
         finish(job, 0, &failure);
 }
 

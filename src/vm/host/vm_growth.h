@@ -10,7 +10,9 @@
  *   ppn-node or the host dies           status.outdated has the old size: it grows after the start
  *   QEMU or qemu-img fails              the old size stays; the next change or start tries again
  *   a task holds it, or it has overlays it waits until that is over
- *   a revert brings a smaller disk      it grows when the guest starts */
+ *   a revert brings a smaller disk      it grows when the guest starts
+ *   it is encrypted, off and locked     likewise
+ *   it is encrypted and runs            the guest stands for a moment (vm_luks_live.h) */
 
 #include "base/error.h"
 #include "base/id.h"

@@ -209,9 +209,7 @@ static struct vm_layer add_volume(struct vm_argv *argv, const struct vm_layer *t
     vm_luks_blockdev(top->node, text);
     add(argv, "-blockdev");
     addf(argv, "%s", text);
-    option(argv, "-blockdev",
-           "{\"driver\":\"qcow2\",\"node-name\":\"" VM_NODE_CLEAR "\",\"file\":\"" VM_NODE_LUKS
-           "\",\"backing\":null,\"discard\":\"unmap\"}");
+    option(argv, "-blockdev", VM_CLEAR_OPTIONS);
     return (struct vm_layer){.node = VM_NODE_CLEAR};
 }
 

@@ -72,6 +72,9 @@ void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
 #define VM_NODE_CLEAR "clear"
 #define VM_NODE_LUKS  "luks"
 #define VM_SECRET     "disk-key"
+#define VM_CLEAR_OPTIONS                                                                           \
+    "{\"driver\":\"qcow2\",\"node-name\":\"" VM_NODE_CLEAR "\",\"file\":\"" VM_NODE_LUKS           \
+    "\",\"backing\":null,\"discard\":\"unmap\"}"
 /* The JSON that opens VM_NODE_LUKS on this node, for -blockdev and blockdev-reopen. */
 void vm_luks_blockdev(const char *below, char text[static VM_BLOCKDEV_TEXT]);
 
