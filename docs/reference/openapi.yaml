@@ -791,6 +791,39 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/encrypt:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    get:
+      operationId: vm_encrypt_plan
+      x-from: members
+      summary: Checks that the VM can be encrypted now; an error says why not
+      responses:
+        "200":
+          description: What it takes
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, runs, snapshots, needed_bytes, free_bytes]
+                properties:
+                  schema: { type: integer }
+                  runs: { type: boolean, description: "the guest would be shut down meanwhile" }
+                  snapshots: { type: integer }
+                  needed_bytes: { type: integer, description: "an estimate" }
+                  free_bytes: { type: integer, description: "beyond the reserve of its node's disk" }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: vm_encrypt
+      x-from: members
+      summary: Begins a task that encrypts the VM with its snapshots; "remains" in its result lists what may still be in clear
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [id], properties: { id: { $ref: '#/components/schemas/TaskId' }, grace_seconds: { type: integer, minimum: 0, maximum: 3600 } } }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/clone:
     parameters:
       - { $ref: '#/components/parameters/vm' }

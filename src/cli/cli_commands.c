@@ -71,6 +71,7 @@ extern const struct cli_command cli_history;
     }
 
 extern const struct cli_command cli_snapshot, cli_snapshots, cli_revert;
+extern const struct cli_command cli_encrypt;
 extern const struct cli_command cli_resize, cli_rename, cli_change, cli_eject;
 
 const struct cli_command *const cli_commands[] = {
@@ -149,6 +150,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_snapshot,
     &cli_snapshots,
     &cli_revert,
+    &cli_encrypt,
     COMMAND("trash", "[restore VM... | empty [VM...]]",
             "Shows removed VMs, brings them back, or deletes their disks permanently",
             "  --name NAME      restore: under this name\n"

@@ -21,6 +21,8 @@
     X(snapshots)                                                                                   \
     X(snapshot)                                                                                    \
     X(snapshot_remove)                                                                             \
+    X(encrypt_plan)                                                                                \
+    X(encrypt)                                                                                     \
     X(revert)                                                                                      \
     X(what_if)                                                                                     \
     X(what_if_node)                                                                                \

@@ -439,6 +439,10 @@ static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event
         vm->record.transit = event->transit;
         vm_add_update(update, VM_UPDATE_PERSIST);
         return;
+    case VM_EVENT_ENCRYPT:
+        vm_encrypt(vm, event->sealed);
+        vm_change(vm, vm->record.status.state, update);
+        return;
     case VM_EVENT_KEY:
         on_key(vm, now, event, update);
         return;

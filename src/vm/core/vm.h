@@ -76,6 +76,7 @@ enum vm_event_kind {
     VM_EVENT_HOLD,      /* a task holds it: text: why, or NULL for no more; keep_off */
     VM_EVENT_HALT,      /* for that task, as HOST_OFF: stop_timeout; force */
     VM_EVENT_TRANSIT,   /* transit */
+    VM_EVENT_ENCRYPT,   /* "ppn encrypt" decides: sealed; or NULL: the new files have their names */
     VM_EVENT_KEY,       /* locked; text: why, or NULL */
     VM_EVENT_HOUR,      /* TRASHED: one more hour */
     /* Observed. */
@@ -113,6 +114,7 @@ struct vm_event {
     struct vm_transit transit;
     uint64_t disk_bytes;
     const struct ppn_vm_config *config;
+    const struct vm_record *sealed; /* only its lock and its sealed login secret count */
     struct vm_boot_sample sample;
     struct ppn_vm_hardware hardware;
 };

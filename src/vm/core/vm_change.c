@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "base/assert.h"
 #include "base/vm_fields.h"
 #include "vm/core/vm_internal.h"
 
@@ -30,6 +33,22 @@ enum ppn_error vm_reconfigure(struct vm *vm, const struct ppn_vm_config *config,
     return PPN_OK;
 }
 
+void vm_encrypt(struct vm *vm, const struct vm_record *sealed)
+{
+    struct vm_record *record = &vm->record;
+    record->encrypting = sealed != NULL;
+    if (!sealed)
+        return;
+    PPN_ASSERT(vm->process == VM_PROCESS_NONE && !record->config.demand.encrypted);
+    record->config.demand.encrypted = true;
+    record->config.demand.image_hash = (struct ppn_hash){0};
+    record->config.lock = sealed->config.lock;
+    record->config.revision++;
+    memset(record->login_secret, 0, sizeof(record->login_secret));
+    memcpy(record->login_sealed, sealed->login_sealed, sizeof(record->login_sealed));
+    PPN_ASSERT(vm_record_check(record) == PPN_OK);
+}
+
 void vm_sizes_catch_up(struct vm *vm)
 {
     vm->record.status.outdated.memory_bytes = 0;
@@ -51,9 +70,13 @@ bool vm_disk_due(const struct vm *vm)
     if (vm->disk_checked || vm->hold[0] || record->removing)
         return false;
     /* Below an overlay, disk.qcow2 must not change. */
-    if (record->transit.overlays > 0 || record->transit.merging || record->transit.sealed)
+    if (record->transit.overlays > 0 || record->transit.merging || record->transit.sealed ||
+        record->encrypting)
         return false;
+    /* An encrypted guest is paused while its disk grows, and ppn-node may have ended in that time. */
+    bool left_paused = record->config.demand.encrypted && record->status.state == PPN_VM_PAUSED &&
+                       vm->pause == VM_PAUSE_OTHER;
     if (vm->process != VM_PROCESS_NONE)
-        return vm->answers && record->status.state == PPN_VM_RUNNING;
+        return vm->answers && (record->status.state == PPN_VM_RUNNING || left_paused);
     return record->status.outdated.disk_bytes != 0 && record->status.state != PPN_VM_TRASHED;
 }

@@ -45,6 +45,7 @@ enum ppn_error vm_unpublish(struct vm_record *record, const struct ppn_publicati
 /* In vm_change.c; likewise. */
 enum ppn_error vm_reconfigure(struct vm *vm, const struct ppn_vm_config *config,
                               const struct ppn_vm_ownership *ownership);
+void vm_encrypt(struct vm *vm, const struct vm_record *sealed);
 /* No process has the old memory and CPUs any more. */
 void vm_sizes_catch_up(struct vm *vm);
 /* True: the record changed. */

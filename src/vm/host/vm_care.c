@@ -233,6 +233,8 @@ static void on_care(void *context)
     for (uint32_t i = 0; i < host->instance_count; i++)
         if (vm_tpm_care(host->instances[i]))
             vm_instance_event(host->instances[i], VM_EVENT_TPM_LOST, NULL);
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        vm_conversion_care(host->instances[i]);
     look_at_disk(host);
     vm_keys_care(host);
     if (host->care_for_moves)

@@ -50,6 +50,7 @@ struct vm_instance {
     bool tidied;      /* its QEMU has no job and no broken bitmap of an earlier round */
     bool arrived;     /* it has come from another node a moment ago */
     bool exited;      /* the process ended; its last QMP events are still awaited */
+    enum { VM_FILES_OLD, VM_FILES_REPLACING, VM_FILES_NEW } files; /* vm_conversion.h */
     uint32_t find_tries;
     struct vm_event removal; /* one that came during the search for its process; TIME: none */
     struct os_timer timer;   /* the core's deadline */
@@ -230,6 +231,10 @@ enum ppn_error vm_files_remove(const char *root, const char *name,
 
 /* NULL: VM_HOLD_GONE. */
 struct vm_instance *vm_hold_instance(const struct vm_hold *hold);
+
+/* If "ppn encrypt" has decided, gives the new files their names, also without its task. Call it until
+ * record.encrypting is false. */
+void vm_conversion_care(struct vm_instance *instance);
 
 /* Periodic work (vm_care.c). */
 void vm_care_open(struct vm_host *host);

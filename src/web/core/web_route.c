@@ -53,6 +53,8 @@ static const struct row api[] = {
     {"POST", "/v1/vms/*/change", OPERATE},
     {"POST", "/v1/vms/*/clone", OPERATE},
     {"POST", "/v1/vms/*/copy", OPERATE},
+    {"GET", "/v1/vms/*/encrypt", OPERATE},
+    {"POST", "/v1/vms/*/encrypt", OPERATE},
     {"POST", "/v1/vms/*/kill", OPERATE},
     {"POST", "/v1/vms/*/lost", OPERATE},
     {"POST", "/v1/vms/*/move", OPERATE},

@@ -9,7 +9,7 @@
 #include "keys/vm_key.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
-#include "vm/disk/vm_luks.h"
+#include "vm/disk/vm_luks_copy.h"
 
 /* Containers, with the real qemu-img under its filter. Making one takes seconds, so each test checks
  * much. */
@@ -117,4 +117,34 @@ Test(luks, a_container_hides_its_image_opens_with_its_key_only_and_grows)
     cr_assert_eq(await(), PPN_OK, "%s", outcome.text);
     cr_assert_eq(decrypt("disk", &key), PPN_OK, "%s", outcome.text);
     shell("truncate -s 16M image; cmp image out");
+}
+
+/* The third state comes from the first, and so shows the base image again where the second hid it. */
+Test(luks, a_copy_has_each_snapshot_and_they_share_their_data)
+{
+    struct vm_luks_copy *copy = NULL;
+    struct vm_luks_copy_config config = {.loop = loop,
+                                         .key = &key,
+                                         .directory = folder,
+                                         .plain = "plain",
+                                         .path = "disk",
+                                         .base = &(struct vm_image){"image", IMAGE_RAW, 0},
+                                         .done = on_done};
+    shell("yes a known text | head -c 24M >image;"
+          "qemu-img create -qf qcow2 -o extended_l2=on,cluster_size=128k -F raw -b image plain 32M;"
+          "keep() { qemu-img convert plain want-$1; qemu-img snapshot -c $1 plain; };"
+          "qemu-io -c 'write -P 1 25M 4k' plain; keep one; qemu-img resize plain 48M;"
+          "qemu-io -c 'write -P 2 1M 4k' -c 'write -z 2M 64k' -c 'write 40M 4k' plain; keep two;"
+          "qemu-img snapshot -a one plain; qemu-io -c 'write -z 25M 4k' plain;"
+          "qemu-img bitmap --add plain point; qemu-img convert plain want; cp want before");
+    cr_assert_eq(vm_luks_copy(&config, &copy, NULL), PPN_OK);
+    cr_assert_eq(await(), PPN_OK, "%s", outcome.text);
+    shell("qemu-img compare plain before; qemu-img check plain; truncate -s 48M want;"
+          "test $(du -k disk | cut -f1) -lt 40000; ! grep -q 'a known text' disk");
+    cr_assert_eq(decrypt("disk", &key), PPN_OK, "%s", outcome.text);
+    shell("cmp want out; qemu-img snapshot -a two disk");
+    cr_assert_eq(decrypt("disk", &key), PPN_OK, "%s", outcome.text);
+    shell("cmp want-two out; qemu-img snapshot -a one disk");
+    cr_assert_eq(decrypt("disk", &key), PPN_OK, "%s", outcome.text);
+    shell("cmp want-one out");
 }

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Copies a plain disk with all its snapshots into a new container (vm_luks.h), and compares each
+ * state with its original. The oldest state is written whole, and of each later one only what differs,
+ * so the snapshots share their data as before. Of the plain disk it changes only the bitmaps: they are
+ * dropped if it has snapshots. */
+
+#include "vm/disk/vm_luks.h"
+#include "vm/qemu/vm_image.h"
+
+enum { VM_LUKS_SNAPSHOTS_MAX = 256 }; /* ours, and those that a person made with qemu-img */
+
+/* All of it is copied. */
+struct vm_luks_copy_config {
+    struct os_loop *loop;
+    const struct vm_key *key;
+    const char *directory;       /* whose lock each step takes */
+    const char *plain, *path;    /* the qcow2 file, and the container as for vm_luks_make */
+    const struct vm_image *base; /* its path is "" if the disk has none */
+    /* May be NULL. It begins "copying" or "comparing" this state; the last is the present one. */
+    void (*on_step)(void *context, const char *step, uint32_t state, uint32_t states);
+    vm_luks_done_fn *done; /* CORRUPT: the copy differs */
+    void *context;
+};
+
+struct vm_luks_copy;
+
+/* As vm_luks_make and vm_luks_cancel. */
+enum ppn_error vm_luks_copy(const struct vm_luks_copy_config *config, struct vm_luks_copy **copy,
+                            struct ppn_failure *failure) PPN_CHECK;
+void vm_luks_copy_cancel(struct vm_luks_copy *copy);

@@ -1,0 +1,460 @@
+// SPDX-License-Identifier: ISC
+#include "vm/host/vm_conversion.h"
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/assert.h"
+#include "base/disk.h"
+#include "base/log.h"
+#include "os/os_delete.h"
+#include "vm/disk/vm_luks_copy.h"
+#include "vm/disk/vm_snapshots.h"
+#include "vm/guest/vm_legacy.h"
+#include "vm/host/vm_conversion_files.h"
+#include "vm/host/vm_file.h"
+#include "vm/host/vm_instance.h"
+#include "vm/secret/vm_keys.h"
+#include "vm/secret/vm_sealed.h"
+
+enum { LOOK_MS = 100, MIB = 1 << 20 };
+
+enum phase {
+    BEGUN,
+    STOPPING,
+    COPYING,
+    SEALING,
+    READY,
+    ASKED,
+    DECIDED,
+    RECORDING,
+    REPLACING,
+    WIPING
+};
+
+/* It has copies of all it needs, since it runs in another thread. */
+struct job {
+    struct vm_conversion *conversion; /* NULL: abandoned */
+    char directory[VM_PATH_MAX + 1], scratch[VM_PATH_MAX + 1];
+    bool wipes, tpm;
+    struct vm_key key;
+    struct vm_wipe wipe;
+    struct ppn_failure failure;
+};
+
+struct vm_conversion {
+    struct vm_host *host;
+    struct ppn_request_id id;
+    struct vm_hold *hold;
+    struct ppn_duration stop_timeout;
+    const struct vm_conversion_hooks *hooks;
+    void *context;
+    enum phase phase;
+    struct os_timer look;
+    struct ppn_failure failure; /* code PPN_OK: none */
+    struct vm_key key;
+    struct ppn_vm_lock lock;
+    uint64_t total_bytes; /* to write in this phase */
+    struct vm_luks_copy *copy;
+    struct job *job;
+    struct vm_wipe wipe;
+};
+
+/* ---- before it begins ---- */
+
+static uint64_t spare_bytes(const char *directory)
+{
+    struct os_space space;
+    if (os_file_space(directory, &space, NULL))
+        return 0;
+    return ppn_disk_spare(space.total_bytes, space.free_bytes + os_delete_pending_bytes());
+}
+
+/* The image may be compressed, and the new disk has larger clusters. */
+static uint64_t needed_bytes(const char *directory, const struct vm_image *image)
+{
+    enum { UNPACKED_TIMES = 4, SLACK_SHARE = 8, TABLES_BYTES = 16 * MIB, BLOCK = 512 };
+    struct stat about = {0};
+    (void)stat(image->path, &about);
+    uint64_t base = (uint64_t)about.st_blocks * BLOCK;
+    base *= image->format == IMAGE_QCOW2 ? UNPACKED_TIMES : 1;
+    uint64_t used = vm_snapshots_disk_used(directory);
+    return (base < image->virtual_bytes ? base : image->virtual_bytes) + used +
+           (used / SLACK_SHARE) + TABLES_BYTES;
+}
+
+static enum ppn_error check_vm(const struct vm_instance *instance, struct vm_image *image,
+                               struct ppn_failure *failure)
+{
+    const struct vm_record *record = instance ? &instance->vm.record : NULL;
+    if (!record || record->removing || record->status.state == PPN_VM_TRASHED)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "it is damaged or removed; see ppn ps");
+    if (record->status.state == PPN_VM_PREPARED)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "it is still being made; try again");
+    if (record->transit.overlays > 0 || record->transit.merging || record->transit.sealed)
+        return ppn_fail(failure, PPN_ERROR_BUSY,
+                        "its last move is not cleared away yet; try again");
+    if (record->status.state == PPN_VM_PAUSED)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "its guest is paused, and cannot shut down; see ppn show %s",
+                        record->config.name);
+    if (vm_legacy_lacks_address(record))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "PPN 0.1.0 made it, and it has no address in the pool yet; first run: ppn "
+                        "restart %s",
+                        record->config.name);
+    if (!vm_host_image(instance->host, record, image))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
+                        "its base image is missing; see ppn image ls");
+    return PPN_OK;
+}
+
+enum ppn_error vm_conversion_check(struct vm_host *host, const struct ppn_request_id *id,
+                                   struct vm_conversion_plan *plan, struct ppn_failure *failure)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    struct keys_pool_public pool;
+    struct vm_snapshots list;
+    struct vm_image image;
+    enum ppn_error error = check_vm(instance, &image, failure);
+    if (error)
+        return error;
+    if (!host->hooks.pool_key || !host->hooks.pool_key(host->context, &pool))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "the pool has no key for disks yet; run: ppn encryption on");
+    error = vm_keys_check_machine(host, failure);
+    if (error)
+        return error;
+    if (vm_snapshots_read(instance->directory, &list, failure) == PPN_ERROR_VERSION)
+        return PPN_ERROR_VERSION;
+    *plan = (struct vm_conversion_plan){.snapshots = list.count,
+                                        .needed_bytes = needed_bytes(instance->directory, &image),
+                                        .free_bytes = spare_bytes(instance->directory)};
+    if (plan->needed_bytes > plan->free_bytes)
+        return ppn_fail(failure, PPN_ERROR_NO_SPACE,
+                        "its node needs about %" PRIu64
+                        " MiB for a second copy of the disk, and has "
+                        "%" PRIu64 " MiB to spare; make room there, or move the VM first",
+                        plan->needed_bytes / MIB, plan->free_bytes / MIB);
+    return PPN_OK;
+}
+
+/* ---- the renames, which belong to the VM and not to the task ---- */
+
+struct renames {
+    struct vm_host *host;
+    struct ppn_request_id id;
+    char directory[VM_PATH_MAX + 1];
+    char *record;
+    struct ppn_failure failure;
+};
+
+/* The second write of the record overwrites the plain one, which has the login secret. */
+static void rename_files(void *context)
+{
+    struct renames *renames = context;
+    if (vm_file_write(renames->directory, renames->record, &renames->failure) == PPN_OK)
+        (void)!vm_conversion_replace(renames->directory, &renames->failure);
+}
+
+static void on_renamed(void *context, bool cancelled)
+{
+    struct renames *renames = context;
+    struct vm_instance *instance = vm_instance_find(renames->host, &renames->id);
+    if (renames->failure.code)
+        ppn_log(PPN_LOG_ERROR, "vm-encrypt", "cause=\"%s\"", renames->failure.text);
+    if (instance)
+        instance->files = cancelled || renames->failure.code ? VM_FILES_OLD : VM_FILES_NEW;
+    free(renames->record);
+    free(renames);
+}
+
+/* The writer has one thread, so no write of the record and no copy of the TPM's state comes between. */
+static void begin_renames(struct vm_instance *instance)
+{
+    struct renames *renames = calloc(1, sizeof(*renames));
+    if (!renames)
+        return;
+    renames->host = instance->host;
+    renames->id = instance->vm.record.id;
+    renames->record = vm_file_text(&instance->vm.record);
+    memcpy(renames->directory, instance->directory, sizeof(renames->directory));
+    if (renames->record &&
+        os_worker_submit(instance->host->writer, rename_files, on_renamed, renames) == PPN_OK) {
+        instance->files = VM_FILES_REPLACING;
+        return;
+    }
+    free(renames->record);
+    free(renames);
+}
+
+void vm_conversion_care(struct vm_instance *instance)
+{
+    const struct vm_record *record = &instance->vm.record;
+    if (!record->encrypting || record->removing || instance->find_tries > 0)
+        return;
+    if (instance->files == VM_FILES_NEW) {
+        instance->snapshot_bytes = vm_snapshots_held_bytes(instance->directory);
+        vm_instance_event(instance, VM_EVENT_ENCRYPT, NULL);
+    } else if (instance->files == VM_FILES_OLD && vm_instance_written(instance)) {
+        begin_renames(instance);
+    }
+}
+
+/* ---- the steps ---- */
+
+static const char *directory_of(const struct vm_conversion *conversion)
+{
+    return vm_hold_directory(conversion->hold);
+}
+
+static void enter(struct vm_conversion *conversion, enum phase phase, const char *step)
+{
+    conversion->phase = phase;
+    conversion->hooks->on_step(conversion->context, step, 0, 0);
+}
+
+void vm_conversion_abandon(struct vm_conversion *conversion)
+{
+    if (!conversion)
+        return;
+    os_timer_stop(&conversion->look);
+    vm_luks_copy_cancel(conversion->copy);
+    if (conversion->job)
+        conversion->job->conversion = NULL;
+    sodium_memzero(&conversion->key, sizeof(conversion->key));
+    free(conversion);
+}
+
+static void finish(struct vm_conversion *conversion)
+{
+    const struct vm_conversion_hooks *hooks = conversion->hooks;
+    struct ppn_failure failure = conversion->failure;
+    const char *directory = directory_of(conversion);
+    void *context = conversion->context;
+    bool wiped = !conversion->wipe.skipped;
+    PPN_ASSERT(!failure.code || conversion->phase < RECORDING);
+    /* A record that cannot be read may have decided. */
+    const struct vm_instance *instance = vm_instance_find(conversion->host, &conversion->id);
+    vm_conversion_abandon(conversion);
+    if (instance && !instance->vm.record.config.demand.encrypted)
+        vm_conversion_discard(directory);
+    hooks->done(context, wiped, failure.code ? &failure : NULL);
+}
+
+static void work(void *context)
+{
+    struct job *job = context;
+    if (job->wipes)
+        vm_conversion_wipe(job->directory, &job->wipe);
+    else
+        (void)!vm_conversion_seal(job->directory, job->scratch, &job->key, job->tpm, &job->failure);
+}
+
+static void on_worked(void *context, bool cancelled)
+{
+    struct job *job = context;
+    struct vm_conversion *conversion = job->conversion;
+    if (conversion) {
+        conversion->job = NULL;
+        conversion->wipe = job->wipe;
+        if (!conversion->failure.code)
+            conversion->failure = job->failure;
+        if (!job->wipes && !cancelled)
+            conversion->phase = READY;
+        os_timer_after(&conversion->look, ppn_ms(0));
+    }
+    sodium_memzero(&job->key, sizeof(job->key));
+    free(job);
+}
+
+/* If it cannot be queued, the next look tries again. */
+static void submit(struct vm_conversion *conversion, bool tpm)
+{
+    const char *scratch = vm_keys_folder(conversion->host);
+    struct job *job = malloc(sizeof(*job));
+    if (!job)
+        return;
+    *job = (struct job){.conversion = conversion,
+                        .wipes = conversion->phase == WIPING,
+                        .tpm = tpm,
+                        .key = conversion->key,
+                        .wipe = conversion->wipe};
+    (void)ppn_text_copy(job->directory, sizeof(job->directory), directory_of(conversion));
+    (void)ppn_text_copy(job->scratch, sizeof(job->scratch), scratch ? scratch : "");
+    if (os_worker_submit(conversion->host->worker, work, on_worked, job) == PPN_OK) {
+        conversion->job = job;
+        return;
+    }
+    sodium_memzero(&job->key, sizeof(job->key));
+    free(job);
+}
+
+static void on_copy_step(void *context, const char *step, uint32_t state, uint32_t states)
+{
+    const struct vm_conversion *conversion = context;
+    conversion->hooks->on_step(conversion->context, step, state, states);
+}
+
+static void on_copied(void *context, const struct ppn_failure *failure)
+{
+    struct vm_conversion *conversion = context;
+    conversion->copy = NULL;
+    if (failure && !conversion->failure.code)
+        conversion->failure = *failure;
+    if (!conversion->failure.code)
+        enter(conversion, SEALING, "sealing");
+    os_timer_after(&conversion->look, ppn_ms(0));
+}
+
+static enum ppn_error begin_copy(struct vm_conversion *conversion,
+                                 const struct vm_instance *instance, struct ppn_failure *failure)
+{
+    char plain[OS_PATH_MAX], path[OS_PATH_MAX];
+    struct vm_image image;
+    (void)snprintf(plain, sizeof(plain), "%s/disk.qcow2", instance->directory);
+    (void)snprintf(path, sizeof(path), "%s/" VM_CONVERSION_NEW "/disk.qcow2", instance->directory);
+    struct vm_luks_copy_config config = {.loop = conversion->host->loop,
+                                         .key = &conversion->key,
+                                         .directory = instance->directory,
+                                         .plain = plain,
+                                         .path = path,
+                                         .base = &image,
+                                         .on_step = on_copy_step,
+                                         .done = on_copied,
+                                         .context = conversion};
+    if (check_vm(instance, &image, failure) ||
+        vm_legacy_renew_seed(instance->directory, &instance->vm.record, failure) ||
+        vm_keys_make(conversion->host, &conversion->lock, &conversion->key, failure) ||
+        vm_conversion_open_folders(instance->directory, failure))
+        return failure->code;
+    conversion->total_bytes = needed_bytes(instance->directory, &image);
+    conversion->phase = COPYING;
+    return vm_luks_copy(&config, &conversion->copy, failure);
+}
+
+/* It stops at the reserve, so that no other guest finds the disk full. */
+static void watch_copy(struct vm_conversion *conversion)
+{
+    char folder[OS_PATH_MAX];
+    (void)snprintf(folder, sizeof(folder), "%s/" VM_CONVERSION_NEW, directory_of(conversion));
+    uint64_t used = vm_snapshots_disk_used(folder), total = conversion->total_bytes;
+    conversion->hooks->on_progress(conversion->context, used, used < total ? total : used);
+    if (spare_bytes(directory_of(conversion)) == 0)
+        (void)ppn_fail(&conversion->failure, PPN_ERROR_NO_SPACE,
+                       "the disk of its node has no room for a second copy of the disk; make room "
+                       "there, or move the VM first");
+}
+
+/* The node has dropped the key by now if the copy took long. */
+static void record_decision(struct vm_conversion *conversion, struct vm_instance *instance)
+{
+    struct vm_record sealed = instance->vm.record;
+    if (vm_keys_put(conversion->host, &conversion->lock, &conversion->key, &conversion->failure))
+        return;
+    sealed.config.lock = conversion->lock;
+    vm_login_seal(&sealed, &conversion->key);
+    sodium_memzero(&conversion->key, sizeof(conversion->key));
+    enter(conversion, RECORDING, "recording");
+    enum ppn_error error =
+        vm_instance_step(instance, &(struct vm_event){.kind = VM_EVENT_ENCRYPT, .sealed = &sealed});
+    PPN_ASSERT(error == PPN_OK);
+}
+
+static void look_before(struct vm_conversion *conversion)
+{
+    struct vm_instance *instance = vm_hold_instance(conversion->hold);
+    enum phase phase = conversion->phase;
+    if (phase == ASKED)
+        return;
+    if (!instance) {
+        (void)ppn_fail(&conversion->failure, PPN_ERROR_NOT_FOUND, "it is removed or damaged");
+    } else if (phase <= STOPPING) {
+        if (phase == BEGUN)
+            enter(conversion, STOPPING, "stopping");
+        vm_hold_stop(conversion->hold, conversion->stop_timeout);
+        if (vm_hold_guest(conversion->hold) == VM_HOLD_OFF && conversion->host->may_start)
+            (void)!begin_copy(conversion, instance, &conversion->failure);
+    } else if (phase == COPYING) {
+        watch_copy(conversion);
+    } else if (phase == SEALING) {
+        submit(conversion, instance->vm.record.config.demand.tpm);
+    } else if (phase == READY) {
+        conversion->phase = ASKED;
+        conversion->hooks->on_ready(conversion->context);
+    } else if (phase == DECIDED) {
+        record_decision(conversion, instance);
+    }
+}
+
+static void look_after(struct vm_conversion *conversion)
+{
+    struct vm_instance *instance = vm_instance_find(conversion->host, &conversion->id);
+    char old[OS_PATH_MAX];
+    if (instance && instance->vm.record.encrypting) {
+        if (conversion->phase == RECORDING && vm_instance_written(instance))
+            enter(conversion, REPLACING, "replacing");
+        vm_conversion_care(instance);
+    } else if (conversion->phase != WIPING) {
+        (void)snprintf(old, sizeof(old), "%s/" VM_CONVERSION_OLD, directory_of(conversion));
+        conversion->total_bytes = vm_snapshots_disk_used(old);
+        enter(conversion, WIPING, "wiping");
+    } else {
+        uint64_t done = conversion->wipe.wiped_bytes, total = conversion->total_bytes;
+        conversion->hooks->on_progress(conversion->context, done < total ? done : total, total);
+        submit(conversion, false);
+    }
+}
+
+static void on_look(void *context)
+{
+    struct vm_conversion *conversion = context;
+    os_timer_after(&conversion->look, ppn_ms(LOOK_MS));
+    if (conversion->job)
+        return;
+    if (conversion->failure.code || conversion->wipe.done)
+        finish(conversion);
+    else if (conversion->phase < RECORDING)
+        look_before(conversion);
+    else
+        look_after(conversion);
+}
+
+struct vm_conversion *vm_conversion_begin(struct vm_host *host, const struct ppn_request_id *id,
+                                          struct vm_hold *hold, struct ppn_duration stop_timeout,
+                                          const struct vm_conversion_hooks *hooks, void *context)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    struct vm_conversion *conversion = malloc(sizeof(*conversion));
+    if (!conversion)
+        return NULL;
+    *conversion = (struct vm_conversion){
+        .host = host,
+        .id = *id,
+        .hold = hold,
+        .stop_timeout = stop_timeout,
+        .hooks = hooks,
+        .context = context,
+        .phase = instance && instance->vm.record.config.demand.encrypted ? RECORDING : BEGUN};
+    os_timer_init(&conversion->look, host->loop, on_look, conversion);
+    os_timer_after(&conversion->look, ppn_ms(0));
+    return conversion;
+}
+
+void vm_conversion_decide(struct vm_conversion *conversion)
+{
+    PPN_ASSERT(conversion->phase == ASKED);
+    conversion->phase = DECIDED;
+    os_timer_after(&conversion->look, ppn_ms(0));
+}
+
+void vm_conversion_cancel(struct vm_conversion *conversion, const struct ppn_failure *failure)
+{
+    PPN_ASSERT(conversion->phase < DECIDED && failure->code);
+    conversion->failure = *failure;
+    os_timer_after(&conversion->look, ppn_ms(0));
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Turns a plain VM into an encrypted one. The new files are made beside the old ones, and one write of
+ * the record decides between them.
+ *
+ *   stopping -> (copying -> comparing)+ -> sealing -> READY   |  recording -> replacing -> wiping
+ *                      the VM is plain                      decide          it is encrypted
+ *
+ * Invariants:
+ * 1. Until the record says "encrypted", no file of the VM changes, but for the disk's bitmaps.
+ * 2. The record says so only when all new files are on the disk, and each state of the new disk was
+ *    found equal to its original.
+ * 3. No file is renamed until both record.json and record.old.json say so.
+ * 4. While the record says "encrypting", nothing is launched. Its node renames the files by itself,
+ *    also if the VM is in the trash, or the task was lost.
+ * 5. Only what was renamed into the folder "plain" is overwritten.
+ *
+ *   what fails                    before the decision            after it
+ *   ppn-node, or the power        it begins anew, with a new key  it goes on, and needs no key
+ *   the disk fills up             it fails, at the reserve        it waits; it needs next to no room
+ *   qemu-img, swtpm, a compare    it fails
+ *   the owner cancels             it ends                         refused
+ *   the VM goes into the trash    it fails                        it goes on
+ *
+ * After a failure the new files are deleted, and the plain VM is as it was. */
+
+#include "base/error.h"
+#include "base/time.h"
+#include "vm/host/vm_hold.h"
+
+struct vm_conversion_plan {
+    uint32_t snapshots;
+    uint64_t needed_bytes; /* an estimate, until the old files are deleted */
+    uint64_t free_bytes;   /* beyond the disk's reserve */
+};
+
+/* Whether it can work now, as far as the VM, this machine and the pool's key go. */
+enum ppn_error vm_conversion_check(struct vm_host *host, const struct ppn_request_id *id,
+                                   struct vm_conversion_plan *plan,
+                                   struct ppn_failure *failure) PPN_CHECK;
+
+/* Each comes from the loop, never from inside a function of this file. */
+struct vm_conversion_hooks {
+    /* A step above begins. `state` of `states` is for copying and comparing. From "wiping" on the guest
+     * may be started. */
+    void (*on_step)(void *context, const char *step, uint32_t state, uint32_t states);
+    void (*on_progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
+    /* It does nothing more until vm_conversion_decide or vm_conversion_cancel. */
+    void (*on_ready)(void *context);
+    /* Once; the conversion is freed then. `wiped`: all old files were overwritten. */
+    void (*done)(void *context, bool wiped, const struct ppn_failure *failure);
+};
+
+struct vm_conversion;
+
+/* After a crash, call it again. The hold and the hooks must outlive it. NULL: out of memory. */
+struct vm_conversion *vm_conversion_begin(struct vm_host *host, const struct ppn_request_id *id,
+                                          struct vm_hold *hold, struct ppn_duration stop_timeout,
+                                          const struct vm_conversion_hooks *hooks, void *context);
+void vm_conversion_decide(struct vm_conversion *conversion);
+/* It ends with this failure. Only before vm_conversion_decide. */
+void vm_conversion_cancel(struct vm_conversion *conversion, const struct ppn_failure *failure);
+/* For the end of the daemon: as a crash. NULL is allowed. */
+void vm_conversion_abandon(struct vm_conversion *conversion);

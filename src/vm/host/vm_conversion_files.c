@@ -1,0 +1,311 @@
+// SPDX-License-Identifier: ISC
+#include "vm/host/vm_conversion_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/name.h"
+#include "os/os_delete.h"
+#include "os/os_file.h"
+#include "os/os_sparse.h"
+#include "vm/disk/vm_pack.h"
+#include "vm/disk/vm_snapshots.h"
+#include "vm/guest/vm_legacy.h"
+#include "vm/qemu/vm_small_file.h"
+#include "vm/qemu/vm_tpm.h"
+#include "vm/qemu/vm_tpm_recode.h"
+#include "vm/replica/vm_track_session.h"
+#include "vm/secret/vm_sealed.h"
+
+enum { FOLDER_MODE = 0700, FILE_MODE = 0600 };
+enum { WIPE_PIECE = 1 << 20, WIPE_STEP_BYTES = 16 << 20 /* between two syncs */ };
+
+struct path {
+    char text[OS_PATH_MAX];
+};
+
+/* A VM's folder has at most VM_PATH_MAX bytes, so it always fits. */
+static struct path path_of(const char *directory, const char *name)
+{
+    struct path path;
+    if (os_path_join(path.text, sizeof(path.text), directory, name))
+        path.text[0] = '\0';
+    return path;
+}
+
+static enum ppn_error fail_at(const char *path, struct ppn_failure *failure)
+{
+    return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+}
+
+void vm_conversion_discard(const char *directory)
+{
+    (void)!os_directory_remove(directory, VM_CONVERSION_NEW, NULL);
+    (void)rmdir(path_of(directory, VM_CONVERSION_OLD).text);
+}
+
+enum ppn_error vm_conversion_open_folders(const char *directory, struct ppn_failure *failure)
+{
+    struct path old = path_of(directory, VM_CONVERSION_OLD);
+    enum ppn_error error = os_directory_remove(directory, VM_CONVERSION_NEW, failure);
+    if (error)
+        return error;
+    /* Whatever a person has put there would be overwritten. */
+    if (rmdir(old.text) != 0 && errno != ENOENT)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s is in the way; move it elsewhere",
+                        old.text);
+    error = os_directory_make(old.text, FOLDER_MODE, failure);
+    return error ? error
+                 : os_directory_make(path_of(directory, VM_CONVERSION_NEW).text, FOLDER_MODE,
+                                     failure);
+}
+
+/* ---- the new files ---- */
+
+struct sealing {
+    const char *directory, *scratch;
+    struct path new;
+    const struct vm_key *key;
+    struct ppn_failure *failure;
+    enum ppn_error error;
+};
+
+static enum ppn_error seal_tpm(const struct sealing *sealing, const char *name, uint8_t *state,
+                               size_t size)
+{
+    uint8_t *sealed = NULL;
+    size_t sealed_size = 0;
+    enum ppn_error error = vm_tpm_recode(sealing->scratch, ppn_slice(state, size), NULL,
+                                         sealing->key, &sealed, &sealed_size, sealing->failure);
+    if (!error)
+        error = os_file_replace(path_of(sealing->new.text, name).text,
+                                ppn_slice(sealed, sealed_size), FILE_MODE, sealing->failure);
+    sodium_memzero(state, size);
+    free(state);
+    free(sealed);
+    return error;
+}
+
+static bool is_tpm_of_snapshot(const char *name)
+{
+    struct ppn_request_id id;
+    char expected[VM_SNAPSHOT_TAG];
+    if (!vm_snapshots_small_id(name, &id))
+        return false;
+    vm_snapshot_small_file(&id, VM_SMALL_TPM, expected);
+    return strcmp(name, expected) == 0;
+}
+
+/* A revert skips a damaged copy, so an empty one does the same. */
+static bool seal_snapshot_tpm(void *context, const char *name)
+{
+    struct sealing *sealing = context;
+    uint8_t *state = NULL;
+    size_t size = 0;
+    if (!is_tpm_of_snapshot(name))
+        return true;
+    sealing->error =
+        vm_small_read_copy(sealing->directory, VM_SMALL_TPM, name, &state, &size, sealing->failure);
+    if (sealing->error == PPN_ERROR_CORRUPT)
+        sealing->error = os_file_replace(path_of(sealing->new.text, name).text, ppn_slice("", 0),
+                                         FILE_MODE, sealing->failure);
+    else if (!sealing->error)
+        sealing->error = seal_tpm(sealing, name, state, size);
+    return !sealing->error;
+}
+
+static enum ppn_error seal_tpms(struct sealing *sealing)
+{
+    uint8_t *state = NULL;
+    size_t size = 0;
+    enum ppn_error error =
+        vm_small_read(sealing->directory, VM_SMALL_TPM, &state, &size, sealing->failure);
+    if (!error)
+        error = seal_tpm(sealing, VM_TPM_STATE, state, size);
+    if (!error)
+        error = os_directory_each(sealing->directory, seal_snapshot_tpm, sealing, sealing->failure);
+    return error ? error : sealing->error;
+}
+
+/* The snapshots may keep more of the new disk than of the old. A list that cannot be read stays. */
+static enum ppn_error renew_list(const struct sealing *sealing)
+{
+    struct vm_snapshots list;
+    if (vm_snapshots_read(sealing->directory, &list, NULL) || list.count == 0)
+        return PPN_OK;
+    list.held_bytes = vm_snapshots_disk_used(sealing->new.text);
+    char *text = vm_snapshots_text(&list);
+    if (!text)
+        return ppn_fail(sealing->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    enum ppn_error error =
+        os_file_replace(path_of(sealing->new.text, VM_SNAPSHOTS_FILE).text,
+                        ppn_slice(text, strlen(text)), FILE_MODE, sealing->failure);
+    free(text);
+    return error;
+}
+
+static enum ppn_error sync_file(const char *path, struct ppn_failure *failure)
+{
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    enum ppn_error error = fd >= 0 && fsync(fd) == 0 ? PPN_OK : fail_at(path, failure);
+    if (fd >= 0)
+        close(fd);
+    return error;
+}
+
+enum ppn_error vm_conversion_seal(const char *directory, const char *scratch,
+                                  const struct vm_key *key, bool tpm, struct ppn_failure *failure)
+{
+    struct sealing sealing = {.directory = directory,
+                              .scratch = scratch,
+                              .new = path_of(directory, VM_CONVERSION_NEW),
+                              .key = key,
+                              .failure = failure};
+    enum ppn_error error =
+        vm_seed_seal_file(directory, key, VM_CONVERSION_NEW "/" VM_SEED_FILE, failure);
+    if (!error && tpm)
+        error = seal_tpms(&sealing);
+    if (!error)
+        error = renew_list(&sealing);
+    if (!error)
+        error = sync_file(path_of(sealing.new.text, "disk.qcow2").text, failure);
+    if (!error)
+        error = os_directory_sync(sealing.new.text, failure);
+    return error ? error : os_directory_sync(directory, failure);
+}
+
+/* ---- the renames ---- */
+
+struct replacing {
+    const char *directory;
+    struct path new, old;
+    struct ppn_failure *failure;
+    enum ppn_error error;
+};
+
+/* A file that is not there has been moved before. */
+static bool move_file(struct replacing *replacing, struct path from, struct path to)
+{
+    if (rename(from.text, to.text) != 0 && errno != ENOENT)
+        replacing->error = fail_at(to.text, replacing->failure);
+    return !replacing->error;
+}
+
+static bool set_aside(struct replacing *replacing, const char *name)
+{
+    return move_file(replacing, path_of(replacing->directory, name),
+                     path_of(replacing->old.text, name));
+}
+
+/* What has no successor. */
+static bool set_aside_rest(void *context, const char *name)
+{
+    static const char *const names[] = {"console.log", VM_LEGACY_SEED, VM_TPM_LAST, VM_TPM_FOLDER,
+                                        VM_PACK_FILE};
+    bool plain = strncmp(name, VM_TRACK_PREFIX, strlen(VM_TRACK_PREFIX)) == 0;
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        plain |= strcmp(name, names[i]) == 0;
+    return !plain || set_aside(context, name);
+}
+
+/* As long as the new file is in its folder, the one with its name is the old. */
+static bool replace_one(void *context, const char *name)
+{
+    struct replacing *replacing = context;
+    return set_aside(replacing, name) && move_file(replacing, path_of(replacing->new.text, name),
+                                                   path_of(replacing->directory, name));
+}
+
+enum ppn_error vm_conversion_replace(const char *directory, struct ppn_failure *failure)
+{
+    struct replacing replacing = {.directory = directory,
+                                  .new = path_of(directory, VM_CONVERSION_NEW),
+                                  .old = path_of(directory, VM_CONVERSION_OLD),
+                                  .failure = failure};
+    if (!os_file_exists(replacing.new.text))
+        return os_directory_sync(directory, failure);
+    enum ppn_error error = os_directory_make(replacing.old.text, FOLDER_MODE, failure);
+    if (!error && move_file(&replacing, path_of(directory, VM_TPM_WORKING),
+                            path_of(replacing.old.text, "tpm.working")))
+        error = os_directory_each(directory, set_aside_rest, &replacing, failure);
+    if (!error && !replacing.error)
+        error = os_directory_each(replacing.new.text, replace_one, &replacing, failure);
+    if (error || replacing.error)
+        return error ? error : replacing.error;
+    if (rmdir(replacing.new.text) != 0)
+        return fail_at(replacing.new.text, failure);
+    error = os_directory_sync(replacing.old.text, failure);
+    return error ? error : os_directory_sync(directory, failure);
+}
+
+/* ---- the old files ---- */
+
+static bool take_name(void *context, const char *name)
+{
+    struct vm_wipe *wipe = context;
+    (void)ppn_text_copy(wipe->name, sizeof(wipe->name), name);
+    return false;
+}
+
+/* A second name may be a person's backup, and a reader may be sending the file. Only its owner gets a
+ * lease, and only if nobody else has it open. SIGURG is ignored, and SIGIO would kill. */
+static bool is_ours_alone(int fd)
+{
+    struct stat about;
+    return fstat(fd, &about) == 0 && S_ISREG(about.st_mode) && about.st_nlink == 1 &&
+           fchown(fd, geteuid(), (gid_t)-1) == 0 && fcntl(fd, F_SETSIG, SIGURG) == 0 &&
+           fcntl(fd, F_SETLEASE, F_WRLCK) == 0 && fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
+}
+
+/* Holes stay holes, so it takes no room. wipe->offset becomes UINT64_MAX at the end. */
+static bool overwrite_some(int fd, struct vm_wipe *wipe)
+{
+    uint8_t *zeros = calloc(1, WIPE_PIECE);
+    bool whole = zeros != NULL;
+    for (uint64_t until = wipe->wiped_bytes + WIPE_STEP_BYTES;
+         whole && wipe->wiped_bytes < until;) {
+        wipe->offset = os_sparse_next_data(fd, wipe->offset);
+        if (wipe->offset == UINT64_MAX)
+            break;
+        off_t start = (off_t)wipe->offset, end = lseek(fd, start, SEEK_HOLE);
+        size_t size = end - start < WIPE_PIECE ? (size_t)(end - start) : WIPE_PIECE;
+        whole = end > start && pwrite(fd, zeros, size, start) == (ssize_t)size;
+        wipe->offset += whole ? size : 0;
+        wipe->wiped_bytes += whole ? size : 0;
+    }
+    free(zeros);
+    return whole && fdatasync(fd) == 0;
+}
+
+void vm_conversion_wipe(const char *directory, struct vm_wipe *wipe)
+{
+    struct path old = path_of(directory, VM_CONVERSION_OLD);
+    if (!wipe->name[0])
+        (void)!os_directory_each(old.text, take_name, wipe, NULL);
+    if (!wipe->name[0]) {
+        (void)rmdir(old.text);
+        (void)!os_directory_sync(directory, NULL);
+        wipe->done = true;
+        return;
+    }
+    int fd =
+        open(path_of(old.text, wipe->name).text, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    bool folder = fd < 0 && errno == EISDIR; /* the TPM's, whose state was taken out */
+    bool whole = fd >= 0 && is_ours_alone(fd) && overwrite_some(fd, wipe);
+    if (fd >= 0)
+        close(fd);
+    if (whole && wipe->offset != UINT64_MAX)
+        return;
+    wipe->skipped |= !whole && !folder;
+    if (os_directory_remove(old.text, wipe->name, NULL))
+        wipe->skipped = wipe->done = true; /* it would be found again for ever */
+    wipe->name[0] = '\0';
+    wipe->offset = 0;
+}
