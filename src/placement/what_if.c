@@ -142,17 +142,44 @@ static bool stays_off(const struct ppn_vm_info *info)
     return info->status.state == PPN_VM_STOPPED || info->status.state == PPN_VM_FAILED;
 }
 
-/* Whether the VM starts at its copy, after the VMs before it. */
+static bool gets_no_key(const struct placement_node *node)
+{
+    return (node->rights & PPN_RIGHT_RENTED) != 0 || node->load->clear_swap;
+}
+
+/* Where a VM with a copy would run. A takeover moves an encrypted one on, if its holder gets no key.
+ * WHAT_IF_NOWHERE: no machine is left for it. */
+static uint32_t destination(const struct loss *c, const struct what_if_vm *vm)
+{
+    const struct placement_node *nodes = c->pool->nodes;
+    struct placement_request request = {
+        .arch = "", .demand = &vm->info->config.demand, .asker_rights = vm->requester_rights};
+    struct placement_verdict verdict;
+    uint32_t found = WHAT_IF_NOWHERE;
+    if (!request.demand->encrypted || !gets_no_key(&nodes[vm->copy_node]))
+        return vm->copy_node;
+    for (uint32_t i = 0; i < c->pool->node_count; i++) {
+        if (!remains(c, i) || gets_no_key(&nodes[i]))
+            continue;
+        if (placement_start(&nodes[i], &request, &verdict) == PLACEMENT_FITS)
+            return i;
+        found = i;
+    }
+    return found;
+}
+
+/* Whether the VM starts at its destination, after the VMs before it. */
 static bool has_room(const struct loss *c, const struct what_if_vm *last,
                      char why[static PPN_REASON_MAX + 1])
 {
-    struct placement_node node = c->pool->nodes[last->copy_node];
+    uint32_t target = destination(c, last);
+    struct placement_node node = c->pool->nodes[target];
     struct ppn_load load = *node.load;
     struct placement_verdict verdict = {0};
     struct placement_request request = {.arch = ""};
     node.load = &load;
     for (const struct what_if_vm *vm = c->pool->vms; vm <= last; vm++) {
-        if (vm->node != c->lost || vm->copy_node != last->copy_node || !has_copy(c, vm) ||
+        if (vm->node != c->lost || !has_copy(c, vm) || destination(c, vm) != target ||
             stays_off(vm->info))
             continue;
         request.demand = &vm->info->config.demand;
@@ -170,19 +197,18 @@ static bool has_room(const struct loss *c, const struct what_if_vm *last,
 static void from_sealed_copy(const struct loss *c, const struct what_if_vm *vm, const char *age,
                              struct what_if_effect *e)
 {
-    const char *name = vm->info->config.name;
-    bool has_own = another(c, is_operator) != NULL;
+    bool rented = (c->pool->nodes[vm->copy_node].rights & PPN_RIGHT_RENTED) != 0;
     e->kind = WHAT_IF_SEALED;
     e->needs_paper = !any_opens(c);
-    say(e->text, "%s would survive on %s, with data %s old, but a rented machine cannot run it: %s",
-        name, e->node, age,
-        !has_own         ? "it needs a new machine of yours, and the paper"
-        : e->needs_paper ? "it needs a machine of yours, and the paper"
-                         : "it needs a machine of yours");
-    if (has_own)
-        say(e->fix, "keep the copy on a machine of yours: ppn protect %s --on NODE", name);
-    else
+    say(e->text, "%s would survive on %s, with data %s old, but %s%s", vm->info->config.name,
+        e->node, age,
+        rented ? "a rented machine cannot run it: it needs a new machine of yours"
+               : "could not start there: its swap is not encrypted",
+        rented && e->needs_paper ? ", and the paper" : "");
+    if (rented)
         say(e->fix, "add a second machine of your own: sudo ppn enroll USER@HOST");
+    else
+        say(e->fix, "on %s: sudo ppn setup --swap encrypt", e->node);
 }
 
 static void from_copy(struct loss *c, const struct what_if_vm *vm)
@@ -195,26 +221,30 @@ static void from_copy(struct loss *c, const struct what_if_vm *vm)
     e->node = c->pool->nodes[vm->copy_node].name;
     e->data_age_ms = age_of(c, status->copy_unix_ms - vm->clock_lead_ms);
     (void)age_text(e->data_age_ms, age);
-    bool encrypted = vm->info->config.demand.encrypted;
-    e->needs_paper = encrypted && !has_helper(c, vm->copy_node);
-    if (encrypted && (c->pool->nodes[vm->copy_node].rights & PPN_RIGHT_RENTED) != 0) {
+    uint32_t target = destination(c, vm);
+    if (target == WHAT_IF_NOWHERE) {
         from_sealed_copy(c, vm, age, e);
-    } else if (another(c, is_operator) == NULL) {
+        return;
+    }
+    const char *place = c->pool->nodes[target].name;
+    e->needs_paper = vm->info->config.demand.encrypted && !has_helper(c, target);
+    if (another(c, is_operator) == NULL) {
         e->kind = WHAT_IF_NO_OPERATOR;
         say(e->text, "%s has a copy on %s, but no machine of yours would be left to start it", name,
             e->node);
         say(e->fix, "add a second machine of your own: sudo ppn enroll USER@HOST");
     } else if (!stays_off(vm->info) && !has_room(c, vm, why)) {
         e->kind = WHAT_IF_NO_ROOM;
-        say(e->text, "%s has a copy on %s, but could not start there: %s", name, e->node, why);
-        say(e->fix, "make room on %s, or keep the copy elsewhere: ppn protect %s --on NODE",
-            e->node, name);
+        say(e->text, "%s has a copy on %s, but could not start %s%s: %s", name, e->node,
+            target == vm->copy_node ? "there" : "on ", target == vm->copy_node ? "" : place, why);
+        say(e->fix, "make room on %s, or keep the copy elsewhere: ppn protect %s --on NODE", place,
+            name);
     } else {
-        bool itself = status->automatic && !stays_off(vm->info);
+        bool itself = status->automatic && !stays_off(vm->info) && target == vm->copy_node;
         e->kind = itself && !e->needs_paper ? WHAT_IF_RESTARTS : WHAT_IF_TAKEOVER;
         e->blocks = status->copy_state == PPN_COPY_BEHIND;
         say(e->text, "%s would %s on %s %s%s%s, with data %s old", name,
-            stays_off(vm->info) ? "be, stopped," : "start", e->node,
+            stays_off(vm->info) ? "be, stopped," : "start", place,
             itself ? "by itself" : "after ppn takeover ", itself ? "" : c->name,
             e->needs_paper ? " once you type the paper there (ppn unlock --paper)" : "", age);
         if (e->blocks)

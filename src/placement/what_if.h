@@ -49,7 +49,7 @@ enum what_if_kind {
     WHAT_IF_TAKEOVER,
     WHAT_IF_NO_ROOM,     /* it has a copy that cannot start where it is */
     WHAT_IF_NO_OPERATOR, /* it has a copy, and no machine is left that may say `takeover` */
-    WHAT_IF_SEALED,      /* its copy is on a rented machine, which never gets its key */
+    WHAT_IF_SEALED,      /* it has a copy, and no machine is left that may get its key */
     WHAT_IF_BACKUP,
     WHAT_IF_LOST,
     /* of the pool */
@@ -69,7 +69,7 @@ struct what_if_effect {
     bool blocks;                  /* because of this, the machine cannot be lost */
     bool needs_paper;             /* somebody would have to type it */
     const struct ppn_vm_info *vm; /* NULL: it is about the pool */
-    const char *node;             /* where the VM would run, or "" */
+    const char *node;             /* where its copy is, or "" */
     int64_t data_age_ms;          /* -1: no data is left, or it is about the pool */
     char text[WHAT_IF_TEXT];      /* a sentence without its full stop */
     char fix[WHAT_IF_TEXT];       /* what changes it; "" if nothing need */

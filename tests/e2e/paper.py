@@ -1,7 +1,7 @@
 """paper.py FILE COMMAND...: runs the command at a terminal, with a person who keeps the paper in FILE.
 
-The person writes down words that are shown, types them when asked, and presses Enter at other
-questions. The exit code and the output are the command's.
+The person writes down words that are shown, types them when asked, and answers other questions
+with PAPER_ANSWER, or Enter. The exit code and the output are the command's.
 """
 import os
 import pty
@@ -22,6 +22,8 @@ def answer(paper: Path, said: bytes) -> bytes:
         paper.write_bytes(b" ".join(WORDS.findall(said)[-2:]) + b"\n")
     if said.endswith(b"as you type): ") and paper.exists():
         return paper.read_bytes().strip() + b"\n"
+    if said.endswith(b"] "):
+        return os.environb.get(b"PAPER_ANSWER", b"") + b"\n"
     return b"\n"
 
 

@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import type { Encryption, Vm } from "../src/api/types";
-import { assertAccessible, button, confirm, ppn, until, visit } from "./lab";
+import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab";
+
+const [labTool = ""] = process.argv.slice(2);
 
 const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
 const card = (page: Page, name: string) => page.getByRole("article").filter({ has: page.getByRole("link", { name, exact: true }) });
@@ -58,5 +60,16 @@ void visit("n1", async (current) => {
     await button(page.getByRole("dialog"), "Encrypt").click();
     await page.getByRole("dialog", { name: "plain is encrypted" }).getByText(/remain/i).waitFor();
     await until("the daemon says so too", async () => (await vm("plain"))?.encrypted);
+    await page.keyboard.press("Escape");
+  });
+
+  await current.step("a takeover brings a VM home from a rented holder", async () => {
+    await ppn("n1", "protect", "far", "--on", "n3");
+    await run(labTool, "off", "n2");
+    await go(page, "Home");
+    await button(page, "Take over").click();
+    await page.getByRole("dialog").getByText("from its encrypted copy on n3").waitFor();
+    await confirm(page, "Take over 1 VM");
+    await until("it runs on n1", async () => (await vm("far").then((far) => far?.node === "n1" && far.state === "running")));
   });
 });

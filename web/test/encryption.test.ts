@@ -33,6 +33,6 @@ test("a copy needs the paper if only the VM's own machine helps its holder", () 
   const state = (opens: string, helped_by: string[]) => ({ nodes: [{ name: "b", opens, helped_by }] }) as Encryption;
   assert.match(copyNeeds(vm, state("itself", ["a"])) ?? "", /type the paper on b/);
   assert.equal(copyNeeds(vm, state("itself", ["a", "c"])), undefined);
-  assert.match(copyNeeds(vm, state("rented", [])) ?? "", /cannot run it/);
+  assert.match(copyNeeds(vm, state("rented", [])) ?? "", /cannot run its copy/);
   assert.equal(copyNeeds({ ...vm, encrypted: false }, state("rented", [])), undefined);
 });

@@ -220,8 +220,12 @@ Test(what_if, a_rented_holder_cannot_run_an_encrypted_vm)
     (void)add_vm(GIB, 1);
     infos[0].config.demand.encrypted = true;
     machines.nodes[1].rights |= PPN_RIGHT_RENTED;
+    machines.profiles[2].features = PPN_FEATURES_ALL;
     helps(1, 2);
-    cr_assert_not(expect(0, WHAT_IF_SEALED, true)->needs_paper);
+    cr_assert_not(expect(0, WHAT_IF_TAKEOVER, false)->needs_paper);
+    cr_assert_not_null(strstr(effects[0].text, "would start on n3"));
+    infos[0].config.demand.memory_bytes = 8 * GIB;
+    cr_assert_not_null(strstr(expect(0, WHAT_IF_NO_ROOM, true)->text, "could not start on n3"));
     machines.nodes[2].state = PLACEMENT_STATE_DEAD;
     cr_assert(expect(0, WHAT_IF_SEALED, true)->needs_paper);
 }

@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { ApiError, followTask, path, request } from "../../api/client";
 import type { Task } from "../../api/types";
 import { count, durationAtMost, list } from "../../lib/format";
+import { newId } from "../../lib/id";
 import { useLoad, useTick } from "../../store/hooks";
 import { Checkbox, ErrorNote, FormDialog, Loading, Note, Prose, TaskProgress, toast } from "../../ui";
 
@@ -13,6 +14,9 @@ interface PlannedVm {
   warning?: string;
   node?: string;
   rented?: boolean;
+  /** The machine that runs it, if that of its copy gets no key. */
+  onward?: string;
+  needs_paper?: boolean;
   data_age_ms?: number;
   start?: boolean;
   unconfirmed_task?: string;
@@ -28,17 +32,34 @@ function Outlook({ vm }: { vm: PlannedVm }) {
   if (vm.problem !== "") return <div><strong>{vm.name}</strong> cannot come back<span class="hint"><Prose text={[vm.problem, vm.fix].filter((part) => part !== "").join("; ")} /></span></div>;
   return (
     <div>
-      With <strong>data at most {durationAtMost(vm.data_age_ms ?? 0)} old</strong>, {vm.name} will {vm.start ? "run" : "be stopped"} on {vm.node}{vm.rented && ", a rented machine"}.
+      With <strong>data at most {durationAtMost(vm.data_age_ms ?? 0)} old</strong>, {vm.name} will {vm.start ? "run" : "be stopped"} on {vm.onward || vm.node}{vm.rented && !vm.onward && ", a rented machine"}.
+      {vm.onward && <span class="hint">It is moved there from its encrypted copy on {vm.node}. Keep this dialog open.</span>}
       {vm.warning && <span class="hint toned warn">But <Prose text={vm.warning} /></span>}
     </div>
   );
 }
 
+const LISTING_TRIES = 60;
+const LISTING_GAP_MS = 500;
+
+/** The new list of the copy's machine arrives a moment after its task has ended. */
+async function moveOn({ id, node, onward }: PlannedVm, onTask: (task: Task) => void): Promise<void> {
+  const url = path`/v1/vms/${id}/move`;
+  const listed = () => request("POST", url, { id: newId(), node: onward, dry_run: true }).then(() => true, () => false);
+  for (let tries = 0; tries < LISTING_TRIES && !(await listed()); tries++) await new Promise((resolve) => setTimeout(resolve, LISTING_GAP_MS));
+  try {
+    await followTask((await request<{ task: Task }>("POST", url, { id: newId(), node: onward })).task, onTask);
+  } catch (thrown) {
+    throw new ApiError("refused", `it waits on ${node ?? ""}; move it to ${onward ?? ""}. ${(thrown as Error).message}`);
+  }
+}
+
 /** Follows the tasks one after another, because a browser has few connections. Gives what went wrong. */
 async function follow(vms: PlannedVm[], onTask: (task: Task) => void): Promise<string[]> {
   const failures: string[] = [];
-  for (const { name, task, problem, unconfirmed_task: unconfirmed } of vms) {
-    if (task !== undefined) await followTask(task, onTask).catch((thrown: unknown) => failures.push(`${name}: ${(thrown as Error).message}`));
+  for (const vm of vms) {
+    const { name, task, problem, unconfirmed_task: unconfirmed } = vm;
+    if (task !== undefined) await followTask(task, onTask).then(() => (vm.onward ? moveOn(vm, onTask) : undefined)).catch((thrown: unknown) => failures.push(`${name}: ${(thrown as Error).message}`));
     else failures.push(`${name}: ${unconfirmed === undefined ? problem : "its machine did not answer in time; see under Activity whether it began"}`);
   }
   return failures;
@@ -64,7 +85,7 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
       const begun = await request<Plan>("POST", url, { stopped, vms: able.map((vm) => `${vm.id}@${vm.node ?? ""}`) });
       const failures = await follow(begun.vms, setTask);
       if (failures.length > 0) throw new ApiError("refused", `Not all VMs came back.\n${failures.join("\n")}`);
-      toast(`${list(able.map((vm) => vm.name))} came back.`);
+      toast(`${list(able.map((vm) => vm.name))} came back.${able.some((vm) => vm.needs_paper) ? " Now type the paper, as Home says." : ""}`);
     } finally {
       setWorking(false);
       setTask(undefined);

@@ -27,7 +27,6 @@ export function opening({ opens, helped_by: helpers }: Member): Shown & { text: 
 export function copyNeeds(vm: Vm, state: Encryption | undefined): string | undefined {
   const holder = state?.nodes.find(({ name }) => name === vm.copy_node);
   if (!vm.encrypted || holder === undefined) return undefined;
-  if (holder.opens === "rented") return `Its copy survives on ${holder.name}, which cannot run it`;
-  if (holder.opens !== "itself" && holder.opens !== "paper") return `Its copy survives on ${holder.name}, which cannot run it now`;
+  if (holder.opens !== "itself" && holder.opens !== "paper") return `${holder.name} cannot run its copy; a takeover moves that to a machine of yours`;
   return holder.helped_by.some((name) => name !== vm.node) ? undefined : `You start it from its copy, and type the paper on ${holder.name}`;
 }
