@@ -13,6 +13,7 @@ void keys_network(struct keys *keys, const struct ppn_hash *router, bool moved)
     if (moved ||
         (known && !KEYS_NONE(&keys->last_router) && !ppn_hash_equal(router, &keys->last_router))) {
         keys->visit = keys_random_number(&keys->random);
+        keys->visit_at = (struct ppn_instant){0};
         keys->pass = (struct keys_signature){0};
         keys->last_router = (struct ppn_hash){0};
         keys->at_home = false;
@@ -162,7 +163,7 @@ void keys_judge(struct keys *keys, struct ppn_instant now)
         else if (use_welcome(keys, i, now) || peer->place == KEYS_HOME ||
                  is_seen_at_home(keys, i) || is_vouched_for(keys, i))
             come_home(keys, i);
-        else if (ppn_due(ppn_after(peer->visit_at, ppn_seconds(KEYS_PENDING_S)), now))
+        else if (ppn_due(ppn_after(peer->first_heard_at, ppn_seconds(KEYS_PENDING_S)), now))
             peer->place = KEYS_AWAY;
     }
     judge_self(keys);

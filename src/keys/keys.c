@@ -95,7 +95,8 @@ void keys_receive(struct keys *keys, const struct ppn_node_id *from,
     keys_judge(keys, now);
     if (!peer->fresh || peer->news.visit != message->news.visit) {
         peer->place = KEYS_UNKNOWN;
-        peer->visit_at = now;
+        peer->first_heard_at = now;
+        peer->visit_at = ppn_after(now, ppn_ms(-(int64_t)message->visit_ms));
         peer->due = true;
         /* It may have started after the question was sent. */
         if (peer->ask == KEYS_ASK_SENT && peer->news.visit != message->news.visit &&
@@ -223,6 +224,8 @@ static bool next_message(struct keys *keys, struct ppn_instant now, struct keys_
         peer->tell_at = ppn_after(now, ppn_seconds(peer->fresh ? KEYS_TELL_S : KEYS_AGAIN_S));
         memset(message, 0, sizeof(*message));
         message->news = keys->told;
+        int64_t lasted = ppn_to_ms(ppn_between(keys->visit_at, now));
+        message->visit_ms = lasted < KEYS_VISIT_MS_MAX ? (uint32_t)lasted : KEYS_VISIT_MS_MAX;
         /* Each fingerprint tells a little about the router, and a thief may admit many nodes. */
         message->print = kept->met ? keys_print(&keys->router, &kept->first) : 0;
         keys_give_exchange(keys, i, message, now);
@@ -298,6 +301,8 @@ static bool next_answer(struct keys *keys, struct keys_update *update)
 
 bool keys_next(struct keys *keys, struct ppn_instant now, struct keys_update *update)
 {
+    if (keys->visit_at.ns == 0)
+        keys->visit_at = now;
     follow_paper(keys, now);
     keys_follow_order(keys, now);
     keys_tidy(keys);

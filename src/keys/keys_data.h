@@ -13,6 +13,7 @@
 
 enum {
     KEYS_SIGNATURE_SIZE = 64,
+    KEYS_VISIT_MS_MAX = 30000,
     KEYS_BOX_SIZE = KEYS_SIZE + 16,
     KEYS_PRINT_MAX = 1 << 16, /* fingerprints of networks are 1..KEYS_PRINT_MAX; 0: none */
     KEYS_GUESSES_MAX = 8      /* wrong fingerprints, after which the right one does not count */
@@ -74,6 +75,7 @@ struct keys_gift {
 
 struct keys_message {
     struct keys_news news;
+    uint32_t visit_ms;                  /* how long the visit has lasted, up to KEYS_VISIT_MS_MAX */
     uint32_t print;                     /* of the sender's network, for this receiver */
     struct keys_point ask_key, ask;     /* "multiply this point with that release key" */
     struct keys_point answered, answer; /* the point that was asked; the product, or zero: no */

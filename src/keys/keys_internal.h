@@ -18,7 +18,7 @@ struct keys_peer {
     struct keys_news news; /* its last; visit 0: none since this node started */
     uint32_t print;
     bool fresh, rival;
-    struct ppn_instant heard_at, visit_at;
+    struct ppn_instant heard_at, first_heard_at, visit_at;
     enum keys_place place; /* HOME lasts for the visit */
     bool share_bad;        /* an answer did not open it */
 
@@ -58,6 +58,7 @@ struct keys {
 
     struct ppn_hash router, last_router;
     uint64_t visit;
+    struct ppn_instant visit_at; /* zero until the next turn */
     struct keys_signature pass;
     bool at_home;
     struct keys_welcome welcomes[KEYS_MEMBERS_MAX];

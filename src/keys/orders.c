@@ -119,7 +119,7 @@ enum ppn_error keys_unlock(struct keys *keys, const struct ppn_node_id *member,
 enum ppn_error keys_hold(struct keys *keys, const struct keys_pool_secret *paper,
                          struct ppn_instant now)
 {
-    if (keys->inside && keys->peers[0].member.rented)
+    if (keys->stored.members[0].rented)
         return PPN_ERROR_UNSUPPORTED;
     keys->paper = *paper;
     keys->paper_public = keys_pool_public(paper);

@@ -73,8 +73,9 @@ static void news_fields(struct wire_codec *c, struct keys_news *news)
 
 static void message_fields(struct wire_codec *c, struct keys_message *message)
 {
-    wire_message(c, KEYS_MAJOR, 8);
+    wire_message(c, KEYS_MAJOR, 9);
     news_fields(c, &message->news);
+    wire_range(c, &message->visit_ms, 0, KEYS_VISIT_MS_MAX);
     wire_range(c, &message->print, 0, KEYS_PRINT_MAX);
     BYTES(c, message->ask_key);
     BYTES(c, message->ask);

@@ -27,7 +27,7 @@ bool node_keys_default(const struct node_keys *keys);
 /* Whether this member, which may be this node, waits for `ppn unlock`. */
 bool node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member);
 /* Whether this member may handle encrypted VMs here, or send one. UNAUTHORIZED: it is away, and the
- * text has the command. This node itself always may. */
+ * text has the command. This node itself always may, and all may on a rented node, which has no key. */
 enum ppn_error node_keys_allows(const struct node_keys *keys, const struct ppn_node_id *member,
                                 struct ppn_failure *failure) PPN_CHECK;
 void node_keys_view(const struct node_keys *keys, struct keys_view *view);

@@ -214,7 +214,8 @@ Test(worlds, every_change_leaves_all_ways_and_no_other)
 {
     const char *more = getenv("PPN_WORLDS");
     for (uint64_t seed = 1; seed <= (more != NULL ? strtoull(more, NULL, 10) : WORLDS); seed++) {
-        struct history history = {.world = world_new(seed, 2 + (uint32_t)(seed % 3)), .named = NOBODY};
+        struct history history = {.world = world_new(seed, 2 + (uint32_t)(seed % 3)),
+                                  .named = NOBODY};
         history.world->relayed = seed % 2 == 0;
         cr_assert_eq(world_switch_on(history.world, 0), PPN_OK);
         for (uint32_t i = 0; i < CHANGES; i++) {
