@@ -1,0 +1,199 @@
+# SPDX-License-Identifier: ISC
+"""What encryption costs: the disk of an encrypted VM beside bare QEMU with LUKS, and its start beside a plain VM's.
+
+Started by tools/bench with PPN_LAB_NAME set and a lab whose pool has a key. Both guests boot the same image and run the
+same script. They take turns, a quarter of a second each, so that a drift of the machine hits both alike."""
+
+import argparse
+import json
+import os
+import pathlib
+import secrets
+import shutil
+import signal
+import statistics
+import subprocess
+import sys
+import time
+from typing import Any
+
+LAB = "tools/lab"
+FOLDER = f"/run/ppn-lab/{os.environ['PPN_LAB_NAME']}"
+PROMISED_RATIO, PROMISED_EXTRA_MS = 0.95, 1000
+TURN_S, POLL_S, LIMIT_S = 0.25, 0.005, 900
+
+# Name, MiB, and what the guest does. All go around the guest's cache; the first and the last allocate.
+WORK = [
+    ("first write", 512, "dd if=/dev/zero of=/dev/vda bs=1M seek=512 count=512 oflag=direct conv=notrunc,fsync"),
+    ("overwrite", 512, "dd if=/dev/zero of=/dev/vda bs=1M seek=512 count=512 oflag=direct conv=notrunc,fsync"),
+    ("read", 512, "dd if=/dev/vda of=/dev/null bs=1M skip=512 count=512 iflag=direct"),
+    ("64 KiB, fsync", 25, """n=0; while [ $n -lt 400 ]; do n=$((n + 1))
+        dd if=/dev/zero of=/dev/vda bs=64k seek=$((20000 + n * 7)) count=1 oflag=direct conv=notrunc,fsync || exit; done"""),
+]
+
+
+def run(*command: str) -> str:
+    result = subprocess.run(command, capture_output=True, text=True, stdin=subprocess.DEVNULL)
+    if result.returncode != 0:
+        sys.exit(f"bench: {' '.join(command)}: {result.stderr.strip()}")
+    return result.stdout
+
+
+def ppn(*arguments: str) -> str:
+    return run(LAB, "exec", "n1", "--", "ppn", *arguments)
+
+
+def vm_named(name: str) -> dict[str, Any]:
+    return next(vm for vm in json.loads(ppn("ps", "--json"))["vms"] if vm["name"] == name)
+
+
+class Guest:
+    """A QEMU that runs only in its turn. `marks` has its running time at each line "MARK n" of its console."""
+
+    def __init__(self, pid: int, console: str) -> None:
+        self.pid, self.console = pid, pathlib.Path(console)
+        self.ran_s = 0.0
+        self.marks: list[float] = []
+        os.kill(pid, signal.SIGSTOP)
+
+    def turn(self, until_mark: int) -> None:
+        began = time.monotonic()
+        os.kill(self.pid, signal.SIGCONT)
+        while len(self.marks) <= until_mark and time.monotonic() < began + TURN_S:
+            time.sleep(POLL_S)
+            if self.console.exists() and f"MARK {len(self.marks)}".encode() in self.console.read_bytes():
+                self.marks.append(self.ran_s + time.monotonic() - began)
+        os.kill(self.pid, signal.SIGSTOP)
+        self.ran_s += time.monotonic() - began
+
+
+def user_data(work: str) -> str:
+    """The pause lets the boot end first."""
+    steps = ["sleep 20", "echo MARK 0"]
+    for number, (_, _, command) in enumerate(WORK, 1):
+        steps += [f"({command}) 2>/dev/null || exit", f"echo MARK {number}"]
+    config = {"write_files": [{"path": "/tmp/work", "content": "\n".join(steps)}], "bootcmd": ["sh /tmp/work &"]}
+    path = pathlib.Path(work, "user-data")
+    path.write_text("#cloud-config\n" + json.dumps(config))
+    return str(path)
+
+
+def make_vm(name: str, *options: str) -> str:
+    ppn("run", "tiny", "--memory", "192M", "--disk", "2G", "--allow-emulation", "--node", "n1", "--no-copy",
+        "--name", name, *options)
+    return str(vm_named(name)["id"])
+
+
+def qemu_of(vm: str) -> int:
+    for pid in run("ip", "netns", "pids", f"ppn-{os.environ['PPN_LAB_NAME']}-n1").split():
+        if vm.encode() in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0"):
+            return int(pid)
+    sys.exit("bench: the VM has no QEMU")
+
+
+def start_bare(work: str, image: str, seed: str) -> "subprocess.Popen[bytes]":
+    """The usual way to encrypt a disk: qcow2 with its own LUKS, here with the clusters of PPN's disks."""
+    pathlib.Path(work, "key").write_text(secrets.token_hex(32))
+    shutil.copy(seed, f"{work}/seed.img")
+    secret = f"secret,id=key,file={work}/key"
+    run("qemu-img", "create", "-q", "--object", secret, "-f", "qcow2", "-F", "qcow2", "-b", image, "-o",
+        "encrypt.format=luks,encrypt.key-secret=key,encrypt.iter-time=10,cluster_size=128k,extended_l2=on",
+        f"{work}/bare.qcow2", "2G")
+    words = f"""qemu-system-x86_64 -nodefaults -display none -machine q35,usb=off,vmport=off -m 196616k
+        -accel tcg,thread=multi,tb-size=48 -cpu max,la57=off -serial file:console.log -object {secret}
+        -blockdev qcow2,node-name=disk,encrypt.format=luks,encrypt.key-secret=key,file.driver=file,file.filename=bare.qcow2
+        -blockdev file,node-name=seed,filename=seed.img,read-only=on -netdev hubport,id=net,hubid=0
+        -device VGA,vgamem_mb=4 -device virtio-blk-pci,drive=disk,bootindex=1 -device virtio-blk-pci,drive=seed
+        -device virtio-rng-pci -device virtio-serial-pci -device virtio-net-pci,netdev=net,romfile=""".split()
+    return subprocess.Popen(words, cwd=work, stderr=subprocess.DEVNULL)
+
+
+def race(guests: list[Guest]) -> None:
+    end = time.monotonic() + LIMIT_S
+    for mark in range(len(WORK) + 1):
+        while behind := [guest for guest in guests if len(guest.marks) <= mark]:
+            if time.monotonic() > end:
+                sys.exit(f"bench: a guest does not get to step {mark}")
+            for guest in behind:
+                guest.turn(mark)
+
+
+def measure_disks(options: argparse.Namespace) -> list[tuple[float, float]]:
+    """MiB/s of bare QEMU and of PPN, for each kind of work."""
+    data = user_data(options.work)
+    plain = make_vm("seed", "--no-encrypt", "--user-data", data)
+    ppn("kill", "seed")
+    bare = start_bare(options.work, options.image, f"{FOLDER}/nodes/n1/state/vms/{plain}/seed.img")
+    try:
+        theirs = Guest(bare.pid, f"{options.work}/console.log")
+        vm = make_vm("busy", "--encrypt", "--user-data", data)
+        ours = Guest(qemu_of(vm), f"{FOLDER}/runtime/n1/logs/{vm}/console.log")
+        race([theirs, ours])
+        os.kill(ours.pid, signal.SIGCONT)
+    finally:
+        bare.kill()
+        bare.wait()
+    ppn("kill", "busy")
+    return [(mib / (theirs.marks[i + 1] - theirs.marks[i]), mib / (ours.marks[i + 1] - ours.marks[i]))
+            for i, (_, mib, _) in enumerate(WORK)]
+
+
+def until_running_ms(name: str, *command: str) -> float:
+    """From this command until the node logs that QEMU runs the guest."""
+    def starts() -> int:
+        return pathlib.Path(FOLDER, "nodes/n1/log").read_text().count(f"event=vm name={name} state=running")
+
+    before, began = starts(), time.monotonic()
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+        while starts() == before:
+            if time.monotonic() > began + LIMIT_S:
+                sys.exit(f"bench: {name} does not start")
+            time.sleep(POLL_S)
+        return (time.monotonic() - began) * 1000
+
+
+def starts_ms(name: str) -> tuple[float, float]:
+    """By command, and after a power cut: then an encrypted VM first needs the other machine's help."""
+    asked = until_running_ms(name, LAB, "exec", "n1", "--", "ppn", "start", name)
+    time.sleep(1)
+    run(LAB, "off", "n1")
+    time.sleep(10)
+    by_itself = until_running_ms(name, LAB, "start", "n1")
+    ppn("kill", name)
+    time.sleep(1)
+    return asked, by_itself
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="tools/bench encryption")
+    for option in "image", "work":
+        parser.add_argument(f"--{option}", required=True, help=argparse.SUPPRESS)
+    parser.add_argument("--runs", type=int, default=5, help="starts of each VM")
+    options = parser.parse_args()
+
+    disks = measure_disks(options)
+    print(f"{'MiB/s':<14} {'BARE':>8} {'PPN':>8} {'RATIO':>6}")
+    for (name, _, _), (bare, ours) in zip(WORK, disks):
+        print(f"{name:<14} {bare:8.1f} {ours:8.1f} {ours / bare:6.2f}")
+
+    made: dict[str, float] = {}
+    for name, option in ("plain", "--no-encrypt"), ("secret", "--encrypt"):
+        began = time.monotonic()
+        make_vm(name, option)
+        made[name] = (time.monotonic() - began) * 1000
+        ppn("kill", name)
+    starts = [starts_ms("plain") + starts_ms("secret") for _ in range(options.runs)]
+    plain, plain_cut, secret, secret_cut = (round(statistics.median(column)) for column in zip(*starts))
+    print(f"ppn start: plain {plain} ms, encrypted {secret} ms")
+    print(f"after a power cut: plain {plain_cut} ms, encrypted {secret_cut} ms")
+    print(f"ppn run, once: plain {made['plain']:.0f} ms, encrypted {made['secret']:.0f} ms")
+    print(f"promised: each ratio at least {PROMISED_RATIO}; a start at most {PROMISED_EXTRA_MS} ms longer")
+    ratios = [round(ours / bare, 3) for bare, ours in disks]
+    print(json.dumps({"schema": 1, "bench": "encryption", "ratios": ratios, "start_ms": [plain, secret],
+                      "power_cut_ms": [plain_cut, secret_cut]}))
+    extra_ms = max(secret - plain, secret_cut - plain_cut)
+    return 0 if min(ratios) >= PROMISED_RATIO and extra_ms <= PROMISED_EXTRA_MS else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
