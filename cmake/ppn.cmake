@@ -36,6 +36,15 @@ if(PPN_SANITIZE)
     target_compile_options(ppn_flags INTERFACE
         -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
     target_link_options(ppn_flags INTERFACE -fsanitize=address,undefined)
+    # This build has well over a hundred large programs. Calls instead of inlined checks compile faster, and gold
+    # links faster.
+    if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
+        target_compile_options(ppn_flags INTERFACE --param=asan-instrumentation-with-call-threshold=0)
+        find_program(GOLD ld.gold)
+        if(GOLD)
+            target_link_options(ppn_flags INTERFACE -fuse-ld=gold)
+        endif()
+    endif()
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
     target_compile_options(ppn_flags INTERFACE -D_FORTIFY_SOURCE=2)
 endif()
@@ -74,8 +83,9 @@ function(ppn_test name)
     target_link_libraries(${name} PRIVATE ppn_flags ${ARG_LINK} criterion)
     # Criterion's own macros trip these two.
     target_compile_options(${name} PRIVATE -Wno-conversion -Wno-sign-conversion -Wno-pedantic)
-    # These macros expand to much code, and optimizing it takes longer than running it.
-    set_source_files_properties(${ARG_SOURCES} PROPERTIES COMPILE_OPTIONS "-O0;-U_FORTIFY_SOURCE")
+    # These macros expand to much code, and optimizing it takes longer than running it. So does UBSan, which is
+    # there for the libraries.
+    set_source_files_properties(${ARG_SOURCES} PROPERTIES COMPILE_OPTIONS "-O0;-U_FORTIFY_SOURCE;-fno-sanitize=undefined")
     if(PPN_SANITIZE AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 14)
         target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/fork_guard.c)
         target_link_options(${name} PRIVATE -static-libasan)
