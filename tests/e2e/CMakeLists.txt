@@ -17,12 +17,15 @@ endfunction()
 
 set(floods chaos/members chaos/relay-flood chaos/join-flood chaos/firewall)
 # These take longest, so they start first.
-set(slowest e2e/upgrade e2e/web e2e/life e2e/move chaos/spawn chaos/killed chaos/clocks)
-# These boot many emulated guests. With them tools/test would take more than 30 minutes, so they are long tests.
-set(costly e2e/debian e2e/domain e2e/groups e2e/guest e2e/lan e2e/migrate e2e/names e2e/reach e2e/schedule e2e/ssh
-    chaos/authority-twice chaos/disk-full)
+set(slowest e2e/upgrade e2e/web e2e/life e2e/move e2e/takeover e2e/story chaos/spawn chaos/killed)
+# These take the most CPU time, mostly for emulated guests. With them tools/test would take more than 30 minutes, so
+# they are long tests.
+set(costly e2e/authority-vm e2e/change e2e/debian e2e/devices e2e/dhcp e2e/domain e2e/formats e2e/groups e2e/guest
+    e2e/lan e2e/lost e2e/migrate e2e/moved e2e/names e2e/pull-faults e2e/reach e2e/rejoin e2e/restart-elsewhere
+    e2e/revocation e2e/schedule e2e/ssh e2e/tpm e2e/uefi e2e/vm-limits chaos/authority-twice chaos/clocks
+    chaos/disk-full chaos/firewall chaos/members chaos/outages chaos/relay-flood chaos/restored)
 # tools/test runs these with the programs of the preset asan, and not a second time without.
-set(sanitized e2e/life e2e/moved e2e/publish e2e/rekey e2e/rights chaos/broken-into)
+set(sanitized e2e/life e2e/publish e2e/rekey e2e/rights chaos/broken-into)
 file(GLOB scripts RELATIVE ${PROJECT_SOURCE_DIR}/tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/e2e/*
      ${PROJECT_SOURCE_DIR}/tests/chaos/* ${PROJECT_SOURCE_DIR}/tests/long/*)
 list(FILTER scripts EXCLUDE REGEX "\\.|__pycache__")

@@ -1,5 +1,5 @@
 # The admission core once more, with a switch in each rule (mutants.cmake), under random histories.
-# The full count is `ppn-admission-property --dags 100000 --mutants`; each mutant must be noticed by the model,
+# The test long_admission has the full count and the mutants; each mutant must be noticed by the model,
 # and by the invariants alone.
 set(core ${PROJECT_SOURCE_DIR}/src/admission)
 file(GLOB sources CONFIGURE_DEPENDS ${core}/*.c)
@@ -17,11 +17,10 @@ add_executable(ppn-admission-property
 target_include_directories(ppn-admission-property PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/mutants)
 target_link_libraries(ppn-admission-property PRIVATE ppn_flags ppn_base PkgConfig::SODIUM)
 if(PPN_SANITIZE OR PPN_COVERAGE)
-    ppn_check(sim_admission_small COMMAND ppn-admission-property --dags 300)
+    ppn_check(sim_admission_small COMMAND ppn-admission-property --dags 100)
 else()
-    ppn_check(sim_admission COMMAND ppn-admission-property --dags 3000)
-    ppn_check(sim_admission_mutants COMMAND ppn-admission-property --dags 1 --mutants)
-    set_tests_properties(sim_admission sim_admission_mutants PROPERTIES COST 100) # the longest start first
+    ppn_check(sim_admission COMMAND ppn-admission-property --dags 1000)
+    set_tests_properties(sim_admission PROPERTIES COST 100) # the longest start first
 endif()
 
 add_executable(ppn-admission-bench bench.c)

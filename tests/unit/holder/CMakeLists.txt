@@ -5,6 +5,7 @@ add_dependencies(vm_holder ppn-confine ppn-sums)
 # Its helpers are found beside the program.
 set_target_properties(vm_holder PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:ppn-confine>)
 ppn_check(vm_holder COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-holder $<TARGET_FILE:vm_holder>)
+set_tests_properties(vm_holder PROPERTIES COST 100) # it takes long, so it starts first
 
 ppn_test(unit_holder SOURCES formats_test.c ../../fuzz/vm_replica.c LINK ppn_vm_shell ppn_vm_chain)
 target_compile_definitions(unit_holder PRIVATE SAMPLES="${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/vm_replica")
