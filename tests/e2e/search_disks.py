@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: ISC
 """search_disks.py NEEDLES FILE...: prints "NAME FILE" for each needle that a file has anywhere, free blocks included.
 
-Each line of NEEDLES is a name and bytes in hex. They are also looked for as hex digits, and in base64 at each offset."""
+Each line of NEEDLES is a name and bytes in hex. They are also looked for as hex digits, and in base64."""
 
 import base64
 import errno

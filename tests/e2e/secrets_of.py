@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: ISC
-"""secrets_of.py RECORD KEYS: the keys of an encrypted VM, as needles for search_disks.py. KEYS is in the runtime folder."""
+"""secrets_of.py RECORD KEYS: the keys of a VM, as needles for search_disks.py. KEYS is in the runtime folder."""
 
 import hashlib
 import json

@@ -28,7 +28,8 @@ WORK = [
     ("overwrite", 512, "dd if=/dev/zero of=/dev/vda bs=1M seek=512 count=512 oflag=direct conv=notrunc,fsync"),
     ("read", 512, "dd if=/dev/vda of=/dev/null bs=1M skip=512 count=512 iflag=direct"),
     ("64 KiB, fsync", 25, """n=0; while [ $n -lt 400 ]; do n=$((n + 1))
-        dd if=/dev/zero of=/dev/vda bs=64k seek=$((20000 + n * 7)) count=1 oflag=direct conv=notrunc,fsync || exit; done"""),
+        dd if=/dev/zero of=/dev/vda bs=64k seek=$((20000 + n * 7)) count=1 oflag=direct conv=notrunc,fsync || exit
+        done"""),
 ]
 
 
@@ -101,7 +102,8 @@ def start_bare(work: str, image: str, seed: str) -> "subprocess.Popen[bytes]":
         f"{work}/bare.qcow2", "2G")
     words = f"""qemu-system-x86_64 -nodefaults -display none -machine q35,usb=off,vmport=off -m 196616k
         -accel tcg,thread=multi,tb-size=48 -cpu max,la57=off -serial file:console.log -object {secret}
-        -blockdev qcow2,node-name=disk,encrypt.format=luks,encrypt.key-secret=key,file.driver=file,file.filename=bare.qcow2
+        -blockdev file,node-name=file,filename=bare.qcow2
+        -blockdev qcow2,node-name=disk,encrypt.format=luks,encrypt.key-secret=key,file=file
         -blockdev file,node-name=seed,filename=seed.img,read-only=on -netdev hubport,id=net,hubid=0
         -device VGA,vgamem_mb=4 -device virtio-blk-pci,drive=disk,bootindex=1 -device virtio-blk-pci,drive=seed
         -device virtio-rng-pci -device virtio-serial-pci -device virtio-net-pci,netdev=net,romfile=""".split()

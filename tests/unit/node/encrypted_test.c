@@ -75,7 +75,8 @@ Test(vm_key, a_sealed_text_opens_for_its_use_alone_and_only_whole)
 
 Test(encrypted_request, the_default_fills_in_only_what_is_open)
 {
-    enum { OPEN, YES, NO, OWN = PPN_RIGHT_HOST | PPN_RIGHT_OPERATE };
+    enum { OPEN, YES, NO };
+    enum { OWN = PPN_RIGHT_HOST | PPN_RIGHT_OPERATE };
     static const struct {
         int asked;
         enum node_pool_encrypts pool;
