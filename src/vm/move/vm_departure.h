@@ -19,8 +19,8 @@
  * - Layers below the top do not change, and are on the disk, from `freeze` until a merge begins.
  * - A sealed VM is not started, continued or merged, also after a restart, until `resume`. If no
  *   task has it and nobody has it open, the host resumes and merges it.
- * - Before the guest is paused for the switch, it never waits for the target; only in the `send` of
- *   an encrypted VM a write may (vm_pass.c). It stands for at most VM_SWITCH_MS until `send` ends.
+ * - Before the guest is paused for the switch, it never waits for the target. It stands for at most
+ *   VM_SWITCH_MS until `send` ends.
  *
  *   what dies               then
  *   ppn-node, COPYING       the guest runs on; open again, and go on with status.overlays

@@ -83,6 +83,9 @@ struct vm_departure {
     struct vm_sending sending;
 };
 
+/* Steps before and after the passes. They do nothing for a plain VM. */
+void vm_pass_open(struct vm_script *script);
+void vm_pass_close(struct vm_script *script);
 /* Steps in place of the mirror: until little is left; once more; the rest of a paused guest. */
 void vm_pass_catch_up(struct vm_script *script);
 void vm_pass_once(struct vm_script *script);

@@ -2,18 +2,23 @@
 /* Sends the top layer of an encrypted VM to the target of a live move.
  *
  * QEMU starts no mirror beneath the inner image: that image claims the right to resize its file, and
- * a mirror forbids it. A backup job does not, so one such job after the other sends what a bitmap
- * has collected. Unlike with a mirror, a write to a block that the present pass has yet to send
- * waits until the target has that block. */
+ * a mirror forbids it. A backup job does not, so one pass after the other sends what a bitmap has
+ * collected. But a guest's write waits for the target of such a job, and fails with it. So a pass has
+ * two jobs: into a local file, the stage, and from there to the peer.
+ *
+ * The stage is the file of the next overlay. No record names it, so it goes as such a file does. */
 
 #include "vm/move/vm_move_internal.h"
 #include "vm/move/vm_steps.h"
 
 #define BITMAP "move"
+#define STAGE  "stage"
 
 enum {
-    WORKERS = 4,       /* each takes up to 1 MiB of the VM's memory limit */
-    CAUGHT_UP_MS = 300 /* after a pass of this length, the next one fits into the switch */
+    WORKERS = 4, /* each takes up to 1 MiB of the VM's memory limit */
+    /* After a pass as short or as small as this, the next one fits into the switch. */
+    CAUGHT_UP_MS = 300,
+    SMALL_BYTES = 2 * 1024 * 1024
 };
 
 static struct vm_sending *sending_of(struct vm_script *script)
@@ -21,54 +26,129 @@ static struct vm_sending *sending_of(struct vm_script *script)
     return &((struct vm_departure *)script->owner)->sending;
 }
 
-/* An earlier try may have left it. The first pass sends all, and clears it. */
-static void add_bitmap(struct vm_script *script)
+/* ---- the stage ---- */
+
+static enum ppn_error create_stage(struct vm_work *work)
+{
+    return vm_layer_create(work->directory, work->number, work->user, &work->failure);
+}
+
+static void make_stage(struct vm_script *script)
+{
+    uid_t user = vm_host_uid(script->host, script->instance->vm.record.slot);
+    if (script->top != vm_transit_of(script).overlays)
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "QEMU lacks an overlay of the move; try again");
+    else if (script->top == VM_OVERLAYS_MAX)
+        vm_script_fail(script, PPN_ERROR_FULL, "the disk has %d overlays already", VM_OVERLAYS_MAX);
+    else
+        vm_script_work(script, &(struct vm_work){
+                                   .run = create_stage, .number = script->top + 1, .user = user});
+}
+
+/* No crash leaves it in use, so it is never synced. */
+static void open_stage(struct vm_script *script)
+{
+    vm_script_command(script, "blockdev-add",
+                      json_pack("{s:s, s:s, s:n, s:{s:b}, s:{s:s, s:s}}", "driver", "qcow2",
+                                "node-name", STAGE, "backing", "cache", "no-flush", true, "file",
+                                "driver", "file", "filename", vm_layer(script->top + 1).file));
+}
+
+static void track_stage(struct vm_script *script)
+{
+    vm_script_command(script, "block-dirty-bitmap-add",
+                      json_pack("{s:s, s:s}", "node", STAGE, "name", BITMAP));
+}
+
+/* An earlier try may have left it. The first pass takes all, and clears it. */
+static void track_top(struct vm_script *script)
 {
     vm_script_try(script, "block-dirty-bitmap-add",
                   json_pack("{s:s, s:s}", "node", vm_layer(script->top).node, "name", BITMAP));
 }
 
-static void start_job(struct vm_script *script)
+void vm_pass_open(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {make_stage, open_stage, track_stage, track_top, NULL};
+    if (vm_is_encrypted(script))
+        vm_script_call(script, steps);
+}
+
+void vm_pass_close(struct vm_script *script)
+{
+    if (vm_is_encrypted(script))
+        vm_script_try(script, "blockdev-del", json_pack("{s:s}", "node-name", STAGE));
+}
+
+/* ---- passes ---- */
+
+static void start_job(struct vm_script *script, const char *from, const char *to, const char *sync)
+{
+    vm_script_command(script, "blockdev-backup",
+                      json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:{s:i}}", "job-id",
+                                VM_MIRROR_JOB, "device", from, "target", to, "sync", sync, "bitmap",
+                                BITMAP, "bitmap-mode", "on-success", "auto-dismiss", false,
+                                "x-perf", "max-workers", WORKERS));
+}
+
+static void start_staging(struct vm_script *script)
 {
     struct vm_sending *sending = sending_of(script);
     sending->pass_begun = os_now(script->host->loop);
-    sending->passed_bytes = sending->disk_total;
-    vm_script_command(script, "blockdev-backup",
-                      json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:{s:i}}", "job-id",
-                                VM_MIRROR_JOB, "device", vm_layer(script->top).node, "target",
-                                VM_PEER_NODE, "sync", sending->passes++ == 0 ? "top" : "bitmap",
-                                "bitmap", BITMAP, "bitmap-mode", "on-success", "auto-dismiss",
-                                false, "x-perf", "max-workers", WORKERS));
+    start_job(script, vm_layer(script->top).node, STAGE, sending->passes++ == 0 ? "top" : "bitmap");
 }
 
-static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+/* The watchdog sees no byte go to the target meanwhile. */
+static void on_staged(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    struct vm_script *script = context;
+    (void)total_bytes;
+    if (done_bytes > 0)
+        sending_of(script)->moved = os_now(script->host->loop);
+}
+
+static void await_staging(struct vm_script *script)
+{
+    vm_script_job(script, VM_MIRROR_JOB, VM_QMP_JOB_CONCLUDED, on_staged);
+}
+
+static void start_sending(struct vm_script *script)
+{
+    sending_of(script)->passed_bytes = sending_of(script)->disk_total;
+    start_job(script, STAGE, VM_PEER_NODE, "bitmap");
+}
+
+static void on_sent(void *context, uint64_t done_bytes, uint64_t total_bytes)
 {
     struct vm_sending *sending = sending_of(context);
     sending->disk_sent = sending->passed_bytes + done_bytes;
     sending->disk_total = sending->passed_bytes + total_bytes;
 }
 
-static void await_job(struct vm_script *script)
+static void await_sending(struct vm_script *script)
 {
-    vm_script_job(script, VM_MIRROR_JOB, VM_QMP_JOB_CONCLUDED, on_progress);
+    vm_script_job(script, VM_MIRROR_JOB, VM_QMP_JOB_CONCLUDED, on_sent);
 }
 
 void vm_pass_once(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {start_job, await_job, NULL};
+    static vm_script_step *const steps[] = {start_staging, await_staging, start_sending,
+                                            await_sending, NULL};
     vm_script_call(script, steps);
 }
 
 static void again_if_long(struct vm_script *script)
 {
-    if (ppn_due(ppn_after(sending_of(script)->pass_begun, ppn_ms(CAUGHT_UP_MS)),
-                os_now(script->host->loop)))
+    struct vm_sending *sending = sending_of(script);
+    bool small = sending->disk_total - sending->passed_bytes <= SMALL_BYTES;
+    if (!small &&
+        ppn_due(ppn_after(sending->pass_begun, ppn_ms(CAUGHT_UP_MS)), os_now(script->host->loop)))
         vm_script_back(script, 2);
 }
 
 void vm_pass_catch_up(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {add_bitmap, vm_pass_once, again_if_long, NULL};
+    static vm_script_step *const steps[] = {vm_pass_once, again_if_long, NULL};
     vm_script_call(script, steps);
 }
 

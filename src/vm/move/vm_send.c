@@ -115,9 +115,9 @@ static void close_peer(struct vm_script *script)
 
 void vm_send_undo(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {
-        cancel_migration, abort_mirror, await_no_mirror, await_no_migration, vm_step_go_on,
-        close_peer,       NULL};
+    static vm_script_step *const steps[] = {cancel_migration,   abort_mirror,  await_no_mirror,
+                                            await_no_migration, vm_step_go_on, close_peer,
+                                            vm_pass_close,      NULL};
     if (vm_has_process(script))
         vm_script_call(script, steps);
 }
@@ -395,12 +395,25 @@ static void undo_if_sealed(struct vm_script *script)
 void vm_departure_send(struct vm_departure *departure, int disk_fd, int memory_fd,
                        struct ppn_duration limit, vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {vm_step_settle,  check_guest,      vm_step_written,
-                                            vm_send_undo,    vm_step_find_top, pass_disk,
-                                            open_peer,       send_disk,        set_capabilities,
-                                            set_parameters,  pass_memory,      migrate,
-                                            await_migration, send_rest,        switch_over,
-                                            await_migration, note_pause,       NULL};
+    static vm_script_step *const steps[] = {vm_step_settle,
+                                            check_guest,
+                                            vm_step_written,
+                                            vm_send_undo,
+                                            vm_step_find_top,
+                                            vm_pass_open,
+                                            pass_disk,
+                                            open_peer,
+                                            send_disk,
+                                            set_capabilities,
+                                            set_parameters,
+                                            pass_memory,
+                                            migrate,
+                                            await_migration,
+                                            send_rest,
+                                            switch_over,
+                                            await_migration,
+                                            note_pause,
+                                            NULL};
     static vm_script_step *const undo[] = {cut, undo_if_sealed, NULL};
     struct vm_script *script = &departure->script;
     struct vm_sending *sending = &departure->sending;

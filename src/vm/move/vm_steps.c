@@ -163,9 +163,7 @@ static void ask_status(struct vm_script *script)
 static void go_on(struct vm_script *script)
 {
     char why[PPN_REASON_MAX + 1] = "";
-    /* A write that waited for the target of a move has failed with it, and is repeated. */
-    bool cut_off = vm_is_encrypted(script) && vm_status_is(script, "io-error");
-    if (vm_status_is(script, "paused") || vm_status_is(script, "postmigrate") || cut_off) {
+    if (vm_status_is(script, "paused") || vm_status_is(script, "postmigrate")) {
         if (vm_instance_may_run(script->instance, why))
             vm_script_command(script, "cont", NULL);
         else

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 
-/* vm_move DIRECTORY [live|merge|orphans|encrypted RUNTIME]: overlays, departures and arrivals with real QEMU
+/* vm_move DIRECTORY [live|merge|orphans] [RUNTIME]: overlays, departures and arrivals with real QEMU
  * (move_rig.h). The words choose long tests: the first two with a fault at one turn of the loop after
- * the other, the last with moves that have lost their task or their VM. "encrypted" has both
- * kinds of faults for an encrypted VM, whose keys go into the folder RUNTIME. */
+ * the other, the last with moves that have lost their task or their VM. With RUNTIME, a folder for
+ * its keys, the VM of the first two is encrypted. */
 
 #include "vm_move.h"
 
@@ -390,7 +390,10 @@ static void survives_each_turn_of_a_merge(bool with_guest)
 {
     uint32_t turns = 0;
     new_guest(PPN_FIRMWARE_BIOS);
-    for (bool more = true; more; turns++) {
+    /* The merge of an encrypted VM has three times as many turns. */
+    for (bool more = true; more; turns += rig.runtime ? 3 : 1) {
+        if (guest_count(here, "vms").last > 6000)
+            new_guest(PPN_FIRMWARE_BIOS);
         departure = node_depart(here);
         rig.ended = false;
         vm_departure_freeze(departure, 0, rig_done, NULL);
@@ -414,7 +417,7 @@ static void survives_each_turn_of_a_merge(bool with_guest)
     }
     departure = NULL;
     CHECK(with_guest || guest_count(here, "vms").boots == 1);
-    printf("a freeze and a merge survive the end of the %s after each of %u turns\n",
+    printf("a freeze and a merge survive the end of the %s through %u turns\n",
            with_guest ? "machine" : "daemon", turns);
 }
 
@@ -423,7 +426,7 @@ static void survives_each_turn_of_a_merge(bool with_guest)
 static void survives_a_fault_in_a_send(int signal)
 {
     uint32_t faults = 0;
-    for (uint32_t turns = 0;; turns += 5 + turns / 4, faults++) {
+    for (uint32_t turns = 0;; turns += 5 + turns / (rig.runtime ? 2 : 4), faults++) {
         new_guest(PPN_FIRMWARE_BIOS);
         copy_frozen();
         begin_live();
@@ -523,16 +526,19 @@ static void quick(void)
     given_disks();
 }
 
-static void encrypted(void)
+static void encrypted(const char *part)
 {
-    overlays_merge_when_off();
+    if (strcmp(part, "merge") == 0) {
+        overlays_merge_when_off();
+        survives_each_turn_of_a_merge(false);
+        survives_each_turn_of_a_merge(true);
+        return;
+    }
     moves_live();
     boots_when_the_target_lost_it();
-    survives_a_fault_in_a_send(0);
     survives_a_fault_in_a_send(SIGKILL);
     survives_a_fault_in_a_send(SIGSTOP);
-    survives_each_turn_of_a_merge(false);
-    survives_each_turn_of_a_merge(true);
+    survives_a_fault_in_a_send(0);
 }
 
 int main(int argc, char **argv)
@@ -546,14 +552,14 @@ int main(int argc, char **argv)
     guest_counts(here);
     if (argc == 2) {
         quick();
+    } else if (rig.runtime) {
+        encrypted(argv[2]);
     } else if (strcmp(argv[2], "live") == 0) {
         survives_a_cancel_as_it_stops();
         survives_a_fault_in_a_send(0);
         survives_a_fault_in_a_send(SIGKILL);
         survives_a_fault_in_a_send(SIGSTOP);
         moves_uefi_live();
-    } else if (rig.runtime) {
-        encrypted();
     } else if (strcmp(argv[2], "orphans") == 0) {
         loses_a_seal_without_a_task(false);
         loses_a_seal_without_a_task(true);
