@@ -121,7 +121,8 @@ void keys_receive(struct keys *keys, const struct ppn_node_id *from,
 static bool write_is_wanted(const struct keys *keys)
 {
     return (keys_on(keys) || keys->durable.terms.revision != 0) &&
-           (keys->write_failed || memcmp(&keys->stored, &keys->durable, sizeof(keys->stored)) != 0);
+           (keys->write_failed ||
+            !keys_same_bytes(&keys->stored, &keys->durable, sizeof(keys->stored)));
 }
 
 /* An order that cannot be written leaves nothing behind. */
@@ -200,7 +201,7 @@ static void gather_news(const struct keys *keys, struct keys_news *news)
 static void note_news(struct keys *keys, struct ppn_instant now)
 {
     gather_news(keys, &keys->message.news);
-    keys->has_news |= memcmp(&keys->message.news, &keys->told, sizeof(keys->told)) != 0;
+    keys->has_news |= !keys_same_bytes(&keys->message.news, &keys->told, sizeof(keys->told));
     memcpy(&keys->told, &keys->message.news, sizeof(keys->told));
     if (!keys->has_news || !ppn_due(keys->news_at, now))
         return;

@@ -49,8 +49,8 @@ struct keys_welcome {
 struct keys {
     struct keys_random random;
     bool inside, revoked, forgot, forget_due;
+    bool at_home, has_news, is_writing, write_failed;
     struct keys_stored stored, writing, durable; /* wanted; on its way; on the disk */
-    bool is_writing, write_failed;
     struct ppn_instant write_at;
     struct keys_point release, earlier; /* the public halves of those in `stored` */
     struct keys_point durable_release, durable_earlier;
@@ -60,11 +60,9 @@ struct keys {
     uint64_t visit;
     struct ppn_instant visit_at; /* zero until the next turn */
     struct keys_signature pass;
-    bool at_home;
     struct keys_welcome welcomes[KEYS_MEMBERS_MAX];
 
     struct keys_news told;
-    bool has_news;
     struct ppn_instant news_at;
     struct keys_message message;
 
@@ -103,6 +101,13 @@ static inline bool keys_same_pool(const struct keys_pool_public *a,
                                   const struct keys_pool_public *b)
 {
     return __builtin_memcmp(a, b, sizeof(*a)) == 0;
+}
+
+/* For structs that were zeroed before they were filled. A difference in their padding would only
+ * cost a write or a message. */
+static inline bool keys_same_bytes(const void *a, const void *b, size_t size)
+{
+    return __builtin_memcmp(a, b, size) == 0;
 }
 
 /* ---- state.c ---- */

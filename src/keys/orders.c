@@ -137,7 +137,7 @@ void keys_admitted(struct keys *keys, const struct ppn_node_id *member, struct p
 
 bool keys_settled(const struct keys *keys)
 {
-    if (memcmp(&keys->stored, &keys->durable, sizeof(keys->stored)) != 0 ||
+    if (!keys_same_bytes(&keys->stored, &keys->durable, sizeof(keys->stored)) ||
         keys_lacks(keys, 0) != 0)
         return false;
     for (uint32_t i = 1; i < keys->stored.count; i++) {

@@ -15,7 +15,7 @@ enum {
 
 _Static_assert(REST_SIZE + KEYS_MEMBERS_MAX * MEMBER_SIZE <= WIRE_KEYS_MAX, "all members fit");
 
-static const struct wire_scan_limits limits = {.bytes_max = 2 * WIRE_KEYS_MAX,
+static const struct wire_scan_limits limits = {.bytes_max = (size_t)2 * WIRE_KEYS_MAX,
                                                .items_max = 32 * KEYS_MEMBERS_MAX,
                                                .depth_max = WIRE_DEPTH_MAX,
                                                .minimal = true};

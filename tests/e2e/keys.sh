@@ -1,3 +1,5 @@
+# SPDX-License-Identifier: ISC
+# shellcheck shell=bash disable=SC2154 # lib.sh sets run_tiny
 # For the tests of the pool's key; source it after lib.sh and encryption.sh.
 
 power_off() { for node in "$@"; do lab off "$node" 2>/dev/null; done; }

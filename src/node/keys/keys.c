@@ -341,7 +341,7 @@ static void tell_changes(struct node_keys *keys)
     keys->told_rival = rival != NULL;
     node_keys_view(keys, &view);
     view.paper_s = view.paper_s != 0;
-    if (memcmp(&view, &keys->view, sizeof(view)) == 0)
+    if (ppn_slice_equal(ppn_slice(&view, sizeof(view)), ppn_slice(&keys->view, sizeof(view))))
         return;
     for (uint32_t i = 0; i < view.member_count; i++) {
         int was = keys_view_find(&keys->view, &view.members[i].id);

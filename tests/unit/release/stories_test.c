@@ -270,7 +270,7 @@ Test(stories, after_a_fire_the_paper_brings_the_terms_from_the_rented_machine)
     cr_assert_not(world_has_way(world, new, 1), "a thief could have admitted that helper");
     cr_assert_eq(world_unlock(world, new, 1), PPN_OK);
     cr_assert(world_has_way(world, new, 1));
-    world_run(world, KEYS_PAPER_S * 1000);
+    world_run(world, ppn_to_ms(ppn_seconds(KEYS_PAPER_S)));
     cr_assert_null(memmem(world->machines[new].core, keys_size(), &world->paper, KEYS_SIZE));
     cr_assert(world_opens(world, new));
 }
