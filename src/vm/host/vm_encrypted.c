@@ -21,7 +21,8 @@ struct vm_log_folder vm_host_log_folder(const struct vm_host *host, const struct
     if (!record->config.demand.encrypted)
         (void)ppn_text_copy(folder.path, sizeof(folder.path), directory);
     else if (runtime != NULL)
-        (void)snprintf(folder.path, sizeof(folder.path), "%s/" VM_RUNTIME_LOGS "/%s", runtime, uuid);
+        (void)snprintf(folder.path, sizeof(folder.path), "%s/" VM_RUNTIME_LOGS "/%s", runtime,
+                       uuid);
     return folder;
 }
 

@@ -58,7 +58,8 @@ enum ppn_error vm_runtime_open(const char *path, struct vm_runtime *runtime,
     char logs[OS_PATH_MAX];
     *runtime = (struct vm_runtime){.table_fd = -1};
     if (path != NULL && !ppn_text_copy(runtime->path, sizeof(runtime->path) - LONGEST_BELOW, path))
-        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "its runtime-dir is too long: set a shorter one");
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG,
+                        "its runtime-dir is too long: set a shorter one");
     if (path == NULL || !in_memory(path))
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                         "its machine has no place in memory for keys: set runtime-dir in "

@@ -213,6 +213,20 @@ Test(fleet_origin, a_preparation_is_given_up_an_hour_after_its_last_progress)
     cr_assert_eq(seconds, 9000 + 3600);
 }
 
+Test(fleet_origin, the_copy_into_an_encrypted_disk_is_progress_after_the_image)
+{
+    struct ppn_request_id id = request_now(1);
+    struct fleet_msg working = MESSAGE(FLEET_MSG_WORKING, id, 1);
+    walk_to_preparing(id, "2");
+    for (uint32_t seconds = 0; seconds < 9000; seconds += 5) {
+        working.step = seconds == 0 ? FLEET_STEP_IMAGE : FLEET_STEP_DISK;
+        working.percent = seconds == 0 ? 100 : seconds / 3000;
+        give_message(2, working);
+        give_tick_after(5000);
+    }
+    cr_assert_eq(request_state(id), FLEET_REQUEST_PREPARING);
+}
+
 Test(fleet_origin, attempts_end)
 {
     struct ppn_request_id id = request_now(1);

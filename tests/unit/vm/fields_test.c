@@ -66,6 +66,10 @@ static struct vm_record draw_record(void)
     demand->vcpus = 1 + demand->vcpus % VM_VCPUS_MAX;
     record.status.state %= PPN_VM_TRASHED + 1;
     memcpy(record.status.hardware.machine_type, "pc-q35-", 7);
+    if (demand->encrypted)
+        demand->image_hash = (struct ppn_hash){0};
+    else
+        record.config.lock = (struct ppn_vm_lock){0};
     ppn_vm_config_resolved(&record.config);
     return record;
 }
@@ -184,7 +188,8 @@ Test(vm_fields, a_record_of_the_last_release_never_asks_for_less_than_it_has)
         struct vm_record record = draw_record(), back;
         record.config.demand.firmware = PPN_FIRMWARE_BIOS;
         record.config.demand.from_iso = record.config.demand.windows = false;
-        record.config.demand.tpm = false;
+        record.config.demand.tpm = record.config.demand.encrypted = false;
+        record.config.demand.image_hash.bytes[0] = 1;
         record.status.address.lan_mac[0] = seed & 2;
         char *text = vm_file_text(&record);
         json_t *root = json_loads(text, 0, NULL);

@@ -159,16 +159,15 @@ Test(keys, are_made_for_the_pool_up_to_a_limit)
 
 Test(keys, a_start_without_one_waits_and_says_why)
 {
-    struct vm_record record = {
-        .id = {{1}},
-        .config = {.name = "web",
-                   .restart = PPN_RESTART_NEVER,
-                   .lock = lock,
-                   .demand = {.memory_bytes = VM_MEMORY_MIN,
-                              .disk_bytes = VM_MEMORY_MIN,
-                              .vcpus = 1,
-                              .encrypted = true}},
-        .status.state = PPN_VM_STOPPED};
+    struct vm_record record = {.id = {{1}},
+                               .config = {.name = "web",
+                                          .restart = PPN_RESTART_NEVER,
+                                          .lock = lock,
+                                          .demand = {.memory_bytes = VM_MEMORY_MIN,
+                                                     .disk_bytes = VM_MEMORY_MIN,
+                                                     .vcpus = 1,
+                                                     .encrypted = true}},
+                               .status.state = PPN_VM_STOPPED};
     const struct vm_instance *instance = vm_instance_add(host, &record);
     vm_host_allow_starts(host);
     cr_assert_eq(vm_host_start(host, &record.id), PPN_OK);
