@@ -16,7 +16,7 @@
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "os/os_random.h"
-#include "vm/secret/vm_keys.h"
+#include "vm/host/vm_keys.h"
 #include "wire/keys.h"
 
 _Static_assert((int)NODE_KEYS_PAPER_S == (int)KEYS_PAPER_S, "the header tells the core's time");

@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "vm/host/vm_host.h"
-#include "vm/secret/vm_keys.h"
+#include "vm/host/vm_keys.h"
 
 static bool relock(struct vm_host *host, const struct keys_pool_public *pool,
                    struct ppn_vm_info *info)

@@ -9,7 +9,7 @@
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_log_jobs.h"
 #include "vm/host/vm_tpm_care.h"
-#include "vm/secret/vm_keys.h"
+#include "vm/host/vm_keys.h"
 
 /* Periodic work of vm_host. Every few seconds it checks logs and disks. Every hour it ages the
  * trash. While a VM waits to start, it checks for room. */
@@ -145,6 +145,32 @@ bool vm_host_is_off(const struct vm_host *host)
     return host->off;
 }
 
+/* ---- keys ---- */
+
+static void look_at_key(struct vm_instance *instance)
+{
+    const struct vm_record *record = &instance->vm.record;
+    struct vm_host *host = instance->host;
+    struct ppn_failure why = {0};
+    if (!record->config.demand.encrypted)
+        return;
+    /* A machine that may not start a guest yet has not heard of its pool. */
+    if (host->may_start && record->status.state != PPN_VM_TRASHED)
+        (void)!vm_keys_need(host, &record->config.lock, NULL, &why);
+    struct vm_event event = {.kind = VM_EVENT_KEY,
+                             .locked = !vm_keys_have(host, &record->config.lock, NULL),
+                             .text = why.code != PPN_OK ? why.text : NULL};
+    if (event.locked || instance->vm.locked)
+        (void)!vm_instance_step(instance, &event);
+}
+
+void vm_care_keys(void *context)
+{
+    struct vm_host *host = context;
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        look_at_key(host->instances[i]);
+}
+
 /* ---- disks ---- */
 
 static uint64_t used_bytes(const struct vm_instance *instance)
@@ -236,6 +262,7 @@ static void on_care(void *context)
     for (uint32_t i = 0; i < host->instance_count; i++)
         vm_conversion_care(host->instances[i]);
     look_at_disk(host);
+    vm_care_keys(host);
     vm_keys_care(host);
     if (host->care_for_moves)
         host->care_for_moves(host);

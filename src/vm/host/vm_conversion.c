@@ -18,7 +18,7 @@
 #include "vm/host/vm_conversion_files.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_instance.h"
-#include "vm/secret/vm_keys.h"
+#include "vm/host/vm_keys.h"
 #include "vm/secret/vm_sealed.h"
 
 enum { LOOK_MS = 100, MIB = 1 << 20 };

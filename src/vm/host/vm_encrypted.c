@@ -8,8 +8,8 @@
 
 #include "vm/guest/vm_seed.h"
 #include "vm/host/vm_instance.h"
-#include "vm/secret/vm_keys.h"
-#include "vm/secret/vm_runtime.h"
+#include "vm/host/vm_keys.h"
+#include "vm/host/vm_runtime.h"
 
 struct vm_log_folder vm_host_log_folder(const struct vm_host *host, const struct vm_record *record,
                                         const char *directory)

@@ -6,8 +6,12 @@
 
 #include "base/error.h"
 #include "vm/core/vm_msg.h"
+#include "vm/guest/vm_fat.h"
+#include "vm/guest/vm_login.h"
 #include "vm/qemu/vm_launch.h"
 #include "vm/secret/vm_sealed.h"
+
+_Static_assert((int)VM_SEED_CLEAR_BYTES == (int)VM_FAT_BYTES, "a whole seed is sealed");
 
 struct vm_host;
 

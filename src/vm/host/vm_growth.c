@@ -13,9 +13,9 @@
 #include "vm/disk/vm_luks_live.h"
 #include "vm/host/vm_hold.h"
 #include "vm/host/vm_instance.h"
+#include "vm/host/vm_keys.h"
 #include "vm/qemu/vm_argv.h"
 #include "vm/qemu/vm_qmp_call.h"
-#include "vm/secret/vm_keys.h"
 
 enum { IMG_TIMEOUT_S = 120 };
 #define HOLD_TEXT "its disk grows"

@@ -15,7 +15,7 @@
 #include "vm/host/vm_instance.h"
 #include "vm/qemu/vm_cgroup.h"
 #include "vm/qemu/vm_log.h"
-#include "vm/secret/vm_keys.h"
+#include "vm/host/vm_keys.h"
 
 void vm_host_directory(const struct vm_host *host, const struct ppn_request_id *id, char *path)
 {
@@ -23,11 +23,6 @@ void vm_host_directory(const struct vm_host *host, const struct ppn_request_id *
     ppn_request_id_text(id, uuid);
     int length = snprintf(path, VM_PATH_MAX + 1, "%s/%s", host->root, uuid);
     PPN_ASSERT(length > 0 && length <= VM_PATH_MAX);
-}
-
-uid_t vm_host_uid(const struct vm_host *host, uint32_t slot)
-{
-    return host->uid_base ? host->uid_base + slot : 0;
 }
 
 /* The rules were loaded, or loading failed. Waiting launches continue. */
@@ -82,7 +77,7 @@ enum ppn_error vm_host_open(const struct vm_host_config *config, struct vm_host 
         error = os_worker_open(host->loop, 1, &host->writer, failure);
     if (!error)
         error = os_worker_open(host->loop, 1, &host->log_reader, failure);
-    if (!error && !vm_keys_open(host, config->runtime_dir))
+    if (!error && !vm_keys_open(host, config->runtime_dir, vm_care_keys))
         error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     if (!error && config->network)
         error = vm_nic_open(host->loop, on_network, host, &host->nic, failure);
@@ -124,15 +119,6 @@ void vm_host_close(struct vm_host *host)
     host->nic = NULL;
     if (host->jobs == 0)
         free(host);
-}
-
-const struct vm_damaged *vm_damaged_find(const struct vm_host *host,
-                                         const struct ppn_request_id *id)
-{
-    for (uint32_t i = 0; i < host->damaged_count; i++)
-        if (ppn_request_id_equal(&host->damaged[i].id, id))
-            return &host->damaged[i];
-    return NULL;
 }
 
 enum ppn_error vm_host_pairs(struct vm_host *host, const struct vm_pair *pairs, uint32_t count)

@@ -11,7 +11,7 @@
  * the sockets, and with UEFI uefi-vars.fd. QEMU holds a lock on `lock` for its whole life, which is
  * how a later daemon knows, without trusting a pid file, whether it is alive. disk.qcow2 is an
  * overlay: the VM also needs its image in STATE/images. An encrypted VM needs none, and has its
- * console.log in the runtime folder (vm/secret/vm_runtime.h).
+ * console.log in the runtime folder (vm/host/vm_runtime.h).
  *
  * By itself, vm_host starts the VMs that should run and do not (vm_start.h), resumes guests that a
  * full disk paused, and empties the trash. No file of a VM that ran is deleted in any other way. */
@@ -48,7 +48,7 @@ struct vm_host_hooks {
     void (*removed)(void *context, const struct ppn_request_id *id);
     /* A guest that is arriving has got its network cards (vm_host_expected). May be NULL. */
     void (*expected)(void *context);
-    /* Asks the pool for this key. vm_keys_put or vm_keys_refuse answers, later (vm/secret/vm_keys.h).
+    /* Asks the pool for this key. vm_keys_put or vm_keys_refuse answers, later (vm/host/vm_keys.h).
      * NULL: nobody helps. */
     void (*want_key)(void *context, const struct ppn_vm_lock *lock);
     /* The public half of the pool's key. False, or NULL: the pool has none. */

@@ -16,7 +16,7 @@
 #include "vm/guest/vm_legacy.h"
 #include "vm/qemu/vm_log.h"
 #include "vm/qemu/vm_tpm.h"
-#include "vm/secret/vm_keys.h"
+#include "vm/host/vm_keys.h"
 
 static void forget_process(struct vm_instance *instance)
 {
@@ -186,6 +186,18 @@ static void connect_qmp(struct vm_instance *instance)
     }
 }
 
+static void launch(struct vm_instance *instance)
+{
+    struct ppn_failure text = {0};
+    struct vm_event outcome = vm_instance_launch(instance, on_process_end, &text);
+    if (outcome.kind != VM_EVENT_TIME) {
+        tell(instance, &outcome);
+        return;
+    }
+    instance->wants_tap = true;
+    instance->pending |= 1u << VM_UPDATE_LAUNCH;
+}
+
 static void remove_files(struct vm_instance *instance)
 {
     if (vm_job_remove(instance))
@@ -239,7 +251,7 @@ static void carry(struct vm_instance *instance, enum vm_update_kind kind)
         publish(instance);
         return;
     case VM_UPDATE_LAUNCH:
-        vm_instance_launch(instance, on_process_end);
+        launch(instance);
         return;
     case VM_UPDATE_CONNECT:
         connect_qmp(instance);

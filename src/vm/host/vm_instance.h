@@ -195,8 +195,10 @@ void vm_instance_files_removed(struct vm_instance *instance, enum ppn_error erro
 /* Carries out the pending updates that are possible now. Call it after a write, or when the
  * firewall rules are loaded. */
 void vm_instance_continue(struct vm_instance *instance);
-/* Carries out VM_UPDATE_LAUNCH (vm_instance_launch.c). */
-void vm_instance_launch(struct vm_instance *instance, os_child_exit_fn *on_exit);
+/* Carries out VM_UPDATE_LAUNCH (vm_instance_launch.c), and returns the event for the core, which
+ * may use `text`. VM_EVENT_TIME: the network is not ready yet. */
+struct vm_event vm_instance_launch(struct vm_instance *instance, os_child_exit_fn *on_exit,
+                                   struct ppn_failure *text);
 /* False: it is encrypted and cannot start now; the pool is asked for the key. */
 bool vm_instance_has_key(const struct vm_instance *instance, char why[static PPN_REASON_MAX + 1]);
 /* The folder of its console.log. */
@@ -239,6 +241,8 @@ void vm_conversion_care(struct vm_instance *instance);
 /* Periodic work (vm_care.c). */
 void vm_care_open(struct vm_host *host);
 void vm_care_close(struct vm_host *host);
+/* Asks for the keys that VMs lack, and tells each VM how that stands. */
+void vm_care_keys(void *context);
 /* Call it when a VM changed. It looks for a VM that waits to be started. */
 void vm_care_look(struct vm_host *host);
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
-/* Gathers what the QEMU of a VM needs, starts it, and tells the core the outcome. */
+/* Gathers what the QEMU of a VM needs, and starts it. */
 
 #include <stdio.h>
 #include <unistd.h>
 
 #include "vm/guest/vm_legacy.h"
 #include "vm/host/vm_instance.h"
+#include "vm/host/vm_keys.h"
 #include "vm/qemu/vm_log.h"
-#include "vm/secret/vm_keys.h"
 
 struct vm_log_folder vm_instance_log(const struct vm_instance *instance)
 {
@@ -26,15 +26,17 @@ bool vm_instance_has_key(const struct vm_instance *instance, char why[static PPN
 }
 
 /* The message names the file, because an image with the same name may be another version. */
-static void without_image(struct vm_instance *instance)
+static bool find_image(const struct vm_instance *instance, struct vm_image *image,
+                       struct ppn_failure *failure)
 {
     const uint8_t *hash = instance->vm.record.config.demand.image_hash.bytes;
-    char text[PPN_REASON_MAX + 1];
-    (void)snprintf(text, sizeof(text),
+    if (vm_host_image(instance->host, &instance->vm.record, image))
+        return true;
+    (void)ppn_fail(failure, PPN_ERROR_NOT_FOUND,
                    "its base image is missing here: copy images/%02x%02x%02x%02x* from the machine "
                    "or the backup where the VM was, and restart ppn-node",
                    hash[0], hash[1], hash[2], hash[3]);
-    vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, text);
+    return false;
 }
 
 /* A VM of 0.1.0 gets an address, which is stored with the next change of its record. */
@@ -53,38 +55,20 @@ bool vm_instance_may_run(const struct vm_instance *instance, char why[static PPN
     return !host->hooks.may_run || host->hooks.may_run(host->context, &instance->vm.record, why);
 }
 
-/* If not, the core is told. */
-static bool may_launch(struct vm_instance *instance)
-{
-    char why[PPN_REASON_MAX + 1] = "";
-    struct vm_event event = {.kind = VM_EVENT_LAUNCH_FAILED, .text = why};
-    if (vm_instance_may_run(instance, why)) {
-        if (instance->fenced)
-            event.text = VM_FENCED_TEXT;
-        else if (vm_instance_has_key(instance, why))
-            return true;
-        else
-            event.locked = true;
-    }
-    (void)!vm_instance_step(instance, &event);
-    return false;
-}
-
-void vm_instance_launch(struct vm_instance *instance, os_child_exit_fn *on_exit)
+struct vm_event vm_instance_launch(struct vm_instance *instance, os_child_exit_fn *on_exit,
+                                   struct ppn_failure *text)
 {
     struct vm_host *host = instance->host;
-    struct ppn_failure failure = {0};
+    struct vm_event failed = {.kind = VM_EVENT_LAUNCH_FAILED, .text = text->text};
     struct vm_image image;
-    if (!may_launch(instance))
-        return;
-    if (!vm_host_image(host, &instance->vm.record, &image)) {
-        without_image(instance);
-        return;
-    }
-    if (prepare_legacy(instance, &failure)) {
-        vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, failure.text);
-        return;
-    }
+    if (!vm_instance_may_run(instance, text->text))
+        return failed;
+    if (instance->fenced)
+        return (struct vm_event){.kind = VM_EVENT_LAUNCH_FAILED, .text = VM_FENCED_TEXT};
+    failed.locked = !vm_instance_has_key(instance, text->text);
+    if (failed.locked || !find_image(instance, &image, text) ||
+        prepare_legacy(instance, text) != PPN_OK)
+        return failed;
     char lacks[PPN_REASON_MAX + 1] = "";
     struct vm_launch what = {
         .loop = host->loop,
@@ -99,22 +83,19 @@ void vm_instance_launch(struct vm_instance *instance, os_child_exit_fn *on_exit)
         .on_exit = on_exit,
         .context = instance,
     };
-    if (!vm_host_open_cards(host, &what, false, lacks)) {
-        instance->wants_tap = true;
-        instance->pending |= 1u << VM_UPDATE_LAUNCH;
-        return;
-    }
+    if (!vm_host_open_cards(host, &what, false, lacks))
+        return (struct vm_event){.kind = VM_EVENT_TIME};
     vm_cds_open(host, &what);
     vm_cds_note(&what, lacks);
     instance->log_boot = vm_log_end(vm_instance_log(instance).path, instance->log_base);
-    enum ppn_error error = vm_host_launch(host, &what, &instance->process, &failure);
+    enum ppn_error error = vm_host_launch(host, &what, &instance->process, text);
     vm_cds_close(&what);
     if (what.tap_fd >= 0)
         close(what.tap_fd);
     if (what.lan_fd >= 0)
         close(what.lan_fd);
     if (error)
-        vm_instance_event(instance, VM_EVENT_LAUNCH_FAILED, failure.text);
-    else
-        vm_instance_event(instance, VM_EVENT_LAUNCHED, lacks[0] ? lacks : NULL);
+        return failed;
+    (void)ppn_text_copy(text->text, sizeof(text->text), lacks);
+    return (struct vm_event){.kind = VM_EVENT_LAUNCHED, .text = lacks[0] ? text->text : NULL};
 }

@@ -21,7 +21,7 @@
 #include "vm/host/vm_instance.h"
 #include "vm/qemu/vm_tpm.h"
 #include "vm/qemu/vm_uefi.h"
-#include "vm/secret/vm_keys.h"
+#include "vm/host/vm_keys.h"
 
 static enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
                                      const struct vm_image *image, uint64_t bytes,
@@ -248,36 +248,6 @@ enum ppn_error vm_host_pool(struct vm_host *host, const struct vm_pool *pool)
     if (pool)
         memcpy(host->lent, pool->lent, sizeof(host->lent));
     return host->nic ? vm_nic_pool(host->nic, pool) : PPN_OK;
-}
-
-/* VMs in the trash keep their addresses, and so do those that moved to another machine. */
-enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
-                                      struct vm_address *address, struct ppn_failure *failure)
-{
-    static struct vm_address taken[2 * PPN_VMS_MAX + VM_NUMBER_LAST];
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < host->instance_count; i++)
-        taken[count++] = host->instances[i]->vm.record.status.address;
-    for (uint32_t i = 0; i < host->preparation_count; i++)
-        taken[count++] = host->preparations[i]->record.status.address;
-    for (uint32_t i = 0; i < host->expected_count; i++)
-        taken[count++] = host->expected[i]->record.status.address;
-    for (uint32_t i = 0; i < host->damaged_count; i++)
-        taken[count++] = host->damaged[i].address;
-    for (uint8_t number = VM_NUMBER_FIRST; number <= VM_NUMBER_LAST; number++)
-        if (host->lent[number]) {
-            memcpy(taken[count].ipv6, host->block.ipv6, sizeof(taken[count].ipv6));
-            taken[count++].ipv6[15] = number;
-        }
-    if (!host->member)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "this machine is not a member of a network, so its VMs get no addresses; "
-                        "see ppn status");
-    if (!vm_address_choose(&host->block, host->ipv4_range, grouped, taken, count, address))
-        return ppn_fail(failure, PPN_ERROR_FULL,
-                        "this node has no address left for a VM; VMs in the trash keep theirs: see "
-                        "ppn trash");
-    return PPN_OK;
 }
 
 enum ppn_error vm_host_new_record(struct vm_host *host, const struct vm_prepare *prepare,

@@ -33,3 +33,12 @@ void vm_host_job_done(struct vm_host *host)
     if (host->closing && host->jobs == 0)
         free(host);
 }
+
+const struct vm_damaged *vm_damaged_find(const struct vm_host *host,
+                                         const struct ppn_request_id *id)
+{
+    for (uint32_t i = 0; i < host->damaged_count; i++)
+        if (ppn_request_id_equal(&host->damaged[i].id, id))
+            return &host->damaged[i];
+    return NULL;
+}

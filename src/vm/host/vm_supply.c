@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: ISC
-/* What the host gives a VM, whether it is made here or arrives: image, slot and network cards. */
+/* What the host gives a VM, whether it is made here or arrives: image, slot, user, address and network
+ * cards. */
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "vm/host/vm_instance.h"
@@ -83,4 +85,39 @@ bool vm_host_open_cards(struct vm_host *host, struct vm_launch *what, bool away,
                        failure.text);
     }
     return true;
+}
+
+uid_t vm_host_uid(const struct vm_host *host, uint32_t slot)
+{
+    return host->uid_base ? host->uid_base + slot : 0;
+}
+
+/* VMs in the trash keep their addresses, and so do those that moved to another machine. */
+enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
+                                      struct vm_address *address, struct ppn_failure *failure)
+{
+    static struct vm_address taken[2 * PPN_VMS_MAX + VM_NUMBER_LAST];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        taken[count++] = host->instances[i]->vm.record.status.address;
+    for (uint32_t i = 0; i < host->preparation_count; i++)
+        taken[count++] = host->preparations[i]->record.status.address;
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        taken[count++] = host->expected[i]->record.status.address;
+    for (uint32_t i = 0; i < host->damaged_count; i++)
+        taken[count++] = host->damaged[i].address;
+    for (uint8_t number = VM_NUMBER_FIRST; number <= VM_NUMBER_LAST; number++)
+        if (host->lent[number]) {
+            memcpy(taken[count].ipv6, host->block.ipv6, sizeof(taken[count].ipv6));
+            taken[count++].ipv6[15] = number;
+        }
+    if (!host->member)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "this machine is not a member of a network, so its VMs get no addresses; "
+                        "see ppn status");
+    if (!vm_address_choose(&host->block, host->ipv4_range, grouped, taken, count, address))
+        return ppn_fail(failure, PPN_ERROR_FULL,
+                        "this node has no address left for a VM; VMs in the trash keep theirs: see "
+                        "ppn trash");
+    return PPN_OK;
 }

@@ -58,13 +58,13 @@ enum ppn_error vm_handover_seed(const char *directory, const struct vm_key *key,
                                 struct ppn_failure *failure)
 {
     size_t size = 0;
-    uint8_t *clear = malloc(VM_FAT_BYTES);
+    uint8_t *clear = malloc(VM_SEED_CLEAR_BYTES);
     if (clear == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     enum ppn_error error = vm_seed_open_file(directory, key, clear, &size, failure);
     if (error == PPN_OK)
         error = into_memory(ppn_slice(clear, size), fd, failure);
-    sodium_memzero(clear, VM_FAT_BYTES);
+    sodium_memzero(clear, VM_SEED_CLEAR_BYTES);
     free(clear);
     return error;
 }

@@ -9,7 +9,7 @@
 
 size_t vm_seed_bytes(const struct ppn_vm_config *config)
 {
-    return config->demand.encrypted ? VM_SEED_BYTES_MAX : VM_FAT_BYTES;
+    return config->demand.encrypted ? VM_SEED_BYTES_MAX : VM_SEED_CLEAR_BYTES;
 }
 
 bool vm_seed_is_sealed(struct ppn_slice file)
@@ -26,7 +26,7 @@ void vm_seed_seal(const struct vm_key *key, struct ppn_slice clear, uint8_t *sea
 }
 
 enum ppn_error vm_seed_open(const struct vm_key *key, struct ppn_slice sealed,
-                            uint8_t clear[static VM_FAT_BYTES], size_t *size,
+                            uint8_t clear[static VM_SEED_CLEAR_BYTES], size_t *size,
                             struct ppn_failure *failure)
 {
     if (!vm_seed_is_sealed(sealed))
@@ -72,7 +72,7 @@ enum ppn_error vm_seed_seal_file(const char *directory, const struct vm_key *key
     size_t size = 0;
     enum ppn_error error = os_path_join(path, sizeof(path), directory, name);
     if (error == PPN_OK)
-        error = read_seed(directory, VM_FAT_BYTES, &clear, &size, failure);
+        error = read_seed(directory, VM_SEED_CLEAR_BYTES, &clear, &size, failure);
     if (error != PPN_OK)
         return error;
     error = write_sealed(path, key, ppn_slice(clear, size), failure);
@@ -82,7 +82,7 @@ enum ppn_error vm_seed_seal_file(const char *directory, const struct vm_key *key
 }
 
 enum ppn_error vm_seed_open_file(const char *directory, const struct vm_key *key,
-                                 uint8_t clear[static VM_FAT_BYTES], size_t *size,
+                                 uint8_t clear[static VM_SEED_CLEAR_BYTES], size_t *size,
                                  struct ppn_failure *failure)
 {
     uint8_t *sealed = NULL;
@@ -96,13 +96,14 @@ enum ppn_error vm_seed_open_file(const char *directory, const struct vm_key *key
 
 void vm_login_seal(struct vm_record *record, const struct vm_key *key)
 {
-    vm_key_seal(key, VM_KEY_LOGIN, ppn_slice(record->login_secret, VM_LOGIN_SECRET),
+    vm_key_seal(key, VM_KEY_LOGIN, ppn_slice(record->login_secret, VM_SEALED_LOGIN_BYTES),
                 record->login_sealed);
-    sodium_memzero(record->login_secret, VM_LOGIN_SECRET);
+    sodium_memzero(record->login_secret, VM_SEALED_LOGIN_BYTES);
 }
 
 enum ppn_error vm_login_open(const struct vm_record *record, const struct vm_key *key,
-                             uint8_t secret[static VM_LOGIN_SECRET], struct ppn_failure *failure)
+                             uint8_t secret[static VM_SEALED_LOGIN_BYTES],
+                             struct ppn_failure *failure)
 {
     struct ppn_slice sealed = ppn_slice(record->login_sealed, sizeof(record->login_sealed));
     if (vm_key_open(key, VM_KEY_LOGIN, sealed, secret) == PPN_OK)

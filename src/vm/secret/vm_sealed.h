@@ -8,16 +8,16 @@
 #include "base/error.h"
 #include "keys/vm_key.h"
 #include "vm/core/vm_msg.h"
-#include "vm/guest/vm_fat.h"
-#include "vm/guest/vm_login.h"
 
 #define VM_SEED_FILE  "seed.img"
 #define VM_SEED_MAGIC "ppn-sealed-seed-1\n"
 
 enum {
+    VM_SEED_CLEAR_BYTES = 256 * 1024,
+    VM_SEALED_LOGIN_BYTES = sizeof(((struct vm_record *)0)->login_secret),
     VM_SEED_MAGIC_BYTES = sizeof(VM_SEED_MAGIC) - 1,
     VM_SEED_OVERHEAD = VM_SEED_MAGIC_BYTES + PPN_SEAL_OVERHEAD,
-    VM_SEED_BYTES_MAX = VM_FAT_BYTES + VM_SEED_OVERHEAD
+    VM_SEED_BYTES_MAX = VM_SEED_CLEAR_BYTES + VM_SEED_OVERHEAD
 };
 
 /* The size of a new seed.img. */
@@ -29,18 +29,18 @@ bool vm_seed_is_sealed(struct ppn_slice file);
 void vm_seed_seal(const struct vm_key *key, struct ppn_slice clear, uint8_t *sealed);
 /* CORRUPT: it is not sealed, was changed, or has another key. */
 enum ppn_error vm_seed_open(const struct vm_key *key, struct ppn_slice sealed,
-                            uint8_t clear[static VM_FAT_BYTES], size_t *size,
+                            uint8_t clear[static VM_SEED_CLEAR_BYTES], size_t *size,
                             struct ppn_failure *failure) PPN_CHECK;
 
 /* Both read seed.img of this folder, and block. The first seals it into a new file there, durably. */
 enum ppn_error vm_seed_seal_file(const char *directory, const struct vm_key *key, const char *name,
                                  struct ppn_failure *failure) PPN_CHECK;
 enum ppn_error vm_seed_open_file(const char *directory, const struct vm_key *key,
-                                 uint8_t clear[static VM_FAT_BYTES], size_t *size,
+                                 uint8_t clear[static VM_SEED_CLEAR_BYTES], size_t *size,
                                  struct ppn_failure *failure) PPN_CHECK;
 
 /* Fills login_sealed, and wipes login_secret. */
 void vm_login_seal(struct vm_record *record, const struct vm_key *key);
 enum ppn_error vm_login_open(const struct vm_record *record, const struct vm_key *key,
-                             uint8_t secret[static VM_LOGIN_SECRET],
+                             uint8_t secret[static VM_SEALED_LOGIN_BYTES],
                              struct ppn_failure *failure) PPN_CHECK;

@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 
 #include "vm/host/vm_instance.h"
-#include "vm/secret/vm_keys.h"
-#include "vm/secret/vm_runtime.h"
+#include "vm/host/vm_keys.h"
+#include "vm/host/vm_runtime.h"
 
 /* The keys of a real vm_host, in a real tmpfs. The hooks stand for the pool. */
 
@@ -174,10 +174,10 @@ Test(keys, a_start_without_one_waits_and_says_why)
     cr_expect(seen.status.state == PPN_VM_WAITING && seen.status.locked);
     cr_expect_not_null(strstr(seen.status.reason, "ppn unlock"));
     vm_keys_refuse(host, &lock, "nobody is there");
-    vm_keys_care(host);
+    vm_care_keys(host);
     cr_expect_str_eq(seen.status.reason, "nobody is there");
     cr_assert_eq(vm_keys_put(host, &lock, &key, NULL), PPN_OK);
-    vm_keys_care(host);
+    vm_care_keys(host);
     cr_expect_not(seen.status.locked);
     cr_expect(ppn_due(instance->vm.start_at, os_now(loop)));
 }

@@ -76,13 +76,13 @@ Test(sealed, a_record_has_version_5_and_no_secret)
 {
     struct vm_record record = encrypted_record();
     struct vm_record read;
-    uint8_t secret[VM_LOGIN_SECRET];
+    uint8_t secret[VM_SEALED_LOGIN_BYTES];
     char *text = vm_file_text(&record);
     char *version = strstr(text, "\"version\": 5");
     cr_assert_not_null(version);
     cr_assert_eq(vm_file_parse(ppn_slice(text, strlen(text)), &read, NULL), PPN_OK);
     cr_expect_arr_eq(&read.config.lock, &record.config.lock, sizeof(read.config.lock));
-    cr_expect(ppn_all_zero(read.login_secret, VM_LOGIN_SECRET));
+    cr_expect(ppn_all_zero(read.login_secret, VM_SEALED_LOGIN_BYTES));
     cr_expect_eq(vm_login_open(&read, &other_key, secret, NULL), PPN_ERROR_CORRUPT);
     cr_assert_eq(vm_login_open(&read, &key, secret, NULL), PPN_OK);
     cr_expect_eq(secret[0], 1);
@@ -112,7 +112,7 @@ Test(sealed, a_record_is_wholly_encrypted_or_not_at_all)
 
 Test(sealed, a_seed_opens_into_memory_only_whole_and_with_its_key)
 {
-    static uint8_t clear[VM_FAT_BYTES];
+    static uint8_t clear[VM_SEED_CLEAR_BYTES];
     uint8_t sealed[sizeof(words) + VM_SEED_OVERHEAD];
     size_t size = 0;
     int fd = -1;

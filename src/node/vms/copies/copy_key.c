@@ -7,7 +7,7 @@
 #include "node/keys/keys.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/vm_owner.h"
-#include "vm/secret/vm_keys.h"
+#include "vm/host/vm_keys.h"
 
 bool node_copy_key_is_foreign(const struct node_move_parts *parts,
                               const struct ppn_vm_config *config)

@@ -16,8 +16,8 @@
 #include "node/vms/ownership.h"
 #include "placement/placement.h"
 #include "vm/host/vm_file.h"
+#include "vm/host/vm_keys.h"
 #include "vm/move/vm_arrival.h"
-#include "vm/secret/vm_keys.h"
 
 enum {
     QUESTIONS_MAX = 2 * PPN_VMS_MAX,

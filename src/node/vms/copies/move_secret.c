@@ -4,8 +4,8 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "vm/host/vm_keys.h"
 #include "vm/move/vm_arrival.h"
-#include "vm/secret/vm_keys.h"
 
 enum { POLL_MS = 20, CLAIM_SIZE = NODE_MOVE_PROOF_SIZE - PPN_SEAL_OVERHEAD };
 

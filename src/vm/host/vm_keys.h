@@ -44,9 +44,9 @@ const char *vm_keys_folder(const struct vm_host *host);
 /* Whether the key is here. It asks nobody. `key` may be NULL. */
 bool vm_keys_have(const struct vm_host *host, const struct ppn_vm_lock *lock, struct vm_key *key);
 
-/* False: out of memory. A folder that cannot be used only keeps encrypted VMs from running. */
-bool vm_keys_open(struct vm_host *host, const char *runtime_dir);
+/* False: out of memory. A folder that cannot be used only keeps encrypted VMs from running.
+ * `tell` is called from the loop when a key has come, gone or been refused. */
+bool vm_keys_open(struct vm_host *host, const char *runtime_dir, void (*tell)(void *host));
 void vm_keys_close(struct vm_host *host);
-/* Every few seconds: asks for the keys that VMs lack, and drops the keys and the logs of VMs that
- * have gone. */
+/* Every few seconds: drops the keys and the logs of VMs that have gone. */
 void vm_keys_care(struct vm_host *host);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/secret/vm_keys.h"
+#include "vm/host/vm_keys.h"
 
 /*   unknown --need--> asked --put--> here --no VM for KEEP_S, or forget--> unknown
  *                      ^  |
@@ -16,7 +16,7 @@
 
 #include "base/name.h"
 #include "vm/host/vm_instance.h"
-#include "vm/secret/vm_runtime.h"
+#include "vm/host/vm_runtime.h"
 
 enum { ASK_AGAIN_S = 10, KEEP_S = 600, WISH_S = 60, WISHES_MAX = VM_RUNTIME_KEYS };
 
@@ -196,31 +196,7 @@ enum ppn_error vm_keys_make(struct vm_host *host, struct ppn_vm_lock *lock, stru
     return error;
 }
 
-/* ---- the VMs ---- */
-
-static void tell_instance(struct vm_instance *instance)
-{
-    const struct vm_record *record = &instance->vm.record;
-    struct vm_host *host = instance->host;
-    struct ppn_failure why = {0};
-    if (!record->config.demand.encrypted)
-        return;
-    /* A machine that may not start a guest yet has not heard of its pool. */
-    if (host->may_start && record->status.state != PPN_VM_TRASHED)
-        (void)!vm_keys_need(host, &record->config.lock, NULL, &why);
-    struct vm_event event = {.kind = VM_EVENT_KEY,
-                             .locked = !vm_keys_have(host, &record->config.lock, NULL),
-                             .text = why.code != PPN_OK ? why.text : NULL};
-    if (event.locked || instance->vm.locked)
-        (void)!vm_instance_step(instance, &event);
-}
-
-static void tell_all(void *context)
-{
-    struct vm_host *host = context;
-    for (uint32_t i = 0; i < host->instance_count; i++)
-        tell_instance(host->instances[i]);
-}
+/* ---- what has left ---- */
 
 static bool sweep_log(void *context, const char *name)
 {
@@ -252,7 +228,6 @@ static void sweep(struct vm_host *host)
 void vm_keys_care(struct vm_host *host)
 {
     struct vm_keys *keys = host->keys;
-    tell_all(host);
     for (uint32_t i = keys->wish_count; i-- > 0;)
         if (ppn_due(keys->wishes[i].until, os_now(host->loop)))
             keys->wishes[i] = keys->wishes[--keys->wish_count];
@@ -260,13 +235,13 @@ void vm_keys_care(struct vm_host *host)
         sweep(host);
 }
 
-bool vm_keys_open(struct vm_host *host, const char *runtime_dir)
+bool vm_keys_open(struct vm_host *host, const char *runtime_dir, void (*tell)(void *host))
 {
     struct vm_keys *keys = calloc(1, sizeof(*keys));
     if (keys == NULL)
         return false;
     host->keys = keys;
-    os_closure_init(&keys->tell, tell_all, host);
+    os_closure_init(&keys->tell, tell, host);
     (void)!vm_runtime_open(runtime_dir, &keys->runtime, &keys->problem);
     for (uint32_t i = 0; i < VM_RUNTIME_KEYS; i++)
         keys->keep_until[i] = in_seconds(host, KEEP_S);

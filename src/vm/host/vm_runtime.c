@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/secret/vm_runtime.h"
+#include "vm/host/vm_runtime.h"
 
 #include <errno.h>
 #include <fcntl.h>
