@@ -324,3 +324,17 @@ Test(stories, an_old_release_takes_no_part_and_the_view_says_so)
     cr_assert(view.members[1].shares == 1 && !keys_view_opens(&view, 1, 1));
     cr_assert_eq(world_name_helper(world, 0, 2), PPN_ERROR_INVALID);
 }
+
+Test(stories, a_cloned_disk_gets_no_share_for_the_release_key_that_it_has)
+{
+    begin(3, 0);
+    uint32_t clone = world_plug(world, OFFICE);
+    memcpy(world->machines[clone].disk, world->machines[1].disk, WIRE_KEYS_MAX);
+    world->machines[clone].disk_size = world->machines[1].disk_size;
+    world_cut_power(world, 2); /* so the clone keeps that key beside its new one */
+    world_admit(world, clone, false, IDENTITIES, 0);
+    world_start(world, clone);
+    world_run(world, 15000);
+    cr_assert(world_opens(world, clone));
+    cr_assert_not(world_has_way(world, clone, clone));
+}
