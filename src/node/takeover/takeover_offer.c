@@ -8,7 +8,7 @@
 #include "base/endpoint.h"
 #include "node/pool/loans.h"
 #include "node/pool/owners.h"
-#include "node/takeover/takeover_secret.h"
+#include "node/takeover/takeover_onward.h"
 #include "node/vms/directory.h"
 #include "node/vms/spawn/spawn_room.h"
 #include "ownership/record.h"
@@ -67,16 +67,30 @@ static void measure(const struct node_takeover_parts *parts, struct node_takeove
                             : load.memory_available_bytes;
 }
 
+/* False: it cannot be taken over here. With clear swap it may stay, as long as it is not started. */
+static bool find_runner(const struct node_takeover_parts *parts, struct node_takeover_offer *offer,
+                        char why[static PPN_REASON_MAX + 1])
+{
+    const struct ppn_demand *demand = &offer->replica.record->config.demand;
+    bool rented = (node_rights(parts->pool) & PPN_RIGHT_RENTED) != 0;
+    struct node_onward onward;
+    if (!demand->encrypted || (!rented && !parts->pool->load.clear_swap))
+        return true;
+    if (!node_takeover_find_onward(parts, demand, &offer->owner, &onward, why))
+        return !rented;
+    memcpy(offer->onward, onward.node, sizeof(offer->onward));
+    memcpy(offer->no_room, onward.no_room, sizeof(offer->no_room));
+    offer->need_bytes = onward.need_bytes;
+    offer->free_bytes = onward.free_bytes;
+    return true;
+}
+
 static void find_problem(const struct node_takeover_parts *parts, struct node_takeover_offer *offer)
 {
     struct ppn_failure cause;
     char nowhere[PPN_REASON_MAX + 1];
     const char *why = "";
-    bool rented = (node_rights(parts->pool) & PPN_RIGHT_RENTED) != 0;
-    /* With clear swap it may stay here, as long as it is not started. */
-    if (offer->replica.record->config.demand.encrypted &&
-        (rented || parts->pool->load.clear_swap) &&
-        !node_takeover_find_onward(parts, offer, nowhere) && rented)
+    if (!find_runner(parts, offer, nowhere))
         why = nowhere;
     if (offer->replica.state == PPN_COPY_FIRST)
         why = "its first copy was not finished";

@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a takeover of an encrypted VM needs beside room: a machine that may run it, and its key. The
+/* What a takeover of an encrypted VM needs beside room: a copy that is the VM's, and its key. The
  * holder of a copy has no key, and asks for none. */
 
 #include "keys/keys_view.h"
 #include "node/takeover/takeover_offer.h"
 #include "vm/move/vm_terms.h"
-
-/* For a VM that must not run on this node: sets `onward`, its memory and its `no_room`. False: no
- * machine of the owner takes it, and `why` has the cause. */
-bool node_takeover_find_onward(const struct node_takeover_parts *parts,
-                               struct node_takeover_offer *offer,
-                               char why[static PPN_REASON_MAX + 1]);
 
 /* Compares a copy with what this node has heard of the VM from machines of the owner. `info` needs
  * the id, the key's id and the requester. */

@@ -91,7 +91,7 @@ void vm_pass_catch_up(struct vm_script *script);
 void vm_pass_once(struct vm_script *script);
 void vm_pass_last(struct vm_script *script);
 /* For blockdev-add and blockdev-reopen. */
-json_t *vm_send_peer(bool read_only);
+json_t *vm_peer_options(bool read_only);
 
 /* Closes the connections to the target. */
 void vm_send_cut(struct vm_departure *departure);

@@ -152,11 +152,18 @@ void vm_pass_catch_up(struct vm_script *script)
     vm_script_call(script, steps);
 }
 
+json_t *vm_peer_options(bool read_only)
+{
+    return json_pack("{s:s, s:s, s:s, s:s, s:b, s:{s:s, s:s}}", "driver", "nbd", "node-name",
+                     VM_PEER_NODE, "export", VM_EXPORT, "discard", "unmap", "read-only", read_only,
+                     "server", "type", "fd", "str", VM_DISK_FD);
+}
+
 /* A backup job does not flush its target. This does, and reports an error. */
 static void flush_peer(struct vm_script *script)
 {
     vm_script_command(script, "blockdev-reopen",
-                      json_pack("{s:[o]}", "options", vm_send_peer(true)));
+                      json_pack("{s:[o]}", "options", vm_peer_options(true)));
 }
 
 void vm_pass_last(struct vm_script *script)

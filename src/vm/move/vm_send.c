@@ -215,13 +215,6 @@ static void pass_disk(struct vm_script *script)
         vm_script_pass(script, VM_DISK_FD, sending_of(script)->disk_fd);
 }
 
-json_t *vm_send_peer(bool read_only)
-{
-    return json_pack("{s:s, s:s, s:s, s:s, s:b, s:{s:s, s:s}}", "driver", "nbd", "node-name",
-                     VM_PEER_NODE, "export", VM_EXPORT, "discard", "unmap", "read-only", read_only,
-                     "server", "type", "fd", "str", VM_DISK_FD);
-}
-
 static void open_peer(struct vm_script *script)
 {
     struct vm_sending *sending = sending_of(script);
@@ -229,7 +222,7 @@ static void open_peer(struct vm_script *script)
     sending->blocked = sending->moved = os_now(script->host->loop);
     os_timer_after(&sending->watchdog, ppn_ms(WATCH_MS));
     vm_qmp_watch(&sending->events, script->host->loop, vm_script_qmp(script), on_event, script);
-    vm_script_command(script, "blockdev-add", vm_send_peer(false));
+    vm_script_command(script, "blockdev-add", vm_peer_options(false));
 }
 
 static void start_mirror(struct vm_script *script)
