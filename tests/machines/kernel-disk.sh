@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced by kernel.sh: the disk of a Debian machine without PPN, with the kernel that Debian ships today.
+# Sourced by kernel.sh and package: the disk of a Debian machine without PPN, with the kernel that Debian ships today.
 # shellcheck source=tests/machines/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
@@ -58,19 +58,40 @@ disk_configure() { # TREE PUBLIC-KEY
             e2scrub_reap.service getty.target
 }
 
+# Each process of a boot costs a quarter of a second here. This leaves out some that have nothing to do with PPN.
+disk_trim() { # TREE
+    local units=$1/etc/systemd/system name
+    mkdir -p "$units-generators" || return
+    for name in cryptsetup getty gpt-auto hibernate-resume integritysetup rc-local run system-update sysv veritysetup; do
+        ln -s /dev/null "$units-generators/systemd-$name-generator" || return
+    done
+    for name in modprobe@{configfs,dm_mod,drm,efi_pstore,fuse,loop}.service dev-{hugepages,mqueue}.mount \
+        sys-{kernel-{config,debug,tracing},fs-fuse-connections}.mount proc-sys-fs-binfmt_misc.automount \
+        systemd-{binfmt,update-utmp,update-utmp-runlevel}.service; do
+        ln -s /dev/null "$units/$name" || return
+    done
+    for name in journald logind networkd resolved udevd; do # their seccomp filters are compiled at each start
+        printf '%s\n' '[Service]' SystemCallFilter= RestrictAddressFamilies= |
+            install -D -m 644 /dev/stdin "$units/systemd-$name.service.d/test.conf" || return
+    done
+    sed 's/^ExecStart=.*/ExecStart=udevadm trigger --action=add -s cpu -s virtio -s block -s net -s misc/' \
+        "$1/lib/systemd/system/systemd-udev-trigger.service" >"$units/few-devices.service"
+}
+
 disk_make() { # SUITE DIRECTORY
     local tree=$2/tree
     mkdir "$2" && ssh-keygen -q -t ed25519 -N '' -C test -f "$2/key" &&
-        disk_install "$1" "$tree" && disk_configure "$tree" "$2/key.pub" &&
+        disk_install "$1" "$tree" && disk_configure "$tree" "$2/key.pub" && disk_trim "$tree" &&
         disk_initramfs "$tree" "$2/initrd" && cp "$tree"/boot/vmlinuz-* "$2/vmlinuz" &&
-        mkfs.ext4 -q -O ^orphan_file -N 100000 -J size=64 -E lazy_itable_init=0 -d "$tree" "$2/disk.raw" 200G &&
-        rm -rf --one-file-system "$tree"
+        mkfs.ext4 -q -O ^orphan_file -N 100000 -J size=64 -E lazy_itable_init=0 -d "$tree" "$2/disk.raw" 200G
 }
 
-# machine_disk SUITE DIRECTORY: links disk.raw, vmlinuz, initrd and root's SSH key into DIRECTORY, which is in $kept.
+# machine_disk SUITE DIRECTORY [tree]: links disk.raw, vmlinuz, initrd and root's SSH key into DIRECTORY, which is in
+# $kept. With "tree" also a folder of that name, which has the files of the disk and must not be written to.
 machine_disk() {
     local base=$kept/kernel-$1 recipe lock
-    recipe=$({ disk_packages "$1"; debian_sources "$1"; declare -f disk_{install,initramfs,configure,make}; } | sha256sum)
+    recipe=$({ disk_packages "$1"; debian_sources "$1"; declare -f disk_{install,initramfs,configure,trim,make}; } |
+        sha256sum)
     exec {lock}>"$kept/.lock-kernel-$1"
     flock "$lock"
     if [ "$(find "$base/recipe" -mmin -$disk_age_max_min -exec cat {} + 2>/dev/null)" != "$recipe" ]; then
@@ -80,6 +101,6 @@ machine_disk() {
             { tail "$base.log"; fail "no Debian $1 could be made; the whole output is in $base.log"; }
         echo "$recipe" >"$base/recipe"
     fi
-    ln "$base"/{disk.raw,vmlinuz,initrd,key} "$2" || fail "cannot link $base"
+    cp -al "$base"/{disk.raw,vmlinuz,initrd,key} ${3:+"$base/tree"} "$2" || fail "cannot link $base"
     exec {lock}>&-
 }
