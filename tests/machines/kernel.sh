@@ -12,6 +12,7 @@ router=203.0.113.1
 declare -A address=([office]=203.0.113.7 [laptop]=203.0.113.8) memory=([office]=1G [laptop]=4G)
 step_max_s=600
 more_devices=() # arguments of QEMU
+few_devices=0 # 1: at boot udev sees only CPU, disk and network card
 clock_rate=1 # of the machines, against the real time
 # shellcheck source=/dev/null disable=SC2034 # own_suite is for the script that sources this
 own_suite=$(. /etc/os-release && echo "${VERSION_CODENAME-}")
@@ -110,6 +111,8 @@ power_on() { # NAME
     # These save time. With random addresses QEMU translates a program anew at each start. AppArmor is on, but only
     # the long test compiles its profiles.
     arguments+=" norandmaps mitigations=off cryptomgr.notests init_on_alloc=0 modprobe.blacklist=cfg80211"
+    arguments+=" kvm.halt_poll_ns=0 audit=0"
+    [ $few_devices = 0 ] || arguments+=" systemd.mask=systemd-udev-trigger.service systemd.wants=few-devices.service"
     [ "${long-}" = 1 ] || arguments+=" systemd.mask=apparmor.service"
     local clock=()
     [ "$clock_rate" = 1 ] ||
