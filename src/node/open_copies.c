@@ -13,6 +13,7 @@
 #include "node/vms/copies/move.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/spawn_origin.h"
+#include "vm/host/vm_conversion.h"
 #include "vm/host/vm_growth.h"
 
 static void on_task(void *context, const struct node_task *task)
@@ -31,6 +32,7 @@ enum ppn_error node_open_tasks(struct node *node, struct ppn_failure *failure)
 
 static enum ppn_error open_growth(struct node *node, struct ppn_failure *failure)
 {
+    vm_conversions_open(node_own_vms_host(node->flows.own_vms));
     node->flows.growth = vm_growth_open(node_own_vms_host(node->flows.own_vms));
     return node->flows.growth ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }

@@ -14,6 +14,9 @@
 
 enum { VM_LAYER_HEADER = 104 };
 
+/* The names of the increments beside them begin so (vm/replica/vm_track.h). */
+#define VM_TRACK_PREFIX "increment-"
+
 /* Checks the start of a file that another machine or a QEMU wrote, and gives the size of its disk.
  * INVALID: it is no qcow2, or would make QEMU open another file or ask for a key. Pure. */
 enum ppn_error vm_layer_check(struct ppn_slice header, uint64_t *disk_bytes,

@@ -259,8 +259,8 @@ static void on_care(void *context)
     for (uint32_t i = 0; i < host->instance_count; i++)
         if (vm_tpm_care(host->instances[i]))
             vm_instance_event(host->instances[i], VM_EVENT_TPM_LOST, NULL);
-    for (uint32_t i = 0; i < host->instance_count; i++)
-        vm_conversion_care(host->instances[i]);
+    for (uint32_t i = 0; host->care_for_conversion && i < host->instance_count; i++)
+        host->care_for_conversion(host->instances[i]);
     look_at_disk(host);
     vm_care_keys(host);
     vm_keys_care(host);

@@ -192,7 +192,8 @@ static void begin_renames(struct vm_instance *instance)
     free(renames);
 }
 
-void vm_conversion_care(struct vm_instance *instance)
+/* It is called again and again, until record.encrypting is false. */
+static void care(struct vm_instance *instance)
 {
     const struct vm_record *record = &instance->vm.record;
     if (!record->encrypting || record->removing || instance->find_tries > 0)
@@ -203,6 +204,11 @@ void vm_conversion_care(struct vm_instance *instance)
     } else if (instance->files == VM_FILES_OLD && vm_instance_written(instance)) {
         begin_renames(instance);
     }
+}
+
+void vm_conversions_open(struct vm_host *host)
+{
+    host->care_for_conversion = care;
 }
 
 /* ---- the steps ---- */
@@ -398,7 +404,7 @@ static void look_after(struct vm_conversion *conversion)
     if (instance && instance->vm.record.encrypting) {
         if (conversion->phase == RECORDING && vm_instance_written(instance))
             enter(conversion, REPLACING, "replacing");
-        vm_conversion_care(instance);
+        care(instance);
     } else if (conversion->phase != WIPING) {
         (void)snprintf(old, sizeof(old), "%s/" VM_CONVERSION_OLD, directory_of(conversion));
         conversion->total_bytes = vm_snapshots_disk_used(old);

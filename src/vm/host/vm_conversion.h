@@ -29,6 +29,9 @@
 #include "base/time.h"
 #include "vm/host/vm_hold.h"
 
+/* From now on the host keeps invariant 4. */
+void vm_conversions_open(struct vm_host *host);
+
 struct vm_conversion_plan {
     uint32_t snapshots;
     uint64_t needed_bytes; /* an estimate, until the old files are deleted */

@@ -15,13 +15,13 @@
 #include "os/os_delete.h"
 #include "os/os_file.h"
 #include "os/os_sparse.h"
+#include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/qemu/vm_small_file.h"
 #include "vm/qemu/vm_tpm.h"
 #include "vm/qemu/vm_tpm_recode.h"
-#include "vm/replica/vm_track_session.h"
 #include "vm/secret/vm_sealed.h"
 
 enum { FOLDER_MODE = 0700, FILE_MODE = 0600 };

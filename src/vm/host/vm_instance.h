@@ -137,6 +137,7 @@ struct vm_host {
     struct os_timer care;          /* vm_care.c */
     struct os_timer start;         /* a VM waits to be started */
     struct os_closure *growth_look; /* vm_growth.c; NULL: it is not open */
+    void (*care_for_conversion)(struct vm_instance *instance); /* NULL before vm_conversions_open */
     struct ppn_instant next_hour;
     struct ppn_instant looked;      /* the last search for VMs to start */
     struct ppn_instant short_since; /* the disk is full; PPN_NEVER: it is not */
@@ -233,10 +234,6 @@ enum ppn_error vm_files_remove(const char *root, const char *name,
 
 /* NULL: VM_HOLD_GONE. */
 struct vm_instance *vm_hold_instance(const struct vm_hold *hold);
-
-/* If "ppn encrypt" has decided, gives the new files their names, also without its task. Call it until
- * record.encrypting is false. */
-void vm_conversion_care(struct vm_instance *instance);
 
 /* Periodic work (vm_care.c). */
 void vm_care_open(struct vm_host *host);

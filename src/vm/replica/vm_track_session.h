@@ -4,6 +4,7 @@
 /* Shared by the files of vm_track.h only. A session is one piece of work with the QEMU of a VM. For
  * a VM that is off it starts a QEMU without a guest, so that both take the same steps. */
 
+#include "vm/disk/vm_layer.h"
 #include "vm/guest/vm_freeze.h"
 #include "vm/move/vm_script.h"
 #include "vm/replica/vm_track_bitmaps.h"
@@ -15,7 +16,6 @@
 #define VM_TRACK_RESYNC "ppn/resync"
 
 /* In the VM's folder: the prefix, the sink, and a suffix. */
-#define VM_TRACK_PREFIX "increment-"
 #define VM_TRACK_DISK   ".qcow2"
 #define VM_TRACK_PACK   ".pack"
 #define VM_TRACK_LIST   ".list"

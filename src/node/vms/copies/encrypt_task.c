@@ -77,13 +77,14 @@ static json_t *list_remains(const struct work *work)
                *image = stored_text(work->task, "image");
     json_t *list = json_array();
     add(list,
-        json_sprintf("Freed blocks on %s. %s, but files that were deleted earlier were not, and "
-                     "an SSD or a copy-on-write file system keeps old blocks. Run there: sudo "
-                     "fstrim --all",
-                     node,
-                     work->wiped ? "The old files were overwritten"
-                                 : "Some old files could only be deleted, not overwritten. "
-                                   "The others were overwritten"));
+        json_sprintf("Freed blocks on %s: those of files that were deleted earlier, and on an "
+                     "SSD or a copy-on-write file system also those that were overwritten now. "
+                     "Run there: sudo fstrim --all",
+                     node));
+    if (!work->wiped)
+        add(list,
+            json_string("Some old files, which could only be deleted: they have a second name, "
+                        "were in use, or could not be overwritten."));
     if (holder[0] != '\0')
         add(list, json_sprintf("Its copy on %s, until that is replaced, and then the freed blocks "
                                "there. See: ppn show %s",
