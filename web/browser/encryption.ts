@@ -69,7 +69,7 @@ void visit("n1", async (current) => {
     await go(page, "Home");
     await button(page, "Take over").click();
     await page.getByRole("dialog").getByText("from its encrypted copy on n3").waitFor();
-    await confirm(page, "Take over 1 VM");
+    await confirm(page, /^Take over \d VM/);
     await until("it runs on n1", async () => (await vm("far").then((far) => far?.node === "n1" && far.state === "running")));
   });
 });
