@@ -1,4 +1,5 @@
 # For tests of encrypted VMs; source it after lib.sh.
+# shellcheck disable=SC2154 # lib.sh sets root
 
 # The file with the words of the lab's paper. It is beside the nodes' disks, not on one.
 paper_file() { echo "/run/ppn-lab/$PPN_LAB_NAME/paper"; }
