@@ -117,14 +117,15 @@ power_on() { # NAME
     local clock=()
     [ "$clock_rate" = 1 ] ||
         clock=("LD_PRELOAD=/usr/lib/$(uname -m)-linux-gnu/faketime/libfaketimeMT.so.1" "FAKETIME=+0 x$clock_rate")
-    in_lab nice -n -5 env "${clock[@]}" \
+    in_lab nice -n -10 env "${clock[@]}" \
         qemu-system-x86_64 -nodefaults -display none -no-reboot -daemonize -pidfile "$work/$1.pid" \
         -machine q35,accel=tcg -cpu $cpu -m "${memory[$1]}" -serial "file:$work/$1.console" \
         -kernel "$work/vmlinuz" -initrd "$work/initrd" -append "$arguments" "${more_devices[@]}" \
         -drive "if=virtio,cache=unsafe,file=$work/$1.qcow2" -netdev "tap,id=lan,ifname=$1,script=no,downscript=no" \
         -device "virtio-net-pci,netdev=lan,romfile=,mac=02:00:00:00:00:0${address[$1]##*.}" || fail "QEMU for $1"
-    # This is the longest test, and it cannot use a second core. Linux shares the CPU by session, where it is set so.
-    echo -5 2>/dev/null >"/proc/$(<"$work/$1.pid")/autogroup" || true
+    # With less than a whole core the timers of a machine and its guests leave it little time to work, and the test
+    # takes more CPU time. Linux shares the CPU by session, where it is set so.
+    echo -10 2>/dev/null >"/proc/$(<"$work/$1.pid")/autogroup" || true
 }
 # systemd starts a crashed daemon again, so no other check would notice.
 check_no_crash() { # NAME
