@@ -106,10 +106,10 @@ enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
         taken[count++] = host->expected[i]->record.status.address;
     for (uint32_t i = 0; i < host->damaged_count; i++)
         taken[count++] = host->damaged[i].address;
-    for (uint8_t number = VM_NUMBER_FIRST; number <= VM_NUMBER_LAST; number++)
+    for (int number = VM_NUMBER_FIRST; number <= VM_NUMBER_LAST; number++)
         if (host->lent[number]) {
             memcpy(taken[count].ipv6, host->block.ipv6, sizeof(taken[count].ipv6));
-            taken[count++].ipv6[15] = number;
+            taken[count++].ipv6[15] = (uint8_t)number;
         }
     if (!host->member)
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
