@@ -13,6 +13,7 @@ interface Backup {
   name: string;
   time_unix_ms: number;
   data_bytes: number;
+  encrypted?: boolean;
 }
 
 interface Props {
@@ -34,6 +35,7 @@ export function Restore({ places, first, vm, onClose }: Props) {
   const whose = (newest.find((backup) => backup.vm === form.vm) ?? newest[0])?.vm ?? "";
   const choices = all.filter((backup) => backup.vm === whose);
   const backup = choices.find(({ id }) => id === form.backup) ?? choices[0];
+  const laterEncrypted = [...choices, ...vms.filter(({ id }) => id === whose)].some(({ encrypted }) => encrypted);
   const suggested = backup && freeName(vms.some(({ name }) => name === backup.name) ? `${backup.name}-restored` : backup.name, vms);
   const restore = async () => {
     const name = checkedName(form.name.trim() || (suggested ?? ""));
@@ -54,6 +56,7 @@ export function Restore({ places, first, vm, onClose }: Props) {
         <>
           <Select label="VM" value={whose} options={newest.map((one) => [one.vm, title(one)])} onChange={set("vm")} />
           <Select label="Backup" value={backup.id} options={choices.map((one) => [one.id, `${dateTime(one.time_unix_ms)}, ${bytes(one.data_bytes)}`])} onChange={set("backup")} />
+          {laterEncrypted && !backup.encrypted && <Note tone="warn">This backup is from before the VM was encrypted. Its disk will lie on a machine in clear, until you encrypt it.</Note>}
           <TextField label="Name of the new VM" placeholder={suggested} {...bind("name")} />
           <Checkbox label="Start it" hint="Its programs run as in the original, and may send the same mails." checked={form.start} onChange={set("start")} />
         </>
