@@ -107,3 +107,22 @@ Test(vm_change, refusals)
     cr_expect_eq(resize(512, 1, 1024), PPN_ERROR_CONFLICT);
     cr_expect_eq(vm.record.config.demand.memory_bytes, 256 * MIB);
 }
+
+Test(vm_change, one_write_makes_it_encrypted_and_its_disk_rests_until_the_files_are_renamed)
+{
+    struct vm_record sealed = {.config.lock = {.key_id = {1}, .sealed_key = {2}},
+                               .login_sealed = {3}};
+    struct vm_event event = {.kind = VM_EVENT_ENCRYPT, .sealed = &sealed};
+    make();
+    vm.record.login_secret[0] = 1;
+    vm.record.status.outdated.disk_bytes = MIB;
+    cr_assert_eq(vm_step(&vm, now, &event, &update), PPN_OK);
+    EXPECT("persist publish");
+    cr_expect(vm.record.encrypting && vm.record.config.demand.encrypted);
+    cr_expect(vm.record.login_secret[0] == 0 && vm.record.login_sealed[0] == 3);
+    cr_expect(vm_standalone(&vm.record));
+    cr_expect_not(vm_disk_due(&vm));
+    event.sealed = NULL;
+    cr_assert_eq(vm_step(&vm, now, &event, &update), PPN_OK);
+    cr_expect(!vm.record.encrypting && vm.record.config.demand.encrypted && vm_disk_due(&vm));
+}
