@@ -2173,6 +2173,8 @@ components:
               alive: { type: boolean }
               known: { type: boolean, description: "it has told its state since this node started; else the rest is a guess" }
               helper: { type: boolean }
+              away: { type: boolean, description: "it waits for ppn unlock NODE; a rented one does not help until then" }
+              other_key: { type: boolean, description: "it has a pool key that this node has not taken; the paper of that key settles it" }
               opens: { type: string, enum: [itself, paper, away, swap, rented, old], description: "how its encrypted VMs start after a reboot; with the last three they never do" }
               helped_by: { type: array, items: { type: string }, description: any one of them is enough }
         waiting:

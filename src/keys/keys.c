@@ -72,7 +72,7 @@ static bool take_terms(struct keys *keys, const struct keys_peer *peer,
         keys->pass = (struct keys_signature){0};
         for (uint32_t i = 1; i < stored->count; i++) {
             memset(&stored->members[i].share, 0, sizeof(struct keys_share));
-            keys->peers[i].fresh = false;
+            keys->peers[i].fresh = keys->peers[i].rival = false;
         }
     }
     keys_tidy(keys);
@@ -87,7 +87,7 @@ void keys_receive(struct keys *keys, const struct ppn_node_id *from,
     if (index == 0 || message->news.visit == 0)
         return;
     bool same = take_terms(keys, peer, &message->news.terms);
-    peer->rival = !same && keys_on(keys) && message->news.terms.revision != 0;
+    peer->rival = !same && message->news.terms.revision != 0;
     if (!same) {
         peer->fresh = false;
         return;

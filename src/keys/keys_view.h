@@ -23,6 +23,7 @@ struct keys_view_member {
     bool known;      /* it has told its state since this node started; else the sets are guesses */
     bool helper;     /* the terms allow it to help, and it has a release key */
     bool away;       /* it waits for `ppn unlock NODE` */
+    bool other_key;  /* it has a pool key that this node has not taken */
     uint64_t shares; /* the helpers for which it has a share: any one of them opens its disks */
     uint64_t helped; /* those of them that would answer it now, if they run */
 };

@@ -8,7 +8,7 @@
 
 const struct ppn_node_id *keys_rival(const struct keys *keys)
 {
-    for (uint32_t i = 1; i < keys->stored.count; i++) {
+    for (uint32_t i = 1; keys_on(keys) && i < keys->stored.count; i++) {
         if (keys->peers[i].rival)
             return &keys->stored.members[i].id;
     }
@@ -51,6 +51,7 @@ static void describe(const struct keys *keys, uint32_t index, struct keys_view_m
     seen->rented = peer->member.rented;
     seen->old = peer->member.old;
     seen->known = index == 0 || peer->news.visit != 0;
+    seen->other_key = peer->rival;
     seen->helper = is_helper(keys, index);
     seen->away = !seen->old && keys_place(keys, &seen->id) == KEYS_AWAY;
     for (uint32_t i = 0; i < keys->stored.count; i++) {

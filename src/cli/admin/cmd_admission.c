@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "admission/explain.h"
+#include "cli/admin/cli_encryption.h"
 #include "cli/admin/cli_revoked.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
@@ -271,8 +272,13 @@ int cmd_admit(struct cli *cli, int argc, char **argv)
         json_decref(body);
         return code;
     }
-    return replaces != NULL ? admit_instead(cli, &keys, argv[optind], replaces, body)
-                            : admit(cli, &keys, argv[optind], body);
+    const char *who = argv[optind];
+    code = replaces != NULL ? admit_instead(cli, &keys, who, replaces, body)
+                            : admit(cli, &keys, who, body);
+    /* Only a person is worth the wait. */
+    if (code == CLI_OK && !cli->json && isatty(STDERR_FILENO) == 1)
+        cli_encryption_joined(cli, who);
+    return code;
 }
 
 int cmd_deny(struct cli *cli, int argc, char **argv)

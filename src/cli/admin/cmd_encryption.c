@@ -2,6 +2,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_print.h"
@@ -10,7 +11,8 @@
 #include "keys/keys_view.h"
 
 enum { OPTION_DEFAULT = CLI_LONG, OPTION_NO_DEFAULT, OPTION_NEW_PAPER, OPTION_ANY, OPTION_PAPER };
-enum { SECONDS_A_MINUTE = 60 };
+enum { SECONDS_A_MINUTE = 60, POLL_NS = 250000000 };
+enum { PATIENCE_MS = 16000 /* a member is heard and judged within that */ };
 
 json_t *cli_encryption_state(struct cli *cli)
 {
@@ -31,6 +33,45 @@ const json_t *cli_encryption_self(const json_t *state)
         if (cli_flag(json_array_get(nodes, i), "self"))
             return json_array_get(nodes, i);
     return NULL;
+}
+
+/* Takes `state`, and returns the one for which `settled` holds, or the last. */
+static json_t *await_state(struct cli *cli, json_t *state,
+                           bool (*settled)(const json_t *state, const char *who), const char *who)
+{
+    for (int64_t end_ms = cli_now_ms() + PATIENCE_MS;
+         state != NULL && !settled(state, who) && cli_now_ms() < end_ms;) {
+        (void)nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
+        json_decref(state);
+        state = cli_encryption_state(cli);
+    }
+    return state;
+}
+
+static const json_t *find_node(const json_t *state, const char *who)
+{
+    const json_t *nodes = json_object_get(state, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (cli_node_meant(json_array_get(nodes, i), who))
+            return json_array_get(nodes, i);
+    return NULL;
+}
+
+static bool is_judged(const json_t *state, const char *who)
+{
+    const json_t *node = find_node(state, who);
+    const char *opens = cli_text(node, "opens");
+    return !cli_flag(state, "on") || cli_flag(node, "away") || strcmp(opens, "old") == 0 ||
+           json_array_size(json_object_get(node, "helped_by")) > 0 ||
+           (strcmp(opens, "rented") == 0 && cli_flag(node, "helper"));
+}
+
+void cli_encryption_joined(struct cli *cli, const char *who)
+{
+    json_t *state = await_state(cli, cli_encryption_state(cli), is_judged, who);
+    if (cli_flag(state, "on") && cli_flag(find_node(state, who), "known"))
+        cli_encryption_warn_of(state, find_node(state, who), stderr);
+    json_decref(state);
 }
 
 static int refuse(const struct cli *cli, const char *why)
@@ -98,6 +139,11 @@ static int give_key(struct cli *cli, const json_t *state, bool by_default, bool 
     if (cli_encryption_self(state) == NULL)
         return refuse(cli, "this machine is in no pool yet; see ppn status");
     int code = check_place(cli, state);
+    /* A second key would split the pool, and would open none of its disks. */
+    if (code == CLI_OK && !new_paper && cli_encryption_other_key(state) != NULL)
+        return refuse(cli, "another member says that this pool has a key already. Type its paper "
+                           "here: ppn unlock --paper. Only if the pool never had one: ppn "
+                           "encryption on --new-paper");
     (void)sodium_mlock(&paper, sizeof(paper));
     if (code == CLI_OK)
         code = take_paper(cli, new_paper, &paper);
@@ -227,6 +273,24 @@ const struct cli_command cli_encryption = {
 
 /* ---- ppn unlock ---- */
 
+static bool has_one_key(const json_t *state, const char *who)
+{
+    (void)who;
+    return cli_encryption_other_key(state) == NULL;
+}
+
+/* After a fire only a rented machine knows the pool's key. With the right paper, this one takes it
+ * from that machine's next message. */
+static bool takes_key(struct cli *cli, json_t *answer)
+{
+    if (has_one_key(answer, NULL))
+        return false;
+    json_t *state = await_state(cli, json_incref(answer), has_one_key, NULL);
+    bool taken = cli_flag(state, "on") && has_one_key(state, NULL);
+    json_decref(state);
+    return taken;
+}
+
 static int unlock_with_paper(struct cli *cli, const json_t *state, const char *who)
 {
     struct cli_paper paper = {0};
@@ -241,11 +305,11 @@ static int unlock_with_paper(struct cli *cli, const json_t *state, const char *w
         code = cli_paper_send(cli, &paper, "/v1/encryption/paper", &answer);
     (void)sodium_munlock(&paper, sizeof(paper));
     int64_t held_s = cli_number(answer, "paper_seconds", 0);
+    bool own = cli_flag(answer, "own_paper") || takes_key(cli, answer);
     if (answer != NULL && !cli->json)
         (void)printf(
             "%s\nIt forgets the paper in %lld min.\n",
-            cli_flag(answer, "own_paper")
-                ? "This machine is unlocked. VMs that wait for their key start; see ppn ps."
+            own ? "This machine is unlocked. VMs that wait for their key start; see ppn ps."
                 : "These words are not the key of this pool. They open only VMs, exports "
                   "and backups\nof the pool that they were made for.",
             (long long)((held_s + SECONDS_A_MINUTE - 1) / SECONDS_A_MINUTE));

@@ -58,26 +58,60 @@ static void add_node(struct cli_table *table, const json_t *node)
     cli_cell(table, ways[way].colour, "%s", ways[way].text);
 }
 
-static void warn_of_node(const json_t *state, const json_t *node, FILE *out)
+/* The name of the first other member with this flag, or NULL. */
+static const char *another_with(const json_t *state, const char *flag)
+{
+    const json_t *nodes = json_object_get(state, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        if (!cli_flag(node, "self") && cli_flag(node, flag))
+            return cli_text(node, "name");
+    }
+    return NULL;
+}
+
+const char *cli_encryption_other_key(const json_t *state)
+{
+    return another_with(state, "other_key");
+}
+
+static const char *way_to_a_helper(const json_t *state)
+{
+    if (json_array_size(json_object_get(state, "helpers")) > 0)
+        return "Name one more helper: ppn encryption helpers NODE...";
+    if (json_array_size(json_object_get(state, "nodes")) > 1)
+        return "Another machine helps once it is on, upgraded and at home (ppn unlock NODE)";
+    return "A second machine ends that, also a rented one: sudo ppn enroll USER@HOST";
+}
+
+void cli_encryption_warn_of(const json_t *state, const json_t *node, FILE *out)
 {
     const char *name = cli_text(node, "name");
-    if (opens(node, "away"))
+    if (cli_flag(node, "other_key"))
+        say(out,
+            "%s has the key of another paper, so it and this machine do not help each other. Type "
+            "the right paper on the one that is wrong: ppn unlock --paper",
+            name);
+    else if (opens(node, "rented") && cli_flag(node, "away"))
+        say(out,
+            "%s does not help: it is new, or at another address. If it is your server, on a "
+            "machine of your own: ppn unlock %s",
+            name, name);
+    else if (opens(node, "away"))
         say(out,
             "%s is on another network than before. If it is in your hands, on another machine: "
             "ppn unlock %s. If it was stolen: ppn revoke %s",
             name, name, name);
     else if (opens(node, "swap"))
         say(out,
-            "%s runs no encrypted VM, because its swap is not encrypted. There: sudo ppn setup",
+            "%s runs no encrypted VM, because its swap is not encrypted. There: sudo ppn setup "
+            "--swap encrypt",
             name);
     else if (opens(node, "paper") && cli_flag(node, "alive"))
         say(out,
             "No other machine can help %s: after each reboot its encrypted VMs wait until you type "
             "the paper there (ppn unlock --paper). %s",
-            name,
-            json_array_size(json_object_get(state, "helpers")) > 0
-                ? "Name one more helper: ppn encryption helpers NODE..."
-                : "A second machine ends that, also a rented one: sudo ppn enroll USER@HOST");
+            name, way_to_a_helper(state));
 }
 
 void cli_encryption_warn(const json_t *state, FILE *out)
@@ -85,7 +119,7 @@ void cli_encryption_warn(const json_t *state, FILE *out)
     const json_t *nodes = json_object_get(state, "nodes");
     const json_t *waiting = json_object_get(state, "waiting");
     for (size_t i = 0; cli_flag(state, "on") && i < json_array_size(nodes); i++)
-        warn_of_node(state, json_array_get(nodes, i), out);
+        cli_encryption_warn_of(state, json_array_get(nodes, i), out);
     for (size_t i = 0; i < json_array_size(waiting); i++) {
         const json_t *vm = json_array_get(waiting, i);
         say(out, "%s on %s: %s", cli_text(vm, "name"), cli_text(vm, "node"),
@@ -101,7 +135,12 @@ void cli_encryption_print(const struct cli *cli, const json_t *state)
     int64_t paper_s = cli_number(state, "paper_seconds", 0);
     char names[CLI_CELL_MAX];
     struct cli_table table;
-    if (!cli_flag(state, "on")) {
+    if (!cli_flag(state, "on") && cli_encryption_other_key(state) != NULL) {
+        say(stdout,
+            "%s says that this pool has a key, and this machine does not know it yet. "
+            "If no other machine of yours is left, type the paper here: ppn unlock --paper",
+            cli_encryption_other_key(state));
+    } else if (!cli_flag(state, "on")) {
         (void)puts("Encryption is off: whoever takes a machine can read its VMs and its copies.\n"
                    "To switch it on, with the paper at hand: ppn encryption on");
     } else {

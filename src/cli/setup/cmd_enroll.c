@@ -5,6 +5,7 @@
 
 #include "admission/token.h"
 #include "base/endpoint.h"
+#include "cli/admin/cli_encryption.h"
 #include "cli/setup/enroll.h"
 #include "cli/setup/invite.h"
 #include "cli/setup/rented.h"
@@ -392,6 +393,8 @@ static int run(struct enroll *enroll, bool json)
         code = enroll_meet(enroll, &node);
     if (code == CLI_OK)
         code = report(enroll, &plan, node, json);
+    if (code == CLI_OK)
+        cli_encryption_joined(enroll->cli, cli_text(node, "id"));
     json_decref(node);
     return code;
 }

@@ -127,7 +127,7 @@ int setup_encryption_apply(struct cli *cli, const struct setup_encryption *wish,
     bool sets = wish->sets_default && (wish->by_default || on);
     bool by_default = wish->by_default;
     asks = asks && !cli->json && cli_encryption_self(state) != NULL && !self_opens(state, "rented");
-    if (asks && !wish->sets_default && !on)
+    if (asks && !wish->sets_default && !on && cli_encryption_other_key(state) == NULL)
         sets = by_default = ask_default(state);
     json_decref(state);
     int code = settle_swap(cli, wish->swap, asks && (on || sets));

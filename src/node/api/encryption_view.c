@@ -48,11 +48,12 @@ static json_t *member_json(const struct node_pool *pool, const struct keys_view 
     for (uint32_t i = 0; i < view->member_count; i++)
         if (((member->shares >> i) & 1U) != 0)
             (void)json_array_append_new(helpers, name_json(pool, &view->members[i].id));
-    return json_pack("{so ss ss sb sb sb sb ss so}", "name", name_json(pool, &member->id), "id", id,
-                     "fingerprint", print, "self", member->self, "alive",
+    return json_pack("{so ss ss sb sb sb sb sb sb ss so}", "name", name_json(pool, &member->id),
+                     "id", id, "fingerprint", print, "self", member->self, "alive",
                      member->self || node_member_alive(pool, &member->id), "known",
-                     member->self || member->known, "helper", member->helper, "opens",
-                     opening(pool, view, index), "helped_by", helpers);
+                     member->self || member->known, "helper", member->helper, "away", member->away,
+                     "other_key", member->other_key, "opens", opening(pool, view, index),
+                     "helped_by", helpers);
 }
 
 static bool waits_for_key(const struct ppn_vm_info *info)

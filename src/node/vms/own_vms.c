@@ -450,7 +450,7 @@ static const char *unfit_for_keys(void *context)
                "of your own with: ppn move VM";
     if (host_has_clear_swap(""))
         return "its machine has swap that is not encrypted, where its key could end up; run there: "
-               "sudo swapoff -a, and see ppn doctor";
+               "sudo ppn setup --swap encrypt";
     return NULL;
 }
 
