@@ -145,7 +145,7 @@ static void vouches_for_no_damage_beside_a_small_write(void)
         RUN("qemu-img", "create", "-q", "-f", "qcow2", "-o", "cluster_size=4k", "top.qcow2", "1M"));
     CHECK(RUN("qemu-io", "-c", "write -q 0 4k", "top.qcow2"));
     config.layers[1] = config.layers[0];
-    config.layers[0] = (struct vm_img_layer){"top.qcow2", IMAGE_QCOW2, false};
+    config.layers[0] = (struct vm_img_layer){.path = "top.qcow2", .format = IMAGE_QCOW2};
     config.layer_count = 2;
     config.table = "plain.sums";
     config.top_only = true;
