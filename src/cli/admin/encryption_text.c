@@ -102,6 +102,11 @@ void cli_encryption_warn_of(const json_t *state, const json_t *node, FILE *out)
             "%s is on another network than before. If it is in your hands, on another machine: "
             "ppn unlock %s. If it was stolen: ppn revoke %s",
             name, name, name);
+    else if (opens(node, "old"))
+        say(out,
+            "%s has an older PPN: it helps nobody, and a ppn run there makes a VM that is not "
+            "encrypted. Upgrade it",
+            name);
     else if (opens(node, "swap"))
         say(out,
             "%s runs no encrypted VM, because its swap is not encrypted. There: sudo ppn setup "
