@@ -210,8 +210,26 @@ static bool open_copy(struct decrypt_source *source)
            (!next_disk || add_layer(source, VM_REPLICA_NEXT_DISK));
 }
 
+struct pipe_search {
+    const struct decrypt_source *source;
+    bool found;
+};
+
+static bool look_for_pipe(void *context, const char *name)
+{
+    struct pipe_search *search = context;
+    struct stat about;
+    search->found =
+        fstatat(search->source->file.work.file.fd, name, &about, 0) == 0 && S_ISFIFO(about.st_mode);
+    return !search->found;
+}
+
 static bool open_folder(struct decrypt_source *source)
 {
+    struct pipe_search search = {.source = source};
+    (void)!os_directory_each(source->file.work.source, look_for_pipe, &search, NULL);
+    if (search.found) /* the reader of a record would wait for ever */
+        return REFUSE(source, "it has a pipe in the place of a file; copy the folder again");
     if (open_inside(source, "lock", &source->lock_fd) == PPN_OK &&
         flock(source->lock_fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         return REFUSE(source, "the VM runs, or ppn-node works on its disk; stop it, or decrypt a "
