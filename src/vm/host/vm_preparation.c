@@ -352,6 +352,9 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
         prepare->done(prepare->context, &spec->id, NULL);
         return PPN_OK;
     }
+    /* Its asker would get a seed of his choice, sealed with the key of another VM. */
+    if (!ppn_all_zero(spec->config.lock.key_id, sizeof(spec->config.lock.key_id)))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "a request for a new VM cannot name its key");
     enum ppn_error error = vm_seed_check(spec, failure);
     if (error)
         return error;

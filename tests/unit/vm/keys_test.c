@@ -105,6 +105,15 @@ Test(keys, are_asked_for_once_until_there_is_news)
     cr_expect_eq(asked, 2);
 }
 
+Test(keys, are_not_chosen_by_the_request_for_a_new_vm)
+{
+    struct ppn_vm_spec spec = {.id.bytes = {1}, .config = {.demand.encrypted = true, .lock = lock}};
+    cr_assert_eq(vm_keys_put(host, &lock, &key, NULL), PPN_OK);
+    cr_expect_eq(vm_host_prepare(host, &(struct vm_prepare){.spec = &spec}, &failure),
+                 PPN_ERROR_INVALID);
+    cr_expect_not_null(strstr(failure.text, "cannot name its key"), "%s", failure.text);
+}
+
 Test(keys, outlive_the_daemon_until_they_are_forgotten)
 {
     char path[OS_PATH_MAX];
