@@ -247,19 +247,26 @@ void cli_ssh_forget(const char *folder)
     (void)rmdir(folder);
 }
 
+/* The key opens the VM for a day, and Debian 12 has /tmp on the disk. sudo drops the variable. */
+static const char *folder_in_memory(void)
+{
+    const char *run = getenv("XDG_RUNTIME_DIR");
+    if (run != NULL && access(run, W_OK) == 0)
+        return run;
+    return access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp";
+}
+
 int cli_ssh_run(struct cli *cli, const char *vm, const char *program, int count, char **words)
 {
     static const int signals[] = {SIGTERM, SIGHUP, SIGINT, SIGQUIT};
     struct sigaction action = {.sa_handler = on_signal}; /* no SA_RESTART: waitpid must return */
-    const char *run = getenv("XDG_RUNTIME_DIR");
     char folder[CLI_SSH_FOLDER_MAX], config[FILE_MAX];
     char *arguments[CLI_SSH_WORDS_MAX + 4] = {(char *)program, "-F", config};
     if (count > CLI_SSH_WORDS_MAX)
         return cli_usage(cli, "too many arguments");
     for (int i = 0; i < count; i++)
         arguments[3 + i] = words[i];
-    int size = snprintf(folder, sizeof(folder), "%s/ppn-ssh-XXXXXX",
-                        run != NULL && access(run, W_OK) == 0 ? run : "/tmp");
+    int size = snprintf(folder, sizeof(folder), "%s/ppn-ssh-XXXXXX", folder_in_memory());
     if (size < 0 || size >= (int)sizeof(folder) || mkdtemp(folder) == NULL)
         return cli_ssh_error(cli, folder);
     for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
