@@ -72,6 +72,7 @@ static enum ppn_error open_replicas(struct node *node, struct ppn_failure *failu
                                        .directory = flows->directory,
                                        .spawn_target = flows->spawn_target,
                                        .own_vms = flows->own_vms,
+                                       .keys = flows->keys,
                                        .host = node_own_vms_host(flows->own_vms)};
     return node_replicas_open(&parts, &flows->replicas, failure);
 }

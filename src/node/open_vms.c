@@ -305,6 +305,13 @@ static enum node_pool_encrypts pool_encrypts(void *context)
     return node_keys_default(node->flows.keys) ? NODE_ENCRYPTS_BY_DEFAULT : NODE_ENCRYPTS_IF_ASKED;
 }
 
+static bool is_away(void *context, const struct ppn_node_id *member)
+{
+    const struct node *node = context;
+    struct ppn_failure unused;
+    return node_keys_allows(node->flows.keys, member, &unused) != PPN_OK;
+}
+
 static enum ppn_error open_spawn(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
@@ -319,7 +326,7 @@ static enum ppn_error open_spawn(struct node *node, struct ppn_failure *failure)
         .images = flows->images,
         .directory = flows->directory,
         .spawn = flows->spawn,
-        .hooks = {node, answer_run, is_relayed, pool_encrypts},
+        .hooks = {node, answer_run, is_relayed, pool_encrypts, is_away},
     };
     struct node_spawn_target_config target = {
         .pool = &node->pool,

@@ -192,6 +192,8 @@ static enum placement_reason judge_profile(const struct placement_node *node,
         return PLACEMENT_FEATURE;
     if (judge_programs(node->load, demand) != PLACEMENT_FITS)
         return judge_programs(node->load, demand);
+    if (demand->encrypted && node->away)
+        return PLACEMENT_AWAY;
     return profile->cordoned ? PLACEMENT_CORDONED : PLACEMENT_FITS;
 }
 

@@ -60,6 +60,7 @@ struct placement_node {
     const struct ppn_load *load;       /* NULL: not received yet */
     enum placement_state state;
     bool path_degraded; /* the path from this node uses a relay, or loses packets */
+    bool away;          /* it has not shown that it is at home, so a thief may have it */
     uint64_t age_ms;    /* of the load record; only for display */
 };
 
@@ -100,6 +101,7 @@ struct placement_request {
     X(OVMF)                                                                                        \
     X(SWTPM)                                                                                       \
     X(SWAP)                                                                                        \
+    X(AWAY)                                                                                        \
     X(CORDONED)                                                                                    \
     X(BATTERY)                                                                                     \
     X(LID)                                                                                         \

@@ -137,6 +137,10 @@ static void text_of_node(const struct placement_node *node, const struct placeme
         snprintf(text, capacity,
                  "its swap is not encrypted, and could keep the VM's key; run there: sudo ppn setup");
         return;
+    case PLACEMENT_AWAY:
+        snprintf(text, capacity, "it has not shown that it is at home; see `ppn unlock %s`",
+                 node->name);
+        return;
     default:
         PPN_ASSERT(verdict->reason == PLACEMENT_ISOLATION);
         snprintf(text, capacity, "its best isolation is %s, %s is required",

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "node/keys/keys.h"
 #include "node/membership/time.h"
 #include "node/replica/replica_fit.h"
 #include "node/transfer/transfer.h"
@@ -341,6 +342,15 @@ static void choose(struct node_feed *feed, const struct ppn_vm_info *info, int64
                                                : node_member_name(pool, &core->holder, scratch));
 }
 
+/* Its holder answers BUSY meanwhile, which the core does not keep. */
+static bool waits_for_unlock(const struct node_feed *feed)
+{
+    const struct node_replica_parts *parts = feed->parts;
+    struct ppn_vm_info info;
+    return !feed->core.confirmed && node_keys_away(parts->keys, &parts->pool->identity.id) &&
+           vm_host_find(parts->host, &feed->vm, &info) && info.config.demand.encrypted;
+}
+
 static void note(const struct node_feed *feed, char text[static PPN_PROTECTION_NOTE_MAX + 1])
 {
     const struct replica_source *core = &feed->core;
@@ -350,6 +360,9 @@ static void note(const struct node_feed *feed, char text[static PPN_PROTECTION_N
         (void)ppn_text_copy(whole, sizeof(whole), feed->why_none);
     else if (core->trouble == REPLICA_SILENT)
         (void)snprintf(whole, sizeof(whole), "%s does not answer", holder);
+    else if (waits_for_unlock(feed))
+        (void)snprintf(whole, sizeof(whole), "its machine is on another network; see ppn unlock %s",
+                       feed->parts->pool->name);
     else if (core->failures > 0)
         (void)ppn_text_copy(whole, sizeof(whole), core->failure.text);
     else if (feed->cannot_run[0] != '\0' && core->confirmed)

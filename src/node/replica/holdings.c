@@ -5,6 +5,7 @@
 
 #include "base/vm_fields.h"
 #include "node/images/images.h"
+#include "node/keys/keys.h"
 #include "node/pool/owners.h"
 #include "node/replica/replica_fit.h"
 #include "node/vms/directory.h"
@@ -156,6 +157,18 @@ static enum ppn_error check_right(const struct node_pool *pool, enum replica_rig
     return PPN_OK;
 }
 
+/* A takeover opens the disk for whatever the copy's record boots, so a thief must not write that.
+ * BUSY: the source keeps this holder, and asks again. */
+static enum ppn_error check_home(const struct node_replica_parts *parts,
+                                 const struct ppn_node_id *source, bool encrypted,
+                                 struct ppn_failure *failure)
+{
+    if (!encrypted || node_keys_allows(parts->keys, source, failure) == PPN_OK)
+        return PPN_OK;
+    failure->code = PPN_ERROR_BUSY;
+    return PPN_ERROR_BUSY;
+}
+
 void node_holdings_order(struct node_holdings *holdings, const struct ppn_node_id *from,
                          const struct wire_replica *message)
 {
@@ -172,9 +185,13 @@ void node_holdings_order(struct node_holdings *holdings, const struct ppn_node_i
         return;
     enum replica_right right =
         judge(parts, held, from, &message->vm, order->epoch, asks ? &shown : NULL);
+    bool encrypted = asks ? shown.info.config.demand.encrypted
+                          : brings_data && held != NULL &&
+                                !ppn_all_zero(held->key_id, sizeof(held->key_id));
     if (held == NULL && !asks) {
         refusal.state.answer = REPLICA_ABSENT;
-    } else if (check_right(parts->pool, right, failure) == PPN_OK) {
+    } else if (check_right(parts->pool, right, failure) == PPN_OK &&
+               check_home(parts, from, encrypted, failure) == PPN_OK) {
         if (held != NULL) {
             node_held_refresh(held);
             refusal.state.point = held->core.point;

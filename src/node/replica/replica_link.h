@@ -18,6 +18,7 @@ struct node_replica_parts {
     struct node_directory *directory;
     struct node_spawn_target *spawn_target;
     struct node_own_vms *own_vms;
+    struct node_keys *keys;
     struct vm_host *host;
 };
 

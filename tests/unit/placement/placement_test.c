@@ -44,6 +44,8 @@ static void spoil_machine(enum placement_reason reason)
         profile->features = 0;
     if (reason == PLACEMENT_SWAP)
         load->clear_swap = true;
+    if (reason == PLACEMENT_AWAY)
+        pool.nodes[0].away = true;
     if (reason == PLACEMENT_CORDONED)
         profile->cordoned = true;
     if (reason == PLACEMENT_BATTERY)
@@ -85,7 +87,7 @@ static void spoil_request(enum placement_reason reason, struct ppn_demand *deman
         demand->firmware = PPN_FIRMWARE_UEFI;
     if (reason == PLACEMENT_SWTPM)
         demand->tpm = true;
-    if (reason == PLACEMENT_SWAP)
+    if (reason == PLACEMENT_SWAP || reason == PLACEMENT_AWAY)
         demand->encrypted = true;
     if (reason == PLACEMENT_CPUS)
         demand->vcpus = 9;

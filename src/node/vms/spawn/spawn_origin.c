@@ -102,6 +102,7 @@ static struct ranking rank(const struct node_spawn_origin *origin, const struct 
         struct placement_node *node = &ranking.nodes[i];
         if (origin->hooks.is_relayed(origin->hooks.context, &node->id))
             node->path_degraded = true;
+        node->away = origin->hooks.is_away(origin->hooks.context, &node->id);
     }
     ranking.rows = calloc(ranking.count + 1, sizeof(*ranking.rows));
     if (ranking.rows != NULL)

@@ -27,6 +27,8 @@ struct node_spawn_origin_hooks {
     /* Packets to that member go through a relay. */
     bool (*is_relayed)(void *context, const struct ppn_node_id *member);
     enum node_pool_encrypts (*encrypts)(void *context);
+    /* That member may get no encrypted VM now (node_keys_allows). */
+    bool (*is_away)(void *context, const struct ppn_node_id *member);
 };
 
 struct node_spawn_origin_config {
