@@ -185,9 +185,9 @@ void node_holdings_order(struct node_holdings *holdings, const struct ppn_node_i
         return;
     enum replica_right right =
         judge(parts, held, from, &message->vm, order->epoch, asks ? &shown : NULL);
-    bool encrypted = asks ? shown.info.config.demand.encrypted
-                          : brings_data && held != NULL &&
-                                !ppn_all_zero(held->key_id, sizeof(held->key_id));
+    bool encrypted =
+        asks ? shown.info.config.demand.encrypted
+             : brings_data && held != NULL && !ppn_all_zero(held->key_id, sizeof(held->key_id));
     if (held == NULL && !asks) {
         refusal.state.answer = REPLICA_ABSENT;
     } else if (check_right(parts->pool, right, failure) == PPN_OK &&
