@@ -2,13 +2,16 @@
 
 counter.py collect LAB-FOLDER OUT-FOLDER   until ended: appends what each VM acknowledges, on any node, to OUT/ID,
                                            and with the time in ms to OUT/ID.times
-counter.py holds DISK LINES [--snapshots]  fails unless the disk (or one of its snapshots) has each of the lines"""
+counter.py holds DISK LINES [--snapshots]  fails unless the disk (or one of its snapshots) has each of the lines. The
+                                           inner image of an encrypted one must also pass qemu-img check"""
 
 import contextlib
+import hashlib
 import json
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
 import tempfile
@@ -16,6 +19,7 @@ import time
 
 LINE = re.compile(rb"COUNT (\d+) [0-9a-f]{8} \d+\.\d\d END")
 FIRST, STRIDE = 128 << 20, 128 << 10
+LEAKS = 3  # an exit code of qemu-img check: unused clusters, as after a power cut
 
 
 def collect(lab, out):
@@ -23,7 +27,7 @@ def collect(lab, out):
     logs, seen = {}, set()
     while lab.exists():
         with contextlib.suppress(OSError):
-            for path in lab.glob("nodes/*/state/*/*/console.log"):
+            for path in [*lab.glob("nodes/*/state/*/*/console.log"), *lab.glob("runtime/*/logs/*/console.log")]:
                 key = (path.stat().st_dev, path.stat().st_ino)
                 if key not in logs:
                     logs[key] = [path.open("rb"), path.parent.name[:36], b""]
@@ -44,11 +48,53 @@ def collect(lab, out):
         time.sleep(0.1)
 
 
+@contextlib.contextmanager
+def stopped(disk):
+    """Stops the QEMU that runs in the disk's folder."""
+    pids = []
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            if (process / "cwd").samefile(pathlib.Path(disk).parent) and b"qemu-system" in (process / "comm").read_bytes():
+                os.kill(int(process.name), signal.SIGSTOP)
+                pids.append(int(process.name))
+    try:
+        yield
+    finally:
+        for pid in pids:
+            with contextlib.suppress(OSError):
+                os.kill(pid, signal.SIGCONT)
+
+
+def passphrase(disk):
+    """From the key in the runtime folder of the VM's node. None: the disk is of no encrypted VM in a lab."""
+    folder = pathlib.Path(disk).parent
+    record = folder / "record.json"
+    key_id = record.exists() and re.search(r'"key_id": "(\w+)"', record.read_text())
+    if not key_id:
+        return None
+    node = folder.parents[2]
+    keys = (node.parents[1] / "runtime" / node.name / "keys").read_bytes()
+    at = keys.index(bytes.fromhex(key_id[1])) + 16
+    return hashlib.blake2b(digest_size=32, key=keys[at:at + 32], salt=b"\2", person=b"ppn-disk").hexdigest()
+
+
 def lacking(disk, snapshot, lines):
-    image = json.dumps({"driver": "qcow2", "backing": None, "file": {"driver": "file", "filename": disk}})
+    image = {"driver": "qcow2", "backing": None, "file": {"driver": "file", "filename": disk}}
     which = ["-l", f"snapshot.id={snapshot}"] if snapshot else []
-    with tempfile.NamedTemporaryFile() as raw:
-        subprocess.run(["qemu-img", "convert", "-U", *which, "-O", "raw", f"json:{image}", raw.name], check=True)
+    with tempfile.TemporaryDirectory() as scratch, tempfile.NamedTemporaryFile() as raw:
+        if secret := passphrase(disk):
+            # The tables of the inner image are read as of one instant: the guest waits for this copy.
+            with stopped(disk):
+                subprocess.run(["qemu-img", "convert", "-U", *which, "-O", "raw", f"json:{json.dumps(image)}",
+                                f"{scratch}/luks"], check=True)
+            image = {"driver": "qcow2", "file": {"driver": "luks", "key-secret": "key",
+                                                 "file": {"driver": "file", "filename": f"{scratch}/luks"}}}
+            which = ["--object", f"secret,id=key,data={secret}"]
+            checked = subprocess.run(["qemu-img", "check", *which, f"json:{json.dumps(image)}"], capture_output=True)
+            if checked.returncode not in (0, LEAKS):
+                sys.exit(f"the inner image is damaged: {checked.stdout.decode()} {checked.stderr.decode()}")
+        subprocess.run(["qemu-img", "convert", "-U", *which, "-O", "raw", f"json:{json.dumps(image)}", raw.name],
+                       check=True)
         return [line for line in lines
                 if os.pread(raw.fileno(), len(line), FIRST + int(line.split()[1]) * STRIDE) != line]
 
