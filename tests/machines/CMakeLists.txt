@@ -2,8 +2,8 @@
 # systemd. Root only; the first run makes their root file systems, which takes minutes. The package is built once
 # for all of them (machine_package in lib.sh); those that compile inside a machine are long.
 if(NOT PPN_SANITIZE AND NOT PPN_COVERAGE)
-    set(long boot boot-faults boot-install boot-protect boot-web "fresh trixie" "fresh bookworm" "clone bookworm"
-        "clone trixie" "enroll bookworm" "enroll trixie" "package trixie")
+    set(long boot boot-encrypted boot-faults boot-install boot-protect boot-web "fresh trixie" "fresh bookworm"
+        "clone bookworm" "clone trixie" "enroll bookworm" "enroll trixie" "package trixie")
     foreach(test package ${long})
         separate_arguments(command UNIX_COMMAND ${test})
         string(REPLACE " " "_" name ${test})
