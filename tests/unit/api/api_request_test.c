@@ -545,8 +545,8 @@ Test(golden, nodes)
         "],\"memory_free_bytes\":5368709120,\"memory_available_bytes\":6442450944,\"memory_"
         "reserved_bytes\":1073741824,\"disk_free_bytes\":53687091200,\"vcpus_reserved\":1,\"load_"
         "per_mille\":250,\"vm_count\":1,\"power\":\"mains\",\"lid_closed\":false,\"throttled\":"
-        "false,\"disk_failed\":false,\"ovmf\":false,\"swtpm\":false,\"labels\":{\"room\":\"attic\"}"
-        "},\n{\"id\":"
+        "false,\"disk_failed\":false,\"ovmf\":false,\"swtpm\":false,\"clear_swap\":false,"
+        "\"labels\":{\"room\":\"attic\"}},\n{\"id\":"
         "\"0200000000000000000000000000000000000000000000000000000000000000\",\"name\":\"n2\","
         "\"fingerprint\":\"0200-0000-0000-0000\",\"state\":\"suspect\",\"state_detail\":\"daemon "
         "gone, machine "
@@ -571,12 +571,13 @@ Test(golden, vms)
         "2147483648,\"vcpus\":1,\"firmware\":\"bios\",\"labels\":{},\"private\":false,\"allow_"
         "emulation\":false,\"isolation_min\":\"tcg\",\"lan\":false,\"restart\":\"always\","
         "\"copy\":\"off\",\"copy_every_s\":0,\"restart_elsewhere\":false,\"no_backup\":false,"
-        "\"tpm\":false,\"from_iso\":false,\"windows\":false,\"node\":"
+        "\"tpm\":false,\"from_iso\":false,\"windows\":false,\"encrypted\":false,\"node\":"
         "\"n1\",\"node_id\":\"0100000000000000000000000000000000000000000000000000000000000000\","
         "\"asked_by\":\"\",\"request_id\":\"01900000-0000-7000-8000-000000000009\",\"state\":"
         "\"running\",\"ready\":true,\"isolation\":\"kvm+sandbox\",\"created_unix_ms\":"
         "1700000000000,\"no_cloud_init\":false,\"copy_state\":\"none\",\"copy_unix_ms\":0,"
-        "\"has_keepers\":false,\"backup_unix_ms\":0,\"proof_unix_ms\":0,\"proof_boot_s\":0}]}\n");
+        "\"has_keepers\":false,\"backup_unix_ms\":0,\"proof_unix_ms\":0,\"proof_boot_s\":0,"
+        "\"locked\":false}]}\n");
     api_request_release(request);
 }
 

@@ -7,7 +7,7 @@ foreach(replaced vm_host_find vm_host_disown node_spawn_event node_spawn_core no
     target_link_options(unit_spawn_target PRIVATE LINKER:--wrap=${replaced})
 endforeach()
 ppn_test(unit_alarms SOURCES alarms_test.c ../admission/fixture.c LINK ppn_node)
-foreach(replaced node_gossip_clones node_filter_problem node_time_off)
+foreach(replaced node_gossip_clones node_filter_problem node_time_off node_keys_away node_vms_waiting_for_keys)
     target_link_options(unit_alarms PRIVATE LINKER:--wrap=${replaced})
 endforeach()
 ppn_test(unit_advertised SOURCES advertised_test.c LINK ppn_node)

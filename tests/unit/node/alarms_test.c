@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: ISC
-/* The alarms about keys alone: the mesh, gossip and clocks have none to tell. */
+/* The alarms about keys alone: the mesh, gossip, clocks and encryption have none to tell. */
 #include "node/api/alarms.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "../admission/fixture.h"
+#include "node/api/encryption_view.h"
 #include "node/api/flows.h"
+#include "node/keys/keys.h"
 #include "node/membership/time.h"
 #include "node/mesh/filter.h"
 #include "node/pool/pool.h"
@@ -14,6 +16,9 @@
 uint32_t __wrap_node_gossip_clones(const struct node_gossip *gossip, struct ppn_node_id *nodes);
 const char *__wrap_node_filter_problem(const struct node_filter *filter);
 uint32_t __wrap_node_time_off(const struct node_time *time, struct node_clock_off *off);
+bool __wrap_node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member);
+uint32_t __wrap_node_vms_waiting_for_keys(const struct node_flows *flows, struct node_vm *vms,
+                                          uint32_t capacity);
 
 uint32_t __wrap_node_gossip_clones(const struct node_gossip *gossip, struct ppn_node_id *nodes)
 {
@@ -32,6 +37,22 @@ uint32_t __wrap_node_time_off(const struct node_time *time, struct node_clock_of
 {
     (void)time;
     (void)off;
+    return 0;
+}
+
+bool __wrap_node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member)
+{
+    (void)keys;
+    (void)member;
+    return false;
+}
+
+uint32_t __wrap_node_vms_waiting_for_keys(const struct node_flows *flows, struct node_vm *vms,
+                                          uint32_t capacity)
+{
+    (void)flows;
+    (void)vms;
+    (void)capacity;
     return 0;
 }
 

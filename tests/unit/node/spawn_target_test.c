@@ -169,6 +169,8 @@ static struct node_pool pool = {.identity.id = {{1}}};
 static struct node_spawn_target *open_target(void)
 {
     struct node_spawn_target_config config = {.pool = &pool};
+    if (pool.loop == NULL)
+        cr_assert_eq(os_loop_open(&pool.loop, NULL), PPN_OK);
     struct node_spawn_target *target;
     struct ppn_failure failure;
     cr_assert_eq(node_spawn_target_open(&config, &target, &failure), PPN_OK);
