@@ -14,8 +14,8 @@
 #include "base/name.h"
 #include "os/os_delete.h"
 #include "os/os_file.h"
-#include "os/os_sparse.h"
 #include "vm/disk/vm_layer.h"
+#include "vm/disk/vm_overwrite.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_legacy.h"
@@ -25,7 +25,6 @@
 #include "vm/secret/vm_sealed.h"
 
 enum { FOLDER_MODE = 0700, FILE_MODE = 0600 };
-enum { WIPE_PIECE = 1 << 20, WIPE_STEP_BYTES = 16 << 20 /* between two syncs */ };
 
 struct path {
     char text[OS_PATH_MAX];
@@ -264,26 +263,6 @@ static bool is_ours_alone(int fd)
            fcntl(fd, F_SETLEASE, F_WRLCK) == 0 && fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
 }
 
-/* Holes stay holes, so it takes no room. wipe->offset becomes UINT64_MAX at the end. */
-static bool overwrite_some(int fd, struct vm_wipe *wipe)
-{
-    uint8_t *zeros = calloc(1, WIPE_PIECE);
-    bool whole = zeros != NULL;
-    for (uint64_t until = wipe->wiped_bytes + WIPE_STEP_BYTES;
-         whole && wipe->wiped_bytes < until;) {
-        wipe->offset = os_sparse_next_data(fd, wipe->offset);
-        if (wipe->offset == UINT64_MAX)
-            break;
-        off_t start = (off_t)wipe->offset, end = lseek(fd, start, SEEK_HOLE);
-        size_t size = end - start < WIPE_PIECE ? (size_t)(end - start) : WIPE_PIECE;
-        whole = end > start && pwrite(fd, zeros, size, start) == (ssize_t)size;
-        wipe->offset += whole ? size : 0;
-        wipe->wiped_bytes += whole ? size : 0;
-    }
-    free(zeros);
-    return whole && fdatasync(fd) == 0;
-}
-
 void vm_conversion_wipe(const char *directory, struct vm_wipe *wipe)
 {
     struct path old = path_of(directory, VM_CONVERSION_OLD);
@@ -298,10 +277,11 @@ void vm_conversion_wipe(const char *directory, struct vm_wipe *wipe)
     int fd =
         open(path_of(old.text, wipe->name).text, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     bool folder = fd < 0 && errno == EISDIR; /* the TPM's, whose state was taken out */
-    bool whole = fd >= 0 && is_ours_alone(fd) && overwrite_some(fd, wipe);
+    bool whole =
+        fd >= 0 && is_ours_alone(fd) && vm_overwrite_step(fd, &wipe->offset, &wipe->wiped_bytes);
     if (fd >= 0)
         close(fd);
-    if (whole && wipe->offset != UINT64_MAX)
+    if (whole && wipe->offset != VM_OVERWRITE_END)
         return;
     wipe->skipped |= !whole && !folder;
     if (os_directory_remove(old.text, wipe->name, NULL))

@@ -14,19 +14,16 @@
 #include "os/os_delete.h"
 #include "os/os_random.h"
 #include "os/os_worker.h"
+#include "vm/disk/vm_overwrite.h"
 #include "vm/replica/vm_replica_internal.h"
 
 #define PREFIX "plain-"
-
-/* One sync at the end would hold up the syncs of all guests. */
-enum { PIECE_BYTES = 256 * 1024, SYNC_BYTES = 32 * 1024 * 1024 };
 
 struct vm_shredding {
     struct vm_replicas *replicas; /* NULL: they were closed */
     struct os_worker *worker;
     bool again;
     char root[VM_PATH_MAX + 1], folder[OS_PATH_MAX];
-    uint8_t zeros[PIECE_BYTES];
 };
 
 void vm_shred_name(const char *directory, char path[static VM_PATH_MAX + 1])
@@ -35,26 +32,18 @@ void vm_shred_name(const char *directory, char path[static VM_PATH_MAX + 1])
                    (int)(strrchr(directory, '/') - directory), directory, os_random_u64());
 }
 
-/* Holes stay, so it needs no room. False: see errno. */
+/* False: see errno. */
 static bool overwrite(const struct vm_shredding *job, int fd)
 {
-    off_t at = 0, unsynced = 0;
-    while ((at = lseek(fd, at, SEEK_DATA)) >= 0 && !os_worker_stopping(job->worker)) {
-        off_t left = lseek(fd, at, SEEK_HOLE) - at;
-        ssize_t size =
-            left > 0 ? pwrite(fd, job->zeros, (size_t)(left < PIECE_BYTES ? left : PIECE_BYTES), at)
-                     : -1;
-        if (size <= 0)
+    uint64_t offset = 0, written_bytes = 0;
+    while (offset != VM_OVERWRITE_END && !os_worker_stopping(job->worker))
+        if (!vm_overwrite_step(fd, &offset, &written_bytes))
             return false;
-        at += size;
-        unsynced = (unsynced + size) % SYNC_BYTES;
-        if (unsynced < size && fdatasync(fd) != 0)
-            return false;
-    }
-    return (at >= 0 || errno == ENXIO) && fdatasync(fd) == 0;
+    return true;
 }
 
-/* A file with a second name is a VM's disk. */
+/* A file with a second name is a VM's disk. One that is open is not spared: its reader can only be a
+ * check of the copy that is gone. */
 static bool shred_file(void *context, const char *name)
 {
     const struct vm_shredding *job = context;
