@@ -33,6 +33,7 @@ struct vm_luks_live {
     struct vm_luks_live_config config;
     enum step step;
     char device[DEVICE_PATH_MAX + 1];
+    bool in_gap; /* the device. QEMU aborts if it is plugged into the node that it has */
     struct vm_qmp_call call;
     struct ppn_failure failure; /* the first */
 };
@@ -129,6 +130,8 @@ static bool is_needed(const struct vm_luks_live *live)
     enum step step = live->step;
     if (step == ADD_GAP)
         return !config->nodes.gap;
+    if (step == UNPLUG || step == PLUG_IN)
+        return live->in_gap == (step == PLUG_IN);
     if (step == FLUSH || step == CLOSE)
         return config->nodes.disk_bytes > 0;
     if (step == GROW_VOLUME)
@@ -142,9 +145,7 @@ static bool is_needed(const struct vm_luks_live *live)
 /* The next step after one that failed. */
 static enum step way_back(enum step step)
 {
-    if (step == STOP || step == UNPLUG)
-        return CONTINUE;
-    if (step == FLUSH)
+    if (step == STOP || step == UNPLUG || step == FLUSH)
         return PLUG_IN;
     return step == GROW_VOLUME || step == MEASURE || step == GROW_DISK ? step + 1 : DONE;
 }
@@ -154,8 +155,10 @@ static bool find_device(struct vm_luks_live *live, const json_t *devices)
     for (size_t i = 0; i < json_array_size(devices); i++) {
         const char *path = NULL, *node = NULL;
         if (json_unpack(json_array_get(devices, i), "{s:s, s:{s:s}}", "qdev", &path, "inserted",
-                        "node-name", &node) == 0 &&
-            (strcmp(node, VM_NODE_CLEAR) == 0 || strcmp(node, GAP_NODE) == 0))
+                        "node-name", &node) != 0)
+            continue;
+        live->in_gap = strcmp(node, GAP_NODE) == 0;
+        if (live->in_gap || strcmp(node, VM_NODE_CLEAR) == 0)
             return ppn_text_copy(live->device, sizeof(live->device), path);
     }
     return false;
@@ -179,6 +182,7 @@ static void on_reply(void *context, json_t *result, const struct ppn_failure *fa
     struct vm_luks_live *live = context;
     if (!failure && live->step == FIND_DEVICE && !find_device(live, result))
         failure = &no_device;
+    live->in_gap |= !failure && live->step == UNPLUG;
     if (!failure && live->step == MEASURE)
         live->config.nodes = vm_luks_nodes(result);
     bool closed = failure && failure->code == PPN_ERROR_CLOSED;
