@@ -25,7 +25,7 @@
 enum { INNER_CLUSTER = 32 * 1024, SECTOR = 512 };
 
 /* The passphrase has 256 random bits, so more rounds of PBKDF2 would add nothing but delay. */
-#define HEAD_OPTIONS "-okey-secret=" VM_IMG_SECRET ",iter-time=1"
+#define HEAD_OPTIONS ("-okey-secret=" VM_IMG_SECRET ",iter-time=1")
 enum { HEAD_BYTES = 2 * 1024 * 1024, HEAD_TRIES = 8, STEP_TIMEOUT_S = 600 };
 
 enum step {

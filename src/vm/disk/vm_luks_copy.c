@@ -28,7 +28,8 @@
 #include "vm/core/vm.h"
 
 /* Each qemu-img that reads a view gets these as its layers. */
-enum file { SPARE, SIEVE, VIEW, OTHER_VIEW, PLAIN, BASE, IN_MEMORY = PLAIN };
+enum file { SPARE, SIEVE, VIEW, OTHER_VIEW, PLAIN, BASE };
+#define IN_MEMORY PLAIN /* the files before this one */
 enum { VIEW_SPARE_BYTES = 1 << 30 /* for tables beyond the end of the plain file */ };
 enum { EXIT_DIFFERENT = 1 };
 

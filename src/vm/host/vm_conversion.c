@@ -21,7 +21,7 @@
 #include "vm/host/vm_keys.h"
 #include "vm/secret/vm_sealed.h"
 
-enum { LOOK_MS = 100, MIB = 1 << 20 };
+enum { LOOK_MS = 100, STILL_LOOKS = 30, MIB = 1 << 20 };
 
 enum phase {
     BEGUN,
@@ -59,6 +59,8 @@ struct vm_conversion {
     struct vm_key key;
     struct ppn_vm_lock lock;
     uint64_t total_bytes; /* to write in this phase */
+    uint64_t used_bytes;  /* by the new disk */
+    uint32_t still_looks; /* since that changed */
     struct vm_luks_copy *copy;
     struct job *job;
     struct vm_wipe wipe;
@@ -119,7 +121,7 @@ enum ppn_error vm_conversion_check(struct vm_host *host, const struct ppn_reques
     const struct vm_instance *instance = vm_instance_find(host, id);
     struct keys_pool_public pool;
     struct vm_snapshots list;
-    struct vm_image image;
+    struct vm_image image = {0};
     enum ppn_error error = check_vm(instance, &image, failure);
     if (error)
         return error;
@@ -321,7 +323,7 @@ static enum ppn_error begin_copy(struct vm_conversion *conversion,
                                  const struct vm_instance *instance, struct ppn_failure *failure)
 {
     char plain[OS_PATH_MAX], path[OS_PATH_MAX];
-    struct vm_image image;
+    struct vm_image image = {0};
     (void)snprintf(plain, sizeof(plain), "%s/disk.qcow2", instance->directory);
     (void)snprintf(path, sizeof(path), "%s/" VM_CONVERSION_NEW "/disk.qcow2", instance->directory);
     struct vm_luks_copy_config config = {.loop = conversion->host->loop,
@@ -349,6 +351,10 @@ static void watch_copy(struct vm_conversion *conversion)
     char folder[OS_PATH_MAX];
     (void)snprintf(folder, sizeof(folder), "%s/" VM_CONVERSION_NEW, directory_of(conversion));
     uint64_t used = vm_snapshots_disk_used(folder), total = conversion->total_bytes;
+    conversion->still_looks = used == conversion->used_bytes ? conversion->still_looks + 1 : 0;
+    conversion->used_bytes = used;
+    if (conversion->still_looks > STILL_LOOKS) /* it compares, which is no stall */
+        used = total = 0;
     conversion->hooks->on_progress(conversion->context, used, used < total ? total : used);
     if (spare_bytes(directory_of(conversion)) == 0)
         (void)ppn_fail(&conversion->failure, PPN_ERROR_NO_SPACE,

@@ -14,7 +14,7 @@
 /* Containers, with the real qemu-img under its filter. Making one takes seconds, so each test checks
  * much. */
 
-enum { MIB = 1 << 20 };
+#define MIB (UINT64_C(1) << 20)
 
 static char folder[] = "/tmp/ppn-luks-test-XXXXXX";
 static struct os_loop *loop;
