@@ -194,13 +194,17 @@ static enum ppn_error run_img(struct vm_snapshot_op *op, const struct vm_instanc
         [VM_SNAPSHOT_DO_APPLY] = {"snapshot", "-a", tag, VM_IMG_DISK},
         [VM_SNAPSHOT_DO_GROW] = {"resize", VM_IMG_DISK, size},
     };
+    /* A repair opens the file without its snapshots. If it finds a bitmap it writes the header
+     * then, and all snapshots are lost. */
+    bool drops =
+        op->plan.action == VM_SNAPSHOT_DO_APPLY || op->plan.action == VM_SNAPSHOT_DO_REPAIR;
     struct vm_img_config config = {
         .loop = op->loop,
         .arguments = arguments[op->plan.action],
         .layers = {{path, IMAGE_QCOW2, op->plan.action != VM_SNAPSHOT_DO_LOOK}},
         .layer_count = 1,
         .directory = instance->directory,
-        .drop = op->plan.action == VM_SNAPSHOT_DO_APPLY ? VM_IMG_DROP_ALL : VM_IMG_DROP_NONE,
+        .drop = drops ? VM_IMG_DROP_ALL : VM_IMG_DROP_NONE,
         .timeout = ppn_seconds(DISK_WORK_S),
         .done = on_img,
         .context = op,
