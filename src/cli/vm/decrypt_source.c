@@ -11,6 +11,7 @@
 #include "os/os_file.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_pack.h"
+#include "vm/host/vm_conversion_files.h"
 #include "vm/host/vm_file.h"
 #include "vm/qemu/vm_small_file.h"
 #include "vm/replica/vm_replica_files.h"
@@ -18,7 +19,6 @@
 enum { CLUSTER_BITS_AT = 20, CLUSTER_BITS_MIN = 9, CLUSTER_BITS_MAX = 21 };
 enum { PACK_BYTES_MAX = 16 * 1024 * 1024 };
 
-#define VM_CONVERSION_NEW   "encrypting"
 #define REFUSE(source, ...) DISK_FAIL(&(source)->file.work, __VA_ARGS__)
 
 /* Without O_NONBLOCK a pipe in the place of a file would be waited for. */
