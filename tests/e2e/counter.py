@@ -54,7 +54,8 @@ def stopped(disk):
     pids = []
     for process in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
-            if (process / "cwd").samefile(pathlib.Path(disk).parent) and b"qemu-system" in (process / "comm").read_bytes():
+            is_qemu = b"qemu-system" in (process / "comm").read_bytes()
+            if is_qemu and (process / "cwd").samefile(pathlib.Path(disk).parent):
                 os.kill(int(process.name), signal.SIGSTOP)
                 pids.append(int(process.name))
     try:
