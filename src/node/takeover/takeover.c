@@ -236,8 +236,8 @@ static void on_promoted(void *context, const struct ppn_failure *failure)
     } else if (arrival == NULL) {
         os_timer_after(&takeover->timer, ppn_ms(AGAIN_MS));
     } else if (strcmp(node_task_step_name(takeover->task), "promote") == 0) {
-        bool waits = vm_arrival_record(arrival)->config.demand.encrypted &&
-                     is_rented(takeover->parts->pool);
+        bool waits =
+            vm_arrival_record(arrival)->config.demand.encrypted && is_rented(takeover->parts->pool);
         step(takeover, "start", waits ? "Making it ready for its move" : "Starting it");
     } else {
         accept_arrival(takeover, arrival);

@@ -16,9 +16,9 @@
 #define VM_TRACK_RESYNC "ppn/resync"
 
 /* In the VM's folder: the prefix, the sink, and a suffix. */
-#define VM_TRACK_DISK   ".qcow2"
-#define VM_TRACK_PACK   ".pack"
-#define VM_TRACK_LIST   ".list"
+#define VM_TRACK_DISK ".qcow2"
+#define VM_TRACK_PACK ".pack"
+#define VM_TRACK_LIST ".list"
 
 enum { VM_TRACK_FILE = sizeof(VM_TRACK_PREFIX VM_TRACK_DISK) + VM_TRACK_SINK_MAX };
 enum { VM_TRACK_PACK_MARK = 33 };

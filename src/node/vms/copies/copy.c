@@ -479,10 +479,12 @@ static void cancel_copy(void *context, struct node_task *task)
 }
 
 #define KIND(word)                                                                                 \
-    {                                                                                              \
-        .name = (word), .version = 1, .start = start_copy, .resume = resume_copy,                  \
-        .cancel = cancel_copy, .close = close_copy                                                 \
-    }
+    {.name = (word),                                                                               \
+     .version = 1,                                                                                 \
+     .start = start_copy,                                                                          \
+     .resume = resume_copy,                                                                        \
+     .cancel = cancel_copy,                                                                        \
+     .close = close_copy}
 static const struct node_task_kind kinds[NODE_COPY_KINDS] = {[NODE_CLONE] = KIND("clone"),
                                                              [NODE_EXPORT] = KIND("export"),
                                                              [NODE_IMPORT] = KIND("import"),
