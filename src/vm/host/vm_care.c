@@ -160,8 +160,14 @@ static void look_at_key(struct vm_instance *instance)
     struct vm_event event = {.kind = VM_EVENT_KEY,
                              .locked = !vm_keys_have(host, &record->config.lock, NULL),
                              .text = why.code != PPN_OK ? why.text : NULL};
+    bool has_come = instance->vm.locked && !event.locked;
     if (event.locked || instance->vm.locked)
         (void)!vm_instance_step(instance, &event);
+    /* After a power cut the key comes just after a look, and must not wait for the next. */
+    if (has_come) {
+        host->looked = (struct ppn_instant){0};
+        vm_care_look(host);
+    }
 }
 
 void vm_care_keys(void *context)
