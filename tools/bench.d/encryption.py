@@ -2,7 +2,8 @@
 """What encryption costs: the disk of an encrypted VM beside bare QEMU with LUKS, and its start beside a plain VM's.
 
 Started by tools/bench with PPN_LAB_NAME set and a lab whose pool has a key. Both guests boot the same image and run the
-same script. They take turns, a quarter of a second each, so that a drift of the machine hits both alike."""
+same script. They take turns, a tenth of a second each, so that a drift of the machine hits both alike. Two equal QEMUs
+still differ by some percent, so each run starts new ones, and the run with the median ratio counts."""
 
 import argparse
 import json
@@ -20,7 +21,7 @@ from typing import Any
 LAB = "tools/lab"
 FOLDER = f"/run/ppn-lab/{os.environ['PPN_LAB_NAME']}"
 PROMISED_RATIO, PROMISED_EXTRA_MS = 0.95, 1000
-TURN_S, POLL_S, LIMIT_S = 0.25, 0.005, 900
+TURN_S, POLL_S, LIMIT_S = 0.1, 0.005, 600
 
 # Name, MiB, and what the guest does. All go around the guest's cache; the first and the last allocate.
 WORK = [
@@ -58,6 +59,8 @@ class Guest:
         os.kill(pid, signal.SIGSTOP)
 
     def turn(self, until_mark: int) -> None:
+        if not pathlib.Path(f"/proc/{self.pid}/cmdline").read_bytes():
+            sys.exit(f"bench: a QEMU has ended; see {self.console}")
         began = time.monotonic()
         os.kill(self.pid, signal.SIGCONT)
         while len(self.marks) <= until_mark and time.monotonic() < began + TURN_S:
@@ -96,6 +99,7 @@ def start_bare(work: str, image: str, seed: str) -> "subprocess.Popen[bytes]":
     """The usual way to encrypt a disk: qcow2 with its own LUKS, here with the clusters of PPN's disks."""
     pathlib.Path(work, "key").write_text(secrets.token_hex(32))
     shutil.copy(seed, f"{work}/seed.img")
+    pathlib.Path(work, "console.log").unlink(missing_ok=True)
     secret = f"secret,id=key,file={work}/key"
     run("qemu-img", "create", "-q", "--object", secret, "-f", "qcow2", "-F", "qcow2", "-b", image, "-o",
         "encrypt.format=luks,encrypt.key-secret=key,encrypt.iter-time=10,cluster_size=128k,extended_l2=on",
@@ -120,12 +124,9 @@ def race(guests: list[Guest]) -> None:
                 guest.turn(mark)
 
 
-def measure_disks(options: argparse.Namespace) -> list[tuple[float, float]]:
+def measure_disks(options: argparse.Namespace, data: str, seed: str) -> list[tuple[float, float]]:
     """MiB/s of bare QEMU and of PPN, for each kind of work."""
-    data = user_data(options.work)
-    plain = make_vm("seed", "--no-encrypt", "--user-data", data)
-    ppn("kill", "seed")
-    bare = start_bare(options.work, options.image, f"{FOLDER}/nodes/n1/state/vms/{plain}/seed.img")
+    bare = start_bare(options.work, options.image, seed)
     try:
         theirs = Guest(bare.pid, f"{options.work}/console.log")
         vm = make_vm("busy", "--encrypt", "--user-data", data)
@@ -136,8 +137,25 @@ def measure_disks(options: argparse.Namespace) -> list[tuple[float, float]]:
         bare.kill()
         bare.wait()
     ppn("kill", "busy")
+    ppn("rm", "--yes", "busy")
     return [(mib / (theirs.marks[i + 1] - theirs.marks[i]), mib / (ours.marks[i + 1] - ours.marks[i]))
             for i, (_, mib, _) in enumerate(WORK)]
+
+
+def compare_disks(options: argparse.Namespace) -> list[float]:
+    """Prints the table, and returns its ratios."""
+    data = user_data(options.work)
+    plain = make_vm("seed", "--no-encrypt", "--user-data", data)
+    ppn("kill", "seed")
+    runs = [measure_disks(options, data, f"{FOLDER}/nodes/n1/state/vms/{plain}/seed.img") for _ in range(options.runs)]
+    medians = []
+    print(f"{'MiB/s':<14} {'BARE':>8} {'PPN':>8} {'RATIO':>6}  ALL RUNS")
+    for (name, _, _), pairs in zip(WORK, zip(*runs)):
+        rows = sorted((ours / bare, bare, ours) for bare, ours in pairs)
+        ratio, bare, ours = rows[(len(rows) - 1) // 2]
+        print(f"{name:<14} {bare:8.1f} {ours:8.1f} {ratio:6.2f} ", *(f"{row[0]:.2f}" for row in rows), flush=True)
+        medians.append(round(ratio, 3))
+    return medians
 
 
 def until_running_ms(name: str, *command: str) -> float:
@@ -170,14 +188,10 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="tools/bench encryption")
     for option in "image", "work":
         parser.add_argument(f"--{option}", required=True, help=argparse.SUPPRESS)
-    parser.add_argument("--runs", type=int, default=5, help="starts of each VM")
+    parser.add_argument("--runs", type=int, default=5, help="of the disks' work, and of each start")
     options = parser.parse_args()
 
-    disks = measure_disks(options)
-    print(f"{'MiB/s':<14} {'BARE':>8} {'PPN':>8} {'RATIO':>6}")
-    for (name, _, _), (bare, ours) in zip(WORK, disks):
-        print(f"{name:<14} {bare:8.1f} {ours:8.1f} {ours / bare:6.2f}")
-
+    ratios = compare_disks(options)
     made: dict[str, float] = {}
     for name, option in ("plain", "--no-encrypt"), ("secret", "--encrypt"):
         began = time.monotonic()
@@ -190,7 +204,6 @@ def main() -> int:
     print(f"after a power cut: plain {plain_cut} ms, encrypted {secret_cut} ms")
     print(f"ppn run, once: plain {made['plain']:.0f} ms, encrypted {made['secret']:.0f} ms")
     print(f"promised: each ratio at least {PROMISED_RATIO}; a start at most {PROMISED_EXTRA_MS} ms longer")
-    ratios = [round(ours / bare, 3) for bare, ours in disks]
     print(json.dumps({"schema": 1, "bench": "encryption", "ratios": ratios, "start_ms": [plain, secret],
                       "power_cut_ms": [plain_cut, secret_cut]}))
     extra_ms = max(secret - plain, secret_cut - plain_cut)
