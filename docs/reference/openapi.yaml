@@ -1854,6 +1854,28 @@ paths:
             application/json:
               schema: { type: object, required: [schema, history, silent], properties: { schema: { type: integer, enum: [1] }, history: { type: array, items: { $ref: '#/components/schemas/HistoryEntry' } }, silent: { type: array, items: { type: string } } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/devices/{device}/unlock:
+    parameters:
+      - { name: device, in: path, required: true, schema: { type: string }, description: "Its whole id" }
+    post:
+      operationId: device_unlock
+      x-from: members
+      summary: Lets a device use its right `operate` in a pool with a key
+      description: >
+        The node where its tunnel ends stores this. Only an own machine at home that may operate can ask.
+        After the error `busy`, ask again.
+      responses:
+        "200":
+          description: It is on the disk of that node
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, name]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  name: { type: string }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/devices:
     get:
       operationId: devices
@@ -2190,7 +2212,7 @@ components:
       type: object
       required: [code, text, fix]
       properties:
-        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, proof-failed, clock-off, away, vm-locked] }
+        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, proof-failed, clock-off, away, vm-locked, device-locked] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
     Node:

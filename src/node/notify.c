@@ -4,6 +4,7 @@
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "node/alerts/alerts.h"
+#include "node/api/device_locks.h"
 #include "node/api/events.h"
 #include "node/api/page.h"
 #include "node/api/remote.h"
@@ -147,6 +148,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     /* Removals come first, so their sessions end before new members are added. */
     node_mesh_members(node->flows.mesh);
     node_routing_changed(node->flows.routing);
+    node_device_locks_follow(&node->flows);
     node_page_devices(node->flows.page);
     node_filter_members(node->flows.filter);
     node_own_vms_members(node->flows.own_vms);

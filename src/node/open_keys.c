@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "keys/keys_core.h"
+#include "node/api/page.h"
 #include "node/keys/keys.h"
 #include "node/mesh/mesh.h"
 #include "node/node.h"
@@ -38,6 +39,7 @@ static void sight_of(void *context, const struct ppn_node_id *member, struct key
 static void on_changed(void *context)
 {
     const struct node *node = context;
+    node_page_devices(node->flows.page);
     node_tell_alarms(&node->pool);
 }
 

@@ -4,9 +4,13 @@
 /* Where the tunnel of a phone or laptop without PPN ends. */
 
 #include <jansson.h>
+#include <netinet/in.h>
 #include <stdbool.h>
+#include <stdint.h>
 
-enum { CLI_ENDPOINT_MAX = 300 };
+enum { CLI_ENDPOINT_MAX = 300, CLI_DEVICE_ID_DIGITS = 8 /* that name a device */ };
+
+void cli_device_address(const uint8_t address[static 16], char text[static INET6_ADDRSTRLEN]);
 
 /* Chooses a node from the API's list: the one named `via`, or else one that is not rented. It
  * prefers a node with a public address, and then this node. The public address is required unless

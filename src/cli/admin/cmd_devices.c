@@ -7,12 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/explain.h"
 #include "base/endpoint.h"
 #include "base/features.h"
 #include "base/limits.h"
 #include "base/name.h"
 #include "cli/admin/cli_device.h"
+#include "cli/admin/device_unlock.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_qr.h"
 #include "cli/sign/cli_admin.h"
@@ -28,7 +28,6 @@ enum {
     OPTION_ENDPOINT,
     OPTION_MAY,
     CONFIG_MAX = 1024,
-    ID_DIGITS = 8,
     PAGE_MAX = 32,
     COMMAND_MISSING = 127 /* exit code of a shell */
 };
@@ -137,15 +136,15 @@ static int find_place(struct cli *cli, const struct asked *asked, struct place *
 
 /* ---- its settings ---- */
 
-static void key_text(const uint8_t key[static ADMISSION_WG_KEY_SIZE], char text[static 48])
-{
-    sodium_bin2base64(text, 48, key, ADMISSION_WG_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL);
-}
-
-static void address_text(const uint8_t address[static 16], char text[static INET6_ADDRSTRLEN])
+void cli_device_address(const uint8_t address[static 16], char text[static INET6_ADDRSTRLEN])
 {
     bool ipv4 = ppn_address_is_ipv4(address);
     (void)inet_ntop(ipv4 ? AF_INET : AF_INET6, address + (ipv4 ? 12 : 0), text, INET6_ADDRSTRLEN);
+}
+
+static void key_text(const uint8_t key[static ADMISSION_WG_KEY_SIZE], char text[static 48])
+{
+    sodium_bin2base64(text, 48, key, ADMISSION_WG_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL);
 }
 
 static void ipv4_text(uint32_t address, char text[static 16])
@@ -166,9 +165,9 @@ static void write_config(const struct admission *log, const struct admission_dev
     char private[48], public[48], first[16], dns[16], address[INET6_ADDRSTRLEN + 8] = "";
     admission_device_addresses(log, device, ipv4, ipv6);
     admission_guest_network(member->address, network6);
-    address_text(ipv4, own4);
-    address_text(ipv6, own6);
-    address_text(network6, guests6);
+    cli_device_address(ipv4, own4);
+    cli_device_address(ipv6, own6);
+    cli_device_address(network6, guests6);
     if (ppn_address_is_ipv4(ipv4))
         (void)snprintf(address, sizeof(address), "%s/32, ", own4);
     ipv4_text(range.address, first);
@@ -235,12 +234,17 @@ static void tell_right(struct cli *cli, const struct admission *log,
     json_decref(answer);
 }
 
-static int sign_right(struct cli *cli, struct cli_admin *admin, const struct ppn_hash *device,
-                      enum admission_may may)
+static int sign_right(struct cli *cli, struct cli_admin *admin,
+                      const struct admission_device_state *found, enum admission_may may)
 {
     struct admission_entry entry = {.kind = ADMISSION_RIGHTS, .as.rights.rights = may};
-    memcpy(entry.as.rights.node.bytes, device->bytes, sizeof(device->bytes));
-    return cli_admin_sign(cli, admin, &entry);
+    char id[PPN_HEX_MAX];
+    memcpy(entry.as.rights.node.bytes, found->id.bytes, sizeof(found->id.bytes));
+    ppn_hex(found->id.bytes, sizeof(found->id.bytes), id);
+    int code = cli_admin_sign(cli, admin, &entry);
+    if (code == CLI_OK && may == ADMISSION_MAY_OPERATE)
+        cli_device_unlock_or_warn(cli, id, found->device.name);
+    return code;
 }
 
 static int hand_over(struct cli *cli, const struct asked *asked, const struct place *place,
@@ -288,7 +292,7 @@ static int find_device(const struct admission *log, const char *who,
         char id[PPN_HEX_MAX];
         ppn_hex(one.id.bytes, PPN_HASH_SIZE, id);
         bool same = strcmp(one.device.name, who) == 0 ||
-                    (strlen(who) >= ID_DIGITS && strncmp(id, who, strlen(who)) == 0);
+                    (strlen(who) >= CLI_DEVICE_ID_DIGITS && strncmp(id, who, strlen(who)) == 0);
         if (one.revoked || !same)
             continue;
         *found = one;
@@ -338,7 +342,7 @@ static int add_right(struct cli *cli, const struct asked *asked, struct cli_admi
     if (code == CLI_OK)
         code = find_device(admin->log, asked->name, &found);
     if (code == CLI_OK)
-        code = sign_right(cli, admin, &found.id, asked->may);
+        code = sign_right(cli, admin, &found, asked->may);
     if (code == CLI_OK)
         page_text(cli, admin->log, place->page);
     else
@@ -395,23 +399,47 @@ static int add(struct cli *cli, const struct asked *asked)
     return code;
 }
 
-/* ---- may, rm ---- */
+/* ---- may, unlock, rm ---- */
 
-/* Always call cli_admin_close afterwards. */
-static int open_device(struct cli *cli, const struct asked *asked, struct cli_admin *admin,
-                       struct admission_device_state *found)
+static int named_device(const struct admission *log, const char *who,
+                        struct admission_device_state *found)
 {
-    int code = cli_admin_open(cli, &asked->keys, admin);
-    if (code != CLI_OK)
-        return code;
-    code = find_device(admin->log, asked->name, found);
+    int code = find_device(log, who, found);
     if (code != CLI_OK)
         (void)fprintf(stderr,
                       code == CLI_NOT_FOUND
                           ? "ppn device: there is no device %s; see ppn devices\n"
                           : "ppn device: several devices are called %s; name one by its id: "
                             "ppn devices\n",
-                      asked->name);
+                      who);
+    return code;
+}
+
+/* Always call cli_admin_close afterwards. */
+static int open_device(struct cli *cli, const struct asked *asked, struct cli_admin *admin,
+                       struct admission_device_state *found)
+{
+    int code = cli_admin_open(cli, &asked->keys, admin);
+    return code == CLI_OK ? named_device(admin->log, asked->name, found) : code;
+}
+
+static int unlock(struct cli *cli, const struct asked *asked)
+{
+    struct admission_device_state found;
+    struct cli_admin admin;
+    char id[PPN_HEX_MAX];
+    int code = cli_admin_open_log(cli, &admin);
+    if (code == CLI_OK)
+        code = named_device(admin.log, asked->name, &found);
+    cli_admin_close(&admin);
+    if (code != CLI_OK)
+        return code;
+    ppn_hex(found.id.bytes, sizeof(found.id.bytes), id);
+    code = cli_device_unlock(cli, id);
+    if (code == CLI_OK && cli->json)
+        cli_print_json(json_pack("{s:i, s:s}", "schema", 1, "name", found.device.name));
+    else if (code == CLI_OK)
+        (void)printf("%s is unlocked, and can operate\n", found.device.name);
     return code;
 }
 
@@ -426,7 +454,7 @@ static int set_right(struct cli *cli, const struct asked *asked)
         code = CLI_REFUSED;
     }
     if (code == CLI_OK)
-        code = sign_right(cli, &admin, &found.id, asked->may);
+        code = sign_right(cli, &admin, &found, asked->may);
     if (code == CLI_OK && cli->json)
         cli_print_json(json_pack("{s:i, s:s, s:s}", "schema", 1, "name", found.device.name, "may",
                                  admission_may_name(asked->may)));
@@ -501,87 +529,7 @@ int cmd_device(struct cli *cli, int argc, char **argv)
         return cli_finish(add(cli, &asked));
     if (strcmp(argv[optind], "rm") == 0)
         return cli_finish(take_away(cli, &asked));
-    return cli_usage(cli, "add, may or rm, not \"%s\"", argv[optind]);
-}
-
-/* ---- the list ---- */
-
-struct shown {
-    struct admission_device_state state;
-    char id[PPN_HEX_MAX], node[PPN_NAME_MAX + 1];
-    char ipv4[INET6_ADDRSTRLEN], ipv6[INET6_ADDRSTRLEN], text[ADMISSION_TEXT_MAX];
-};
-
-static void show(const struct admission *log, struct shown *shown)
-{
-    const struct admission_device *device = &shown->state.device;
-    const struct admission_member *member = admission_member_by_id(log, &device->node);
-    uint8_t ipv4[16], ipv6[16];
-    uint32_t index;
-    ppn_hex(shown->state.id.bytes, PPN_HASH_SIZE, shown->id);
-    admission_device_addresses(log, device, ipv4, ipv6);
-    shown->ipv4[0] = shown->ipv6[0] = '\0';
-    if (ppn_address_is_ipv4(ipv4))
-        address_text(ipv4, shown->ipv4);
-    if (member != NULL)
-        address_text(ipv6, shown->ipv6);
-    (void)snprintf(shown->node, sizeof(shown->node), "%s", member != NULL ? member->name : "");
-    if (!shown->state.live && admission_record_find(log, &shown->state.id, &index))
-        admission_explain(log, index, shown->text);
-    else
-        (void)snprintf(
-            shown->text, sizeof(shown->text), "%s",
-            member != NULL
-                ? "in force"
-                : "its machine is no longer a member: remove the device, and add it again");
-}
-
-static void print_devices(struct cli *cli, const struct admission *log)
-{
-    static const char *const heads[] = {"NAME", "VIA", "IPV4", "IPV6", "ID", "MAY", "STATE"};
-    struct shown shown;
-    struct cli_table table;
-    json_t *list = json_array();
-    cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
-    for (uint32_t i = 0; admission_device_at(log, i, &shown.state); i++) {
-        if (shown.state.revoked)
-            continue;
-        show(log, &shown);
-        (void)json_array_append_new(
-            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:s, s:s}", "name",
-                            shown.state.device.name, "id", shown.id, "node", shown.node, "ipv4",
-                            shown.ipv4, "ipv6", shown.ipv6, "live", shown.state.live, "state",
-                            shown.text, "may", admission_may_name(shown.state.may)));
-        cli_cell(&table, CLI_BOLD, "%s", shown.state.device.name);
-        cli_cell(&table, CLI_PLAIN, "%s", shown.node);
-        cli_cell(&table, CLI_PLAIN, "%s", shown.ipv4);
-        cli_cell(&table, CLI_PLAIN, "%s", shown.ipv6);
-        cli_cell(&table, CLI_CYAN, "%.*s", ID_DIGITS, shown.id);
-        cli_cell(&table, CLI_PLAIN, "%s", admission_may_name(shown.state.may));
-        cli_cell(&table, shown.state.live ? CLI_GREEN : CLI_YELLOW, "%s", shown.text);
-    }
-    if (cli->json) {
-        free(table.cells);
-        cli_print_json(json_pack("{s:i, s:o}", "schema", 1, "devices", list));
-        return;
-    }
-    if (json_array_size(list) == 0)
-        (void)fprintf(stderr, "No phone or laptop yet. To add one: ppn device add phone\n");
-    json_decref(list);
-    cli_table_print(cli, &table, stdout);
-}
-
-int cmd_devices(struct cli *cli, int argc, char **argv)
-{
-    static const struct option options[] = {CLI_COMMON_OPTIONS};
-    struct cli_admin admin;
-    while (cli_getopt(cli, argc, argv, "h", options) != -1)
-        ;
-    if (!cli_arguments(cli, argc, 0, 0))
-        return cli->exit;
-    int code = cli_admin_open_log(cli, &admin);
-    if (code == CLI_OK)
-        print_devices(cli, admin.log);
-    cli_admin_close(&admin);
-    return cli_finish(code);
+    if (strcmp(argv[optind], "unlock") == 0)
+        return cli_finish(unlock(cli, &asked));
+    return cli_usage(cli, "add, may, unlock or rm, not \"%s\"", argv[optind]);
 }

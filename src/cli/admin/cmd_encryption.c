@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "cli/admin/cli_encryption.h"
+#include "cli/admin/device_unlock.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_paper.h"
@@ -171,6 +172,8 @@ int cli_encryption_on(struct cli *cli, bool by_default, bool new_paper)
     else
         code = cli_simple(cli, API_POST, "/v1/encryption", json_pack("{sb}", "default", by_default),
                           &answer);
+    if (answer != NULL && !cli_flag(state, "on"))
+        cli_devices_unlock_or_warn(cli);
     if (answer != NULL && !cli->json) {
         (void)printf("Encryption is on. %s\n",
                      by_default ? "New VMs are encrypted, unless you say --no-encrypt."

@@ -65,6 +65,7 @@
     X(encryption_key)                                                                              \
     X(encryption_paper)                                                                            \
     X(unlock)                                                                                      \
+    X(device_unlock)                                                                               \
     X(devices)                                                                                     \
     X(paths)                                                                                       \
     X(own_events)                                                                                  \

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "node/api/alarms.h"
+#include "node/api/device_locks.h"
 #include "node/api/flows.h"
 #include "node/api/page.h"
 
@@ -247,6 +248,25 @@ static void add_keys(const struct node_flows *flows, struct node_alarms *alarms)
             vms[i].info.config.name, node_member_name(flows->pool, &vms[i].node, scratch));
 }
 
+static void add_devices(const struct node_flows *flows, struct node_alarms *alarms)
+{
+    struct node_device device;
+    char fix[NODE_ALARM_TEXT];
+    uint32_t cursor = 0, count = 0;
+    while (count < NODE_ALARMS_DEVICES_MAX && node_device_next(flows->pool, &cursor, &device)) {
+        if (!node_device_sees_page(flows->pool, &device) || !node_device_locked(flows, &device))
+            continue;
+        count++;
+        (void)snprintf(fix, sizeof(fix),
+                       "if you gave it that right, on a machine at home: ppn device unlock %s. If "
+                       "not, somebody else has an admin key: replace it with ppn recover",
+                       device.name);
+        add(alarms, "device-locked", fix,
+            "the device %s has the right to operate, but only looks until it is unlocked",
+            device.name);
+    }
+}
+
 void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms)
 {
     struct admission_alarms found;
@@ -299,6 +319,7 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
             "this machine does not pass on connections for published domains: %s", domains);
     add_orphans(flows, alarms);
     add_keys(flows, alarms);
+    add_devices(flows, alarms);
     add_disk_low(flows->pool, alarms);
     add_disks(flows, alarms);
     add_refusing(flows, alarms);

@@ -64,6 +64,7 @@ static const struct words words[] = {
     {API_POST, "encryption", "change encryption"},
     {API_PUT, "encryption/key", "switch encryption on"},
     {API_PUT, "encryption/paper", "unlock with paper"},
+    {API_POST, "devices/*/unlock", "unlock device"},
     {API_POST, "tasks/*/cancel", "cancel task"},
     /* Questions, and parts of a command that is noted by another request. */
     {API_POST, "placement", NULL},
@@ -168,9 +169,12 @@ static void name_subject(const struct node_flows *flows, const struct api_reques
     const char *pattern = api_request_pattern(request), *name = api_request_segment(request, 0);
     struct api_vm_ref ref = {.is_id = true};
     struct node_vm vm;
+    struct node_device device;
     if (starts(pattern, "backup-places"))
         return;
-    if (strcmp(pattern, "vms") == 0 && ppn_name_valid(text_of(body, "name")))
+    if (starts(pattern, "devices/") && node_device_by_id(flows->pool, name, &device))
+        name = device.name;
+    else if (strcmp(pattern, "vms") == 0 && ppn_name_valid(text_of(body, "name")))
         name = text_of(body, "name");
     else if (ppn_request_id_parse(name, &ref.id) == PPN_OK &&
              (node_vm_by_id(flows->directory, &ref.id, &vm) == PPN_OK ||

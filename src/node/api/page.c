@@ -11,6 +11,7 @@
 #include "api/api_server.h"
 #include "base/endpoint.h"
 #include "base/log.h"
+#include "node/api/device_locks.h"
 #include "node/api/flows.h"
 #include "node/mesh/mesh.h"
 #include "os/os_address.h"
@@ -52,6 +53,8 @@ static json_t *read_devices(const struct node_flows *flows, uint8_t address[stat
         char id[PPN_HEX_MAX], ipv4[OS_ENDPOINT_TEXT];
         if (!node_device_sees_page(pool, &device))
             continue;
+        if (node_device_locked(flows, &device))
+            device.may = ADMISSION_MAY_LOOK;
         ppn_hex(device.id.bytes, sizeof(device.id.bytes), id);
         os_address_text(device.guests4, ipv4);
         (void)json_array_append_new(devices, json_pack("{ss ss ss s[s]}", "name", device.name, "id",

@@ -20,7 +20,7 @@ struct node_page *node_page_open(const struct node_flows *flows);
 /* NULL is allowed here and below. */
 void node_page_close(struct node_page *page);
 
-/* The log changed. */
+/* The log changed, or which devices are locked (device_locks.h). */
 void node_page_devices(struct node_page *page);
 /* The mesh interface is new, or is gone. */
 void node_page_mesh(struct node_page *page);

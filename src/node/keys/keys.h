@@ -26,6 +26,8 @@ bool node_keys_public(const struct node_keys *keys, struct keys_pool_public *key
 bool node_keys_default(const struct node_keys *keys);
 /* Whether this member, which may be this node, waits for `ppn unlock`. */
 bool node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member);
+/* Whether it has shown that it is at home. For a moment after its start it is neither. */
+bool node_keys_at_home(const struct node_keys *keys, const struct ppn_node_id *member);
 /* Whether this member may handle encrypted VMs here, or send one. UNAUTHORIZED: it is away, and the
  * text has the command. This node itself always may, and all may on a rented node, which has no key. */
 enum ppn_error node_keys_allows(const struct node_keys *keys, const struct ppn_node_id *member,

@@ -27,6 +27,11 @@ bool node_keys_away(const struct node_keys *keys, const struct ppn_node_id *memb
     return keys_place(keys->core, member) == KEYS_AWAY;
 }
 
+bool node_keys_at_home(const struct node_keys *keys, const struct ppn_node_id *member)
+{
+    return keys_place(keys->core, member) == KEYS_HOME;
+}
+
 static bool is_old(const struct node_keys *keys, const struct ppn_node_id *member)
 {
     int index = keys_view_find(&keys->view, member);

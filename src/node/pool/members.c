@@ -214,6 +214,17 @@ bool node_device_next(const struct node_pool *pool, uint32_t *cursor, struct nod
     return false;
 }
 
+bool node_device_by_id(const struct node_pool *pool, const char *id, struct node_device *device)
+{
+    char text[PPN_HEX_MAX];
+    for (uint32_t cursor = 0; node_device_next(pool, &cursor, device);) {
+        ppn_hex(device->id.bytes, sizeof(device->id.bytes), text);
+        if (strcmp(text, id) == 0)
+            return true;
+    }
+    return false;
+}
+
 bool node_device_sees_page(const struct node_pool *pool, const struct node_device *device)
 {
     return device->may != ADMISSION_MAY_NOTHING && ppn_address_is_ipv4(device->guests4) &&

@@ -169,6 +169,8 @@ bool node_device_sees_page(const struct node_pool *pool, const struct node_devic
 void node_page_address(const struct node_pool *pool, uint8_t address[static 16]);
 /* Iterates over the valid devices that have addresses, like node_member_next. */
 bool node_device_next(const struct node_pool *pool, uint32_t *cursor, struct node_device *device);
+/* One of those, by its whole id in hex. */
+bool node_device_by_id(const struct node_pool *pool, const char *id, struct node_device *device);
 
 /* ---- liveness, profiles and loads ---- */
 

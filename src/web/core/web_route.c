@@ -103,6 +103,7 @@ static const struct row api[] = {
     {"POST", "/v1/rekey", OWNER},
     {"POST", "/v1/encryption", OWNER},
     {"POST", "/v1/nodes/*/unlock", OWNER},
+    {"POST", "/v1/devices/*/unlock", OWNER},
     /* ppn-node refuses these from here: the paper never passes through a browser. */
     {"PUT", "/v1/encryption/key", OWNER},
     {"PUT", "/v1/encryption/paper", OWNER},

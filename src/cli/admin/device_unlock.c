@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: ISC
+#include "cli/admin/device_unlock.h"
+
+#include <poll.h>
+#include <string.h>
+
+#include "cli/admin/cli_encryption.h"
+#include "cli/common/cli_print.h"
+
+/* The device's node hears of a change within the sum of the pauses. They double, because each try is a
+ * line in the history. */
+enum { FIRST_PAUSE_MS = 250, LAST_PAUSE_MS = 8000 };
+
+static bool ask(struct cli *cli, const char *id, struct api_client_failure *failure)
+{
+    char target[API_TARGET_MAX];
+    (void)snprintf(target, sizeof(target), "/v1/devices/%s/unlock", id);
+    const struct api_client_call call = {.method = API_POST, .target = target};
+    for (int pause_ms = FIRST_PAUSE_MS;; pause_ms *= 2) {
+        enum ppn_error error = api_client_do(cli_api(cli), &call, NULL, failure);
+        if (error != PPN_ERROR_BUSY || pause_ms > LAST_PAUSE_MS)
+            return error == PPN_OK;
+        (void)poll(NULL, 0, pause_ms);
+    }
+}
+
+int cli_device_unlock(struct cli *cli, const char *id)
+{
+    struct api_client_failure failure;
+    return ask(cli, id, &failure) ? CLI_OK : cli_failed(cli, &failure);
+}
+
+void cli_device_unlock_or_warn(struct cli *cli, const char *id, const char *name)
+{
+    struct api_client_failure failure;
+    json_t *state = cli_encryption_state(cli);
+    if (cli_flag(state, "on") && !ask(cli, id, &failure))
+        (void)fprintf(stderr,
+                      "%s only looks for now: %s.\nLater, on a machine at home: ppn device "
+                      "unlock %s\n",
+                      name, failure.failure.text, name);
+    json_decref(state);
+}
+
+void cli_devices_unlock_or_warn(struct cli *cli)
+{
+    int code = CLI_OK;
+    json_t *answer = cli_call(cli, API_GET, "/v1/devices", NULL, NULL, &code);
+    const json_t *devices = json_object_get(answer, "devices");
+    for (size_t i = 0; i < json_array_size(devices); i++) {
+        const json_t *device = json_array_get(devices, i);
+        if (cli_flag(device, "live") && strcmp(cli_text(device, "may"), "operate") == 0)
+            cli_device_unlock_or_warn(cli, cli_text(device, "id"), cli_text(device, "name"));
+    }
+    json_decref(answer);
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: ISC
+#include "node/api/device_locks.h"
+
+#include <string.h>
+
+#include "admission/admission.h"
+#include "node/api/flows.h"
+#include "node/keys/keys.h"
+#include "node/pool/pool.h"
+
+/* A record is the prefix and the device's id; its value is the version of this format. */
+static const char prefix[] = "unlocked-device/";
+static const uint8_t version = 1;
+enum { PREFIX_SIZE = sizeof(prefix) - 1, KEY_SIZE = PREFIX_SIZE + PPN_ID_SIZE };
+
+static struct ppn_slice key_of(const struct node_device *device, uint8_t key[static KEY_SIZE])
+{
+    memcpy(key, prefix, PREFIX_SIZE);
+    memcpy(key + PREFIX_SIZE, device->id.bytes, PPN_ID_SIZE);
+    return ppn_slice(key, KEY_SIZE);
+}
+
+bool node_device_locked(const struct node_flows *flows, const struct node_device *device)
+{
+    uint8_t key[KEY_SIZE], value = 0;
+    size_t size = 0;
+    if (device->may != ADMISSION_MAY_OPERATE || !node_keys_public(flows->keys, NULL))
+        return false;
+    return store_get_copy(flows->pool->store, STORE_META, key_of(device, key), &value,
+                          sizeof(value), &size) != PPN_OK ||
+           value != version;
+}
+
+void node_device_unlock(const struct node_flows *flows, const struct node_device *device,
+                        store_done_fn *done, void *context)
+{
+    uint8_t key[KEY_SIZE];
+    struct store_batch batch;
+    store_batch_init(&batch);
+    store_batch_put(&batch, STORE_META, key_of(device, key), ppn_slice(&version, sizeof(version)));
+    store_commit(flows->pool->store, &batch, done, context);
+}
+
+struct sweep {
+    const struct node_pool *pool;
+    struct store_batch batch;
+};
+
+static bool drop_if_stale(void *context, struct ppn_slice stored, struct ppn_slice value,
+                          enum ppn_error error)
+{
+    struct sweep *sweep = context;
+    struct node_device device;
+    uint8_t key[KEY_SIZE];
+    (void)value;
+    (void)error;
+    for (uint32_t cursor = 0; node_device_next(sweep->pool, &cursor, &device);) {
+        if (device.may == ADMISSION_MAY_OPERATE && ppn_slice_equal(stored, key_of(&device, key)))
+            return true;
+    }
+    store_batch_delete(&sweep->batch, STORE_META, stored);
+    return true;
+}
+
+void node_device_locks_follow(const struct node_flows *flows)
+{
+    struct sweep sweep = {.pool = flows->pool};
+    store_batch_init(&sweep.batch);
+    if (store_scan(flows->pool->store, STORE_META, ppn_slice(prefix, PREFIX_SIZE), drop_if_stale,
+                   &sweep) == PPN_OK &&
+        sweep.batch.count > 0)
+        store_commit(flows->pool->store, &sweep.batch, NULL, NULL);
+    else
+        store_batch_free(&sweep.batch);
+}
