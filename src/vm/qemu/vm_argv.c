@@ -290,19 +290,13 @@ static void add_disks(struct vm_argv *argv, const struct vm_qemu *qemu)
     struct vm_layer below = add_layers(argv, qemu);
     if (qemu->encrypted)
         below = add_volume(argv, &below);
-    /* The LUKS driver works in the thread of the device. In the main thread it would hold up the
-     * guest's interrupts and its network. IDE cannot use another one. */
-    bool own_thread = qemu->encrypted && !qemu->windows;
-    if (own_thread)
-        option(argv, "-object", "iothread,id=disk-thread");
     /* Any failed write pauses the guest. If the guest saw the error, it would treat its file system
      * as broken. */
     add(argv, "-device");
     if (qemu->windows)
         addf(argv, "ide-hd,drive=%s,bootindex=1,werror=stop,bus=ide.0", below.node);
     else
-        addf(argv, "virtio-blk-pci,drive=%s,bootindex=1,werror=stop,addr=0x1%s", below.node,
-             own_thread ? ",iothread=disk-thread" : "");
+        addf(argv, "virtio-blk-pci,drive=%s,bootindex=1,werror=stop,addr=0x1", below.node);
     if (qemu->by_hand) {
         for (uint32_t drive = 0; drive < PPN_CDS; drive++)
             add_cd(argv, drive, qemu->cd_sets[drive]);
