@@ -198,6 +198,7 @@ const struct cli_command *const cli_commands[] = {
         "  may NAME RIGHT   sets what it may do on http://pool.ppn: look, operate or nothing\n"
         "  unlock NAME      with encryption on: lets it operate; run this on a machine at home\n"
         "  rm NAME          removes the device permanently\n"
+        "  --yes            with unlock: do not ask\n"
         "  --may RIGHT      with add: look or operate (default: nothing)\n"
         "  --via NODE       it connects to NODE (default: this machine, or another one of yours,\n"
         "                   that is reached from the internet)\n"

@@ -119,8 +119,7 @@ static bool has_chores(const struct keys *keys)
 {
     for (uint32_t i = 0; i < keys->stored.count; i++) {
         if (keys_lacks(keys, i) != 0 ||
-            (i != 0 && keys_is_home(keys, i) && KEYS_NONE(&keys->pass) &&
-             keys_said(keys, i, 0) == KEYS_AWAY))
+            (i != 0 && KEYS_NONE(&keys->pass) && keys_said(keys, i, 0) == KEYS_AWAY))
             return true;
     }
     return false;

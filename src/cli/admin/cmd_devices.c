@@ -15,6 +15,7 @@
 #include "cli/admin/device_unlock.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_qr.h"
+#include "cli/common/cli_task.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
 
@@ -27,6 +28,7 @@ enum {
     OPTION_FILE,
     OPTION_ENDPOINT,
     OPTION_MAY,
+    OPTION_YES,
     CONFIG_MAX = 1024,
     PAGE_MAX = 32,
     COMMAND_MISSING = 127 /* exit code of a shell */
@@ -36,6 +38,7 @@ struct asked {
     struct cli_keys keys;
     const char *name, *via, *file, *endpoint;
     enum admission_may may;
+    bool yes;
 };
 
 /* The member where the tunnel ends. */
@@ -44,6 +47,7 @@ struct place {
     char endpoint[CLI_ENDPOINT_MAX];
     bool rented;
     char page[PAGE_MAX]; /* "": the device has no right */
+    bool locked;         /* device_unlock.h */
 };
 
 /* ---- the member ---- */
@@ -198,7 +202,7 @@ static void page_text(struct cli *cli, const struct admission *log, char text[st
 
 /* Says what the device may do, and what stands in its way. */
 static void tell_right(struct cli *cli, const struct admission *log,
-                       const struct admission_device *device, enum admission_may may)
+                       const struct admission_device *device, enum admission_may may, bool locked)
 {
     const struct admission_member *member = admission_member_by_id(log, &device->node);
     char page[PAGE_MAX];
@@ -209,7 +213,8 @@ static void tell_right(struct cli *cli, const struct admission *log,
     if (!cli->json && may == ADMISSION_MAY_NOTHING)
         (void)printf("%s may not open the page\n", device->name);
     else if (!cli->json)
-        (void)printf("%s may %s: open %s there\n", device->name, admission_may_name(may), page);
+        (void)printf("%s may %s%s: open %s there\n", device->name, admission_may_name(may),
+                     locked ? " once it is unlocked" : "", page);
     if (may == ADMISSION_MAY_NOTHING || member == NULL)
         return;
     (void)fflush(stdout);
@@ -235,7 +240,8 @@ static void tell_right(struct cli *cli, const struct admission *log,
 }
 
 static int sign_right(struct cli *cli, struct cli_admin *admin,
-                      const struct admission_device_state *found, enum admission_may may)
+                      const struct admission_device_state *found, enum admission_may may,
+                      bool *locked)
 {
     struct admission_entry entry = {.kind = ADMISSION_RIGHTS, .as.rights.rights = may};
     char id[PPN_HEX_MAX];
@@ -243,7 +249,7 @@ static int sign_right(struct cli *cli, struct cli_admin *admin,
     ppn_hex(found->id.bytes, sizeof(found->id.bytes), id);
     int code = cli_admin_sign(cli, admin, &entry);
     if (code == CLI_OK && may == ADMISSION_MAY_OPERATE)
-        cli_device_unlock_or_warn(cli, id, found->device.name);
+        *locked = !cli_device_unlock_or_warn(cli, id, found->device.name);
     return code;
 }
 
@@ -259,8 +265,8 @@ static int hand_over(struct cli *cli, const struct asked *asked, const struct pl
     }
     if (cli->json) {
         cli_print_json(json_pack(
-            "{s:i, s:s, s:s, s:s*, s:s, s:s*}", "schema", 1, "name", asked->name, "node",
-            place->name, "config", asked->file == NULL ? config : NULL, "may",
+            "{s:i, s:b, s:s, s:s, s:s*, s:s, s:s*}", "schema", 1, "locked", place->locked, "name",
+            asked->name, "node", place->name, "config", asked->file == NULL ? config : NULL, "may",
             admission_may_name(place->page[0] != '\0' ? asked->may : ADMISSION_MAY_NOTHING), "page",
             place->page[0] != '\0' ? place->page : NULL));
     } else if (asked->file != NULL) {
@@ -342,7 +348,7 @@ static int add_right(struct cli *cli, const struct asked *asked, struct cli_admi
     if (code == CLI_OK)
         code = find_device(admin->log, asked->name, &found);
     if (code == CLI_OK)
-        code = sign_right(cli, admin, &found, asked->may);
+        code = sign_right(cli, admin, &found, asked->may, &place->locked);
     if (code == CLI_OK)
         page_text(cli, admin->log, place->page);
     else
@@ -385,7 +391,7 @@ static int add(struct cli *cli, const struct asked *asked)
             write_config(admin.log, device, &place, secret, config);
             int shown = hand_over(cli, asked, &place, config, file);
             if (shown == CLI_OK && place.page[0] != '\0')
-                tell_right(cli, admin.log, device, asked->may);
+                tell_right(cli, admin.log, device, asked->may, place.locked);
             code = shown != CLI_OK ? shown : code;
         } else if (file >= 0) {
             (void)unlink(asked->file);
@@ -432,6 +438,12 @@ static int unlock(struct cli *cli, const struct asked *asked)
     if (code == CLI_OK)
         code = named_device(admin.log, asked->name, &found);
     cli_admin_close(&admin);
+    /* A thief with the admin key can remove a device, and give its name to his own. */
+    if (code == CLI_OK)
+        code = cli_confirm(cli, asked->yes,
+                           "%s could then read encrypted VMs. If yours no longer connects, "
+                           "somebody has replaced it. Does your own %s open the page now?",
+                           found.device.name, found.device.name);
     if (code != CLI_OK)
         return code;
     ppn_hex(found.id.bytes, sizeof(found.id.bytes), id);
@@ -447,6 +459,7 @@ static int set_right(struct cli *cli, const struct asked *asked)
 {
     struct admission_device_state found;
     struct cli_admin admin;
+    bool locked = false;
     int code = open_device(cli, asked, &admin, &found);
     if (code == CLI_OK && !found.live) {
         (void)fprintf(stderr, "ppn device: %s is not in force; ppn devices says why\n",
@@ -454,12 +467,12 @@ static int set_right(struct cli *cli, const struct asked *asked)
         code = CLI_REFUSED;
     }
     if (code == CLI_OK)
-        code = sign_right(cli, &admin, &found, asked->may);
+        code = sign_right(cli, &admin, &found, asked->may, &locked);
     if (code == CLI_OK && cli->json)
-        cli_print_json(json_pack("{s:i, s:s, s:s}", "schema", 1, "name", found.device.name, "may",
-                                 admission_may_name(asked->may)));
+        cli_print_json(json_pack("{s:i, s:s, s:s, s:b}", "schema", 1, "name", found.device.name,
+                                 "may", admission_may_name(asked->may), "locked", locked));
     if (code == CLI_OK)
-        tell_right(cli, admin.log, &found.device, asked->may);
+        tell_right(cli, admin.log, &found.device, asked->may, locked);
     cli_admin_close(&admin);
     return code;
 }
@@ -501,6 +514,7 @@ int cmd_device(struct cli *cli, int argc, char **argv)
                                             {"file", required_argument, NULL, OPTION_FILE},
                                             {"endpoint", required_argument, NULL, OPTION_ENDPOINT},
                                             {"may", required_argument, NULL, OPTION_MAY},
+                                            {"yes", no_argument, NULL, OPTION_YES},
                                             CLI_SIGNING_OPTIONS};
     struct asked asked = {.name = NULL};
     const char *right = NULL;
@@ -512,6 +526,7 @@ int cmd_device(struct cli *cli, int argc, char **argv)
         asked.file = letter == OPTION_FILE ? optarg : asked.file;
         asked.endpoint = letter == OPTION_ENDPOINT ? optarg : asked.endpoint;
         right = letter == OPTION_MAY ? optarg : right;
+        asked.yes |= letter == OPTION_YES;
     }
     bool sets = optind < argc && strcmp(argv[optind], "may") == 0;
     if (!cli_arguments(cli, argc, 2, 2 + sets))

@@ -30,16 +30,21 @@ int cli_device_unlock(struct cli *cli, const char *id)
     return ask(cli, id, &failure) ? CLI_OK : cli_failed(cli, &failure);
 }
 
-void cli_device_unlock_or_warn(struct cli *cli, const char *id, const char *name)
+bool cli_device_unlock_or_warn(struct cli *cli, const char *id, const char *name)
 {
     struct api_client_failure failure;
     json_t *state = cli_encryption_state(cli);
-    if (cli_flag(state, "on") && !ask(cli, id, &failure))
-        (void)fprintf(stderr,
-                      "%s only looks for now: %s.\nLater, on a machine at home: ppn device "
-                      "unlock %s\n",
-                      name, failure.failure.text, name);
+    /* With --node no question about keys is answered. A release without them locks nothing. */
+    bool unknown = state == NULL && cli->node != NULL;
+    bool locked = cli_flag(state, "on") && !ask(cli, id, &failure);
     json_decref(state);
+    if (unknown)
+        (void)fprintf(stderr, "If encryption is on, %s only looks for now.\n", name);
+    else if (locked)
+        (void)fprintf(stderr, "%s only looks for now: %s.\n", name, failure.failure.text);
+    if (unknown || locked)
+        (void)fprintf(stderr, "Later, on a machine at home: ppn device unlock %s\n", name);
+    return !unknown && !locked;
 }
 
 void cli_devices_unlock_or_warn(struct cli *cli)
@@ -50,7 +55,7 @@ void cli_devices_unlock_or_warn(struct cli *cli)
     for (size_t i = 0; i < json_array_size(devices); i++) {
         const json_t *device = json_array_get(devices, i);
         if (cli_flag(device, "live") && strcmp(cli_text(device, "may"), "operate") == 0)
-            cli_device_unlock_or_warn(cli, cli_text(device, "id"), cli_text(device, "name"));
+            (void)cli_device_unlock_or_warn(cli, cli_text(device, "id"), cli_text(device, "name"));
     }
     json_decref(answer);
 }

@@ -97,8 +97,11 @@ static enum ppn_error check_asker(const struct node_call *call, struct ppn_failu
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
                         "%s is rented or may not operate; use another machine", name);
     if (node_keys_away(flows->keys, &call->asker))
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                        "%s is on another network; use a machine at home", name);
+        return ppn_fail(
+            failure, PPN_ERROR_UNAUTHORIZED,
+            "%s is on another network; use a machine at home, or first run on it: ppn unlock "
+            "--paper",
+            name);
     if (!node_keys_at_home(flows->keys, &call->asker))
         return ppn_fail(failure, PPN_ERROR_BUSY, "%s has not shown yet that it is at home", name);
     return PPN_OK;

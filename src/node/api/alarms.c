@@ -258,8 +258,9 @@ static void add_devices(const struct node_flows *flows, struct node_alarms *alar
             continue;
         count++;
         (void)snprintf(fix, sizeof(fix),
-                       "if you gave it that right, on a machine at home: ppn device unlock %s. If "
-                       "not, somebody else has an admin key: replace it with ppn recover",
+                       "if it is yours and still opens the page, on a machine at home: ppn device "
+                       "unlock %s. If you do not know it, or yours no longer connects, somebody "
+                       "else has an admin key: replace that with ppn recover",
                        device.name);
         add(alarms, "device-locked", fix,
             "the device %s has the right to operate, but only looks until it is unlocked",

@@ -29,7 +29,8 @@ bool node_keys_away(const struct node_keys *keys, const struct ppn_node_id *memb
 /* Whether it has shown that it is at home. For a moment after its start it is neither. */
 bool node_keys_at_home(const struct node_keys *keys, const struct ppn_node_id *member);
 /* Whether this member may handle encrypted VMs here, or send one. UNAUTHORIZED: it is away, and the
- * text has the command. This node itself always may, and all may on a rented node, which has no key. */
+ * text has the command. This node itself always may. A rented node asks too: a thief with the admin
+ * key can make any machine rented for a while. */
 enum ppn_error node_keys_allows(const struct node_keys *keys, const struct ppn_node_id *member,
                                 struct ppn_failure *failure) PPN_CHECK;
 void node_keys_view(const struct node_keys *keys, struct keys_view *view);

@@ -45,7 +45,6 @@ enum ppn_error node_keys_allows(const struct node_keys *keys, const struct ppn_n
     char scratch[PPN_FINGERPRINT_TEXT];
     enum keys_place place = keys_place(keys->core, member);
     if (keys_terms(keys->core) == NULL || place == KEYS_HOME ||
-        (node_rights(pool) & PPN_RIGHT_RENTED) != 0 ||
         ppn_node_id_equal(member, &pool->identity.id))
         return PPN_OK;
     const char *name = node_member_name(pool, member, scratch);

@@ -31,8 +31,9 @@ enum ppn_error node_move_fit(const struct node_move_parts *parts, const struct w
                              struct vm_record *record, struct ppn_failure *failure) PPN_CHECK;
 
 /* Whether this member may send the VM, or ask for its move. UNAUTHORIZED: the VM is encrypted and the
- * member is away, so a thief may be bringing it to where it gets its key. A rented machine has no home,
- * and judges nobody: the grant binds what comes from there. */
+ * member is away, so a thief may be bringing it to where it gets its key. A rented machine has no home:
+ * the grant binds what comes from there. It gives its ciphertext also to a member that is not at home,
+ * as a new machine is after a fire. */
 enum ppn_error node_move_check_home(const struct node_move_parts *parts,
                                     const struct ppn_vm_config *config,
                                     const struct ppn_node_id *member,

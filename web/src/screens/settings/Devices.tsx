@@ -23,6 +23,7 @@ interface Device {
 interface Added {
   name: string;
   config: string;
+  locked: boolean;
   qr?: { size: number; path: string };
 }
 
@@ -63,7 +64,9 @@ function Add({ devices, onAdded, onClose }: { devices: Device[]; onAdded: (added
   );
 }
 
-function Code({ added: { name, config, qr }, page, onClose }: { added: Added; page: string | undefined; onClose: () => void }) {
+const stillLocked = (name: string) => `${name} only looks for now. On a machine at home, run: ppn device unlock ${name}`;
+
+function Code({ added: { name, config, qr, locked }, page, onClose }: { added: Added; page: string | undefined; onClose: () => void }) {
   const file = useMemo(() => URL.createObjectURL(new Blob([config], { type: "application/octet-stream" })), [config]);
   useEffect(() => () => URL.revokeObjectURL(file), [file]);
   return (
@@ -76,6 +79,7 @@ function Code({ added: { name, config, qr }, page, onClose }: { added: Added; pa
       )}
       <p><strong>A Windows PC or a Mac:</strong> import the file in the WireGuard app, and then delete it.</p>
       {page && <p>Switch the connection on, and open <strong>{page}</strong> there.</p>}
+      {locked && <Note tone="warn">{stillLocked(name)}</Note>}
       <Note tone="warn">This is the device’s private key. It is shown once and kept nowhere.</Note>
       <footer>
         <a class="button" href={file} download={`${`ppn-${name}`.slice(0, INTERFACE_NAME_MAX)}.conf`}>Save the file</a>
@@ -87,8 +91,12 @@ function Code({ added: { name, config, qr }, page, onClose }: { added: Added; pa
 
 function ChangeRight({ device, onClose }: { device: Device; onClose: () => void }) {
   const [may, setMay] = useState(device.may);
+  const save = async () => {
+    const { locked } = await command<{ locked: boolean }>("device-right", { name: device.id, right: may === "nothing" ? "none" : may });
+    if (locked) throw new Error(`The right is saved, but ${stillLocked(device.name)}`);
+  };
   return (
-    <FormDialog title={`Right of ${device.name}`} action="Save" onClose={onClose} onSubmit={() => command("device-right", { name: device.id, right: may === "nothing" ? "none" : may })}>
+    <FormDialog title={`Right of ${device.name}`} action="Save" onClose={onClose} onSubmit={save}>
       <Right value={may} onChange={setMay} />
     </FormDialog>
   );
