@@ -153,6 +153,8 @@ static int give_key(struct cli *cli, const json_t *state, bool by_default, bool 
             cli, &paper,
             by_default ? "/v1/encryption/key?default=1" : "/v1/encryption/key?default=0", answer);
     (void)sodium_munlock(&paper, sizeof(paper));
+    if (*answer != NULL && cli->json)
+        cli_print_json(json_incref(*answer));
     return code;
 }
 
@@ -309,7 +311,10 @@ static int unlock_with_paper(struct cli *cli, const json_t *state, const char *w
     (void)sodium_munlock(&paper, sizeof(paper));
     int64_t held_s = cli_number(answer, "paper_seconds", 0);
     bool own = cli_flag(answer, "own_paper") || takes_key(cli, answer);
-    if (answer != NULL && !cli->json)
+    (void)json_object_set_new(answer, "own_paper", json_boolean(own));
+    if (answer != NULL && cli->json)
+        cli_print_json(json_incref(answer));
+    else if (answer != NULL)
         (void)printf(
             "%s\nIt forgets the paper in %lld min.\n",
             own ? "This machine is unlocked. VMs that wait for their key start; see ppn ps."

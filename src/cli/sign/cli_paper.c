@@ -165,8 +165,6 @@ int cli_paper_send(struct cli *cli, const struct cli_paper *paper, const char *t
     if (error != PPN_OK)
         return cli_failed(cli, &failure);
     *answer = json_loads(text, 0, NULL);
-    if (cli->json)
-        (void)fputs(text, stdout);
     free(text);
     return CLI_OK;
 }
