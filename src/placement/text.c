@@ -74,43 +74,11 @@ static void text_of_kind(const struct placement_node *node, const struct ppn_dem
     }
 }
 
-/* Reasons that depend on the node's properties or on its state in gossip. */
-static void text_of_node(const struct placement_node *node, const struct placement_request *request,
+static void text_of_lack(const struct placement_node *node, const struct placement_request *request,
                          const struct placement_verdict *verdict, char *text, size_t capacity)
 {
     const struct ppn_profile *profile = node->profile;
     switch ((int)verdict->reason) { /* other functions handle the other reasons */
-    case PLACEMENT_LEFT:
-        snprintf(text, capacity, "it left the pool; start ppn-node on it again");
-        return;
-    case PLACEMENT_DEAD:
-        snprintf(text, capacity, "it is dead; see `ppn why %s`", node->name);
-        return;
-    case PLACEMENT_UNREACHABLE:
-        snprintf(text, capacity, "it cannot be reached from here; see `ppn why %s`", node->name);
-        return;
-    case PLACEMENT_SUSPECT:
-        snprintf(text, capacity, "it does not answer just now (suspect)");
-        return;
-    case PLACEMENT_UNKNOWN:
-        snprintf(text, capacity, "it has not reported its resources yet; try again in a moment");
-        return;
-    case PLACEMENT_NO_HOST:
-        snprintf(text, capacity, "it is not allowed to run VMs; see `ppn rights %s`", node->name);
-        return;
-    case PLACEMENT_RENTED:
-        snprintf(text, capacity, "it is rented: %s",
-                 request->demand->lan ? "it is not on your LAN"
-                 : request->demand->encrypted && !request->demand->private_only
-                     ? "it never gets a key, so it runs only VMs that were made with --no-encrypt"
-                     : "its provider could read the VM");
-        return;
-    case PLACEMENT_OWN:
-        snprintf(text, capacity, "it does not run VMs for a rented machine");
-        return;
-    case PLACEMENT_DISK_FAILED:
-        snprintf(text, capacity, "its disk cannot be written");
-        return;
     case PLACEMENT_ARCH:
         snprintf(text, capacity, "it is %s, the image is for %s", profile->arch, request->arch);
         return;
@@ -146,6 +114,47 @@ static void text_of_node(const struct placement_node *node, const struct placeme
         snprintf(text, capacity, "its best isolation is %s, %s is required",
                  isolation_text(verdict->emulated ? PPN_ISOLATION_TCG : profile->isolation_max),
                  isolation_text(request->demand->isolation_min));
+    }
+}
+
+/* Reasons that depend on the node's properties or on its state in gossip. */
+static void text_of_node(const struct placement_node *node, const struct placement_request *request,
+                         const struct placement_verdict *verdict, char *text, size_t capacity)
+{
+    switch ((int)verdict->reason) { /* other functions handle the other reasons */
+    case PLACEMENT_LEFT:
+        snprintf(text, capacity, "it left the pool; start ppn-node on it again");
+        return;
+    case PLACEMENT_DEAD:
+        snprintf(text, capacity, "it is dead; see `ppn why %s`", node->name);
+        return;
+    case PLACEMENT_UNREACHABLE:
+        snprintf(text, capacity, "it cannot be reached from here; see `ppn why %s`", node->name);
+        return;
+    case PLACEMENT_SUSPECT:
+        snprintf(text, capacity, "it does not answer just now (suspect)");
+        return;
+    case PLACEMENT_UNKNOWN:
+        snprintf(text, capacity, "it has not reported its resources yet; try again in a moment");
+        return;
+    case PLACEMENT_NO_HOST:
+        snprintf(text, capacity, "it is not allowed to run VMs; see `ppn rights %s`", node->name);
+        return;
+    case PLACEMENT_RENTED:
+        snprintf(text, capacity, "it is rented: %s",
+                 request->demand->lan ? "it is not on your LAN"
+                 : request->demand->encrypted && !request->demand->private_only
+                     ? "it never gets a key, so it runs only VMs that were made with --no-encrypt"
+                     : "its provider could read the VM");
+        return;
+    case PLACEMENT_OWN:
+        snprintf(text, capacity, "it does not run VMs for a rented machine");
+        return;
+    case PLACEMENT_DISK_FAILED:
+        snprintf(text, capacity, "its disk cannot be written");
+        return;
+    default:
+        text_of_lack(node, request, verdict, text, capacity);
     }
 }
 
