@@ -68,8 +68,8 @@ static void run_devices(const struct node_call *call)
 /* ---- unlocking ---- */
 
 /* The device's node may be behind the node that was asked. BUSY makes the asker try again. */
-static enum ppn_error find_locked(const struct node_call *call, struct node_device *device,
-                                  struct ppn_failure *failure)
+static enum ppn_error find_unlockable(const struct node_call *call, struct node_device *device,
+                                      struct ppn_failure *failure)
 {
     const struct node_pool *pool = call->flows->pool;
     bool found = node_device_by_id(pool, api_request_segment(call->request, 0), device);
@@ -165,7 +165,7 @@ static void run_unlock(const struct node_call *call)
     if (strcmp(api_request_asker(call->request).actor.via, "device") == 0)
         api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
                         "a device cannot unlock one; run the command on a machine");
-    else if (find_locked(call, &device, &failure) != PPN_OK ||
+    else if (find_unlockable(call, &device, &failure) != PPN_OK ||
              node_check_features(pool, &device.node, PPN_FEATURE_ENCRYPTION, &failure) != PPN_OK)
         api_reply_failure(call->request, &failure);
     else if (ppn_node_id_equal(&device.node, &pool->identity.id))
