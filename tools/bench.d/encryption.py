@@ -6,6 +6,7 @@ same script. They take turns, a tenth of a second each, so that a drift of the m
 still differ by some percent, so each run starts new ones, and the run with the median ratio counts."""
 
 import argparse
+import contextlib
 import json
 import os
 import pathlib
@@ -16,6 +17,7 @@ import statistics
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from typing import Any
 
 LAB = "tools/lab"
@@ -32,6 +34,15 @@ WORK = [
         dd if=/dev/zero of=/dev/vda bs=64k seek=$((20000 + n * 7)) count=1 oflag=direct conv=notrunc,fsync || exit
         done"""),
 ]
+# The same path through QEMU without a guest, whose emulation takes half of the time.
+# Name, and what qemu-io does for a MiB.
+ALONE: list[tuple[str, Callable[[int], list[str]]]] = [
+    ("first write", lambda at: [f"write -q {at}M 1M"]),
+    ("overwrite", lambda at: [f"write -q {at}M 1M"]),
+    ("read", lambda at: [f"read -q {at}M 1M"]),
+    ("4 reads at once", lambda at: [f"aio_read -q {at}M 1M"] + ["aio_flush"] * (at % 4 == 3)),
+]
+ALONE_AT_MIB, PARTS, PART_MIB = 1536, 4, 64
 
 
 def run(*command: str) -> str:
@@ -58,6 +69,14 @@ class Guest:
         self.marks: list[float] = []
         os.kill(pid, signal.SIGSTOP)
 
+    def works(self) -> bool:
+        """A thread stops only after its system call, and an fsync must not go on in the other's turn."""
+        states = ""
+        for thread in pathlib.Path(f"/proc/{self.pid}/task").iterdir():
+            with contextlib.suppress(OSError):  # it has ended
+                states += (thread / "stat").read_text().rpartition(") ")[2][0]
+        return any(state in "RDS" for state in states)
+
     def turn(self, until_mark: int) -> None:
         if not pathlib.Path(f"/proc/{self.pid}/cmdline").read_bytes():
             sys.exit(f"bench: a QEMU has ended; see {self.console}")
@@ -68,6 +87,8 @@ class Guest:
             if self.console.exists() and f"MARK {len(self.marks)}".encode() in self.console.read_bytes():
                 self.marks.append(self.ran_s + time.monotonic() - began)
         os.kill(self.pid, signal.SIGSTOP)
+        while self.works():
+            time.sleep(POLL_S / 10)
         self.ran_s += time.monotonic() - began
 
 
@@ -95,17 +116,22 @@ def qemu_of(vm: str) -> int:
     sys.exit("bench: the VM has no QEMU")
 
 
-def start_bare(work: str, image: str, seed: str) -> "subprocess.Popen[bytes]":
-    """The usual way to encrypt a disk: qcow2 with its own LUKS, here with the clusters of PPN's disks."""
+def make_bare(work: str, image: str) -> None:
+    """The usual way to encrypt a disk: qcow2 with its own LUKS, here with the clusters of PPN's plain disks."""
     pathlib.Path(work, "key").write_text(secrets.token_hex(32))
-    shutil.copy(seed, f"{work}/seed.img")
-    pathlib.Path(work, "console.log").unlink(missing_ok=True)
-    secret = f"secret,id=key,file={work}/key"
-    run("qemu-img", "create", "-q", "--object", secret, "-f", "qcow2", "-F", "qcow2", "-b", image, "-o",
+    run("qemu-img", "create", "-q", "--object", f"secret,id=key,file={work}/key", "-f", "qcow2", "-F", "qcow2",
+        "-b", image, "-o",
         "encrypt.format=luks,encrypt.key-secret=key,encrypt.iter-time=10,cluster_size=128k,extended_l2=on",
         f"{work}/bare.qcow2", "2G")
-    words = f"""qemu-system-x86_64 -nodefaults -display none -machine q35,usb=off,vmport=off -m 196616k
-        -accel tcg,thread=multi,tb-size=48 -cpu max,la57=off -serial file:console.log -object {secret}
+
+
+def start_bare(work: str, like_pid: int) -> "subprocess.Popen[bytes]":
+    """It is emulated only if PPN's QEMU is."""
+    ours = pathlib.Path(f"/proc/{like_pid}/cmdline").read_text().split("\0")
+    accel, cpu, memory = (ours[ours.index(option) + 1] for option in ("-accel", "-cpu", "-m"))
+    pathlib.Path(work, "console.log").unlink(missing_ok=True)
+    words = f"""qemu-system-x86_64 -nodefaults -display none -machine q35,usb=off,vmport=off -m {memory}
+        -accel {accel} -cpu {cpu} -serial file:console.log -object secret,id=key,file=key
         -blockdev file,node-name=file,filename=bare.qcow2
         -blockdev qcow2,node-name=disk,encrypt.format=luks,encrypt.key-secret=key,file=file
         -blockdev file,node-name=seed,filename=seed.img,read-only=on -netdev hubport,id=net,hubid=0
@@ -124,22 +150,47 @@ def race(guests: list[Guest]) -> None:
                 guest.turn(mark)
 
 
-def measure_disks(options: argparse.Namespace, data: str, seed: str) -> list[tuple[float, float]]:
-    """MiB/s of bare QEMU and of PPN, for each kind of work."""
-    bare = start_bare(options.work, options.image, seed)
+def measure_guests(work: str, vm: str) -> list[tuple[float, float]]:
+    """MiB/s of bare QEMU and of PPN, for each kind of WORK."""
+    ours = Guest(qemu_of(vm), f"{FOLDER}/runtime/n1/logs/{vm}/console.log")
+    bare = start_bare(work, ours.pid)
     try:
-        theirs = Guest(bare.pid, f"{options.work}/console.log")
-        vm = make_vm("busy", "--encrypt", "--user-data", data)
-        ours = Guest(qemu_of(vm), f"{FOLDER}/runtime/n1/logs/{vm}/console.log")
+        theirs = Guest(bare.pid, f"{work}/console.log")
         race([theirs, ours])
-        os.kill(ours.pid, signal.SIGCONT)
     finally:
+        os.kill(ours.pid, signal.SIGCONT)
         bare.kill()
         bare.wait()
-    ppn("kill", "busy")
-    ppn("rm", "--yes", "busy")
     return [(mib / (theirs.marks[i + 1] - theirs.marks[i]), mib / (ours.marks[i + 1] - ours.marks[i]))
             for i, (_, mib, _) in enumerate(WORK)]
+
+
+def qemu_io_s(key: str, options: str, commands: list[str]) -> float:
+    began = time.monotonic()
+    run("qemu-io", "--object", f"secret,id=key,file={key}", "--image-opts", options, "-t", "writeback",
+        *(word for command in commands for word in ("-c", command)))
+    return time.monotonic() - began
+
+
+def measure_alone(work: str, vm: str) -> list[tuple[float, float]]:
+    """The same for ALONE, on the files of the two guests, which are off."""
+    folder = f"{FOLDER}/nodes/n1/state/vms/{vm}"
+    keys = run(sys.executable, "tests/e2e/secrets_of.py", f"{folder}/record.json", f"{FOLDER}/runtime/n1/keys")
+    pathlib.Path(work, "our-key").write_text(dict(line.split() for line in keys.splitlines())["key-luks"])
+    disks = [(f"{work}/key", "driver=qcow2,encrypt.format=luks,encrypt.key-secret=key,"
+                             f"file.filename={work}/bare.qcow2"),
+             (f"{work}/our-key", "driver=qcow2,file.driver=luks,file.key-secret=key,file.file.driver=qcow2,"
+                                 f"file.file.file.filename={folder}/disk.qcow2")]
+    opening_s = [min(qemu_io_s(*disk, ["length"]) for _ in range(3)) for disk in disks]
+    rows = []
+    for _, command in ALONE:
+        spent_s = [0.0, 0.0]
+        for part in range(PARTS):
+            commands = [line for at in range(PART_MIB) for line in command(ALONE_AT_MIB + part * PART_MIB + at)]
+            for who in part % 2, 1 - part % 2:
+                spent_s[who] += qemu_io_s(*disks[who], commands) - opening_s[who]
+        rows.append((PARTS * PART_MIB / spent_s[0], PARTS * PART_MIB / spent_s[1]))
+    return rows
 
 
 def compare_disks(options: argparse.Namespace) -> list[float]:
@@ -147,13 +198,24 @@ def compare_disks(options: argparse.Namespace) -> list[float]:
     data = user_data(options.work)
     plain = make_vm("seed", "--no-encrypt", "--user-data", data)
     ppn("kill", "seed")
-    runs = [measure_disks(options, data, f"{FOLDER}/nodes/n1/state/vms/{plain}/seed.img") for _ in range(options.runs)]
+    shutil.copy(f"{FOLDER}/nodes/n1/state/vms/{plain}/seed.img", options.work)
+    runs = []
+    for _ in range(options.runs):
+        make_bare(options.work, options.image)
+        vm = make_vm("busy", "--encrypt", "--user-data", data)
+        in_guests = measure_guests(options.work, vm)
+        ppn("kill", "busy")
+        while vm_named("busy")["state"] != "stopped":
+            time.sleep(TURN_S)
+        runs.append(in_guests + measure_alone(options.work, vm))
+        ppn("rm", "--yes", "busy")
+    names = [f"guest: {name}" for name, _, _ in WORK] + [f"alone: {name}" for name, _ in ALONE]
     medians = []
-    print(f"{'MiB/s':<14} {'BARE':>8} {'PPN':>8} {'RATIO':>6}  ALL RUNS")
-    for (name, _, _), pairs in zip(WORK, zip(*runs)):
+    print(f"{'MiB/s':<24} {'BARE':>8} {'PPN':>8} {'RATIO':>6}  ALL RUNS")
+    for name, pairs in zip(names, zip(*runs)):
         rows = sorted((ours / bare, bare, ours) for bare, ours in pairs)
         ratio, bare, ours = rows[(len(rows) - 1) // 2]
-        print(f"{name:<14} {bare:8.1f} {ours:8.1f} {ratio:6.2f} ", *(f"{row[0]:.2f}" for row in rows), flush=True)
+        print(f"{name:<24} {bare:8.1f} {ours:8.1f} {ratio:6.2f} ", *(f"{row[0]:.2f}" for row in rows), flush=True)
         medians.append(round(ratio, 3))
     return medians
 
