@@ -89,9 +89,10 @@ class Daemon(http.server.BaseHTTPRequestHandler):
         if "/deaf/" in self.path:
             self.go_on.wait(WAIT_S)
             return None
-        self.wfile.write(b"hello")
-        while data := self.connection.recv(len(BLOCK)):
-            self.wfile.write(data)
+        with contextlib.suppress(ConnectionError):
+            self.wfile.write(b"hello")
+            while data := self.connection.recv(len(BLOCK)):
+                self.wfile.write(data)
         return self.ended.append(self.path)
 
     def do_PUT(self) -> None:
@@ -101,7 +102,9 @@ class Daemon(http.server.BaseHTTPRequestHandler):
             return
         if "stuck" in self.path:
             self.close_connection = True
-            self.rfile.read()
+            # A client that ends before it has read "100 Continue" resets the connection.
+            with contextlib.suppress(ConnectionError):
+                self.rfile.read()
             return self.ended.append(self.path)
         if "refused" not in self.path:
             digest = hashlib.sha256(self.rfile.read(int(self.headers["Content-Length"]))).hexdigest()
