@@ -107,9 +107,21 @@ static enum ppn_error explain(const struct vm_record *record, const struct place
                     name, why);
 }
 
+static bool gossip_may_be_behind(const struct node_pool *pool, const struct ppn_node_id *asker,
+                                 const struct placement_node *nodes, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (nodes[i].state != PLACEMENT_STATE_ALIVE &&
+            (!node_settled(pool) || ppn_node_id_equal(&nodes[i].id, asker)))
+            return true;
+    }
+    return false;
+}
+
 enum ppn_error
 node_move_rank(const struct node_move_parts *parts, const struct vm_record *record,
                const struct wire_move_vm *vm, const struct ppn_node_id *target,
+               const struct ppn_node_id *asker,
                struct node_move_candidate candidates[static NODE_MOVE_CANDIDATES_MAX],
                uint32_t *count, struct ppn_failure *failure)
 {
@@ -134,6 +146,8 @@ node_move_rank(const struct node_move_parts *parts, const struct vm_record *reco
         candidates[*count] = (struct node_move_candidate){
             rows[*count].node->id, (rows[*count].node->rights & PPN_RIGHT_RENTED) != 0};
     enum ppn_error error = fitting > 0 ? PPN_OK : explain(record, rows, members, &request, failure);
+    if (error != PPN_OK && gossip_may_be_behind(parts->pool, asker, nodes, members))
+        error = failure->code = PPN_ERROR_BUSY;
     free(rows);
     free(nodes);
     return error;

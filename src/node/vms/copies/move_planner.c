@@ -422,7 +422,8 @@ static void make_plan(struct node_move_question *question)
     struct ppn_failure failure;
     if (check_vm(question, &failure) != PPN_OK || read_vm(question, &failure) != PPN_OK ||
         node_move_rank(question->parts, &question->record, &question->offered, target,
-                       question->candidates, &question->candidate_count, &failure) != PPN_OK)
+                       &question->asker, question->candidates, &question->candidate_count,
+                       &failure) != PPN_OK)
         finish(question, &failure);
     else if (question->runs && lacks_key(question))
         on_described(question, &no_key);
