@@ -33,6 +33,11 @@ struct samples {
 void samples_make(struct samples *samples);
 void samples_free(struct samples *samples);
 
+/* For the files that make samples. `error` is that of the encoder. */
+void samples_add(struct samples *samples, const char *target, const char *name, bool maximal,
+                 sample_decode_fn *decode, enum ppn_error error, struct ppn_slice bytes);
+void samples_add_vm_care(struct samples *samples, bool maximal);
+
 struct ppn_profile sample_profile(bool maximal);
 struct ppn_load sample_load(bool maximal);
 void sample_spec(struct ppn_vm_spec *spec, bool maximal);
