@@ -11,6 +11,7 @@ include(GNUInstallDirs)
 include(cmake/ppn.cmake)
 if(PPN_TESTS)
     enable_testing()
+    add_library(no_certificates OBJECT tests/unit/no_certificates.c)
 endif()
 
 foreach(folder base input wire gossip admission keys placement fleet ownership move replica lease figures wg vm transfer backup image host store os alert restic api web node cli)

@@ -4,6 +4,11 @@ set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+# Plain ar loads every compiler's plugin for each library, which takes longer than most files take to compile.
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_AR AND CMAKE_C_COMPILER_RANLIB)
+    set(CMAKE_AR ${CMAKE_C_COMPILER_AR})
+    set(CMAKE_RANLIB ${CMAKE_C_COMPILER_RANLIB})
+endif()
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(SODIUM REQUIRED IMPORTED_TARGET libsodium)
 pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
@@ -80,7 +85,8 @@ function(ppn_test name)
         set(ARG_TIMEOUT 400) # it finds a hang, and must not be reached on a busy machine
     endif()
     add_executable(${name} ${ARG_SOURCES})
-    target_link_libraries(${name} PRIVATE ppn_flags ${ARG_LINK} criterion)
+    target_link_libraries(${name} PRIVATE ppn_flags ${ARG_LINK} criterion no_certificates)
+    target_link_options(${name} PRIVATE LINKER:--export-dynamic-symbol=mbedtls_x509_crt_parse_file)
     # Criterion's own macros trip these two.
     target_compile_options(${name} PRIVATE -Wno-conversion -Wno-sign-conversion -Wno-pedantic)
     # These macros expand to much code, and optimizing it takes longer than running it. So does UBSan, which is
