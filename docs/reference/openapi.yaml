@@ -1154,7 +1154,8 @@ paths:
       summary: Plans a move to another node, and begins its task on the VM's node
       description: |
         A move that needs a restart is refused with `conflict`, unless it is allowed. `no_candidate` and
-        `refused` say why no node takes the VM. The task's result has "target", "way" as it turned out, and after a
+        `refused` say why no node takes the VM. `busy` is worth another try: just after a restart, the VM's
+        node may not know yet which others are alive. The task's result has "target", "way" as it turned out, and after a
         live move "paused_ms". The same id again gives the same task, until the VM has moved once more.
       requestBody:
         content:

@@ -11,7 +11,7 @@
  *   a move is refused, or fails    the VM stays, with the cause; the next one is tried
  *   this daemon                    it asks for the same move again, and gets the same task
  *   the machine does not answer    it waits a minute, or without limit for a move that has begun
- *   gossip is behind               a target that seems dead after a restart gets a minute
+ *   it or the machine restarts     a target that still seems dead gets a minute
  *   a cancellation                 the present move is cancelled; the machine stays cordoned */
 
 #include "node/tasks/tasks.h"

@@ -107,15 +107,22 @@ static enum ppn_error explain(const struct vm_record *record, const struct place
                     name, why);
 }
 
-static bool gossip_may_be_behind(const struct node_pool *pool, const struct ppn_node_id *asker,
-                                 const struct placement_node *nodes, size_t count)
+/* A node that would be a better target than all that fit, and that gossip may wrongly take for dead. */
+static const struct placement_node *find_unheard(const struct node_pool *pool,
+                                                 const struct ppn_node_id *asker,
+                                                 const struct placement_row *rows, size_t fitting,
+                                                 size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (nodes[i].state != PLACEMENT_STATE_ALIVE &&
-            (!node_settled(pool) || ppn_node_id_equal(&nodes[i].id, asker)))
-            return true;
+        const struct placement_node *node = rows[i].node;
+        bool own = (node->rights & PPN_RIGHT_RENTED) == 0;
+        if (i < fitting && own)
+            return NULL;
+        if (i >= fitting && (own || fitting == 0) && node->state != PLACEMENT_STATE_ALIVE &&
+            (!node_settled(pool) || ppn_node_id_equal(&node->id, asker)))
+            return node;
     }
-    return false;
+    return NULL;
 }
 
 enum ppn_error
@@ -146,8 +153,12 @@ node_move_rank(const struct node_move_parts *parts, const struct vm_record *reco
         candidates[*count] = (struct node_move_candidate){
             rows[*count].node->id, (rows[*count].node->rights & PPN_RIGHT_RENTED) != 0};
     enum ppn_error error = fitting > 0 ? PPN_OK : explain(record, rows, members, &request, failure);
-    if (error != PPN_OK && gossip_may_be_behind(parts->pool, asker, nodes, members))
-        error = failure->code = PPN_ERROR_BUSY;
+    const struct placement_node *unheard = find_unheard(parts->pool, asker, rows, fitting, members);
+    if (unheard != NULL)
+        error = ppn_fail(failure, PPN_ERROR_BUSY,
+                         "%s has not heard yet whether %s is back. Try again in a minute, or see "
+                         "`ppn why %s`",
+                         parts->pool->name, unheard->name, unheard->name);
     free(rows);
     free(nodes);
     return error;

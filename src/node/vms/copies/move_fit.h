@@ -19,8 +19,8 @@ void node_move_measure(const struct node_move_parts *parts, const struct vm_depa
                        const struct ppn_demand *demand, struct wire_move_vm *vm);
 
 /* At the source: the best nodes first, or only `target` unless it is zero. NO_CANDIDATE says why
- * there is none. BUSY says the same while gossip may be behind: this node has just started, or has
- * not heard yet that `asker` is back. */
+ * there is none. BUSY: none fits, or only rented ones, and gossip may be behind, because this node
+ * has just started or has not heard yet that `asker` is back. */
 enum ppn_error
 node_move_rank(const struct node_move_parts *parts, const struct vm_record *record,
                const struct wire_move_vm *vm, const struct ppn_node_id *target,
