@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admission/demotions.h"
 #include "admission/state.h"
 #include "base/endpoint.h"
 
@@ -89,6 +90,23 @@ static enum admission_may may_of(const struct admission *log, const struct admis
         said = true;
     }
     return admission_may_of(said ? given : 0);
+}
+
+uint32_t admission_device_demotions(const struct admission *log, const struct ppn_hash *id)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < log->device_count; i++) {
+        const struct admission_item *device = &log->items[log->devices[i]];
+        if (!ppn_hash_equal(&device->id, id))
+            continue;
+        for (uint32_t at = log->identities[device->subject].first_about; at != 0;
+             at = log->items[at - 1].next_of_subject) {
+            const struct admission_item *item = &log->items[at - 1];
+            count += sets_right(item) &&
+                     admission_may_of(log->facts[item->facts - 1].rights) != ADMISSION_MAY_OPERATE;
+        }
+    }
+    return count;
 }
 
 bool admission_device_at(const struct admission *log, uint32_t index,

@@ -3,14 +3,15 @@
 
 #include <string.h>
 
-#include "admission/admission.h"
+#include "admission/demotions.h"
 #include "node/api/flows.h"
 #include "node/keys/keys.h"
 #include "node/pool/pool.h"
 
-/* A record is the prefix and the device's id; its value is the version of this format. */
+/* A record is the prefix and the device's id; its value is the version of this format, and the
+ * device's demotions when it was unlocked. */
 static const char prefix[] = "unlocked-device/";
-static const uint8_t version = 1;
+enum { VERSION = 1, VALUE_SIZE = 1 + sizeof(uint32_t) };
 enum { PREFIX_SIZE = sizeof(prefix) - 1, KEY_SIZE = PREFIX_SIZE + PPN_ID_SIZE };
 
 static struct ppn_slice key_of(const struct node_device *device, uint8_t key[static KEY_SIZE])
@@ -20,24 +21,35 @@ static struct ppn_slice key_of(const struct node_device *device, uint8_t key[sta
     return ppn_slice(key, KEY_SIZE);
 }
 
+static struct ppn_slice value_of(const struct node_pool *pool, const struct node_device *device,
+                                 uint8_t value[static VALUE_SIZE])
+{
+    struct ppn_writer writer = ppn_writer(value, VALUE_SIZE);
+    struct ppn_hash id;
+    memcpy(id.bytes, device->id.bytes, sizeof(id.bytes));
+    ppn_write_u8(&writer, VERSION);
+    ppn_write_u32(&writer, admission_device_demotions(pool->log, &id));
+    return ppn_written(&writer);
+}
+
 bool node_device_locked(const struct node_flows *flows, const struct node_device *device)
 {
-    uint8_t key[KEY_SIZE], value = 0;
+    uint8_t key[KEY_SIZE], stored[VALUE_SIZE], value[VALUE_SIZE];
     size_t size = 0;
     if (device->may != ADMISSION_MAY_OPERATE || !node_keys_public(flows->keys, NULL))
         return false;
-    return store_get_copy(flows->pool->store, STORE_META, key_of(device, key), &value,
-                          sizeof(value), &size) != PPN_OK ||
-           value != version;
+    return store_get_copy(flows->pool->store, STORE_META, key_of(device, key), stored,
+                          sizeof(stored), &size) != PPN_OK ||
+           !ppn_slice_equal(ppn_slice(stored, size), value_of(flows->pool, device, value));
 }
 
 void node_device_unlock(const struct node_flows *flows, const struct node_device *device,
                         store_done_fn *done, void *context)
 {
-    uint8_t key[KEY_SIZE];
+    uint8_t key[KEY_SIZE], value[VALUE_SIZE];
     struct store_batch batch;
     store_batch_init(&batch);
-    store_batch_put(&batch, STORE_META, key_of(device, key), ppn_slice(&version, sizeof(version)));
+    store_batch_put(&batch, STORE_META, key_of(device, key), value_of(flows->pool, device, value));
     store_commit(flows->pool->store, &batch, done, context);
 }
 

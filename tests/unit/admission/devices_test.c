@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
+#include "admission/demotions.h"
 #include "fixture.h"
 
 static struct admission_made add(struct fixture *f, struct admission_keypair *by, uint8_t key,
@@ -172,6 +173,7 @@ Test(devices, its_right_is_the_last_one_given_and_changes_no_member)
         struct admission_made given = right(&f, &made, steps[i]);
         accept(&f, &given);
         cr_expect_eq(state(&f, &made.id).may, steps[i]);
+        cr_expect_eq(admission_device_demotions(f.log, &made.id), 1 + i / 2);
         struct ppn_hash now = admission_members_digest(f.log);
         cr_expect(ppn_hash_equal(&members, &now), "release 0.2.0 must fold the same");
     }

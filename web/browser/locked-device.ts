@@ -1,0 +1,32 @@
+// The page of n2, which is away and has the admin key; tests/long/keys-away-devices starts it.
+import { assertAccessible, button, confirm, visit } from "./lab";
+
+const HINT = /tablet only looks for now\.\s*On a machine at home, run: ppn device unlock tablet/;
+
+void visit("n2", async (current) => {
+  const page = await current.open(await current.link());
+  const dialog = page.getByRole("dialog");
+  const choose = (title: RegExp) => dialog.getByRole("radio", { name: title }).check();
+  await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Settings" }).click();
+
+  await current.step("a new device that may operate", async () => {
+    await button(page, "Add a device").click();
+    await dialog.getByLabel("Name", { exact: true }).fill("tablet");
+    await dialog.getByLabel("Address of that machine").fill("10.99.0.1");
+    await choose(/^Operate/);
+    await confirm(page, "Add the device");
+    await dialog.getByText(HINT).waitFor();
+    await assertAccessible(page);
+    await confirm(page, "Done");
+  });
+
+  await current.step("a right that is taken and given again", async () => {
+    await button(page, "Change the right of tablet").click();
+    await choose(/^Look/);
+    await confirm(page, "Save");
+    await button(page, "Change the right of tablet").click();
+    await choose(/^Operate/);
+    await button(dialog, "Save").click();
+    await dialog.getByRole("alert").filter({ hasText: "The right is saved" }).filter({ hasText: HINT }).waitFor();
+  });
+});
