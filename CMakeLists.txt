@@ -1,5 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
-project(ppn VERSION 0.3.0 LANGUAGES C DESCRIPTION "Private platform network")
+project(ppn VERSION 0.4.0 LANGUAGES C DESCRIPTION "Private platform network")
+string(APPEND PROJECT_VERSION "-dev") # until it is released; project() takes only numbers
 
 option(PPN_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(PPN_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
@@ -26,7 +27,7 @@ if(PPN_PAGE AND NOT PPN_SANITIZE)
 endif()
 
 if(PPN_TESTS)
-    foreach(folder unit cluster sim e2e machines)
+    foreach(folder unit cluster sim system)
         if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tests/${folder}/CMakeLists.txt)
             add_subdirectory(tests/${folder})
         endif()

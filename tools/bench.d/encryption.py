@@ -175,7 +175,7 @@ def qemu_io_s(key: str, options: str, commands: list[str]) -> float:
 def measure_alone(work: str, vm: str) -> list[tuple[float, float]]:
     """The same for ALONE, on the files of the two guests, which are off."""
     folder = f"{FOLDER}/nodes/n1/state/vms/{vm}"
-    keys = run(sys.executable, "tests/e2e/secrets_of.py", f"{folder}/record.json", f"{FOLDER}/runtime/n1/keys")
+    keys = run(sys.executable, "tests/lib/secrets_of.py", f"{folder}/record.json", f"{FOLDER}/runtime/n1/keys")
     pathlib.Path(work, "our-key").write_text(dict(line.split() for line in keys.splitlines())["key-luks"])
     disks = [(f"{work}/key", "driver=qcow2,encrypt.format=luks,encrypt.key-secret=key,"
                              f"file.filename={work}/bare.qcow2"),

@@ -218,7 +218,7 @@ def ping_gaps_ms(options: argparse.Namespace, node: str, address: str) -> dict[s
 
 
 def start_guest(options: argparse.Namespace) -> str:
-    with open("tests/e2e/counter-guest.sh") as script, open(f"{options.work}/user-data", "w") as file:
+    with open("tests/lib/counter-guest.sh") as script, open(f"{options.work}/user-data", "w") as file:
         files = [{"path": "/tmp/counter", "content": script.read()}]
         file.write("#cloud-config\n" + json.dumps({"write_files": files, "bootcmd": ["sh /tmp/counter &"]}))
     on("n1", "ppn", "image", "add", options.image, "--name", "tiny")

@@ -214,8 +214,8 @@ admit_all() { # COUNT
             say "not every node sees $count nodes alive in time:"
             show_views
             kill "$reader" 2>/dev/null
-            lab_check || exit 1
-            exit "${PPN_LAB_LATE:-1}"
+            lab_check
+            exit 1
         fi
         # A closed stream would return at once: then the pause is ours.
         read -r -t 1 -u "${EVENTS[0]}" _ 2>/dev/null || sleep 0.2

@@ -1,4 +1,4 @@
-// Encryption on the page, in a lab where n2 is away and its VM "far" waits; tests/long/encryption-commands starts it.
+// Encryption on the page, in a lab where n2 is away and its VM "far" waits; tests/system/encryption/commands starts it.
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";

@@ -1,4 +1,4 @@
-// For tests of the page against a real lab. The script that starts them has made the lab (tests/e2e/web.sh).
+// For tests of the page against a real lab. The script that starts them has made the lab (tests/lib/web.sh).
 import axe from "axe-core";
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
@@ -12,8 +12,6 @@ import { launch, settled, SIZES } from "./chromium";
 
 const WAIT_MS = 120_000;
 const POLL_MS = 500;
-/** As in tests/support/verdict.sh: nothing was wrong but a time limit. */
-const LATE_STATUS = 75;
 
 const bin = process.env.PPN_BIN ?? "";
 const environment = (node: string) => ({ ...process.env, PPN_SOCKET: `/run/ppn-lab/${process.env.PPN_LAB_NAME ?? ""}/nodes/${node}/ppn.sock` });
@@ -118,7 +116,7 @@ export async function visit(node: string, story: (visit: Visit) => Promise<void>
     await story(current);
   } catch (thrown) {
     console.log(thrown, current.faults);
-    process.exitCode = thrown instanceof errors.TimeoutError && current.faults.length === 0 ? LATE_STATUS : 1;
+    process.exitCode = 1;
     await current.describe();
   } finally {
     await current.close();

@@ -1,4 +1,4 @@
-// The page of n2, which is away and has the admin key; tests/long/keys-away-devices starts it.
+// The page of n2, which is away and has the admin key; tests/system/encryption/keys-away-devices starts it.
 import { assertAccessible, button, confirm, visit } from "./lab";
 
 const HINT = /tablet only looks for now\.\s*On a machine at home, run: ppn device unlock tablet/;

@@ -1,4 +1,4 @@
-// Home, Machines and Activity in a lab where n2, n3 and n4 ask to join; tests/long/web-machines starts it.
+// Home, Machines and Activity in a lab where n2, n3 and n4 ask to join; tests/system/web/machines starts it.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";

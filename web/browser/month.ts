@@ -1,4 +1,4 @@
-// The steps of tests/long/web-month. Each builds on those before it; arguments choose among them.
+// The steps of tests/system/web/month. Each builds on those before it; arguments choose among them.
 import { visit } from "./lab";
 import { alerts, backups, devices, images, phone, places } from "./month-care";
 import { CHOSEN } from "./month-tools";

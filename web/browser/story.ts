@@ -1,4 +1,4 @@
-// An owner's first day, in a lab of two machines; tests/e2e/web starts it. n2 asks to join, and the browser is on the device "phone".
+// An owner's first day, in a lab of two machines; tests/system/web/web starts it. n2 asks to join, and the browser is on the device "phone".
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

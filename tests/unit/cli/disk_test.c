@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* The readers behind `ppn image add`. tests/e2e/formats runs them on real disks. */
+/* The readers behind `ppn image add`. tests/system/image/formats runs them on real disks. */
 
 #include <archive.h>
 #include <archive_entry.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* The readers behind `ppn image pull`. tests/e2e/pull has the downloads. */
+/* The readers behind `ppn image pull`. tests/system/image/pull has the downloads. */
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

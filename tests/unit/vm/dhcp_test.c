@@ -7,7 +7,7 @@
 #include "vm/net/vm_dhcp.h"
 #include "vm/net/vm_packet.h"
 
-/* The packets of the DHCP server. tests/e2e/dhcp and tests/long/dhcp-clients run real clients. */
+/* The packets of the DHCP server. tests/system/guest/dhcp and tests/system/guest/dhcp-clients run real clients. */
 
 enum { MESSAGE = 28, OPTIONS = MESSAGE + 240 };
 enum { DISCOVER = 1, OFFER, REQUEST, DECLINE, ACK, NAK, RELEASE, INFORM };

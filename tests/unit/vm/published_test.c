@@ -6,7 +6,7 @@
 #include "vm/core/vm_internal.h"
 #include "vm/net/vm_nic.h"
 
-/* The rules of published ports. tests/e2e/publish tries them. */
+/* The rules of published ports. tests/system/network/publish tries them. */
 
 static char text[VM_NIC_TEXT_MAX];
 static struct vm_address guests[PPN_VMS_MAX];

@@ -5,7 +5,7 @@
 #include "base/limits.h"
 #include "vm/net/vm_nic.h"
 
-/* The text of the firewall rules of VMs. tests/chaos/firewall and tests/e2e/reach try them. */
+/* The text of the firewall rules of VMs. tests/chaos/firewall and tests/system/network/reach try them. */
 
 static char text[VM_NIC_TEXT_MAX];
 static struct vm_address guests[PPN_VMS_MAX];

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """server_test.py PPN: the real ppn-web between a plain HTTP client and a small server in place of ppn-node.
 
-Addresses of the loopback stand for devices. tests/e2e/web runs a browser, the daemon and a tunnel."""
+Addresses of the loopback stand for devices. tests/system/web/web runs a browser, the daemon and a tunnel."""
 
 import contextlib
 import gzip

@@ -1,0 +1,37 @@
+# For tests of encrypted VMs; source it after lab.sh.
+# shellcheck disable=SC2154 # lab.sh sets root
+
+# The file with the words of the lab's paper. It is beside the nodes' disks, not on one.
+paper_file() { echo "/run/ppn-lab/$PPN_LAB_NAME/paper"; }
+paper() { cat "$(paper_file)"; }
+
+# A person at a terminal who writes down the words that are shown, and types them when asked.
+with_paper() { # COMMAND...
+    python3 "$root/tests/lib/paper.py" "$(paper_file)" "$@"
+}
+on_with_paper() { with_paper "$root/tools/lab" exec "$1" -- "${@:2}"; } # NODE COMMAND...
+
+encryption_is() { # NODE JQ-CONDITION
+    on "$1" ppn encryption --json | jq -e "$2"
+}
+# NODE says that the encrypted VMs of OTHER open in this way: itself, paper, away, swap, rented, old.
+opens() { # NODE OTHER HOW
+    encryption_is "$1" "any(.nodes[]; .name == \"$2\" and .opens == \"$3\")"
+}
+
+# Without options, only VMs of --encrypt are encrypted. It returns when each own machine that runs
+# has a share for every other helper that runs.
+encryption_on() { # NODE [OPTION...]
+    local node=$1 said
+    shift
+    said=$(on_with_paper "$node" ppn encryption on "${@:---no-default}") || fail "ppn encryption on: $said"
+    # shellcheck disable=SC2016 # jq's variable
+    within 30 encryption_is "$node" '[.nodes[] | select(.alive and .opens != "old")] as $all
+        | all($all[]; .helper and (.opens == "rented" or (.helped_by | length) >= ($all | length) - 1))' ||
+        fail "the shares do not spread: $(on "$node" ppn encryption)"
+}
+
+paper_unlock() { # NODE
+    local said
+    said=$(on_with_paper "$1" ppn unlock --paper) || fail "ppn unlock --paper: $said"
+}

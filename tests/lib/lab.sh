@@ -1,0 +1,176 @@
+# Shared by tests/system and tests/chaos: a lab of its own for each test, always taken down again.
+# PPN_BIN: built binaries. PPN_IMAGES: where images are built once and kept.
+set -uo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+[ "$(id -u)" = 0 ] || { echo "skipped: needs root for network namespaces"; exit 77; }
+LAB=${LAB_PREFIX:-t}-$$
+while [ -e "/run/ppn-lab/$LAB" ]; do LAB+=x; done # process ids come again, and that lab is not ours
+export PPN_LAB_NAME=$LAB
+PATH=/usr/sbin:/usr/bin:$PATH # the programs of tools/packages, before wrappers that a user has installed
+. "$root/tests/lib/wait.sh"
+# Reports go to files, where the lab finds them: tests discard much of what programs print.
+export ASAN_OPTIONS=abort_on_error=1:log_path=/run/ppn-lab/$LAB/sanitizer UBSAN_OPTIONS=abort_on_error=1:print_stacktrace=1
+# The test fails at its end, even if this runs in a subshell or with its output discarded.
+failures=/run/ppn-test-$LAB.failures
+record_failure() { echo "FAILED: $*" >>"$failures"; }
+
+say() { printf -- '-- %s (%ds)\n' "$*" "$SECONDS"; }
+fail() {
+    echo "FAILED: $*"
+    record_failure "${1%%$'\n'*}"
+    for node in $(seq -f 'n%g' "${nodes:-0}"); do
+        echo "---- log of $node"
+        "$root/tools/lab" logs "$node" 2>/dev/null | grep -v '^DEBUG\|^ERROR: (ppn' | tail -n 25
+    done
+    exit 1
+}
+# Tests read JSON thousands of times. The jq of Debian 12 needs 30 ms to start, gojq needs 3.
+! command -v gojq >/dev/null || jq() { gojq "$@"; }
+lab() {
+    [ "$*" = down ] || { "$root/tools/lab" "$@"; return $?; } # in a trap, a bare return gives an older status
+    [ -e "/run/ppn-lab/$PPN_LAB_NAME" ] || return 0
+    local said
+    said=$("$root/tools/lab" down --check 2>&1) || { record_failure "a crash or a hang in the lab:"$'\n'"$said"; return 1; }
+}
+on() { # NODE COMMAND...
+    local node=$1 status
+    shift
+    # Tests run these thousands of times. They need none of the node's mounts, and those cost more than ppn itself.
+    if [[ $1\ ${2-} =~ ^ppn\ (status|nodes|ps|show|logs?|joins|why|admins)$ ]]; then
+        PPN_SOCKET=/run/ppn-lab/$PPN_LAB_NAME/nodes/$node/ppn.sock \
+            nsenter --net="/run/netns/ppn-$PPN_LAB_NAME-$node" "/run/ppn-lab/$PPN_LAB_NAME/bin/ppn" "${@:2}"
+    else
+        "$root/tools/lab" exec "$node" -- "$@"
+    fi
+    status=$?
+    [[ ! $1:$status =~ ppn[a-z-]*:(132|134|135|136|139)$ ]] || record_failure "signal $((status - 128)) on $node: $*"
+    return $status
+}
+leave() {
+    local status=$?
+    trap - EXIT
+    if [ $status = 1 ] && [ -e "/run/ppn-lab/$PPN_LAB_NAME" ]; then
+        lab check || record_failure "a daemon has crashed, ended or hangs"
+    fi
+    lab down
+    if [ -e "$failures" ]; then cat "$failures"; rm "$failures"; status=1; fi
+    if ip netns list 2>/dev/null | grep -q "^ppn-$LAB-"; then echo "FAILED: namespaces left"; status=1; fi
+    exit "$status"
+}
+trap leave EXIT
+trap 'exit 1' INT TERM
+
+up() { # NODES [OPTION...]; with --copies yes, VMs get their copies
+    nodes=$1
+    shift
+    lab up --nodes "$nodes" --bin "$PPN_BIN" --timeout 300 --copies no "$@" || fail "the lab did not come up"
+}
+# Captures packets in the background, and returns once every packet is seen. $capture is its process.
+captures() { # NODE SECONDS OUTPUT TCPDUMP-ARGUMENT...
+    local node=$1 seconds=$2 output=$3
+    shift 3
+    "$root/tools/lab" exec "$node" -- timeout "$seconds" tcpdump -n "$@" >"$output" 2>"$output.said" & capture=$!
+    within 10 grep -q 'listening on' "$output.said" || fail "tcpdump does not start: $(cat "$output.said")"
+    rm -f "$output.said"
+}
+# Builds an image that is missing, or older than the file NEWER; tests beside this one wait for it.
+image_built() { # IMAGE NEWER BUILDER [ARGUMENT...]
+    local image=$1 newer=$2 builder=$3 lock
+    shift 3
+    mkdir -p "$PPN_IMAGES"
+    exec {lock}>"$image.lock"
+    flock "$lock"
+    if "$root/tools/guest/outdated" "$image" "$newer"; then
+        say "building $(basename "$image")"
+        "$root/tools/$builder" "$image" "$@" {lock}>&- || fail "$builder"
+    fi
+    exec {lock}>&-
+}
+tiny_image() { # [NODE]
+    image_built "$PPN_IMAGES/tiny.qcow2" "$root/tools/image-tiny" image-tiny
+    on "${1:-n1}" ppn image add "$PPN_IMAGES/tiny.qcow2" --name tiny || fail "image add"
+}
+halting_disk() { # FILE SIZE
+    { printf '\xfa\xf4\xeb\xfd'; head -c 506 /dev/zero; printf '\x55\xaa'; } >"$1" # cli, hlt, jump back
+    truncate -s "$2" "$1"
+}
+# For tests that never talk to their guests: QEMU runs, and the boot sector halts. That saves 5 s of CPU time a VM.
+halting_image() { # [NODE]
+    local file=/run/ppn-lab/$LAB/halting
+    halting_disk "$file.raw" 96M
+    qemu-img convert -f raw -O qcow2 "$file.raw" "$file.qcow2" || fail "qemu-img"
+    on "${1:-n1}" ppn image add "$file.qcow2" --name tiny || fail "image add"
+}
+authority_image() { # sets $image
+    image=$PPN_IMAGES/authority.qcow2
+    image_built "$image" "$PPN_BIN/ppn-admin" image-authority --admin "$PPN_BIN/ppn-admin"
+}
+# The command fails and says why.
+refuses() { # PATTERN COMMAND...
+    local pattern=$1 output
+    shift
+    output=$("$@" 2>&1) && return 1
+    grep -qiE -- "$pattern" <<<"$output"
+}
+# A person at a terminal who types PASSPHRASE at every prompt.
+typing() { # PASSPHRASE COMMAND...
+    python3 - "$@" <<'PY'
+import os, pty, select, sys, time
+pid, fd = pty.fork()
+if pid == 0:
+    os.execvp(sys.argv[2], sys.argv[2:])
+said, end = b"", time.time() + 20
+while time.time() < end:
+    if select.select([fd], [], [], 0.2)[0]:
+        try:
+            data = os.read(fd, 4096)
+        except OSError:
+            break
+        if not data:
+            break
+        said += data
+        if data.rstrip().endswith(b":"):
+            os.write(fd, sys.argv[1].encode() + b"\n")
+os.close(fd)  # who still asks hears that nobody is there
+sys.stdout.write(said.decode(errors="replace"))
+sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
+PY
+}
+vms() { on "$1" ppn ps --json; } # NODE
+# NAME is in STATE, seen from NODE; with a fourth argument, on that node.
+vm_is() { # NODE NAME STATE [WHERE]
+    vms "$1" | jq -e --arg n "$2" --arg s "$3" --arg w "${4-}" \
+        '[.vms[] | select(.name == $n and .state == $s and ($w == "" or .node == $w))] | length == 1'
+}
+no_vm() { vms "$1" | jq -e --arg n "$2" '[.vms[] | select(.name == $n)] | length == 0'; }
+vm_count() { vms "$1" | jq -e --argjson n "$2" '.vms | length == $n'; }
+node_is() { # FROM NODE STATE
+    on "$1" ppn nodes --json | jq -e --arg n "$2" --arg s "$3" \
+        '[.nodes[] | select(.name == $n and .state == $s)] | length == 1'
+}
+# QEMU processes in a node's namespace: the truth beneath what daemons say.
+qemus() { # NODE
+    local pid name count=0
+    for pid in $(ip netns pids "ppn-$LAB-$1" 2>/dev/null); do
+        read -r name 2>/dev/null <"/proc/$pid/comm" && [ "$name" = qemu-system-x86 ] || continue
+        # The node also starts a QEMU without a disk, to try KVM.
+        ! grep -qsxze -blockdev "/proc/$pid/cmdline" || count=$((count + 1))
+    done
+    echo "$count"
+}
+qemus_all() {
+    local node sum=0
+    for node in $(seq -f 'n%g' "$nodes"); do sum=$((sum + $(qemus "$node"))); done
+    echo "$sum"
+}
+qemus_are() { [ "$(qemus_all)" = "$1" ]; }
+# Directories of VMs on the disks of all nodes, those in the trash aside: a half-made one counts.
+disks_all() {
+    local disk count=0
+    while read -r disk; do
+        grep -qs '"state": "trashed"' "${disk%/*}/record.json" || count=$((count + 1))
+    done < <(find "/run/ppn-lab/$LAB" -path '*/vms/*' -maxdepth 8 -name disk.qcow2 2>/dev/null)
+    echo "$count"
+}
+disks_are() { [ "$(disks_all)" = "$1" ]; }
+run_tiny=(tiny --memory 192M --allow-emulation)

@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: ISC
+# shellcheck shell=bash
+# For tests that begin with the programs of an earlier release, in the place of lab.sh.
+# shellcheck source=tests/lib/lab.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lab.sh"
+
+work=/run/ppn-lab/$LAB
+export XDG_RUNTIME_DIR=$work
+
+# Sets $release to its folder.
+need_release() { # VERSION
+    release=$("$root/tools/build-release" "$1")
+    case $? in
+    0) ;;
+    77) echo "skipped: THE UPGRADE FROM $1 IS NOT TESTED without the git history" && exit 77 ;;
+    *) fail "release $1 does not build" ;;
+    esac
+}
+
+# Commands, and daemons that start from now on, are those of this folder.
+use_programs() { # FOLDER
+    local program
+    for program in ppn ppn-node ppn-probe-kvm ppn-relay; do ln -sfn "$(realpath "$1/$program")" "$work/bin/$program"; done
+}
+
+# Namespaces with n1 as the founder. 0.1.0 lacks options that `lab up` gives to a founder.
+found_with_010() { # NODES
+    up "$1" --no-nodes --kvm none --env "PPN_RELEASE=$release"
+    use_programs "$release/bin"
+    ln -sfn "$root/tests/lib/ppn-node-0.1.0.sh" "$work/bin/ppn-node"
+    lab start n1 --found old || fail "the release does not start"
+}
+
+rejoin() { on "$1" ppn-node --rejoin --state-dir "$work/nodes/$1/state"; } # NODE
+vm_field() { vms "$1" | jq -er --arg n "$2" ".vms[] | select(.name == \$n) | .$3"; } # NODE NAME FIELD
+serves() { [ "$(on "$1" curl -s --noproxy '*' -m 5 "http://$2")" = "$3" ]; } # NODE URL TEXT
+
+qemu_pids() {
+    local node pid
+    for node in $(seq -f 'n%g' "$nodes"); do
+        for pid in $(ip netns pids "ppn-$LAB-$node"); do
+            ! grep -qs '^qemu-system' "/proc/$pid/comm" || echo "$pid"
+        done
+    done | sort
+}
+
+shut_down() { # NODE NAME
+    on "$1" ppn stop "$2" >/dev/null || fail "stop $2"
+    within 120 vm_is "$1" "$2" stopped || fail "$2 does not stop"
+}
+
+interface() { python3 "$root/tests/lib/interface.py" "$1" "$2" "$work/nodes/n1/ppn.sock"; } # SOURCE BIN
+remember_interface() { interface "$release/source" "$release/bin" >"$work/interface" || fail "interface.py"; }
+gone_from_interface() { interface "$root" "$PPN_BIN" | LC_ALL=C comm -23 "$work/interface" -; }

@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: ISC
+# shellcheck shell=bash
+# For the tests with a browser, after lab.sh. The browser and `ppn web` run in a namespace that reaches only the lab.
+# shellcheck disable=SC2154 # lab.sh sets root
+work=$(mktemp -d)
+desk=ppn-$LAB-desk
+web_end() {
+    local code=$? pids
+    mapfile -t pids < <(ip netns pids "$desk" 2>/dev/null)
+    [ ${#pids[@]} = 0 ] || kill "${pids[@]}" 2>/dev/null
+    ip netns del "$desk" 2>/dev/null
+    rm -rf "$work"
+    (exit "$code")
+    leave
+}
+trap web_end EXIT
+[ -e "$PPN_BIN/../share/ppn/web/index.html" ] || fail "the page is not built: cmake --build --preset release"
+"$root/tools/install-web" || fail "no libraries for the browser"
+ip netns add "$desk" && ip -n "$desk" link set lo up || fail "no namespace"
+: >"$work/resolv.conf"
+
+# Makes the namespace a device of n1, as wg-quick would.
+desk_is_device() { # NAME RIGHT
+    local card=desk$$ item
+    on n1 ppn device add "$1" --may "$2" --file "$work/device.conf" >/dev/null || fail "device add"
+    ip -n "ppn-$LAB-switch" link add desk type veth peer name eth0 netns "$desk" &&
+        ip -n "ppn-$LAB-switch" link set desk master lan up &&
+        ip -n "$desk" address add 10.99.9.1/16 dev eth0 && ip -n "$desk" link set eth0 up || fail "no network card"
+    WG_PROCESS_FOREGROUND=1 ip netns exec "$desk" wireguard-go -f "$card" >/dev/null 2>&1 &
+    within 30 test -S "/run/wireguard/$card.sock" || fail "wireguard-go does not start"
+    grep -v '^Address\|^DNS' "$work/device.conf" | ip netns exec "$desk" wg setconf "$card" /dev/stdin || fail "wg setconf"
+    ip -n "$desk" link set "$card" mtu 1420 up
+    for item in $(desk_setting Address); do ip -n "$desk" address add "$item" dev "$card" || fail "address $item"; done
+    for item in $(desk_setting AllowedIPs); do ip -n "$desk" route add "$item" dev "$card" || fail "route $item"; done
+    echo "nameserver $(desk_setting DNS | cut -d' ' -f1)" >"$work/resolv.conf"
+}
+desk_setting() { sed -n "s/^$1 = //p" "$work/device.conf" | tr -d ,; }
+
+browse() { # FILE-IN-web/browser [ARGUMENT...]
+    # shellcheck disable=SC2016 # the inner shell expands them
+    env -u http_proxy -u https_proxy -u HTTP_PROXY -u HTTPS_PROXY -u all_proxy -u ALL_PROXY ip netns exec "$desk" \
+        sh -c 'mount --bind "$0" /etc/resolv.conf && exec "$@"' "$work/resolv.conf" \
+        node "$root/web/scripts/run.js" "$root/web/browser/$1" "${@:2}" || fail "the page"
+}
