@@ -136,13 +136,14 @@ enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
         bits = layer->cluster_bits > bits ? layer->cluster_bits : bits;
     }
     size_t cluster_bytes = (size_t)1 << bits;
-    *out = realloc(chain, sizeof(*chain) + (3 * cluster_bytes));
-    if (!*out) {
+    struct vm_chain *grown = realloc(chain, sizeof(*chain) + (3 * cluster_bytes));
+    if (!grown) {
         free(chain);
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     }
-    (*out)->unpacked = (uint8_t *)(*out + 1);
-    (*out)->packed = (*out)->unpacked + cluster_bytes;
+    grown->unpacked = (uint8_t *)(grown + 1);
+    grown->packed = grown->unpacked + cluster_bytes;
+    *out = grown;
     return PPN_OK;
 }
 
