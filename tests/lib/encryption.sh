@@ -8,6 +8,7 @@ paper() { cat "$(paper_file)"; }
 # A person at a terminal who writes down the words that are shown, and types them when asked.
 with_paper() { # COMMAND...
     python3 "$root/tests/lib/paper.py" "$(paper_file)" "$@"
+    note_command $? "$@"
 }
 on_with_paper() { with_paper "$root/tools/lab" exec "$1" -- "${@:2}"; } # NODE COMMAND...
 

@@ -26,8 +26,16 @@ fail() {
 }
 # Tests read JSON thousands of times. The jq of Debian 12 needs 30 ms to start, gojq needs 3.
 ! command -v gojq >/dev/null || jq() { gojq "$@"; }
+# Notes the command of ppn among these words, if it succeeded. tools/test fails if one of them never does.
+note_command() { # STATUS WORD...
+    local status=$1 words=" ${*:2} "
+    [[ $status = 0 && -n ${PPN_COMMANDS-} && $words != *" --help "* &&
+        $words =~ [\ /]ppn(\ --json|\ --(socket|node|key)\ [^ ]+)*\ ([a-z][a-z-]*)\  ]] &&
+        echo "${BASH_REMATCH[3]}" >>"$PPN_COMMANDS"
+    return "$status"
+}
 lab() {
-    [ "$*" = down ] || { "$root/tools/lab" "$@"; return $?; } # in a trap, a bare return gives an older status
+    [ "$*" = down ] || { "$root/tools/lab" "$@"; note_command $? "$@"; return $?; } # in a trap, a bare return gives an older status
     [ -e "/run/ppn-lab/$PPN_LAB_NAME" ] || return 0
     local said
     said=$("$root/tools/lab" down --check 2>&1) || { record_failure "a crash or a hang in the lab:"$'\n'"$said"; return 1; }
@@ -44,7 +52,7 @@ on() { # NODE COMMAND...
     fi
     status=$?
     [[ ! $1:$status =~ ppn[a-z-]*:(132|134|135|136|139)$ ]] || record_failure "signal $((status - 128)) on $node: $*"
-    return $status
+    note_command $status "$@"
 }
 leave() {
     local status=$?
@@ -135,6 +143,7 @@ os.close(fd)  # who still asks hears that nobody is there
 sys.stdout.write(said.decode(errors="replace"))
 sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 PY
+    note_command $? "${@:2}"
 }
 vms() { on "$1" ppn ps --json; } # NODE
 # NAME is in STATE, seen from NODE; with a fourth argument, on that node.

@@ -27,12 +27,3 @@ check() { # NAME COMMAND...
     timed "$@" 2>&1 | tee "$results/$1.check"
     echo "exit ${PIPESTATUS[0]}" >>"$results/$1.check"
 }
-
-# Beside others a test may be too slow for its limits. No other failure gets a second try.
-retry_late() {
-    local preset name
-    while read -r preset name; do
-        printf '\n== %s missed a time limit: once more, alone\n' "$name"
-        run "$preset" "again-$name" 1 -R "^$name\$" </dev/null
-    done < <(python3 tools/test-summary --late "$results")
-}

@@ -1,4 +1,5 @@
-foreach(test lint retries)
+foreach(test lint runner)
     ppn_check(tools_${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${test})
     set_tests_properties(tools_${test} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
+set_property(TEST tools_lint APPEND PROPERTY LABELS ci) # Only that run installs the linters.
