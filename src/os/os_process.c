@@ -2,6 +2,7 @@
 #include "os/os_process.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
 #include <stdio.h>
 #include <string.h>
@@ -60,32 +61,53 @@ uint64_t os_process_file_limit(uint64_t wanted)
     return limit.rlim_cur;
 }
 
+static bool read_link(const char *link, char target[static OS_PROGRAM_MAX])
+{
+    ssize_t size = readlink(link, target, OS_PROGRAM_MAX);
+    if (size <= 0 || size == OS_PROGRAM_MAX)
+        return false;
+    target[size] = '\0';
+    return true;
+}
+
+bool os_process_has_prefix(void)
+{
+    return fcntl(OS_PREFIX_FD, F_GETFD) == 0;
+}
+
+bool os_process_own_file(const char *name, char path[static OS_PROGRAM_MAX])
+{
+    char folder[OS_PROGRAM_MAX], prefix[OS_PROGRAM_MAX], link[32];
+    const char *base = "", *rest = folder;
+    char *slash = read_link("/proc/self/exe", folder) ? strrchr(folder, '/') : NULL;
+    if (slash == NULL)
+        return false;
+    slash[1] = '\0';
+    (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", OS_PREFIX_FD);
+    if (access(folder, X_OK) != 0 && read_link(link, prefix) &&
+        strncmp(folder, prefix, strlen(prefix)) == 0 && folder[strlen(prefix)] == '/') {
+        base = link;
+        rest += strlen(prefix);
+    }
+    return snprintf(path, OS_PROGRAM_MAX, "%s%s%s", base, rest, name) < OS_PROGRAM_MAX;
+}
+
 void os_process_program(const char *name, char path[static OS_PROGRAM_MAX])
 {
     size_t length = strlen(name);
     PPN_ASSERT(length > 0 && length <= 32);
-    ssize_t size = readlink("/proc/self/exe", path, OS_PROGRAM_MAX - 34);
-    if (size > 0) {
-        path[size] = '\0';
-        char *slash = strrchr(path, '/');
-        if (slash != NULL) {
-            memcpy(slash + 1, name, length + 1);
-            if (os_file_exists(path))
-                return;
-        }
-    }
-    memcpy(path, name, length + 1);
+    if (!os_process_own_file(name, path) || !os_file_exists(path))
+        memcpy(path, name, length + 1);
 }
 
 void os_process_helper(const char *name, const char *folder, char path[static OS_PROGRAM_MAX])
 {
-    char own[OS_PROGRAM_MAX] = "";
+    char installed[OS_PROGRAM_MAX];
     os_process_program(name, path);
     if (path[0] == '/')
         return;
-    char *slash = readlink("/proc/self/exe", own, sizeof(own) - 1) > 0 ? strrchr(own, '/') : NULL;
-    if (slash == NULL || snprintf(path, OS_PROGRAM_MAX, "%.*s/%s/%s", (int)(slash - own), own,
-                                  folder, name) >= OS_PROGRAM_MAX)
+    if (os_path_join(installed, sizeof(installed), folder, name) != PPN_OK ||
+        !os_process_own_file(installed, path))
         path[0] = '\0';
 }
 

@@ -20,9 +20,17 @@ enum ppn_error os_process_become(uid_t uid, struct ppn_failure *failure) PPN_CHE
 bool os_process_lock_memory(void *bytes, size_t size);
 /* Raises the soft limit of open files to the hard one, at most `wanted`; returns the new limit. */
 uint64_t os_process_file_limit(uint64_t wanted);
+
+/* PPN's files are found relative to the program, so that a build folder and any prefix work alike.
+ * After a change of user the prefix may be out of reach, for example below a home with mode 0700.
+ * A parent then passes the open prefix as OS_PREFIX_FD, and the paths below lead through that. */
+enum { OS_PROGRAM_MAX = 512, OS_PREFIX_FD = 9 };
+/* Whether OS_PREFIX_FD was passed. The own descriptors of a process all close on exec. */
+bool os_process_has_prefix(void);
+/* name: relative to the directory of this program. False: the path is unknown or too long. */
+bool os_process_own_file(const char *name, char path[static OS_PROGRAM_MAX]);
 /* The path of another PPN program in the directory of this one. If it is not there, the result is
  * only its name, for a search in PATH. name: at most 32 bytes. */
-enum { OS_PROGRAM_MAX = 512 };
 void os_process_program(const char *name, char path[static OS_PROGRAM_MAX]);
 /* The same for a file that is installed in `folder`, which is relative to that directory. In a
  * build folder it lies beside the programs. "": this program's own path is unknown or too long. */

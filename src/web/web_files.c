@@ -68,6 +68,15 @@ static enum MHD_Result send_file(struct web_exchange *exchange, const char *name
         type_of(name), lasting ? "max-age=31536000, immutable" : "no-cache", response);
 }
 
+bool web_files_exist(const char *root)
+{
+    struct stat about;
+    int fd = open_file(root, "/index.html", "", &about);
+    if (fd >= 0)
+        (void)close(fd);
+    return fd >= 0;
+}
+
 enum MHD_Result web_files_answer(struct web_exchange *exchange)
 {
     char name[WEB_TARGET_MAX + 1] = "/index.html";
@@ -86,6 +95,6 @@ enum MHD_Result web_files_answer(struct web_exchange *exchange)
     }
     web_refuse(exchange, MHD_HTTP_NOT_FOUND, PPN_ERROR_NOT_FOUND,
                size > 1 ? "There is no such file. After an upgrade, load the page again."
-                        : "The files of the page are missing. Install PPN again.");
+                        : WEB_FILES_MISSING);
     return web_answer_refusal(exchange);
 }

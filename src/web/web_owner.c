@@ -15,6 +15,7 @@
 #include "os/os_child.h"
 #include "os/os_clock.h"
 #include "os/os_stream.h"
+#include "web/web_files.h"
 #include "web/web_server.h"
 #include "web/web_session.h"
 
@@ -189,6 +190,9 @@ enum ppn_error web_owner_serve(struct web_server *server, const struct web_owner
 {
     char user[PPN_NAME_MAX + 1];
     struct owner owner = {.server = server, .options = options};
+    /* A program that asks for JSON may want only the routes, which work without the files. */
+    if (!options->json && !web_files_exist(server->root))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, WEB_FILES_MISSING);
     find_user(user);
     web_gate_set_owner(&server->gate, user);
     enum ppn_error error = listen_here(server, options->port, failure);

@@ -9,6 +9,7 @@
 
 #include "api/api_internal.h"
 #include "os/os_child.h"
+#include "os/os_process.h"
 #include "os/os_stream.h"
 #include "web/core/web_reply.h"
 #include "web/web_command.h"
@@ -106,13 +107,14 @@ static enum ppn_error start_child(struct web_relay *relay, const struct os_strea
                                 exchange->target,
                                 size,
                                 NULL};
-    const struct os_child_config child = {.argv = argv,
-                                          .environment = (const char *const *)environ,
-                                          .output = OS_CHILD_NULL,
-                                          .fds = {{fds[1], WEB_COMMAND_FD}},
-                                          .fd_count = 1,
-                                          .ends_with_us = true,
-                                          .new_session = true}; /* so it cannot ask a terminal */
+    const struct os_child_config child = {
+        .argv = argv,
+        .environment = (const char *const *)environ,
+        .output = OS_CHILD_NULL,
+        .fds = {{fds[1], WEB_COMMAND_FD}, {OS_PREFIX_FD, OS_PREFIX_FD}},
+        .fd_count = os_process_has_prefix() ? 2 : 1,
+        .ends_with_us = true,
+        .new_session = true}; /* so it cannot ask a terminal */
     error = os_stream_adopt(loop, fds[0], config, &relay->stream, &failure);
     if (error == PPN_OK)
         error = os_child_spawn(loop, &child, on_child_exit, relay, &relay->child, &failure);

@@ -10,6 +10,7 @@
 #include "cli/image/published.h"
 #include "input/text.h"
 #include "os/os_file.h"
+#include "os/os_process.h"
 
 static bool are_names(const json_t *list)
 {
@@ -116,17 +117,9 @@ static bool load_file(json_t *catalog, const char *path, struct ppn_failure *fai
     return error == PPN_OK;
 }
 
-/* Relative to the program, so that a build folder and any prefix work alike. */
-static bool find_shipped(char path[static OS_PATH_MAX])
+static bool find_shipped(char path[static OS_PROGRAM_MAX])
 {
-    char program[OS_PATH_MAX] = "";
-    char *slash =
-        readlink("/proc/self/exe", program, sizeof(program) - 1) > 0 ? strrchr(program, '/') : NULL;
-    if (slash == NULL)
-        return false;
-    *slash = '\0';
-    return os_path_join(path, OS_PATH_MAX, program, "../share/ppn/images.json") == PPN_OK &&
-           os_file_exists(path);
+    return os_process_own_file("../share/ppn/images.json", path) && os_file_exists(path);
 }
 
 json_t *cli_catalog_load(struct ppn_failure *failure)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "cli/image/disk_helper.h"
+#include "os/os_process.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -27,19 +28,12 @@ struct child {
 /* Opened here, because the user nobody may be unable to reach the folder. */
 static int open_own(struct disk_work *work, const char *name)
 {
-    static const char *const folders[] = {".", PPN_HELPERS_FROM_BIN};
-    char own[PATH_MAX] = "", path[2 * PATH_MAX];
-    char *slash = readlink("/proc/self/exe", own, sizeof(own) - 1) > 0 ? strrchr(own, '/') : NULL;
-    if (slash != NULL)
-        *slash = '\0';
-    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {
-        (void)snprintf(path, sizeof(path), "%s/%s/%s", own, folders[i], name);
-        int fd = open(path, O_RDONLY | O_CLOEXEC);
-        if (fd >= 0)
-            return fd;
-    }
-    disk_say(work, "it needs %s: %s; install PPN again", path, strerror(errno));
-    return -1;
+    char path[OS_PROGRAM_MAX];
+    os_process_helper(name, PPN_HELPERS_FROM_BIN, path);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        disk_say(work, "it needs %s: %s; install PPN again", path, strerror(errno));
+    return fd;
 }
 
 static bool limit(unsigned resource, uint64_t most)

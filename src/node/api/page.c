@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/api/page.h"
 
+#include <fcntl.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -100,7 +101,7 @@ static void start(void *context)
                                               "HOME=/", "TMPDIR=/var/tmp", NULL};
     struct node_page *page = context;
     struct ppn_failure failure = {PPN_ERROR_NOT_FOUND, "ppn-web is missing; install PPN again"};
-    char program[OS_PROGRAM_MAX], text[OS_ENDPOINT_TEXT];
+    char program[OS_PROGRAM_MAX], above[OS_PROGRAM_MAX], text[OS_ENDPOINT_TEXT];
     uint8_t address[16];
     int listener = -1;
     os_process_helper("ppn-web", PPN_HELPERS_FROM_SBIN, program);
@@ -109,6 +110,7 @@ static void start(void *context)
         os_supervisor_restart(&page->web, failure.text);
         return;
     }
+    int prefix = os_process_own_file("..", above) ? open(above, O_PATH | O_CLOEXEC) : -1;
     node_page_address(page->flows->pool, address);
     os_address_text(address, text);
     const char *const argv[] = {program,     "--devices", "--socket", page->socket,
@@ -116,8 +118,8 @@ static void start(void *context)
     const struct os_child_config config = {.argv = argv,
                                            .environment = environment,
                                            .output_max = 4096,
-                                           .fds = {{listener, LISTEN_FD}},
-                                           .fd_count = 1,
+                                           .fds = {{listener, LISTEN_FD}, {prefix, OS_PREFIX_FD}},
+                                           .fd_count = prefix >= 0 ? 2 : 1,
                                            .set_user = true,
                                            .uid = PAGE_UID,
                                            .gid = PAGE_UID,
@@ -126,6 +128,8 @@ static void start(void *context)
                                            .ends_with_us = true};
     bool runs = os_supervisor_run(&page->web, &config);
     (void)close(listener);
+    if (prefix >= 0)
+        (void)close(prefix);
     if (runs)
         send_table(page);
 }

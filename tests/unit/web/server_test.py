@@ -247,6 +247,11 @@ class Owner(Case):
             os.seteuid(0)
         self.assertIn("error", client.sign_in(printed))
 
+    def test_a_missing_page_is_named(self) -> None:
+        ended = subprocess.run([PPN, "web"], env=self.environment, capture_output=True, text=True, timeout=WAIT_S)
+        self.assertEqual((ended.returncode, ended.stdout), (1, ""))
+        self.assertRegex(ended.stderr, "page are missing.*npm")
+
     def test_files(self) -> None:
         (self.folder / "page/assets").mkdir(parents=True)
         (self.folder / "page/index.html").write_text("page")
