@@ -14,29 +14,51 @@ static const char *const headings[CLI_GROUP_COUNT] = {
     [CLI_GROUP_REACH] = "Letting others in", [CLI_GROUP_MACHINES] = "Machines",
     [CLI_GROUP_MEMBERS] = "Who is a member", [CLI_GROUP_KEYS] = "Admin keys and their log"};
 
-/* The words of Multipass, Incus, Docker, Vagrant and virsh, each with a space on both sides. */
+/* The words of Proxmox, Incus, Multipass, Docker, Vagrant and virsh, each with a space on both
+ * sides. A word may stand in several rows. */
 static const struct {
     const char *words;
     const char *meant;
 } habits[] = {
-    {" list vms instances ", "ls"},
+    {" list vm vms qm guest guests instance instances ", "ls"},
     {" info inspect describe ", "show VM"},
     {" images find ", "image ls"},
     {" pull ", "image pull NAME"},
     {" import load ", "image add FILE --name NAME"},
     {" rmi ", "image rm NAME"},
-    {" launch create new init up ", "run IMAGE"},
+    {" launch create new init up vm qm ", "run IMAGE"},
     {" delete del remove destroy undefine ", "rm VM"},
     {" purge prune ", "trash empty"},
-    {" restore undelete ", "trash restore VM"},
+    {" undelete ", "trash restore VM"},
     {" shutdown halt poweroff down ", "stop VM"},
     {" reboot reload ", "restart VM"},
     {" transfer copy scp file push ", "cp FROM TO"},
     {" attach ", "console VM"},
     {" login enter connect sh bash ", "shell VM"},
-    {" port ports expose forward ", "publish"},
-    {" cluster node members machines hosts ", "nodes"},
+    {" port ports expose forward port-forward proxy ", "publish"},
+    {" cluster pool node member members machine machines host hosts pvecm ", "nodes"},
     {" monitor watch ", "events"},
+    {" stats usage ", "top"},
+    {" migrate migration live-migrate relocate vmotion ", "move VM [NODE]"},
+    {" mv ", "rename VM NAME"},
+    {" mv ", "move VM [NODE]"},
+    {" evacuate evacuation maintenance migrateall retire ", "drain NODE"},
+    {" replica replicas replicate replication mirror pvesr ", "protect VM"},
+    {" replica replicas replication pvesr ", "copies"},
+    {" failover fail-over promote ", "takeover NODE"},
+    {" ha ha-manager high-availability failover fail-over fence fencing ",
+     "protect VM --restart-elsewhere"},
+    {" rollback roll-back undo ", "revert VM NAME"},
+    {" snap checkpoint ", "snapshot VM NAME"},
+    {" template duplicate ", "clone VM NEW"},
+    {" vzdump dump ", "backup VM"},
+    {" qmrestore ", "restore VM"},
+    {" config configure edit modify ", "change VM"},
+    {" config configure edit modify grow scale ", "resize VM"},
+    {" upgrade update join add-node ", "enroll USER@HOST"},
+    {" notify notification notifications ", "alerts"},
+    {" audit ", "history"},
+    {" jobs operation operations ", "tasks"},
 };
 
 void cli_help_commands(FILE *out)
@@ -103,13 +125,13 @@ static size_t guess(const char *word, const char *guesses[static GUESSES_MAX])
 {
     char spaced[WORD_MAX + 2];
     (void)snprintf(spaced, sizeof(spaced), " %s ", word);
-    for (size_t i = 0; i < sizeof(habits) / sizeof(habits[0]); i++) {
-        if (strstr(habits[i].words, spaced) != NULL) {
-            guesses[0] = habits[i].meant;
-            return 1;
-        }
-    }
     size_t count = 0, best = strlen(word) > 5 ? 2 : 1;
+    for (size_t i = 0; i < sizeof(habits) / sizeof(habits[0]) && count < GUESSES_MAX; i++) {
+        if (strstr(habits[i].words, spaced) != NULL)
+            guesses[count++] = habits[i].meant;
+    }
+    if (count > 0)
+        return count;
     for (size_t at = 0; cli_commands[at] != NULL; at++) {
         const struct cli_command *command = cli_commands[at];
         size_t slips = distance(word, command->name);

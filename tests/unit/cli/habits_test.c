@@ -65,6 +65,24 @@ Test(habits, an_unknown_command_names_what_may_be_meant)
     cr_expect(strstr(err_text, "--yes asks") != NULL && out_text[0] == '\0', "%s", err_text);
 }
 
+Test(habits, the_words_of_other_hypervisors_lead_to_the_command)
+{
+    static const char *const cases[][2] = {{"migrate", "\"ppn move "},
+                                           {"Migration", "\"ppn move "},
+                                           {"replica", "\"ppn protect VM\" or \"ppn copies\"?"},
+                                           {"replicate", "\"ppn protect "},
+                                           {"failover", "\"ppn takeover "},
+                                           {"ha", "--restart-elsewhere"},
+                                           {"rollback", "\"ppn revert "},
+                                           {"evacuate", "\"ppn drain "},
+                                           {"upgrade", "\"ppn enroll "},
+                                           {"vm", "mean \"ppn ls\" or \"ppn run IMAGE\"?"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        cr_expect_eq(PPN(cases[i][0], "web"), CLI_USAGE);
+        cr_expect_not_null(strstr(err_text, cases[i][1]), "%s", err_text);
+    }
+}
+
 Test(habits, a_restart_whose_stop_fails_asks_for_no_start)
 {
     cr_expect_eq(PPN("restart", "none"), CLI_NOT_FOUND);
