@@ -4,8 +4,10 @@
 
 #include "fuzz.h"
 #include "input/address.h"
+#include "input/certificate.h"
 #include "input/invite.h"
 #include "input/name.h"
+#include "input/secret.h"
 #include "input/setting.h"
 #include "input/size.h"
 #include "input/ssh_key.h"
@@ -53,6 +55,21 @@ static void read_value(struct ppn_slice value)
         PPN_ASSERT(ppn_name_valid(name));
 }
 
+static void read_secret(struct ppn_slice file)
+{
+    static char pem[INPUT_CERTIFICATE_MAX + 1];
+    char line[INPUT_SECRET_MAX + 1], spelling[sizeof(line)];
+    if (input_certificate(file, pem, NULL) == PPN_OK)
+        PPN_ASSERT(input_utf8_size(input_string(pem)) == strlen(pem));
+    if (input_secret_line(file, line, NULL) != PPN_OK)
+        return;
+    for (unsigned cursor = 0; input_secret_spelling(line, &cursor, spelling, sizeof(spelling));)
+        PPN_ASSERT(spelling[0] != '\0' && strchr(spelling, '\n') == NULL &&
+                   input_utf8_size(input_string(spelling)) == strlen(spelling));
+    (void)input_secret_trim(line);
+    PPN_ASSERT(!input_secret_trim(line));
+}
+
 /* Each input goes to all the readers that need no library. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -64,6 +81,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     input_text(file, &text);
     PPN_ASSERT(!text.overflow);
     read_keys(ppn_written(&text));
+    read_secret(file);
     if (input_invite(ppn_written(&text), ends_in_z, invite, &line, NULL) == PPN_OK)
         PPN_ASSERT(input_begins(input_string(invite), "ppn1-") && line > 0);
     free(text.data);

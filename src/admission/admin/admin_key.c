@@ -9,11 +9,26 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "input/secret.h"
+#include "input/text.h"
 
-/* The bytes of the file; text[size] is NUL. */
+/* A copy may have passed through an editor on Windows. */
+static size_t decode(struct ppn_slice file, char text[static ADMISSION_KEYFILE_TEXT_MAX + 1])
+{
+    struct ppn_writer out = ppn_writer(text, ADMISSION_KEYFILE_TEXT_MAX);
+    if (file.size == ADMISSION_SEED_SIZE)
+        ppn_write(&out, file);
+    else
+        input_text(file, &out);
+    text[out.size] = '\0';
+    return out.overflow ? SIZE_MAX : file.size;
+}
+
+/* The text of the file, or its raw seed. *size is that of the file. */
 static enum ppn_error load(const char *path, char text[static ADMISSION_KEYFILE_TEXT_MAX + 1],
                            size_t *size, struct ppn_failure *failure)
 {
+    uint8_t file[2 * ADMISSION_KEYFILE_TEXT_MAX + 3];
     struct stat status;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
     if (fd < 0)
@@ -29,15 +44,15 @@ static enum ppn_error load(const char *path, char text[static ADMISSION_KEYFILE_
         return ppn_fail(failure, PPN_ERROR_PERMISSION,
                         "%s can be read by others; if nobody else saw it: chmod 600 it", path);
     }
-    ssize_t got = read(fd, text, ADMISSION_KEYFILE_TEXT_MAX + 1);
+    ssize_t got = read(fd, file, sizeof(file));
     int cause = errno;
     (void)close(fd);
     if (got < 0)
         return ppn_fail(failure, PPN_ERROR_IO, "cannot read %s: %s", path, strerror(cause));
-    if (got > ADMISSION_KEYFILE_TEXT_MAX)
+    *size = decode(ppn_slice(file, (size_t)got), text);
+    sodium_memzero(file, sizeof(file));
+    if (*size >= sizeof(file))
         return ppn_fail(failure, PPN_ERROR_INVALID, "%s is not an admin key: it is too long", path);
-    *size = (size_t)got;
-    text[got] = '\0';
     return PPN_OK;
 }
 
@@ -56,8 +71,9 @@ static enum ppn_error open_text(const char *path, const char *text, admin_ask_fn
                                 void *context, uint8_t seed[static ADMISSION_SEED_SIZE],
                                 struct ppn_failure *failure)
 {
-    char passphrase[ADMISSION_PASSPHRASE_MAX + 1] = "";
+    char passphrase[ADMISSION_PASSPHRASE_MAX + 1] = "", spelling[sizeof(passphrase)] = "";
     struct admission_key key;
+    unsigned cursor = 0;
     bool locked;
     enum ppn_error error = peek(path, text, &locked, &key, failure);
     if (error != PPN_OK)
@@ -65,7 +81,11 @@ static enum ppn_error open_text(const char *path, const char *text, admin_ask_fn
     if (locked && (ask == NULL || !ask(context, path, passphrase)))
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
                         "%s needs its passphrase, and there is no terminal to ask for it", path);
-    error = admission_keyfile_open(text, ppn_slice(passphrase, strlen(passphrase)), seed);
+    error = PPN_ERROR_UNAUTHORIZED;
+    while (error == PPN_ERROR_UNAUTHORIZED &&
+           input_secret_spelling(passphrase, &cursor, spelling, sizeof(spelling)))
+        error = admission_keyfile_open(text, input_string(spelling), seed);
+    sodium_memzero(spelling, sizeof(spelling));
     sodium_memzero(passphrase, sizeof(passphrase));
     if (error == PPN_ERROR_UNAUTHORIZED)
         return ppn_fail(failure, error, "that is not the passphrase of %s", path);

@@ -14,17 +14,19 @@ enum { KNOWN_TRIES = 150, KNOWN_PAUSE_MS = 200, PASSWORD_TRIES = 3 };
 
 #define PLACES "/v1/backup-places"
 
-static bool set_line(json_t *body, const char *key, char *text)
+/* The daemon trims it, and tries its spellings. */
+static bool set_secret(json_t *body, const char *key, char line[static INPUT_SECRET_MAX + 1])
 {
-    text[strcspn(text, "\r\n")] = '\0';
-    return text[0] != '\0' && json_object_set_new(body, key, json_string(text)) == 0;
+    bool set = line[0] != '\0' && json_object_set_new(body, key, json_string(line)) == 0;
+    explicit_bzero(line, INPUT_SECRET_MAX + 1);
+    return set;
 }
 
 /* False without a terminal. */
 static bool ask_secret(const char *question, const char *key, json_t *body)
 {
-    char line[ADMISSION_PASSPHRASE_MAX + 1];
-    return isatty(STDIN_FILENO) && cli_ask(question, true, line) && set_line(body, key, line);
+    char line[INPUT_SECRET_MAX + 1];
+    return isatty(STDIN_FILENO) && cli_ask_exact(question, line) && set_secret(body, key, line);
 }
 
 static bool add_variable(const char *name, const char *key, json_t *body)
@@ -37,15 +39,11 @@ static bool add_variable(const char *name, const char *key, json_t *body)
 static int add_keys(struct cli *cli, const struct cli_place *place,
                     const struct restic_location *location, json_t *body)
 {
-    char *password = NULL;
-    size_t size;
+    char line[INPUT_SECRET_MAX + 1];
     if (place->password_file != NULL) {
-        if (!cli_read_file(place->password_file, RESTIC_SECRET_MAX, &password, &size))
-            return CLI_FAILED;
-        bool set = set_line(body, "password", password);
-        free(password);
-        if (!set)
-            return cli_usage(cli, "the first line of --password-file must be the password");
+        int code = cli_read_secret_exact(place->password_file, line);
+        if (code != CLI_OK || !set_secret(body, "password", line))
+            return code != CLI_OK ? code : CLI_FAILED;
     }
     if (location->kind == RESTIC_SFTP)
         return cli_sftp_keys(cli, location, place->yes, body);

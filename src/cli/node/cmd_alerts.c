@@ -80,23 +80,24 @@ static int put_text(struct cli *cli, json_t *channel, const char *key, const cha
     return CLI_OK;
 }
 
-/* Without the newline at its end. */
-static int put_file(struct cli *cli, json_t *channel, const char *key, const char *path)
+static int put_secret(struct cli *cli, json_t *channel, const char *key, const char *path)
 {
-    char *bytes = NULL;
-    size_t size = 0;
+    char secret[INPUT_SECRET_MAX + 1];
     if (path == NULL)
         return CLI_OK;
-    if (!cli_read_file(path, ALERT_CA_MAX, &bytes, &size))
-        return CLI_USAGE;
-    while (size > 0 && (bytes[size - 1] == '\n' || bytes[size - 1] == '\r'))
-        bytes[--size] = '\0';
-    int code = size > 0 && strlen(bytes) == size
-                   ? put_text(cli, channel, key, bytes)
-                   : cli_usage(cli, "%.200s is empty, or is not text", path);
-    sodium_memzero(bytes, size);
-    free(bytes);
+    int code =
+        cli_read_secret(path, secret) == CLI_OK ? put_text(cli, channel, key, secret) : CLI_USAGE;
+    sodium_memzero(secret, sizeof(secret));
     return code;
+}
+
+static int put_ca(struct cli *cli, json_t *channel, const char *path)
+{
+    char pem[INPUT_CERTIFICATE_MAX + 1];
+    if (path == NULL)
+        return CLI_OK;
+    return cli_read_certificate(path, pem) == CLI_OK ? put_text(cli, channel, "ca", pem)
+                                                     : CLI_USAGE;
 }
 
 static int put_server(struct cli *cli, json_t *channel, const char *const *said)
@@ -127,7 +128,7 @@ static int put_mail(struct cli *cli, json_t *channel, const char *to, const char
         code = put_text(cli, channel, "from",
                         said[FROM] != NULL ? said[FROM] : (user_is_address ? said[USER] : to));
     if (code != CLI_OK || said[USER] == NULL || said[SECRET] != NULL)
-        return code == CLI_OK ? put_file(cli, channel, "secret", said[SECRET]) : code;
+        return code == CLI_OK ? put_secret(cli, channel, "secret", said[SECRET]) : code;
     if (!cli_ask("Password at the mail server: ", true, password))
         return cli_usage(cli, "there is no terminal to ask for the password; use --password-file");
     code = put_text(cli, channel, "secret", password);
@@ -151,12 +152,12 @@ static int put_channel(struct cli *cli, json_t *channel, const char *type, const
     if (said[SILENT] != NULL)
         (void)json_object_set_new(channel, "silent_after_s", json_integer(seconds));
     (void)json_object_set_new(channel, "type", json_string(type));
-    int code = put_file(cli, channel, "ca", said[CA]);
+    int code = put_ca(cli, channel, said[CA]);
     if (code != CLI_OK || mail)
         return code == CLI_OK ? put_mail(cli, channel, where, said) : code;
-    code = strcmp(where, "-") == 0 ? put_file(cli, channel, "url", "-")
+    code = strcmp(where, "-") == 0 ? put_secret(cli, channel, "url", "-")
                                    : put_text(cli, channel, "url", where);
-    return code == CLI_OK ? put_file(cli, channel, "secret", said[TOKEN]) : code;
+    return code == CLI_OK ? put_secret(cli, channel, "secret", said[TOKEN]) : code;
 }
 
 /* Before the secret is typed or sent, so that the person can still stop. */

@@ -217,23 +217,38 @@ void enroll_ssh_explain(const struct enroll_ssh *ssh, const char *what, int code
 
 /* ---- root ---- */
 
+/* Blanks at the ends mostly come from pasting, but the account's password may really have them. */
+static int try_password(struct enroll_ssh *ssh)
+{
+    char typed[sizeof(ssh->password)];
+    struct ppn_slice none = ppn_slice("", 0);
+    memcpy(typed, ssh->password, sizeof(typed));
+    bool differs = input_secret_trim(ssh->password);
+    int code = run_as_root(ssh, "env LC_ALL=C true", none, none, QUICK_S);
+    if (code == 1 && differs) {
+        memcpy(ssh->password, typed, sizeof(typed));
+        code = run_as_root(ssh, "env LC_ALL=C true", none, none, QUICK_S);
+    }
+    explicit_bzero(typed, sizeof(typed));
+    return code;
+}
+
 /* Each password is tried alone, because sudo would take the following lines for more passwords. */
 static bool ask_password(struct enroll_ssh *ssh, const char *user)
 {
     char prompt[2 * ENROLL_FACT_MAX + 64];
-    struct ppn_slice none = ppn_slice("", 0);
     (void)snprintf(prompt, sizeof(prompt), "Password of %s for sudo on %.255s: ", user,
                    ssh->destination);
     ssh->root = ENROLL_SUDO_PASSWORD;
     for (int i = 0; i < PASSWORD_TRIES; i++) {
-        if (!cli_ask(prompt, true, ssh->password)) {
+        if (!cli_ask_exact(prompt, ssh->password)) {
             (void)fprintf(stderr,
                           "ppn enroll: sudo on %s wants a password, and there is no terminal to "
                           "ask at. Use a terminal, or log in as root\n",
                           ssh->destination);
             return false;
         }
-        int code = run_as_root(ssh, "env LC_ALL=C true", none, none, QUICK_S);
+        int code = try_password(ssh);
         if (code == 0)
             return true;
         if (i == PASSWORD_TRIES - 1 || code != 1 ||

@@ -14,8 +14,11 @@ bool cli_login_password(char hash[static PPN_PASSWORD_HASH_MAX + 1])
 {
     char first[ADMISSION_PASSPHRASE_MAX + 1] = "", second[ADMISSION_PASSPHRASE_MAX + 1] = "";
     char salt[CRYPT_GENSALT_OUTPUT_SIZE];
-    bool asked = cli_ask("Password for the console: ", true, first) &&
+    bool asked = cli_ask_exact("Password for the console: ", first) &&
                  cli_ask("The same again: ", true, second);
+    /* The guest will not forgive them. */
+    if (input_secret_trim(first))
+        (void)fputs("The blanks at the ends are no part of the password.\n", stderr);
     const char *made = NULL;
     if (!asked)
         (void)fputs("ppn run: --password asks on a terminal, and there is none\n", stderr);

@@ -7,13 +7,14 @@
 #include <string.h>
 
 #include "base/features.h"
+#include "input/secret.h"
 #include "node/backup/flow.h"
 #include "node/backup/restic.h"
 #include "node/pool/shared_settings.h"
 
 #define PREFIX "backup-place/"
 
-enum { NAME_TEXT = sizeof(PREFIX) + RESTIC_PLACE_KEY_TEXT, PASSWORD_GROUPS = 6, GROUP_LETTERS = 5 };
+enum { NAME_TEXT = sizeof(PREFIX) + RESTIC_PLACE_KEY_TEXT };
 
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
 
@@ -176,7 +177,9 @@ struct node_place_change {
     struct node_backups *backups;
     struct restic_place place;
     enum stage stage;
-    bool create, created, guessed;
+    bool create, created;
+    char given[RESTIC_SECRET_MAX + 1]; /* the password of the request, or "" */
+    unsigned spelling;                 /* the next one of it to try */
     struct node_restic *job;
     node_place_fn *done;
     void *context;
@@ -239,6 +242,28 @@ static enum ppn_error store(struct node_place_change *change, enum stage stage,
     return error;
 }
 
+static bool next_spelling(struct node_place_change *change)
+{
+    return input_secret_spelling(change->given, &change->spelling, change->place.password,
+                                 sizeof(change->place.password));
+}
+
+static void on_wrong_password(struct node_place_change *change, const struct ppn_failure *failure)
+{
+    struct ppn_failure own;
+    change->create = false;
+    if (change->given[0] == '\0') {
+        (void)ppn_fail(&own, PPN_ERROR_EXISTS,
+                       "%s has a repository: give the password from its page with --password-file",
+                       change->place.location.text);
+        end_change(change, &own);
+    } else if (!next_spelling(change)) {
+        end_change(change, failure);
+    } else if (!run_prepare(change, PROBE)) {
+        end_change(change, &no_memory);
+    }
+}
+
 static void on_prepared(void *context, const struct node_restic_result *result,
                         const struct ppn_failure *failure)
 {
@@ -246,33 +271,32 @@ static void on_prepared(void *context, const struct node_restic_result *result,
     struct restic_place *place = &change->place;
     struct ppn_failure own;
     change->job = NULL;
-    if (failure != NULL && change->guessed && strstr(failure->text, "wrong password") != NULL) {
-        (void)ppn_fail(&own, PPN_ERROR_EXISTS,
-                       "%s has a repository: give the password from its page with --password-file",
-                       place->location.text);
-        failure = &own;
+    if (failure != NULL && strstr(failure->text, "wrong password") != NULL) {
+        on_wrong_password(change, failure);
+        return;
     }
     if (failure != NULL) {
         end_change(change, failure);
         return;
     }
     const char *id = json_string_value(json_object_get(result->answer, "repository"));
+    /* Only a password of nothing but blanks is still untrimmed here. */
+    if (id == NULL && change->given[0] != '\0' && input_secret_trim(place->password)) {
+        end_change(change, &(struct ppn_failure){PPN_ERROR_INVALID, "the password is empty"});
+        return;
+    }
     (void)ppn_text_copy(place->repository, sizeof(place->repository), id != NULL ? id : "");
     change->created = change->created || id == NULL;
     if (store(change, id != NULL ? PUBLISH : KEEP_PASSWORD, &own) != PPN_OK)
         end_change(change, &own);
 }
 
-/* 150 bits, in letters and digits that cannot be mistaken for each other on paper. */
 static void draw_password(char password[static RESTIC_SECRET_MAX + 1])
 {
-    static const char alphabet[] = "0123456789abcdefghjkmnpqrstvwxyz";
-    enum { LENGTH = PASSWORD_GROUPS * (GROUP_LETTERS + 1) - 1 };
-    for (size_t i = 0; i < LENGTH; i++)
-        password[i] = (char)(i % (GROUP_LETTERS + 1) == GROUP_LETTERS
-                                 ? '-'
-                                 : alphabet[randombytes_uniform(sizeof(alphabet) - 1)]);
-    password[LENGTH] = '\0';
+    uint8_t random[INPUT_PASSWORD_LETTERS];
+    randombytes_buf(random, sizeof(random));
+    input_password(random, password);
+    sodium_memzero(random, sizeof(random));
 }
 
 static struct node_place_change *new_change(struct node_backups *backups,
@@ -327,12 +351,18 @@ enum ppn_error node_place_add(struct node_backups *backups, const struct restic_
         return failure->code;
     /* Where a repository was, a missing one means the wrong disk. */
     change->create = create && !ready;
-    change->guessed = place->password[0] == '\0';
-    change->created = change->guessed && stored && !ready;
+    memcpy(change->given, place->password, sizeof(change->given));
+    bool given = change->given[0] != '\0';
+    change->created = !given && stored && !ready;
+    (void)input_secret_trim(change->place.s3_key_id);
+    (void)input_secret_trim(change->place.s3_secret);
+    (void)input_secret_trim(change->place.s3_region);
     change->place.system_disk = place->system_disk || (stored && known.system_disk);
-    if (change->guessed && stored)
+    if (given)
+        (void)next_spelling(change);
+    else if (stored)
         memcpy(change->place.password, known.password, sizeof(known.password));
-    else if (change->guessed)
+    else
         draw_password(change->place.password);
     if (run_prepare(change, PROBE))
         return PPN_OK;

@@ -81,6 +81,33 @@ Test(admin, a_passphrase_opens_and_a_wrong_one_does_not)
     cr_assert(admission_key_equal(&made, &pair.key));
 }
 
+/* PPN 0.3.0 locked a key with the line as it was pasted. */
+Test(admin, a_passphrase_opens_with_and_without_its_blanks)
+{
+    struct admission_key made;
+    struct admission_keypair pair;
+    cr_assert(admin_key_create(path_of("old"), "  my words", &made, NULL) == PPN_OK);
+    cr_assert(admin_key_read(path_of("old"), answer, "  my words", &pair, NULL) == PPN_OK);
+    cr_assert(admin_key_create(path_of("new"), "my words", &made, NULL) == PPN_OK);
+    cr_assert(admin_key_read(path_of("new"), answer, "\xef\xbb\xbfmy words ", &pair, NULL) ==
+              PPN_OK);
+}
+
+Test(admin, a_key_that_was_saved_as_utf16_comes_back)
+{
+    struct admission_key made;
+    struct admission_keypair pair;
+    char text[ADMISSION_KEYFILE_TEXT_MAX], wide[2 * sizeof(text) + 2] = "\xff\xfe";
+    cr_assert(admin_key_create(path_of("wide"), NULL, &made, NULL) == PPN_OK);
+    int fd = open(path_of("wide"), O_RDWR);
+    ssize_t size = read(fd, text, sizeof(text));
+    for (ssize_t i = 0; i < size; i++)
+        wide[2 + 2 * i] = text[i];
+    cr_assert(pwrite(fd, wide, 2 + 2 * (size_t)size, 0) == 2 + 2 * size && close(fd) == 0);
+    cr_assert(admin_key_read(path_of("wide"), NULL, NULL, &pair, NULL) == PPN_OK);
+    cr_assert(admission_key_equal(&made, &pair.key));
+}
+
 Test(admin, what_others_can_read_is_refused)
 {
     struct admission_key made;

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "base/hash.h"
+#include "input/certificate.h"
+#include "input/secret.h"
+#include "input/text.h"
+
+#define MARK        "\xef\xbb\xbf"
+#define BYTES(text) {(const uint8_t *)(text), sizeof(text) - 1}
+
+Test(secret, is_the_same_however_it_was_saved)
+{
+    static const struct ppn_slice files[] = {BYTES("my wö"),
+                                             BYTES("my wö\n"),
+                                             BYTES(MARK "my wö\r\n"),
+                                             BYTES(MARK MARK "my wö \r\n"),
+                                             BYTES(MARK "\r\n\t my wö\xc2\xa0\r\n\r\n"),
+                                             BYTES("my wö\rfor the NAS\r"),
+                                             BYTES("\xff\xfem\0y\0 \0w\0\xf6\0\r\0\n\0"),
+                                             BYTES("\xfe\xff\0m\0y\0 \0w\0\xf6")};
+    char line[INPUT_SECRET_MAX + 1];
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        cr_assert_eq(input_secret_line(files[i], line, NULL), PPN_OK, "%zu", i);
+        (void)input_secret_trim(line);
+        cr_assert_str_eq(line, "my wö", "%zu", i);
+    }
+}
+
+Test(secret, is_not_guessed_from_other_files)
+{
+    static const struct ppn_slice files[] = {BYTES(""), BYTES("\r\n"), BYTES("w\xf6"),
+                                             BYTES("m\0y\0"), BYTES("\xff\xfem")};
+    char line[INPUT_SECRET_MAX + 1];
+    memset(line, 'a', sizeof(line));
+    cr_assert_eq(input_secret_line(ppn_slice(line, sizeof(line)), line, NULL), PPN_ERROR_TOO_BIG);
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
+        cr_assert_eq(input_secret_line(files[i], line, NULL), PPN_ERROR_INVALID, "%zu", i);
+}
+
+/* Counts from 1; 0: never. */
+static unsigned turn_of(const char *wanted, const char *file)
+{
+    char line[INPUT_SECRET_MAX + 1], secret[INPUT_SECRET_MAX + 1];
+    cr_assert_eq(input_secret_line(input_string(file), line, NULL), PPN_OK);
+    for (unsigned cursor = 0, turn = 1;
+         input_secret_spelling(line, &cursor, secret, sizeof(secret)); turn++)
+        if (strcmp(secret, wanted) == 0)
+            return turn;
+    return 0;
+}
+
+Test(secret, opens_what_was_locked_without_trimming)
+{
+    cr_assert_eq(turn_of("my words", MARK "my words\r\n"), 1);
+    cr_assert_eq(turn_of(MARK "my words", MARK "my words\r\n"), 2);
+    cr_assert_eq(turn_of(MARK "my words", "my words\n"), 2);
+    cr_assert_eq(turn_of("my words ", "my words\n"), 3);
+    cr_assert_eq(turn_of("  my words\t", "  my words\t\n"), 2);
+    cr_assert_eq(turn_of(MARK, MARK "\r\n"), 1);
+    cr_assert_eq(turn_of("my words", "MY WORDS"), 0);
+}
+
+Test(secret, a_password_of_ppn_is_found_as_people_type_it)
+{
+    for (uint64_t round = 0; round < 1000; round++) {
+        uint8_t random[INPUT_PASSWORD_LETTERS];
+        char password[2 * INPUT_PASSWORD_LETTERS], typed[sizeof(password)] = "", *end = typed;
+        for (size_t i = 0; i < sizeof(random); i++)
+            random[i] = (uint8_t)ppn_hash64((struct ppn_hash_key){round, i}, input_string(""));
+        input_password(random, password);
+        cr_assert_eq(strlen(password), 35);
+        for (const char *at = password; *at != '\0'; at++) {
+            if (*at == '-' && round % 3 == 0)
+                continue;
+            *end++ = (char)(*at == '-'   ? ' '
+                            : *at == '0' ? "oO"[round % 2]
+                            : *at == '1' ? "lI"[round % 2]
+                            : *at >= 'a' ? *at - 'a' + 'A'
+                                         : *at);
+        }
+        cr_assert_eq(turn_of(password, typed), 2, "%s", typed);
+    }
+}
+
+Test(certificate, becomes_pem_and_never_has_a_key)
+{
+    static const char plain[] =
+        "-----BEGIN CERTIFICATE-----\nMIIAAzCCAQ==\n-----END CERTIFICATE-----\n";
+    static const struct ppn_slice good[] = {
+        BYTES("\x30\x82\x00\x03\x30\x82\x01"),
+        BYTES(MARK "-----BEGIN CERTIFICATE-----\r\nMIIAAzCCAQ==\r\n-----END CERTIFICATE-----\r\n")};
+    static const struct ppn_slice bad[] = {
+        BYTES(""), BYTES("\x30\x82\x00\x03\x02\x01\x00"), BYTES("-----BEGIN CERTIFICATE-----\nMI"),
+        BYTES(
+            "-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n-----BEGIN PRIVATE KEY-----")};
+    static char pem[INPUT_CERTIFICATE_MAX + 1];
+    for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+        cr_assert_eq(input_certificate(good[i], pem, NULL), PPN_OK);
+        cr_assert_str_eq(pem, plain);
+    }
+    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+        cr_assert_eq(input_certificate(bad[i], pem, NULL), PPN_ERROR_INVALID, "%zu", i);
+}
