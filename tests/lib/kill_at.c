@@ -1,13 +1,19 @@
 // SPDX-License-Identifier: ISC
 /* Ends the process at its PPN_KILL_AT-th write or sync of an LMDB file: before it, or for every
- * other write after half of it, as a killed process may leave it. */
+ * other write after half of it, as a killed process may leave it.
+ *
+ * PPN_KILL_SYNCS names a file with which a test chooses the moment for a daemon that runs already.
+ * Each sync or rename of any file takes one byte from it, and the last byte ends the daemon. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <errno.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -34,6 +40,19 @@ static int due(int fd)
         }
     }
     return now == atol(at);
+}
+static void count_down(void)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    const char *path = getenv("PPN_KILL_SYNCS");
+    struct stat file;
+    if (path == NULL || strcmp(program_invocation_short_name, "ppn-node") != 0)
+        return;
+    pthread_mutex_lock(&lock);
+    if (stat(path, &file) == 0 && file.st_size > 0 && truncate(path, file.st_size - 1) == 0 &&
+        file.st_size == 1)
+        raise(SIGKILL);
+    pthread_mutex_unlock(&lock);
 }
 ssize_t pwrite(int fd, const void *bytes, size_t size, off_t offset)
 {
@@ -80,6 +99,7 @@ ssize_t write(int fd, const void *bytes, size_t size)
 int fdatasync(int fd)
 {
     int (*real)(int) = dlsym(RTLD_NEXT, "fdatasync");
+    count_down();
     if (due(fd))
         raise(SIGKILL);
     return real(fd);
@@ -87,7 +107,20 @@ int fdatasync(int fd)
 int fsync(int fd)
 {
     int (*real)(int) = dlsym(RTLD_NEXT, "fsync");
+    count_down();
     if (due(fd))
         raise(SIGKILL);
     return real(fd);
+}
+int rename(const char *from, const char *to)
+{
+    int (*real)(const char *, const char *) = dlsym(RTLD_NEXT, "rename");
+    count_down();
+    return real(from, to);
+}
+int renameat2(int from_folder, const char *from, int to_folder, const char *to, unsigned flags)
+{
+    int (*real)(int, const char *, int, const char *, unsigned) = dlsym(RTLD_NEXT, "renameat2");
+    count_down();
+    return real(from_folder, from, to_folder, to, flags);
 }
