@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: ISC
 /* Shifts the wall clock of a lab's node by the seconds in the file $PPN_CLOCKS/$PPN_LAB_NODE; the
- * steady clocks stay as they are. A file that changes is a clock that is set. */
+ * steady clocks stay as they are. A file that changes is a clock that is set.
+ *
+ * $PPN_STEADY_CLOCKS does the same to the steady clocks, so that a test need not wait for a timer.
+ * That number may only rise. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -11,9 +14,9 @@
 #include <time.h>
 #include <unistd.h>
 
-static long shift_s(void)
+static long shift_s(const char *variable)
 {
-    const char *folder = getenv("PPN_CLOCKS"), *node = getenv("PPN_LAB_NODE");
+    const char *folder = getenv(variable), *node = getenv("PPN_LAB_NODE");
     char path[512], text[32] = "";
     int saved = errno;
     if (folder == NULL || node == NULL)
@@ -32,7 +35,9 @@ int clock_gettime(clockid_t clock, struct timespec *now)
     if (syscall(SYS_clock_gettime, clock, now) != 0)
         return -1;
     if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)
-        now->tv_sec += shift_s();
+        now->tv_sec += shift_s("PPN_CLOCKS");
+    else if (clock == CLOCK_MONOTONIC || clock == CLOCK_BOOTTIME)
+        now->tv_sec += shift_s("PPN_STEADY_CLOCKS");
     return 0;
 }
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # limit.sh SECONDS TEST: after SECONDS or at Ctrl-C, the test and the command that it waits for get SIGTERM.
 # The test then removes its lab. CTest's own limit sends SIGKILL, and the lab would stay.
+[ -z "${PPN_EXHAUSTIVE-}" ] || set -- $(($1 * 5)) "${@:2}"
 set -m # else the test ignores SIGINT, and so does every program that it starts
 timeout --verbose "$@" </dev/null &
 set +m

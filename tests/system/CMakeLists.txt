@@ -29,7 +29,7 @@ function(system_test script line features)
 
     add_test(NAME ${name}
         COMMAND ${PROJECT_SOURCE_DIR}/tests/lib/limit.sh ${hang_s_${run}} ${PROJECT_SOURCE_DIR}/tests/${script} ${arguments})
-    math(EXPR killed_s "${hang_s_${run}} + 120")
+    math(EXPR killed_s "${hang_s_${run}} * 5 + 120") # limit.sh allows five times as long when all faults are played
     set(environment PPN_BIN=${CMAKE_BINARY_DIR}/bin PPN_IMAGES=${PROJECT_SOURCE_DIR}/build/images ${variables})
     set(labels system ${run} ${features})
     set_tests_properties(${name} PROPERTIES
@@ -65,9 +65,20 @@ if(PPN_SANITIZE)
     return()
 endif()
 
-ppn_check(admission/histories COMMAND ppn-admission-property --dags 100000 --mutants TIMEOUT 7200)
-ppn_check(fuzz/all COMMAND ${PROJECT_SOURCE_DIR}/tools/fuzz TIMEOUT 7200)
-set_property(TEST admission/histories fuzz/all APPEND PROPERTY LABELS long)
+# A long test that is one line of bash, with the functions of tests/lib/draw.sh.
+function(long_check name command)
+    ppn_check(${name} COMMAND bash -c ". '${tests}/lib/draw.sh' && ${command}" TIMEOUT ${hang_s_exhaustive})
+    set_property(TEST ${name} APPEND PROPERTY LABELS long)
+endfunction()
+
+set(first_world "$((PPN_SEED << 20))")
+long_check(failover/lease-worlds "'$<TARGET_FILE:ppn-lease-sim>' $(scaled 20000 100000) ${first_world}")
+long_check(failover/ownership-worlds "'$<TARGET_FILE:ppn-ownership-sim>' $(scaled 20000 100000) ${first_world}")
+long_check(replica/worlds "'$<TARGET_FILE:ppn-replica-sim>' $(scaled 30000 100000) ${first_world}")
+long_check(admission/histories "'$<TARGET_FILE:ppn-admission-property>' --dags $(scaled 10000 100000) --seed ${first_world}")
+# Its seed is fixed, because not every seed notices each broken rule.
+long_check(admission/mutants "'$<TARGET_FILE:ppn-admission-property>' --dags 1 --mutants")
+long_check(fuzz/all "'${PROJECT_SOURCE_DIR}/tools/fuzz' $(scaled 5 60)")
 
 # The daemon of a later version: VM lists, VM records and admission entries have raised numbers (the store's:
 # tests/unit/store).

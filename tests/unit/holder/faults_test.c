@@ -171,27 +171,28 @@ static enum outcome survives_a_kill(const char *program, const char *work, uint3
     return outcome;
 }
 
-static void survives_kills_in(const char *program, enum vm_increment_kind kind, uint32_t stride)
+static void survives_kills_in(const char *program, enum vm_increment_kind kind)
 {
     uint32_t old = 0, finished = 0;
     enum outcome outcome = OLD_STATE;
     begin_anew();
-    while (survives_a_kill(program, "apply", old * stride, kind) == OLD_STATE)
-        old++;
-    while ((outcome = survives_a_kill(program, "finish", finished * stride, kind)) == NEW_STATE)
-        finished++;
+    for (uint32_t turns = 0; survives_a_kill(program, "apply", turns, kind) == OLD_STATE; old++)
+        turns += rig_stride(4);
+    for (uint32_t turns = 0;
+         (outcome = survives_a_kill(program, "finish", turns, kind)) == NEW_STATE; finished++)
+        turns += rig_stride(4);
     printf("kills left the old state %u times, and the new one %u times\n", old, finished);
     CHECK(old > 0 && finished > 0 && outcome == NOT_KILLED);
 }
 
-void test_kills(const char *program, uint32_t stride)
+void test_kills(const char *program, bool all_kinds)
 {
-    survives_kills_in(program, VM_INCREMENT_CHANGES, stride);
-    if (stride > 1)
+    survives_kills_in(program, VM_INCREMENT_CHANGES);
+    if (!all_kinds)
         return;
-    survives_kills_in(program, VM_INCREMENT_FULL, stride);
+    survives_kills_in(program, VM_INCREMENT_FULL);
     bool killed = true;
-    for (uint32_t turns = 1; killed; turns++) {
+    for (uint32_t turns = 1; killed; turns += rig_stride(4)) {
         begin_anew();
         killed = kill_in(program, "promote", turns, &(struct vm_replica_increment){0});
         MUST(vm_replica_promote, replica(), &promotion);

@@ -26,12 +26,12 @@ int main(int argc, char **argv)
         test_increments();
         test_damage();
         test_promotion();
-        test_kills(program, 4);
+        test_kills(program, false);
     } else if (strcmp(argv[2], "full-disk") == 0) {
         test_full_disk();
     } else {
         test_sums(60);
-        test_kills(program, 1);
+        test_kills(program, true);
     }
     holder_close();
     free(program);

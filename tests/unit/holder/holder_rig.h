@@ -63,7 +63,7 @@ void test_sums(uint32_t rounds);
 void test_increments(void);
 void test_damage(void);
 void test_promotion(void);
-void test_kills(const char *program, uint32_t stride);
+void test_kills(const char *program, bool all_kinds);
 void test_full_disk(void);
 /* In a process of its own, which kills itself after so many turns of its loop. The work is "promote",
  * "apply", or "finish", which is "apply" with the turns counted from the journal. */

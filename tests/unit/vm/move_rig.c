@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/random.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
 #include "os/os_worker.h"
@@ -252,6 +253,16 @@ void hand_over(const struct vm_departure *departure, const struct vm_arrival *ar
     vm_departure_path(departure, layer, from);
     vm_arrival_path(arrival, layer, to);
     CHECK(RUN("cp", "--sparse=always", from, to));
+}
+
+static struct ppn_random strides;
+
+uint32_t rig_stride(uint32_t mean)
+{
+    const char *all = getenv("PPN_EXHAUSTIVE"), *seed = getenv("PPN_SEED");
+    if (strides.state[0] == 0)
+        ppn_random_init(&strides, seed ? strtoull(seed, NULL, 10) : 0);
+    return all && *all ? 1 : 1 + (uint32_t)ppn_random_below(&strides, 2 * mean - 1);
 }
 
 void rig_open(const char *directory)

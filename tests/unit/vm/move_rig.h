@@ -42,6 +42,9 @@ _Noreturn void rig_fail(const char *file, int line, const char *what);
 void rig_open(const char *directory);
 void rig_close(void);
 void rig_nap(void);
+/* How many turns of the loop lie between two faults: `mean` on average, drawn by PPN_SEED. With
+ * PPN_EXHAUSTIVE it is 1. */
+uint32_t rig_stride(uint32_t mean);
 void rig_done(void *context, const struct ppn_failure *failure);
 enum ppn_error rig_outcome(void);
 

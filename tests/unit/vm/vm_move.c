@@ -391,7 +391,7 @@ static void survives_each_turn_of_a_merge(bool with_guest)
     uint32_t turns = 0;
     new_guest(PPN_FIRMWARE_BIOS);
     /* The merge of an encrypted VM has three times as many turns. */
-    for (bool more = true; more; turns += rig.runtime ? 3 : 1) {
+    for (bool more = true; more; turns += (rig.runtime ? 3 : 1) * rig_stride(4)) {
         if (guest_count(here, "vms").last > 6000)
             new_guest(PPN_FIRMWARE_BIOS);
         departure = node_depart(here);
@@ -426,7 +426,8 @@ static void survives_each_turn_of_a_merge(bool with_guest)
 static void survives_a_fault_in_a_send(int signal)
 {
     uint32_t faults = 0;
-    for (uint32_t turns = 0;; turns += 5 + turns / (rig.runtime ? 2 : 4), faults++) {
+    for (uint32_t turns = 0;;
+         turns += (5 + turns / (rig.runtime ? 2 : 4)) * rig_stride(4), faults++) {
         new_guest(PPN_FIRMWARE_BIOS);
         copy_frozen();
         begin_live();

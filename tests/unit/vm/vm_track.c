@@ -450,13 +450,13 @@ static bool strike(enum fault fault, bool off)
     return fault != KILL && !(fault == RESTART && off); /* its QEMU may have just begun */
 }
 
-/* One fault after the other, each one turn of the loop later. */
+/* One fault after the other, each some turns of the loop later. */
 static void survives_each_turn(enum vm_track_kind kind, bool off)
 {
     uint32_t turn = 0;
     if (off)
         stop_guest(SIGTERM);
-    for (bool ended = false; !ended; turn++) {
+    for (bool ended = false; !ended; turn += rig_stride(4)) {
         if (off)
             CHECK(RUN("qemu-io", "-c", turn % 2 ? "write -q -P 1 1001M 9M" : "write -qz 1002M 5M",
                       node_file(here, "vms", "disk.qcow2")));
@@ -475,7 +475,7 @@ static void survives_each_turn(enum vm_track_kind kind, bool off)
     }
     if (off)
         start_guest();
-    printf("a fault at each of the %u turns of a %s while it %s\n", turn,
+    printf("faults throughout the %u turns of a %s while it %s\n", turn,
            kind == VM_TRACK_CHANGES ? "round" : "resync", off ? "is off" : "runs");
 }
 
