@@ -33,7 +33,7 @@ enum {
     ALERT_SILENT_MIN_S = 5,
     ALERT_SILENT_MAX_S = 7 * 24 * 3600,
     ALERT_CLAIM_S = 2,
-    ALERT_SEND_S = 25,               /* the longest try */
+    ALERT_SEND_S = 45,               /* the longest try */
     ALERT_BUSY_S = ALERT_SEND_S + 10 /* how long the claim of another teller counts */
 };
 

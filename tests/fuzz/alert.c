@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: ISC
-/* The frames of alerts and of shared settings, a channel, and the output of smartctl. */
+/* The frames of alerts and of shared settings, a channel, replies of servers, and the output of smartctl. */
 
 #include <string.h>
 
 #include "alert/message.h"
 #include "alert/send/channel.h"
+#include "alert/send/reply.h"
 #include "alert/send/smart.h"
+#include "alert/send/webhook.h"
 #include "fuzz.h"
 #include "wire/alert.h"
 #include "wire/shared.h"
@@ -64,6 +66,7 @@ static void fuzz_json(struct ppn_slice input)
         assert_one_line(where);
         assert_one_line(channel.url);
         assert_one_line(channel.from);
+        json_decref(alert_webhook_body(channel.url, &(struct alert_message){.body = "a\n"}, json));
         PPN_ASSERT(strpbrk(channel.secret, "\r\n") == NULL &&
                    strpbrk(channel.user, "\r\n") == NULL);
     }
@@ -75,6 +78,22 @@ static void fuzz_json(struct ppn_slice input)
     json_decref(json);
 }
 
+static void fuzz_reply(struct ppn_slice input)
+{
+    const struct alert_channel channel = {.url = "https://h/hook-key?a=b%2", .secret = "hush"};
+    struct alert_reply web = {0}, mail = {0};
+    char words[ALERT_REPLY_MAX + 1];
+    alert_reply_add(&web, input);
+    alert_reply_words(&web, &channel, words);
+    assert_one_line(words);
+    PPN_ASSERT(strstr(words, "hush") == NULL && strstr(words, "hook-key") == NULL);
+    alert_reply_smtp_sent(&mail, input);
+    alert_reply_smtp_heard(&mail, input);
+    alert_reply_words(&mail, &channel, words);
+    assert_one_line(words);
+    assert_one_line(mail.mechanisms);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct ppn_slice input = ppn_slice(data, size);
@@ -84,5 +103,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                     wire_shared_summary_encode, WIRE_SHARED_SUMMARY_MAX, input);
     fuzz_frame(input);
     fuzz_json(input);
+    fuzz_reply(input);
     return 0;
 }

@@ -7,16 +7,31 @@ post_office() { # MACHINE
     ca=(--ca "$post/cert.pem")
     mkdir -p "$post" && lab plug "$1" >/dev/null || fail "plug"
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=post -days 2 \
-        -addext "subjectAltName=IP:$server" -keyout "$post/key.pem" -out "$post/cert.pem" 2>/dev/null || fail "openssl"
+        -addext "subjectAltName=IP:$server,DNS:discord.com" -keyout "$post/key.pem" -out "$post/cert.pem" 2>/dev/null || fail "openssl"
     echo 'open sesame' >"$post/password"
     ip netns exec "ppn-$LAB-$1" python3 "$root/tests/lib/alert_servers.py" "$post" "$server" >"$post/log" 2>&1 &
     disown
     within 90 test -e "$post/inbox" || fail "the servers do not start: $(cat "$post/log")"
 }
+# Runs the daemon's helper alone on n1, for a channel that is mail to $server unless the JSON says otherwise.
+# It has a host name of its own, and finds Discord at $server.
+# shellcheck disable=SC2016
+deliver() { # JSON [HOST-NAME]
+    echo "$server discord.com" >"$post/hosts"
+    jq -n --argjson more "$1" --arg url "smtp://$server:587" --arg ca "$(<"$post/cert.pem")" '
+        {type: "mail", url: $url, to: "a@example.org", from: "a@example.org", user: "ppn", secret: "open sesame"} as $mail |
+        {channel: ((if $more.type then {} else $mail end) + {ca: $ca} + $more), message: {subject: "direct", body: "direct"}}' |
+        ip netns exec "ppn-$LAB-n1" unshare -u sh -c 'mount --bind "$1" /etc/hosts && hostname "$2" && exec "$3" send' - \
+            "$post/hosts" "${2:-attic}" "$PPN_BIN/ppn-alert"
+}
+undelivered() { # PATTERN JSON
+    local said
+    ! said=$(deliver "$2" 2>&1) && [[ $said =~ $1 ]] || fail "$2 is not refused with '$1': $said"
+}
 inbox() { cat "$post/inbox"; }
 # The number of messages that came this way and have a line that matches.
 told() { # WAY PATTERN [JQ-CONDITION]
-    jq -s --arg w "$1" --arg p "(?m)$2" "[.[] | select(.way == \$w and (.text | test(\$p)) and (${3:-true}))] | length" "$post/inbox"
+    jq -s --arg w "$1" --arg p "(?m)$2" "[.[] | select(.way == \$w and (.text // \"\" | test(\$p)) and (${3:-true}))] | length" "$post/inbox"
 }
 was_told() { [ "$(told "$@")" -gt 0 ]; }
 told_once() { [ "$(told "$@")" = 1 ]; }

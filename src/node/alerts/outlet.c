@@ -15,7 +15,11 @@
 #include "os/os_process.h"
 #include "os/os_random.h"
 
-enum { COMPARE_S = 30, KEY_MAX = 8 + PPN_NAME_MAX };
+enum {
+    COMPARE_S = 30,
+    KEY_MAX = 8 + PPN_NAME_MAX,
+    CAUSE_MAX = PPN_FAILURE_TEXT_MAX - 1 /* the log and a test show more than the ledger keeps */
+};
 
 struct node_outlet_write {
     struct node_outlet *outlet; /* NULL: it is closed */
@@ -176,7 +180,7 @@ static enum ppn_error spawn(struct node_outlet *outlet, const struct alert_messa
     const char *const argv[] = {program, "send", NULL};
     struct os_child_config config = {.argv = argv,
                                      .input = ppn_slice(text, strlen(text)),
-                                     .output_max = ALERT_NOTE_MAX,
+                                     .output_max = CAUSE_MAX,
                                      .no_new_privileges = true,
                                      .timeout = ppn_seconds(ALERT_SEND_S)};
     enum ppn_error error =
@@ -189,13 +193,13 @@ static enum ppn_error spawn(struct node_outlet *outlet, const struct alert_messa
 }
 
 /* "" after a success. */
-static void cause_of(const struct os_child_result *result, char cause[static ALERT_NOTE_MAX + 1])
+static void cause_of(const struct os_child_result *result, char cause[static CAUSE_MAX + 1])
 {
     const char *text = result->err.size > 1 ? (const char *)result->err.data : result->text;
-    (void)snprintf(cause, ALERT_NOTE_MAX + 1, "%.*s", (int)strcspn(text, "\n"), text);
+    (void)snprintf(cause, CAUSE_MAX + 1, "%.*s", (int)strcspn(text, "\n"), text);
     alert_clean(cause);
     if (os_child_ok(result) || cause[0] == '\0')
-        (void)ppn_text_copy(cause, ALERT_NOTE_MAX + 1, os_child_ok(result) ? "" : "it failed");
+        (void)ppn_text_copy(cause, CAUSE_MAX + 1, os_child_ok(result) ? "" : "it failed");
 }
 
 static void finish(struct node_outlet *outlet, const char *cause)
@@ -211,7 +215,7 @@ static void finish(struct node_outlet *outlet, const char *cause)
 static void on_sent(void *context, const struct os_child_result *result)
 {
     struct node_outlet *outlet = context;
-    char cause[ALERT_NOTE_MAX + 1];
+    char cause[CAUSE_MAX + 1];
     outlet->child = NULL;
     cause_of(result, cause);
     finish(outlet, cause);
@@ -241,7 +245,7 @@ static void on_tested(void *context, const struct os_child_result *result)
     struct node_outlet *outlet = context;
     const struct node_pool *pool = pool_of(outlet);
     struct ppn_failure failure = {0};
-    char cause[ALERT_NOTE_MAX + 1];
+    char cause[CAUSE_MAX + 1];
     outlet->test = NULL;
     cause_of(result, cause);
     alert_ledger_attempted(&outlet->teller.ledger, pool->name, cause, os_clock_wall());
