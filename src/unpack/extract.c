@@ -96,7 +96,14 @@ static const char *path_of(struct archive_entry *entry)
 static void check_entry(struct job *job, struct archive_entry *entry)
 {
     const char *path = path_of(entry), *fault = NULL;
-    if (archive_entry_is_encrypted(entry))
+    if (strcmp(path, UNPACK_XVA_FIRST) == 0)
+        (void)ppn_fail(&job->failure, PPN_ERROR_UNSUPPORTED, UNPACK_XVA_REFUSAL);
+    else if (strcmp(path, "./etc/vzdump/pct.conf") == 0)
+        (void)ppn_fail(
+            &job->failure, PPN_ERROR_UNSUPPORTED,
+            "it is the backup of a Proxmox container, which has files but no disk and no "
+            "kernel; make a VM with ppn run, and copy the files into it");
+    else if (archive_entry_is_encrypted(entry))
         fault = "is encrypted";
     else if (strlen(path) > UNPACK_NAME_MAX)
         fault = "has a path of more than 1023 bytes";

@@ -83,6 +83,14 @@ static bool says_uefi(const char *name, const char **attributes)
            strcasecmp(attribute(attributes, "value"), "efi") == 0;
 }
 
+/* VMware: <OperatingSystemSection osType="windows9_64Guest">, or "winXPProGuest". VirtualBox:
+ * <Machine OSType="Windows10_64">. */
+static bool says_windows(const char *name, const char **attributes)
+{
+    const char *key = is(name, "Machine") ? "OSType" : "osType";
+    return strncasecmp(attribute(attributes, key), "win", 3) == 0;
+}
+
 static void on_element(void *context, const char *name, const char **attributes)
 {
     struct ovf *ovf = context;
@@ -92,6 +100,8 @@ static void on_element(void *context, const char *name, const char **attributes)
         add_disk(ovf, attribute(attributes, "fileRef"));
     else if (says_uefi(name, attributes))
         ovf->sink(UNPACK_OVF_UEFI, 0, ppn_slice("", 0));
+    else if (says_windows(name, attributes))
+        ovf->sink(UNPACK_OVF_WINDOWS, 0, ppn_slice("", 0));
     if (ovf->failure.code != PPN_OK)
         (void)XML_StopParser(ovf->parser, XML_FALSE);
 }

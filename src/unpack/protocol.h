@@ -20,6 +20,13 @@
 
 #define UNPACK_FD_PREFIX "/dev/null/"
 
+/* An XVA is a tar with this first entry, and then slices of 1 MiB. */
+#define UNPACK_XVA_FIRST "ova.xml"
+#define UNPACK_XVA_REFUSAL                                                                         \
+    "it is an XVA of XCP-ng or XenServer, which PPN cannot read. Export the VM as OVA in Xen "     \
+    "Orchestra, or its disk with \"xe vdi-export uuid=DISK format=vhd filename=NAME.vhd\", and "   \
+    "add that"
+
 enum {
     UNPACK_DATA_MAX = 256 * 1024,
     UNPACK_NAME_MAX = 1023,
@@ -34,7 +41,8 @@ enum unpack_type {
     UNPACK_DATA,     /* its bytes at `offset`; zeros are left out. Without payload: progress */
     UNPACK_END,      /* it is complete, and has `offset` bytes */
     UNPACK_OVF_DISK, /* the payload names the file of a disk */
-    UNPACK_OVF_UEFI  /* the machine boots with UEFI */
+    UNPACK_OVF_UEFI, /* the machine boots with UEFI */
+    UNPACK_OVF_WINDOWS
 };
 
 /* In the machine's byte order. `size` bytes of payload follow. */

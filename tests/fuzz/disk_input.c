@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
+#include "cli/image/disk_companion.h"
 #include "cli/image/disk_kind.h"
 #include "cli/image/disk_text.h"
 #include "fuzz.h"
@@ -13,6 +14,10 @@ static void as_file(const uint8_t *data, size_t size)
                                  ppn_slice(data + size - tail, tail), size};
     struct ppn_failure failure = {0};
     enum disk_kind kind = disk_kind_of(&sample);
+    PPN_ASSERT(disk_companion_of("a.img", &sample) == NULL || kind == DISK_RAW ||
+               kind == DISK_FOREIGN);
+    for (struct ppn_slice rest = sample.head; rest.size > 0;)
+        PPN_ASSERT(disk_companion_next_disk(&rest).size <= DISK_LINE_MAX);
     if (disk_kind_check_head(sample.head, &failure) == PPN_OK)
         PPN_ASSERT(kind != DISK_FOREIGN);
     if (disk_kind_check(&sample, &failure) == PPN_OK)
@@ -24,6 +29,7 @@ static void as_file(const uint8_t *data, size_t size)
 static void as_descriptor(struct ppn_slice text)
 {
     static struct disk_extents extents;
+    PPN_ASSERT(disk_vmdk_encoding(text) != NULL);
     if (disk_vmdk_extents(text, &extents, NULL) != PPN_OK)
         return;
     PPN_ASSERT(extents.count > 0);

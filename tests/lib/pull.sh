@@ -20,6 +20,7 @@ cat >"$work/catalog.json" <<JSON
   {"name": "os-1", "aliases": ["os"], "url": "$site/os.img", "checksums": "SHA256SUMS"},
   {"name": "listed", "url": "$site/listed-*.img", "checksums": "{file}.sha512"},
   {"name": "signed-2", "url": "$site/listed-*.img", "checksums": "signed-*-CHECKSUM"},
+  {"name": "mirrored", "url": "$site/os.img", "mirrors": ["$site/none/os.img", "$site/second/os.img"], "checksums": "SHA256SUMS"},
   {"name": "gone", "url": "$site/gone.img", "checksums": "GONE"},
   {"name": "unlisted", "url": "$site/unlisted.img", "checksums": "SHA256SUMS"}
 ]}

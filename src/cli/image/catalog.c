@@ -22,21 +22,38 @@ static bool are_names(const json_t *list)
     return json_is_array(list);
 }
 
+static bool is_web_url(const char *url)
+{
+    return url != NULL && (input_begins(input_string(url), "https://") ||
+                           input_begins(input_string(url), "http://"));
+}
+
+static bool are_urls(const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        if (!is_web_url(json_string_value(json_array_get(list, i))))
+            return false;
+    }
+    return json_is_array(list);
+}
+
 /* NULL: it has none. */
 static const char *fault_of(json_t *entry, json_error_t *why)
 {
     const char *name = NULL, *url = NULL, *checksums = NULL, *sha256 = NULL, *description = NULL;
-    json_t *aliases = NULL;
-    if (json_unpack_ex(entry, why, JSON_STRICT, "{s:s,s:s,s?s,s?s,s?s,s?o}", "name", &name, "url",
-                       &url, "checksums", &checksums, "sha256", &sha256, "description",
-                       &description, "aliases", &aliases) != 0)
+    json_t *aliases = NULL, *mirrors = NULL;
+    if (json_unpack_ex(entry, why, JSON_STRICT, "{s:s,s:s,s?s,s?s,s?s,s?o,s?o}", "name", &name,
+                       "url", &url, "checksums", &checksums, "sha256", &sha256, "description",
+                       &description, "aliases", &aliases, "mirrors", &mirrors) != 0)
         return why->text;
     if (!ppn_image_name_valid(name))
         return "a name is 1 to 63 of a-z, 0-9, '-' and '.'";
     if (aliases != NULL && !are_names(aliases))
         return "write \"aliases\" as a list of names, like [\"debian\"]";
-    if (!input_begins(input_string(url), "https://") && !input_begins(input_string(url), "http://"))
+    if (!is_web_url(url))
         return "\"url\" must begin with https:// or http://";
+    if (mirrors != NULL && !are_urls(mirrors))
+        return "write \"mirrors\" as a list of URLs that begin with https:// or http://";
     if ((checksums == NULL) == (sha256 == NULL))
         return "give either \"checksums\" or \"sha256\"";
     if (checksums != NULL && checksums[0] == '\0')

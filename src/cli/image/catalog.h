@@ -8,6 +8,7 @@
  *   name          of the image in the pool
  *   url           of the file. A '*' in the file's name stands for the highest version in the
  *                 folder's listing
+ *   mirrors       more URLs like it, tried in their order when a server fails; optional
  *   checksums     the link from there to a checksum file. It may hold a '*' too, or begin with
  *                 "{file}", which stands for the image's file name
  *   sha256        in place of checksums, for a file that never changes

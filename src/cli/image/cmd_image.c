@@ -63,16 +63,21 @@ static int check_options(struct cli *cli, struct cli_image_request *request,
 
 static int add(struct cli *cli, const char *argument, struct cli_image_request request)
 {
-    char file[DISK_FILE_NAME_MAX + 1], name[PPN_NAME_MAX + 1];
+    char file[DISK_FILE_NAME_MAX + 1], name[PPN_NAME_MAX + 1], path[PATH_MAX];
+    struct stat about;
     bool url = cli_is_url(argument);
     if (url) /* messages leave out the rest, which may hold a password */
         cli_url_file_name(argument, file, sizeof(file));
     request.source = url ? file : argument;
+    if (!url && stat(argument, &about) == 0 && S_ISDIR(about.st_mode) &&
+        !cli_image_choose_in_folder(cli, &request, path))
+        return CLI_FAILED;
+    const char *where = url ? argument : request.source;
     if (request.name == NULL && !disk_default_name(request.source, name))
         return cli_usage(cli, "no name can be made from the file's; add needs --name NAME");
     request.name = request.name != NULL ? request.name : name;
     request.source = request.source[0] != '\0' ? request.source : request.name;
-    return url ? cli_image_add_url(cli, argument, request) : add_file(cli, argument, request);
+    return url ? cli_image_add_url(cli, where, request, NULL) : add_file(cli, where, request);
 }
 
 static void join_nodes(const json_t *image, char text[static CLI_CELL_MAX + 1])

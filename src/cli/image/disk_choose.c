@@ -5,22 +5,15 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "cli/image/disk_companion.h"
 #include "image/image_format.h"
 
-enum { LIST_MAX = 2000 };
-
-/* Names for a message, as many as fit. */
-struct list {
-    size_t count;
-    char text[LIST_MAX + 8];
-};
-
-static void list_add(struct list *list, const char *name)
+void disk_list_add(struct disk_list *list, const char *name)
 {
     size_t size = strlen(list->text);
-    if (size + strlen(name) + 2 <= LIST_MAX)
+    if (size + strlen(name) + 2 <= DISK_LIST_MAX)
         (void)sprintf(list->text + size, "%s%s", list->count > 0 ? ", " : "", name);
-    else if (size <= LIST_MAX && !disk_name_ends(list->text, "..."))
+    else if (size <= DISK_LIST_MAX && !disk_name_ends(list->text, "..."))
         (void)sprintf(list->text + size, ", ...");
     list->count++;
 }
@@ -42,7 +35,7 @@ static bool is_chosen(const struct disk_work *work, const char *path)
            (strcmp(work->choice, path) == 0 || strcmp(work->choice, base_name(path)) == 0);
 }
 
-static void ask_for_choice(struct disk_work *work, const struct list *disks)
+void disk_ask_for_choice(struct disk_work *work, const struct disk_list *disks)
 {
     work->curable = true;
     if (work->choice != NULL)
@@ -62,12 +55,12 @@ bool disk_ovf_add(struct disk_work *work, struct disk_ovf *ovf, const char *href
 
 bool disk_ovf_is_clear(struct disk_work *work, const struct disk_ovf *ovf)
 {
-    struct list disks = {0};
+    struct disk_list disks = {0};
     if (ovf->count < 2 || work->choice != NULL)
         return true;
     for (size_t i = 0; i < ovf->count; i++)
-        list_add(&disks, ovf->disks[i]);
-    ask_for_choice(work, &disks);
+        disk_list_add(&disks, ovf->disks[i]);
+    disk_ask_for_choice(work, &disks);
     return false;
 }
 
@@ -139,7 +132,7 @@ static void mark_extents(struct disk_work *work, const struct disk_files *files,
     struct disk_extents *extents = malloc(sizeof(*extents));
     struct ppn_slice text;
     if (extents != NULL && descriptor->size <= DISK_TEXT_MAX &&
-        disk_read_text(work, descriptor, &text)) {
+        disk_read_descriptor(work, descriptor, &text)) {
         (void)!disk_vmdk_extents(text, extents, NULL);
         for (size_t i = 0; i < extents->count; i++) {
             const struct disk_file *file =
@@ -157,7 +150,7 @@ static enum role role_of(const struct disk_file *file, const struct disk_look *l
     if (look->kind == DISK_ISO)
         return INSTALLER;
     if (look->kind == DISK_FOREIGN || look->kind == DISK_VMDK_PART ||
-        disk_name_ends(file->name, ".vmgs") || /* the firmware's state in a Hyper-V export */
+        disk_companion_of(file->name, &look->sample) != NULL ||
         strncmp(base_name(file->name), "._", 2) == 0)
         return OTHER;
     if (look->kind == DISK_RAW && disk_has_boot_signature(&look->sample))
@@ -165,6 +158,11 @@ static enum role role_of(const struct disk_file *file, const struct disk_look *l
     if (look->kind == DISK_RAW || disk_kind_is_packed(look->kind)) /* not changelog.gz */
         return disk_name_is_like_disk(file->name) ? DISK : OTHER;
     return DISK;
+}
+
+bool disk_seems_whole(const struct disk_file *file, const struct disk_look *look)
+{
+    return role_of(file, look) == DISK;
 }
 
 static bool mark_by_content(struct disk_work *work, const struct disk_files *files,
@@ -185,14 +183,14 @@ static bool mark_by_content(struct disk_work *work, const struct disk_files *fil
 static const struct disk_file *pick(struct disk_work *work, const struct disk_files *files,
                                     const enum role *roles)
 {
-    struct list disks = {0}, all = {0};
+    struct disk_list disks = {0}, all = {0};
     const struct disk_file *disk = NULL, *chosen = NULL;
     size_t matches = 0;
     for (size_t i = 0; i < files->count; i++) {
-        list_add(&all, files->at[i].name);
+        disk_list_add(&all, files->at[i].name);
         if (roles[i] == DISK) {
             disk = &files->at[i];
-            list_add(&disks, disk->name);
+            disk_list_add(&disks, disk->name);
         }
         if (is_chosen(work, files->at[i].name)) {
             chosen = &files->at[i];
@@ -206,7 +204,7 @@ static const struct disk_file *pick(struct disk_work *work, const struct disk_fi
     if (disks.count == 1)
         return disk;
     if (disks.count > 1) {
-        ask_for_choice(work, &disks);
+        disk_ask_for_choice(work, &disks);
         return NULL;
     }
     for (size_t i = 0; i < files->count; i++) {
@@ -245,7 +243,7 @@ const struct disk_file *disk_choose(struct disk_work *work, const struct disk_fi
                                     const struct disk_ovf *ovf)
 {
     enum role roles[UNPACK_FILES_MAX] = {OTHER};
-    struct list left = {0};
+    struct disk_list left = {0};
     if (!mark_by_ovf(work, files, ovf, roles) || !mark_by_content(work, files, roles))
         return NULL;
     const struct disk_file *disk = pick(work, files, roles);
@@ -254,7 +252,7 @@ const struct disk_file *disk_choose(struct disk_work *work, const struct disk_fi
     for (size_t i = 0; i < files->count; i++) {
         const struct disk_file *file = &files->at[i];
         if (file != disk && (roles[i] == DISK || roles[i] == INSTALLER))
-            list_add(&left, file->name);
+            disk_list_add(&left, file->name);
     }
     if (left.count > 0)
         disk_say(work, "taking %s, and leaving out %s", disk->name, left.text);

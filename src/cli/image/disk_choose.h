@@ -11,6 +11,20 @@ struct disk_ovf {
     char disks[UNPACK_OVF_FILES_MAX][UNPACK_NAME_MAX + 1];
 };
 
+enum { DISK_LIST_MAX = 2000 };
+
+/* Names for a message, as many as fit. */
+struct disk_list {
+    size_t count;
+    char text[DISK_LIST_MAX + 8];
+};
+
+void disk_list_add(struct disk_list *list, const char *name);
+void disk_ask_for_choice(struct disk_work *work, const struct disk_list *disks);
+
+/* Whether the file, taken by itself, is a disk or a packed one. */
+bool disk_seems_whole(const struct disk_file *file, const struct disk_look *look);
+
 /* Whether the name has this ending, and is not one of the hidden twins that macOS adds. */
 bool disk_is_listed(const struct disk_file *file, const char *ending);
 

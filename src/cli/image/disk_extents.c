@@ -103,7 +103,7 @@ bool disk_open_extents(struct disk_work *work, struct disk_parts *parts)
 {
     struct ppn_slice text;
     struct ppn_failure failure = {.text = "out of memory"};
-    if (!disk_read_text(work, &work->file, &text))
+    if (!disk_read_descriptor(work, &work->file, &text))
         return false;
     struct disk_extents *extents = malloc(sizeof(*extents));
     bool good = extents != NULL && disk_vmdk_extents(text, extents, &failure) == PPN_OK

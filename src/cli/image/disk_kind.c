@@ -6,6 +6,7 @@
 #include "cli/image/disk_text.h"
 #include "image/image_format.h"
 #include "input/text.h"
+#include "unpack/protocol.h"
 
 /* Offsets in the headers. VMDK and VDI are little-endian, qcow2 and VHD big-endian. */
 enum {
@@ -24,7 +25,7 @@ enum {
     VDI_BLOCKS_USED = 388
 };
 
-enum { VHD_FIXED = 2, VHD_DIFFERENCING = 4, VDI_FIXED = 2, TEXT_LOOK = 2048 };
+enum { VHD_FIXED = 2, VHD_DIFFERENCING = 4, VDI_FIXED = 2 };
 
 #define MAGIC(at, text) at, text, sizeof(text) - 1
 #define ENCRYPTED       "it is encrypted; decrypt it first"
@@ -49,6 +50,7 @@ static const struct magic magics[] = {
     {MAGIC(0, "\x28\xb5\x2f\xfd"), DISK_ZSTD, NULL},
     {MAGIC(0, "\x50\x2a\x4d\x18"), DISK_ZSTD, NULL}, /* pzstd begins with a skippable frame */
     {MAGIC(0, "PK\x03\x04"), DISK_ZIP, NULL},
+    {MAGIC(0, UNPACK_XVA_FIRST "\0"), DISK_FOREIGN, UNPACK_XVA_REFUSAL},
     {MAGIC(257, "ustar"), DISK_TAR, NULL},
     {MAGIC(0, "BZh"), DISK_BZIP2, NULL},
     {MAGIC(64, "\x7f\x10\xda\xbe"), DISK_VDI, NULL},
@@ -57,11 +59,18 @@ static const struct magic magics[] = {
     {MAGIC(0, "7z\xbc\xaf\x27\x1c"), DISK_FOREIGN, "it is a 7z archive" UNPACK_FIRST},
     {MAGIC(0, "Rar!\x1a\x07"), DISK_FOREIGN, "it is a RAR archive" UNPACK_FIRST},
     {MAGIC(0, "\x04\x22\x4d\x18"), DISK_FOREIGN, "it is packed with lz4" UNPACK_FIRST},
+    {MAGIC(0, "\x89LZO\0"), DISK_FOREIGN, "it is packed with lzop" UNPACK_FIRST},
     {MAGIC(0, "VMA\0"), DISK_FOREIGN,
      "it is a backup of Proxmox; take its disks out there with \"vma extract\", and add one"},
     {MAGIC(0, "WithouFreSpacExt"), DISK_FOREIGN, PARALLELS},
     {MAGIC(0, "WithoutFreeSpace"), DISK_FOREIGN, PARALLELS},
     {MAGIC(0, "COWD"), DISK_FOREIGN, DISK_NEEDS_PARENT},
+    {MAGIC(0, "\xbe\xba\xfe\xca\0\0\0\0"), DISK_FOREIGN, DISK_NEEDS_PARENT}, /* SEsparse of ESXi */
+    {MAGIC(0, "LibvirtQemud"), DISK_FOREIGN,
+     "it is the saved memory of a libvirt VM; shut the VM down, and add the disk that \"virsh "
+     "domblklist VM\" shows"},
+    {MAGIC(0, "MSWIM\0"), DISK_FOREIGN,
+     "it is a WIM or ESD of Windows, which has files but no disk; install from an ISO"},
     {MAGIC(0, "LUKS\xba\xbe"), DISK_FOREIGN, ENCRYPTED},
     {MAGIC(0, "Salted__"), DISK_FOREIGN, ENCRYPTED},
     {MAGIC(0, "age-encryption.org/"), DISK_FOREIGN, ENCRYPTED},
@@ -114,6 +123,11 @@ static const struct magic *find_magic(struct ppn_slice head)
     static const struct magic ovf = {
         .kind = DISK_FOREIGN,
         .refusal = "it is an OVF descriptor, not a disk; add the VMDK beside it, or the whole OVA"};
+    static const struct magic xml = {
+        .kind = DISK_FOREIGN,
+        .refusal = "it is an XML file, not a disk; read it: it may name the disk, or be a server's "
+                   "error"};
+    char start[DISK_TEXT_START_MAX + 1];
     static const struct magic page = {
         .kind = DISK_FOREIGN,
         .refusal = "it is a web page, not a disk; the link may lead to a download page, a login "
@@ -122,10 +136,12 @@ static const struct magic *find_magic(struct ppn_slice head)
         if (has(head, magics[i].at, magics[i].bytes, magics[i].size))
             return &magics[i];
     }
-    struct ppn_slice text = text_at(head, 0, TEXT_LOOK);
-    struct ppn_slice bare = input_trim(input_skip_mark(text));
-    if (input_begins(bare, "<") && bare.size > 4)
-        return contains(text, "Envelope") ? &ovf : &page;
+    struct ppn_slice text = disk_text_start(head, start), bare = input_trim(text);
+    if (input_begins(bare, "<") && bare.size > 4) {
+        if (contains(text, "Envelope"))
+            return &ovf;
+        return input_begins(bare, "<?xml") && !contains(text, "<html") ? &xml : &page;
+    }
     if (contains(text, "# Disk DescriptorFile") || contains(text, "\ncreateType="))
         return &descriptor;
     return NULL;

@@ -6,6 +6,9 @@
 #include "os/os_file.h"
 
 #define VIRTUALBOX_FOLDER "Snapshots/"
+#define VIRTUALBOX_FILE   VIRTUALBOX_FOLDER "{*}.v[dmh]*"
+#define VMWARE_ENDING     "-0[0-9][0-9][0-9][0-9][0-9].vmdk"
+#define FLAT_ENDING       "-flat.vmdk"
 
 struct search {
     const char *disk;   /* its name, without the folder */
@@ -13,14 +16,22 @@ struct search {
     char found[UNPACK_NAME_MAX + 1];
 };
 
+bool disk_name_is_snapshot(const char *path)
+{
+    return fnmatch("*" VIRTUALBOX_FILE, path, 0) == 0 || fnmatch("*" VMWARE_ENDING, path, 0) == 0 ||
+           disk_name_ends(path, ".avhdx") || disk_name_ends(path, ".avhd");
+}
+
 static bool is_snapshot(const char *disk, const char *name)
 {
     const char *dot = strrchr(disk, '.');
     size_t stem = dot != NULL ? (size_t)(dot - disk) : strlen(disk);
-    if (fnmatch(VIRTUALBOX_FOLDER "{*}.v[dmh]*", name, FNM_PATHNAME) == 0)
+    if (disk_name_ends(disk, FLAT_ENDING))
+        stem = strlen(disk) - strlen(FLAT_ENDING);
+    if (fnmatch(VIRTUALBOX_FILE, name, FNM_PATHNAME) == 0)
         return true;
     return strncmp(name, disk, stem) == 0 &&
-           (fnmatch("-0[0-9][0-9][0-9][0-9][0-9].vmdk", name + stem, 0) == 0 ||
+           (fnmatch(VMWARE_ENDING, name + stem, 0) == 0 ||
             fnmatch("_[0-9a-f]*-*-*-*-*.avhd*", name + stem, FNM_CASEFOLD) == 0);
 }
 

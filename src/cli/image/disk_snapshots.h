@@ -3,6 +3,9 @@
 
 #include "cli/image/disk_work.h"
 
+/* Whether VMware, Hyper-V or VirtualBox names the file of a snapshot like this. */
+bool disk_name_is_snapshot(const char *path);
+
 /* Refuses work->file if a snapshot of VMware, Hyper-V or VirtualBox lies beside it, in its folder
  * or archive. The disk is then whole, but has only the state before the first snapshot. Nothing in
  * the disk shows that, so the names of the files must. */

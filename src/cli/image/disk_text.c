@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "image/image_format.h"
+#include "input/text.h"
 
 #define BLANKS      " \t"
 #define SECTORS_MAX (IMAGE_VIRTUAL_MAX / IMAGE_SECTOR)
@@ -56,6 +57,38 @@ static bool take_sectors(const char **at, uint64_t *sectors)
     *sectors = strtoull(*at, &end, 10);
     *at = end + strspn(end, BLANKS);
     return true;
+}
+
+struct ppn_slice disk_text_start(struct ppn_slice head, char start[static DISK_TEXT_START_MAX + 1])
+{
+    struct ppn_writer writer = ppn_writer(start, DISK_TEXT_START_MAX);
+    size_t most = DISK_TEXT_START_MAX / INPUT_TEXT_GROWTH;
+    input_text(ppn_slice(head.data, head.size < most ? head.size : most), &writer);
+    start[writer.size] = '\0';
+    return input_string(start);
+}
+
+const char *disk_vmdk_encoding(struct ppn_slice text)
+{
+    /* VMware writes the code page of its Windows. */
+    static const char *const pages[][2] = {
+        {"windows-1250", "CP1250"}, {"windows-1251", "CP1251"}, {"windows-1253", "CP1253"},
+        {"windows-1254", "CP1254"}, {"windows-1255", "CP1255"}, {"windows-1256", "CP1256"},
+        {"windows-1257", "CP1257"}, {"windows-1258", "CP1258"}, {"windows-874", "CP874"},
+        {"windows-949", "CP949"},   {"Shift_JIS", "CP932"},     {"GBK", "GBK"},
+        {"windows-936", "GBK"},     {"Big5", "BIG5"},           {"windows-950", "BIG5"}};
+    char line[DISK_LINE_MAX + 1];
+    while (next_line(&text, line)) {
+        const char *at = line + (line[0] == '.');
+        if (!take(&at, "encoding") || !take(&at, "="))
+            continue;
+        (void)take(&at, "\"");
+        for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
+            if (take(&at, pages[i][0]))
+                return pages[i][1];
+        }
+    }
+    return "CP1252";
 }
 
 enum ppn_error disk_vmdk_stands_alone(struct ppn_slice text, struct ppn_failure *failure)

@@ -10,6 +10,7 @@
 
 enum {
     DISK_TEXT_MAX = 1024 * 1024,
+    DISK_TEXT_START_MAX = 4096,
     DISK_LINE_MAX = 1200,
     DISK_FILE_NAME_MAX = 255,
     DISK_EXTENTS_MAX = 2049, /* 4 TiB in parts of 2 GiB */
@@ -30,6 +31,13 @@ struct disk_extents {
     size_t count;
     struct disk_extent at[DISK_EXTENTS_MAX];
 };
+
+/* The start of a file as UTF-8, up to its first NUL. It is written into `start`. */
+struct ppn_slice disk_text_start(struct ppn_slice head, char start[static DISK_TEXT_START_MAX + 1]);
+
+/* iconv's name for the encoding of a descriptor that is no UTF-8. It is always one of a fixed list.
+ */
+const char *disk_vmdk_encoding(struct ppn_slice text);
 
 /* Refuses the descriptor of a snapshot or of an encrypted disk. */
 enum ppn_error disk_vmdk_stands_alone(struct ppn_slice text, struct ppn_failure *failure) PPN_CHECK;

@@ -51,6 +51,8 @@ static bool read_ovf(struct unpacking *u, const struct disk_file *file)
     while (good && next_record(u, helper.out)) {
         if (u->record.type == UNPACK_OVF_UEFI)
             u->work->uefi = true;
+        else if (u->record.type == UNPACK_OVF_WINDOWS)
+            u->work->windows = true;
         else
             good = disk_ovf_add(u->work, &u->ovf, u->payload);
     }

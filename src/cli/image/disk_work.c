@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <iconv.h>
 #include <linux/magic.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 
 #include "base/disk.h"
 #include "cli/image/big_file.h"
+#include "input/text.h"
 
 void disk_say(struct disk_work *work, const char *format, ...)
 {
@@ -70,6 +72,45 @@ bool disk_read_text(struct disk_work *work, const struct disk_file *file, struct
     }
     *text = ppn_slice(bytes, (size_t)file->size);
     return true;
+}
+
+static bool is_utf8(struct ppn_slice text)
+{
+    return input_utf8_size(text) == text.size;
+}
+
+/* False: the C library lacks the encoding, or the text is not in it. */
+static bool recode(struct ppn_slice text, struct ppn_writer *out)
+{
+    char *from = (char *)text.data, *to = (char *)out->data;
+    size_t room = out->capacity;
+    iconv_t recoder = iconv_open("UTF-8", disk_vmdk_encoding(text));
+    if ((intptr_t)recoder == -1)
+        return false;
+    bool good = iconv(recoder, &from, &text.size, &to, &room) != (size_t)-1;
+    (void)iconv_close(recoder);
+    out->size = good ? out->capacity - room : 0;
+    return good;
+}
+
+bool disk_read_descriptor(struct disk_work *work, const struct disk_file *file,
+                          struct ppn_slice *text)
+{
+    enum { GROWTH = 3 }; /* of a byte of any code page, in UTF-8 */
+    struct ppn_slice stored;
+    if (!disk_read_text(work, file, &stored))
+        return false;
+    void *bytes = malloc(GROWTH * stored.size + 1);
+    if (bytes != NULL) {
+        struct ppn_writer out = ppn_writer(bytes, GROWTH * stored.size + 1);
+        /* If its own name is no UTF-8, the copy has kept the old encoding of all names. */
+        bool copied_as_is = work->path != NULL && !is_utf8(input_string(work->path));
+        if (input_is_utf16(stored) || is_utf8(stored) || copied_as_is || !recode(stored, &out))
+            input_text(stored, &out);
+        *text = ppn_written(&out);
+    }
+    free((void *)stored.data);
+    return bytes != NULL || DISK_FAIL(work, "out of memory");
 }
 
 bool disk_digest(struct disk_work *work, const struct disk_file *file, size_t digits,
@@ -136,17 +177,44 @@ void disk_say_unwritable(struct disk_work *work, int error)
                  work->folder, strerror(error));
 }
 
+static const char *after_non_ascii(const char *name)
+{
+    while ((uint8_t)*name > INT8_MAX)
+        name++;
+    return name;
+}
+
+static bool agree_in_ascii(const char *a, const char *b)
+{
+    while (*a != '\0' && *b != '\0') {
+        if (after_non_ascii(a) != a && after_non_ascii(b) != b) {
+            a = after_non_ascii(a);
+            b = after_non_ascii(b);
+        } else if (*a++ != *b++) {
+            return false;
+        }
+    }
+    return *a == *b;
+}
+
 const struct disk_file *disk_files_find(const struct disk_files *files, const char *beside,
                                         const char *name)
 {
     const char *slash = strrchr(beside, '/');
-    size_t folder = slash != NULL ? (size_t)(slash + 1 - beside) : 0;
+    const struct disk_file *similar = NULL;
+    size_t folder = slash != NULL ? (size_t)(slash + 1 - beside) : 0, similar_count = 0;
     for (size_t i = 0; i < files->count; i++) {
         const char *path = files->at[i].name;
-        if (strncmp(path, beside, folder) == 0 && strcmp(path + folder, name) == 0)
+        if (strncmp(path, beside, folder) != 0)
+            continue;
+        if (strcmp(path + folder, name) == 0)
             return &files->at[i];
+        if (!is_utf8(input_string(path + folder)) && agree_in_ascii(path + folder, name)) {
+            similar = &files->at[i];
+            similar_count++;
+        }
     }
-    return NULL;
+    return similar_count == 1 ? similar : NULL;
 }
 
 void disk_files_free(struct disk_files *files)

@@ -33,7 +33,8 @@ struct disk_work {
     const char *choice;          /* --disk, until an archive has it; or NULL */
     struct disk_file file;       /* the file at hand; its descriptor is borrowed */
     struct disk_files *archive;  /* which holds it, or NULL */
-    bool uefi;                   /* an OVF said so */
+    bool uefi, windows;          /* an OVF said so */
+    bool unchecked;              /* --no-boot-check */
     char folder[PATH_MAX];       /* for temporary files; chosen at the first need */
     char said[DISK_MESSAGE_MAX]; /* the last message */
     bool full;                   /* that was about room */
@@ -57,6 +58,10 @@ bool disk_look(struct disk_work *work, const struct disk_file *file, struct disk
 /* A small file, whole. The caller frees text->data. */
 bool disk_read_text(struct disk_work *work, const struct disk_file *file, struct ppn_slice *text);
 
+/* The same for a VMDK descriptor, with the names in the encoding of the files beside it. */
+bool disk_read_descriptor(struct disk_work *work, const struct disk_file *file,
+                          struct ppn_slice *text);
+
 /* The SHA-1, SHA-256 or SHA-512 that has `digits` hexadecimal digits. */
 bool disk_digest(struct disk_work *work, const struct disk_file *file, size_t digits,
                  char hex[static DISK_DIGEST_HEX_MAX + 1]);
@@ -66,7 +71,8 @@ int disk_temporary(struct disk_work *work);
 /* `error` is the errno of making or writing one. */
 void disk_say_unwritable(struct disk_work *work, int error);
 
-/* The file `name` in the folder of the archive's entry `beside`, or NULL. */
+/* The file `name` in the folder of the archive's entry `beside`, or NULL. A zip does not tell the
+ * code page of its names, so one that differs only outside ASCII counts too, if no other does. */
 const struct disk_file *disk_files_find(const struct disk_files *files, const char *beside,
                                         const char *name);
 void disk_files_free(struct disk_files *files);

@@ -292,6 +292,7 @@ static int give_up(struct transfer *transfer, CURLcode result)
     int code = transfer->stop != STOP_NONE
                    ? stopped(transfer)
                    : cli_http_failed(transfer->cli, &transfer->http, result);
+    transfer->part->server_failed = transfer->stop != STOP_WRITE && transfer->stop != STOP_NO_ROOM;
     /* A disk that stays full harms more than a lost part does: VMs may be on it. */
     if (transfer->stop == STOP_WRITE || transfer->stop == STOP_NO_DISK ||
         holds_web_page(transfer->part))
@@ -308,6 +309,7 @@ static int fetch(struct transfer *transfer)
         CURLcode result = request(transfer);
         if (result == CURLE_OK && transfer->receiving)
             return CLI_OK;
+        transfer->part->server_failed = result == CURLE_OK;
         if (result == CURLE_OK)
             return cli_http_fail(transfer->cli,
                                  "%s gives an empty file (status %ld); check the URL",
@@ -321,9 +323,16 @@ static int fetch(struct transfer *transfer)
             continue;
         /* In the middle of a download, a server that cannot be reached is a network that drops. */
         bool away = reached && cli_http_status(&transfer->http) == 0;
-        if (transfer->stop != STOP_NONE ||
-            !(away || cli_http_is_transient(&transfer->http, result)))
+        bool waits =
+            transfer->stop == STOP_NONE && (away || cli_http_is_transient(&transfer->http, result));
+        bool mirror = (transfer->stop == STOP_NONE || transfer->stop == STOP_WEB_PAGE) &&
+                      cli_http_was_redirected(&transfer->http, result);
+        if (!waits && !mirror)
             return give_up(transfer, result);
+        if (!waits) {
+            cli_progress_show(&transfer->progress, -1, "A mirror failed; asking for another");
+            continue;
+        }
         cli_progress_show(&transfer->progress, -1, "The download was interrupted; trying again");
         (void)sleep((1U << failures) - 1);
     }
@@ -347,7 +356,8 @@ static int fetch_and_check(struct transfer *transfer)
         if (!readable)
             return cli_http_fail(transfer->cli, "cannot read %s back; check that disk",
                                  transfer->part->path);
-        if (!first || !resumed)
+        transfer->part->server_failed = !first || !resumed;
+        if (transfer->part->server_failed)
             return cli_http_fail(
                 transfer->cli,
                 "%s has the checksum %s, not %s. It is damaged, or another "

@@ -13,7 +13,8 @@ enum { CLI_DOWNLOAD_ATTEMPTS = 4 }; /* in a row that bring nothing new */
 struct cli_download {
     int fd; /* the whole file, at offset 0; locked against other downloads of this URL */
     uint64_t size;
-    bool reusable; /* a later download can tell whether the server still has this file */
+    bool reusable;      /* a later download can tell whether the server still has this file */
+    bool server_failed; /* after a failure: another server of this file may do better */
     char path[OS_PATH_MAX];
 };
 

@@ -10,6 +10,7 @@
 #include "cli/common/cli_print.h"
 #include "input/text.h"
 
+enum { TEXT_ATTEMPTS = 3 };
 enum { CONNECT_S = 20, STALL_S = 60, STALL_BYTES_PER_S = 64, REDIRECTS_MAX = 10, LINE_SIZE = 2048 };
 
 int cli_http_fail(const struct cli *cli, const char *format, ...)
@@ -139,6 +140,28 @@ bool cli_http_is_transient(const struct cli_http *http, CURLcode result)
            result == CURLE_HTTP2_STREAM || (result == CURLE_OPERATION_TIMEDOUT && status != 0);
 }
 
+bool cli_http_was_redirected(const struct cli_http *http, CURLcode result)
+{
+    long count = 0;
+    (void)curl_easy_getinfo(http->curl, CURLINFO_REDIRECT_COUNT, &count);
+    return count > 0 && result != CURLE_OK && result != CURLE_TOO_MANY_REDIRECTS;
+}
+
+/* The host and port of the last request. A path may hold a token. "" for a URL without a host. */
+static void last_server(const struct cli_http *http, char server[static CLI_URL_SHOWN_MAX])
+{
+    char *url = NULL, *host = NULL, *port = NULL;
+    (void)curl_easy_getinfo(http->curl, CURLINFO_EFFECTIVE_URL, &url);
+    CURLU *parts = url != NULL ? parse(url) : NULL;
+    (void)curl_url_get(parts, CURLUPART_HOST, &host, 0);
+    (void)curl_url_get(parts, CURLUPART_PORT, &port, 0);
+    (void)snprintf(server, CLI_URL_SHOWN_MAX, "%s%s%s", host != NULL ? host : "",
+                   port != NULL ? ":" : "", port != NULL ? port : "");
+    curl_free(host);
+    curl_free(port);
+    curl_url_cleanup(parts);
+}
+
 static const char *status_advice(long status)
 {
     if (status == 404 || status == 410)
@@ -211,9 +234,17 @@ static void explain(const struct cli_http *http, CURLcode result, char *text, si
 
 int cli_http_failed(const struct cli *cli, const struct cli_http *http, CURLcode result)
 {
-    char text[LINE_SIZE];
+    char text[LINE_SIZE], server[CLI_URL_SHOWN_MAX] = "";
     explain(http, result, text, sizeof(text));
-    (void)cli_http_fail(cli, "cannot download %s: %s", http->shown, text);
+    if (cli_http_was_redirected(http, result))
+        last_server(http, server);
+    /* The first server's certificate has passed, so the clock and the network are not at fault. */
+    if (server[0] != '\0' && input_begins(input_string(http->shown), "https:") &&
+        (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_COULDNT_CONNECT ||
+         result == CURLE_COULDNT_RESOLVE_HOST))
+        (void)snprintf(text, sizeof(text), "%s. Try again later, or use another mirror", http->why);
+    (void)cli_http_fail(cli, "cannot download %s%s%s: %s", http->shown,
+                        server[0] != '\0' ? ", which redirects to " : "", server, text);
     return result == CURLE_OPERATION_TIMEDOUT ? CLI_TIMEOUT : CLI_FAILED;
 }
 
@@ -237,7 +268,10 @@ int cli_http_text(const struct cli *cli, const char *url, char **text)
     curl_easy_setopt(http.curl, CURLOPT_WRITEFUNCTION, on_text);
     curl_easy_setopt(http.curl, CURLOPT_WRITEDATA, &writer);
     CURLcode result = curl_easy_perform(http.curl);
-    if (cli_http_is_transient(&http, result)) {
+    for (int attempt = 1;
+         attempt < TEXT_ATTEMPTS && !writer.overflow &&
+         (cli_http_is_transient(&http, result) || cli_http_was_redirected(&http, result));
+         attempt++) {
         writer.size = 0;
         result = curl_easy_perform(http.curl);
     }

@@ -32,6 +32,10 @@ long cli_http_status(const struct cli_http *http);
 /* Whether the same request may well succeed a moment later. */
 bool cli_http_is_transient(const struct cli_http *http, CURLcode result);
 
+/* Whether the failure came after a redirect. Publishers redirect to one of several mirrors, so the
+ * same request may reach a better one at once. */
+bool cli_http_was_redirected(const struct cli_http *http, CURLcode result);
+
 /* Prints the cause and the next step. Returns the exit code. */
 int cli_http_failed(const struct cli *cli, const struct cli_http *http, CURLcode result);
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/image/disk_convert.h"
+#include "cli/image/disk_folder.h"
 #include "cli/image/disk_snapshots.h"
 #include "cli/image/disk_unpack.h"
 #include "cli/image/download.h"
@@ -56,6 +57,13 @@ static bool examine(struct disk_work *work, enum disk_kind *kind)
     if (!disk_look(work, &work->file, &look))
         return false;
     *kind = look.kind;
+    if (!(work->unchecked && look.kind != DISK_FOREIGN) && !disk_is_no_companion(work, &look))
+        return false;
+    /* Such a file is a raw disk, so no conversion will ask this. */
+    if (look.kind == DISK_RAW &&
+        disk_name_ends(work->path != NULL ? work->path : work->file.name, "-flat.vmdk") &&
+        !disk_has_present_state(work))
+        return false;
     if (disk_kind_check(&look.sample, &failure) != PPN_OK)
         return DISK_FAIL(work, "%s", failure.text);
     if (look.kind == DISK_RAW && work->file.size % DISK_SECTOR != 0 &&
@@ -142,6 +150,10 @@ static int prepare_and_upload(struct cli *cli, struct disk_work *work, enum disk
     int code = upload(cli, work, qcow2.fd >= 0 ? &qcow2 : &work->file, &request);
     if (qcow2.fd >= 0)
         (void)close(qcow2.fd);
+    if (code == CLI_OK && work->windows)
+        (void)fprintf(stderr,
+                      "It holds Windows, which needs devices of its own: ppn run %s --windows\n",
+                      request.name);
     return code;
 }
 
@@ -171,6 +183,7 @@ static int add(struct cli *cli, int fd, uint64_t size, const struct cli_image_re
                              .source = request->source,
                              .path = request->path,
                              .choice = request->disk,
+                             .unchecked = request->unchecked,
                              .file = {.fd = fd, .size = size}};
     enum disk_kind kind;
     int code = examine(&work, &kind) ? CLI_OK : refuse(cli, &work, PPN_ERROR_INVALID);
@@ -198,13 +211,30 @@ int cli_image_add_file(struct cli *cli, int fd, uint64_t size,
     return add(cli, fd, size, request, &curable);
 }
 
-int cli_image_add_url(struct cli *cli, const char *url, struct cli_image_request request)
+bool cli_image_choose_in_folder(struct cli *cli, struct cli_image_request *request,
+                                char path[static PATH_MAX])
 {
-    struct cli_download download;
+    struct disk_work work = {
+        .progress = {.cli = cli}, .source = request->source, .choice = request->disk};
+    if (!disk_folder_choose(&work, request->source, path)) {
+        (void)refuse(cli, &work, PPN_ERROR_INVALID);
+        return false;
+    }
+    request->source = path;
+    request->disk = NULL;
+    return true;
+}
+
+int cli_image_add_url(struct cli *cli, const char *url, struct cli_image_request request,
+                      bool *server_failed)
+{
+    struct cli_download download = {.fd = -1};
     bool curable;
     int code = node_answers(cli);
     if (code == CLI_OK)
         code = cli_download(cli, url, request.sha256, !request.unchecked, &download);
+    if (server_failed != NULL)
+        *server_failed = download.server_failed;
     if (code != CLI_OK)
         return code;
     request.sha256 = NULL;

@@ -5,6 +5,8 @@
  * so its SHA-256 is the image's id. Other formats are converted to qcow2 first, and so is a large
  * raw disk that came packed and is mostly zeros. */
 
+#include <limits.h>
+
 #include "cli/common/cli.h"
 
 enum { CLI_IMAGE_LAYERS_MAX = 4 }; /* a gzipped disk in an OVA in a zip has three */
@@ -22,4 +24,10 @@ struct cli_image_request {
 /* `fd` is an open regular file of `size` bytes. Both print the result and return the exit code. */
 int cli_image_add_file(struct cli *cli, int fd, uint64_t size,
                        const struct cli_image_request *request);
-int cli_image_add_url(struct cli *cli, const char *url, struct cli_image_request request);
+int cli_image_add_url(struct cli *cli, const char *url, struct cli_image_request request,
+                      bool *server_failed); /* NULL, or as in struct cli_download */
+
+/* Replaces request->source, a folder, by the disk in it, which it writes into `path`. False: it
+ * printed why not. */
+bool cli_image_choose_in_folder(struct cli *cli, struct cli_image_request *request,
+                                char path[static PATH_MAX]);

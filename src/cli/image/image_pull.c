@@ -72,10 +72,10 @@ static int read_checksum(const struct cli *cli, const char *link, struct release
     return code;
 }
 
-static int find_release(const struct cli *cli, const json_t *entry, const char *sha256,
-                        struct release *release)
+static int find_release(const struct cli *cli, const json_t *entry, const char *url,
+                        const char *sha256, struct release *release)
 {
-    int code = locate(cli, cli_text(entry, "url"), cli_text(entry, "url"), &release->url);
+    int code = locate(cli, url, url, &release->url);
     (void)ppn_text_copy(release->checksum, sizeof(release->checksum),
                         sha256 != NULL ? sha256 : cli_text(entry, "sha256"));
     if (code == CLI_OK && release->checksum[0] == '\0')
@@ -131,11 +131,11 @@ static bool report_if_current(struct cli *cli, const char *name, const struct re
 }
 
 static int download_and_add(struct cli *cli, const char *name, const struct release *release,
-                            int receipt_fd)
+                            int receipt_fd, bool *server_failed)
 {
     char receipt[RECEIPT_MAX];
     struct cli_image_request request = {.name = name, .source = name, .sha256 = release->checksum};
-    int code = cli_image_add_url(cli, release->url, request);
+    int code = cli_image_add_url(cli, release->url, request, server_failed);
     if (code != CLI_OK)
         return code;
     json_decref(make_receipt(cli, name, release, receipt));
@@ -144,12 +144,36 @@ static int download_and_add(struct cli *cli, const char *name, const struct rele
     return CLI_OK;
 }
 
+/* Each server gives its own checksum, since a mirror may still have the build before. If all fail,
+ * the exit code is that of the first. */
+static int pull_from_any(struct cli *cli, const json_t *entry, const char *name, const char *sha256,
+                         int receipt_fd)
+{
+    const json_t *mirrors = json_object_get(entry, "mirrors");
+    const char *url = cli_text(entry, "url");
+    int first_code = CLI_OK;
+    for (size_t next = 0;; next++) {
+        struct release release = {0};
+        bool server_failed = true;
+        int code = find_release(cli, entry, url, sha256, &release);
+        if (code == CLI_OK && !report_if_current(cli, name, &release, receipt_fd))
+            code = download_and_add(cli, name, &release, receipt_fd, &server_failed);
+        curl_free(release.url);
+        if (code == CLI_OK || !server_failed)
+            return code;
+        first_code = next == 0 ? code : first_code;
+        url = json_string_value(json_array_get(mirrors, next));
+        if (url == NULL)
+            return first_code;
+        (void)fprintf(stderr, "Trying another server for %s.\n", name);
+    }
+}
+
 /* The receipt's lock makes a second pull of the name wait, and then find the image. */
 static int pull(struct cli *cli, const json_t *entry, const char *as, const char *sha256)
 {
     char file[PPN_NAME_MAX + CLI_TEXT_MAX], path[OS_PATH_MAX];
     const char *name = as != NULL ? as : cli_text(entry, "name");
-    struct release release = {0};
     int code = CLI_OK;
     json_t *answer = cli_call(cli, API_GET, "/v1/images", NULL, NULL, &code);
     json_decref(answer);
@@ -159,10 +183,7 @@ static int pull(struct cli *cli, const json_t *entry, const char *as, const char
     int receipt_fd = cli_cache_open(cli, file, path);
     if (receipt_fd < 0)
         return CLI_FAILED;
-    code = find_release(cli, entry, sha256, &release);
-    if (code == CLI_OK && !report_if_current(cli, name, &release, receipt_fd))
-        code = download_and_add(cli, name, &release, receipt_fd);
-    curl_free(release.url);
+    code = pull_from_any(cli, entry, name, sha256, receipt_fd);
     (void)close(receipt_fd);
     return cli_finish(code);
 }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/random.h"
+#include "cli/image/disk_companion.h"
 #include "cli/image/disk_kind.h"
 #include "cli/image/disk_text.h"
 #include "unpack/unpack.h"
@@ -129,6 +130,25 @@ Test(disk, any_boot_sector_is_a_raw_disk)
                                      ppn_slice(bytes + DISK_SECTOR, DISK_SECTOR), sizeof(bytes)};
         cr_assert_eq(disk_kind_of(&sample), DISK_RAW);
         cr_assert_eq(disk_kind_check(&sample, &failure), PPN_OK);
+        bytes[DISK_SECTOR - 2] = 0x55;
+        bytes[DISK_SECTOR - 1] = 0xaa;
+        cr_assert_null(disk_companion_of(PICK("a.img", "a.sav", "a.vmx", "a.log"), &sample));
+    }
+}
+
+Test(disk, settings_name_their_disks_among_any_other_lines)
+{
+    ppn_random_init(&chance, 7);
+    for (int round = 0; round < ROUNDS; round++) {
+        char text[256];
+        const char *quote = PICK("\"", "'"), *end = PICK("\n", "\r\n");
+        (void)sprintf(text, "%s%sfile=%smy disk.VDI%s%s%s",
+                      PICK("", "a = \"Ann's\"", "# it's", "cd='a.iso'", "b=\"\"", "\""), end, quote,
+                      quote, end, PICK("", "'", "c=\"a.nvram\""));
+        struct ppn_slice rest = slice_of(text);
+        cr_assert(ppn_slice_equal(disk_companion_next_disk(&rest), slice_of("my disk.VDI")), "%s",
+                  text);
+        cr_assert_eq(disk_companion_next_disk(&rest).size, 0);
     }
 }
 
@@ -169,6 +189,19 @@ Test(disk, an_ovf_gives_its_disks_and_firmware)
         cr_assert_eq(unpack_ovf(slice_of(xml), collect, &failure), PPN_OK, "%s", failure.text);
         cr_assert_str_eq(found, uefi[0] != '\0' ? "[a&b.vmdk][]" : "[a&b.vmdk]");
         cr_assert_neq(unpack_ovf(ppn_slice(xml, below(size)), collect, &failure), PPN_OK);
+    }
+}
+
+Test(disk, an_ovf_tells_of_windows)
+{
+    static const char *const cases[][2] = {
+        {"<OperatingSystemSection vmw:osType='windows2019srv_64Guest'/>", "[]"},
+        {"<vbox:Machine OSType='Windows10_64'/>", "[]"},
+        {"<OperatingSystemSection vmw:osType='darwin64Guest'/>", ""}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        found[0] = '\0';
+        cr_assert_eq(unpack_ovf(slice_of(cases[i][0]), collect, &failure), PPN_OK);
+        cr_expect_str_eq(found, cases[i][1]);
     }
 }
 

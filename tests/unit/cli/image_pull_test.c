@@ -64,15 +64,31 @@ Test(catalog, each_image_is_for_x86_and_comes_over_https)
     }
 }
 
-Test(catalog, the_names_of_the_last_release_keep_their_files)
+Test(catalog, the_names_lead_to_released_images)
 {
     load_shipped();
     cr_expect_str_eq(
         cli_text(cli_catalog_find(catalog, "debian-12"), "url"),
         "https://cloud.debian.org/images/cloud/bookworm/latest/debian-12-generic-amd64.qcow2");
-    cr_expect_str_eq(
-        cli_text(cli_catalog_find(catalog, "ubuntu-24.04"), "url"),
-        "https://cloud-images.ubuntu.com/noble/current/noble-server-cloudimg-amd64.img");
+    cr_expect_str_eq(cli_text(cli_catalog_find(catalog, "ubuntu-24.04"), "url"),
+                     "https://cloud-images.ubuntu.com/releases/noble/release/"
+                     "ubuntu-24.04-server-cloudimg-amd64.img");
+}
+
+Test(catalog, mirrors_are_a_list_of_web_urls)
+{
+    static const char *const values[] = {"[\"http://b/a\"]", "\"http://b/a\"", "[\"b/a\"]", "[1]"};
+    for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
+        char text[256];
+        json_t *own = json_array();
+        int size = snprintf(text, sizeof(text),
+                            "{\"images\": [{\"name\": \"a\", \"url\": \"http://a/a\", "
+                            "\"checksums\": \"S\", \"mirrors\": %s}]}",
+                            values[i]);
+        cr_expect_eq(cli_catalog_read(own, ppn_slice(text, (size_t)size), NULL),
+                     i == 0 ? PPN_OK : PPN_ERROR_INVALID, "%s", values[i]);
+        json_decref(own);
+    }
 }
 
 static const char *listed(const char *listing, const char *image, const char *link)
