@@ -4,6 +4,7 @@
 # PPN_SUITE: bookworm (the default) or trixie.
 # The machines have what the package needs, and much else that people install. With bare=1 before "prepare" they are
 # fresh instead: systemd and sshd, no compiler, and apt fetches what else is needed from a source on their own disk.
+# With like_host=1 they have the programs of this machine, so nothing has to be downloaded and installed first.
 . "$(dirname "${BASH_SOURCE[0]}")/machine.sh"
 command -v systemd-nspawn >/dev/null || skip "needs systemd-nspawn; run: sudo apt-get install systemd-container"
 command -v jq >/dev/null || skip "needs jq; run: sudo tools/install-packages test"
@@ -48,7 +49,6 @@ leave() {
     rm -rf --one-file-system "$work"
     exit "$status"
 }
-# Polls until the command succeeds, at most SECONDS.
 
 section() { awk -v s="$1" '$1 == s {print $2}' "$root/tools/packages"; }
 
@@ -123,7 +123,7 @@ tiny_image() { # sets $image
 # What every test needs. The network is a bridge in a namespace: nothing of it is seen outside.
 prepare() {
     mkdir -p "$work"
-    make_base
+    [ -n "${like_host-}" ] || make_base
     tiny_image
     ip netns add "$lab" || skip "no network namespaces"
     ip -n "$lab" link set lo up
@@ -132,13 +132,29 @@ prepare() {
     ip -n "$lab" link set br0 up
 }
 
+overlay() { # LOWER FOLDER-FOR-CHANGES TARGET
+    mkdir -p "$2"/{upper,overlay} "$3"
+    mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/overlay" "$3" || skip "no overlay file system"
+}
+# The programs and packages of this machine, without its services, its package sources and its own PPN.
+root_like_host() { # FOLDER
+    local tree=$1/root folder
+    mkdir -p "$tree" && mount -t tmpfs -o mode=755 none "$tree" || skip "no tmpfs"
+    for folder in usr etc var/lib/dpkg; do overlay "/$folder" "$1/$folder" "$tree/$folder"; done
+    for folder in bin sbin lib lib64; do ln -s "usr/$folder" "$tree"; done
+    mkdir -p "$tree"/var/{cache/debconf,cache/apt/archives,lib/apt/lists,log/apt}
+    rm -rf "$tree"/etc/{ppn,fstab,systemd/{system,network}/*,apt/sources.list{,.d/*},apt/apt.conf.d/*,ssh/sshd_config.d/*}
+    rm -f "$tree"/etc/rc?.d/* "$tree/usr/sbin/policy-rc.d"
+    cp /usr/share/openssh/sshd_config "$tree/etc/ssh"
+    systemctl --root="$tree" -q enable ssh
+    ! dpkg --root="$tree" --status ppn >/dev/null 2>&1 || dpkg --root="$tree" --purge ppn >/dev/null
+}
+
 # A new machine with the address 203.0.113.LAST, switched on. Commands run in its /root/ppn.
 machine() { # NAME LAST
     local dir=$work/$1 etc=$work/$1/root/etc
-    mkdir -p "$dir"/{upper,overlay,root}
-    mount -t overlay overlay -o "lowerdir=$base,upperdir=$dir/upper,workdir=$dir/overlay" "$dir/root" ||
-        skip "no overlay file system"
     machines+=("$1")
+    if [ -n "${like_host-}" ]; then root_like_host "$dir"; else overlay "$base" "$dir" "$dir/root"; fi
     mknod -m 600 "$dir/tun" c 10 200
     echo "$1" >"$etc/hostname"
     printf '127.0.0.1 localhost\n127.0.1.1 %s\n' "$1" >"$etc/hosts"
@@ -193,6 +209,7 @@ on() { # NAME COMMAND...: as root on that machine, in /root/ppn
     shift
     nsenter --target "$pid" --all env -i -C /root/ppn HOME=/root LANG=C.UTF-8 \
         PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@"
+    note_command $? "$@"
 }
 
 # written FILE PATTERN: the line of a page that matches, as it is typed. Only the image differs (the tests'

@@ -8,6 +8,7 @@ while [ -e "/run/ppn-lab/$LAB" ]; do LAB+=x; done # process ids come again, and 
 export PPN_LAB_NAME=$LAB
 PATH=/usr/sbin:/usr/bin:$PATH # the programs of tools/packages, before wrappers that a user has installed
 . "$root/tests/lib/wait.sh"
+. "$root/tests/lib/commands.sh"
 # Reports go to files, where the lab finds them: tests discard much of what programs print.
 export ASAN_OPTIONS=abort_on_error=1:log_path=/run/ppn-lab/$LAB/sanitizer UBSAN_OPTIONS=abort_on_error=1:print_stacktrace=1
 # The test fails at its end, even if this runs in a subshell or with its output discarded.
@@ -26,14 +27,6 @@ fail() {
 }
 # Tests read JSON thousands of times. The jq of Debian 12 needs 30 ms to start, gojq needs 3.
 ! command -v gojq >/dev/null || jq() { gojq "$@"; }
-# Notes the command of ppn among these words, if it succeeded. tools/test fails if one of them never does.
-note_command() { # STATUS WORD...
-    local status=$1 words=" ${*:2} "
-    [[ $status = 0 && -n ${PPN_COMMANDS-} && $words != *" --help "* &&
-        $words =~ [\ /]ppn(\ --json|\ --(socket|node|key)\ [^ ]+)*\ ([a-z][a-z-]*)\  ]] &&
-        echo "${BASH_REMATCH[3]}" >>"$PPN_COMMANDS"
-    return "$status"
-}
 lab() {
     [ "$*" = down ] || { "$root/tools/lab" "$@"; note_command $? "$@"; return $?; } # in a trap, a bare return gives an older status
     [ -e "/run/ppn-lab/$PPN_LAB_NAME" ] || return 0
