@@ -64,6 +64,8 @@ trap 'exit 1' INT TERM
 up() { # NODES [OPTION...]; with --copies yes, VMs get their copies
     nodes=$1
     shift
+    # Without these CPU flags a /dev/kvm is too slow for guests, and each node would spend seconds to find that out.
+    grep -qw 'vmx\|svm' /proc/cpuinfo || set -- --kvm none "$@"
     lab up --nodes "$nodes" --bin "$PPN_BIN" --timeout 300 --copies no "$@" || fail "the lab did not come up"
 }
 # Captures packets in the background, and returns once every packet is seen. $capture is its process.
