@@ -51,7 +51,55 @@ void backup_keep_text(const struct backup_keep *keep, char text[static BACKUP_KE
                                      size > 0 ? "," : "", keep->counts[i], letters[i]);
 }
 
+/* ---- two rules ---- */
+
+static const uint32_t period_max_s[BACKUP_PERIODS] = {BACKUP_HOUR_S, BACKUP_DAY_S, BACKUP_WEEK_S,
+                                                      31 * BACKUP_DAY_S, 366 * BACKUP_DAY_S};
+
+static bool keeps_all(const struct backup_keep *keep)
+{
+    static const struct backup_keep all;
+    return memcmp(keep, &all, sizeof(all)) == 0;
+}
+
+bool backup_keep_is_less(const struct backup_keep *before, const struct backup_keep *after)
+{
+    bool fewer = keeps_all(before);
+    for (size_t i = 0; i < BACKUP_PERIODS; i++)
+        fewer |= after->counts[i] < before->counts[i];
+    return fewer && !keeps_all(after);
+}
+
+struct backup_keep backup_keep_union(const struct backup_keep *a, const struct backup_keep *b)
+{
+    struct backup_keep both = {0};
+    for (size_t i = 0; i < BACKUP_PERIODS && !keeps_all(a) && !keeps_all(b); i++)
+        both.counts[i] = a->counts[i] > b->counts[i] ? a->counts[i] : b->counts[i];
+    return both;
+}
+
+bool backup_keep_reaches_less(const struct backup_keep *keep, uint32_t every_before_s,
+                              uint32_t every_after_s)
+{
+    bool less = false;
+    for (size_t i = 0; i < BACKUP_PERIODS; i++)
+        less |= every_before_s > period_max_s[i] &&
+                (uint64_t)keep->counts[i] * every_before_s > BACKUP_RECENT_S;
+    return less && every_after_s < every_before_s;
+}
+
 /* ---- the calendar ---- */
+
+int64_t backup_local_s(backup_zone_fn *zone, int64_t unix_ms)
+{
+    return unix_ms / 1000 + (zone != NULL ? zone(unix_ms) : 0);
+}
+
+int64_t backup_step_ms(int64_t before_ms, int64_t after_ms)
+{
+    const int64_t day_ms = (int64_t)BACKUP_DAY_S * 1000, step_ms = after_ms - before_ms;
+    return step_ms < 0 ? 0 : step_ms > day_ms ? day_ms : step_ms;
+}
 
 static bool is_leap(int64_t year)
 {
@@ -70,12 +118,19 @@ static int64_t month_of(int64_t day)
     return year * 12 + month;
 }
 
-int64_t backup_period_of(enum backup_period period, int64_t unix_ms, int32_t utc_offset_s)
+/* Stands for the schedule's interval where a kind of period is expected. */
+#define INTERVALS BACKUP_PERIODS
+
+/* Later periods have higher numbers. */
+static int64_t period_of(const struct backup_retention *retention, enum backup_period period,
+                         int64_t unix_ms)
 {
     enum { THURSDAY = 3 }; /* the first day of 1970 */
-    int64_t local_s = unix_ms / 1000 + utc_offset_s;
+    int64_t local_s = backup_local_s(retention->zone, unix_ms);
     local_s = local_s > 0 ? local_s : 0;
     int64_t day = local_s / BACKUP_DAY_S;
+    if (period == INTERVALS)
+        return local_s / retention->every_s;
     if (period == BACKUP_HOURS)
         return local_s / BACKUP_HOUR_S;
     if (period == BACKUP_DAYS)
@@ -182,16 +237,16 @@ static bool may_be_invented(const struct backup_retention *retention, const stru
 
 /* Returns the oldest item that it keeps, or 0 if it has room for more. */
 static size_t keep_periods(const struct backup_retention *retention, enum backup_period kind,
-                           struct backup_item *items, size_t count)
+                           uint32_t left, struct backup_item *items, size_t count)
 {
-    uint32_t left = retention->keep.counts[kind], spare = left;
+    uint32_t spare = left;
     struct period period = {0};
     int64_t last = -1;
     for (size_t i = count; i-- > 0;) {
         period.doubted += items[i].doubted;
         if (items[i].doubted)
             continue;
-        int64_t number = backup_period_of(kind, items[i].unix_ms, retention->utc_offset_s);
+        int64_t number = period_of(retention, kind, items[i].unix_ms);
         if (number == last)
             continue;
         period.before = &items[i];
@@ -206,6 +261,19 @@ static size_t keep_periods(const struct backup_retention *retention, enum backup
     return left == 1 && period.last != NULL ? (size_t)(period.last - items) : 0;
 }
 
+/* Ages are summed from the newest backup down, so that a jump of the clock makes none look old. */
+static void keep_recent(struct backup_item *items, size_t count)
+{
+    int64_t age_ms = 0;
+    for (size_t i = count - 1; i > 0; i--) {
+        if (!items[i].doubted)
+            age_ms += backup_step_ms(items[i - 1].unix_ms, items[i].unix_ms);
+        if (age_ms >= (int64_t)BACKUP_RECENT_S * 1000)
+            return;
+        items[i - 1].forget = false;
+    }
+}
+
 size_t backup_retain(const struct backup_retention *retention, struct backup_item *items,
                      size_t count)
 {
@@ -217,11 +285,18 @@ size_t backup_retain(const struct backup_retention *retention, struct backup_ite
         items[i].forget = i + 1 < count && !items[i].pinned;
     size_t oldest = count, forgotten = 0;
     for (enum backup_period period = 0; period < BACKUP_PERIODS; period++) {
-        if (retention->keep.counts[period] == 0)
+        uint32_t wanted = retention->keep.counts[period];
+        if (wanted == 0)
             continue;
-        size_t reached = keep_periods(retention, period, items, count);
+        size_t reached = keep_periods(retention, period, wanted, items, count);
+        oldest = reached < oldest ? reached : oldest;
+        /* Else seven backups by hand would push out the seven weeks that "7d" keeps of a weekly
+         * schedule. */
+        if (retention->every_s > period_max_s[period])
+            reached = keep_periods(retention, INTERVALS, wanted, items, count);
         oldest = reached < oldest ? reached : oldest;
     }
+    keep_recent(items, count);
     for (size_t i = 0; i < count; i++) {
         /* A date after the newest one may be right, if it is the newest that is wrong. */
         bool later = items[i].unix_ms > items[count - 1].unix_ms;

@@ -81,22 +81,30 @@ void backup_hour_text(uint32_t at_s, char text[static BACKUP_WORD_TEXT])
 
 /* ---- when ---- */
 
-/* The start of slot 0: a Sunday before 1970, so that no slot is negative. */
-static int64_t origin_s(const struct backup_plan *plan, struct backup_clock now)
-{
-    return -4 * (int64_t)BACKUP_DAY_S + plan->at_s - now.utc_offset_s;
-}
+enum { SUNDAY_S = -4 * BACKUP_DAY_S }; /* before 1970, so that no slot is negative */
 
+/* Each moment counts by the local time that it had, so daylight saving neither repeats a slot nor
+ * skips one. Hourly slots would lose the hour that comes twice, and take the present offset. */
 static int64_t slot_of(const struct backup_plan *plan, uint32_t length_s, struct backup_clock now,
                        int64_t unix_ms)
 {
-    return (unix_ms / 1000 - origin_s(plan, now)) / length_s;
+    int64_t local_s = length_s > BACKUP_HOUR_S ? backup_local_s(now.zone, unix_ms)
+                                               : backup_local_s(now.zone, now.unix_ms) -
+                                                     now.unix_ms / 1000 + unix_ms / 1000;
+    return (local_s - SUNDAY_S - plan->at_s) / length_s;
 }
 
+/* It steps by minutes around the expected start, since the offset may change before it. */
 int64_t backup_next_slot_ms(const struct backup_plan *plan, struct backup_clock now)
 {
-    int64_t next = slot_of(plan, plan->every_s, now, now.unix_ms) + 1;
-    return (origin_s(plan, now) + next * plan->every_s) * 1000;
+    enum { SHIFT_MAX_MS = 2 * BACKUP_HOUR_S * 1000, MINUTE_MS = 60000 };
+    int64_t slot = slot_of(plan, plan->every_s, now, now.unix_ms);
+    int64_t into_s =
+        (backup_local_s(now.zone, now.unix_ms) - SUNDAY_S - plan->at_s) % plan->every_s;
+    int64_t next_ms = (now.unix_ms / 1000 - into_s + plan->every_s) * 1000 - SHIFT_MAX_MS;
+    while (next_ms <= now.unix_ms || slot_of(plan, plan->every_s, now, next_ms) <= slot)
+        next_ms += MINUTE_MS;
+    return next_ms;
 }
 
 /* A time that is a little ahead comes from another machine's clock, and is taken as now. */

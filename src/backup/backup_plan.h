@@ -37,7 +37,7 @@ void backup_hour_text(uint32_t at_s, char text[static BACKUP_WORD_TEXT]);
 
 struct backup_clock {
     int64_t unix_ms;
-    int32_t utc_offset_s;
+    backup_zone_fn *zone;
 };
 
 /* All times below are in ms since 1970, and 0 for never. */

@@ -27,3 +27,12 @@ struct ppn_wall os_clock_wall(void)
 {
     return (struct ppn_wall){read_ns(CLOCK_REALTIME) / 1000000};
 }
+
+int32_t os_clock_utc_offset_s(int64_t unix_ms)
+{
+    time_t seconds = unix_ms / 1000;
+    struct tm local = {0};
+    tzset(); /* localtime_r alone keeps the zone of its first call */
+    (void)localtime_r(&seconds, &local);
+    return (int32_t)local.tm_gmtoff;
+}

@@ -170,16 +170,8 @@ static int check_words(struct cli *cli, const struct cli_schedule *given)
 static bool keeps_less(const char *before, const char *after)
 {
     struct backup_keep old, next;
-    bool fewer = false, old_has = false, next_has = false;
-    if (backup_keep_parse(before, &old, NULL) != PPN_OK ||
-        backup_keep_parse(after, &next, NULL) != PPN_OK)
-        return false;
-    for (size_t i = 0; i < BACKUP_PERIODS; i++) {
-        fewer |= next.counts[i] < old.counts[i];
-        old_has |= old.counts[i] > 0;
-        next_has |= next.counts[i] > 0;
-    }
-    return next_has && (fewer || !old_has);
+    return backup_keep_parse(before, &old, NULL) == PPN_OK &&
+           backup_keep_parse(after, &next, NULL) == PPN_OK && backup_keep_is_less(&old, &next);
 }
 
 /* One wrong letter would delete the backups of a year. */

@@ -15,6 +15,7 @@ static void tell(const struct cli *cli, const json_t *event)
     time_t seconds = (time_t)(cli_number(event, "time_unix_ms", 0) / 1000);
     bool removed = strcmp(type, "vm-removed") == 0; /* then it has no state any more */
     struct tm parts;
+    tzset(); /* the zone may change while this runs */
     if (localtime_r(&seconds, &parts) != NULL)
         (void)strftime(when, sizeof(when), "%H:%M:%S", &parts);
     if (vm != NULL)

@@ -107,6 +107,7 @@ static void draw_answer(const struct cli *cli, const json_t *answer, const char 
     FILE *out = open_memstream(&frame, &size);
     if (out == NULL)
         return;
+    tzset(); /* the zone may change while this runs */
     if (localtime_r(&now, &parts) != NULL)
         (void)strftime(when, sizeof(when), "%H:%M:%S", &parts);
     (void)snprintf(head, sizeof(head), "%s  %s%s", when, answer != NULL ? "seen from " : "",

@@ -126,7 +126,7 @@ void node_retention_work(struct node_retention *retention, const struct restic_p
     struct node_restic_request request = {.place = &retention->place, .context = retention};
     const char *key = retention->event.place;
     retention->place = *place;
-    retention->rule = (struct backup_retention){plan->keep, plan->every_s, now.utc_offset_s};
+    retention->rule = (struct backup_retention){plan->keep, plan->every_s, now.zone};
     retention->event = (struct report_event){.at_ms = now.unix_ms};
     retention->more = false;
     restic_place_key(place->location.text, retention->event.place);

@@ -1,22 +1,19 @@
 // SPDX-License-Identifier: ISC
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "node/backup/schedule.h"
 #include "node/backup/schedule_state.h"
 #include "node/membership/time.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
+#include "os/os_clock.h"
 
 struct backup_clock schedule_clock(const struct node_schedule *schedule)
 {
     int64_t unix_ms = node_time_now(schedule->parts->time).unix_ms;
     unix_ms = unix_ms < 1 ? 1 : unix_ms > BACKUP_TIME_MAX_MS ? BACKUP_TIME_MAX_MS : unix_ms;
-    time_t seconds = unix_ms / 1000;
-    struct tm local = {0};
-    (void)localtime_r(&seconds, &local);
-    return (struct backup_clock){unix_ms, (int32_t)local.tm_gmtoff};
+    return (struct backup_clock){unix_ms, os_clock_utc_offset_s};
 }
 
 bool schedule_covers(const struct ppn_vm_info *vm)

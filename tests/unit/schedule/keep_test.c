@@ -43,7 +43,7 @@ static void name_periods(time_t seconds, long names[static BACKUP_PERIODS])
 
 static void back_up(struct world *world, int64_t true_ms, int64_t shown_ms)
 {
-    name_periods(true_ms / 1000 + world->retention.utc_offset_s, world->names[world->made]);
+    name_periods(backup_local_s(world->retention.zone, true_ms), world->names[world->made]);
     world->true_ms[world->made] = true_ms;
     world->shown_ms[world->made] = shown_ms;
     world->items[world->count++] =
@@ -119,10 +119,16 @@ Test(keep, words)
     cr_assert_str_eq(text, "all");
 }
 
+static int32_t pacific(int64_t unix_ms)
+{
+    (void)unix_ms;
+    return -8 * BACKUP_HOUR_S;
+}
+
 Test(keep, years_of_nights_keep_exactly_what_the_rule_says)
 {
     struct world *world = new_world("7d,4w,12m,3y");
-    world->retention.utc_offset_s = -8 * BACKUP_HOUR_S;
+    world->retention.zone = pacific;
     for (int64_t night = 0; night < NIGHTS; night++) {
         back_up(world, START_MS + night * DAY_MS, START_MS + night * DAY_MS);
         cr_assert_eq(check_wanted(world, 0), world->count, "night %ld", night);
@@ -144,7 +150,7 @@ Test(keep, a_pinned_backup_stays)
     world->items[0].pinned = true;
     for (int64_t night = 1; night < 20; night++)
         back_up(world, START_MS + night * DAY_MS, START_MS + night * DAY_MS);
-    cr_assert(world->count == 2 && has(world, 0));
+    cr_assert(world->count == 3 && has(world, 0));
 }
 
 /* Years or weeks ahead, behind, or back at 1970. */
@@ -236,4 +242,59 @@ Test(keep, many_backups_in_one_wrong_day_end_no_doubt)
     for (int64_t minute = 0; minute < 30; minute++)
         back_up(world, 0, START_MS + 400 * DAY_MS + minute * 60000);
     cr_assert(has(world, 0));
+}
+
+#define HOUR_MS (DAY_MS / 24)
+
+Test(keep, every_backup_stays_for_48_hours_and_no_longer)
+{
+    struct world *world = new_world("1d");
+    for (size_t hour = 0; hour < 200; hour++) {
+        back_up(world, 0, START_MS + (int64_t)hour * HOUR_MS);
+        cr_assert_eq(world->count, hour < 48 ? hour + 1 : 48);
+        cr_assert_eq(world->items[0].sequence, hour + 1 - world->count);
+    }
+}
+
+Test(keep, a_jump_of_the_clock_ends_nobodys_48_hours)
+{
+    static const int64_t days[] = {3650, 7000, -400, 1, 0};
+    for (size_t first = 0; first < 3; first++) {
+        struct world *world = new_world("1d");
+        for (int64_t minute = 0; minute < 3; minute++)
+            back_up(world, 0, START_MS + minute * 60000);
+        for (size_t i = first; i < sizeof(days) / sizeof(days[0]); i++)
+            back_up(world, 0, START_MS + days[i] * DAY_MS + HOUR_MS);
+        cr_assert(has(world, 0) && has(world, 1) && has(world, 2));
+    }
+}
+
+Test(keep, backups_by_hand_push_out_none_of_the_schedule)
+{
+    struct world *world = new_world("7d");
+    world->retention.every_s = BACKUP_WEEK_S;
+    for (int64_t day = 0; day < 55; day += day < 42 ? 7 : 1)
+        back_up(world, 0, START_MS + day * DAY_MS);
+    for (size_t week = 1; week < 6; week++)
+        cr_assert(has(world, week), "week %zu", week);
+    cr_assert_not(has(world, 0));
+}
+
+/* An hour ahead from the 88th day of 2026 to its 298th. */
+static int32_t with_summer(int64_t unix_ms)
+{
+    int64_t day = (unix_ms - START_MS) / DAY_MS;
+    return day >= 87 && day < 297 ? BACKUP_HOUR_S : 0;
+}
+
+Test(keep, daylight_saving_moves_no_backup_into_another_month)
+{
+    struct world *world = new_world("2d,12m");
+    world->retention.zone = with_summer;
+    for (int64_t night = 0; night < 365; night++) {
+        int64_t utc_ms = START_MS + night * DAY_MS + 41 * HOUR_MS / 2; /* 23:30 */
+        utc_ms -= with_summer(utc_ms) * INT64_C(1000);
+        back_up(world, utc_ms, utc_ms);
+        (void)check_wanted(world, 0);
+    }
 }

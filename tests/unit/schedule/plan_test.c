@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
+#include <stdlib.h>
 
 #include "backup/backup_plan.h"
 #include "base/random.h"
@@ -35,14 +36,49 @@ Test(plan, words)
     cr_assert_str_eq(text, "03:12");
 }
 
+/* Berlin in 2026: summer time from 29 March to 25 October, both at 01:00 UTC. */
+static int32_t berlin(int64_t unix_ms)
+{
+    bool summer = unix_ms >= at(83, 1).unix_ms && unix_ms < at(293, 1).unix_ms;
+    return (summer ? 2 : 1) * BACKUP_HOUR_S;
+}
+
+/* Also at 02:30, which one night lacks and another has twice. */
+Test(plan, daylight_saving_neither_adds_a_backup_nor_moves_one)
+{
+    enum { STEP_MS = 1800000, HALF_HOUR_S = 1800 };
+    static const uint32_t intervals[] = {BACKUP_HOUR_S, 6 * BACKUP_HOUR_S, BACKUP_DAY_S,
+                                         BACKUP_WEEK_S};
+    for (uint32_t run = 0; run < 4 * 9; run++) {
+        struct backup_plan plan = {.every_s = intervals[run % 4], .at_s = run / 4 * HALF_HOUR_S};
+        struct backup_clock now = {at(70, 12).unix_ms, berlin};
+        int64_t last_ms = now.unix_ms, next_ms = backup_next_slot_ms(&plan, now);
+        for (; now.unix_ms < at(310, 0).unix_ms; now.unix_ms += STEP_MS) {
+            bool due = backup_due(&plan, now, last_ms);
+            if (due != (now.unix_ms == next_ms) || backup_overdue(&plan, now, last_ms))
+                cr_assert_fail("run %u: at %ld, and %ld was announced", run, now.unix_ms, next_ms);
+            if (!due)
+                continue;
+            int64_t late_s = (backup_local_s(berlin, now.unix_ms) - plan.at_s) %
+                             (plan.every_s < BACKUP_DAY_S ? plan.every_s : BACKUP_DAY_S);
+            if (late_s != 0 && now.unix_ms != at(83, 1).unix_ms)
+                cr_assert_fail("run %u: %ld is not the hour", run, now.unix_ms);
+            last_ms = now.unix_ms;
+            next_ms = backup_next_slot_ms(&plan, now);
+            if (labs((next_ms - last_ms) / 1000 - plan.every_s) > BACKUP_HOUR_S)
+                cr_assert_fail("run %u: %ld follows %ld", run, next_ms, last_ms);
+        }
+    }
+}
+
 Test(plan, slots_begin_at_the_local_hour_and_weeks_on_sunday)
 {
     struct backup_plan plan = backup_plan_default();
     struct backup_clock now = at(0, 12);
-    now.utc_offset_s = 2 * BACKUP_HOUR_S;
-    cr_assert_eq(backup_next_slot_ms(&plan, now), at(1, 1).unix_ms);
+    now.zone = berlin;
+    cr_assert_eq(backup_next_slot_ms(&plan, now), at(1, 2).unix_ms);
     plan.every_s = BACKUP_WEEK_S;
-    cr_assert_eq(backup_next_slot_ms(&plan, now), at(6, 1).unix_ms);
+    cr_assert_eq(backup_next_slot_ms(&plan, now), at(6, 2).unix_ms);
 }
 
 /* Each day, counted from 03:00, on which the pool was on gets exactly one backup, in its first hour. */
