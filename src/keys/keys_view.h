@@ -10,6 +10,9 @@
 #include "base/id.h"
 #include "base/vm_lock.h"
 
+/* Part of the refusals that `ppn` waits out. Earlier releases say the same, so the words stay. */
+#define KEYS_NOT_HOME_YET "has not shown yet that it is at home"
+
 enum {
     KEYS_MEMBERS_MAX = 64, /* further members neither help nor get help */
     KEYS_NAMED_MAX = 8     /* helpers that the terms can name */

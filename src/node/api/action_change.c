@@ -120,8 +120,8 @@ static void prepare(struct node_call *call)
     }
     *renaming =
         (struct renaming){.call = call, .spec = {.id = call->vm.info.id, .config = change->to}};
-    node_name_claim(node_spawn_origin_names(call->flows->spawn_origin), &renaming->spec, on_name,
-                    renaming);
+    node_name_claim(node_spawn_origin_names(call->flows->spawn_origin), &renaming->spec,
+                    strcmp(change->to.name, call->vm.info.config.name) != 0, on_name, renaming);
 }
 
 /* ---- at the VM's node ---- */

@@ -136,8 +136,8 @@ static void claim_name(struct node_call *call)
     struct arguments *arguments = call->arguments;
     arguments->named.id = call->task;
     arguments->named.config = arguments->order.manifest.config;
-    node_name_claim(node_spawn_origin_names(call->flows->spawn_origin), &arguments->named, on_name,
-                    call);
+    node_name_claim(node_spawn_origin_names(call->flows->spawn_origin), &arguments->named,
+                    arguments->change.to.name[0] != '\0', on_name, call);
 }
 
 /* A share counts only the VMs that exist, so a member with one gets a copy at a time. */

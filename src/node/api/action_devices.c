@@ -103,7 +103,7 @@ static enum ppn_error check_asker(const struct node_call *call, struct ppn_failu
             "--paper",
             name);
     if (!node_keys_at_home(flows->keys, &call->asker))
-        return ppn_fail(failure, PPN_ERROR_BUSY, "%s has not shown yet that it is at home", name);
+        return ppn_fail(failure, PPN_ERROR_BUSY, "%s " KEYS_NOT_HOME_YET, name);
     return PPN_OK;
 }
 

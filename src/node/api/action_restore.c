@@ -194,7 +194,7 @@ static void on_described(void *context, const struct node_restic_result *result,
         free(restore);
     } else {
         node_name_claim(node_spawn_origin_names(restore->flows->spawn_origin), &restore->named,
-                        on_name, restore);
+                        restore->arguments.change.to.name[0] != '\0', on_name, restore);
     }
 }
 

@@ -199,8 +199,8 @@ void node_serve_trash_restore(void *context, struct api_request *request,
         restoring->spec.id = vm_aside_id(&vm.info.id, &vm.info.ownership);
     (void)ppn_text_copy(restoring->spec.config.name, sizeof(restoring->spec.config.name), name);
     api_request_watch(request, &(struct api_watch){.context = restoring, .gone = on_gone});
-    node_name_claim(node_spawn_origin_names(flows->spawn_origin), &restoring->spec, on_name,
-                    restoring);
+    node_name_claim(node_spawn_origin_names(flows->spawn_origin), &restoring->spec,
+                    strcmp(name, vm.info.config.name) != 0, on_name, restoring);
 }
 
 void node_serve_trash_purge(void *context, struct api_request *request,

@@ -53,11 +53,10 @@ enum ppn_error node_keys_allows(const struct node_keys *keys, const struct ppn_n
                         "the VM is encrypted, and the PPN of %s is too old to show that it is at "
                         "home: upgrade it, or use another machine",
                         name);
-    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                    "the VM is encrypted, and %s %s. On a machine at home: ppn unlock %s", name,
-                    place == KEYS_AWAY ? "is on another network"
-                                       : "has not shown yet that it is at home (try again soon)",
-                    name);
+    return ppn_fail(
+        failure, PPN_ERROR_UNAUTHORIZED,
+        "the VM is encrypted, and %s %s. On a machine at home: ppn unlock %s", name,
+        place == KEYS_AWAY ? "is on another network" : KEYS_NOT_HOME_YET " (try again soon)", name);
 }
 
 static struct ppn_instant refreshed(struct node_keys *keys)

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
+#include "node/reach/names_text.h"
 #include "node/vms/directory.h"
 #include "node/vms/spawn/spawn.h"
 #include "wire/vm.h"
@@ -226,9 +227,16 @@ static void ask_members(struct node_name_claim *claim)
     }
 }
 
-void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *spec,
+void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *spec, bool is_new,
                      node_name_claimed_fn *done, void *context)
 {
+    if (is_new && strcmp(spec->config.name, NODE_PAGE_NAME) == 0) {
+        done(context, &(struct ppn_failure){PPN_ERROR_INVALID,
+                                            "a VM cannot be named " NODE_PAGE_NAME
+                                            ", because devices find the page at " NODE_PAGE_NAME
+                                            ".ppn; choose another name"});
+        return;
+    }
     struct node_name_claim *claim = malloc(sizeof(*claim));
     if (claim == NULL) {
         done(context, &(struct ppn_failure){PPN_ERROR_NO_MEMORY, "out of memory"});

@@ -57,9 +57,10 @@ enum ppn_error node_name_check_listed(const struct node_name_claims *claims,
                                       struct ppn_failure *failure) PPN_CHECK;
 
 /* `done` comes once, maybe from inside the call; `spec` is borrowed until then. If failure is NULL,
- * the name is free, and `done` must take it before it returns. */
+ * the name is free, and `done` must take it before it returns. is_new: the VM, or its backup or
+ * export, does not have this name yet. INVALID: it is new, and the name of the page. */
 typedef void node_name_claimed_fn(void *context, const struct ppn_failure *failure);
-void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *spec,
+void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *spec, bool is_new,
                      node_name_claimed_fn *done, void *context);
 
 /* Takes a claimed name for a VM that exists, until it is listed here with another revision, and

@@ -339,7 +339,7 @@ static void on_cds(void *context, const struct node_image_found *first,
         reply_table(run);
     } else if (run->named) {
         run->resolving = true;
-        node_name_claim(&run->origin->names, &run->spec, on_name, run);
+        node_name_claim(&run->origin->names, &run->spec, true, on_name, run);
     } else {
         submit(run);
     }
