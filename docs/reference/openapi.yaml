@@ -955,10 +955,11 @@ paths:
                 place: { type: string, description: "its location, as for ppn backup --to" }
                 create: { type: boolean, description: make a repository if there is none }
                 system_disk: { type: boolean, description: allow a folder on the machine's own disk }
-                password: { type: string, description: "without it, the known one or a new one" }
-                s3_key_id: { type: string }
+                password: { type: string, description: "without it, the known one or a new one. Blanks and a byte order mark at its ends are dropped, unless the repository has them" }
+                s3_key_id: { type: string, description: a known place keeps its keys if none is given }
                 s3_secret: { type: string }
                 s3_region: { type: string }
+                ca: { type: string, description: "PEM of at most 16 KiB, for S3 with its own certificate; a known place keeps it" }
                 ssh_key: { type: string, description: a private key of OpenSSH without a passphrase }
                 host_key: { type: string, description: "the server's key, as TYPE BASE64" }
       responses:
@@ -989,7 +990,7 @@ paths:
       summary: The secrets that open a place; no other answer has them
       responses:
         "200":
-          description: '"pool", "place", "password", "s3_key_id", "s3_secret" and "s3_region"'
+          description: '"pool", "place", "password", "s3_key_id", "s3_secret", "s3_region" and "ca"'
           content:
             application/json:
               schema: { type: object }

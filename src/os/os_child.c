@@ -46,6 +46,8 @@ struct os_child {
     bool timed_out, exited, orphaned;
     siginfo_t status;
     struct capture captures[2]; /* output, errors */
+    bool (*interrupts)(void *context, struct ppn_slice errors);
+    void *interrupts_context;
     size_t output_max;
     bool truncated;
     int status_fd; /* the read end of the exec failure pipe; -1 if adopted */
@@ -213,6 +215,12 @@ static void on_output(void *context, unsigned ready)
     ssize_t got = read(capture->fd, chunk, sizeof chunk);
     if (got > 0) {
         keep(capture, chunk, (size_t)got);
+        if (capture == &child->captures[1] && child->interrupts && child->phase == PHASE_RUN &&
+            child->interrupts(child->interrupts_context, captured(capture))) {
+            child->phase = PHASE_TERM;
+            kill_group(child, SIGINT);
+            os_timer_after(&child->timer, child->grace);
+        }
         return;
     }
     if (got < 0 && (errno == EAGAIN || errno == EINTR))
@@ -372,6 +380,8 @@ enum ppn_error os_child_spawn(struct os_loop *loop, const struct os_child_config
     const char *slash = strrchr(program, '/');
     snprintf(child->name, sizeof child->name, "%.40s", slash ? slash + 1 : program);
     child->output_max = config->output_max ? config->output_max : OS_CHILD_OUTPUT_MAX;
+    child->interrupts = config->interrupts;
+    child->interrupts_context = config->interrupts_context;
     child->grace = config->grace.ns > 0 ? config->grace : ppn_ms(GRACE_MS);
     bool started = make_ends(child, config, &ends);
     if (started) {

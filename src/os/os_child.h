@@ -61,6 +61,9 @@ struct os_child_config {
     uint32_t tasks_max;          /* processes and threads of its user (not root); 0: unchanged */
     struct ppn_duration timeout; /* then SIGTERM to its group; 0: none */
     struct ppn_duration grace;   /* after SIGTERM, then SIGKILL; 0: 2 s */
+    /* Gets all captured errors whenever more have come. True: SIGINT, and SIGKILL after `grace`. */
+    bool (*interrupts)(void *context, struct ppn_slice errors);
+    void *interrupts_context;
 };
 
 /* How the child ended. Values of `error`: OK: it ran to its end, with any exit code. TIMEOUT: it

@@ -1,4 +1,5 @@
-ppn_library(restic SOURCES restic_place.c restic_snapshot.c LINK ppn_base PkgConfig::JANSSON)
+ppn_library(restic SOURCES restic_location.c restic_place.c restic_snapshot.c restic_trouble.c
+    LINK ppn_input ppn_base PkgConfig::JANSSON)
 ppn_library(restic_job
     SOURCES restic_child.c restic_enter.c restic_fetch.c restic_folder.c restic_pieces.c restic_store.c
     LINK ppn_restic ppn_vm_shell ppn_os PkgConfig::SODIUM)

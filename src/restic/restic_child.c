@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/disk.h"
+#include "input/text.h"
 #include "os/os_file.h"
 
 enum {
@@ -25,117 +26,16 @@ enum {
     VARIABLE_MAX = 1024,
     SSH_LOG_PATH = 32,
     SSH_LOG_MAX = 8192,
-    WORDS_MAX = 110
+    LOGIN_S = 30,
+    UNLOCK_S = 10 /* for restic to remove its lock when it is interrupted */
 };
 
-/* The first that is found decides. */
-static const struct {
-    const char *words;
-    enum ppn_error error;
-} meanings[] = {
-    {"already locked", PPN_ERROR_BUSY},
-    {"wrong password", PPN_ERROR_UNAUTHORIZED},
-    {"Permission denied (", PPN_ERROR_UNAUTHORIZED},
-    {"Host key verification failed", PPN_ERROR_UNAUTHORIZED},
-    {"Access Denied", PPN_ERROR_UNAUTHORIZED},
-    {"Access Key Id", PPN_ERROR_UNAUTHORIZED},
-    {"request signature", PPN_ERROR_UNAUTHORIZED},
-    {"no space left", PPN_ERROR_NO_SPACE},
-    {"quota", PPN_ERROR_NO_SPACE},
-    {"SSH_FX_FAILURE", PPN_ERROR_NO_SPACE}, /* all that SFTP has for a full disk */
-    {"ssh: ", PPN_ERROR_UNREACHABLE},
-    {"ssh command exited", PPN_ERROR_UNREACHABLE},
-    {"sftp session", PPN_ERROR_UNREACHABLE},
-    {"connection lost", PPN_ERROR_UNREACHABLE},
-    {"dial tcp", PPN_ERROR_UNREACHABLE},
-    {"x509", PPN_ERROR_UNREACHABLE},
-    {"Is there a repository", PPN_ERROR_NOT_FOUND},
-    {"ciphertext verification failed", PPN_ERROR_CORRUPT},
-    {"invalid data returned", PPN_ERROR_CORRUPT},
-    {"not found in ", PPN_ERROR_CORRUPT},
-    {"is damaged", PPN_ERROR_CORRUPT},
-    {"unknown blob", PPN_ERROR_CORRUPT},
-    {"<data/", PPN_ERROR_CORRUPT},
-};
-
-static enum ppn_error judge(const char *words)
-{
-    for (size_t i = 0; i < sizeof(meanings) / sizeof(meanings[0]); i++)
-        if (strcasestr(words, meanings[i].words) != NULL)
-            return meanings[i].error;
-    return PPN_ERROR_IO;
-}
-
-/* The line that says most, printable and short. A server could repeat a secret. */
-static void pick_words(const struct restic_place *place, const char *all,
-                       char words[static WORDS_MAX + 1])
-{
-    static const char *const starts[] = {"Host key verification", "Permission denied (", "ssh: con",
-                                         "ssh: Could", "Fatal: "};
-    const char *line = NULL;
-    for (size_t i = 0; line == NULL && i < sizeof(starts) / sizeof(starts[0]); i++)
-        line = strstr(all, starts[i]);
-    if (line == NULL)
-        line = all;
-    if (strncmp(line, "Fatal: ", strlen("Fatal: ")) == 0)
-        line += strlen("Fatal: ");
-    if (strstr(line, place->password) != NULL ||
-        (place->s3_secret[0] != '\0' && strstr(line, place->s3_secret) != NULL))
-        line = "its words are left out, since they hold a secret";
-    size_t length = strcspn(line, "\r\n");
-    /* The cause stands last. */
-    if (length > WORDS_MAX) {
-        line += length - WORDS_MAX;
-        length = WORDS_MAX;
-    }
-    for (size_t i = 0; i < length; i++)
-        words[i] = (char)(line[i] >= ' ' && line[i] <= '~' ? line[i] : '?');
-    words[length] = '\0';
-}
+#define SSH_OPTION "--option=sftp.command="
 
 /* restic 0.14 sometimes loses the last words of ssh, so ssh writes them into a file. */
 static void ssh_log_path(const char *up, char path[static SSH_LOG_PATH])
 {
     (void)snprintf(path, SSH_LOG_PATH, "%stmp/ssh.%d", up, (int)getpid());
-}
-
-static enum ppn_error explain(struct restic_job *job, const struct os_child_result *result,
-                              const char *ssh_words)
-{
-    struct ppn_failure *failure = &job->failure;
-    const char *place = job->place.location.text;
-    const char *all = result->err.size > 0 ? (const char *)result->err.data : result->text;
-    if (judge(ssh_words) != PPN_ERROR_IO)
-        all = ssh_words;
-    enum ppn_error error = judge(all);
-    char words[WORDS_MAX + 1];
-    pick_words(&job->place, all, words);
-    if (result->error == PPN_ERROR_NOT_FOUND)
-        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
-                        "restic is not installed on %s: run sudo apt install restic there",
-                        job->node);
-    if (result->error == PPN_ERROR_TIMEOUT)
-        return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer in time", place);
-    if (result->exit_code == EXIT_UNREAD && error != PPN_ERROR_NO_SPACE)
-        return ppn_fail(failure, PPN_ERROR_STALE, "restic could not read a piece: %s", words);
-    if (strstr(all, "wrong password") != NULL)
-        return ppn_fail(failure, error, "wrong password for %s; see its printed page", place);
-    if (error == PPN_ERROR_BUSY)
-        return ppn_fail(failure, error, "another restic keeps %s locked; try again later", place);
-    if (error == PPN_ERROR_UNAUTHORIZED)
-        return ppn_fail(failure, error, "%s refuses the password or the keys: %s", place, words);
-    if (error == PPN_ERROR_NO_SPACE)
-        return ppn_fail(failure, error, "%s is full: make room there, or keep fewer backups",
-                        place);
-    if (error == PPN_ERROR_UNREACHABLE)
-        return ppn_fail(failure, error, "%s cannot be reached from %s: %s", place, job->node,
-                        words);
-    if (error == PPN_ERROR_NOT_FOUND)
-        return ppn_fail(failure, error, "%s has no repository; is its disk mounted? (%s)", place,
-                        words);
-    if (error == PPN_ERROR_CORRUPT)
-        return ppn_fail(failure, error, "the repository %s is damaged: %s", place, words);
-    return ppn_fail(failure, error, "restic failed at %s: %s", place, words);
 }
 
 struct environment {
@@ -167,6 +67,8 @@ static void fill_environment(const struct restic_place *place, struct environmen
     set(environment, "AWS_ACCESS_KEY_ID", place->s3_key_id);
     set(environment, "AWS_SECRET_ACCESS_KEY", place->s3_secret);
     set(environment, "AWS_DEFAULT_REGION", place->s3_region);
+    /* Unlike --cacert this adds to the system's authorities, so the server may change to a public one. */
+    set(environment, "SSL_CERT_FILE", place->ca[0] != '\0' ? RESTIC_WORK "/ca.pem" : NULL);
     set(environment, "PATH", getenv("PATH"));
     set(environment, "HOME", RESTIC_WORK "/tmp");
     set(environment, "TMPDIR", RESTIC_WORK "/tmp");
@@ -177,19 +79,81 @@ static void fill_environment(const struct restic_place *place, struct environmen
     set(environment, "GOMEMLIMIT", "384MiB");
 }
 
-/* ssh closes all descriptors, so it finds its files from the current folder. */
+/* ssh closes all descriptors, so it finds its files from the current folder. restic splits the
+ * command at blanks and at backslashes, except between quotes. */
 static void ssh_command(const struct restic_location *location, const char *up,
                         char option[static VARIABLE_MAX])
 {
     char log[SSH_LOG_PATH];
     ssh_log_path(up, log);
     (void)snprintf(option, VARIABLE_MAX,
-                   "--option=sftp.command=ssh -F none -E %s -i %sssh-key -oIdentitiesOnly=yes "
+                   SSH_OPTION
+                   "ssh -F none -E %s -i %sssh-key -oIdentitiesOnly=yes "
                    "-oBatchMode=yes -oUserKnownHostsFile=%sknown-hosts -oGlobalKnownHostsFile=none "
                    "-oHostKeyAlias=server -oStrictHostKeyChecking=yes -oUpdateHostKeys=no "
                    "-oConnectTimeout=20 -oServerAliveInterval=15 -oServerAliveCountMax=8 "
-                   "-p %u -l %s %s -s sftp",
+                   "-p %u -l '%s' %s -s sftp",
                    log, up, up, (unsigned)location->port, location->user, location->host);
+}
+
+/* restic does not pass on what an account prints in the place of SFTP, so this logs in again. */
+static void read_login(char *option, char login[static SSH_LOG_MAX])
+{
+    const char *argv[VARIABLE_MAX / 2] = {NULL};
+    struct os_child_result result;
+    char *rest = option + strlen(SSH_OPTION);
+    for (size_t i = 0; (argv[i] = strtok_r(rest, " '", &rest)) != NULL; i++)
+        ;
+    struct os_child_config child = {
+        .argv = argv, .directory = ".", .ends_with_us = true, .timeout = ppn_seconds(LOGIN_S)};
+    if (os_child_run_sync(&child, &result, NULL) != PPN_OK)
+        return;
+    (void)input_copy(login, SSH_LOG_MAX, result.out);
+    os_child_result_free(&result);
+}
+
+struct watch {
+    const struct restic_place *place;
+    bool patient, interrupted;
+    size_t judged; /* bytes of whole lines */
+};
+
+static bool is_final(void *context, struct ppn_slice errors)
+{
+    struct watch *watch = context;
+    struct ppn_slice rest = input_after(errors, watch->judged);
+    while (!watch->interrupted && memchr(rest.data, '\n', rest.size) != NULL)
+        watch->interrupted =
+            restic_trouble_is_final(watch->place, input_line(&rest), watch->patient);
+    watch->judged = errors.size - rest.size;
+    return watch->interrupted;
+}
+
+static enum ppn_error explain(struct restic_job *job, const struct os_child_result *result,
+                              const struct watch *watch, struct restic_said *said)
+{
+    struct ppn_failure *failure = &job->failure;
+    if (result->error == PPN_ERROR_NOT_FOUND)
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
+                        "restic is not installed on %s: run sudo apt install restic there",
+                        job->node);
+    if (result->error == PPN_ERROR_TIMEOUT && result->err.size == 0)
+        return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer in time",
+                        job->place.location.text);
+    /* What restic says after an interruption is about that. */
+    char *errors = strndup(result->err.size > 0 ? (const char *)result->err.data : result->text,
+                           watch->interrupted ? watch->judged : SIZE_MAX);
+    if (errors == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    said->errors = errors;
+    enum ppn_error error = restic_trouble_explain(said, job->words, failure);
+    free(errors);
+    if (result->error == PPN_ERROR_TIMEOUT)
+        return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer in time: %s",
+                        job->place.location.text, job->words);
+    if (result->exit_code == EXIT_UNREAD && error != PPN_ERROR_NO_SPACE)
+        return ppn_fail(failure, PPN_ERROR_STALE, "restic could not read a piece: %s", job->words);
+    return error;
 }
 
 static enum ppn_error run_once(struct restic_job *job, const struct restic_call *call,
@@ -197,7 +161,9 @@ static enum ppn_error run_once(struct restic_job *job, const struct restic_call 
 {
     struct environment environment = {0};
     const char *up = call->in_tree ? "../../" : "";
-    char ssh[VARIABLE_MAX], log[SSH_LOG_PATH], ssh_words[SSH_LOG_MAX];
+    char ssh[VARIABLE_MAX], log[SSH_LOG_PATH], ssh_words[SSH_LOG_MAX], login[SSH_LOG_MAX] = "";
+    struct restic_said said = {&job->place, job->node, "", ssh_words, login};
+    struct watch watch = {.place = &job->place, .patient = call->patience == RESTIC_LONG};
     size_t count = 0, used = 0;
     while (call->arguments[count] != NULL)
         count++;
@@ -220,18 +186,25 @@ static enum ppn_error run_once(struct restic_job *job, const struct restic_call 
         .fds = {{job->work, FD_WORK}, {job->folder, FD_FOLDER}},
         .fd_count = job->folder >= 0 ? 2 : 1,
         .ends_with_us = true,
+        .interrupts = is_final,
+        .interrupts_context = &watch,
+        .grace = ppn_seconds(UNLOCK_S),
         .timeout = ppn_seconds(call->patience == RESTIC_QUICK ? QUICK_S : LONG_S)};
     enum ppn_error error = os_child_run_sync(&child, result, &job->failure);
     free((void *)argv);
     ssh_log_path(up, log);
     if (os_file_read_text(log, ssh_words, sizeof(ssh_words)) != PPN_OK)
         ssh_words[0] = '\0';
+    if (job->place.location.kind == RESTIC_SFTP && result->err.size > 0 &&
+        restic_trouble_wants_login((const char *)result->err.data))
+        read_login(ssh, login);
     (void)unlink(log);
     if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)
         return error;
     if (error != PPN_OK)
         result->error = error;
-    error = os_child_ok(result) ? PPN_OK : explain(job, result, ssh_words);
+    error =
+        os_child_ok(result) && !watch.interrupted ? PPN_OK : explain(job, result, &watch, &said);
     if (error != PPN_OK)
         os_child_result_free(result);
     return error;

@@ -6,9 +6,6 @@
 #include "os/os_child.h"
 #include "restic/restic_order.h"
 
-/* How restic sees job->work, which lies below a folder that it cannot enter. */
-#define RESTIC_WORK "/proc/self/fd/3"
-
 enum restic_patience {
     RESTIC_QUICK, /* it reads a few small files */
     RESTIC_LONG

@@ -111,7 +111,7 @@ static enum ppn_error give_up_root(struct restic_job *job, uid_t user, gid_t gro
 /* A list may run beside another job, so a file never is half written. */
 static bool keep_file(const char *name, const char *before, const char *content)
 {
-    char text[2 * RESTIC_SSH_TEXT_MAX], old[sizeof(text)], part[64];
+    char text[INPUT_CERTIFICATE_MAX + 2], old[sizeof(text)], part[64];
     size_t length = (size_t)snprintf(text, sizeof(text), "%s%s", before, content);
     while (length > 0 && text[length - 1] == '\n')
         text[--length] = '\0';
@@ -202,6 +202,8 @@ enum ppn_error restic_job_enter(struct restic_job *job, bool alone)
         return job->failure.code;
     if ((mkdir("tmp", 0700) != 0 && errno != EEXIST) ||
         (mkdir("vms", 0700) != 0 && errno != EEXIST))
+        return restic_local_failure(job, PREPARE);
+    if (place->ca[0] != '\0' && !keep_file("ca.pem", "", place->ca))
         return restic_local_failure(job, PREPARE);
     if (place->location.kind == RESTIC_SFTP &&
         (!keep_file("ssh-key", "", place->ssh_key) ||

@@ -48,7 +48,7 @@ enum ppn_error restic_job_describe(struct restic_job *job)
     enum ppn_error error =
         restic_child_run(job, &(struct restic_call){.arguments = arguments}, &result);
     if (error != PPN_OK)
-        return error == PPN_ERROR_CORRUPT ? damaged(job, "its manifest cannot be read") : error;
+        return error == PPN_ERROR_CORRUPT ? damaged(job, job->words) : error;
     json_t *manifest = json_loadb((const char *)result.out.data, result.out.size, 0, NULL);
     os_child_result_free(&result);
     if (json_object_set_new(job->answer, "manifest", manifest) != 0)
@@ -174,7 +174,8 @@ static enum ppn_error make_disk(struct fetch *fetch)
     return error;
 }
 
-/* Only this machine uses a folder, one job at a time; so it needs no lock. A full server has no room for one. */
+/* Only this machine uses a folder, one job at a time; so it needs no lock. A server that
+ * is full or read-only takes none. */
 static enum ppn_error restore_pieces(struct restic_job *job)
 {
     static const char target[] = "--target=" RESTIC_WORK "/scratch";
@@ -184,13 +185,14 @@ static enum ppn_error restore_pieces(struct restic_job *job)
     enum ppn_error error = PPN_OK;
     if (job->folder < 0)
         error = restic_child_run(job, &(struct restic_call){locked, RESTIC_LONG, false}, NULL);
-    if (job->folder >= 0 || error == PPN_ERROR_NO_SPACE)
+    if (job->folder >= 0 || error == PPN_ERROR_NO_SPACE || error == PPN_ERROR_REFUSED ||
+        error == PPN_ERROR_UNAUTHORIZED)
         error = restic_child_run(job, &(struct restic_call){unlocked, RESTIC_LONG, false}, NULL);
     errno = ENOSPC;
     if (error == PPN_ERROR_NO_SPACE)
         return restic_local_failure(job, RESTORE);
     if (error == PPN_ERROR_CORRUPT)
-        return damaged(job, "restic cannot read all of it");
+        return damaged(job, job->words);
     if (error == PPN_OK && chdir("scratch") != 0)
         return restic_local_failure(job, RESTORE);
     return error;

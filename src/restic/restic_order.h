@@ -22,11 +22,12 @@
  *
  * "parent" and "next" are snapshots (restic_snapshot.h). STALE: the parent is of no use.
  *
- * WORK/KEY belongs to that user and is only a cache: restic's own, the keys for ssh, and vms/ID with
- * the trees of restic_pieces.h. */
+ * WORK/KEY belongs to that user and is only a cache: restic's own, the keys for ssh, a certificate,
+ * and vms/ID with the trees of restic_pieces.h. */
 
 #include "base/vm_small.h"
 #include "restic/restic_snapshot.h"
+#include "restic/restic_trouble.h"
 
 enum {
     RESTIC_PROGRESS_FD = 3,     /* a file with two uint64_t: the bytes done, and all */
@@ -53,6 +54,7 @@ struct restic_job {
     int folder;              /* of the repository; -1: the place is no folder */
     int files[RESTIC_FILES]; /* -1: the order does not name it */
     struct ppn_failure failure;
+    char words[RESTIC_WORDS_MAX + 1]; /* of restic, at its last failure */
 };
 
 /* Each returns the code of job->failure. */

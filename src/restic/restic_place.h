@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A place: a restic repository, and all that opens it. People name it by its location:
- *
- *   NODE:/media/usb/ppn                       a folder; without NODE, on the machine that is asked
- *   sftp:USER@HOST:PATH                       or sftp://USER@HOST:PORT/PATH, with //PATH from the root
- *   s3:https://HOST[:PORT]/BUCKET[/PREFIX]    or http://
- *
- * No I/O. */
+/* A place: a restic repository, and all that opens it. No I/O. */
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -15,30 +9,14 @@
 
 #include "base/error.h"
 #include "base/id.h"
-#include "base/name.h"
+#include "input/certificate.h"
+#include "restic/restic_location.h"
 
 enum {
-    RESTIC_LOCATION_MAX = 255,
     RESTIC_SECRET_MAX = 255,
     RESTIC_SSH_TEXT_MAX = 1023,
     RESTIC_ID_TEXT = 65 /* of a repository or a snapshot: 64 hexadecimal digits and NUL */
 };
-
-enum restic_kind { RESTIC_FOLDER, RESTIC_SFTP, RESTIC_S3 };
-
-struct restic_location {
-    enum restic_kind kind;
-    char text[RESTIC_LOCATION_MAX + 1]; /* one spelling for each place; it holds no secret */
-    char host[PPN_DOMAIN_MAX + 1];      /* of a folder: its node's name, or "" */
-    char user[PPN_NAME_MAX + 1];        /* SFTP */
-    uint16_t port;                      /* SFTP and S3 */
-    char path[RESTIC_LOCATION_MAX + 1]; /* folder and SFTP */
-};
-
-/* `node` is put before a folder that names none; it may be "". INVALID says what a place looks like. */
-enum ppn_error restic_location_parse(const char *text, const char *node,
-                                     struct restic_location *location,
-                                     struct ppn_failure *failure) PPN_CHECK;
 
 struct restic_place {
     struct restic_location location;
@@ -50,7 +28,11 @@ struct restic_place {
     char s3_region[PPN_NAME_MAX + 1];
     char ssh_key[RESTIC_SSH_TEXT_MAX + 1];  /* private, as in its file */
     char host_key[RESTIC_SSH_TEXT_MAX + 1]; /* "TYPE BASE64" */
+    char ca[INPUT_CERTIFICATE_MAX + 1];     /* PEM, of an S3 server with its own certificate */
 };
+
+/* 1: PPN 0.3.0 can use it. 2: it has a certificate, or a location that 0.3.0 refuses. */
+int restic_place_version(const struct restic_place *place);
 
 /* With its secrets. NULL: out of memory. */
 json_t *restic_place_json(const struct restic_place *place);

@@ -13,6 +13,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/name.h"
+#include "input/secret.h"
 #include "web/core/web_route.h"
 #include "web/web_ppn.h"
 
@@ -123,13 +125,16 @@ static json_t *upload(const struct web_command_call *call)
 /* The fields of a new VM that let its owner in. `ppn web` has looked for the person's keys. */
 static json_t *login(const json_t *fields)
 {
-    char salt[CRYPT_GENSALT_OUTPUT_SIZE];
+    char salt[CRYPT_GENSALT_OUTPUT_SIZE], secret[PASSWORD_MAX + 1] = "";
     const json_t *value = json_object_get(fields, "password");
     const char *password = json_string_length(value) > 0 ? json_string_value(value) : NULL;
     const char *hash = NULL, *keys = getenv("PPN_WEB_SSH_KEYS");
-    if (password != NULL && strlen(password) <= PASSWORD_MAX &&
-        crypt_gensalt_rn("$6$", 0, NULL, 0, salt, sizeof(salt)) != NULL)
-        hash = crypt(password, salt);
+    if (password != NULL && ppn_text_copy(secret, sizeof(secret), password)) {
+        (void)input_secret_trim(secret);
+        if (secret[0] != '\0' && crypt_gensalt_rn("$6$", 0, NULL, 0, salt, sizeof(salt)) != NULL)
+            hash = crypt(secret, salt);
+    }
+    explicit_bzero(secret, sizeof(secret));
     bool wrong_type = value != NULL && !json_is_null(value) && !json_is_string(value);
     if (!json_is_object(fields) || json_object_size(fields) > (value != NULL) || wrong_type ||
         (password != NULL && (hash == NULL || hash[0] != '$')))

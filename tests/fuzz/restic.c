@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Places as people type them, and what a repository says: tags and the paths of pieces. */
+/* Places as people type them, and what a repository says: tags, the paths of pieces, and errors. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +7,7 @@
 #include "fuzz.h"
 #include "restic/restic_pieces.h"
 #include "restic/restic_snapshot.h"
+#include "restic/restic_trouble.h"
 
 static void read_json(const char *text)
 {
@@ -28,6 +29,17 @@ static void read_json(const char *text)
     json_decref(object);
 }
 
+static void explain(const char *text)
+{
+    static const struct restic_place place = {.password = "hunter2"};
+    struct ppn_failure failure;
+    char words[RESTIC_WORDS_MAX + 1];
+    (void)restic_trouble_is_final(&place, ppn_slice(text, strlen(text)), false);
+    PPN_ASSERT(restic_trouble_explain(&(struct restic_said){&place, "n", text, "", text}, words,
+                                      &failure) != PPN_OK);
+    PPN_ASSERT(strstr(failure.text, "hunter2") == NULL && strchr(failure.text, '\n') == NULL);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct restic_location location, again;
@@ -39,9 +51,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         PPN_ASSERT(strcmp(location.text, again.text) == 0 &&
                    strcmp(location.path, again.path) == 0);
         PPN_ASSERT(location.host[0] != '-' && location.user[0] != '-');
+        PPN_ASSERT(strpbrk(location.user, "'\", ") == NULL);
+        PPN_ASSERT(restic_location_check_new(text, &location, NULL) == PPN_OK ||
+                   location.path[0] != '\0');
     }
     PPN_ASSERT(!restic_piece_parse(text, &number, &sum) || number < RESTIC_PIECES_END);
     read_json(text);
+    explain(text);
     free(text);
     return 0;
 }

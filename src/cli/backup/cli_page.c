@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: ISC
 /* The page that, with the repository, brings everything back. */
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/backup/cli_place.h"
 #include "cli/common/cli_print.h"
+#include "input/secret.h"
 
 static void print_field(FILE *out, const char *name, const char *value)
 {
@@ -15,17 +17,41 @@ static void print_field(FILE *out, const char *name, const char *value)
         (void)fprintf(out, "  %-11s %s\n", name, text);
 }
 
+/* PPN 0.3.0 kept a byte order mark or blanks, and restic alone does not open without them. */
+static void print_password(FILE *out, const json_t *password)
+{
+    char text[RESTIC_SECRET_MAX + 1] = "";
+    if (json_is_string(password))
+        (void)ppn_text_copy(text, sizeof(text), json_string_value(password));
+    char *exact =
+        input_secret_trim(text) ? json_dumps(password, JSON_ENCODE_ANY | JSON_ENSURE_ASCII) : NULL;
+    print_field(out, "Password", text);
+    if (exact != NULL)
+        (void)fprintf(out, "  %-11s %s, in JSON, with its invisible characters\n", "Exactly",
+                      exact);
+    free(exact);
+}
+
+/* For a shell, between single quotes. */
+static void escape(const char *text, char escaped[static 4 * RESTIC_LOCATION_MAX + 1])
+{
+    for (*escaped = '\0'; *text != '\0'; text++)
+        escaped = stpcpy(escaped, *text == '\'' ? "'\\''" : (char[]){*text, '\0'});
+}
+
 static void print_page(FILE *out, const json_t *page, const struct restic_location *location)
 {
-    const char *where = location->kind == RESTIC_FOLDER ? location->path : location->text;
+    char where[4 * RESTIC_LOCATION_MAX + 1];
+    bool has_ca = cli_text(page, "ca")[0] != '\0';
     static const char *const needs[] = {
         [RESTIC_FOLDER] = "Mount the disk on that machine. If its path is now another, use that.",
         [RESTIC_SFTP] = "You need your own login to that server.",
         [RESTIC_S3] = "It also asks for the key id and the secret key."};
+    escape(location->kind == RESTIC_FOLDER ? location->path : location->text, where);
     (void)fputs("==== PPN backups: print this page, and keep it in another building ====\n\n", out);
     print_field(out, "Pool", cli_text(page, "pool"));
     print_field(out, "Place", location->text);
-    print_field(out, "Password", cli_text(page, "password"));
+    print_password(out, json_object_get(page, "password"));
     print_field(out, "Key id", cli_text(page, "s3_key_id"));
     print_field(out, "Secret key", cli_text(page, "s3_secret"));
     print_field(out, "Region", cli_text(page, "s3_region"));
@@ -35,13 +61,14 @@ static void print_page(FILE *out, const json_t *page, const struct restic_locati
         "With it, whoever has them can read all your VMs.\n\n"
         "To bring all VMs back, install PPN and restic on any machine, and run:\n\n"
         "  sudo ppn setup\n"
-        "  sudo ppn restore --all --from '%s'\n\n"
-        "It asks for the password. %s\n\n"
+        "  sudo ppn restore --all --from '%s'%s\n\n"
+        "It asks for the password. %s%s\n\n"
         "Without PPN: this is a restic repository, and each snapshot with the tag\n"
         "\"complete\" is one VM. Its file disk/*/N.* is the Nth MiB of the raw disk; all\n"
         "other MiB are zeros. manifest.json has the disk's size.\n\n"
         "==== ppn backups --page prints it again ====\n",
-        where, needs[location->kind]);
+        where, has_ca ? " --ca FILE" : "", needs[location->kind],
+        has_ca ? "\nFILE is the certificate of the server." : "");
 }
 
 int cli_place_page(struct cli *cli, const char *location, FILE *out)

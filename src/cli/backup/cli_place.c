@@ -7,6 +7,7 @@
 
 #include "cli/backup/cli_sftp.h"
 #include "cli/common/cli_print.h"
+#include "cli/common/cli_task.h"
 #include "cli/setup/program.h"
 #include "cli/sign/cli_ask.h"
 
@@ -36,15 +37,25 @@ static bool add_variable(const char *name, const char *key, json_t *body)
            json_object_set_new(body, key, json_string(value)) == 0;
 }
 
-static int add_keys(struct cli *cli, const struct cli_place *place,
-                    const struct restic_location *location, json_t *body)
+static int add_files(const struct cli_place *place, json_t *body)
 {
-    char line[INPUT_SECRET_MAX + 1];
+    char line[INPUT_SECRET_MAX + 1], pem[INPUT_CERTIFICATE_MAX + 1];
     if (place->password_file != NULL) {
         int code = cli_read_secret_exact(place->password_file, line);
         if (code != CLI_OK || !set_secret(body, "password", line))
             return code != CLI_OK ? code : CLI_FAILED;
     }
+    if (place->ca == NULL)
+        return CLI_OK;
+    int code = cli_read_certificate(place->ca, pem);
+    if (code == CLI_OK && json_object_set_new(body, "ca", json_string(pem)) != 0)
+        return CLI_FAILED;
+    return code;
+}
+
+static int add_keys(struct cli *cli, const struct cli_place *place,
+                    const struct restic_location *location, json_t *body)
+{
     if (location->kind == RESTIC_SFTP)
         return cli_sftp_keys(cli, location, place->yes, body);
     if (location->kind != RESTIC_S3)
@@ -118,13 +129,33 @@ static void wait_until_known(struct cli *cli, const char *location)
     }
 }
 
-static int introduce(struct cli *cli, const struct cli_place *place,
+/* A script cannot be asked, and keeps the folder that it always got. */
+static int check_new(struct cli *cli, const struct cli_place *place,
                      const struct restic_location *location)
+{
+    struct ppn_failure failure;
+    if (restic_location_check_new(place->text, location, &failure) != PPN_OK)
+        return cli_usage(cli, "%s", failure.text);
+    if (!restic_location_looks_absolute(place->text, location))
+        return CLI_OK;
+    (void)fprintf(stderr,
+                  "This is the folder %s in the home folder of %s. For /%s, put two slashes "
+                  "before the path.\n",
+                  location->path, location->user, location->path);
+    return cli_confirm(cli, place->yes || !isatty(STDIN_FILENO), "Back up into the home folder?");
+}
+
+static int introduce(struct cli *cli, const struct cli_place *place,
+                     const struct restic_location *location, bool known)
 {
     json_t *body = json_pack("{s:s, s:b, s:b}", "place", location->text, "create", place->create,
                              "system_disk", place->system_disk);
     bool created = false;
-    int code = add_keys(cli, place, location, body);
+    int code = !known && place->create ? check_new(cli, place, location) : CLI_OK;
+    if (code == CLI_OK)
+        code = add_files(place, body);
+    if (code == CLI_OK && (!known || place->new_keys))
+        code = add_keys(cli, place, location, body);
     if (code == CLI_OK)
         code = add_place(cli, place, location, body, &created);
     json_decref(body);
@@ -163,8 +194,9 @@ int cli_place_resolve(struct cli *cli, const struct cli_place *place,
     if (code == CLI_OK && restic_location_parse(place->text != NULL ? place->text : location,
                                                 cli_text(answer, "node"), &parsed, &failure))
         code = cli_usage(cli, "%s", failure.text);
-    if (code == CLI_OK && (place->new_keys || !is_listed(answer, parsed.text)))
-        code = introduce(cli, place, &parsed);
+    bool known = code == CLI_OK && is_listed(answer, parsed.text);
+    if (code == CLI_OK && (!known || place->new_keys || place->ca != NULL))
+        code = introduce(cli, place, &parsed, known);
     if (code == CLI_OK)
         (void)ppn_text_copy(location, RESTIC_LOCATION_MAX + 1, parsed.text);
     json_decref(answer);

@@ -12,11 +12,13 @@ struct cli_place {
     bool yes;         /* --yes: trust the host key that an SFTP server shows */
     bool system_disk; /* --system-disk */
     bool new_keys;    /* --new-keys: of a known place, for S3 or SFTP */
+    const char *ca;   /* --ca: the file with the certificate of an S3 server */
     const char
         *password_file; /* --password-file, "-": standard input; else the terminal is asked */
 };
 
 #define CLI_PLACE_PASSWORD_HELP                                                                    \
+    "  --ca FILE        the certificate of an S3 server that has its own\n"                        \
     "  --password-file FILE\n"                                                                     \
     "                   has the password from the printed page, for a place of another pool\n"
 

@@ -108,6 +108,7 @@ int cli_sftp_keys(struct cli *cli, const struct restic_location *location, bool 
     if (!scan(location, key)) {
         (void)fprintf(stderr, "ppn %s: no SSH server answers at %s, port %u\n", cli->command->name,
                       location->host, (unsigned)location->port);
+        setup_show(&result.err, 2);
         return CLI_FAILED;
     }
     (void)json_object_set_new(body, "host_key", json_string(key));

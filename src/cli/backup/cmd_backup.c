@@ -6,11 +6,12 @@
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 
-enum { TO = CLI_LONG, SYSTEM_DISK, NEW_KEYS, PASSWORD_FILE };
+enum { TO = CLI_LONG, SYSTEM_DISK, NEW_KEYS, CA, PASSWORD_FILE };
 
 static const struct option options[] = {{"to", required_argument, NULL, TO},
                                         {"system-disk", no_argument, NULL, SYSTEM_DISK},
                                         {"new-keys", no_argument, NULL, NEW_KEYS},
+                                        {"ca", required_argument, NULL, CA},
                                         {"password-file", required_argument, NULL, PASSWORD_FILE},
                                         CLI_SCHEDULE_OPTIONS,
                                         CLI_TASK_OPTIONS};
@@ -58,6 +59,8 @@ static int run(struct cli *cli, int argc, char **argv)
             place.system_disk = true;
         else if (option == NEW_KEYS)
             place.new_keys = true;
+        else if (option == CA)
+            place.ca = optarg;
         else if (option == PASSWORD_FILE)
             place.password_file = optarg;
         else

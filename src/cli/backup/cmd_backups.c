@@ -8,11 +8,12 @@
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 
-enum { FROM = CLI_LONG, PAGE, FORGET, PASSWORD_FILE };
+enum { FROM = CLI_LONG, PAGE, FORGET, CA, PASSWORD_FILE };
 
 static const struct option options[] = {{"from", required_argument, NULL, FROM},
                                         {"page", no_argument, NULL, PAGE},
                                         {"forget", required_argument, NULL, FORGET},
+                                        {"ca", required_argument, NULL, CA},
                                         {"password-file", required_argument, NULL, PASSWORD_FILE},
                                         {"yes", no_argument, NULL, CLI_OPTION_YES},
                                         CLI_COMMON_OPTIONS};
@@ -130,6 +131,8 @@ static int run(struct cli *cli, int argc, char **argv)
             pages = true;
         else if (option == FORGET)
             forgotten = optarg;
+        else if (option == CA)
+            place.ca = optarg;
         else if (option == PASSWORD_FILE)
             place.password_file = optarg;
         else if (option == CLI_OPTION_YES)
@@ -141,7 +144,8 @@ static int run(struct cli *cli, int argc, char **argv)
         return cli_usage(cli, "--forget goes with neither --page nor --from");
     if (forgotten != NULL)
         return forget(cli, forgotten, place.yes);
-    int code = place.text != NULL ? cli_place_resolve(cli, &place, location) : CLI_OK;
+    int code =
+        place.text != NULL || place.ca != NULL ? cli_place_resolve(cli, &place, location) : CLI_OK;
     return code != CLI_OK ? code : show(cli, location, argv[optind], pages);
 }
 

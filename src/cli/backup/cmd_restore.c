@@ -45,11 +45,12 @@ static bool read_at(struct restore *restore, const char *text)
 /* Returns the exit code, or -1 to go on. */
 static int read_options(struct restore *restore, int argc, char **argv)
 {
-    enum { FROM = CLI_LONG, AT, ALL, STOPPED, PASSWORD };
+    enum { FROM = CLI_LONG, AT, ALL, STOPPED, CA, PASSWORD };
     static const struct option own[] = {{"from", required_argument, NULL, FROM},
                                         {"at", required_argument, NULL, AT},
                                         {"all", no_argument, NULL, ALL},
                                         {"stopped", no_argument, NULL, STOPPED},
+                                        {"ca", required_argument, NULL, CA},
                                         {"password-file", required_argument, NULL, PASSWORD},
                                         CLI_TASK_OPTIONS};
     struct cli *cli = restore->cli;
@@ -60,6 +61,8 @@ static int read_options(struct restore *restore, int argc, char **argv)
            (letter = cli_task_getopt(cli, &restore->task, argc, argv, "hm:", options.list)) != -1) {
         if (letter == FROM)
             restore->place.text = optarg;
+        else if (letter == CA)
+            restore->place.ca = optarg;
         else if (letter == PASSWORD)
             restore->place.password_file = optarg;
         else if (letter == ALL)

@@ -325,17 +325,7 @@ static void read_place(struct api_fields *fields, void *context)
     READ_TEXT(s3_region);
     READ_TEXT(ssh_key);
     READ_TEXT(host_key);
-}
-
-static enum ppn_error check_keys(const struct restic_place *place, struct ppn_failure *failure)
-{
-    if (place->location.kind == RESTIC_S3 &&
-        (place->s3_key_id[0] == '\0' || place->s3_secret[0] == '\0'))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "S3 needs \"s3_key_id\" and \"s3_secret\"");
-    if (place->location.kind == RESTIC_SFTP &&
-        (place->ssh_key[0] == '\0' || place->host_key[0] == '\0'))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "SFTP needs \"ssh_key\" and \"host_key\"");
-    return PPN_OK;
+    READ_TEXT(ca);
 }
 
 static void on_changed(void *context, const struct restic_place *place, bool created,
@@ -361,7 +351,6 @@ static void run_place_add(const struct node_call *call)
     api_request_watch(call->request, &(struct api_watch){.context = NULL});
     if (restic_location_parse(arguments->text, call->flows->pool->name, &place->location,
                               &failure) != PPN_OK ||
-        check_keys(place, &failure) != PPN_OK ||
         (runs_here(call, place, NULL) &&
          node_place_add(call->flows->backups, place, arguments->create, on_changed, call->request,
                         &failure) != PPN_OK))
@@ -405,10 +394,11 @@ static void run_page(const struct node_call *call)
         return;
     }
     api_reply_json(call->request,
-                   json_pack("{s:s, s:o, s:s, s:s, s:s, s:s}", "pool",
+                   json_pack("{s:s, s:o, s:s, s:s, s:s, s:s, s:s}", "pool",
                              call->flows->pool->network_name, "place", place_json(place),
                              "password", place->password, "s3_key_id", place->s3_key_id,
-                             "s3_secret", place->s3_secret, "s3_region", place->s3_region));
+                             "s3_secret", place->s3_secret, "s3_region", place->s3_region, "ca",
+                             place->ca));
 }
 
 const struct node_action node_action_page = {

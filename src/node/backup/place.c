@@ -8,6 +8,7 @@
 
 #include "base/features.h"
 #include "input/secret.h"
+#include "input/text.h"
 #include "node/backup/flow.h"
 #include "node/backup/restic.h"
 #include "node/pool/shared_settings.h"
@@ -333,6 +334,35 @@ static uint32_t count_places(const struct node_backups *backups)
     return count;
 }
 
+/* An S3 server keeps what the request leaves out: its keys, or its certificate. */
+static enum ppn_error settle_keys(struct restic_place *place, const struct restic_place *known,
+                                  struct ppn_failure *failure)
+{
+    enum restic_kind kind = place->location.kind;
+    char given[sizeof(place->ca)];
+    struct ppn_failure cause;
+    memcpy(given, place->ca, sizeof(given));
+    if (given[0] != '\0' && strncmp(place->location.text, "s3:https:", strlen("s3:https:")) != 0)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "only s3:https:// takes a certificate");
+    if (given[0] != '\0' && input_certificate(input_string(given), place->ca, &cause) != PPN_OK)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "\"ca\" %.200s", cause.text);
+    if (known != NULL && given[0] == '\0')
+        memcpy(place->ca, known->ca, sizeof(place->ca));
+    if (known != NULL && place->s3_key_id[0] == '\0' && place->s3_secret[0] == '\0') {
+        memcpy(place->s3_key_id, known->s3_key_id, sizeof(place->s3_key_id));
+        memcpy(place->s3_secret, known->s3_secret, sizeof(place->s3_secret));
+        memcpy(place->s3_region, known->s3_region, sizeof(place->s3_region));
+    }
+    (void)input_secret_trim(place->s3_key_id);
+    (void)input_secret_trim(place->s3_secret);
+    (void)input_secret_trim(place->s3_region);
+    if (kind == RESTIC_S3 && (place->s3_key_id[0] == '\0' || place->s3_secret[0] == '\0'))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "S3 needs \"s3_key_id\" and \"s3_secret\"");
+    if (kind == RESTIC_SFTP && (place->ssh_key[0] == '\0' || place->host_key[0] == '\0'))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "SFTP needs \"ssh_key\" and \"host_key\"");
+    return PPN_OK;
+}
+
 enum ppn_error node_place_add(struct node_backups *backups, const struct restic_place *place,
                               bool create, node_place_fn *done, void *context,
                               struct ppn_failure *failure)
@@ -349,14 +379,15 @@ enum ppn_error node_place_add(struct node_backups *backups, const struct restic_
     struct node_place_change *change = new_change(backups, place, done, context, failure);
     if (change == NULL)
         return failure->code;
+    if (settle_keys(&change->place, stored ? &known : NULL, failure) != PPN_OK) {
+        free_change(change);
+        return failure->code;
+    }
     /* Where a repository was, a missing one means the wrong disk. */
     change->create = create && !ready;
     memcpy(change->given, place->password, sizeof(change->given));
     bool given = change->given[0] != '\0';
     change->created = !given && stored && !ready;
-    (void)input_secret_trim(change->place.s3_key_id);
-    (void)input_secret_trim(change->place.s3_secret);
-    (void)input_secret_trim(change->place.s3_region);
     change->place.system_disk = place->system_disk || (stored && known.system_disk);
     if (given)
         (void)next_spelling(change);

@@ -9,8 +9,10 @@
  *   failure        means
  *   UNREACHABLE    the place is away: not mounted, switched off, or without its repository
  *   UNAUTHORIZED   the password or the keys are refused
+ *   REFUSED        the server refuses for another reason, such as a cap on downloads
+ *   READ_ONLY      the folder is
  *   BUSY           another restic kept its lock for long; locks of dead ones are removed
- *   NO_SPACE       the place or this machine's disk is full
+ *   NO_SPACE       the place or this machine's disk is full, or the account's quota is
  *   CORRUPT        the backup or the repository is damaged
  *   UNSUPPORTED    restic is not installed
  *   VERSION        a newer PPN made the backup

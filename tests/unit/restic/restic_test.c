@@ -33,6 +33,12 @@ Test(location, each_place_has_one_spelling)
         {"sftp://anna@nas:22/b", "sftp:anna@nas:b"},
         {"sftp://anna@nas:2222//b", "sftp://anna@nas:2222//b"},
         {"sftp:anna@[fd00::1]:b", "sftp://anna@[fd00::1]/b"},
+        {"sftp:me@example.org@nas:a@b", "sftp:me@example.org@nas:a@b"},
+        {"SFTP://SHOP\\jörg@nas/~/b", "sftp:SHOP\\jörg@nas:b"},
+        {" \"/media/Shop's disk/ppn\"", "here:/media/Shop's disk/ppn"},
+        /* These mean what they meant to PPN 0.3.0, which may have stored them. */
+        {"sftp:me@nas:2222/backups", "sftp:me@nas:2222/backups"},
+        {"nfs:/media/usb ", "nfs:/media/usb "},
         {"s3:s3.example.com/bucket/", "s3:https://s3.example.com/bucket"},
         {"s3:https://nas:443/b/c", "s3:https://nas/b/c"},
         {"s3:http://nas:9000/b", "s3:http://nas:9000/b"}};
@@ -52,14 +58,15 @@ Test(location, options_secrets_and_other_backends_are_refused)
                                         "./usb",
                                         "/media/../etc",
                                         "/a\nb",
-                                        "/a'b",
+                                        "sftp:a'b@nas:b",
+                                        "sftp:a\\@nas:b",
                                         "/a\xff",
                                         "sftp:nas:b",
                                         "sftp:-oProxyCommand@nas:b",
                                         "sftp:anna@-nas:b",
                                         "sftp:a b@nas:b",
                                         "sftp:anna@nas:",
-                                        "sftp:anna@nas:~/b",
+                                        "sftp:anna@nas:~bert/b",
                                         "sftp://anna:hunter2@nas/b",
                                         "sftp://anna@nas:65536/b",
                                         "s3:https://nas",
@@ -77,24 +84,90 @@ Test(location, options_secrets_and_other_backends_are_refused)
     }
 }
 
+Test(location, a_refusal_names_the_wrong_part)
+{
+    static const char *const cases[][2] = {{"sftp:nas:b", "user is missing"},
+                                           {"sftp:a,b@nas:b", "the user may"},
+                                           {"sftp://a:b@nas/b", "password"},
+                                           {"sftp:a@n s:b", "the host"},
+                                           {"sftp:a@nas/b", "colon"},
+                                           {"sftp://a@nas:b", "the port"},
+                                           {"sftp:a@nas", "folder is missing"},
+                                           {"a@nas:b", "begins with sftp:"},
+                                           {"s3://bucket/b", "provider's server"},
+                                           {"s3:https://nas", "bucket is missing"},
+                                           {"https://nas/b", "s3: is missing"},
+                                           {"\\\\nas\\b", "share"},
+                                           {"E:\\b", "Windows"}};
+    struct restic_location location;
+    struct ppn_failure failure;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        cr_assert_neq(restic_location_parse(cases[i][0], "", &location, &failure), PPN_OK);
+        cr_assert_not_null(strstr(failure.text, cases[i][1]), "%s", failure.text);
+    }
+}
+
+Test(location, nothing_is_made_where_the_meaning_is_in_doubt)
+{
+    static const struct {
+        const char *typed;
+        bool refused, noted;
+    } cases[] = {{"sftp:a@nas:2222/b", true, false},    {"sftp:a@nas:22:/b", true, false},
+                 {"sftp:a@nas:2222", true, false},      {"/media/usb ", true, false},
+                 {"sftp:a@nas:./2222/b", false, false}, {"sftp:a@nas:2026-b", false, false},
+                 {"sftp://a@nas:2/srv/b", false, true}, {"sftp://a@nas:2//srv", false, false},
+                 {"sftp://a@nas/~/b", false, false},    {"/2222/b", false, false}};
+    struct restic_location location;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const char *typed = cases[i].typed;
+        cr_assert_eq(restic_location_parse(typed, "", &location, NULL), PPN_OK, "%s", typed);
+        cr_assert_eq(restic_location_check_new(typed, &location, NULL) != PPN_OK, cases[i].refused,
+                     "%s", typed);
+        cr_assert_eq(restic_location_looks_absolute(typed, &location), cases[i].noted, "%s", typed);
+    }
+}
+
+Test(place, keeps_the_first_version_while_older_nodes_can_use_it)
+{
+    static struct restic_place place = {.password = "p"}, read;
+    static const struct {
+        const char *location, *ca;
+        int version;
+    } cases[] = {{"sftp:a@nas:2222/b", "", 1},
+                 {"s3:nas/b", "", 1},
+                 {"s3:nas/b", "PEM", 2},
+                 {"sftp:a@b@nas:b", "", 2},
+                 {"n:/a'b", "", 2}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        cr_assert_eq(restic_location_parse(cases[i].location, "", &place.location, NULL), PPN_OK);
+        cr_assert(ppn_text_copy(place.ca, sizeof(place.ca), cases[i].ca));
+        json_t *stored = restic_place_json(&place);
+        cr_assert_eq(json_integer_value(json_object_get(stored, "version")), cases[i].version);
+        cr_assert(restic_place_read(stored, &read));
+        cr_assert_str_eq(read.ca, cases[i].ca);
+        json_decref(stored);
+    }
+}
+
 Test(location, its_spelling_reads_back_the_same)
 {
     static const char *const starts[] = {"/", "n:/", "sftp:a@b", "sftp://a@", "s3:", "s3:http://"};
-    static const char *const parts[] = {"/", "/", ".", ":", "a", "b", "22", "7", "[::1]", "~", " "};
+    static const char *const parts[] = {"/", "/",     ".", ":", "a", "b", "22",
+                                        "7", "[::1]", "~", " ", "@", "'", "\\"};
     unsigned valid = 0;
     for (unsigned round = 0; round < ROUNDS; round++) {
         struct restic_location first, second;
         char text[128];
         size_t size = (size_t)snprintf(text, sizeof(text), "%s", starts[draw() % 6]);
         for (uint64_t count = draw() % 8; count > 0; count--)
-            size += (size_t)snprintf(text + size, sizeof(text) - size, "%s", parts[draw() % 11]);
+            size += (size_t)snprintf(text + size, sizeof(text) - size, "%s", parts[draw() % 14]);
         if (restic_location_parse(text, "here", &first, NULL) != PPN_OK)
             continue;
         valid++;
         cr_assert_eq(restic_location_parse(first.text, "", &second, NULL), PPN_OK, "%s", text);
         cr_assert_arr_eq(&first, &second, sizeof(first), "%s", text);
     }
-    cr_assert_gt(valid, ROUNDS / 10);
+    cr_assert_gt(valid, ROUNDS / 20);
 }
 
 Test(snapshot, tags_keep_everything_and_each_is_needed)

@@ -12,7 +12,7 @@ const KINDS = [
   { value: "sftp", title: "NAS", text: "or any SSH server" },
   { value: "s3", title: "S3", text: "at a provider" },
 ];
-const EMPTY = { kind: "folder", node: "", folder: "", systemDisk: false, account: "", bucket: "", keyId: "", secret: "", region: "", password: "", nightly: true };
+const EMPTY = { kind: "folder", node: "", folder: "", systemDisk: false, account: "", bucket: "", keyId: "", secret: "", region: "", ca: "", password: "", nightly: true };
 type Fields = ReturnType<typeof useForm<typeof EMPTY>>;
 
 const KNOWN_TRIES = 100;
@@ -27,16 +27,16 @@ async function untilKnown(place: Place): Promise<void> {
 }
 
 function placeBody(form: typeof EMPTY): object {
-  const common = { create: true, password: form.password.trim() || undefined };
+  const common = { create: true, password: form.password || undefined };
   if (form.kind === "folder") return { ...common, place: `${form.node && `${form.node}:`}${form.folder.trim()}`, system_disk: form.systemDisk };
-  return { ...common, place: `s3:${form.bucket.trim().replace(/^s3:/, "")}`, s3_key_id: form.keyId.trim(), s3_secret: form.secret.trim(), s3_region: form.region.trim() || undefined };
+  return { ...common, place: `s3:${form.bucket.trim().replace(/^s3:/, "")}`, s3_key_id: form.keyId.trim(), s3_secret: form.secret.trim(), s3_region: form.region.trim() || undefined, ca: form.ca.trim() || undefined };
 }
 
 function Where({ fields: { form, set, bind } }: { fields: Fields }) {
   const { node } = useSession();
   const others = usePool().machines.filter(({ name }) => name !== node);
   if (form.kind === "sftp")
-    return <TextField label="Account and folder" required placeholder="anna@nas:backups" hint="Use an account that has nothing but backups: each of your machines can then log in to it." {...bind("account")} />;
+    return <TextField label="Account and folder" required placeholder="anna@nas:backups" hint="With a port: //anna@nas:2222/backups. Use an account that has nothing but backups: each of your machines can then log in to it." {...bind("account")} />;
   if (form.kind === "s3")
     return (
       <>
@@ -46,6 +46,7 @@ function Where({ fields: { form, set, bind } }: { fields: Fields }) {
           <TextField label="Secret key" type="password" required {...bind("secret")} />
           <TextField label="Region" placeholder="Optional" {...bind("region")} />
         </div>
+        <TextField label="Certificate of the server" rows={3} hint="Only for a server with its own, in PEM." {...bind("ca")} />
       </>
     );
   return (

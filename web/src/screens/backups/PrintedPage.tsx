@@ -3,7 +3,7 @@ import { useLoad } from "../../store/hooks";
 import { Button, Dialog, ErrorNote, Facts, Loading, Note } from "../../ui";
 import { type Place, restoreSource } from "./plan";
 
-type Secrets = Record<"pool" | "password" | "s3_key_id" | "s3_secret" | "s3_region", string>;
+type Secrets = Record<"pool" | "password" | "s3_key_id" | "s3_secret" | "s3_region" | "ca", string>;
 
 const NEEDS = {
   folder: "Mount the disk on that machine. If its path is now another, use that.",
@@ -24,8 +24,8 @@ export function PrintedPage({ place, onClose }: { place: Place; onClose: () => v
           <Note tone="warn"><strong>Print this page, and keep it in another building.</strong> Without the password nobody can read these backups, not even you. With it, whoever has them can read all your VMs.</Note>
           <Facts rows={[["Pool", data.pool], ["Place", exact(place.location)], ["Password", exact(data.password)], ["Key id", exact(data.s3_key_id)], ["Secret key", exact(data.s3_secret)], ["Region", data.s3_region]]} />
           <p>To bring all VMs back, install PPN and restic on any machine, and run:</p>
-          <p class="exact">sudo ppn setup<br />sudo ppn restore --all --from '{restoreSource(place)}'</p>
-          <p>It asks for the password. {NEEDS[place.kind]}</p>
+          <p class="exact">sudo ppn setup<br />sudo ppn restore --all --from '{restoreSource(place).replace(/'/g, "'\\''")}'{data.ca && " --ca FILE"}</p>
+          <p>It asks for the password. {NEEDS[place.kind]}{data.ca && " FILE is the certificate of the server."}</p>
           <p class="muted">Without PPN: this is a restic repository, and each snapshot with the tag “complete” is one VM. Its file disk/*/N.* is the Nth MiB of the raw disk; all other MiB are zeros. manifest.json has the disk’s size.</p>
           <footer><Button onClick={onClose}>Done</Button><Button kind="primary" onClick={() => print()}>Print</Button></footer>
         </div>

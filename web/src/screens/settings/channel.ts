@@ -14,5 +14,5 @@ export function channelOf(form: typeof EMPTY_CHANNEL): object {
   if (form.type !== "mail") return { ...common, url: form.url.trim(), secret: form.token.trim() || undefined };
   const [to, user] = [form.to.trim(), form.user.trim()];
   const from = form.from.trim() || (user.includes("@") ? user : to);
-  return { ...common, url: mailUrl(form.server.trim()), to, from, user: user || undefined, secret: form.password || undefined };
+  return { ...common, url: mailUrl(form.server.trim()), to, from, user: user || undefined, secret: form.password.trim() || undefined };
 }

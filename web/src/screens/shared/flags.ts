@@ -4,6 +4,7 @@ import { ApiError, toError } from "../../api/client";
 const FIELDS: [flag: RegExp, field: string][] = [
   [/ with --password-file/, ""],
   [/add --system-disk/, "allow the machine’s own disk"],
+  [/add --ca FILE/, "give the certificate of the server"],
   [/--allow-emulation/, "allow emulation"],
   [/with --node \S+/, "under More options"],
 ];

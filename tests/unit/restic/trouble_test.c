@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: ISC
+/* The lines have the forms that restic 0.14 and 0.18 print. */
+
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "input/text.h"
+#include "restic/restic_trouble.h"
+
+#define S3    "s3:https://nas/quota"
+#define SFTP  "sftp:a@nas:b"
+#define AGAIN " returned error, retrying after 552.3ms: "
+#define NO_START                                                                                   \
+    "Fatal: unable to open repository at sftp:server:b: unable to start the sftp session, "
+#define NO_CONFIG(why)                                                                             \
+    "Fatal: unable to open config file: Stat: " why                                                \
+    "\nIs there a repository at the following location?\n" S3 "\n"
+
+static struct restic_place place = {.password = "hunter2"};
+
+static const struct {
+    const char *location, *errors, *ssh;
+    enum ppn_error error;
+    const char *text;
+} cases[] = {
+    {S3, "Save(<data/01>)" AGAIN "client.PutObject: Cannot upload files, storage cap exceeded.\n",
+     "", PPN_ERROR_NO_SPACE,
+     "has reached a limit: Cannot upload files, storage cap exceeded. Raise"},
+    {S3,
+     "Load(<data/01>, 2, 0) failed: Download cap exceeded.\nFatal: id 4 not found in repository\n",
+     "", PPN_ERROR_REFUSED, "has reached a limit: Download cap exceeded. Raise"},
+    {S3, "Load(<data/01>, 2, 0) failed: Pay your bill\nFatal: id 4 not found in repository\n", "",
+     PPN_ERROR_IO, ": Pay your bill"},
+    {S3, "Load(<data/01>, 2, 0)" AGAIN "unexpected EOF\n", "", PPN_ERROR_IO, ": unexpected EOF"},
+    {"n:/b", "Load(<data/01>, 2, 0)" AGAIN "unexpected EOF\n", "", PPN_ERROR_CORRUPT, "is damaged"},
+    {S3, "Load(<data/01>, 2, 0) failed: The specified key does not exist.\n", "", PPN_ERROR_CORRUPT,
+     "is damaged: The specified key does not exist"},
+    {S3, NO_CONFIG("The specified key does not exist."), "", PPN_ERROR_NOT_FOUND, "no repository"},
+    {S3, "Stat(<config/>)" AGAIN "Stat: The specified bucket does not exist\n", "",
+     PPN_ERROR_NOT_FOUND, "has no repository: The specified bucket"},
+    {S3, NO_CONFIG("400 Bad Request"), "", PPN_ERROR_UNREACHABLE, "opened: 400 Bad Request"},
+    {S3, NO_CONFIG("Get \"https://nas/?location=\": x509: certificate has expired"), "",
+     PPN_ERROR_UNREACHABLE, "does not fit: x509: certificate has expired"},
+    {S3, NO_CONFIG("Access Denied for hunter2"), "", PPN_ERROR_UNAUTHORIZED, "hold a secret"},
+    {S3, "Fatal: write /proc/self/fd/3/tmp/pack: no space left on device\n", "", PPN_ERROR_NO_SPACE,
+     "the disk of here is too full"},
+    {SFTP, "Save(<lock/01>)" AGAIN "OpenFile: sftp: \"Failure\" (SSH_FX_FAILURE)\n", "",
+     PPN_ERROR_REFUSED, "refuses to write"},
+    {SFTP, "Fatal: sftp: no space left on device\n", "", PPN_ERROR_NO_SPACE, "is full"},
+    {SFTP, NO_START "error: EOF\n", "subsystem request failed on channel 0\r\n",
+     PPN_ERROR_UNREACHABLE, "offers no SFTP: subsystem request failed"},
+    {SFTP, NO_START "error: EOF\n", "Connection closed by 10.0.0.9 port 22\r\n",
+     PPN_ERROR_UNREACHABLE, "from here: Connection closed by 10.0.0.9"},
+    {SFTP, "subprocess ssh: sh: sftp-server: not found\n" NO_START "error: EOF\n", "",
+     PPN_ERROR_UNREACHABLE, ": sh: sftp-server: not found"},
+    {SFTP, "subprocess ssh: Mind your quota\nFatal: wrong password or no key found\n", "",
+     PPN_ERROR_UNAUTHORIZED, "wrong password for " SFTP},
+    {SFTP, NO_START "error: EOF\n", "a@nas: Permission denied (publickey).\r\n",
+     PPN_ERROR_UNAUTHORIZED, "Permission denied (publickey)"}};
+
+Test(trouble, has_the_cause_and_blames_nothing_else)
+{
+    char words[RESTIC_WORDS_MAX + 1];
+    struct ppn_failure failure;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct restic_said said = {&place, "here", cases[i].errors, cases[i].ssh, ""};
+        cr_assert_eq(restic_location_parse(cases[i].location, "", &place.location, NULL), PPN_OK);
+        cr_expect_eq(restic_trouble_explain(&said, words, &failure), cases[i].error, "%zu: %s", i,
+                     failure.text);
+        cr_expect_not_null(strstr(failure.text, cases[i].text), "%zu: %s", i, failure.text);
+    }
+}
+
+Test(trouble, a_long_place_leaves_room_for_cause_and_step)
+{
+    char words[RESTIC_WORDS_MAX + 1];
+    struct ppn_failure failure;
+    memset(place.location.text, 'p', RESTIC_LOCATION_MAX);
+    (void)restic_trouble_explain(&(struct restic_said){&place, "here", cases[0].errors, "", ""},
+                                 words, &failure);
+    cr_assert_not_null(strstr(failure.text, "cap exceeded. Raise it, or keep fewer backups"));
+}
+
+static bool is_final(const char *line, bool patient)
+{
+    return restic_trouble_is_final(&place, input_string(line), patient);
+}
+
+Test(trouble, a_refusal_is_final_and_a_bad_line_is_not)
+{
+    static const char reset[] =
+        "Save(<data/01>) returned error, retrying after 4.5s: read tcp: reset";
+    cr_assert(is_final("Stat(<config/>)" AGAIN "Stat: The request signature we calculated", true));
+    cr_assert(is_final("Stat(<config/>)" AGAIN "Stat: The specified bucket does not exist", true));
+    cr_assert(is_final(reset, false));
+    cr_assert_not(is_final(reset, true));
+    cr_assert_not(is_final("Save(<data/01>)" AGAIN "read tcp: reset", false));
+    cr_assert_not(
+        is_final("Load(<lock/01>, 0, 0)" AGAIN "The specified key does not exist.", false));
+    cr_assert_not(is_final("Load(<index/01>, 0, 0)" AGAIN "invalid data returned", true));
+}
