@@ -6,7 +6,10 @@ now_ms() { date +%s%3N; }
 has_said() { grep -qE -- "$1" "$work/said"; }
 must_say() { has_said "$1" || fail "it does not say \"$1\": $(cat "$work/said")"; }
 # Outside the node, so that the command outlives a power cut.
-outside() { PPN_SOCKET=$lab_folder/nodes/$1/ppn.sock timeout 240 "$PPN_BIN/ppn" "${@:2}" </dev/null; } # NODE ARGUMENT...
+outside() { # NODE ARGUMENT...
+    PPN_SOCKET=$lab_folder/nodes/$1/ppn.sock timeout 240 "$PPN_BIN/ppn" "${@:2}" </dev/null
+    note_command $? ppn "${@:2}"
+}
 asks() { outside "$@" >"$work/said" 2>&1; }
 does() { asks "$@" || fail "ppn ${*:2}: $(cat "$work/said")"; }
 is_refused() { # PATTERN FROM ARGUMENT...
