@@ -41,3 +41,10 @@ stays() { # SECONDS COMMAND...
         sleep 0.2
     done
 }
+
+# A figure that depends on how busy the machine is. A test only prints it. "tools/bench faults" plays the same scripts
+# on a quiet machine, and fails if one is above its goal.
+speed_goal() { # WHAT FIGURE MOST
+    echo "speed: $1: $2 (goal: at most $3)"
+    [ -z "${PPN_BENCH-}" ] || [ "$2" -le "$3" ] || echo "MISSED: $1"
+}
