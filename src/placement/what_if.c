@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 
-enum { AGE_TEXT = 32 };
+enum { AGE_TEXT = 32, VMS_NAMED_MAX = 4 };
 
 struct loss {
     const struct what_if_pool *pool;
@@ -264,6 +264,8 @@ static void say_how_to_copy(const struct loss *c, const struct what_if_vm *vm,
         say(fix, "add a second machine: sudo ppn enroll USER@HOST");
     else if (vm->info->partial)
         say(fix, "upgrade %s, then: ppn protect %s", c->name, name);
+    else if (status->copy_state == PPN_COPY_FIRST && status->copy_note[0] != '\0')
+        say(fix, "its first copy is held up: %s", status->copy_note);
     else if (status->copy_state == PPN_COPY_FIRST)
         say(fix, "wait for its first copy: ppn protect %s", name);
     else if (status->copy_state != PPN_COPY_DAMAGED && vm->copy_node != WHAT_IF_NOWHERE &&
@@ -338,7 +340,7 @@ static void judge_orphans(struct loss *c)
     if (load == NULL || !load->orphans)
         return;
     struct what_if_effect *e = add(c, WHAT_IF_ORPHANS, true);
-    say(e->text, "it has the only copy of %s, whose machine is revoked",
+    say(e->text, "the only copy of %s, whose machine is revoked, would be gone",
         duties->orphan != NULL ? duties->orphan : "a VM");
     if (duties->revoked != NULL)
         say(e->fix, "ppn takeover %s", duties->revoked);
@@ -423,6 +425,46 @@ static void judge_keys(struct loss *c)
         c->pool->nodes[first->node].name, first->info->config.name,
         count > 1 ? " and other encrypted VMs" : "");
     say(e->fix, "keep the paper at hand (ppn unlock --paper), or add a helper: see ppn encryption");
+}
+
+/* Of an effect that blocks. */
+static const char *subject_of(const struct what_if_effect *effect)
+{
+    static const char *const subjects[WHAT_IF_KINDS] = {
+        [WHAT_IF_ORPHANS] = "the VMs of a revoked machine",
+        [WHAT_IF_ADMIN_KEY] = "the only admin key",
+        [WHAT_IF_RELAY] = "the only relay",
+        [WHAT_IF_TUNNELS] = "the tunnels of phones and laptops"};
+    return effect->vm != NULL ? effect->vm->config.name : subjects[effect->kind];
+}
+
+__attribute__((format(printf, 2, 3))) static void append(char text[static WHAT_IF_SENTENCE],
+                                                         const char *format, ...)
+{
+    size_t used = strlen(text);
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text + used, WHAT_IF_SENTENCE - used, format, arguments);
+    va_end(arguments);
+}
+
+void what_if_sentence(const char *node, const struct what_if_effect *effects, uint32_t count,
+                      const struct what_if_effect *worst, char text[static WHAT_IF_SENTENCE])
+{
+    uint32_t named = 0, more_vms = 0;
+    (void)snprintf(text, WHAT_IF_SENTENCE, "If %s fails, %s.", node, worst->text);
+    for (const struct what_if_effect *e = effects; e < effects + count; e++) {
+        if (!e->blocks || e == worst)
+            continue;
+        if (e->vm != NULL && named >= VMS_NAMED_MAX)
+            more_vms++;
+        else
+            append(text, "%s%s", named++ == 0 ? " Also at risk: " : ", ", subject_of(e));
+    }
+    if (more_vms > 0)
+        append(text, " and %u more VM%s", more_vms, more_vms == 1 ? "" : "s");
+    if (named > 0)
+        append(text, ".");
 }
 
 uint32_t what_if(const struct what_if_pool *pool, uint32_t lost, struct what_if_effect *effects,

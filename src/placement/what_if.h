@@ -12,7 +12,7 @@
 
 #define WHAT_IF_NOWHERE UINT32_MAX
 
-enum { WHAT_IF_TEXT = 320 };
+enum { WHAT_IF_TEXT = 320, WHAT_IF_SENTENCE = 1024 };
 
 struct what_if_vm {
     const struct ppn_vm_info *info;
@@ -81,6 +81,10 @@ int what_if_order(const void *a, const void *b);
 /* Fills at most `capacity` effects, those of VMs first. Returns how many there are. */
 uint32_t what_if(const struct what_if_pool *pool, uint32_t lost, struct what_if_effect *effects,
                  uint32_t capacity);
+
+/* "If NODE fails, ..." with the worst of its effects, and the subjects of the others that block. */
+void what_if_sentence(const char *node, const struct what_if_effect *effects, uint32_t count,
+                      const struct what_if_effect *worst, char text[static WHAT_IF_SENTENCE]);
 
 /* The word in JSON. */
 const char *what_if_kind_name(enum what_if_kind kind);

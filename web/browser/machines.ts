@@ -79,7 +79,7 @@ async function protect(page: Page): Promise<void> {
   assert.equal((await vm())?.node, "n2");
   await button(page, "Uncordon").click();
   await go(page, "Home");
-  await page.getByRole("heading", { name: "You cannot lose n2" }).waitFor();
+  await page.getByRole("heading", { name: "If n2 fails" }).waitFor();
   await button(page, "Keep a copy").click();
   await card(page, "web").getByText("Copy on n1").waitFor();
   await openMachine(page, "n2");

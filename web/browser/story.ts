@@ -201,7 +201,7 @@ async function takeover(page: Page): Promise<void> {
   await ppn("n1", "protect", "web", "--every", "2s");
   await until("the copy is new", async () => ((await vm())?.copy_unix_ms ?? 0) > since);
   await go(page, "Home");
-  await heading(page, "You cannot lose n1");
+  await heading(page, "If n1 fails");
   // The devices' tunnels and the only admin key stand in the way.
   for (const device of ["phone", "laptop"]) await ppn("n1", "device", "rm", device);
   const key = join(folder, "spare.key");

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NOW } from "../browser/scenes";
-import type { Join } from "../src/api/types";
+import type { Effect, Join } from "../src/api/types";
+import { remedy } from "../src/screens/home/remedy";
 import { todos, TODOS_SHOWN, urgentCount, verdict } from "../src/screens/home/todos";
 import type { Pool } from "../src/store/pool";
 import { named, poolOf } from "./pools";
@@ -36,17 +37,17 @@ test("no takeover is offered without a copy that can start, nor for a machine th
 
 test("the copies of a revoked machine can be taken over, and are named once", () => {
   const pool = poolOf("three", (scene) => {
-    scene.whatIf = { safe: false, sentence: "You cannot lose office: it has the only copy of db, whose machine is revoked.", fix: "ppn takeover barn", nodes: [] };
+    scene.whatIf = { safe: false, sentence: "If office fails, the only copy of db would be gone. Also at risk: web.", fix: "ppn takeover barn", nodes: [] };
     scene.status.alarms = [{ code: "takeover", text: "node barn is gone", fix: "if that machine is dead: ppn takeover barn" }];
   });
   assert.deepEqual(of(pool).map(({ act }) => act), [{ kind: "takeover", node: "barn" }]);
-  assert.deepEqual(verdict(pool), { tone: "warn", title: "You cannot lose office.", text: "It has the only copy of db, whose machine is revoked." });
+  assert.deepEqual(verdict(pool), { tone: "warn", title: "If office fails, the only copy of db would be gone.", text: "Also at risk: web." });
 });
 
 test("a VM without a copy gets one button, and is not told twice", () => {
   const pool = poolOf("three", (scene) => {
     Object.assign(named(scene.vms, "web"), { copy: "off", copy_state: "none" });
-    scene.whatIf = { safe: false, node: "office", sentence: "You cannot lose office: web would be gone.", fix: "ppn protect web", nodes: [] };
+    scene.whatIf = { safe: false, node: "office", sentence: "If office fails, web would be gone.", fix: "ppn protect web", nodes: [] };
   });
   assert.deepEqual(of(pool).map(({ act }) => act), [{ kind: "protect", vms: [named(pool.vms, "web")] }]);
 });
@@ -70,15 +71,54 @@ test("a node that cannot tell does not guess", () => {
 test("a machine that is down with copies is the one to look at", () => {
   const pool = poolOf("three", (scene) => {
     scene.vms = scene.vms.filter((vm) => vm.node !== "cellar");
-    scene.whatIf = { safe: false, node: "office", sentence: "You cannot lose office: web would be gone.", fix: "switch on cellar, which has its copy", nodes: [] };
+    scene.whatIf = { safe: false, node: "office", sentence: "If office fails, web would be gone.", fix: "switch on cellar, which has its copy", nodes: [] };
   });
   assert.deepEqual(of(pool).map(({ title, button }) => [title, button]), [["Switch cellar on", "See cellar"]]);
-  assert.equal(verdict(pool).text, "web would be gone.");
+  assert.equal(verdict(pool).title, "If office fails, web would be gone.");
 });
 
 test("the moment after a move, before the new copy begins, asks for no command", () => {
   const pool = poolOf("three", (scene) => {
-    scene.whatIf = { safe: false, node: "office", sentence: "You cannot lose office: web would be gone.", fix: "ppn protect web", nodes: [] };
+    scene.whatIf = { safe: false, node: "office", sentence: "If office fails, web would be gone.", fix: "ppn protect web", nodes: [] };
   });
   assert.deepEqual(of(pool).map(({ title }) => title), ["A first copy is on its way"]);
+});
+
+test("a pool without usable KVM is not called ready", () => {
+  const pool = poolOf("empty", ({ machines }) => machines.forEach((machine) => (machine.kvm = "runs")));
+  assert.deepEqual([verdict(pool).tone, of(pool)[0]?.key], ["warn", "kvm"]);
+  assert.equal(verdict(poolOf("empty")).title, "Your pool is ready.");
+});
+
+test("after a takeover the dead machine leads the list", () => {
+  const pool = poolOf("three", (scene) => {
+    scene.vms = scene.vms.filter((vm) => vm.node !== "cellar");
+    named(scene.machines, "cellar").state = "dead";
+  });
+  assert.deepEqual(of(pool).map(({ title }) => title), ["cellar is down"]);
+});
+
+test("advice becomes a button, and its command is shown only where a terminal is needed", () => {
+  const pool = poolOf("three");
+  const { id } = named(pool.vms, "web");
+  const cases: [Partial<Effect>, string, string][] = [
+    [{ kind: "tunnels", fix: "add a second tunnel through another machine: ppn device add NAME --via NODE" }, "Add a second tunnel through another machine.", "See devices"],
+    [{ id, fix: "add a second machine of your own: sudo ppn enroll USER@HOST" }, "Add a second machine of your own.", "Add a machine"],
+    [{ id, fix: "ppn protect web" }, "", "Keep a copy"],
+    [{ id, fix: "see why its copy is behind: ppn show web" }, "See why its copy is behind.", "Open web"],
+    [{ id, fix: "its machine is down; switch that on, or: ppn takeover attic" }, "Its machine is down; switch that on.", "Take over"],
+    [{ kind: "admin-key", fix: "make a second root key: ppn key new FILE, then ppn admin add NAME KEY" }, "Make a second root key.", "Show the fix"],
+  ];
+  for (const [effect, text, button] of cases) {
+    const step = remedy(pool, { blocks: true, text: "", fix: "", ...effect });
+    assert.deepEqual([step?.text, step?.button], [text, button]);
+  }
+});
+
+test("a first copy that is held up is not said to be on its way", () => {
+  const pool = poolOf("three", (scene) => {
+    const effect = { blocks: true, id: named(scene.vms, "web").id, text: "web would be gone", fix: "its first copy is held up: the VM's node needs 900 MiB more" };
+    scene.whatIf = { safe: false, node: "office", sentence: "If office fails, web would be gone.", fix: effect.fix, effect, nodes: [] };
+  });
+  assert.deepEqual(of(pool).map(({ tone, text }) => [tone, text]), [["warn", "Its first copy is held up: the VM's node needs 900 MiB more."]]);
 });

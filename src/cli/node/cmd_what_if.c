@@ -68,7 +68,7 @@ static void print_node(const struct cli *cli, const json_t *answer)
     if (unknown[0] != '\0')
         print_line(cli, CLI_YELLOW, "This may be incomplete: ", unknown);
     else
-        (void)printf("You %s lose %s.\n", cli_flag(answer, "safe") ? "can" : "cannot", node);
+        (void)printf(cli_flag(answer, "safe") ? "You can lose %s.\n" : "If %s fails:\n", node);
     if (json_array_size(json_object_get(answer, "vms")) == 0 && unknown[0] == '\0')
         (void)puts("- it has no VM");
     print_effects(cli, json_object_get(answer, "vms"));

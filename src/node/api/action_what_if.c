@@ -330,12 +330,12 @@ static int judge(struct survey *s, uint32_t index, json_t **row)
 {
     const struct placement_node *node = &s->nodes[index];
     const struct what_if_effect *worst = NULL;
-    uint32_t more = 0;
+    uint32_t count = lose(s, index);
+    char sentence[WHAT_IF_SENTENCE];
     bool needs_paper = false;
-    for (uint32_t i = 0, count = lose(s, index); i < count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         const struct what_if_effect *effect = &s->effects[i];
         needs_paper |= effect->needs_paper;
-        more += worst != NULL && weight(node, effect) > 0;
         if (weight(node, effect) > (worst != NULL ? weight(node, worst) : 0))
             worst = effect;
     }
@@ -344,13 +344,11 @@ static int judge(struct survey *s, uint32_t index, json_t **row)
         (void)json_object_set_new(*row, "needs_paper", json_true());
     if (worst == NULL)
         return 0;
-    (void)json_object_update_new(
-        *row, worst->vm != NULL && is_down(node)
-                  ? silence_json(s, node->name)
-                  : json_pack("{so ss}", "sentence",
-                              json_sprintf("You cannot lose %s: %s%s.", node->name, worst->text,
-                                           more > 0 ? ", and there is more" : ""),
-                              "fix", worst->fix));
+    what_if_sentence(node->name, s->effects, count, worst, sentence);
+    (void)json_object_update_new(*row, worst->vm != NULL && is_down(node)
+                                           ? silence_json(s, node->name)
+                                           : json_pack("{ss ss so}", "sentence", sentence, "fix",
+                                                       worst->fix, "effect", effect_json(worst)));
     return weight(node, worst);
 }
 

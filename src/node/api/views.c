@@ -47,6 +47,8 @@ static const char *state_detail(const struct gossip_member *member)
         return "cannot be reached from here";
     case GOSSIP_SUSPECT:
     case GOSSIP_DEAD:
+        if (member->cause == GOSSIP_CAUSE_DEGRADED)
+            return "it answers, but was down repeatedly or loses packets";
         if (member->cause == GOSSIP_CAUSE_REFUSED && !member->watched)
             return "ppn-node does not run";
         return member->cause == GOSSIP_CAUSE_REFUSED ? "the machine answers, ppn-node does not run"

@@ -61,6 +61,35 @@ Test(what_if, a_current_copy_starts_and_its_age_is_rounded_up)
     expect(0, WHAT_IF_RESTARTS, true);
 }
 
+Test(what_if, nobody_is_told_to_wait_for_a_first_copy_that_is_held_up)
+{
+    struct ppn_protection_status *status = add_vm(GIB, 1);
+    status->copy_state = PPN_COPY_FIRST;
+    cr_assert_str_eq(expect(0, WHAT_IF_LOST, true)->fix,
+                     "wait for its first copy: ppn protect vm0");
+    (void)snprintf(status->copy_note, sizeof(status->copy_note), "its node needs 9 MiB more");
+    cr_assert_str_eq(expect(0, WHAT_IF_LOST, true)->fix,
+                     "its first copy is held up: its node needs 9 MiB more");
+}
+
+Test(what_if, the_sentence_says_what_happens_and_names_all_else_that_is_at_risk)
+{
+    char text[WHAT_IF_SENTENCE];
+    (void)add_vm(GIB, WHAT_IF_NOWHERE);
+    what_if_sentence("n1", effects, what_if(&view, 0, effects, EFFECTS), effects, text);
+    cr_assert_str_eq(text, "If n1 fails, vm0 would be gone.");
+    (void)add_vm(GIB, 1);
+    (void)add_vm(GIB, WHAT_IF_NOWHERE);
+    duties[0].tunnels = 1;
+    what_if_sentence("n1", effects, what_if(&view, 0, effects, EFFECTS), effects, text);
+    cr_assert_str_eq(text, "If n1 fails, vm0 would be gone. Also at risk: vm2, the tunnels of "
+                           "phones and laptops.");
+    for (int i = 1; i < 8; i++)
+        effects[i] = effects[0];
+    what_if_sentence("n1", effects, 8, effects, text);
+    cr_assert_str_eq(strchr(text, ':'), ": vm0, vm0, vm0, vm0 and 3 more VMs.");
+}
+
 Test(what_if, only_a_whole_copy_on_a_living_machine_counts)
 {
     struct ppn_protection_status *status = add_vm(GIB, 1);

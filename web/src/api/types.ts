@@ -202,12 +202,23 @@ export interface HistoryEntry {
   on?: string;
 }
 
+/** One thing that follows if a machine fails. It has `fate` and `id` if it is about a VM, and else `kind`. */
+export interface Effect {
+  blocks: boolean;
+  text: string;
+  fix: string;
+  fate?: string;
+  id?: string;
+  kind?: string;
+}
+
 export interface WhatIf {
   safe: boolean;
   sentence: string;
   fix: string;
   node?: string;
   unknown?: string;
+  effect?: Effect;
   nodes: { node: string; safe: boolean; sentence?: string; fix?: string }[];
 }
 

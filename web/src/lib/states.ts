@@ -32,10 +32,13 @@ export function vmState(vm: Vm): Shown {
   }
 }
 
+/** It stays suspect for a while after it was down repeatedly. */
+export const answersAgain = (machine: Machine): boolean => machine.state_detail?.startsWith("it answers") === true;
+
 export function machineState(machine: Machine): Shown {
   if (machine.state === "dead") return { tone: "bad", word: "Down" };
   if (machine.state === "left") return { tone: "quiet", word: "Left" };
-  if (machine.state === "suspect") return { tone: "warn", word: "Not answering" };
+  if (machine.state === "suspect") return { tone: "warn", word: answersAgain(machine) ? "Unsteady" : "Not answering" };
   if (machine.disk_failed) return { tone: "bad", word: "Disk failed" };
   if (machine.power === "battery") return { tone: "warn", word: "On battery" };
   if (machine.cordoned) return { tone: "quiet", word: "Cordoned" };
@@ -43,6 +46,7 @@ export function machineState(machine: Machine): Shown {
 }
 
 export const isDown = (machine: Machine): boolean => machine.state === "dead" || machine.state === "left";
+export const hasKvm = (machine: Machine): boolean => machine.kvm === "fast" || machine.kvm === "boots";
 export const isRented = (machine: Machine): boolean => machine.rights?.split(",").includes("rented") === true;
 /** One that can be started. */
 export const hasCopy = (vm: Vm): boolean => vm.copy_state === "current" || vm.copy_state === "behind";

@@ -1,7 +1,6 @@
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
 import type { Vm } from "../../api/types";
-import { ago, capital, count } from "../../lib/format";
+import { ago, count } from "../../lib/format";
 import { href } from "../../lib/route";
 import { isDown, machineState, troubleFirst, vmState } from "../../lib/states";
 import { useFigures } from "../../store/figures";
@@ -9,14 +8,11 @@ import { useNow } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import type { Pool } from "../../store/pool";
 import { useMay } from "../../store/session";
-import { Button, Card, Dialog, Icon, LinkButton, Prose, Section, toast } from "../../ui";
-import { DrainDialog } from "../machines/DrainDialog";
-import { AdmitDialog, InviteDialog } from "../machines/Joining";
+import { Card, Icon, LinkButton, Prose, Section } from "../../ui";
 import { MachineCard } from "../machines/MachineCard";
-import { TakeoverDialog } from "../machines/TakeoverDialog";
-import { UnlockDialog } from "../machines/UnlockDialog";
 import { VmCard } from "../vms/VmCard";
-import { type Act, type Todo, todos, TODOS_SHOWN, verdict } from "./todos";
+import { ActButton, ActDialog } from "./Acts";
+import { type Act, todos, TODOS_SHOWN, verdict } from "./todos";
 import "./home.css";
 
 const VM_CARDS = 12;
@@ -34,46 +30,6 @@ function summary(pool: Pool, now: number): string[] {
     ...(backup > 0 ? [`Last backup ${ago(backup, now)}`] : []),
     ...(proof > 0 ? [`A backup last booted ${ago(proof, now)}`] : []),
   ];
-}
-
-async function protect(vms: Vm[]): Promise<void> {
-  for (const vm of vms) await request("POST", path`/v1/vms/${vm.id}/protect`, {});
-  toast(vms.length === 1 ? "The copy is on its way." : "The copies are on their way.");
-}
-
-function TodoButton({ todo: { act, button }, first, onOpen }: { todo: Todo; first: boolean; onOpen: (act: Act) => void }) {
-  const may = useMay();
-  const kind = first ? "primary" : "plain";
-  if (act.kind === "open") return act.operate && !may.operate ? null : <LinkButton kind={kind} href={act.href}>{button}</LinkButton>;
-  if (act.kind === "unlock" && !may.own) return <Button kind={kind} onClick={() => onOpen({ kind: "explain", alarm: act.alarm })}>Show the fix</Button>;
-  if (act.kind !== "explain" && !(act.kind === "admit" || act.kind === "invite" ? may.own : may.operate)) return null;
-  return <Button kind={kind} onClick={() => (act.kind === "protect" ? protect(act.vms) : onOpen(act))}>{button}</Button>;
-}
-
-function ActDialog({ act, onClose }: { act: Act | undefined; onClose: () => void }) {
-  const node = usePool().status?.name ?? "";
-  switch (act?.kind) {
-    case "takeover":
-      return <TakeoverDialog node={act.node} onClose={onClose} />;
-    case "drain":
-      return <DrainDialog node={act.node} onClose={onClose} />;
-    case "unlock":
-      return <UnlockDialog node={act.node} onClose={onClose} />;
-    case "admit":
-      return <AdmitDialog join={act.join} onClose={onClose} />;
-    case "invite":
-      return <InviteDialog onClose={onClose} />;
-    case "explain":
-      return (
-        <Dialog title="How to fix it" onClose={onClose}>
-          <p>{capital(act.alarm.text)}.</p>
-          <p class="note quiet"><Prose text={act.alarm.fix} /></p>
-          <p class="hint">This needs a terminal. “This machine” is {node}.</p>
-        </Dialog>
-      );
-    default:
-      return null;
-  }
 }
 
 export function Home() {
@@ -101,7 +57,7 @@ export function Home() {
             {all.slice(0, TODOS_SHOWN).map((todo, index) => (
               <li key={todo.key} class={todo.tone}>
                 <div><strong>{todo.title}</strong><p class="muted"><Prose text={todo.text} /></p></div>
-                <TodoButton todo={todo} first={index === 0 && todo.tone !== "quiet"} onOpen={setAct} />
+                <ActButton act={todo.act} button={todo.button} first={index === 0 && todo.tone !== "quiet"} onOpen={setAct} />
               </li>
             ))}
           </ol>

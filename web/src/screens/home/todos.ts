@@ -2,8 +2,9 @@
 import type { Alarm, Join, Latest, Machine, Vm } from "../../api/types";
 import { capital, count, durationAtMost, list } from "../../lib/format";
 import { href } from "../../lib/route";
-import { hasCopy, isDown, type Tone, vmInTrouble } from "../../lib/states";
+import { hasCopy, hasKvm, isDown, type Tone, vmInTrouble } from "../../lib/states";
 import { type Pool, vmKey } from "../../store/pool";
+import { remedy, withoutCommands } from "./remedy";
 
 export const TODOS_SHOWN = 3;
 
@@ -31,6 +32,7 @@ const names = (items: readonly { name: string }[]) => list(items.map((item) => i
 const open = (...route: string[]): Act => ({ kind: "open", href: href(...route) });
 const waitsForKey = (vm: Vm) => vm.state === "waiting" && vm.locked === true;
 const strandedOn = (pool: Pool, machine: Machine) => pool.vms.filter((vm) => vm.node_id === machine.id);
+const lacksKvm = ({ machines }: Pool) => machines.some((machine) => !isDown(machine)) && !machines.some((machine) => !isDown(machine) && hasKvm(machine));
 
 function downTodo(machine: Machine, vms: Vm[], now: number): Todo {
   const copied = vms.filter(hasCopy);
@@ -111,6 +113,22 @@ function machineTodos(machine: Machine, latest: Latest | undefined): Todo[] {
   return todos;
 }
 
+/** A dead machine without VMs, as after a takeover. One with VMs is urgent. */
+function deadTodos(pool: Pool): Todo[] {
+  return pool.machines.filter((machine) => machine.state === "dead" && strandedOn(pool, machine).length === 0).map(({ id, name }) => ({
+    key: `down ${id}`, tone: "warn", title: `${name} is down`, text: "Connect it to the network and switch it on. If it is gone for good, revoke it and add another machine.",
+    button: `See ${name}`, act: open("machines", name),
+  }));
+}
+
+function kvmTodos(pool: Pool): Todo[] {
+  if (!lacksKvm(pool)) return [];
+  const finding = pool.status?.findings?.find(({ code }) => code.includes("kvm"));
+  const alarm = finding ?? { code: "no-kvm", text: "no machine has usable KVM", fix: "run `ppn doctor` on each machine: it names the cause" };
+  const text = "Until then VMs are only emulated: they are slow, and the machine is not protected from them. Mostly it is off in the firmware.";
+  return [{ key: "kvm", tone: "warn", title: "Make KVM work on a machine", text, button: "Show the fix", act: { kind: "explain", alarm } }];
+}
+
 function safetyTodos(pool: Pool): Todo[] {
   const alone = pool.machines.filter((machine) => machine.state !== "left").length < 2;
   const todos: Todo[] = [];
@@ -127,25 +145,27 @@ function safetyTodos(pool: Pool): Todo[] {
     const text = "With a copy on a second machine, a VM survives the death of its own.";
     todos.push({ key: "copies", tone: "warn", title: `${names(bare)} ${bare.length === 1 ? "has" : "have"} no copy`, text, button: "Keep a copy", act: { kind: "protect", vms: bare } });
   }
-  const { node, fix = "", safe = true } = pool.whatIf ?? {};
+  const { node, effect, fix = "", safe = true } = pool.whatIf ?? {};
   const machine = pool.machines.find((other) => other.name === node);
   const absent = /^switch on (\S+),/.exec(fix)?.[1];
-  const toldAbove = pool.vms.some((vm) => vm.node === absent);
+  const toldAbove = pool.machines.some((other) => other.name === absent && other.state === "dead") || pool.vms.some((vm) => vm.node === absent);
   if (!safe && absent !== undefined) {
     const text = `It has copies that you need if ${node ?? "another machine"} dies.`;
     if (!toldAbove) todos.push({ key: "what-if", tone: "warn", title: `Switch ${absent} on`, text, button: `See ${absent}`, act: open("machines", absent) });
   } else if (!safe && machine !== undefined && !isDown(machine) && !bare.some((vm) => vm.node === node) && !fix.includes("ppn takeover")) {
     // A VM that is to have a copy gets it by itself, also after a move.
     const waits = fix.startsWith("wait for") || pool.vms.some((vm) => fix === `ppn protect ${vm.name}` && (vm.copy ?? "off") !== "off");
-    const title = waits ? "A first copy is on its way" : `Make it safe to lose ${machine.name}`;
-    todos.push({ key: "what-if", tone: waits ? "busy" : "warn", title, text: waits ? "It needs nothing from you." : fix.startsWith("ppn ") ? fix : capital(fix), button: `See ${machine.name}`, act: open("machines", machine.name) });
+    const see = { text: "It needs nothing from you.", button: `See ${machine.name}`, act: open("machines", machine.name) };
+    const step = remedy(pool, effect ?? { blocks: true, text: pool.whatIf?.sentence ?? "", fix });
+    if (waits) todos.push({ key: "what-if", tone: "busy", title: "A first copy is on its way", ...see });
+    else if (step) todos.push({ key: "what-if", tone: "warn", title: `Prepare for a failure of ${machine.name}`, ...step });
   }
   return todos;
 }
 
 function hints(pool: Pool): Todo[] {
   const findings = pool.status?.findings ?? [];
-  const todos = findings.filter((finding) => finding.severity === "problem" && finding.code !== "disk-failing").map((finding): Todo => ({ ...alarmTodo(finding), tone: "warn" }));
+  const todos = findings.filter((finding) => finding.severity === "problem" && finding.code !== "disk-failing" && !(finding.code.includes("kvm") && lacksKvm(pool))).map((finding): Todo => ({ ...alarmTodo(finding), tone: "warn" }));
   const wanted = pool.vms.filter((vm) => !vm.no_backup);
   if (wanted.length > 0 && !pool.vms.some((vm) => vm.backup_unix_ms)) {
     const text = "No VM has a backup yet. A copy does not bring back what was deleted.";
@@ -169,9 +189,12 @@ export function todos(pool: Pool, figures: ReadonlyMap<string, Latest>, now: num
     ...urgent(pool, now),
     ...machines.filter((todo) => todo.tone === "bad"),
     ...joins.slice(0, 1),
+    ...deadTodos(pool),
+    ...(pool.vms.length === 0 ? kvmTodos(pool) : []),
     ...machines.filter((todo) => todo.tone !== "bad"),
     ...ailing.map((vm) => vmTodo(pool, vm, "warn", vm.state === "running" ? "has a problem" : `is ${vm.state}`)),
     ...safetyTodos(pool),
+    ...(pool.vms.length > 0 ? kvmTodos(pool) : []),
     ...joins.slice(1),
     ...hints(pool),
   ];
@@ -183,12 +206,12 @@ export function verdict(pool: Pool): { tone: Tone; title: string; text: string }
     return { tone: "warn", title: "This machine is in no pool yet.", text: status.words ? `It waits to be admitted, with the words: ${status.words}` : capital(status.problem ?? status.phase) };
   }
   if (whatIf === undefined) return { tone: "quiet", title: "Whether you can lose a machine is not known yet.", text: "" };
+  if (pool.vms.length === 0 && lacksKvm(pool)) return { tone: "warn", title: "No machine can run VMs at full speed yet.", text: "None has usable KVM." };
   if (whatIf.unknown === undefined && pool.vms.length === 0 && pool.machines.length < 2) return { tone: "busy", title: "Your pool is ready.", text: "" };
-  const paper = /^(You can lose any one machine\.) (.+)/.exec(whatIf.sentence);
-  if (paper) return { tone: "good", title: paper[1] ?? "", text: paper[2] ?? "" };
-  const [title = "", ...rest] = whatIf.sentence.split(": ");
+  const sentence = withoutCommands(whatIf.sentence);
   const down = pool.machines.some((machine) => machine.name === whatIf.node && isDown(machine));
   const tone = whatIf.safe ? "good" : whatIf.unknown !== undefined ? "quiet" : down ? "bad" : "warn";
+  const [, title = sentence, text = ""] = /^(.*?)[.:] (.+)/.exec(sentence) ?? [];
   // A sentence may begin with the name of a VM, which keeps its small letter.
-  return { tone, title: rest.length > 0 ? `${title}.` : title, text: rest.join(": ").replace(/^(the|its?|this) /, capital) };
+  return { tone, title: text === "" ? title : `${title}.`, text: text.replace(/^(the|its?|this|a) /, capital) };
 }

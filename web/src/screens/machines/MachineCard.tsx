@@ -65,7 +65,7 @@ export const MachineCard = memo(({ machine, latest, safe }: Props & { safe?: boo
       </header>
       <Vitals machine={machine} latest={latest} />
       {safe !== undefined && !isDown(machine) && (
-        <ul class="signs fate"><li class={safe ? "quiet" : "warn"}><Icon name={safe ? "safe" : "unsafe"} />{safe ? "You can lose it" : "You cannot lose it"}</li></ul>
+        <ul class="signs fate"><li class={safe ? "quiet" : "warn"}><Icon name={safe ? "safe" : "unsafe"} />{safe ? "You can lose it" : "Not safe if it fails"}</li></ul>
       )}
     </article>
   );

@@ -1,14 +1,17 @@
 import { useState } from "preact/hooks";
 import { path, request } from "../../api/client";
-import type { Machine } from "../../api/types";
+import type { Effect, Machine } from "../../api/types";
 import { bytes, capital, dateTime } from "../../lib/format";
 import { href } from "../../lib/route";
-import { isDown, machineState } from "../../lib/states";
+import { answersAgain, isDown, machineState } from "../../lib/states";
 import { useFigures } from "../../store/figures";
 import { useGet, useTick } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, DayGraphs, Empty, ErrorNote, Facts, Icon, Loading, Note, Page, Prose, toast } from "../../ui";
+import { ActButton, ActDialog } from "../home/Acts";
+import { remedy, withoutCommands } from "../home/remedy";
+import type { Act } from "../home/todos";
 import { VmTable } from "../vms/VmList";
 import { ChecksDialog } from "./ChecksDialog";
 import { DrainDialog } from "./DrainDialog";
@@ -19,12 +22,6 @@ import { KIND_WORDS, kindOf, KINDS, roundTrip } from "./paths";
 import { RevokeDialog } from "./RevokeDialog";
 import { TakeoverDialog } from "./TakeoverDialog";
 
-interface Effect {
-  blocks: boolean;
-  text: string;
-  fix: string;
-}
-
 const ROWS_AT_FIRST = 8;
 
 /** The first rows of a long list, and the button for the rest. */
@@ -34,11 +31,23 @@ function useFirst<T>(all: T[]) {
   return { shown: whole ? all : all.slice(0, ROWS_AT_FIRST), rest };
 }
 
+function Fate({ effect, onOpen }: { effect: Effect; onOpen: (act: Act) => void }) {
+  const step = remedy(usePool(), effect);
+  return (
+    <li class={effect.blocks ? "warn" : "quiet"}>
+      <Icon name={effect.blocks ? "warning" : "check"} />
+      <div>{withoutCommands(effect.text)}.{step?.text && <span class="hint"><Prose text={step.text} /></span>}</div>
+      {step && <ActButton act={step.act} button={step.button} onOpen={onOpen} />}
+    </li>
+  );
+}
+
 function IfItDies({ machine }: { machine: Machine }) {
   const { seen } = usePool();
+  const [act, setAct] = useState<Act>();
   const { data, error } = useGet<{ safe: boolean; unknown?: string; vms: Effect[]; effects: Effect[] }>(path`/v1/what-if/${machine.id}`, [seen["what-if"], machine.vm_count, useTick(30_000)]);
   const { shown, rest } = useFirst([...(data?.vms ?? []), ...(data?.effects ?? [])].sort((a, b) => Number(b.blocks) - Number(a.blocks)));
-  const badge = data && !data.unknown && !isDown(machine) && <Badge tone={data.safe ? "good" : "warn"} word={data.safe ? "You can lose it" : "You cannot lose it"} />;
+  const badge = data && !data.unknown && !isDown(machine) && <Badge tone={data.safe ? "good" : "warn"} word={data.safe ? "You can lose it" : "Not safe if it fails"} />;
   return (
     <Card title={isDown(machine) ? "If it stays away" : "If it dies"} actions={badge}>
       <ErrorNote error={error} />
@@ -47,15 +56,11 @@ function IfItDies({ machine }: { machine: Machine }) {
       {data && shown.length === 0 && <p class="muted">Nothing depends on it.</p>}
       {shown.length > 0 && (
         <ul class="rows fates">
-          {shown.map(({ blocks, text, fix }) => (
-            <li key={text} class={blocks ? "warn" : "quiet"}>
-              <Icon name={blocks ? "warning" : "check"} />
-              <div>{text.replace(/after ppn takeover \S+,/, "after a takeover,")}.{fix && <span class="hint"><Prose text={fix} /></span>}</div>
-            </li>
-          ))}
+          {shown.map((effect) => <Fate key={effect.text} effect={effect} onOpen={setAct} />)}
         </ul>
       )}
       {rest}
+      <ActDialog act={act} onClose={() => setAct(undefined)} />
     </Card>
   );
 }
@@ -146,7 +151,8 @@ export function MachineScreen({ name }: { name: string }) {
   return (
     <Page title={name} back={back} badge={<Badge {...machineState(machine)} />} lead={machineLine(machine)} actions={<Actions machine={machine} hasVms={vms.length > 0} />}>
       <div class="stack">
-        {machine.state !== "alive" && <Note tone="warn">{pool.status?.name} does not hear {name}{machine.state_detail && ` (${machine.state_detail})`}. What is grey here is the last that it told.</Note>}
+        {answersAgain(machine) && <Note tone="warn">{name} answers, but was down repeatedly or loses packets. It counts as up once it has been steady for a few minutes.</Note>}
+        {machine.state !== "alive" && !answersAgain(machine) && <Note tone="warn">{pool.status?.name} does not hear {name}{machine.state_detail && ` (${machine.state_detail})`}. What is grey here is the last that it told.</Note>}
         {machine.cordoned && <Note>It is cordoned: it takes no new VMs.</Note>}
         {latest?.disk_health === "failing" && <Note tone="bad">A disk is failing. It reports “{latest.disk_note}”. Move the VMs away, and replace it.</Note>}
         <div class="columns">

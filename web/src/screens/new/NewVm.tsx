@@ -2,6 +2,7 @@ import { useMemo, useState } from "preact/hooks";
 import { command } from "../../api/client";
 import { bytes, capital, count } from "../../lib/format";
 import { go, href } from "../../lib/route";
+import { hasKvm } from "../../lib/states";
 import { useAction, useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
@@ -100,7 +101,7 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
   const signal = useLifetime();
   const iso = isIso(images.find(({ name }) => name === form.system));
   const cloud = !iso && !form.windows;
-  const kvm = machines.some((machine) => machine.state === "alive" && ["fast", "boots"].includes(machine.kvm));
+  const kvm = machines.some((machine) => machine.state === "alive" && hasKvm(machine));
   const suggested = freeName(nameLike(form.system.replace(/[-.]\d.*/, ""), "vm"), vms);
   const wish = { ...form, name: form.name.trim() || suggested };
   const choose = (name: string) => {
