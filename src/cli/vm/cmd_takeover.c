@@ -57,6 +57,10 @@ static void print_vm(FILE *out, const json_t *vm)
                    ", which does not start it");
     if (cli_text(vm, "warning")[0] != '\0')
         print_line(out, "  ", "But ", cli_text(vm, "warning"));
+    const json_t *lost = json_object_get(vm, "lost");
+    for (size_t i = 0; i < json_array_size(lost); i++)
+        if (json_is_string(json_array_get(lost, i)))
+            print_line(out, "  ", "Lost: ", json_string_value(json_array_get(lost, i)));
 }
 
 /* "ID@NODE" for each VM that can come back, so that no other copy is started than the one shown. */
@@ -86,9 +90,10 @@ static void print_plan(FILE *out, const json_t *plan, size_t chosen)
                       json_string_value(json_array_get(silent, i)), node);
     if (chosen > 0)
         (void)fprintf(out,
+                      "Copies have no snapshots: those stay with the old disks on %s.\n"
                       "Make sure that %s is off. Do not switch it on again without a network: it "
                       "would not hear of this, and would start the same VMs.\n",
-                      node);
+                      node, node);
 }
 
 /* NULL: the error was printed. */

@@ -14,9 +14,10 @@
 #include "vm/host/vm_host.h"
 
 /* Two nodes may have the same VM in their trash if its first attempt failed. Then the person must
- * name a node. A forwarded request always means this node. */
+ * name a node. After a takeover the `newest` disk may be meant, but never for a deletion.
+ * A forwarded request always means this node. */
 static bool find_trashed(const struct node_flows *flows, struct api_request *request,
-                         const struct api_trash_ref *ref, struct node_vm *vm)
+                         const struct api_trash_ref *ref, bool newest, struct node_vm *vm)
 {
     struct node_member member = {.id = flows->pool->identity.id};
     struct api_asker asker = api_request_asker(request);
@@ -27,11 +28,17 @@ static bool find_trashed(const struct node_flows *flows, struct api_request *req
         return false;
     }
     enum ppn_error error =
-        node_vm_trashed(flows->directory, &ref->vm, on, local ? NULL : &asker.member, vm);
-    if (error == PPN_ERROR_CONFLICT)
+        newest && on == NULL
+            ? node_vm_trashed_newest(flows->directory, &ref->vm, vm)
+            : node_vm_trashed(flows->directory, &ref->vm, on, local ? NULL : &asker.member, vm);
+    if (error == PPN_ERROR_CONFLICT && ref->vm.is_id)
         api_reply_error(request, error,
-                        "several VMs named %s are in the trash; use the id that ppn trash shows, "
-                        "or --node",
+                        "several machines have a disk of %s in the trash; name one with --node",
+                        ref->vm.text);
+    else if (error == PPN_ERROR_CONFLICT)
+        api_reply_error(request, error,
+                        "several VMs named %s are in the trash; name the machine with --node, or "
+                        "use the id that ppn trash shows",
                         ref->vm.text);
     else if (error != PPN_OK)
         api_reply_error(request, error, "no VM %s in the trash; see ppn trash", ref->vm.text);
@@ -183,7 +190,7 @@ void node_serve_trash_restore(void *context, struct api_request *request,
 {
     const struct node_flows *flows = context;
     struct node_vm vm;
-    if (!find_trashed(flows, request, ref, &vm))
+    if (!find_trashed(flows, request, ref, true, &vm))
         return;
     const char *name = ref->name[0] != '\0' ? ref->name : vm.info.config.name;
     if (!may_restore(flows, request, &vm, name))
@@ -208,7 +215,7 @@ void node_serve_trash_purge(void *context, struct api_request *request,
 {
     const struct node_flows *flows = context;
     struct node_vm vm;
-    if (find_trashed(flows, request, ref, &vm))
+    if (find_trashed(flows, request, ref, false, &vm))
         node_serve_outcome(flows, request, &vm,
                            vm_host_purge(node_own_vms_host(flows->own_vms), &vm.info.id),
                            "deleted");

@@ -7,6 +7,7 @@
 
 #include "base/endpoint.h"
 #include "node/takeover/takeover.h"
+#include "node/takeover/takeover_losses.h"
 #include "node/takeover/takeover_offer.h"
 #include "node/takeover/takeover_secret.h"
 #include "node/vms/directory.h"
@@ -48,7 +49,7 @@ static json_t *offer_json(const struct node_takeover_offer *offer)
     const struct ppn_vm_lock *lock = &info.config.lock;
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(&info.id, id);
-    return json_pack("{ss ss ss sI so so so so sI sb sI sI sI ss ss ss so so}", "id", id, "name",
+    return json_pack("{ss ss ss sI so so so so sI sb sI sI sI ss ss ss so so so}", "id", id, "name",
                      info.config.name, "group", info.config.group, "epoch",
                      (json_int_t)info.ownership.epoch, "source",
                      node_takeover_hex(offer->replica.source.bytes, PPN_ID_SIZE), "requester",
@@ -60,7 +61,8 @@ static json_t *offer_json(const struct node_takeover_offer *offer)
                      (json_int_t)offer->need_bytes, "free_bytes", (json_int_t)offer->free_bytes,
                      "problem", offer->problem, "no_room", offer->no_room, "onward", offer->onward,
                      "key_id", node_takeover_hex(lock->key_id, PPN_KEY_ID_SIZE), "pool_key_id",
-                     node_takeover_hex(lock->pool_key_id, PPN_POOL_KEY_ID_SIZE));
+                     node_takeover_hex(lock->pool_key_id, PPN_POOL_KEY_ID_SIZE), "settings",
+                     node_takeover_settings(&info.config));
 }
 
 json_t *node_takeover_report(const struct node_takeover_parts *parts,
@@ -113,7 +115,8 @@ void node_takeover_hear(const struct node_pool *pool, struct node_takeover_surve
 struct planning {
     const struct node_takeover_parts *parts;
     const struct node_takeover_wish *wish;
-    json_t *rows; /* by the VM's id */
+    json_t *rows;  /* by the VM's id */
+    json_t *words; /* of the wish, with ids for the names that the dead machine has listed */
 };
 
 /* Whether the word is "VM" or "VM@NODE" for this VM. *node is "" or NODE. */
@@ -126,11 +129,28 @@ static bool names(const json_t *word, const char *id, const char *name, const ch
            (strlen(name) == size && strncmp(text, name, size) == 0);
 }
 
+/* A copy may still have an earlier name of its VM, which is another VM's by now. */
+static bool resolve_names(void *context, const struct node_vm *vm)
+{
+    const struct planning *planning = context;
+    char id[PPN_UUID_TEXT];
+    const char *node;
+    if (vm->info.status.state == PPN_VM_TRASHED ||
+        !ppn_node_id_equal(&vm->node, &planning->wish->dead))
+        return true;
+    ppn_request_id_text(&vm->info.id, id);
+    for (size_t i = 0; i < json_array_size(planning->words); i++) {
+        if (names(json_array_get(planning->words, i), id, vm->info.config.name, &node))
+            (void)json_array_set_new(planning->words, i, json_sprintf("%s@%s", id, node));
+    }
+    return true;
+}
+
 /* NULL: the wish leaves the VM out. */
 static json_t *row_for(struct planning *planning, const char *id, const char *name,
                        const char **node)
 {
-    const json_t *vms = planning->wish->vms;
+    const json_t *vms = planning->words;
     bool wished = json_array_size(vms) == 0;
     *node = "";
     for (size_t i = 0; !wished && i < json_array_size(vms); i++)
@@ -296,6 +316,29 @@ static bool judge_encryption(const struct planning *planning, json_t *row,
     return true;
 }
 
+static void add_publication(void *context, const struct ppn_publication *publication,
+                            const struct ppn_node_id *host)
+{
+    struct node_vm *vm = context;
+    struct ppn_vm_config *config = &vm->info.config;
+    if (ppn_request_id_equal(&publication->vm, &vm->info.id) &&
+        ppn_node_id_equal(host, &vm->node) &&
+        config->publication_count < PPN_PUBLICATIONS_OF_VM_MAX)
+        config->publications[config->publication_count++] = *publication;
+}
+
+static json_t *losses(const struct planning *planning, const struct ppn_request_id *id,
+                      const json_t *offer)
+{
+    const struct node_directory *directory = planning->parts->directory;
+    struct node_vm vm = {.node = planning->wish->dead};
+    if (!node_directory_listed(directory, &vm.node, id, &vm.info))
+        return json_array();
+    vm.info.config.publication_count = 0;
+    node_publication_each(directory, add_publication, &vm);
+    return node_takeover_losses(&vm.info, offer);
+}
+
 /* used: the memory that earlier rows take, by node. */
 static void judge(const struct planning *planning, json_t *row, json_t *used)
 {
@@ -317,6 +360,7 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
                   json_object_get(offer, "node_id"), "rented", json_object_get(offer, "rented"),
                   "data_age_ms", (json_int_t)number_of(offer, "age_ms"), "start", start, "warning",
                   warning_for(planning->parts, &offered, &info), "problem", "", "fix", ""));
+    (void)json_object_set_new(row, "lost", losses(planning, &info.id, offer));
     if (!judge_encryption(planning, row, &info))
         return;
     const char *runner = has(row, "onward") ? text_of(row, "onward") : node;
@@ -368,11 +412,11 @@ static json_t *judge_all(const struct planning *planning)
     return rows;
 }
 
-static enum ppn_error check_wish(const struct node_takeover_wish *wish, const json_t *rows,
+static enum ppn_error check_wish(const struct planning *planning, const json_t *rows,
                                  struct ppn_failure *failure)
 {
-    for (size_t i = 0; i < json_array_size(wish->vms); i++) {
-        const json_t *word = json_array_get(wish->vms, i);
+    for (size_t i = 0; i < json_array_size(planning->words); i++) {
+        const json_t *word = json_array_get(planning->words, i);
         const char *node;
         bool found = false;
         for (size_t k = 0; !found && k < json_array_size(rows); k++)
@@ -381,7 +425,7 @@ static enum ppn_error check_wish(const struct node_takeover_wish *wish, const js
         if (!found)
             return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
                             "%s has no VM %.*s, or it was taken over already; see ppn ps",
-                            wish->dead_name, (int)strcspn(json_string_value(word), "@"),
+                            planning->wish->dead_name, (int)strcspn(json_string_value(word), "@"),
                             json_string_value(word));
     }
     return PPN_OK;
@@ -392,15 +436,22 @@ enum ppn_error node_takeover_plan(const struct node_takeover_parts *parts,
                                   const struct node_takeover_survey *survey, json_t **rows,
                                   struct ppn_failure *failure)
 {
-    struct planning planning = {parts, wish, json_object()};
+    struct planning planning = {parts, wish, json_object(), json_deep_copy(wish->vms)};
+    if (wish->vms != NULL && planning.words == NULL) {
+        json_decref(planning.rows);
+        *rows = NULL;
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    node_vm_each(parts->directory, resolve_names, &planning);
     for (size_t i = 0; i < json_array_size(survey->offers); i++)
         add_offer(&planning, json_array_get(survey->offers, i));
     node_vm_each(parts->directory, add_listed, &planning);
     *rows = planning.rows != NULL ? judge_all(&planning) : NULL;
     json_decref(planning.rows);
-    if (*rows == NULL)
-        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    return check_wish(wish, *rows, failure);
+    enum ppn_error error = *rows != NULL ? check_wish(&planning, *rows, failure)
+                                         : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    json_decref(planning.words);
+    return error;
 }
 
 enum ppn_error node_takeover_sign(const struct node_takeover_parts *parts,

@@ -9,14 +9,13 @@
 #include "node/tasks/tasks.h"
 #include "node/vms/publication.h"
 
-enum { LABEL_SIZE = PPN_DOMAIN_MAX + 32 };
-
-static void label_of(const struct ppn_publication *publication, char label[static LABEL_SIZE])
+void node_takeover_port_label(const struct ppn_publication *publication,
+                              char label[static NODE_TAKEOVER_LABEL])
 {
     if (publication->domain[0] != '\0')
-        (void)snprintf(label, LABEL_SIZE, "The domain %s", publication->domain);
+        (void)snprintf(label, NODE_TAKEOVER_LABEL, "domain %s", publication->domain);
     else
-        (void)snprintf(label, LABEL_SIZE, "%s port %u", publication->udp ? "UDP" : "TCP",
+        (void)snprintf(label, NODE_TAKEOVER_LABEL, "%s port %u", publication->udp ? "UDP" : "TCP",
                        publication->port);
 }
 
@@ -55,23 +54,24 @@ static void take_over(const struct node_takeover_parts *parts, const struct ppn_
 {
     const struct node_pool *pool = parts->pool;
     struct ppn_failure failure = {PPN_ERROR_UNAUTHORIZED, "its signer lacks the right operate"};
-    char label[LABEL_SIZE];
+    char label[NODE_TAKEOVER_LABEL];
     bool comes = node_member_was(pool, dead, &publication->node);
     bool trusted = had_the_right(pool, publication);
-    label_of(publication, label);
+    node_takeover_port_label(publication, label);
     if (comes && !(trusted && is_free_here(parts, publication, &failure))) {
-        node_task_note(task, "%s stays closed: %s. See ppn publish.", label, failure.text);
+        node_task_note(task, "The %s stays closed: %s. See ppn publish.", label, failure.text);
         return;
     }
     if (comes) {
         publication->node = pool->identity.id;
         node_task_note(task,
-                       "%s is now on %s: change the router or the DNS entry that leads to it.",
+                       "The %s is now on %s: change the router or the DNS entry that leads to it.",
                        label, pool->name);
     } else if (!trusted || !node_member_was(pool, dead, &publication->signer)) {
         return;
     } else if (!node_member_operates(pool, &pool->identity.id)) {
-        node_task_note(task, "%s closes when the old machine is revoked: publish it again.", label);
+        node_task_note(task, "The %s closes when the old machine is revoked: publish it again.",
+                       label);
         return;
     }
     node_publication_sign(&pool->network, &pool->identity.id, pool->identity.secret_key,
@@ -82,14 +82,14 @@ void node_takeover_ports_wait(const struct node_takeover_parts *parts,
                               const struct ppn_node_id *dead, const struct ppn_vm_config *config,
                               struct node_task *task)
 {
-    char label[LABEL_SIZE];
+    char label[NODE_TAKEOVER_LABEL];
     for (uint32_t i = 0; i < config->publication_count; i++) {
         const struct ppn_publication *publication = &config->publications[i];
-        label_of(publication, label);
+        node_takeover_port_label(publication, label);
         if (node_member_was(parts->pool, dead, &publication->node) ||
             node_member_was(parts->pool, dead, &publication->signer))
-            node_task_note(task, "%s depends on the old machine: publish it again after the move.",
-                           label);
+            node_task_note(
+                task, "The %s depends on the old machine: publish it again after the move.", label);
     }
 }
 

@@ -17,3 +17,9 @@ void node_takeover_ports(const struct node_takeover_parts *parts, const struct p
 void node_takeover_ports_wait(const struct node_takeover_parts *parts,
                               const struct ppn_node_id *dead, const struct ppn_vm_config *config,
                               struct node_task *task);
+
+enum { NODE_TAKEOVER_LABEL = PPN_DOMAIN_MAX + 32 };
+
+/* "TCP port 80" or "domain example.org". */
+void node_takeover_port_label(const struct ppn_publication *publication,
+                              char label[static NODE_TAKEOVER_LABEL]);

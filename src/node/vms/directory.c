@@ -73,6 +73,10 @@ static enum ownership_witness hear(const struct node_pool *pool, const struct no
                                    const struct ppn_vm_info *info, const struct ppn_node_id *node)
 {
     struct node_vm listed = {*info, *node};
+    /* The returning machine itself may get the new owner's list before the record. */
+    if (ppn_node_id_equal(node, &pool->identity.id) && !node_settled(pool) &&
+        vm->info.ownership.epoch > ppn_vm_epoch(&info->ownership))
+        return OWNERSHIP_SILENT;
     struct ownership_listing word = node_vm_word_of(pool, vm),
                              other = node_vm_word_of(pool, &listed);
     return ownership_witness(&word, &other);
@@ -84,6 +88,9 @@ static bool is_contested(const struct node_directory *directory, const struct no
     struct ppn_vm_info own;
     const struct node_pool *pool = directory->pool;
     enum ownership_witness witness = OWNERSHIP_SILENT;
+    /* A machine that returns after a takeover lists its old VMs until it has heard of that. */
+    if (node_vm_disowned(pool, vm))
+        return false;
     if (vm_host_find(node_own_vms_host(directory->own_vms), &vm->info.id, &own))
         witness = hear(pool, vm, &own, &pool->identity.id);
     for (const struct list *list = directory->lists; list != NULL && witness == OWNERSHIP_SILENT;

@@ -56,6 +56,10 @@ enum ppn_error node_vm_of(const struct node_directory *directory, const struct p
 enum ppn_error node_vm_trashed(const struct node_directory *directory, const struct api_vm_ref *ref,
                                const struct ppn_node_id *on, const struct ppn_node_id *member,
                                struct node_vm *vm) PPN_CHECK;
+/* The same on all nodes, for people on this machine. Disks that a takeover has superseded do not
+ * count beside the VM's later one. */
+enum ppn_error node_vm_trashed_newest(const struct node_directory *directory,
+                                      const struct api_vm_ref *ref, struct node_vm *vm) PPN_CHECK;
 /* Each VM known, own ones first, the trash included; return false to stop. */
 typedef bool node_vm_fn(void *context, const struct node_vm *vm);
 void node_vm_each(const struct node_directory *directory, node_vm_fn *fn, void *context);

@@ -8,6 +8,7 @@ struct search {
     const struct ppn_request_id *id; /* search by id, or else by name */
     const char *name;
     bool trash;
+    bool newest; /* of the disks of one VM, only that of the latest epoch */
     const struct ppn_node_id *on;    /* this node alone; NULL: any */
     const struct ppn_node_id *asker; /* only VMs that this member may handle here; NULL: all */
     struct node_vm *found;
@@ -29,11 +30,19 @@ static bool is_hit(const struct search *search, const struct node_vm *vm)
 static bool look(void *context, const struct node_vm *vm)
 {
     struct search *search = context;
-    if (is_hit(search, vm)) {
-        struct ownership_listing word = node_vm_word_of(search->directory->pool, vm);
-        if (ownership_choose(&search->choice, &word))
-            *search->found = *vm;
+    if (!is_hit(search, vm))
+        return true;
+    struct ownership_listing word = node_vm_word_of(search->directory->pool, vm);
+    if (search->newest && search->choice.count == 1 && word.trusted == search->choice.best.trusted &&
+        ppn_request_id_equal(&vm->info.id, &search->found->info.id)) {
+        uint64_t epoch = ppn_vm_epoch(&vm->info.ownership);
+        if (epoch < ppn_vm_epoch(&search->found->info.ownership))
+            return true;
+        if (epoch > ppn_vm_epoch(&search->found->info.ownership))
+            search->choice.count = 0;
     }
+    if (ownership_choose(&search->choice, &word))
+        *search->found = *vm;
     return true;
 }
 
@@ -74,6 +83,15 @@ enum ppn_error node_vm_trashed(const struct node_directory *directory, const str
 {
     struct search search = {
         .directory = directory, .trash = true, .on = on, .asker = member, .found = vm};
+    search.id = ref->is_id ? &ref->id : NULL;
+    search.name = ref->text;
+    return find_vm(&search);
+}
+
+enum ppn_error node_vm_trashed_newest(const struct node_directory *directory,
+                                      const struct api_vm_ref *ref, struct node_vm *vm)
+{
+    struct search search = {.directory = directory, .trash = true, .newest = true, .found = vm};
     search.id = ref->is_id ? &ref->id : NULL;
     search.name = ref->text;
     return find_vm(&search);

@@ -343,8 +343,21 @@ static void free_move(struct move *move)
     free(move);
 }
 
+/* NULL: nobody has the VM, or this node was away and may not have heard of a takeover yet. */
+static const char *owner_name(const struct move *move, char scratch[static PPN_FINGERPRINT_TEXT])
+{
+    const struct node_pool *pool = move->parts->pool;
+    const struct ppn_ownership_record *record = node_owner_of(pool, &granted(move)->vm);
+    if (record != NULL && record->ended_unix_ms != 0)
+        return NULL;
+    if (record != NULL && !node_member_was(pool, &pool->identity.id, &record->node))
+        return node_member_name(pool, &record->node, scratch);
+    return node_ownership_synced(move->parts->ownership) ? pool->name : NULL;
+}
+
 static void finish(struct move *move)
 {
+    char scratch[PPN_FINGERPRINT_TEXT];
     struct node_task *task = move->task;
     struct ppn_failure failure = move->core.record.failure, kept;
     json_t *result = failure.code == PPN_OK
@@ -355,8 +368,8 @@ static void finish(struct move *move)
         vm_host_forget(move->parts->host, &granted(move)->vm, &kept) != PPN_OK)
         node_task_note(task, "The old copy is not deleted: %s", kept.text);
     if (failure.code != PPN_OK)
-        failure =
-            node_move_failure(&move->core.record, node_task_subject(task), move->parts->pool->name);
+        failure = node_move_failure(&move->core.record, node_task_subject(task),
+                                    move->parts->pool->name, owner_name(move, scratch));
     free_move(move);
     node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
 }

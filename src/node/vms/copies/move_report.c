@@ -2,6 +2,7 @@
 #include "node/vms/copies/move_report.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/task_id.h"
 #include "move/move_plan.h"
@@ -44,11 +45,19 @@ void node_move_note_silence(struct node_task *task, enum move_step step, const c
 }
 
 struct ppn_failure node_move_failure(const struct move_source_record *record, const char *vm,
-                                     const char *source)
+                                     const char *source, const char *owner)
 {
     const struct ppn_failure *cause = &record->failure;
     struct ppn_failure failure;
-    if (record->step == MOVE_STEP_UNDO)
+    if (record->step == MOVE_STEP_UNDO && owner == NULL)
+        (void)ppn_fail(&failure, cause->code, "%s was not moved: %s; ppn ps shows where it is", vm,
+                       cause->text);
+    else if (record->step == MOVE_STEP_UNDO && strcmp(owner, source) != 0)
+        (void)ppn_fail(&failure, cause->code,
+                       "%s was not moved, because %s took it over meanwhile. Its old disk goes "
+                       "into the trash of %s",
+                       vm, owner, source);
+    else if (record->step == MOVE_STEP_UNDO)
         (void)ppn_fail(&failure, cause->code, "%s stays on %s: %s", vm, source, cause->text);
     else
         (void)ppn_fail(&failure, cause->code,

@@ -18,6 +18,7 @@ struct node_task;
 /* While the target is not alive: what the move waits for, and what a person can do. */
 void node_move_note_silence(struct node_task *task, enum move_step step, const char *source,
                             const char *target);
-/* How a move that has finished with record->failure has ended. */
+/* How a move that has finished with record->failure has ended. `owner` is the node that has the VM
+ * now, which a takeover may have changed; NULL: that is not known. */
 struct ppn_failure node_move_failure(const struct move_source_record *record, const char *vm,
-                                     const char *source);
+                                     const char *source, const char *owner);

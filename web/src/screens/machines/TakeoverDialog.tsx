@@ -12,6 +12,8 @@ interface PlannedVm {
   problem: string;
   fix: string;
   warning?: string;
+  /** Settings that were changed after the last update of its copy. */
+  lost?: string[];
   node?: string;
   rented?: boolean;
   /** The machine that runs it, if that of its copy gets no key. */
@@ -35,6 +37,7 @@ function Outlook({ vm }: { vm: PlannedVm }) {
       With <strong>data at most {durationAtMost(vm.data_age_ms ?? 0)} old</strong>, {vm.name} will {vm.start ? "run" : "be stopped"} on {vm.onward || vm.node}{vm.rented && !vm.onward && ", a rented machine"}.
       {vm.onward && <span class="hint">It is moved there from its encrypted copy on {vm.node}. Keep this dialog open.</span>}
       {vm.warning && <span class="hint toned warn">But <Prose text={vm.warning} /></span>}
+      {vm.lost?.map((what) => <span key={what} class="hint toned warn">Lost: {what}.</span>)}
     </div>
   );
 }

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: ISC
+/* What people are told about a takeover. */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "node/takeover/takeover_losses.h"
+#include "node/vms/copies/move_report.h"
+
+static const struct ppn_vm_config copied = {
+    .name = "a",
+    .revision = 4,
+    .demand.memory_bytes = 1 << 30,
+    .publication_count = 1,
+    .publications = {{.port = 8080, .vm_port = 80}},
+};
+
+/* Takes the offer over. `expected` is JSON. */
+static void loses(const struct ppn_vm_config *config, json_t *offer, const char *expected)
+{
+    json_t *lost = node_takeover_losses(&(struct ppn_vm_info){.config = *config}, offer);
+    char *text = json_dumps(lost, JSON_COMPACT);
+    cr_assert_str_eq(text, expected);
+    free(text);
+    json_decref(lost);
+    json_decref(offer);
+}
+
+static json_t *offer(void)
+{
+    return json_pack("{so}", "settings", node_takeover_settings(&copied));
+}
+
+Test(takeover, the_plan_names_each_setting_that_the_copy_lacks)
+{
+    struct ppn_vm_config listed = copied;
+    loses(&listed, offer(), "[]");
+    listed.revision++;
+    listed.publications[0] = (struct ppn_publication){.domain = "shop.test"};
+    listed.demand.private_only = true;
+    memcpy(listed.group, "secret", sizeof("secret"));
+    loses(&listed, offer(),
+          "[\"the closing of TCP port 8080 to 80; it is open again\","
+          "\"the publishing of domain shop.test\","
+          "\"the change of group to secret; it is default again\","
+          "\"the change of private to yes; it is no again\"]");
+    listed.revision = 3;
+    loses(&listed, offer(), "[]");
+}
+
+Test(takeover, a_holder_of_0_3_0_tells_only_some_settings)
+{
+    loses(&copied, json_pack("{ss ss si}", "name", "a", "group", "", "memory_bytes", 96 << 20),
+          "[\"the change of memory to 1G; it is 96M again\",\"perhaps recent changes of ports, "
+          "disk size and other settings, which the older PPN that has the copy does not tell\"]");
+}
+
+Test(takeover, a_move_that_it_ended_does_not_say_that_the_vm_stays)
+{
+    const struct move_source_record record = {.step = MOVE_STEP_UNDO,
+                                              .failure = {PPN_ERROR_CANCELLED, "called off"}};
+    struct ppn_failure failure = node_move_failure(&record, "v", "n3", "n3");
+    cr_assert_str_eq(failure.text, "v stays on n3: called off");
+    failure = node_move_failure(&record, "v", "n3", "n1");
+    cr_assert_not_null(strstr(failure.text, "n1 took it over"));
+    failure = node_move_failure(&record, "v", "n3", NULL);
+    cr_assert_null(strstr(failure.text, "n3"));
+}
