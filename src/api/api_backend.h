@@ -52,7 +52,7 @@ struct api_backend {
 
     /* API_LIST_PORTS: all that are published, as far as this machine sees them. */
     void (*ports)(void *context, struct api_request *request);
-    /* api_reply_port(). */
+    /* api_reply_json(), with "port". */
     void (*vm_publish)(void *context, struct api_request *request,
                        const struct api_publish *publish);
     /* Removes the publications with this `port` and `udp` on any node: api_reply_done(). */

@@ -172,16 +172,6 @@ void api_reply_status(struct api_request *request, const struct api_status *stat
     reply_object(request, api_json_status(status));
 }
 
-void api_reply_vm(struct api_request *request, const struct api_vm_view *vm)
-{
-    reply_text(request, 200, wrapped("vm", api_json_vm(vm), true));
-}
-
-void api_reply_port(struct api_request *request, const struct api_port_view *port)
-{
-    reply_text(request, 200, wrapped("port", api_json_port(port), true));
-}
-
 void api_reply_login(struct api_request *request, const struct api_login_view *login)
 {
     reply_object(request, api_json_login(login));

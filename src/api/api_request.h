@@ -103,8 +103,6 @@ void api_reply_error(struct api_request *request, enum ppn_error code, const cha
 void api_reply_done(struct api_request *request, const char *text);
 
 void api_reply_status(struct api_request *request, const struct api_status *status);
-void api_reply_vm(struct api_request *request, const struct api_vm_view *vm);
-void api_reply_port(struct api_request *request, const struct api_port_view *port);
 void api_reply_login(struct api_request *request, const struct api_login_view *login);
 void api_reply_invite(struct api_request *request, const struct api_invite_view *invite);
 void api_reply_path(struct api_request *request, const struct api_path_view *path);

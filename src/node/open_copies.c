@@ -24,9 +24,25 @@ static void on_task(void *context, const struct node_task *task)
     node_own_vms_task_changed(node->flows.own_vms, node_task_vm(task));
 }
 
+static bool is_replicated(void *context, struct node_task *task, bool first, json_t *result)
+{
+    const struct node *node = context;
+    char warning[NODE_REPLICAS_WARNING_MAX + 1];
+    if (first && node->flows.replicas != NULL)
+        (void)node_replicas_hurry(node->flows.replicas, node_task_vm(task));
+    if (!node_replicas_await(node->flows.replicas, node_task_vm(task), warning))
+        return false;
+    if (warning[0] != '\0') {
+        node_task_note(task, "%s", warning);
+        (void)json_object_set_new(result, "copy_warning", json_string(warning));
+    }
+    return true;
+}
+
 enum ppn_error node_open_tasks(struct node *node, struct ppn_failure *failure)
 {
-    struct node_tasks_config config = {.pool = &node->pool, .context = node, .changed = on_task};
+    struct node_tasks_config config = {
+        .pool = &node->pool, .context = node, .changed = on_task, .may_end = is_replicated};
     return node_tasks_open(&config, &node->flows.tasks, failure);
 }
 
@@ -73,6 +89,7 @@ static enum ppn_error open_replicas(struct node *node, struct ppn_failure *failu
                                        .spawn_target = flows->spawn_target,
                                        .own_vms = flows->own_vms,
                                        .keys = flows->keys,
+                                       .tasks = flows->tasks,
                                        .host = node_own_vms_host(flows->own_vms)};
     return node_replicas_open(&parts, &flows->replicas, failure);
 }

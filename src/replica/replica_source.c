@@ -81,18 +81,24 @@ static void end_round(struct replica_source *source)
     }
 }
 
-void replica_source_switch(struct replica_source *source, const struct ppn_node_id *holder,
-                           int64_t now_ms)
+void replica_source_restart(struct replica_source *source, int64_t now_ms)
 {
     end_increment(source, REPLICA_SOURCE_ABANDON);
     end_round(source);
+    source->hurry = true;
+    source->rest_until_ms = now_ms;
+}
+
+void replica_source_switch(struct replica_source *source, const struct ppn_node_id *holder,
+                           int64_t now_ms)
+{
+    replica_source_restart(source, now_ms);
     source->holder = *holder;
-    source->dirty = source->hurry = true;
+    source->dirty = true;
     source->confirmed = source->accepted = source->damaged = false;
     source->trouble = REPLICA_FINE;
     source->failures = 0;
     source->spare_ms = 0;
-    source->rest_until_ms = now_ms;
     if (ppn_node_id_is_zero(holder))
         return;
     struct replica_place *place = replica_source_place(source, holder, true);
@@ -419,6 +425,22 @@ bool replica_source_is_empty(const struct replica_source *source)
             return false;
     return !source->dirty && !source->saving && source->work == REPLICA_SOURCE_NOTHING &&
            source->owed == REPLICA_SOURCE_NOTHING;
+}
+
+const struct ppn_node_id *replica_source_outdated(const struct replica_source *source,
+                                                  int64_t changed_ms)
+{
+    /* A takeover prefers the newest copy, so older ones do not count beside it. */
+    if (!ppn_node_id_is_zero(&source->good))
+        return source->data_ms > changed_ms ? NULL : &source->good;
+    for (uint32_t i = 0; i < source->place_count; i++) {
+        const struct replica_place *place = &source->places[i];
+        if (place->used && (place->whole || place->forbidden))
+            return &place->node;
+    }
+    bool taken =
+        source->has_increment || (source->work == REPLICA_SOURCE_TAKE && !source->unwanted);
+    return taken && source->taken_ms <= changed_ms ? &source->holder : NULL;
 }
 
 int64_t replica_source_age_ms(const struct replica_source *source, int64_t now_ms)

@@ -98,6 +98,8 @@ struct replica_place *replica_source_place(struct replica_source *source,
 /* Makes another member the holder, or nobody (zero). See replica_choose. */
 void replica_source_switch(struct replica_source *source, const struct ppn_node_id *holder,
                            int64_t now_ms);
+/* Gives up the present round and its increment, and begins another with a new ASK. */
+void replica_source_restart(struct replica_source *source, int64_t now_ms);
 
 struct replica_action replica_source_next(struct replica_source *source, int64_t now_ms);
 
@@ -115,4 +117,8 @@ void replica_source_failed(struct replica_source *source, const struct ppn_failu
 
 /* Whether no member has or gets a copy, that is stored, and no work is left. */
 bool replica_source_is_empty(const struct replica_source *source);
+/* A member whose copy, whole or on its way, may lack a change of that time, so that a takeover could
+ * undo the change. NULL: there is none. */
+const struct ppn_node_id *replica_source_outdated(const struct replica_source *source,
+                                                  int64_t changed_ms);
 int64_t replica_source_age_ms(const struct replica_source *source, int64_t now_ms);

@@ -16,6 +16,11 @@ is_refused() { # PATTERN FROM ARGUMENT...
     asks "${@:2}" && fail "ppn ${*:3} is not refused: $(cat "$work/said")"
     must_say "$1"
 }
+# A change that the copy has when the command returns. On a busy machine it may warn instead, and its advice is followed.
+changes() { # FROM ARGUMENT...
+    does "$@"
+    ! has_said 'takeover could' || does "$1" protect "$(sed -n 's/.*ppn protect //p' "$work/said")"
+}
 has_copy() { # FROM NAME HOLDER [SINCE-MS]
     vms "$1" | jq -e --arg n "$2" --arg h "$3" --argjson t "${4:-0}" \
         '.vms[] | select(.name == $n) | .copy_state == "current" and .copy_node == $h and .copy_unix_ms > $t'

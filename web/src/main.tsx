@@ -2,12 +2,15 @@ import "./ui/base.css";
 import "./ui/parts.css";
 import "./frame/frame.css";
 import { render } from "preact";
+import { setCopyWarning } from "./api/client";
 import { App } from "./frame/App";
 import { logIn } from "./store/session";
+import { toast } from "./ui";
 
 // A new link that is pasted into this tab changes only the hash.
 addEventListener("hashchange", () => {
   if (location.hash.startsWith("#code=")) void logIn();
 });
+setCopyWarning((warning) => toast({ warning }));
 void logIn();
 render(<App />, document.getElementById("app") ?? document.body);

@@ -150,6 +150,8 @@ int cli_simple(struct cli *cli, enum api_method method, const char *target, json
 
 /* One line of JSON on standard output; takes `answer` over. */
 void cli_print_json(json_t *answer);
+/* Tells if the answer says that the VM's copy lacks the change. cli_simple does that by itself. */
+void cli_copy_warning(const json_t *answer);
 /* Flushes standard output; CLI_FAILED when that failed (a full disk, a closed pipe). */
 int cli_finish(int code);
 

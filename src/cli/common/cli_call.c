@@ -144,6 +144,15 @@ bool cli_target(char *target, size_t capacity, const char *folder, const char *n
     return size >= 0 && used + (size_t)size < capacity;
 }
 
+void cli_copy_warning(const json_t *answer)
+{
+    char text[PPN_FAILURE_TEXT_MAX];
+    (void)snprintf(text, sizeof(text), "%s", cli_text(answer, "copy_warning"));
+    cli_clean(text);
+    if (text[0] != '\0')
+        (void)fprintf(stderr, "%s\n", text);
+}
+
 int cli_simple(struct cli *cli, enum api_method method, const char *target, json_t *body,
                json_t **answer)
 {
@@ -152,6 +161,8 @@ int cli_simple(struct cli *cli, enum api_method method, const char *target, json
     json_t *json = cli_call(cli, method, target, body, &text, &code);
     if (json != NULL && cli->json)
         (void)fputs(text, stdout);
+    else
+        cli_copy_warning(json);
     free(text);
     if (answer != NULL)
         *answer = json;

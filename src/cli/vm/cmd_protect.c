@@ -99,12 +99,16 @@ static int protect(struct cli *cli, const char *typed, json_t *body, bool waits)
     const json_t *changed = json_object_get(answer, "vm");
     json_t *vm = json_incref(json_object_get(answer, "vm"));
     bool off = strcmp(cli_text(vm, "copy"), "off") == 0;
+    json_t *warning = waits && !off ? NULL : json_object_get(answer, "copy_warning");
+    if (warning != NULL && !cli->json)
+        cli_copy_warning(answer);
     if (waits && !off)
         code = wait_for_copy(cli, changed, &vm);
     if (waits && code == CLI_OK)
         cli_keepers_wait(cli, &vm);
     if (code == CLI_OK && cli->json)
-        cli_print_json(json_pack("{s:i, s:O}", "schema", 1, "vm", vm));
+        cli_print_json(
+            json_pack("{s:i, s:O, s:O*}", "schema", 1, "vm", vm, "copy_warning", warning));
     else if (code == CLI_OK && off)
         (void)printf("%s has no copy any more: it is lost if %s dies\n", cli_text(vm, "name"),
                      cli_text(vm, "node"));

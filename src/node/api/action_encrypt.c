@@ -60,6 +60,7 @@ static void resume(void *context, struct node_task *task)
 
 static const struct node_task_kind kind = {.name = NODE_ENCRYPT_KIND,
                                            .version = 1,
+                                           .replicated = true,
                                            .start = start,
                                            .resume = resume,
                                            .cancel = node_encrypt_task_cancel,

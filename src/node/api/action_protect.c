@@ -98,6 +98,10 @@ const struct node_action node_action_protect = {
 static void update(const struct node_call *call)
 {
     const struct ppn_vm_info *info = &call->vm.info;
+    if (api_request_parameter(call->request, "wait") != NULL) {
+        node_serve_replicated(call->flows, call->request, &call->vm, json_pack("{sb}", "ok", true));
+        return;
+    }
     if (info->config.protection.copy == PPN_COPY_OFF) {
         api_reply_error(call->request, PPN_ERROR_CONFLICT, "VM %s has no copy; run: ppn protect %s",
                         info->config.name, info->config.name);
@@ -108,7 +112,7 @@ static void update(const struct node_call *call)
 }
 
 const struct node_action node_action_copy_update = {
-    .route = {.method = API_POST, .path = "vms/*/copy"},
+    .route = {.method = API_POST, .path = "vms/*/copy", .query = "wait"},
     .feature = PPN_FEATURE_COPIES,
     .while_held = true,
     .run = update,

@@ -52,16 +52,18 @@ static void resume(void *flows, struct node_task *task)
     node_snapshot_task_run(host_of(flows), task, true);
 }
 
-#define KIND(word)                                                                                 \
+#define KIND(word, reverts)                                                                        \
     {.name = (word),                                                                               \
      .version = 1,                                                                                 \
+     .replicated = (reverts),                                                                      \
      .start = start,                                                                               \
      .resume = resume,                                                                             \
      .cancel = node_snapshot_task_cancel,                                                          \
      .close = node_snapshot_task_close}
-static const struct node_task_kind kinds[] = {[VM_SNAPSHOT_TAKE] = KIND(NODE_SNAPSHOT_TAKE),
-                                              [VM_SNAPSHOT_REMOVE] = KIND(NODE_SNAPSHOT_REMOVE),
-                                              [VM_SNAPSHOT_REVERT] = KIND(NODE_SNAPSHOT_REVERT)};
+static const struct node_task_kind kinds[] = {
+    [VM_SNAPSHOT_TAKE] = KIND(NODE_SNAPSHOT_TAKE, false),
+    [VM_SNAPSHOT_REMOVE] = KIND(NODE_SNAPSHOT_REMOVE, false),
+    [VM_SNAPSHOT_REVERT] = KIND(NODE_SNAPSHOT_REVERT, true)};
 
 /* After a snapshot the guest can fill its whole disk once more. */
 static bool fits_share(const struct node_call *call, char why[static PPN_REASON_MAX + 1])

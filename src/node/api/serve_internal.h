@@ -4,6 +4,8 @@
 /* Shared by the files of the API's backend, serve*.c. Each of them answers the requests about
  * the topic in its name; serve.c answers from what this node already knows. */
 
+#include <jansson.h>
+
 #include "api/api_backend.h"
 #include "node/api/flows.h"
 #include "node/api/serve.h"
@@ -24,7 +26,11 @@ bool node_serve_is_here(const struct node_flows *flows, struct api_request *requ
 /* Finds a VM on any node, for a local request. False: the request got an error. */
 bool node_serve_which(const struct node_flows *flows, struct api_request *request,
                       const struct api_vm_ref *ref, struct node_vm *vm);
-/* Answers when the change of the VM is on the disk. The answer is the text `done`, or the VM if
+/* Answers when the copy of the VM has all of its changes, or else with "copy_warning" added. The VM
+ * may be another node's. `answer` is taken over; NULL: out of memory. */
+void node_serve_replicated(const struct node_flows *flows, struct api_request *request,
+                           const struct node_vm *vm, json_t *answer);
+/* The same once the change of the VM is on the disk. The answer is the text `done`, or the VM if
  * `done` is NULL. */
 void node_serve_outcome(const struct node_flows *flows, struct api_request *request,
                         const struct node_vm *vm, enum ppn_error error, const char *done);

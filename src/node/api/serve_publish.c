@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/api_json.h"
 #include "api/api_request.h"
 #include "base/endpoint.h"
 #include "node/api/flows.h"
@@ -171,11 +172,11 @@ static void on_answer(void *context, const struct ppn_publication *answer,
         return;
     }
     if (publishing->is_signed) {
-        /* The view borrows from the publication, so that must outlive `publishing`. */
-        const struct ppn_publication publication = publishing->publication;
-        view_port(flows, &publication, &publishing->vm.node, &member, &vm, &view);
+        view_port(flows, &publishing->publication, &publishing->vm.node, &member, &vm, &view);
+        json_t *port = json_pack("{so}", "port", api_json_port(&view));
+        vm = publishing->vm;
         end_publishing(publishing);
-        api_reply_port(request, &view);
+        node_serve_replicated(flows, request, &vm, port);
         return;
     }
     /* Take the address only for a LAN publication. A named machine must not choose an address at

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/api_json.h"
 #include "api/api_request.h"
 #include "node/api/flows.h"
 #include "node/api/remote.h"
@@ -186,12 +187,14 @@ static void look_at_outcome(void *context)
         return;
     }
     if (done != NULL) {
-        api_reply_done(request, shuts_down ? "removed as soon as its guest has shut down" : done);
+        done = shuts_down ? "removed as soon as its guest has shut down" : done;
+        node_serve_replicated(flows, request, &vm,
+                              json_pack("{sb ss}", "ok", true, "message", done));
         return;
     }
     (void)vm_host_find(host, &vm.info.id, &vm.info);
     node_view_vm(flows, &vm, &buffer, &view);
-    api_reply_vm(request, &view);
+    node_serve_replicated(flows, request, &vm, json_pack("{so}", "vm", api_json_vm(&view)));
 }
 
 void node_serve_outcome(const struct node_flows *flows, struct api_request *request,

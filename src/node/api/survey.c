@@ -114,7 +114,7 @@ static bool ask_next(struct node_survey *survey, struct question *question, bool
             .exchange = {.context = question, .on_frame = on_frame, .on_end = on_end}};
         if (!late && node_member_may_hear(flows->pool, &member.id) &&
             node_exchange_open(flows->peers, &member.id, &question->exchange,
-                               ppn_seconds(PATIENCE_S), &frame) == PPN_OK)
+                               ppn_seconds(survey->config.patience_s), &frame) == PPN_OK)
             return true;
         report(survey, &member.id, NULL);
     }
@@ -156,6 +156,8 @@ struct node_survey *node_survey_begin(const struct node_survey_config *config)
                 ppn_text_copy(survey->query, sizeof(survey->query), config->query);
     PPN_ASSERT(fits);
     survey->config = *config;
+    if (config->patience_s == 0)
+        survey->config.patience_s = PATIENCE_S;
     survey->until = ppn_after(os_now(loop), ppn_seconds(TOTAL_S));
     os_timer_init(&survey->timer, loop, go_on, survey);
     os_timer_after(&survey->timer, ppn_ms(0));

@@ -19,6 +19,7 @@ struct node_survey_config {
     bool post;               /* else GET */
     const json_t *body;      /* of a POST, or NULL; copied */
     struct ppn_node_id only; /* zero: all */
+    uint32_t patience_s;     /* with a silent member; 0: three seconds */
     void *context;
     /* `answer` may hold an "error"; NULL: the member is down or gave none in time. False ends the
      * survey early. */

@@ -10,9 +10,11 @@
 #include "node/keys/keys.h"
 #include "node/membership/time.h"
 #include "node/replica/replica_fit.h"
+#include "node/tasks/tasks.h"
 #include "node/transfer/transfer.h"
 #include "node/vms/own_vms.h"
 #include "os/os_file.h"
+#include "vm/core/vm.h"
 #include "vm/replica/vm_track.h"
 #include "wire/vm.h"
 
@@ -43,6 +45,36 @@ static void fail(struct node_feed *feed, const struct ppn_failure *failure)
 {
     replica_source_failed(&feed->core, failure, node_replica_now_ms());
     node_feed_wake(feed);
+}
+
+/* ---- changes of the VM ---- */
+
+void node_feed_hurry(struct node_feed *feed)
+{
+    feed->awaited_unix_ms = node_time_now(feed->parts->time).unix_ms;
+    feed->core.hurry = true;
+    feed->core.rest_until_ms = feed->changed_ms = node_replica_now_ms();
+    node_feed_wake(feed);
+}
+
+/* A task such as a restart stops the guest only for a while, and a takeover should start it. */
+static bool has_task(const struct node_feed *feed)
+{
+    return node_tasks_holder(feed->parts->tasks, &feed->vm) != NULL;
+}
+
+void node_feed_notice(struct node_feed *feed, const struct vm_record *record)
+{
+    bool want_running = record->want_running || (feed->want_running && has_task(feed));
+    if (record->config.revision == feed->revision && want_running == feed->want_running)
+        return;
+    /* The holder judges sums and increments by the key that the round's ASK has named. */
+    if (memcmp(feed->key_id, record->config.lock.key_id, PPN_KEY_ID_SIZE) != 0)
+        replica_source_restart(&feed->core, node_replica_now_ms());
+    memcpy(feed->key_id, record->config.lock.key_id, PPN_KEY_ID_SIZE);
+    feed->revision = record->config.revision;
+    feed->want_running = want_running;
+    node_feed_hurry(feed);
 }
 
 /* ---- the stored row ---- */
@@ -194,6 +226,7 @@ static void take(struct node_feed *feed)
                                                                 : VM_TRACK_OVERLAY,
                                        .point = node_replica_point_id(&feed->base),
                                        .sums_path = feed->resync ? sums : NULL,
+                                       .while_stopping = is_usual(feed) && !has_task(feed),
                                        .done = on_taken,
                                        .context = feed};
     node_replica_log_step(feed->name, "take", is_usual(feed));
@@ -450,6 +483,7 @@ struct node_feed *node_feed_new(const struct node_replica_parts *parts,
     feed->vm = *vm;
     feed->name[0] = '-';
     feed->removed = row->removed;
+    feed->changed_ms = now_ms;
     if (row->epoch > 1 && ppn_node_id_is_zero(&row->holder))
         feed->first_choice_ms = now_ms + TELL_PATIENCE_MS;
     os_closure_init(&feed->pump, pump, feed);

@@ -7,6 +7,8 @@
 #include "base/vm.h"
 #include "node/replica/replica_link.h"
 
+struct vm_record;
+
 struct node_feed {
     const struct node_replica_parts *parts;
     struct node_feed *next;
@@ -19,6 +21,12 @@ struct node_feed {
     struct ppn_node_id earlier[2];
     struct os_closure pump;
     struct feed_write *write;
+
+    /* The VM as it was last seen, and when that or `removed` last changed. */
+    uint32_t revision;
+    bool want_running;
+    uint8_t key_id[PPN_KEY_ID_SIZE];
+    int64_t changed_ms;
 
     int64_t choose_ms, first_choice_ms;
     bool thin;
@@ -46,5 +54,9 @@ void node_feed_free(struct node_feed *feed, bool forget);
 
 /* Carries out what the core wants, before the loop sleeps. */
 void node_feed_wake(struct node_feed *feed);
+/* The VM has changed: begins a round now, and publishes its time when it ends. */
+void node_feed_hurry(struct node_feed *feed);
+/* Calls node_feed_hurry if a person has changed the record since the last call. */
+void node_feed_notice(struct node_feed *feed, const struct vm_record *record);
 /* Sets the fields `copy_*`. */
 void node_feed_describe(const struct node_feed *feed, struct ppn_protection_status *status);

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "node/pool/owners.h"
 #include "node/vms/ownership.h"
+#include "vm/core/vm.h"
 #include "vm/host/vm_host.h"
 
 enum standing {
@@ -58,7 +59,9 @@ static enum standing standing_of(const struct node_replica_parts *parts,
         node_ownership_judge(parts->ownership, &info->id, &info->config, &info->ownership) !=
             OWNERSHIP_MAY_RUN)
         return UNSURE;
-    return trashed ? REMOVED : HERE;
+    /* The copy goes while the guest still shuts down, or a takeover would bring the VM back. */
+    const struct vm_record *record = vm_host_record(parts->host, &info->id);
+    return trashed || (record != NULL && record->removing) ? REMOVED : HERE;
 }
 
 static void set_removed(struct node_feed *feed, bool removed)
@@ -68,6 +71,7 @@ static void set_removed(struct node_feed *feed, bool removed)
     feed->removed = removed;
     feed->core.dirty = true;
     feed->choose_ms = feed->first_choice_ms = 0;
+    node_feed_hurry(feed);
 }
 
 /* False: it has nothing more to do. */
@@ -84,6 +88,9 @@ static bool review(struct node_feed *feed)
     if (standing == UNSURE)
         return true;
     set_removed(feed, standing == REMOVED);
+    const struct vm_record *record = vm_host_record(parts->host, &feed->vm);
+    if (standing == HERE && record != NULL)
+        node_feed_notice(feed, record);
     bool wanted = standing == HERE && info.config.protection.copy != PPN_COPY_OFF;
     return wanted || !replica_source_is_empty(&feed->core);
 }
@@ -131,6 +138,12 @@ void node_feeds_look(struct node_feeds *feeds)
 {
     feeds->touched = true;
     on_tick(feeds);
+}
+
+struct node_feed *node_feeds_current(struct node_feeds *feeds, const struct ppn_request_id *vm)
+{
+    struct node_feed *feed = node_feeds_find(feeds, vm);
+    return feed != NULL && review(feed) ? feed : NULL;
 }
 
 /* A VM that is purged at once is never seen in the trash. */

@@ -22,6 +22,8 @@ void node_feeds_close(struct node_feeds *feeds);
 
 /* NULL: none. */
 struct node_feed *node_feeds_find(const struct node_feeds *feeds, const struct ppn_request_id *vm);
+/* The same after a look at its VM. NULL also if it has nothing more to do. */
+struct node_feed *node_feeds_current(struct node_feeds *feeds, const struct ppn_request_id *vm);
 /* Looks at all VMs and members again, soon. */
 void node_feeds_touch(struct node_feeds *feeds);
 /* The same at once. It may free feeds. */

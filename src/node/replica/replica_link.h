@@ -19,6 +19,7 @@ struct node_replica_parts {
     struct node_spawn_target *spawn_target;
     struct node_own_vms *own_vms;
     struct node_keys *keys;
+    struct node_tasks *tasks;
     struct vm_host *host;
 };
 

@@ -169,12 +169,56 @@ int64_t node_replicas_hurry(struct node_replicas *replicas, const struct ppn_req
     int64_t now_unix_ms = node_time_now(replicas->parts.time).unix_ms;
     node_feeds_look(&replicas->feeds);
     struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
-    if (feed != NULL) {
-        feed->awaited_unix_ms = now_unix_ms;
-        feed->core.hurry = true;
-        feed->core.rest_until_ms = node_replica_now_ms();
-    }
+    if (feed != NULL)
+        node_feed_hurry(feed);
     return now_unix_ms;
+}
+
+/* Why the member's copy is not brought up to date. NULL: it may still be, in time. */
+static const char *obstacle(const struct node_feed *feed, const struct ppn_node_id *member)
+{
+    const struct replica_source *core = &feed->core;
+    const char *note = feed->shown.copy_note;
+    if (!node_member_may_hear(feed->parts->pool, member))
+        return "that machine does not answer";
+    if (ppn_node_id_equal(member, &core->good) && !ppn_node_id_equal(member, &core->holder))
+        return "another machine is to get the copy";
+    if (node_replica_now_ms() - feed->changed_ms < (int64_t)NODE_REPLICAS_PATIENCE_S * 1000)
+        return NULL;
+    if (core->failures > 0 && note[0] != '\0')
+        return note;
+    return ppn_node_id_is_zero(&core->holder) || core->phase == REPLICA_ASKING
+               ? "that machine does not answer"
+               : "the update is still under way";
+}
+
+bool node_replicas_await(struct node_replicas *replicas, const struct ppn_request_id *vm,
+                         char warning[static NODE_REPLICAS_WARNING_MAX + 1])
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const struct node_feed *feed =
+        replicas != NULL ? node_feeds_current(&replicas->feeds, vm) : NULL;
+    const struct ppn_node_id *member =
+        feed != NULL ? replica_source_outdated(&feed->core, feed->changed_ms) : NULL;
+    const char *why = member != NULL ? obstacle(feed, member) : NULL;
+    warning[0] = '\0';
+    if (why == NULL)
+        return member == NULL;
+    const char *on = node_member_name(replicas->parts.pool, member, scratch);
+    const struct vm_record *record = vm_host_record(replicas->parts.host, vm);
+    struct ppn_failure told;
+    if (feed->removed || record == NULL || record->config.protection.copy == PPN_COPY_OFF)
+        (void)ppn_fail(&told, PPN_ERROR_TIMEOUT,
+                       "%s still has a copy of %s, which a takeover could start (%.100s). It is "
+                       "deleted as soon as possible.",
+                       on, feed->name, why);
+    else
+        (void)ppn_fail(&told, PPN_ERROR_TIMEOUT,
+                       "The copy on %s lacks this change, so a takeover could undo it (%.100s). "
+                       "To wait for the copy: ppn protect %s",
+                       on, why, record->config.name);
+    (void)ppn_text_copy(warning, NODE_REPLICAS_WARNING_MAX + 1, told.text);
+    return true;
 }
 
 /* ---- for the top of the daemon ---- */

@@ -77,6 +77,21 @@ void node_replicas_mark(const struct node_replicas *replicas, struct ppn_vm_info
  * planned shutdown. Returns the time that copy_unix_ms will reach. */
 int64_t node_replicas_hurry(struct node_replicas *replicas, const struct ppn_request_id *vm);
 
+enum {
+    NODE_REPLICAS_PATIENCE_S =
+        12, /* with the wait for a guest's shutdown, less than a client waits */
+    NODE_REPLICAS_POLL_MS = 20,
+    NODE_REPLICAS_WARNING_MAX = 255
+};
+
+/* For whoever acknowledges a change of a VM: call it every NODE_REPLICAS_POLL_MS until it returns
+ * true. `warning` is then "" if no takeover can undo the change, and else sentences for the person.
+ * It gives up NODE_REPLICAS_PATIENCE_S after the last change, and at once if waiting cannot help.
+ * It notices changes of the record by itself; after one of the disk, call node_replicas_hurry.
+ * `replicas` may be NULL. */
+bool node_replicas_await(struct node_replicas *replicas, const struct ppn_request_id *vm,
+                         char warning[static NODE_REPLICAS_WARNING_MAX + 1]);
+
 /* ---- for the top of the daemon ---- */
 
 enum ppn_error node_replicas_open(const struct node_replica_parts *parts,

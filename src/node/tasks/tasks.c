@@ -12,7 +12,7 @@
 #include "node/tasks/tasks_internal.h"
 #include "os/os_clock.h"
 
-enum { RETRY_MS = 1000 };
+enum { RETRY_MS = 1000, END_POLL_MS = 50 };
 
 static const char key_prefix[] = "task/";
 enum { PREFIX_SIZE = sizeof(key_prefix) - 1, KEY_SIZE = PREFIX_SIZE + PPN_REQUEST_ID_SIZE };
@@ -282,13 +282,25 @@ static bool fits(const json_t *data)
            json_dumpb(data, NULL, 0, JSON_COMPACT | JSON_ENCODE_ANY) <= TASK_DATA_MAX;
 }
 
+static bool end_waits(struct node_task *task)
+{
+    const struct node_tasks_config *config = &task->tasks->config;
+    struct task_change *change = &task->change;
+    change->waits =
+        change->waits && !config->may_end(config->context, task, !change->asked, change->data);
+    change->asked = true;
+    if (change->waits)
+        os_timer_after(&task->timer, ppn_ms(END_POLL_MS));
+    return change->waits;
+}
+
 /* Does the next thing that is due. A task has one write at a time. */
 static void advance(void *context)
 {
     struct node_task *task = context;
     bool cancelling = node_task_cancelling(task) && task->kind != NULL;
     struct ppn_failure failure;
-    if (task->write != NULL)
+    if (task->write != NULL || end_waits(task))
         return;
     if (task->change.no_return && cancelling) {
         task->cancel_told = true;
@@ -334,6 +346,7 @@ void node_task_end(struct node_task *task, const struct ppn_failure *failure, js
         result = NULL;
     }
     *change = (struct task_change){.wanted = true, .end = true, .retry = true, .data = result};
+    change->waits = failure == NULL && task->kind->kind->replicated;
     if (failure != NULL) {
         change->failure.code = failure->code;
         task_text_copy(change->failure.text, sizeof(change->failure.text), failure->text);

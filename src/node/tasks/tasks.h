@@ -55,6 +55,7 @@ enum {
 struct node_task_kind {
     const char *name; /* "move": in JSON and in the log; at most 15 characters */
     uint32_t version; /* of its state; a task that was stored with a higher one is left alone */
+    bool replicated;  /* it changes its VM, so its success waits for the VM's copy */
     /* The task is on the disk, at its first step. */
     void (*start)(void *context, struct node_task *task);
     /* The daemon started and found it unfinished. Called before any VM starts by itself, and
@@ -145,6 +146,9 @@ struct node_tasks_config {
     void *context;
     /* The task began, ended, or has a new step or state. Not called for progress or notes. */
     void (*changed)(void *context, const struct node_task *task);
+    /* Asked about a `replicated` task that has succeeded, again and again until it returns true.
+     * It may add a note, and fields to the result. */
+    bool (*may_end)(void *context, struct node_task *task, bool first, json_t *result);
 };
 
 /* Loads the stored tasks, which hold their VMs from now on. */

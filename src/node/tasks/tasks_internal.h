@@ -24,6 +24,7 @@ struct task_change {
     bool wanted;
     bool written; /* the last write that was begun has it */
     bool end, no_return, retry;
+    bool waits, asked; /* for the config's `may_end`; that was called */
     char step[TASK_STEP_MAX + 1];
     char text[TASK_TEXT_MAX + 1];
     struct ppn_failure failure;

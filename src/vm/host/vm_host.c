@@ -277,6 +277,12 @@ bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id
     return !instance || vm_instance_written(instance);
 }
 
+const struct vm_record *vm_host_record(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    return instance ? &instance->vm.record : NULL;
+}
+
 uint32_t vm_host_running(const struct vm_host *host)
 {
     uint32_t count = 0;

@@ -94,6 +94,8 @@ enum ppn_error vm_host_pool(struct vm_host *host, const struct vm_pool *pool) PP
 
 /* The records of the VMs that are arriving, from index 0 on; NULL: there are no more. */
 const struct vm_record *vm_host_expected(const struct vm_host *host, uint32_t index);
+/* Valid until control returns to the loop. NULL: there is no such VM, or its record is damaged. */
+const struct vm_record *vm_host_record(const struct vm_host *host, const struct ppn_request_id *id);
 /* The network of the VMs; NULL: they have none. */
 struct vm_nic *vm_host_nic(const struct vm_host *host);
 /* Sets the VMs that share a group with VMs here (vm_nic_pairs). */

@@ -91,8 +91,10 @@ static bool is_held(const struct vm_instance *instance)
            (instance->vm.hold[0] && !ppn_due(from, os_now(instance->host->loop)));
 }
 
-static bool others_go_first(const struct vm_instance *instance)
+/* `sink` may be NULL. */
+static bool others_go_first(const struct vm_instance *instance, const struct vm_track_round *sink)
 {
+    bool while_stopping = sink && sink->request.done && sink->request.while_stopping;
     const struct vm *vm = &instance->vm;
     const struct vm_transit *transit = &vm->record.transit;
     if (is_held(instance) || instance->departing || transit->overlays > 0 || transit->merging ||
@@ -103,8 +105,8 @@ static bool others_go_first(const struct vm_instance *instance)
         vm->record.encrypting)
         return true;
     return vm->process != VM_PROCESS_NONE &&
-           (!vm->record.want_running || vm->host_off || vm->killed || vm->guest_off ||
-            instance->exited || !vm_qmp_negotiated(instance->qmp));
+           ((!vm->record.want_running && !while_stopping) || vm->host_off || vm->killed ||
+            vm->guest_off || instance->exited || !vm_qmp_negotiated(instance->qmp));
 }
 
 /* ---- files ---- */
@@ -267,7 +269,7 @@ static void release(const struct job *job, struct vm_instance *instance)
 static bool tries_again(const struct job *job, enum ppn_error error)
 {
     const struct vm_instance *instance = living(job->tracks->host, &job->session.script.id);
-    if (!instance || error == PPN_ERROR_CANCELLED || others_go_first(instance))
+    if (!instance || error == PPN_ERROR_CANCELLED || others_go_first(instance, job->sink))
         return true;
     return (error == PPN_ERROR_CLOSED || error == PPN_ERROR_REFUSED || !job->session.tidy) &&
            ++job->sink->tries < TRIES_MAX;
@@ -342,7 +344,7 @@ static void watch_jobs(struct vm_tracks *tracks)
         struct vm_session *session = &job->session;
         const struct vm_instance *instance = living(tracks->host, &session->script.id);
         session->others_bytes = promised - session->promised_bytes;
-        if ((job->takes || session->off) && (!instance || others_go_first(instance)))
+        if ((job->takes || session->off) && (!instance || others_go_first(instance, job->sink)))
             vm_session_stop(session, &gave_way);
         vm_session_watch(session);
         os_timer_after(&tracks->again, ppn_ms(LOOK_MS));
@@ -386,7 +388,7 @@ static struct vm_track_round *next_sink(const struct vm_tracks *tracks)
             continue;
         if (!instance)
             return sink;
-        if ((!first || sink->turn < first->turn) && !others_go_first(instance) &&
+        if ((!first || sink->turn < first->turn) && !others_go_first(instance, sink) &&
             (has_capacity(sink, instance) || is_unchanged(sink, instance)))
             first = sink;
     }
@@ -424,7 +426,7 @@ static struct vm_track_round *impatient_sink(const struct vm_tracks *tracks)
             continue;
         const struct vm_instance *instance = living(tracks->host, &sink->request.vm);
         const struct job *job = job_of(tracks, &sink->request.vm);
-        if (!instance || !others_go_first(instance))
+        if (!instance || !others_go_first(instance, sink))
             sink->free_at = now;
         else if ((!job || job->sink != sink) &&
                  ppn_due(ppn_after(sink->free_at, sink->request.patience), now))

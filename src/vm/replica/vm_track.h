@@ -95,6 +95,7 @@ struct vm_track_request {
     struct ppn_request_id point;
     const char *sums_path; /* vm_sums.h; copied. The file stays the caller's, until `done`. */
     bool freeze;           /* the guest's file systems, if it has the agent */
+    bool while_stopping;   /* it does not wait for a guest that was asked to shut down */
     struct ppn_duration patience; /* with other work on the VM, then TIMEOUT; 0: for ever */
     vm_track_done_fn *done;
     void *context;

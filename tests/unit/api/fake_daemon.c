@@ -10,6 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "api/api_action.h"
+#include "api/api_json.h"
 #include "api/api_server.h"
 #include "os/os_loop.h"
 
@@ -233,7 +235,7 @@ static void action(void *context, struct api_request *request, const struct api_
     else if (!known(request, &vm))
         return;
     else if (route->method == API_POST)
-        api_reply_vm(request, fake_vm());
+        api_reply_json(request, json_pack("{so}", "vm", api_json_vm(fake_vm())));
     else
         api_reply_done(request, NULL);
 }

@@ -29,6 +29,19 @@ export function setToken(value: string, refused: () => void): void {
   onRefused = refused;
 }
 
+let onWarning: (text: string) => void = () => undefined;
+
+/** `warn` is called whenever a change has worked, but the VM's copy lacks it. */
+export function setCopyWarning(warn: (text: string) => void): void {
+  onWarning = warn;
+}
+
+function warned<T>(answer: T): T {
+  const text = (answer as { copy_warning?: unknown } | null | undefined)?.copy_warning;
+  if (typeof text === "string") onWarning(text.replace(/ To wait for the copy: ppn .*$| ppn protect waits .*$/, " PPN keeps trying."));
+  return answer;
+}
+
 /** A path with each value escaped: path`/v1/vms/${name}`. */
 export function path(parts: TemplateStringsArray, ...values: (string | number)[]): string {
   return String.raw({ raw: parts }, ...values.map(encodeURIComponent));
@@ -57,9 +70,9 @@ export async function send(method: Method, url: string, body?: object, signal?: 
 
 export async function request<T = unknown>(method: Method, url: string, body?: object, signal?: AbortSignal): Promise<T> {
   const response = await send(method, url, body, signal);
-  return (await response.json().catch(() => {
+  return warned((await response.json().catch(() => {
     throw offline();
-  })) as T;
+  })) as T);
 }
 
 /** Hands over the lines of each chunk together, until the stream ends. */
@@ -108,7 +121,7 @@ export async function command<T = unknown>(
     if (line.progress !== undefined) onProgress?.(line.progress, line.percent);
   }, signal);
   if (last.done !== true) throw offline();
-  return last.result;
+  return warned(last.result);
 }
 
 /** Sends a file, and gives the last line of the answer. fetch() cannot tell how far an upload is. */
@@ -142,6 +155,7 @@ export async function followTask(task: Task, onUpdate?: (task: Task) => void, si
   const last = task.finished ? task : (await stream<{ task: Task }>("GET", url, undefined, (line) => onUpdate?.(line.task), signal)).task;
   if (!last.finished) throw offline();
   if (last.state !== "done") throw new ApiError(last.error?.code ?? last.state, last.error?.message ?? "The task was cancelled.");
+  warned(last.result);
   return last;
 }
 

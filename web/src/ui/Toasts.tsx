@@ -1,22 +1,22 @@
 import type { Failure } from "../api/types";
 import { Cell, useCell } from "../lib/cell";
 import { Icon } from "./Icon";
-import { ErrorNote } from "./Note";
+import { ErrorNote, Note } from "./Note";
 
 const TOASTS_MAX = 3;
 const SUCCESS_MS = 5000;
 
 interface Toast {
   id: number;
-  what: string | Failure;
+  what: string | Failure | { warning: string };
 }
 
 const toasts = new Cell<Toast[]>([]);
 let lastId = 0;
 const dismiss = (id: number) => toasts.set(toasts.value.filter((other) => other.id !== id));
 
-/** A text tells of a success, and goes away. A failure stays until it is closed. */
-export function toast(what: string | Failure): void {
+/** A text tells of a success, and goes away. A failure or a warning stays until it is closed. */
+export function toast(what: Toast["what"]): void {
   const id = ++lastId;
   toasts.set([...toasts.value, { id, what }].slice(-TOASTS_MAX));
   if (typeof what === "string") setTimeout(() => dismiss(id), SUCCESS_MS);
@@ -27,7 +27,7 @@ export function Toasts() {
     <div class="toasts" aria-live="polite">
       {useCell(toasts).map(({ id, what }) => (
         <div class="toast" key={id}>
-          {typeof what === "string" ? <p class="note good"><Icon name="check" />{what}</p> : <ErrorNote error={what} />}
+          {typeof what === "string" ? <p class="note good"><Icon name="check" />{what}</p> : "warning" in what ? <Note tone="warn">{what.warning}</Note> : <ErrorNote error={what} />}
           <button type="button" class="button quiet small" aria-label="Close the message" onClick={() => dismiss(id)}>
             <Icon name="close" />
           </button>
