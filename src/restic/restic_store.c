@@ -4,9 +4,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
+#include <sys/inotify.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -36,6 +40,7 @@ struct store {
     struct restic_snapshot next;
     char parent[RESTIC_ID_TEXT]; /* "": none */
     uint64_t disk_bytes, stored_bytes, total_bytes, read_bytes;
+    uint64_t done_bytes; /* of read_bytes, those before the present batch */
     bool place_full;
     uint32_t staged[RESTIC_BATCH_PIECES], staged_count, room;
     uint64_t block, covered; /* the piece that is being read from the increment */
@@ -159,6 +164,64 @@ enum ppn_error restic_job_sums(struct restic_job *job)
     return error;
 }
 
+/* ---- progress ---- */
+
+/* A batch may take restic a quarter of an hour, and its own words come only at its end. So a thread
+ * counts the staged pieces that it has closed. Without that thread the progress moves by batches. */
+struct reading {
+    const struct store *store;
+    int events, stop;
+    pthread_t thread;
+    bool runs;
+};
+
+/* Staging counts as the first sixteenth of the work on a batch. */
+static void show_progress(const struct store *store, uint32_t closed)
+{
+    uint64_t batch = store->read_bytes - store->done_bytes, staging = batch / 16;
+    closed = closed < store->staged_count ? closed : store->staged_count;
+    restic_progress(store->done_bytes + staging +
+                        (closed > 0 ? (batch - staging) / store->staged_count * closed : 0),
+                    store->total_bytes);
+}
+
+static void *count_closed(void *context)
+{
+    const struct reading *reading = context;
+    struct pollfd both[] = {{reading->events, POLLIN, 0}, {reading->stop, POLLIN, 0}};
+    struct inotify_event event; /* that of a watched file has no name */
+    uint32_t closed = 0;
+    while (poll(both, 2, -1) > 0 && both[1].revents == 0 &&
+           read(reading->events, &event, sizeof(event)) > 0)
+        if ((event.mask & IN_CLOSE_NOWRITE) != 0)
+            show_progress(reading->store, ++closed);
+    return NULL;
+}
+
+static void begin_reading(const struct store *store, struct reading *reading)
+{
+    char path[RESTIC_PIECE_PATH];
+    *reading = (struct reading){
+        .store = store, .events = inotify_init1(IN_CLOEXEC), .stop = eventfd(0, EFD_CLOEXEC)};
+    if (reading->events < 0 || reading->stop < 0)
+        return;
+    for (uint32_t i = 0; i < store->staged_count; i++) {
+        restic_piece_path(store->staged[i], &store->pieces.sums[store->staged[i]], path);
+        (void)inotify_add_watch(reading->events, path, IN_CLOSE_NOWRITE | IN_ONESHOT);
+    }
+    reading->runs = pthread_create(&reading->thread, NULL, count_closed, reading) == 0;
+}
+
+static void end_reading(struct reading *reading)
+{
+    if (reading->runs && eventfd_write(reading->stop, 1) == 0)
+        (void)pthread_join(reading->thread, NULL);
+    if (reading->events >= 0)
+        close(reading->events);
+    if (reading->stop >= 0)
+        close(reading->stop);
+}
+
 /* ---- batches ---- */
 
 static enum ppn_error measure_room(struct store *store)
@@ -214,7 +277,10 @@ static enum ppn_error run_backup(struct store *store)
     const char *const arguments[] = {"backup",         "--json", "--quiet", "--host=ppn",
                                      "--ignore-inode", parent,   "--tag",   tags,
                                      "--time",         when,     ".",       NULL};
+    struct reading reading;
+    begin_reading(store, &reading);
     enum ppn_error error = run_in_tree(store, arguments, &result);
+    end_reading(&reading);
     store->place_full = error == PPN_ERROR_NO_SPACE;
     if (error != PPN_OK)
         return error;
@@ -223,7 +289,8 @@ static enum ppn_error run_backup(struct store *store)
     if (!named)
         return ppn_fail(&store->job->failure, PPN_ERROR_IO, "restic did not name its snapshot");
     store->stored_bytes += (uint64_t)store->staged_count << RESTIC_PIECE_BITS;
-    restic_progress(store->read_bytes, store->total_bytes);
+    store->done_bytes = store->read_bytes;
+    show_progress(store, 0);
     for (; store->staged_count > 0; store->staged_count--) {
         uint32_t number = store->staged[store->staged_count - 1];
         int failed = restic_tree_put(number, &store->pieces.sums[number], NULL);
@@ -294,6 +361,7 @@ static enum ppn_error take_part(struct store *store, const struct vm_range *part
     if (part->zero)
         return PPN_OK;
     store->read_bytes += part->bytes;
+    show_progress(store, 0);
     ssize_t got =
         pread(store->job->files[RESTIC_INCREMENT], store->bytes + part->offset % RESTIC_PIECE_BYTES,
               part->bytes, (off_t)part->file_offset);
