@@ -1109,6 +1109,20 @@ paths:
                       next_unix_ms: { type: integer }
                       runner: { type: string, description: "the node that makes the backups; empty: none is alive" }
                       retention_note: { type: string }
+                      other_place: { type: string, description: "the second disk; empty: none" }
+                      spare_places: { type: array, items: { type: string }, description: "folders beside the place; they get backups while it is away, and keep all" }
+                      present_place: { type: string, description: the one of all these that was there last }
+                      runner_outdated: { type: boolean, description: "it runs 0.3, which deletes backups before they are 48 hours old" }
+                      waiting:
+                        type: object
+                        nullable: true
+                        description: a shorter retention that is not in force yet
+                        properties:
+                          every: { type: string }
+                          keep: { type: string }
+                          by: { type: string, description: "a device, or a node of 0.3" }
+                          asked_unix_ms: { type: integer }
+                          due_unix_ms: { type: integer, description: "later, if the runner is off meanwhile" }
                   vms:
                     type: array
                     items:
@@ -1123,10 +1137,14 @@ paths:
                         proof_boot_s: { type: integer }
                         proof_sign: { type: string, enum: [none, disk, login, cloud-init] }
                         proof_note: { type: string }
+                        thinning_unix_ms: { type: integer, description: "after it was taken in again: when its old backups begin to go" }
         default: { $ref: '#/components/responses/Failure' }
     post:
       operationId: backup_schedule_set
       summary: Makes or changes the schedule; a field that is left out stays as it is
+      description: >
+        If a device asks, whatever would make backups go sooner waits seven days. A request with `keep`, `every` or a
+        new place replaces what waits, so the `keep` that is in force cancels it.
       requestBody:
         content:
           application/json:
@@ -1134,9 +1152,10 @@ paths:
               type: object
               properties:
                 place: { type: string, description: one that the pool knows }
+                other_place: { type: string, description: "another folder of that machine, used while the place is away; empty, or a new place: none" }
                 every: { type: string, description: "hour, day (at first), week, or like 6h, 2d, 4w" }
                 at: { type: string, description: "the runner's local time; at first 03:00" }
-                keep: { type: string, description: "at first 7d,4w,12m; or all" }
+                keep: { type: string, description: "or all; at first that of the last schedule, or 7d,4w,12m" }
                 prove_every: { type: string, description: "as every, or never; at first week" }
       responses:
         "200": { description: It is stored }
@@ -2214,7 +2233,7 @@ components:
       type: object
       required: [code, text, fix]
       properties:
-        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, proof-failed, clock-off, away, vm-locked, device-locked] }
+        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, retention-shorter, proof-failed, clock-off, away, vm-locked, device-locked] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
     Node:
@@ -2485,6 +2504,7 @@ components:
         subject: { type: string }
         result: { type: string, enum: [running, done, failed, cancelled, unknown] }
         error: { type: object, required: [code], properties: { code: { type: string }, message: { type: string, description: left out where it might quote a secret } } }
+        note: { type: string, description: "what exactly was done, such as which backup was deleted" }
         task: { $ref: '#/components/schemas/TaskId' }
     Event:
       type: object

@@ -25,7 +25,9 @@ static const struct {
                       {"the backup of ", " failed or is overdue", " had failed or was overdue"}},
     [ALERT_PROOF] = {"proof", {"the backup of ", " is not proven", " was not proven"}},
     [ALERT_LOCKED] = {"locked", {"", " waits for its key", " waited for its key"}},
-    [ALERT_AWAY] = {"away", {"", " is on another network", " was on another network"}}};
+    [ALERT_AWAY] = {"away", {"", " is on another network", " was on another network"}},
+    [ALERT_RETENTION] = {"retention",
+                         {"old backups of ", " will be deleted", " were to be deleted"}}};
 
 const char *alert_kind_name(const struct alert_key *key)
 {

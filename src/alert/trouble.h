@@ -23,7 +23,8 @@ enum alert_kind {
     ALERT_BACKUP,
     ALERT_PROOF,
     ALERT_LOCKED,
-    ALERT_AWAY, /* its subject is a node, but it is kept and spread like the troubles of VMs */
+    ALERT_AWAY,      /* its subject is a node, but it is kept and spread like the troubles of VMs */
+    ALERT_RETENTION, /* a change waits to delete backups; without a VM, those of all */
     ALERT_KINDS
 };
 

@@ -270,6 +270,7 @@ static void keep_recent(struct backup_item *items, size_t count)
             age_ms += backup_step_ms(items[i - 1].unix_ms, items[i].unix_ms);
         if (age_ms >= (int64_t)BACKUP_RECENT_S * 1000)
             return;
+        items[i - 1].recent = items[i - 1].forget;
         items[i - 1].forget = false;
     }
 }
@@ -281,8 +282,10 @@ size_t backup_retain(const struct backup_retention *retention, struct backup_ite
         return 0;
     qsort(items, count, sizeof(*items), compare);
     doubt(retention, items, count);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         items[i].forget = i + 1 < count && !items[i].pinned;
+        items[i].recent = false;
+    }
     size_t oldest = count, forgotten = 0;
     for (enum backup_period period = 0; period < BACKUP_PERIODS; period++) {
         uint32_t wanted = retention->keep.counts[period];
@@ -296,13 +299,14 @@ size_t backup_retain(const struct backup_retention *retention, struct backup_ite
             reached = keep_periods(retention, INTERVALS, wanted, items, count);
         oldest = reached < oldest ? reached : oldest;
     }
-    keep_recent(items, count);
     for (size_t i = 0; i < count; i++) {
         /* A date after the newest one may be right, if it is the newest that is wrong. */
         bool later = items[i].unix_ms > items[count - 1].unix_ms;
         if (oldest == count || (items[i].doubted && (i >= oldest || later)))
             items[i].forget = false;
-        forgotten += items[i].forget;
     }
+    keep_recent(items, count);
+    for (size_t i = 0; i < count; i++)
+        forgotten += items[i].forget;
     return forgotten;
 }

@@ -89,6 +89,7 @@ struct backup_item {
     bool pinned;
     uint32_t index; /* the caller's */
     bool doubted;   /* out */
+    bool recent;    /* out: it is kept for its age alone */
     bool forget;    /* out */
 };
 

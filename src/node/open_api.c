@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+#include "node/alerts/alerts.h"
 #include "node/api/action_table.h"
 #include "node/api/events.h"
 #include "node/api/history.h"
@@ -12,6 +13,7 @@
 enum ppn_error node_open_api(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
+    node_alerts_observe_schedule(flows->alerts, flows->schedule);
     flows->events = node_events_open(flows);
     flows->remote = node_remote_open(flows);
     if (flows->events == NULL || flows->remote == NULL)

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ApiError } from "../src/api/client";
 import type { Vm } from "../src/api/types";
 import { GIB, MIB } from "../src/lib/format";
-import { everyText, keepsLess, readKeep, restoreSource, writeKeep } from "../src/screens/backups/plan";
+import { everyText, keepFor, keepsLess, otherDisks, readKeep, restoreSource, writeKeep } from "../src/screens/backups/plan";
 import { afterLog, isLeaveKey, keysymOf, needsShift, textChange, withCtrl } from "../src/screens/console/keys";
 import { demand, FIRST_WISH, readKeys } from "../src/screens/new/wish";
 import { channelOf, EMPTY_CHANNEL } from "../src/screens/settings/channel";
@@ -75,6 +75,18 @@ test("keeping fewer backups is noticed", () => {
   for (const text of ["all", "24h,7d,4w,12m,2y", "999d"]) assert.equal(writeKeep(readKeep(text)), text);
   assert.deepEqual(["day", "6h", "never"].map(everyText), ["Every day", "Every 6 hours", "Never"]);
   assert.equal(restoreSource({ key: "", kind: "folder", location: "attic:/media/usb/ppn" }), "/media/usb/ppn");
+});
+
+test("backups within a day get a count of hours", () => {
+  const filled = (every: string, keep: string) => writeKeep(keepFor(every, readKeep(keep)));
+  assert.deepEqual([filled("hour", "7d"), filled("6h", "7d"), filled("hour", "5h,7d")], ["48h,7d", "8h,7d", "5h,7d"]);
+  assert.deepEqual([filled("hour", "all"), filled("day", "7d"), filled("36h", "7d")], ["all", "7d", "7d"]);
+});
+
+test("only folders of one machine take turns", () => {
+  const folders = ["ant:/media/a/ppn", "ant:/media/b/ppn", "bee:/media/a/ppn"].map((location) => ({ key: "", kind: "folder" as const, location }));
+  const places = [...folders, { key: "", kind: "sftp" as const, location: "sftp:anna@nas:/ppn" }];
+  assert.deepEqual(places.map(({ location }) => otherDisks(places, location).map((place) => place.location)), [["ant:/media/b/ppn"], ["ant:/media/a/ppn"], [], []]);
 });
 
 test("a mail server's port chooses the kind of TLS", () => {

@@ -26,6 +26,31 @@ void cli_when_text(int64_t unix_ms, char text[static CLI_TEXT_MAX])
         text[0] = '\0';
 }
 
+static void print_disks(const struct cli *cli, const json_t *schedule)
+{
+    const json_t *spares = json_object_get(schedule, "spare_places");
+    if (cli_text(schedule, "other_place")[0] != '\0')
+        cli_fact(cli, "or to", CLI_PLAIN, "%s", cli_text(schedule, "other_place"));
+    for (size_t i = 0; i < json_array_size(spares); i++) {
+        const char *place = json_string_value(json_array_get(spares, i));
+        if (place != NULL)
+            cli_fact(cli, "or to", CLI_PLAIN,
+                     "%s, where all are kept until you name it with ppn backup --or", place);
+    }
+}
+
+static void print_waiting(const struct cli *cli, const json_t *schedule)
+{
+    const json_t *waiting = json_object_get(schedule, "waiting");
+    char due[CLI_TEXT_MAX];
+    if (!json_is_object(waiting))
+        return;
+    cli_when_text(cli_number(waiting, "due_unix_ms", 0), due);
+    cli_fact(cli, "waiting", CLI_YELLOW, "%s asked for every %s, keeping only %s; in force from %s",
+             cli_text(waiting, "by"), cli_text(waiting, "every"), cli_text(waiting, "keep"), due);
+    cli_fact(cli, "to cancel", CLI_PLAIN, "ppn backup --keep %s", cli_text(schedule, "keep"));
+}
+
 static void print_setting(const struct cli *cli, const json_t *schedule)
 {
     const char *runner = cli_text(schedule, "runner"), *prove = cli_text(schedule, "prove_every");
@@ -37,12 +62,18 @@ static void print_setting(const struct cli *cli, const json_t *schedule)
     cli_when_text(cli_number(schedule, "next_unix_ms", 0), next);
     cli_fact(cli, "schedule", CLI_PLAIN, "every %s to %s, next %s", cli_text(schedule, "every"),
              cli_text(schedule, "place"), next);
+    print_disks(cli, schedule);
     cli_fact(cli, "keeps", CLI_PLAIN, "%s", cli_text(schedule, "keep"));
+    print_waiting(cli, schedule);
     cli_fact(cli, "proofs", CLI_PLAIN, "%s%s", strcmp(prove, "never") != 0 ? "every " : "", prove);
     if (runner[0] != '\0')
         cli_fact(cli, "runs on", CLI_PLAIN, "%s", runner);
     else
         cli_fact(cli, "runs on", CLI_RED, "nothing: no machine that opens the place is on");
+    if (cli_flag(schedule, "runner_outdated"))
+        cli_fact(cli, "problem", CLI_RED,
+                 "%s runs PPN 0.3, which deletes backups before they are 48 hours old: upgrade it",
+                 runner);
     if (cli_text(schedule, "retention_note")[0] != '\0')
         cli_fact(cli, "problem", CLI_RED, "old backups cannot be removed: %s",
                  cli_text(schedule, "retention_note"));
@@ -80,6 +111,19 @@ static void print_note(const json_t *vm, const char *key, const char *what)
         (void)puts(line);
 }
 
+static void print_thinning(const json_t *vm)
+{
+    char due[CLI_TEXT_MAX], line[2 * CLI_CELL_MAX];
+    if (cli_number(vm, "thinning_unix_ms", 0) == 0)
+        return;
+    cli_when_text(cli_number(vm, "thinning_unix_ms", 0), due);
+    (void)snprintf(line, sizeof(line),
+                   "Old backups of %s are deleted from %s on. To keep them: ppn backup %s --off",
+                   cli_text(vm, "name"), due, cli_text(vm, "name"));
+    cli_clean(line);
+    (void)puts(line);
+}
+
 static bool is_wanted(const json_t *vm, const char *name)
 {
     return name == NULL || strcmp(cli_text(vm, "name"), name) == 0 ||
@@ -108,6 +152,7 @@ static void print_all(const struct cli *cli, const json_t *answer, const char *v
             continue;
         print_note(json_array_get(vms, i), "backup_note", "backup");
         print_note(json_array_get(vms, i), "proof_note", "proof");
+        print_thinning(json_array_get(vms, i));
     }
 }
 
@@ -132,8 +177,8 @@ void cli_schedule_print(struct cli *cli, const char *vm)
 void cli_schedule_take(struct cli_schedule *schedule, int letter)
 {
     const char **texts[] = {&schedule->every, &schedule->at, &schedule->keep,
-                            &schedule->prove_every};
-    if (letter >= CLI_SCHEDULE_EVERY && letter <= CLI_SCHEDULE_PROVE)
+                            &schedule->prove_every, &schedule->other_place};
+    if (letter >= CLI_SCHEDULE_EVERY && letter <= CLI_SCHEDULE_OR)
         *texts[letter - CLI_SCHEDULE_EVERY] = optarg;
     schedule->off |= letter == CLI_SCHEDULE_OFF;
     schedule->on |= letter == CLI_SCHEDULE_ON;
@@ -142,7 +187,7 @@ void cli_schedule_take(struct cli_schedule *schedule, int letter)
 static bool has_words(const struct cli_schedule *schedule)
 {
     return schedule->every != NULL || schedule->at != NULL || schedule->keep != NULL ||
-           schedule->prove_every != NULL;
+           schedule->prove_every != NULL || schedule->other_place != NULL;
 }
 
 bool cli_schedule_given(const struct cli_schedule *schedule)
@@ -190,18 +235,22 @@ static int confirm_keep(struct cli *cli, const char *keep, bool yes)
 
 static int set(struct cli *cli, const struct cli_schedule *given, const struct cli_place *place)
 {
-    char location[RESTIC_LOCATION_MAX + 1] = "";
+    char location[RESTIC_LOCATION_MAX + 1] = "", other[RESTIC_LOCATION_MAX + 1] = "";
+    struct cli_place second = *place;
     json_t *answer = NULL;
     int code = check_words(cli, given);
     if (code == CLI_OK && given->keep != NULL)
         code = confirm_keep(cli, given->keep, place->yes);
     if (code == CLI_OK && place->text != NULL)
         code = cli_place_resolve(cli, place, location);
+    second.text = given->other_place;
+    if (code == CLI_OK && second.text != NULL && strcmp(second.text, "none") != 0)
+        code = cli_place_resolve(cli, &second, other);
     if (code != CLI_OK)
         return code;
-    json_t *body =
-        json_pack("{s:s, s:s*, s:s*, s:s*, s:s*}", "place", location, "every", given->every, "at",
-                  given->at, "keep", given->keep, "prove_every", given->prove_every);
+    json_t *body = json_pack("{s:s, s:s*, s:s*, s:s*, s:s*, s:s*}", "place", location, "every",
+                             given->every, "at", given->at, "keep", given->keep, "prove_every",
+                             given->prove_every, "other_place", second.text != NULL ? other : NULL);
     json_decref(cli_call(cli, API_POST, TARGET, body, NULL, &code));
     if (code == CLI_OK)
         code = cli_simple(cli, API_GET, TARGET, NULL, &answer);

@@ -8,7 +8,7 @@
 
 /* Starts as all zeros. */
 struct cli_schedule {
-    const char *every, *at, *keep, *prove_every;
+    const char *every, *at, *keep, *prove_every, *other_place;
     bool off, on;
 };
 
@@ -17,6 +17,7 @@ enum {
     CLI_SCHEDULE_AT,
     CLI_SCHEDULE_KEEP,
     CLI_SCHEDULE_PROVE,
+    CLI_SCHEDULE_OR,
     CLI_SCHEDULE_OFF,
     CLI_SCHEDULE_ON
 };
@@ -26,6 +27,7 @@ enum {
         {"at", required_argument, NULL, CLI_SCHEDULE_AT},                                          \
         {"keep", required_argument, NULL, CLI_SCHEDULE_KEEP},                                      \
         {"prove-every", required_argument, NULL, CLI_SCHEDULE_PROVE},                              \
+        {"or", required_argument, NULL, CLI_SCHEDULE_OR},                                          \
         {"off", no_argument, NULL, CLI_SCHEDULE_OFF},                                              \
     {                                                                                              \
         "on", no_argument, NULL, CLI_SCHEDULE_ON                                                   \
@@ -36,6 +38,7 @@ enum {
     "  --keep 7d,4w,12m the last backup of so many hours, days, weeks, months, years; or all\n"    \
     "  --prove-every week\n"                                                                       \
     "                   boot each VM's backup this often; or never\n"                              \
+    "  --or PLACE       a second disk: the schedule takes the one that is there; or none\n"        \
     "  --off            end the schedule; with a VM, leave that VM out of it\n"                    \
     "  --on             with a VM: take it in again\n"
 

@@ -34,7 +34,9 @@ static void add_row(struct cli_table *table, const json_t *entry)
     cli_cell(table, CLI_PLAIN, "%s", cli_text(entry, "action"));
     cli_cell(table, CLI_BOLD, "%s", cli_text(entry, "subject"));
     cli_cell(table, colour_of(cli_text(entry, "result")), "%s", cli_text(entry, "result"));
-    cli_cell(table, CLI_DIM, "%s", message[0] != '\0' ? message : cli_text(error, "code"));
+    if (message[0] == '\0')
+        message = error != NULL ? cli_text(error, "code") : cli_text(entry, "note");
+    cli_cell(table, CLI_DIM, "%s", message);
 }
 
 static void print_history(const struct cli *cli, const json_t *answer)

@@ -184,3 +184,8 @@ void node_alerts_close(struct node_alerts *alerts)
     node_health_free(&alerts->health);
     free(alerts);
 }
+
+void node_alerts_observe_schedule(struct node_alerts *alerts, const struct node_schedule *schedule)
+{
+    alerts->observer.schedule = schedule;
+}

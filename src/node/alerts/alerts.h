@@ -9,6 +9,7 @@
 struct node_alerts;
 struct node_directory;
 struct node_keys;
+struct node_schedule;
 struct wire_peer_frame;
 
 enum { NODE_ALERT_CHANNELS_MAX = 8 };
@@ -25,6 +26,8 @@ struct node_alerts_config {
 struct node_alerts *node_alerts_open(const struct node_alerts_config *config);
 /* NULL is allowed. */
 void node_alerts_close(struct node_alerts *alerts);
+/* From now on its waiting changes are told too. It must outlive the alerts. */
+void node_alerts_observe_schedule(struct node_alerts *alerts, const struct node_schedule *schedule);
 
 /* NULL: this node cannot send through a channel of that name. Valid until the caller returns to
  * the loop. */

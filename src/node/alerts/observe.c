@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/alerts/health.h"
+#include "node/backup/schedule.h"
 #include "node/keys/keys.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
@@ -199,6 +200,24 @@ static void observe_restart(struct node_observer *observer, const struct node_vm
     add(observer, trouble);
 }
 
+static const struct ppn_request_id all_vms;
+
+/* vm NULL: the schedule itself. */
+static void observe_retention(struct node_observer *observer, const struct ppn_vm_info *vm)
+{
+    struct schedule_notice notice;
+    if (!node_schedule_notice(observer->schedule, vm, &notice))
+        return;
+    struct alert_trouble trouble = {
+        .key = alert_vm_key(ALERT_RETENTION, vm != NULL ? &vm->id : &all_vms),
+        .level = (uint64_t)notice.asked_ms};
+    (void)ppn_text_copy(trouble.name, sizeof(trouble.name),
+                        vm != NULL ? vm->config.name : "all VMs");
+    (void)snprintf(trouble.text, sizeof(trouble.text), "Some %.210s. To keep them, %.150s",
+                   notice.text, notice.fix);
+    add(observer, &trouble);
+}
+
 static bool observe_vm(void *context, const struct node_vm *vm)
 {
     struct node_observer *observer = context;
@@ -211,6 +230,7 @@ static bool observe_vm(void *context, const struct node_vm *vm)
     uint32_t before = observer->count;
     memcpy(trouble.name, info->config.name, sizeof(trouble.name));
     observe_restart(observer, vm, &trouble);
+    observe_retention(observer, info);
     for (enum alert_kind kind = ALERT_COPY; kind <= ALERT_LOCKED; kind++) {
         trouble.key = alert_vm_key(kind, &info->id);
         if (judge_vm(observer->pool, kind, info, &trouble) == ALERT_TROUBLE)
@@ -253,6 +273,10 @@ static bool is_well(const void *context, const struct alert_key *key)
         !node_member_operates(observer->pool, &observer->pool->identity.id))
         return false;
     enum ppn_error error = node_vm_by_id(observer->directory, &id, &vm);
+    if (key->kind == ALERT_RETENTION && (error == PPN_OK || ppn_request_id_equal(&id, &all_vms)))
+        return node_shared_trusted(observer->pool, &observer->pool->identity.id) &&
+               !node_schedule_notice(observer->schedule, error == PPN_OK ? &vm.info : NULL,
+                                     &(struct schedule_notice){0});
     if (error != PPN_OK)
         return error == PPN_ERROR_NOT_FOUND && has_all_lists(observer);
     return is_current(observer, &vm) &&
@@ -270,6 +294,7 @@ struct alert_view node_observe(struct node_observer *observer)
     if (node_member_operates(pool, &pool->identity.id)) {
         for (cursor = 0; node_member_next(pool, &cursor, &member);)
             observe_away(observer, &member);
+        observe_retention(observer, NULL);
         node_vm_each(observer->directory, observe_vm, observer);
     }
     return (struct alert_view){.now = os_now(pool->loop),

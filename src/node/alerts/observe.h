@@ -10,6 +10,7 @@ struct node_directory;
 struct node_health;
 struct node_keys;
 struct node_pool;
+struct node_schedule;
 
 enum { NODE_TROUBLES_MAX = 2 * ALERT_LEDGER_MAX };
 
@@ -19,6 +20,7 @@ struct node_observer {
     const struct node_directory *directory;
     const struct node_health *health;
     const struct node_keys *keys;
+    const struct node_schedule *schedule; /* may be NULL */
     struct alert_trouble *troubles;
     uint32_t count, capacity;
 };

@@ -42,61 +42,100 @@ static void on_gone(void *context, struct api_request *request)
     node_shared_forget(context, request);
 }
 
-static void store(const struct node_call *call, const json_t *value)
+static void await(const struct node_call *call, enum ppn_error error,
+                  const struct ppn_failure *failure)
 {
-    struct node_shared *shared = call->flows->shared;
-    struct ppn_failure failure;
-    if (node_shared_set(shared, SCHEDULE_SETTING_NAME, value, NODE_SHARED_PRIVATE, on_stored,
-                        call->request, &failure) != PPN_OK)
-        api_reply_failure(call->request, &failure);
+    if (error != PPN_OK)
+        api_reply_failure(call->request, failure);
     else
-        api_request_watch(call->request, &(struct api_watch){.context = shared, .gone = on_gone});
+        api_request_watch(call->request,
+                          &(struct api_watch){.context = call->flows->shared, .gone = on_gone});
 }
+
+struct schedule_arguments {
+    char place[RESTIC_LOCATION_MAX + 1], other_place[RESTIC_LOCATION_MAX + 1];
+};
 
 static void read_schedule(struct api_fields *fields, void *context)
 {
     static const char *const words[] = {"every", "at", "keep", "prove_every"};
-    api_field_text(fields, "place", context, RESTIC_LOCATION_MAX + 1);
+    struct schedule_arguments *arguments = context;
+    api_field_text(fields, "place", arguments->place, sizeof(arguments->place));
+    api_field_text(fields, "other_place", arguments->other_place, sizeof(arguments->other_place));
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
         json_decref(api_field_take(fields, words[i]));
 }
 
+/* A new place ends the turns with the other one, unless the two only change seats. */
+static enum ppn_error choose_places(const struct node_call *call, struct schedule_setting *setting,
+                                    struct ppn_failure *failure)
+{
+    const struct schedule_arguments *named = call->arguments;
+    const struct node_backups *backups = call->flows->backups;
+    struct restic_place place, other;
+    enum ppn_error error = node_place_find(
+        backups, named->place[0] != '\0' ? named->place : setting->place, &place, failure);
+    if (error != PPN_OK)
+        return error;
+    if (strcmp(setting->other_place, place.location.text) == 0) {
+        memcpy(setting->other_place, setting->place, sizeof(setting->place));
+    } else if (strcmp(setting->place, place.location.text) != 0) {
+        setting->since_ms = node_time_now(call->flows->time).unix_ms;
+        setting->other_place[0] = '\0';
+    }
+    memcpy(setting->place, place.location.text, sizeof(setting->place));
+    if (json_object_get(call->body, "other_place") != NULL)
+        setting->other_place[0] = '\0';
+    if (named->other_place[0] == '\0')
+        return PPN_OK;
+    error = node_place_find(backups, named->other_place, &other, failure);
+    if (error != PPN_OK)
+        return error;
+    if (place.location.kind != RESTIC_FOLDER || other.location.kind != RESTIC_FOLDER ||
+        strcmp(place.location.host, other.location.host) != 0 ||
+        strcmp(place.location.text, other.location.text) == 0)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "only two different folders of one machine can take turns, such as "
+                        "/media/usb/ppn-a and /media/usb/ppn-b");
+    memcpy(setting->other_place, other.location.text, sizeof(setting->other_place));
+    return PPN_OK;
+}
+
 static void run_set(const struct node_call *call)
 {
-    const struct node_flows *flows = call->flows;
-    const char *named = call->arguments;
-    struct schedule_setting setting;
-    struct restic_place place;
+    struct node_schedule *schedule = call->flows->schedule;
+    const struct api_actor actor = api_request_asker(call->request).actor;
+    bool names_rule =
+        json_object_get(call->body, "keep") != NULL || json_object_get(call->body, "every") != NULL;
+    struct schedule_setting last, setting = {.plan = backup_plan_default()};
     struct ppn_failure failure;
-    if (!schedule_setting_read(node_shared_get(flows->shared, SCHEDULE_SETTING_NAME), &setting))
-        setting = (struct schedule_setting){.plan = backup_plan_default()};
-    if (schedule_plan_change(call->body, &setting.plan, &failure) != PPN_OK ||
-        node_place_find(flows->backups, named[0] != '\0' ? named : setting.place, &place,
-                        &failure) != PPN_OK) {
-        api_reply_failure(call->request, &failure);
-        return;
-    }
-    if (strcmp(setting.place, place.location.text) != 0)
-        setting.since_ms = node_time_now(flows->time).unix_ms;
-    memcpy(setting.place, place.location.text, sizeof(setting.place));
-    json_t *value = schedule_setting_json(&setting);
-    if (value != NULL)
-        store(call, value);
-    else
-        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
-    json_decref(value);
+    /* To end a schedule and begin it again must not delete what the last one kept. */
+    if (node_schedule_last(schedule, &last))
+        setting = last;
+    else if (last.place[0] != '\0')
+        setting.plan.keep = last.plan.keep;
+    enum ppn_error error = schedule_plan_change(call->body, &setting.plan, &failure);
+    if (error == PPN_OK)
+        error = choose_places(call, &setting, &failure);
+    if (error == PPN_OK)
+        error = node_schedule_set(schedule, &setting,
+                                  strcmp(actor.via, "device") == 0 ? actor.who : NULL, names_rule,
+                                  on_stored, call->request, &failure);
+    await(call, error, &failure);
 }
 
 const struct node_action node_action_schedule_set = {
     .route = {.method = API_POST, .path = "backup-schedule", .local = true},
     .no_vm = true,
-    .arguments_size = RESTIC_LOCATION_MAX + 1,
+    .arguments_size = sizeof(struct schedule_arguments),
     .read = read_schedule,
     .run = run_set};
 
 static void run_off(const struct node_call *call)
 {
-    store(call, NULL);
+    struct ppn_failure failure;
+    await(call, node_schedule_end(call->flows->schedule, on_stored, call->request, &failure),
+          &failure);
 }
 
 const struct node_action node_action_schedule_off = {
@@ -124,11 +163,11 @@ static enum ppn_error find_prover(const struct node_call *call, const struct nod
                                   struct ppn_failure *failure)
 {
     const struct node_flows *flows = call->flows;
-    const struct schedule_setting *setting = node_schedule_setting(flows->schedule);
     const char *named = ((struct proof_arguments *)call->arguments)->place;
     *prover = flows->pool->identity.id;
     if (node_place_check_asker(flows->pool, &call->asker, failure) != PPN_OK ||
-        node_place_find(flows->backups, named[0] == '\0' && setting ? setting->place : named, place,
+        node_place_find(flows->backups,
+                        named[0] != '\0' ? named : node_schedule_place(flows->schedule), place,
                         failure) != PPN_OK)
         return failure->code;
     enum ppn_error error = node_place_check_reader(flows->pool, place, prover, failure);

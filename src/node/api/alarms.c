@@ -214,6 +214,9 @@ static void add_orphans(const struct node_flows *flows, struct node_alarms *alar
 static void add_backups(const struct node_flows *flows, struct node_alarms *alarms)
 {
     char text[NODE_ALARM_TEXT];
+    struct schedule_notice notice;
+    if (node_schedule_any_notice(flows->schedule, &notice))
+        add(alarms, "retention-shorter", notice.fix, "%s", notice.text);
     if (node_schedule_problem(flows->schedule, false, text, sizeof(text)))
         add(alarms, "backup-failed",
             "see ppn backups. It is tried again by itself; \"ppn backup VM\" tries at once", "%s",

@@ -36,13 +36,14 @@ json_t *history_entry_json(const struct history_entry *entry, const struct ppn_n
     json_t *error = entry->code[0] != '\0' ? json_pack("{ss ss*}", "code", entry->code, "message",
                                                        or_null(entry->message))
                                            : NULL;
-    return json_pack("{so sI ss ss ss ss ss ss so* ss* ss*}", "id",
+    return json_pack("{so sI ss ss ss ss ss ss so* ss* ss* ss*}", "id",
                      json_sprintf("%s-%llu", prefix, (unsigned long long)entry->number),
                      "time_unix_ms", (json_int_t)entry->unix_ms, "who", entry->actor.who, "via",
                      entry->actor.via[0] != '\0' ? entry->actor.via : "pool", "node", entry->node,
                      "action", entry->action, "subject", entry->subject, "result",
                      results[entry->result], "error", error, "task", or_null(entry->task), "on",
-                     strcmp(keeper_name, entry->node) != 0 ? keeper_name : NULL);
+                     strcmp(keeper_name, entry->node) != 0 ? keeper_name : NULL, "note",
+                     or_null(entry->note));
 }
 
 static const char *text_of(const json_t *json, const char *key)
@@ -70,6 +71,7 @@ bool history_entry_read(const json_t *json, struct history_entry *entry)
     history_text(entry->node, sizeof(entry->node), text_of(json, "node"));
     history_text(entry->action, sizeof(entry->action), text_of(json, "action"));
     history_text(entry->subject, sizeof(entry->subject), text_of(json, "subject"));
+    history_text(entry->note, sizeof(entry->note), text_of(json, "note"));
     history_text(entry->code, sizeof(entry->code), text_of(error, "code"));
     if (entry->code[0] != '\0')
         history_text(entry->message, sizeof(entry->message), text_of(error, "message"));

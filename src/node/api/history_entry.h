@@ -31,7 +31,8 @@ struct history_entry {
     char action[HISTORY_ACTION_MAX + 1], subject[PPN_NAME_MAX + 1];
     enum history_result result;
     char code[HISTORY_ACTION_MAX + 1], message[HISTORY_MESSAGE_MAX + 1]; /* of its error, or "" */
-    char task[PPN_UUID_TEXT];                                            /* or "" */
+    char note[HISTORY_MESSAGE_MAX + 1]; /* what exactly was done, or "" */
+    char task[PPN_UUID_TEXT];           /* or "" */
 };
 
 /* Copies what fits. All but printable ASCII becomes '?'. NULL counts as "". */

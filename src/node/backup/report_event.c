@@ -8,8 +8,8 @@
 #include "backup/backup_keep.h"
 #include "vm/json/vm_json.h"
 
-const char *const report_kind_words[REPORT_KINDS] = {"made",    "failed",  "proven", "disproven",
-                                                     "untried", "thinned", "forgot", "pruned"};
+const char *const report_kind_words[REPORT_KINDS] = {
+    "made", "failed", "proven", "disproven", "untried", "thinned", "forgot", "pruned", "waited"};
 
 #define EVENT(member, key, type)                                                                   \
     PPN_FIELD(struct report_event, member, key, type),                                             \

@@ -21,6 +21,7 @@ enum report_kind {
     REPORT_THINNED, /* retention ran */
     REPORT_FORGOT,  /* and it forgot backups */
     REPORT_PRUNED,
+    REPORT_WAITED, /* for a shorter retention: of the schedule, or of a VM that was left out */
     REPORT_KINDS
 };
 extern const char *const report_kind_words[REPORT_KINDS];
@@ -33,8 +34,8 @@ struct report_event {
     char place[RESTIC_PLACE_KEY_TEXT];
     uint64_t order;
     int64_t at_ms;    /* by the writer's clock */
-    int64_t data_ms;  /* MADE, PROVEN: the moment whose data the backup has */
-    int64_t first_ms; /* MADE: at_ms of the VM's first backup there */
+    int64_t data_ms;  /* MADE, PROVEN: the moment whose data the backup has. WAITED: how long */
+    int64_t first_ms; /* MADE: at_ms of the VM's first backup there. WAITED: since when */
     char snapshot[REPORT_SNAPSHOT_TEXT];
     uint32_t boot_s;
     enum vm_proof_sign sign;

@@ -1,17 +1,34 @@
 // SPDX-License-Identifier: ISC
 #include "node/backup/retention.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/log.h"
+#include "node/backup/schedule_setting.h"
 #include "node/vms/directory.h"
-
-enum { FORGET_MAX = 48 }; /* in one run of restic */
 
 /* Files without any used data are always deleted. Of the others it rewrites only this much. */
 static const char *const prune[] = {"prune", "--max-unused", "10%", "--max-repack-size", "2G",
                                     NULL};
+
+bool retention_waits(const struct report_event *waited)
+{
+    return waited->order != 0 &&
+           waited->data_ms < (int64_t)SCHEDULE_WAIT_DAYS * BACKUP_DAY_S * 1000;
+}
+
+/* They are written before restic runs too, so that a power cut hides no deletion. */
+static void write_entries(struct node_retention *retention, bool running, bool failed)
+{
+    for (size_t i = 0; i < retention->entry_count; i++) {
+        retention->entries[i].running = running;
+        retention->entries[i].failed = failed;
+        retention->history.write(retention->history.context, &retention->entries[i]);
+    }
+}
 
 static void end(struct node_retention *retention, enum report_kind kind,
                 const struct ppn_failure *failure)
@@ -44,6 +61,8 @@ static void on_forgotten(void *context, const struct node_restic_result *result,
     struct report_event event = retention->event;
     (void)result;
     retention->job = NULL;
+    retention->refused = failure != NULL;
+    write_entries(retention, false, failure != NULL);
     event.kind = REPORT_FORGOT;
     if (failure == NULL)
         node_report_add(retention->report, event);
@@ -54,27 +73,24 @@ struct choice {
     struct node_retention *retention;
     const struct node_restic_result *listed;
     struct backup_item *items;
-    const char *arguments[1 + FORGET_MAX + 1];
-    size_t count;
+    const char *arguments[1 + RETENTION_FORGET_MAX + 1];
+    struct ppn_request_id *spared;
+    size_t spared_count;
 };
 
-static bool choose(void *context, const struct node_vm *vm)
+/* Fills choice->items with the VM's backups and their fate. Returns their number. */
+static size_t judge(struct choice *choice, const struct ppn_request_id *vm)
 {
-    struct choice *choice = context;
     struct node_retention *retention = choice->retention;
     const struct ppn_hash *pool = &node_backups_parts(retention->backups)->pool->network;
     const char *proven =
-        node_report_find(retention->report, &vm->info.id, REPORT_PROVEN, retention->event.place)
-            ->snapshot;
+        node_report_find(retention->report, vm, REPORT_PROVEN, retention->event.place)->snapshot;
     size_t count = 0;
-    if (vm->info.status.state == PPN_VM_TRASHED || vm->info.config.protection.no_backup)
-        return true;
     for (uint32_t i = 0; i < choice->listed->count; i++) {
         const struct restic_snapshot *snapshot = &choice->listed->snapshots[i];
         if (snapshot->complete && snapshot->format <= RESTIC_FORMAT &&
-            ppn_hash_equal(&snapshot->pool, pool) &&
-            ppn_request_id_equal(&snapshot->vm, &vm->info.id) && snapshot->unix_ms >= 0 &&
-            snapshot->unix_ms <= BACKUP_TIME_MAX_MS)
+            ppn_hash_equal(&snapshot->pool, pool) && ppn_request_id_equal(&snapshot->vm, vm) &&
+            snapshot->unix_ms >= 0 && snapshot->unix_ms <= BACKUP_TIME_MAX_MS)
             choice->items[count++] = (struct backup_item){
                 .sequence = snapshot->sequence,
                 .unix_ms = snapshot->unix_ms,
@@ -82,13 +98,47 @@ static bool choose(void *context, const struct node_vm *vm)
                 .index = i};
     }
     (void)backup_retain(&retention->rule, choice->items, count);
-    for (size_t i = 0; i < count; i++) {
-        if (!choice->items[i].forget)
+    return count;
+}
+
+static void add_entry(struct node_retention *retention, const struct node_vm *vm,
+                      const struct restic_snapshot *snapshot)
+{
+    struct retention_entry *entry = &retention->entries[retention->entry_count++];
+    char when[sizeof("10000-01-01 00:00")] = "", keep[BACKUP_KEEP_TEXT];
+    time_t seconds = backup_local_s(retention->rule.zone, snapshot->unix_ms);
+    struct tm local;
+    if (gmtime_r(&seconds, &local) != NULL)
+        (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M", &local);
+    backup_keep_text(&retention->rule.keep, keep);
+    *entry = (struct retention_entry){.action = "delete backup"};
+    memcpy(entry->vm, vm->info.config.name, sizeof(entry->vm));
+    (void)snprintf(entry->note, sizeof(entry->note), "%.8s of %s, in %.150s; the schedule keeps %s",
+                   snapshot->id, when, retention->place.location.text, keep);
+}
+
+static bool choose(void *context, const struct node_vm *vm)
+{
+    struct choice *choice = context;
+    struct node_retention *retention = choice->retention;
+    const struct ppn_request_id *id = &vm->info.id;
+    /* A place that refuses each deletion must not push all else out of the history. */
+    size_t most = retention->refused ? 1 : RETENTION_FORGET_MAX;
+    if (vm->info.status.state == PPN_VM_TRASHED ||
+        retention_waits(node_report_find(retention->report, id, REPORT_WAITED, NULL)))
+        return true;
+    size_t count = judge(choice, id);
+    for (const struct backup_item *item = choice->items; item < choice->items + count; item++) {
+        if (vm->info.config.protection.no_backup && (item->forget || item->recent)) {
+            if (choice->spared_count < choice->listed->count)
+                choice->spared[choice->spared_count++] = *id;
+            break;
+        }
+        retention->more |= item->forget && retention->entry_count == most;
+        if (!item->forget || retention->more)
             continue;
-        retention->more = choice->count == FORGET_MAX;
-        if (retention->more)
-            return false;
-        choice->arguments[++choice->count] = choice->listed->snapshots[choice->items[i].index].id;
+        add_entry(retention, vm, &choice->listed->snapshots[item->index]);
+        choice->arguments[retention->entry_count] = choice->listed->snapshots[item->index].id;
     }
     return true;
 }
@@ -100,21 +150,29 @@ static void on_listed(void *context, const struct node_restic_result *result,
     struct node_retention *retention = context;
     struct choice choice = {.retention = retention, .listed = result, .arguments = {"forget"}};
     retention->job = NULL;
-    if (failure == NULL)
+    retention->entry_count = 0;
+    if (failure == NULL) {
         choice.items = calloc(result->count + 1, sizeof(*choice.items));
-    if (failure == NULL && choice.items == NULL)
-        failure = &no_memory;
+        choice.spared = calloc(result->count + 1, sizeof(*choice.spared));
+        failure = choice.items == NULL || choice.spared == NULL ? &no_memory : NULL;
+    }
     if (failure == NULL)
         node_vm_each(node_backups_parts(retention->backups)->directory, choose, &choice);
+    for (size_t i = 0; i < choice.spared_count; i++)
+        node_report_add(retention->report,
+                        (struct report_event){.vm = choice.spared[i], .kind = REPORT_WAITED});
     free(choice.items);
-    if (choice.count > 0) {
+    free(choice.spared);
+    if (retention->entry_count > 0) {
         struct node_restic_request request = {
             .place = &retention->place, .context = retention, .done = on_forgotten};
         retention->job =
             node_restic_run(node_backups_restics(retention->backups), &request, choice.arguments);
         failure = &no_memory;
     }
-    if (retention->job == NULL)
+    if (retention->job != NULL)
+        write_entries(retention, true, false);
+    else
         end(retention, REPORT_THINNED, failure);
 }
 

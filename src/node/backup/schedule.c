@@ -118,7 +118,7 @@ static void on_backup(void *context, const struct node_backup_outcome *outcome)
     struct node_schedule *schedule = context;
     struct report_event event = {.vm = outcome->vm, .kind = REPORT_MADE};
     restic_place_key(outcome->place, event.place);
-    bool scheduled = schedule->on && strcmp(event.place, schedule->key) == 0;
+    bool scheduled = schedule->on && schedule_disks_have(schedule, event.place);
     look_soon(schedule);
     if (outcome->failure != NULL) {
         if (scheduled)
@@ -195,7 +195,7 @@ static bool is_busy(const struct node_schedule *schedule)
             (strcmp(kind, NODE_BACKUP_KIND) == 0 || strcmp(kind, NODE_PROOF_KIND) == 0))
             return true;
     }
-    return schedule->beginning || schedule->retention.job != NULL;
+    return schedule->beginning || schedule->retention.job != NULL || schedule->disks.job != NULL;
 }
 
 struct search {
@@ -228,9 +228,8 @@ static bool backup_is_due(const struct search *search, const struct node_vm *vm)
     const struct report_event *made =
         node_report_find(schedule->report, &vm->info.id, REPORT_MADE, schedule->key);
     /* Also one that a person began, so that its alarm ends. */
-    bool failed =
-        node_report_find(schedule->report, &vm->info.id, REPORT_FAILED, schedule->key)->order >
-        made->order;
+    bool failed = schedule_disks_find(schedule, &vm->info.id, REPORT_FAILED)->order >
+                  schedule_disks_find(schedule, &vm->info.id, REPORT_MADE)->order;
     bool first_boot =
         !status->ready && status->state != PPN_VM_STOPPED &&
         status->created_unix_ms > search->now.unix_ms - FIRST_BOOT_S * INT64_C(1000) &&
@@ -260,6 +259,8 @@ static bool back_up(struct node_schedule *schedule, struct backup_clock now)
     node_vm_each(schedule->parts->directory, find_backup, &search);
     if (!search.found)
         return false;
+    if (schedule_disks_search(schedule))
+        return true;
     node_backup_describe(&search.vm.info.id, search.vm.info.config.name, &schedule->place,
                          &request);
     begin(schedule, &request);
@@ -313,7 +314,7 @@ static void prove(struct node_schedule *schedule, struct backup_clock now)
         memcpy(event.place, schedule->key, sizeof(event.place));
         report_note(event.note, "%s", search.failure.text);
         on_proof(schedule, &event);
-    } else if (search.found) {
+    } else if (search.found && !schedule_disks_search(schedule)) {
         node_proof_describe(&search.vm.info, &schedule->place, &request);
         begin(schedule, &request);
     }
@@ -339,13 +340,19 @@ static void look(void *context)
     if (!schedule->on)
         return;
     os_timer_after(&schedule->timer, ppn_seconds(LOOK_S));
-    if (!may_work(schedule) || !is_over(schedule, &schedule->place_wait))
+    schedule_change_remember(schedule);
+    if (!may_work(schedule))
+        return;
+    bool runs = schedule_runner(schedule, &runner) && is_self(schedule, &runner);
+    bool may_thin =
+        runs && schedule_change_step(schedule) && schedule->disks.present < schedule->disks.named;
+    if (!is_over(schedule, &schedule->place_wait))
         return;
     struct backup_clock now = schedule_clock(schedule);
-    if (schedule_runner(schedule, &runner) && is_self(schedule, &runner)) {
+    if (runs) {
         if (back_up(schedule, now))
             return;
-        if (is_over(schedule, &schedule->retention_wait))
+        if (may_thin && is_over(schedule, &schedule->retention_wait))
             node_retention_work(&schedule->retention, &schedule->place, &schedule->setting.plan,
                                 now, schedule->full);
     }
@@ -361,9 +368,7 @@ static void read_settings(struct node_schedule *schedule)
     struct schedule_setting before = schedule->setting;
     schedule->on = schedule_setting_read(node_shared_get(schedule->shared, SCHEDULE_SETTING_NAME),
                                          &schedule->setting) &&
-                   node_place_find(schedule->backups, schedule->setting.place, &schedule->place,
-                                   NULL) == PPN_OK;
-    restic_place_key(schedule->setting.place, schedule->key);
+                   schedule_disks_read(schedule);
     if (strcmp(before.place, schedule->setting.place) != 0) {
         memset(schedule->waits, 0, sizeof(schedule->waits));
         back_off(schedule, &schedule->place_wait, 0);
@@ -390,12 +395,13 @@ static void on_settings(void *context)
     look_soon(schedule);
 }
 
-const struct schedule_setting *node_schedule_setting(const struct node_schedule *schedule)
+const char *node_schedule_place(const struct node_schedule *schedule)
 {
-    return schedule->on ? &schedule->setting : NULL;
+    return schedule->on ? schedule->place.location.text : "";
 }
 
-struct node_schedule *node_schedule_open(struct node_backups *backups, struct node_shared *shared)
+struct node_schedule *node_schedule_open(struct node_backups *backups, struct node_shared *shared,
+                                         struct retention_history history)
 {
     const struct node_move_parts *parts = node_backups_parts(backups);
     struct node_schedule *schedule = calloc(1, sizeof(*schedule));
@@ -410,8 +416,11 @@ struct node_schedule *node_schedule_open(struct node_backups *backups, struct no
     schedule->backups = backups;
     schedule->parts = parts;
     schedule->shared = shared;
-    schedule->retention = (struct node_retention){
-        .backups = backups, .report = schedule->report, .ended = on_retention, .context = schedule};
+    schedule->retention = (struct node_retention){.history = history,
+                                                  .backups = backups,
+                                                  .report = schedule->report,
+                                                  .ended = on_retention,
+                                                  .context = schedule};
     schedule->proofs = (struct node_proofs){backups, on_proof, schedule};
     node_proofs_register(&schedule->proofs);
     node_backups_listen(backups, on_backup, schedule);
@@ -432,6 +441,8 @@ void node_schedule_close(struct node_schedule *schedule)
     node_backups_listen(schedule->backups, NULL, NULL);
     os_timer_stop(&schedule->timer);
     node_retention_cancel(&schedule->retention);
+    node_restic_cancel(schedule->disks.job);
+    node_shared_forget(schedule->shared, schedule);
     node_report_close(schedule->report);
     free(schedule);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "node/backup/schedule.h"
 #include "node/backup/schedule_state.h"
@@ -72,16 +73,14 @@ static void explain_overdue(const struct node_schedule *schedule, const struct p
 static void explain_backup(const struct node_schedule *schedule, const struct ppn_node_id *node,
                            struct ppn_vm_info *info)
 {
-    const struct node_report *report = schedule->report;
-    const char *key = schedule->key;
-    const struct report_event *made = node_report_find(report, &info->id, REPORT_MADE, key);
-    const struct report_event *failed = node_report_find(report, &info->id, REPORT_FAILED, key);
-    const struct report_event *away = node_report_find(report, NULL, REPORT_FAILED, key);
+    const struct report_event *made = schedule_disks_find(schedule, &info->id, REPORT_MADE);
+    const struct report_event *failed = schedule_disks_find(schedule, &info->id, REPORT_FAILED);
+    const struct report_event *away = schedule_disks_find(schedule, NULL, REPORT_FAILED);
     char *note = info->status.protection.backup_note;
     int64_t since_ms = made->at_ms != 0 ? made->at_ms : info->status.created_unix_ms;
     if (since_ms < schedule->setting.since_ms || since_ms > BACKUP_TIME_MAX_MS)
         since_ms = schedule->setting.since_ms;
-    if (away->order > failed->order && away->order > node_report_last_made(report, key))
+    if (away->order > failed->order && away->order > schedule_disks_last_made(schedule))
         failed = away;
     if (failed->order > made->order)
         report_note(note, "%s", failed->note);
@@ -103,7 +102,8 @@ static void describe(const struct node_schedule *schedule, const struct ppn_node
     const struct report_event *proven =
         node_report_find(schedule->report, &info->id, REPORT_PROVEN, NULL);
     const struct report_event *untried =
-        node_report_find(schedule->report, &info->id, REPORT_UNTRIED, NULL);
+        node_report_find(schedule->report, &info->id, REPORT_UNTRIED,
+                         schedule->disks.count > 1 ? schedule->key : NULL);
     const struct report_event *verdict = schedule_verdict(schedule, &info->id, NULL);
     status->backup_unix_ms = made->data_ms;
     status->backup_node[0] = status->backup_note[0] = '\0';
@@ -153,12 +153,14 @@ static bool add_vm(void *context, const struct node_vm *vm)
     if (vm->info.status.state != PPN_VM_TRASHED)
         (void)json_array_append_new(
             view->vms,
-            json_pack("{s:s, s:s, s:b, s:I, s:s, s:I, s:I, s:s, s:s}", "id", id, "name",
+            json_pack("{s:s, s:s, s:b, s:I, s:s, s:I, s:I, s:s, s:s, s:I}", "id", id, "name",
                       vm->info.config.name, "no_backup", vm->info.config.protection.no_backup,
                       "backup_unix_ms", (json_int_t)status->backup_unix_ms, "backup_note",
                       status->backup_note, "proof_unix_ms", (json_int_t)status->proof_unix_ms,
                       "proof_boot_s", (json_int_t)status->proof_boot_s, "proof_sign",
-                      vm_proof_sign_words[sign], "proof_note", status->proof_note));
+                      vm_proof_sign_words[sign], "proof_note", status->proof_note,
+                      "thinning_unix_ms",
+                      (json_int_t)schedule_change_due_ms(view->schedule, &vm->info)));
     return true;
 }
 
@@ -170,6 +172,24 @@ static const char *retention_note(const struct node_schedule *schedule)
     return note[0] != '\0'
                ? note
                : node_report_find(schedule->report, NULL, REPORT_PRUNED, schedule->key)->note;
+}
+
+/* Of the nodes that make backups, only those of 0.3 delete a recent one. */
+static bool is_outdated(const struct node_pool *pool, const struct ppn_node_id *runner)
+{
+    struct ppn_profile profile;
+    return node_profile_by_id(pool, runner, &profile) &&
+           strncmp(profile.version, "0.3.", strlen("0.3.")) == 0;
+}
+
+static json_t *unnamed_json(const struct node_schedule *schedule)
+{
+    json_t *list = json_array();
+    struct restic_place place;
+    for (uint32_t i = schedule->disks.named; i < schedule->disks.count; i++)
+        if (node_place_find(schedule->backups, schedule->disks.keys[i], &place, NULL) == PPN_OK)
+            (void)json_array_append_new(list, json_string(place.location.text));
+    return list;
 }
 
 static json_t *setting_json(const struct node_schedule *schedule)
@@ -185,6 +205,12 @@ static json_t *setting_json(const struct node_schedule *schedule)
     (void)json_object_update_new(object, json_pack("{s:s, s:I, s:s}", "runner", name,
                                                    "next_unix_ms", (json_int_t)next_ms,
                                                    "retention_note", retention_note(schedule)));
+    (void)json_object_update_new(
+        object, json_pack("{s:s, s:o, s:b}", "present_place", schedule->place.location.text,
+                          "spare_places", unnamed_json(schedule), "runner_outdated",
+                          name[0] != '\0' && is_outdated(schedule->parts->pool, &runner)));
+    (void)json_object_set_new(json_object_get(object, "waiting"), "due_unix_ms",
+                              json_integer(schedule_change_due_ms(schedule, NULL)));
     return object;
 }
 
@@ -227,4 +253,64 @@ bool node_schedule_problem(const struct node_schedule *schedule, bool proofs, ch
     else
         return false;
     return true;
+}
+
+/* ---- changes that wait ---- */
+
+bool node_schedule_notice(const struct node_schedule *schedule, const struct ppn_vm_info *vm,
+                          struct schedule_notice *notice)
+{
+    int64_t due_ms = schedule != NULL ? schedule_change_due_ms(schedule, vm) : 0;
+    char day[sizeof("10000-01-01")] = "", now[BACKUP_KEEP_TEXT], then[BACKUP_KEEP_TEXT],
+         every[BACKUP_WORD_TEXT];
+    struct tm local;
+    if (due_ms == 0)
+        return false;
+    const struct schedule_waiting *waiting = &schedule->setting.waiting;
+    time_t seconds = backup_local_s(os_clock_utc_offset_s, due_ms);
+    if (gmtime_r(&seconds, &local) != NULL)
+        (void)strftime(day, sizeof(day), "%Y-%m-%d", &local);
+    backup_keep_text(&schedule->setting.plan.keep, now);
+    if (vm != NULL) {
+        notice->asked_ms =
+            node_report_find(schedule->report, &vm->id, REPORT_WAITED, NULL)->first_ms;
+        (void)snprintf(notice->text, sizeof(notice->text),
+                       "old backups of %s will be deleted from %s on: it is in the schedule again, "
+                       "which keeps %s",
+                       vm->config.name, day, now);
+        (void)snprintf(notice->fix, sizeof(notice->fix), "leave it out again: ppn backup %s --off",
+                       vm->config.name);
+        return true;
+    }
+    backup_keep_text(&waiting->keep, then);
+    backup_every_text(waiting->every_s, every);
+    notice->asked_ms = waiting->asked_ms;
+    (void)snprintf(
+        notice->text, sizeof(notice->text),
+        "old backups will be deleted from %s on: %s asked to back up every %s and keep only %s",
+        day, waiting->by, every, then);
+    (void)snprintf(notice->fix, sizeof(notice->fix),
+                   "cancel it in the page, under Backups, or with: ppn backup --keep %s", now);
+    return true;
+}
+
+struct notice_search {
+    const struct node_schedule *schedule;
+    struct schedule_notice *notice;
+    bool found;
+};
+
+static bool find_notice(void *context, const struct node_vm *vm)
+{
+    struct notice_search *search = context;
+    search->found = node_schedule_notice(search->schedule, &vm->info, search->notice);
+    return !search->found;
+}
+
+bool node_schedule_any_notice(const struct node_schedule *schedule, struct schedule_notice *notice)
+{
+    struct notice_search search = {schedule, notice, node_schedule_notice(schedule, NULL, notice)};
+    if (!search.found && schedule != NULL && schedule->on)
+        node_vm_each(schedule->parts->directory, find_notice, &search);
+    return search.found;
 }

@@ -198,6 +198,7 @@ export interface HistoryEntry {
   subject: string;
   result: "done" | "failed" | "cancelled" | "running" | "unknown";
   error?: { code: string; message?: string };
+  note?: string;
   task?: string;
   on?: string;
 }

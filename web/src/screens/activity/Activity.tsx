@@ -45,6 +45,7 @@ function Entry({ entry }: { entry: HistoryEntry }) {
       <div>
         {capital(entry.action)} <strong>{entry.subject}</strong>
         <span class="hint">{actor(entry.who, entry.via, entry.node)}</span>
+        {entry.note && <span class="hint">{entry.note}</span>}
         {why && <span class="hint toned bad"><Prose text={why} /></span>}
       </div>
       <Badge {...RESULTS[entry.result]} />

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { path, request } from "../../api/client";
 import type { Task } from "../../api/types";
-import { ago, capital } from "../../lib/format";
+import { ago, capital, dateTime } from "../../lib/format";
 import { href } from "../../lib/route";
 import { useNow } from "../../store/hooks";
 import { usePool } from "../../store/live";
@@ -23,6 +23,8 @@ export interface Standing {
   proof_boot_s: number;
   proof_sign: string;
   proof_note: string;
+  /** After it was taken in again: when its old backups begin to be deleted. */
+  thinning_unix_ms?: number;
 }
 
 interface Setting {
@@ -32,12 +34,12 @@ interface Setting {
 
 const ROWS_MAX = 30;
 const WORK = {
-  backups: { action: "Back up", done: "is backed up", text: "The VM keeps running. Only what changed since its last backup there is stored." },
+  backups: { action: "Back up", done: "is backed up", text: "The VM keeps running. Only what changed since its last backup there is stored. Every backup stays for at least 48 hours; then the schedule may thin it out." },
   proofs: { action: "Prove", done: "boots from its backup", text: "Its newest backup is restored, booted without a network, and thrown away. The VM itself is not touched." },
 };
 
 function Begin({ work, vm, places, schedule, onClose }: Setting & { work: keyof typeof WORK; vm: Standing; onClose: () => void }) {
-  const [place, setPlace] = useState(schedule?.place ?? places[0]?.location ?? "");
+  const [place, setPlace] = useState(schedule?.present_place ?? schedule?.place ?? places[0]?.location ?? "");
   const { task, run } = useTask();
   const { action, done, text } = WORK[work];
   return (
@@ -62,7 +64,7 @@ function Actions({ vm, ...setting }: Setting & { vm: Standing }) {
     <div class="row">
       <Opens small label={`Back up ${vm.name} now`} dialog={(close) => <Begin work="backups" vm={vm} {...setting} onClose={close} />}>Back up</Opens>
       <Opens small disabled={none} label={`Prove ${vm.name}`} dialog={(close) => <Begin work="proofs" vm={vm} {...setting} onClose={close} />}>Prove</Opens>
-      <Opens small disabled={none} label={`Restore ${vm.name}`} dialog={(close) => <Restore places={setting.places} first={setting.schedule?.place} vm={vm.id} onClose={close} />}>Restore</Opens>
+      <Opens small disabled={none} label={`Restore ${vm.name}`} dialog={(close) => <Restore places={setting.places} first={setting.schedule?.present_place ?? setting.schedule?.place} vm={vm.id} onClose={close} />}>Restore</Opens>
       {setting.schedule && vm.no_backup && <Button small kind="quiet" label={`Take in ${vm.name}`} onClick={leaveOut}>Take in</Button>}
       {setting.schedule && !vm.no_backup && <Opens small kind="quiet" label={`Leave out ${vm.name}`} dialog={confirm}>Leave out</Opens>}
     </div>
@@ -78,6 +80,7 @@ function Row({ vm, task, now, ...setting }: Setting & { vm: Standing; task: Task
       <div>
         <a href={href("vms", vm.id)}><strong>{vm.name}</strong></a>
         {vm.no_backup && <span class="hint">The schedule leaves it out</span>}
+        {!!vm.thinning_unix_ms && <span class="hint warn toned">Its old backups are deleted from {dateTime(vm.thinning_unix_ms)} on. To keep them, leave it out again.</span>}
         {failure("backup", vm.backup_note)}
         {failure("proof", vm.proof_note)}
         <TaskProgress task={task} />

@@ -16,6 +16,15 @@ export interface Schedule {
   next_unix_ms: number;
   runner: string;
   retention_note: string;
+  /** The second disk, or "". */
+  other_place?: string;
+  /** The disk that was there last. */
+  present_place?: string;
+  /** Folders beside the place, which get backups while it is away, and keep them all. */
+  spare_places?: string[];
+  /** A shorter retention that is not in force yet. */
+  waiting?: { by: string; every: string; keep: string; due_unix_ms: number } | null;
+  runner_outdated?: boolean;
 }
 
 export const PERIODS = { h: "hour", d: "day", w: "week", m: "month", y: "year" } as const;
@@ -41,6 +50,21 @@ export function keepText(keep: Keep): string {
 /** Whether the change deletes backups that were kept so far. */
 export function keepsLess(before: Keep, after: Keep): boolean {
   return used(after).length > 0 && (used(before).length === 0 || PERIOD_LETTERS.some((letter) => after[letter] < before[letter]));
+}
+
+const RECENT_HOURS = 48;
+
+/** Backups more often than daily get a count of hours, if there is none: as many as two days have. */
+export function keepFor(every: string, keep: Keep): Keep {
+  const hours = every === "hour" ? 1 : Number(/^(\d+)h$/.exec(every)?.[1] ?? 24);
+  return hours < 24 && keep.h === 0 && used(keep).length > 0 ? { ...keep, h: Math.ceil(RECENT_HOURS / hours) } : keep;
+}
+
+/** The places that can take turns with this one: other folders of its machine. */
+export function otherDisks(places: readonly Place[], location: string): Place[] {
+  const machine = (text: string) => text.slice(0, text.indexOf("/"));
+  const folders = places.filter((place) => place.kind === "folder" && machine(place.location) === machine(location));
+  return folders.some((place) => place.location === location) ? folders.filter((place) => place.location !== location) : [];
 }
 
 /** "day" gives "Every day", and "6h" "Every 6 hours". */

@@ -61,7 +61,7 @@ function revokedTodos(pool: Pool): Todo[] {
 function alarmTodo(alarm: Alarm): Todo {
   const [title = "", ...rest] = alarm.text.split(": ");
   const base = { key: `${alarm.code} ${alarm.text}`, tone: "bad" as const, title: capital(title), text: rest.length > 0 ? `${capital(rest.join(": "))}.` : "" };
-  if (alarm.code === "backup-failed" || alarm.code === "proof-failed") return { ...base, button: "See backups", act: open("backups") };
+  if (["backup-failed", "proof-failed", "retention-shorter"].includes(alarm.code)) return { ...base, button: "See backups", act: open("backups") };
   return { ...base, button: "Show the fix", act: { kind: "explain", alarm } };
 }
 
