@@ -36,10 +36,9 @@ static bool is_in_private_tmp(int fd)
     return found;
 }
 
-static bool is_in_home(const char *path)
+static bool is_below(const struct restic_job *job, const char *folder)
 {
-    return strncmp(path, "/home/", strlen("/home/")) == 0 ||
-           strncmp(path, "/root/", strlen("/root/")) == 0;
+    return strncmp(job->place.location.path, folder, strlen(folder)) == 0;
 }
 
 /* Where a path ends up when the disk that it should lead to is not mounted. */
@@ -74,10 +73,15 @@ static enum ppn_error check_disk(struct restic_job *job, int fd, bool create)
 static enum ppn_error cannot_use(struct restic_job *job)
 {
     const char *place = job->place.location.text;
+    if (errno == EROFS &&
+        (is_below(job, "/media/") || is_below(job, "/mnt/") || is_below(job, "/srv/")))
+        return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY,
+                        "%s is read-only: see how its disk is mounted, and sudo dmesg for errors",
+                        place);
     if (errno == EROFS)
         return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY, "%s is read-only: " WRITABLE, place);
     /* The service sees empty folders there. */
-    if (errno == ENOENT && is_in_home(job->place.location.path))
+    if (errno == ENOENT && (is_below(job, "/home/") || is_below(job, "/root/")))
         return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE, "%s is in a home folder: " WRITABLE,
                         place);
     if (errno == ENOENT)

@@ -282,6 +282,9 @@ static enum ppn_error run_backup(struct store *store)
     enum ppn_error error = run_in_tree(store, arguments, &result);
     end_reading(&reading);
     store->place_full = error == PPN_ERROR_NO_SPACE;
+    /* A backup reads only its parent, and the whole disk can be stored without that. */
+    if (error == PPN_ERROR_CORRUPT && store->parent[0] != '\0')
+        return store->job->failure.code = PPN_ERROR_STALE;
     if (error != PPN_OK)
         return error;
     bool named = read_snapshot_id((const char *)result.out.data, store->parent);

@@ -73,8 +73,8 @@ static const struct meaning {
 /* The first sign that any line has decides. Damage comes late, because a failed transfer also makes
  * restic miss data. Each sign has a blank or a bracket, which the name of a bucket cannot have. */
 static const struct sign {
-    enum trouble trouble;
     const char *words, *also;
+    enum trouble trouble;
     bool only_folder;
 } signs[] = {
 #define SIGN(kind, ...) {.trouble = kind, .words = __VA_ARGS__}
