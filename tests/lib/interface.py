@@ -13,7 +13,9 @@ import tempfile
 
 SOURCE, BIN, SOCKET = map(pathlib.Path, sys.argv[1:])
 QUESTIONS = ["status", "nodes", "ps", "show web", "why n2", "trash", "publish", "devices", "image ls", "log --verify",
-             "admins", "policy", "invites", "joins", "rights n2", "explain tiny --memory 64M --allow-emulation"]
+             "admins", "policy", "invites", "joins", "rights n2", "explain tiny --memory 64M --allow-emulation",
+             "snapshots web", "copies --node n3", "what-if n2", "backups", "alerts", "encryption", "tasks",
+             "history --limit 500"]
 # These come and go with the state of the pool. Only their names in the source are compared.
 PASSING = re.compile(r"alarms|warnings|problem|reason|advice|state_detail|mtu|.*_ago|round_trip.*|loss.*")
 
@@ -77,7 +79,9 @@ def tables():
 
 
 def fields(path, value):
-    yield f"{path} {type(value).__name__}"
+    yield path
+    if value is not None:
+        yield f"{path} {type(value).__name__}"
     if isinstance(value, list):
         for item in value:
             yield from fields(f"{path}[]", item)

@@ -23,6 +23,21 @@ use_programs() { # FOLDER
     for program in ppn ppn-node ppn-probe-kvm ppn-relay; do ln -sfn "$(realpath "$1/$program")" "$work/bin/$program"; done
 }
 
+old_ppn() { on "$1" "$release/bin/ppn" "${@:2}"; } # NODE ARGUMENT...
+quietly() { "$@" >"$work/said" 2>&1 || fail "$*: $(cat "$work/said")"; }
+
+# One more machine of the lab becomes the device whose settings are in $work/phone.conf.
+connect_phone() { # MACHINE
+    local item
+    lab plug "$1" >/dev/null || fail "plug"
+    quietly on "$1" wireguard-go phone
+    grep -v '^Address\|^DNS' "$work/phone.conf" | on "$1" wg setconf phone /dev/stdin || fail "wg setconf"
+    on "$1" ip link set phone mtu 1420 up
+    while read -r item; do on "$1" ip address add "$item" dev phone; done < <(phone_setting Address)
+    while read -r item; do on "$1" ip route replace "$item" dev phone; done < <(phone_setting AllowedIPs)
+}
+phone_setting() { sed -n "s/^$1 = //p" "$work/phone.conf" | tr -s ', ' '\n'; }
+
 # Namespaces with n1 as the founder. 0.1.0 lacks options that `lab up` gives to a founder.
 found_with_010() { # NODES
     up "$1" --no-nodes --kvm none --env "PPN_RELEASE=$release"
@@ -52,3 +67,5 @@ shut_down() { # NODE NAME
 interface() { python3 "$root/tests/lib/interface.py" "$1" "$2" "$work/nodes/n1/ppn.sock"; } # SOURCE BIN
 remember_interface() { interface "$release/source" "$release/bin" >"$work/interface" || fail "interface.py"; }
 gone_from_interface() { interface "$root" "$PPN_BIN" | LC_ALL=C comm -23 "$work/interface" -; }
+nothing_is_gone() { [ -z "$(gone_from_interface)" ]; }
+keeps_interface() { within 30 nothing_is_gone || fail "gone from the interface: $(gone_from_interface)"; }
