@@ -50,6 +50,7 @@
  *                                        from the source or from any other member.
  *   the source's QEMU dies in the switch UNDO: the target may have writes that the source has lost.
  *   MOVE_LIVE_TRIES switches fail        With may_restart: HALT. Without: UNDO.
+ *   a switch does not converge (TOO_BIG) The same, at once.
  *   the source restarts or loses power   It goes on from its record. SWITCH counts as failed,
  *                                        because the guest may have run since.
  *   the target restarts or loses power   It goes on from its record. If its QEMU is gone after the

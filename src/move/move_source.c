@@ -37,11 +37,17 @@ static void switch_failed(struct move_source *source, const struct ppn_failure *
                           struct ppn_instant now)
 {
     struct move_source_record *record = &source->record;
-    if (++record->failed_switches < MOVE_LIVE_TRIES) {
+    bool hopeless = failure->code == PPN_ERROR_TOO_BIG && source->work == MOVE_SOURCE_MIGRATE;
+    if (++record->failed_switches < MOVE_LIVE_TRIES && !hopeless) {
         copy_or_end(source, now);
     } else if (record->may_restart) {
         record->live = false;
         enter(source, MOVE_STEP_HALT, now);
+    } else if (source->ending.code == PPN_OK && hopeless) {
+        (void)ppn_fail(&source->ending, PPN_ERROR_TIMEOUT,
+                       "%.70s. Try again when it is less busy, or over a faster link. With "
+                       "--restart it moves with one restart",
+                       failure->text);
     } else if (source->ending.code == PPN_OK) {
         (void)ppn_fail(&source->ending, failure->code,
                        "the live move failed %d times (%.150s). With --restart it moves with one "

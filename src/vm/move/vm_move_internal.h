@@ -3,6 +3,7 @@
 
 /* Shared by the files of vm/move only. */
 
+#include "vm/core/vm_convergence.h"
 #include "vm/move/vm_arrival.h"
 #include "vm/move/vm_relay.h"
 #include "vm/move/vm_script.h"
@@ -69,6 +70,8 @@ struct vm_sending {
     uint64_t seen_bytes;
     uint64_t disk_sent, disk_total, memory_sent, memory_total;
     uint32_t downtime_ms, paused_ms;
+    struct vm_backlog disk_backlog;
+    struct vm_memory_progress memory_progress;
     /* An encrypted disk goes in passes (vm_pass.c). */
     uint32_t passes;
     uint64_t passed_bytes; /* of those that have ended */
@@ -82,6 +85,9 @@ struct vm_departure {
     struct vm_record *packed; /* as the target knows it; NULL: not packed by this daemon */
     struct vm_sending sending;
 };
+
+/* Fails the script, because the move does not converge. */
+void vm_send_give_up(struct vm_script *script);
 
 /* Steps before and after the passes. They do nothing for a plain VM. */
 void vm_pass_open(struct vm_script *script);

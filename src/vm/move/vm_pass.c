@@ -140,9 +140,13 @@ void vm_pass_once(struct vm_script *script)
 static void again_if_long(struct vm_script *script)
 {
     struct vm_sending *sending = sending_of(script);
-    bool small = sending->disk_total - sending->passed_bytes <= SMALL_BYTES;
-    if (!small &&
-        ppn_due(ppn_after(sending->pass_begun, ppn_ms(CAUGHT_UP_MS)), os_now(script->host->loop)))
+    struct ppn_instant now = os_now(script->host->loop);
+    uint64_t bytes = sending->disk_total - sending->passed_bytes;
+    if (bytes <= SMALL_BYTES || !ppn_due(ppn_after(sending->pass_begun, ppn_ms(CAUGHT_UP_MS)), now))
+        return;
+    if (vm_disk_stalled(&sending->disk_backlog, now, bytes))
+        vm_send_give_up(script);
+    else
         vm_script_back(script, 2);
 }
 

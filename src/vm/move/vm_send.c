@@ -17,11 +17,7 @@
 enum {
     WATCH_MS = 100,
     POLL_MS = 250,
-    MIRROR_BUFFER_BYTES = 2 * 1024 * 1024, /* in flight, and so at most awaited in the switch */
-    DOWNTIME_FIRST_MS = 50,                /* QEMU switches when the rest takes this long to send */
-    DOWNTIME_MAX_MS = 600,
-    PATIENT_PASSES = 4, /* over the memory; each further one allows DOWNTIME_FIRST_MS more */
-    THROTTLE_MAX_PERCENT = 90
+    MIRROR_BUFFER_BYTES = 2 * 1024 * 1024 /* in flight, and so at most awaited in the switch */
 };
 #define NO_BANDWIDTH_LIMIT ((json_int_t)1 << 40)
 
@@ -144,6 +140,22 @@ static bool passed(struct ppn_instant since, int64_t ms, struct ppn_instant now)
     return since.ns != PPN_NEVER.ns && ppn_due(ppn_after(since, ppn_ms(ms)), now);
 }
 
+/* The code tells the core of the move that another try is of no use. */
+void vm_send_give_up(struct vm_script *script)
+{
+    vm_script_fail(script, PPN_ERROR_TOO_BIG,
+                   "the guest changes its %s faster than the link carries it",
+                   sending_of(script)->memory ? "memory" : "disk");
+}
+
+/* For a mirror. vm_pass.c judges the passes of an encrypted disk. */
+static bool disk_stalled(struct vm_script *script, struct ppn_instant now)
+{
+    struct vm_sending *sending = sending_of(script);
+    return !sending->memory && sending->passes == 0 && sending->disk_sent < sending->disk_total &&
+           vm_disk_stalled(&sending->disk_backlog, now, sending->disk_total - sending->disk_sent);
+}
+
 static void on_watchdog(void *context)
 {
     struct vm_script *script = context;
@@ -160,10 +172,9 @@ static void on_watchdog(void *context)
     else if (passed(sending->blocked, VM_SWITCH_MS, now) ||
              (sending->stopped.ns == PPN_NEVER.ns && passed(sending->moved, VM_SILENCE_MS, now)))
         vm_script_fail(script, PPN_ERROR_UNREACHABLE, "the target's QEMU does not answer");
-    else if (sending->stopped.ns == PPN_NEVER.ns && ppn_due(sending->end, now))
-        vm_script_fail(script, PPN_ERROR_TIMEOUT,
-                       "the guest changes its %s faster than the link carries it",
-                       sending->memory ? "memory" : "disk");
+    else if (sending->stopped.ns == PPN_NEVER.ns &&
+             (ppn_due(sending->end, now) || disk_stalled(script, now)))
+        vm_send_give_up(script);
     else
         os_timer_after(&sending->watchdog, ppn_ms(WATCH_MS));
 }
@@ -302,9 +313,11 @@ static void set_capabilities(struct vm_script *script)
 static void set_parameters(struct vm_script *script)
 {
     vm_script_command(script, "migrate-set-parameters",
-                      json_pack("{s:i, s:I, s:i}", "downtime-limit",
+                      json_pack("{s:i, s:I, s:i, s:i, s:i}", "downtime-limit",
                                 (int)sending_of(script)->downtime_ms, "max-bandwidth",
-                                NO_BANDWIDTH_LIMIT, "max-cpu-throttle", THROTTLE_MAX_PERCENT));
+                                NO_BANDWIDTH_LIMIT, "max-cpu-throttle", VM_THROTTLE_MAX_PERCENT,
+                                "cpu-throttle-initial", VM_THROTTLE_STEP_PERCENT,
+                                "cpu-throttle-increment", VM_THROTTLE_STEP_PERCENT));
 }
 
 static void pass_memory(struct vm_script *script)
@@ -333,6 +346,13 @@ static void read_migration(struct vm_script *script)
         sending->memory_sent = (uint64_t)sent;
         sending->memory_total = (uint64_t)sent + (uint64_t)left;
     }
+    struct vm_memory_report report = {
+        .passes = (uint64_t)passes,
+        .sent_bytes = (uint64_t)sent,
+        .throttle_percent = (uint32_t)json_integer_value(
+            json_object_get(script->result, "cpu-throttle-percentage"))};
+    bool stalled =
+        vm_memory_stalled(&sending->memory_progress, os_now(script->host->loop), &report);
     if (vm_status_is(script, sending->awaited)) {
         vm_script_return(script);
     } else if (migration_ended(script)) {
@@ -341,9 +361,10 @@ static void read_migration(struct vm_script *script)
         (void)vm_words_fail(&failure, PPN_ERROR_IO, "the memory did not reach the target",
                             words ? words : "its QEMU ended or refused it");
         vm_script_fail(script, failure.code, "%s", failure.text);
-    } else if (sending->downtime_ms < DOWNTIME_MAX_MS &&
-               passes > PATIENT_PASSES + sending->downtime_ms / DOWNTIME_FIRST_MS) {
-        sending->downtime_ms += DOWNTIME_FIRST_MS;
+    } else if (stalled && sending->stopped.ns == PPN_NEVER.ns) {
+        vm_send_give_up(script);
+    } else if (sending->downtime_ms < vm_downtime_ms(&sending->memory_progress)) {
+        sending->downtime_ms = vm_downtime_ms(&sending->memory_progress);
         set_parameters(script);
     }
 }
@@ -417,7 +438,7 @@ void vm_departure_send(struct vm_departure *departure, int disk_fd, int memory_f
                                    .end = ppn_after(os_now(loop), limit),
                                    .stopped = PPN_NEVER,
                                    .blocked = PPN_NEVER,
-                                   .downtime_ms = DOWNTIME_FIRST_MS};
+                                   .downtime_ms = VM_DOWNTIME_FIRST_MS};
     os_timer_init(&sending->watchdog, loop, on_watchdog, script);
     vm_relay_tune(disk_fd);
     vm_relay_tune(memory_fd);

@@ -85,8 +85,7 @@ static void save(struct move *move)
     char text[PPN_REASON_MAX + 1];
     node_move_step_text(record, move->target, text);
     if (state.record.live && !record->live)
-        node_task_note(move->task, "The live move failed %d times, so the VM is restarted.",
-                       MOVE_LIVE_TRIES);
+        node_task_note(move->task, "The live move failed, so the VM is restarted.");
     node_move_tunnels_close(&move->tunnels);
     state.record = *record;
     if (move->departure != NULL) {
