@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/cpu_type.h"
 #include "base/features.h"
 #include "base/id.h"
 #include "base/limits.h"
@@ -88,6 +89,7 @@ struct ppn_profile {
     char cloud[PPN_CLOUD_MAX + 1]; /* short name of the detected cloud provider; "": none */
     uint32_t features;             /* PPN_FEATURE_*; a newer node sets further bits */
     uint8_t vcpus_per_cpu;         /* that VMs may have together; 0: PPN_VCPUS_PER_CPU */
+    enum ppn_cpu_type cpu_type;    /* the newest generation that it can give; DEFAULT: none */
 };
 
 enum { PPN_VCPUS_PER_CPU = 4, PPN_VCPUS_PER_CPU_MAX = 128 }; /* most VMs are idle */

@@ -24,6 +24,7 @@ static const struct words {
     {"figures", "report its figures or its history"},
     {"web", "serve the page to a device"},
     {"encryption", "run, hold or help to open an encrypted VM"},
+    {"cpu-types", "give a VM a CPU type"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

@@ -36,6 +36,7 @@ uint32_t ppn_demand_features(const struct ppn_demand *demand)
 {
     return (demand->firmware == PPN_FIRMWARE_UEFI ? PPN_FEATURE_UEFI : 0U) |
            (ppn_demand_by_hand(demand) ? PPN_FEATURE_SCREEN : 0U) |
+           (demand->cpu_type != PPN_CPU_DEFAULT ? PPN_FEATURE_CPU_TYPES : 0U) |
            (demand->tpm ? PPN_FEATURE_TPM : 0U) | (demand->encrypted ? PPN_FEATURE_ENCRYPTION : 0U);
 }
 
@@ -67,8 +68,8 @@ const char *ppn_vm_problem_text(enum ppn_vm_problem problem)
             "they are empty, it may need a larger --memory",
         [PPN_PROBLEM_MEMORY] =
             "it does not boot: the guest ran out of memory; this image needs a larger --memory",
-        [PPN_PROBLEM_CPU] = "it does not boot: the image needs a newer CPU than its machine has; "
-                            "choose another machine with --node",
+        [PPN_PROBLEM_CPU] = "it does not boot: the image needs a newer CPU than it got; "
+                            "give it --cpu-type host, on a newer machine if need be",
         [PPN_PROBLEM_FILE_SYSTEM] = "it does not boot: the guest cannot mount a file system, or "
                                     "lacks virtio drivers; see ppn console",
         [PPN_PROBLEM_PANIC] = "it does not boot: the guest's kernel panicked; see ppn logs",

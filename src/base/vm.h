@@ -22,6 +22,10 @@ enum { PPN_USER_MAX = 31, PPN_PASSWORD_HASH_MAX = 127, PPN_REASON_MAX = 160, PPN
 /* Whether a node starts a VM again after a crash or a power cut. */
 enum ppn_restart { PPN_RESTART_ALWAYS, PPN_RESTART_NEVER };
 
+/* How long a guest gets to shut down, unless the request says. Windows installs updates then. The
+ * unit of ppn-node waits a little longer than the longest of these. */
+enum { PPN_SHUTDOWN_S = 60, PPN_SHUTDOWN_WINDOWS_S = 15 * 60 };
+
 /* A VM that is installed by hand has two CD drives: for the installer, and for drivers. */
 enum { PPN_CDS = 2 };
 
@@ -56,6 +60,7 @@ struct ppn_demand {
     bool tpm;                    /* a TPM 2.0, by swtpm */
     struct ppn_cd cds[PPN_CDS];
     bool encrypted; /* it runs only on the owner's machines; a copy may be anywhere */
+    enum ppn_cpu_type cpu_type;
 };
 
 /* Such a guest gets CD drives and no seed, and nobody waits for its cloud-init. */
@@ -135,7 +140,7 @@ enum ppn_vm_problem {
 /* What QEMU gave the guest when it last ran; "": not known yet. */
 struct ppn_vm_hardware {
     char machine_type[PPN_MODEL_MAX + 1]; /* "pc-q35-7.2"; later starts ask for the same */
-    char cpu_model[PPN_MODEL_MAX + 1];    /* "host", "max" */
+    char cpu_model[PPN_MODEL_MAX + 1];    /* "host", "max", "IvyBridge-v2" */
 };
 
 /* The permanent addresses of a guest. */

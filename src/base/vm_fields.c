@@ -26,6 +26,8 @@ static const char image_rule[] =
     "a name is 1 to 63 of a-z, 0-9 and '-' (or '.'), and does not begin or end with '-'";
 static const char user_rule[] = "1 to 31 of a-z, 0-9, '_', '.' and '-', beginning with a letter";
 static const char *const firmwares[] = {"bios", "uefi"};
+static const char *const cpu_types[PPN_CPU_TYPES] = {
+    "default", "host", "Nehalem", "Westmere", "SandyBridge", "IvyBridge", "Haswell", "Broadwell"};
 static const char *const copy_rules[] = {"off", "own", "any"};
 static const char *const copy_states[] = {"none", "first", "current", "behind", "damaged"};
 
@@ -101,6 +103,9 @@ static const struct ppn_field config_rows[] = {
     {CONFIG(lock.pool_key_id, "pool_key_id", BYTES), .flags = RARE, .tag = 27},
     {CONFIG(lock.key_id, "key_id", BYTES), .flags = RARE, .tag = 28},
     {CONFIG(lock.sealed_key, "sealed_key", BYTES), .flags = RARE, .tag = 29},
+    {CONFIG(demand.cpu_type, "cpu_type", WORD), .flags = RARE | ASKED | SHOWN,
+     .change = PPN_CHANGE_AT_START, .tag = 30, .max = PPN_CPU_TYPES - 1, .words = cpu_types,
+     .option = "cpu-type", .heading = "CPU type"},
 };
 
 /* The address has a form of its own in each encoding, and so has no row. */

@@ -28,6 +28,8 @@
     "  --isolation MIN  kvm, kvm+sandbox, sev-snp, tdx\n"                                          \
     "  --uefi           boot with UEFI firmware, also if the image does not ask for it\n"          \
     "  --bios           boot with a BIOS, also if the image asks for UEFI\n"                       \
+    "  --cpu-type TYPE  host: all of its machine's CPU, also nesting. Or Nehalem, Westmere,\n"     \
+    "                   SandyBridge, IvyBridge, Haswell, Broadwell. Default: what all can give\n"  \
     "  --tpm            give it a TPM 2.0; without --encrypt a thief reads what the TPM holds\n"   \
     "  --iso ISO        instead of IMAGE: an empty disk, and this file or added ISO as its CD\n"   \
     "  --iso2 ISO       a second CD, for example with drivers\n"                                   \

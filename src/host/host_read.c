@@ -74,3 +74,14 @@ void host_list(const char *root, const char *path, struct host_names *names)
     if (!full_path(root, path, full) || os_directory_each(full, take_name, names, NULL) != PPN_OK)
         return;
 }
+
+bool host_has_flag(const char *flags, const char *flag)
+{
+    while (*flags != '\0' && *flags != '\n') {
+        size_t length = strcspn(flags, " \n");
+        if (length == strlen(flag) && strncmp(flags, flag, length) == 0)
+            return true;
+        flags += length + strspn(flags + length, " ");
+    }
+    return false;
+}

@@ -25,3 +25,6 @@ struct host_names {
     char names[HOST_ENTRIES_MAX][64];
 };
 void host_list(const char *root, const char *path, struct host_names *names);
+
+/* Whether the line that begins at `flags` has this word. */
+bool host_has_flag(const char *flags, const char *flag);

@@ -23,23 +23,12 @@ bool host_kvm_retry(const struct host_kvm_report *report, uint32_t probes,
     return !report->claimed && (report->level != PPN_KVM_BOOTS || report->basic_cpu);
 }
 
-static bool has_flag(const char *flags, const char *flag)
-{
-    while (*flags != '\0' && *flags != '\n') {
-        size_t length = strcspn(flags, " \n");
-        if (length == strlen(flag) && strncmp(flags, flag, length) == 0)
-            return true;
-        flags += length + strspn(flags + length, " ");
-    }
-    return false;
-}
-
 bool host_is_virtual(const char *root)
 {
     char cpuinfo[HOST_TEXT_MAX];
     const char *line =
         host_read_start(root, "/proc/cpuinfo", cpuinfo) ? strstr(cpuinfo, "\nflags") : NULL;
-    return line != NULL && has_flag(line + 1, "hypervisor");
+    return line != NULL && host_has_flag(line + 1, "hypervisor");
 }
 
 /* The firmware is suspect only if a physical x86 CPU does not offer virtualisation. */
@@ -51,11 +40,11 @@ static const char *missing_device_fix(const char *root)
     if (line == NULL)
         return "PPN uses KVM on x86-64 machines only";
     const char *flags = line + 1;
-    if (has_flag(flags, "vmx"))
+    if (host_has_flag(flags, "vmx"))
         return "sudo modprobe kvm_intel. If that fails, \"sudo dmesg | grep -i kvm\" says why";
-    if (has_flag(flags, "svm"))
+    if (host_has_flag(flags, "svm"))
         return "sudo modprobe kvm_amd. If that fails, \"sudo dmesg | grep -i kvm\" says why";
-    if (has_flag(flags, "hypervisor"))
+    if (host_has_flag(flags, "hypervisor"))
         return "this machine is a VM itself: ask its provider for nested virtualisation";
     return "the CPU does not offer virtualisation: look for VT-x, AMD-V or SVM in the firmware's "
            "settings, and switch it on";

@@ -12,6 +12,8 @@ static void apply(struct node_kvm *kvm, const struct host_kvm_report *report)
     struct node_pool *pool = kvm->pool;
     pool->findings[NODE_FINDING_KVM] = host_kvm_finding("", report);
     pool->profile.kvm = report->level;
+    pool->profile.cpu_type =
+        report->level >= PPN_KVM_FAST && !report->basic_cpu ? host_cpu_type("") : PPN_CPU_DEFAULT;
     pool->profile.isolation_max =
         report->level >= PPN_KVM_FAST ? PPN_ISOLATION_KVM_SANDBOX : PPN_ISOLATION_TCG;
     if (kvm->probes > 0 && report->level == kvm->report.level &&

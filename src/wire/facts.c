@@ -18,7 +18,7 @@ enum {
     FLAG_CLEAR_SWAP = 128,
     CANDIDATE_SIZE = 1 + WIRE_SIZE_ENDPOINT + 1,
     /* The fields after the image tags. */
-    TAIL_SIZE = 3 * WIRE_SIZE_U16 + 1 + PPN_CLOUD_MAX + WIRE_SIZE_U32 + WIRE_SIZE_U8,
+    TAIL_SIZE = 3 * WIRE_SIZE_U16 + 1 + PPN_CLOUD_MAX + WIRE_SIZE_U32 + 2 * WIRE_SIZE_U8,
     /* A label's own array header and its two string headers at their longest. */
     LABEL_OVERHEAD = 5,
     /* Everything but labels and image tags, at its largest. The array header takes 3 bytes. */
@@ -79,10 +79,19 @@ static void candidates(struct wire_codec *c, struct ppn_profile *profile)
     wire_end(c);
 }
 
+/* A generation that this version does not know can do all that those before it can. */
+static void cpu_type(struct wire_codec *c, struct ppn_profile *profile)
+{
+    uint8_t type = (uint8_t)profile->cpu_type;
+    wire_u8(c, &type, UINT8_MAX);
+    if (!c->writer)
+        profile->cpu_type = type < PPN_CPU_TYPES ? type : PPN_CPU_TYPES - 1;
+}
+
 static void profile_fields(struct wire_codec *c, struct ppn_profile *profile)
 {
     size_t start = c->writer ? c->writer->size : 0;
-    wire_message(c, FACTS_MAJOR, 19);
+    wire_message(c, FACTS_MAJOR, 20);
     wire_text(c, profile->arch, PPN_ARCH_MAX);
     wire_text(c, profile->version, PPN_VERSION_MAX);
     wire_u32(c, &profile->cpus);
@@ -107,6 +116,8 @@ static void profile_fields(struct wire_codec *c, struct ppn_profile *profile)
         wire_u32(c, &profile->features);
     if (wire_more(c))
         wire_u8(c, &profile->vcpus_per_cpu, UINT8_MAX);
+    if (wire_more(c))
+        cpu_type(c, profile);
     wire_end(c);
 }
 

@@ -41,10 +41,12 @@ static bool are_urls(const json_t *list)
 static const char *fault_of(json_t *entry, json_error_t *why)
 {
     const char *name = NULL, *url = NULL, *checksums = NULL, *sha256 = NULL, *description = NULL;
+    const char *cpu_type = NULL;
     json_t *aliases = NULL, *mirrors = NULL;
-    if (json_unpack_ex(entry, why, JSON_STRICT, "{s:s,s:s,s?s,s?s,s?s,s?o,s?o}", "name", &name,
+    if (json_unpack_ex(entry, why, JSON_STRICT, "{s:s,s:s,s?s,s?s,s?s,s?o,s?o,s?s}", "name", &name,
                        "url", &url, "checksums", &checksums, "sha256", &sha256, "description",
-                       &description, "aliases", &aliases, "mirrors", &mirrors) != 0)
+                       &description, "aliases", &aliases, "mirrors", &mirrors, "cpu_type",
+                       &cpu_type) != 0)
         return why->text;
     if (!ppn_image_name_valid(name))
         return "a name is 1 to 63 of a-z, 0-9, '-' and '.'";

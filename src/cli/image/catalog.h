@@ -14,6 +14,7 @@
  *   sha256        in place of checksums, for a file that never changes
  *   aliases       other names; optional
  *   description   optional
+ *   cpu_type      the default of ppn run --cpu-type, for a system that needs a new CPU; optional
  *
  * A catalog is a JSON array of such entries. The caller releases it. */
 

@@ -5,13 +5,14 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/vm.h"
 #include "cli/common/cli_print.h"
 
 enum {
     TARGET_MAX = 512,
     POLL_MS = 100,
     QUIET_POLLS = 2000 / POLL_MS,
-    POLLS_MAX = 90000 / POLL_MS /* a node waits a minute for a guest, unless told otherwise */
+    POLLS_MAX = (PPN_SHUTDOWN_WINDOWS_S + 30) * 1000 / POLL_MS
 };
 
 /* Makes the request, and returns whether its answer or its refusal says "stopping". A refusal has

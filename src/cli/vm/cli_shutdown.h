@@ -7,7 +7,7 @@
 #include "cli/common/cli.h"
 
 /* Asks the guest to shut down, and returns when it is off. vm: its name or id.
- * False: it is still stopping after 90 s, because it was given a longer grace period. */
+ * False: it is still stopping after the longest usual time, because it was given a longer one. */
 bool cli_shut_down(struct cli *cli, const char *vm);
 
 /* Asks the guest to shut down, and does not wait. A VM that is off or stopping already is no error.

@@ -75,6 +75,8 @@ static void print_advice(const json_t *body, const json_t *vm)
                       "Memory and CPUs wait for \"ppn restart %s\"; a reboot inside the guest is "
                       "not enough.\n",
                       name);
+    if (json_object_get(body, "cpu_type") != NULL)
+        (void)fprintf(stderr, "It gets this CPU at its next start: ppn restart %s\n", name);
     if (json_object_get(body, "disk_bytes") != NULL)
         (void)fprintf(stderr, "%s\n",
                       cli_flag(vm, "no_cloud_init")
@@ -250,6 +252,7 @@ const struct cli_command cli_change = {
                "  --allow-emulation   also without KVM: slow, and not isolated from its host\n"
                "  --no-allow-emulation   only with KVM\n"
                "  --isolation MIN  kvm, kvm+sandbox, sev-snp, tdx\n"
+               "  --cpu-type TYPE  from its next start on; see ppn help run\n"
                "  --iso ISO, --iso2 ISO   puts a file or an added ISO into a CD drive\n"
                "  --no-iso, --no-iso2     takes it out\n"
                "  --name NAME      as ppn rename\n" SIZE_OPTIONS,

@@ -46,7 +46,7 @@ const struct cli_command cli_encrypt = {
     .synopsis = "VM [--grace TIME]",
     .summary = "Encrypts a VM that exists, with its snapshots; it is off meanwhile",
     .options =
-        "  --grace TIME     switch it off by force after this time (default 60s)\n" CLI_YES_HELP
+        "  --grace TIME     force it off after this time (default 60s; Windows 15m)\n" CLI_YES_HELP
             CLI_DETACH_HELP,
     .run = run_encrypt,
     .group = CLI_GROUP_VMS,

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
+#include "cli/image/catalog.h"
 #include "cli/image/http.h"
 #include "cli/image/image_stream.h"
 #include "cli/image/pull.h"
@@ -333,11 +334,32 @@ static int pull_if_missing(struct cli *cli, const struct run_request *ask)
     return code == CLI_OK ? cli_image_pull_aside(cli, image) : code;
 }
 
+/* Some systems do not boot on the CPU that the pool's oldest machine allows. While a node is too old
+ * for CPU types, each VM gets the CPU of its machine anyway. */
+static void default_cpu_type(struct cli *cli, json_t *body)
+{
+    json_t *catalog = cli_catalog_load(NULL);
+    json_t *type = json_object_get(cli_catalog_find(catalog, cli_text(body, "image")), "cpu_type");
+    bool wanted = type != NULL && json_object_get(body, "cpu_type") == NULL;
+    json_t *nodes = wanted ? cli_fetch_list(cli, "/v1/nodes") : NULL;
+    for (size_t i = 0; wanted && i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        wanted = json_object_get(node, "version") == NULL ||
+                 cli_node_has(cli, cli_text(node, "id"), PPN_FEATURE_CPU_TYPES);
+    }
+    if (wanted && nodes != NULL)
+        (void)json_object_set(body, "cpu_type", type);
+    json_decref(nodes);
+    json_decref(catalog);
+}
+
 static int run_or_ask(struct cli *cli, int argc, char **argv, bool question)
 {
     struct run_request ask = {.dry_run = question};
     bool read = run_request_read(cli, &ask, argc, argv);
     int code = read ? check_firmware(cli, &ask) : cli->exit;
+    if (read && code == CLI_OK)
+        default_cpu_type(cli, ask.body);
     if (read && code == CLI_OK)
         code = cli_iso_add_files(cli, ask.body, ask.dry_run);
     if (read && code == CLI_OK && !ask.dry_run && json_object_get(ask.body, "image") != NULL)

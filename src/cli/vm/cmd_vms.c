@@ -4,6 +4,7 @@
 
 #include "base/name.h"
 #include "base/rights.h"
+#include "base/vm.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
@@ -12,7 +13,7 @@
 #include "cli/vm/cli_publish.h"
 #include "input/name.h"
 
-enum { TARGET_MAX = 512, VMS_OFF_TIMEOUT_S = 90, OPTION_RAW = CLI_LONG };
+enum { TARGET_MAX = 512, VMS_OFF_TIMEOUT_S = PPN_SHUTDOWN_WINDOWS_S + 30, OPTION_RAW = CLI_LONG };
 
 static const struct option plain_options[] = {CLI_COMMON_OPTIONS};
 

@@ -44,7 +44,8 @@ enum ppn_error node_autostart_open(const struct node_autostart_config *config,
 
 void node_autostart_kvm_probed(struct node_autostart *autostart, const char *cpu)
 {
-    vm_host_set_cpu(node_own_vms_host(autostart->config.own_vms), cpu);
+    vm_host_set_cpu(node_own_vms_host(autostart->config.own_vms), cpu,
+                    autostart->config.pool->profile.cpu_type);
 }
 
 void node_autostart_close(struct node_autostart *autostart)

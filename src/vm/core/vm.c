@@ -13,7 +13,7 @@ struct vm_config vm_config_default(void)
 {
     return (struct vm_config){
         .start_timeout = ppn_seconds(30),
-        .stop_timeout = ppn_seconds(60),
+        .stop_timeout = ppn_seconds(PPN_SHUTDOWN_S),
         .press_interval = ppn_seconds(5),
         .reconnect_interval = ppn_seconds(1),
         .restart_first = ppn_seconds(5),
@@ -149,6 +149,14 @@ void vm_press(struct vm *vm, struct ppn_instant now, struct vm_update *update)
     vm_add_update(update, VM_UPDATE_POWERDOWN);
 }
 
+struct ppn_duration vm_stop_timeout(const struct vm *vm, struct ppn_duration asked)
+{
+    if (asked.ns > 0)
+        return asked;
+    return vm->record.config.demand.windows ? ppn_seconds(PPN_SHUTDOWN_WINDOWS_S)
+                                            : vm->config.stop_timeout;
+}
+
 /* The guest is asked to switch itself off, and killed when it does not. */
 static void ask_to_end(struct vm *vm, struct ppn_instant now, struct ppn_duration timeout,
                        struct vm_update *update)
@@ -156,7 +164,7 @@ static void ask_to_end(struct vm *vm, struct ppn_instant now, struct ppn_duratio
     vm_change(vm, PPN_VM_STOPPING, update);
     if (vm->process != VM_PROCESS_ALIVE)
         return; /* ends as soon as the outcome of the launch is known */
-    vm->stop_deadline = ppn_after(now, timeout.ns > 0 ? timeout : vm->config.stop_timeout);
+    vm->stop_deadline = ppn_after(now, vm_stop_timeout(vm, timeout));
     if (vm->answers)
         vm_press(vm, now, update);
 }

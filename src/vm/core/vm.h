@@ -189,6 +189,9 @@ void vm_init(struct vm *vm, const struct vm_config *config, const struct vm_reco
 enum ppn_error vm_step(struct vm *vm, struct ppn_instant now, const struct vm_event *event,
                        struct vm_update *update) PPN_CHECK;
 
+/* The time that its guest gets to shut down. asked: that of the request, or 0. */
+struct ppn_duration vm_stop_timeout(const struct vm *vm, struct ppn_duration asked);
+
 /* PPN_NEVER when nothing is waited for. */
 struct ppn_instant vm_deadline(const struct vm *vm);
 

@@ -7,15 +7,16 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "vm/core/vm_cpu.h"
 
 enum { ENCODING_VERSION = 1 };
 enum { FLAG_KVM = 1, FLAG_UEFI = 2, FLAG_NETWORK = 4, FLAG_LAN = 8, FLAGS_KNOWN = 15 };
 
 /* Without scaling, the guest's counter runs at the rate of its new host. Its clock is KVM's and stays
- * right, but its timers and delays are off by the difference. */
+ * right, but a timer that counts in its ticks is off by the difference. */
 enum { TSC_TOLERANCE_PPM = 10000 };
 
-enum { CPU_MODEL_ROOM = 512 };
+enum { CPU_MODEL_ROOM = VM_CPU_MODEL_TEXT + 128 };
 _Static_assert(VM_CPU_TEXT >= VM_FEATURES_TEXT + VM_FEATURES_TEXT / 3 + CPU_MODEL_ROOM,
                "a word takes at least 3 bytes, and one more in the argument of -cpu");
 
@@ -72,12 +73,21 @@ static bool features_fit(const struct vm_cpu *guest, const struct vm_cpu *offer,
     enum { NAMED_MAX = 3 };
     char word[VM_WORD_MAX + 1], named[NAMED_MAX * (VM_WORD_MAX + 2) + 1] = "";
     uint32_t missing = 0;
+    bool by_microcode = true;
     for (const char *at = guest->features; vm_words_next(&at, word);) {
-        if (vm_words_have(offer->features, word) || ++missing > NAMED_MAX)
+        if (vm_words_have(offer->features, word))
+            continue;
+        by_microcode = by_microcode && vm_words_have("spec-ctrl stibp ssbd md-clear ", word);
+        if (++missing > NAMED_MAX)
             continue;
         size_t used = strlen(named);
         (void)snprintf(named + used, sizeof(named) - used, "%s%s", used > 0 ? ", " : "", word);
     }
+    if (missing > 0 && by_microcode && strcmp(offer->vendor, "GenuineIntel") == 0)
+        return refuse(why,
+                      "the target's CPU lacks %s, which the package intel-microcode may give it "
+                      "after a reboot",
+                      named);
     if (missing > NAMED_MAX)
         return refuse(why, "the target's CPU lacks %s and %" PRIu32 " more features of the guest",
                       named, missing - NAMED_MAX);
@@ -88,7 +98,11 @@ static bool clock_fits(const struct vm_cpu *guest, const struct vm_offer *offer)
 {
     uint64_t ours = offer->cpu.tsc_khz, its = guest->tsc_khz;
     uint64_t apart = ours > its ? ours - its : its - ours;
-    return offer->tsc_scaling || its == 0 || apart * 1000000 <= ours * TSC_TOLERANCE_PPM;
+    bool indifferent = vm_words_have(guest->features, "kvmclock") &&
+                       !vm_words_have(guest->features, "tsc-deadline") &&
+                       !vm_words_have(guest->features, "invtsc");
+    return indifferent || offer->tsc_scaling || its == 0 ||
+           apart * 1000000 <= ours * TSC_TOLERANCE_PPM;
 }
 
 static bool cpu_fits(const struct vm_machine *guest, const struct vm_offer *offer, char *why)

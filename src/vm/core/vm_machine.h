@@ -24,7 +24,12 @@ enum {
 
 /* Raise it with any change to vm_argv.c that a running guest would notice. A guest that moves live
  * keeps its generation, so vm_argv.c can still make each one from VM_DEVICES_OLDEST on. */
-enum { VM_DEVICES_OLDEST = 1, VM_DEVICES_TABLET = 2, VM_DEVICES_GENERATION = 2 };
+enum {
+    VM_DEVICES_OLDEST = 1,
+    VM_DEVICES_TABLET = 2,
+    VM_DEVICES_CPU_TYPES = 3, /* named models, and the enlightenments for Windows */
+    VM_DEVICES_GENERATION = 3
+};
 
 struct vm_cpu {
     char vendor[13];
@@ -58,8 +63,8 @@ struct vm_offer {
 bool vm_machine_fits(const struct vm_machine *guest, const struct vm_offer *offer,
                      char why[static PPN_REASON_MAX + 1]);
 
-/* The argument of -cpu that gives the guest its CPU at a machine where it fits. `model` is what
- * that machine uses for new guests. */
+/* The argument of -cpu that gives the guest its CPU at a machine where it fits. `model` is
+ * from vm_cpu_model. */
 void vm_machine_cpu(const struct vm_machine *guest, const struct vm_offer *offer, const char *model,
                     char text[static VM_CPU_TEXT]);
 

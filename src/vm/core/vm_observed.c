@@ -355,7 +355,7 @@ static void restored_alive(struct vm *vm, struct ppn_instant now, struct vm_upda
     if (vm->record.want_running)
         vm->start_deadline = ppn_after(now, vm->config.start_timeout);
     else
-        vm->stop_deadline = ppn_after(now, vm->config.stop_timeout);
+        vm->stop_deadline = ppn_after(now, vm_stop_timeout(vm, ppn_seconds(0)));
     vm_add_update(update, VM_UPDATE_CONNECT);
 }
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
-/* ppn-freeze [thaw]: freezes a guest's file systems through its agent, and thaws them. It is a
+/* ppn-freeze [thaw|time]: freezes a guest's file systems through its agent, and thaws them. It is a
  * process of its own so that it thaws also when the daemon dies or hangs. It exits with 0 only if
- * they stayed frozen until its parent was done. See vm_agent.h. */
+ * they stayed frozen until its parent was done. With `time` it sets the guest's clock instead. See
+ * vm_agent.h. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -104,12 +105,27 @@ static int64_t thaw(void)
     }
 }
 
+/* The time is read only when the agent listens. Without it, Windows would ask its time server. */
+static bool set_time(void)
+{
+    char line[128];
+    int64_t nothing = 0;
+    if (!synchronize(in_seconds(VM_AGENT_TIME_S)))
+        return false;
+    (void)snprintf(line, sizeof(line),
+                   "{\"execute\":\"guest-set-time\",\"arguments\":{\"time\":%" PRId64 "000000}}\n",
+                   os_clock_wall().unix_ms);
+    return command(line, in_seconds(VM_AGENT_SYNC_S), &nothing) == VM_AGENT_NUMBER;
+}
+
 int main(int argc, char **argv)
 {
     (void)signal(SIGTERM, SIG_IGN);
     token = INT32_MAX + os_clock_monotonic().ns / 1000;
     if (argc > 1 && strcmp(argv[1], "thaw") == 0)
         return thaw() > 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    if (argc > 1 && strcmp(argv[1], "time") == 0)
+        return set_time() ? EXIT_SUCCESS : EXIT_FAILURE;
     if (!synchronize(in_seconds(VM_AGENT_SYNC_S)))
         return EXIT_FAILURE;
     int64_t count = 0;

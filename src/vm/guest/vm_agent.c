@@ -11,7 +11,7 @@ static enum vm_agent_answer parse(const char *line, size_t size, int64_t *number
     enum vm_agent_answer answer = VM_AGENT_NOTHING;
     json_t *root = json_loadb(line, size, 0, NULL);
     const json_t *value = json_object_get(root, "return");
-    if (json_is_integer(value)) {
+    if (json_is_integer(value) || (json_is_object(value) && json_object_size(value) == 0)) {
         *number = json_integer_value(value);
         answer = VM_AGENT_NUMBER;
     } else if (json_object_get(root, "error")) {

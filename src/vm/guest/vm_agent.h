@@ -12,7 +12,9 @@ enum {
     VM_AGENT_SYNC_S = 10,   /* for the agent to answer at all */
     VM_AGENT_FREEZE_S = 30, /* for the guest to flush its file systems */
     VM_AGENT_FROZEN_S = 60, /* then they are thawed, whatever the daemon does */
-    VM_AGENT_THAW_S = 30    /* for each try to thaw */
+    VM_AGENT_THAW_S = 30,   /* for each try to thaw */
+    /* QEMU serves one client at a time, so setting the clock waits for a freeze to end. */
+    VM_AGENT_TIME_S = VM_AGENT_FREEZE_S + VM_AGENT_FROZEN_S + VM_AGENT_THAW_S
 };
 
 /* ppn-freeze has the agent's socket and one to its parent. On the latter it sends one byte: whether
@@ -22,7 +24,7 @@ enum { VM_AGENT_FROZEN = 'F', VM_AGENT_NOT_FROZEN = 'N' };
 
 enum vm_agent_answer {
     VM_AGENT_NOTHING, /* the line has not ended, or is none of these */
-    VM_AGENT_NUMBER,
+    VM_AGENT_NUMBER, /* a command that returns nothing gives 0 */
     VM_AGENT_ERROR
 };
 

@@ -79,9 +79,9 @@ static enum ppn_error connect_agent(const char *directory, int *fd, struct ppn_f
     return error;
 }
 
-/* parent_fd -1: it only thaws. */
-static enum ppn_error spawn(struct vm_freeze *freeze, const char *directory, int parent_fd,
-                            struct ppn_failure *failure)
+/* Either a verb of ppn-freeze and -1, or NULL and the socket to the parent. */
+static enum ppn_error spawn(struct vm_freeze *freeze, const char *directory, const char *verb,
+                            int parent_fd, struct ppn_failure *failure)
 {
     char program[OS_PROGRAM_MAX];
     int agent = -1;
@@ -90,7 +90,7 @@ static enum ppn_error spawn(struct vm_freeze *freeze, const char *directory, int
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "ppn-freeze is missing; install PPN again");
     enum ppn_error error = connect_agent(directory, &agent, failure);
     bool root = os_process_is_root();
-    const char *const argv[] = {program, parent_fd < 0 ? "thaw" : NULL, NULL};
+    const char *const argv[] = {program, verb, NULL};
     struct os_child_config config = {
         .argv = argv,
         .output = OS_CHILD_NULL,
@@ -127,7 +127,7 @@ enum ppn_error vm_freeze_begin(struct vm_freeze *freeze, struct os_loop *loop,
     enum ppn_error error = os_stream_pair(pair, failure);
     if (error)
         return error;
-    error = spawn(freeze, directory, pair[1], failure);
+    error = spawn(freeze, directory, NULL, pair[1], failure);
     close(pair[1]);
     if (error) {
         close(pair[0]);
@@ -151,8 +151,19 @@ enum ppn_error vm_freeze_recover(struct vm_freeze *freeze, struct os_loop *loop,
                                  struct ppn_failure *failure)
 {
     reset(freeze, loop, done, context);
-    enum ppn_error error = spawn(freeze, directory, -1, failure);
+    enum ppn_error error = spawn(freeze, directory, "thaw", -1, failure);
     if (!error)
         vm_freeze_end(freeze, done);
+    return error;
+}
+
+enum ppn_error vm_freeze_set_time(struct vm_freeze *freeze, struct os_loop *loop,
+                                  const char *directory, vm_freeze_fn *done, void *context,
+                                  struct ppn_failure *failure)
+{
+    reset(freeze, loop, done, context);
+    enum ppn_error error = spawn(freeze, directory, "time", -1, failure);
+    if (!error)
+        os_timer_after(&freeze->timer, ppn_seconds(VM_AGENT_TIME_S + 2 * VM_AGENT_SYNC_S));
     return error;
 }

@@ -34,5 +34,10 @@ void vm_freeze_end(struct vm_freeze *freeze, vm_freeze_fn *done);
 enum ppn_error vm_freeze_recover(struct vm_freeze *freeze, struct os_loop *loop,
                                  const char *directory, vm_freeze_fn *done, void *context,
                                  struct ppn_failure *failure) PPN_CHECK;
+/* Sets the guest's clock to this machine's, after the thaw if it is frozen. `done` says whether the
+ * agent did that. */
+enum ppn_error vm_freeze_set_time(struct vm_freeze *freeze, struct os_loop *loop,
+                                  const char *directory, vm_freeze_fn *done, void *context,
+                                  struct ppn_failure *failure) PPN_CHECK;
 /* No callback follows. The guest is thawed all the same. */
 void vm_freeze_forget(struct vm_freeze *freeze);

@@ -48,6 +48,39 @@ static const char lan_script[] = FIND_CARD
     "    nmcli device reapply \"$card\"\n"
     "exit 0\n";
 
+/* Alpine's ifupdown-ng ignores the name server that cloud-init writes for it. Its DHCP clients would
+ * put that of the LAN there, which knows no .ppn. Once for each instance, so a person's file stays. */
+static const char alpine_script[] =
+    "#!/bin/sh\n"
+    "[ -e /etc/alpine-release ] && cd " INSTANCE_FOLDER " && [ ! -e ppn-resolver ] || exit 0\n"
+    "mkdir -p /etc/udhcpc && echo RESOLV_CONF=no >>/etc/udhcpc/udhcpc.conf\n"
+    "[ ! -e /etc/dhcpcd.conf ] || sed -i '1i nohook resolv.conf' /etc/dhcpcd.conf\n"
+    "! pidof dhcpcd >/dev/null || dhcpcd --rebind\n"
+    "printf 'nameserver %s\\nsearch ppn\\n' >/etc/resolv.conf && sync && true >ppn-resolver\n";
+
+/* The clock of a guest stands while it is paused, but QEMU's hardware clock goes on. So a pause shows
+ * as a jump of that clock against the uptime. Only then is the time set, and only forwards: a time
+ * from NTP, from the guest agent or from a person stays. */
+static const char clock_script[] =
+    "#!/bin/sh\n"
+    "rtc=/sys/class/rtc/rtc0/since_epoch\n"
+    "[ -r $rtc ] && mkdir /run/ppn-clock 2>/dev/null || exit 0\n"
+    "cd /\n"
+    "while read -r now <$rtc && read -r up rest </proc/uptime; do\n"
+    "    ahead=$((now - ${up%.*}))\n"
+    "    if [ $((ahead - ${before:-$ahead})) -gt 2 ] && [ $((now - $(date +%s))) -gt 2 ]; then\n"
+    "        date -s @$now\n"
+    "    fi\n"
+    "    before=$ahead\n"
+    "    sleep 5\n"
+    "done </dev/null >/dev/null 2>&1 &\n";
+
+/* A hash of zeros, which no password has. An sshd without PAM, as in Alpine, lets no key into a
+ * locked account. The usual "*" let any long password in there (CVE-2026-123158). */
+#define NO_PASSWORD                                                                                \
+    "$6$nopassword$..........................................."                                    \
+    "..........................................."
+
 /* cloud-init drops the options of root's keys, so the authority's line is added again after it. The
  * second file lets root in before that, where sshd reads it. */
 static const char root_script[] = "#!/bin/sh\n"
@@ -173,10 +206,10 @@ static char *config_text(const struct vm_seed *seed)
     json_t *user = json_object();
     if (spec->config.user[0])
         json_object_set_new(user, "name", json_string(spec->config.user));
-    if (spec->password_hash[0] || seed->copied) /* a copy keeps the password on its disk */
-        json_object_set_new(user, "lock_passwd", json_false());
-    if (spec->password_hash[0])
-        json_object_set_new(user, "passwd", json_string(spec->password_hash));
+    json_object_set_new(user, "lock_passwd", json_false());
+    /* "passwd" is only for a user that the image lacks, so a copy keeps the password on its disk. */
+    json_object_set_new(user, seed->copied ? "passwd" : "hashed_passwd",
+                        json_string(spec->password_hash[0] ? spec->password_hash : NO_PASSWORD));
     json_object_set_new(config, "user", user);
     if (strcmp(spec->config.user, "root") == 0) /* else root's keys only print a refusal */
         json_object_set_new(config, "disable_root", json_false());
@@ -212,6 +245,14 @@ static json_t *network_repair(const struct vm_address *address)
                      json_sprintf(routes_script, mac, gateway));
 }
 
+static json_t *alpine_resolver(const struct vm_address *address)
+{
+    char gateway[OS_ENDPOINT_TEXT];
+    gateway_text(address, gateway);
+    return json_pack("{s:s, s:o}", "type", "text/cloud-boothook", "content",
+                     json_sprintf(alpine_script, gateway));
+}
+
 static json_t *root_login(const struct vm_seed *seed, const char *type, const char *file)
 {
     char authority[VM_LOGIN_LINE_MAX];
@@ -240,6 +281,10 @@ static char *vendor_data(const struct vm_seed *seed, const char *uuid)
         json_array_append_new(archive, root_login(seed, "text/cloud-boothook", "authorized_keys2"));
         json_array_append_new(archive, root_login(seed, "text/x-shellscript", "authorized_keys"));
     }
+    if (ppn_address_is_ipv4(seed->address.ipv4))
+        json_array_append_new(archive, alpine_resolver(&seed->address));
+    json_array_append_new(
+        archive, json_pack("{s:s, s:s}", "type", "text/x-shellscript", "content", clock_script));
     if (vm_address_set(&seed->address))
         json_array_append_new(archive, network_repair(&seed->address));
     return dump(archive, "#cloud-config-archive\n");

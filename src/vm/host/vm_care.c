@@ -268,6 +268,7 @@ static void on_care(void *context)
     for (uint32_t i = 0; host->care_for_conversion && i < host->instance_count; i++)
         host->care_for_conversion(host->instances[i]);
     look_at_disk(host);
+    vm_clocks_care(host);
     vm_care_keys(host);
     vm_keys_care(host);
     if (host->care_for_moves)

@@ -41,7 +41,7 @@ enum ppn_error vm_hold_take(struct vm_host *host, const struct ppn_request_id *i
 void vm_hold_release(struct vm_hold *hold);
 
 enum vm_hold_guest vm_hold_guest(const struct vm_hold *hold);
-/* Asks the guest to shut down and kills it after the time-out (0: 60 s); OFF follows. Repeatable.
+/* Asks the guest to shut down and kills it after the time-out (0: usual); OFF follows. Repeatable.
  * Both forbid launches again. */
 void vm_hold_stop(struct vm_hold *hold, struct ppn_duration timeout);
 void vm_hold_kill(struct vm_hold *hold);

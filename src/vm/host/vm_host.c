@@ -126,8 +126,9 @@ enum ppn_error vm_host_pairs(struct vm_host *host, const struct vm_pair *pairs, 
     return host->nic ? vm_nic_pairs(host->nic, pairs, count) : PPN_OK;
 }
 
-void vm_host_set_cpu(struct vm_host *host, const char *cpu)
+void vm_host_set_cpu(struct vm_host *host, const char *cpu, enum ppn_cpu_type best)
 {
+    host->best_cpu = best;
     set_cpu(host, cpu);
     host->probed = true;
     vm_care_look(host);

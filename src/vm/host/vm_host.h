@@ -114,7 +114,7 @@ enum ppn_error vm_host_answer(struct vm_host *host, const struct vm_published *p
                               uint32_t count) PPN_CHECK;
 
 /* Sets the CPU string after the KVM probe. Waiting VMs with KVM start only after this call. */
-void vm_host_set_cpu(struct vm_host *host, const char *cpu);
+void vm_host_set_cpu(struct vm_host *host, const char *cpu, enum ppn_cpu_type best);
 /* Waiting VMs start only after this call. */
 void vm_host_allow_starts(struct vm_host *host);
 
@@ -156,7 +156,7 @@ enum ppn_error vm_host_start(struct vm_host *host, const struct ppn_request_id *
  * here. */
 enum ppn_error vm_host_want(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
 enum ppn_error vm_host_stop(struct vm_host *host, const struct ppn_request_id *id,
-                            struct ppn_duration timeout) PPN_CHECK; /* 0: 60 s, then killed */
+                            struct ppn_duration timeout) PPN_CHECK; /* 0: PPN_SHUTDOWN_*; then killed */
 enum ppn_error vm_host_kill(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
 enum ppn_error vm_host_remove(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
 /* Removes a copy that must not run here, without waiting for its guest to shut down. The trash
@@ -181,7 +181,7 @@ bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id
 /* Shuts down all guests that run. They start again when the hook `room` agrees. Repeatable. */
 void vm_host_park(struct vm_host *host);
 /* This machine shuts down: asks all guests to switch themselves off and kills those that do not
- * within 60 s, and starts no other one. want_running does not change, so the next start of ppn-node
+ * in its time, and starts no other one. want_running does not change, so the next start of ppn-node
  * starts them again. */
 void vm_host_off(struct vm_host *host);
 bool vm_host_is_off(const struct vm_host *host);

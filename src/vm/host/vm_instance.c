@@ -21,6 +21,7 @@
 static void forget_process(struct vm_instance *instance)
 {
     vm_cds_forget(instance);
+    vm_clock_forget(instance);
     vm_qmp_close(instance->qmp);
     instance->qmp = NULL;
     vm_console_close(instance->console);
@@ -79,6 +80,11 @@ static void on_negotiated(void *context)
 static void on_running(void *context)
 {
     vm_instance_event(context, VM_EVENT_RUNNING, NULL);
+}
+
+static void on_resumed(void *context)
+{
+    vm_clock_resumed(context);
 }
 
 static void on_paused(void *context, const char *why, bool disk_full)
@@ -161,6 +167,7 @@ static void connect_qmp(struct vm_instance *instance)
 {
     static const struct vm_qmp_handler handler = {.on_negotiated = on_negotiated,
                                                   .on_running = on_running,
+                                                  .on_resumed = on_resumed,
                                                   .on_paused = on_paused,
                                                   .on_begun = on_begun,
                                                   .on_ready = on_ready,
@@ -422,6 +429,7 @@ void vm_instance_adopt(struct vm_instance *instance)
                 (int)pid);
         uint64_t end = vm_log_end(vm_instance_log(instance).path, instance->log_base);
         instance->log_boot = end > VM_ADOPTED_LOG_BYTES ? end - VM_ADOPTED_LOG_BYTES : 0;
+        instance->clock.behind = instance->arrived; /* it stood still in the switch */
         restored(instance, VM_EVENT_RESTORED_ALIVE);
     } else if (++instance->find_tries <= VM_FIND_TRIES) {
         os_timer_after(&instance->retry, ppn_ms(VM_FIND_MS));

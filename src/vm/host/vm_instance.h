@@ -12,6 +12,7 @@
 #include "vm/guest/vm_fat.h"
 #include "vm/host/vm_encrypted.h"
 #include "vm/host/vm_cds.h"
+#include "vm/host/vm_clock.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
 #include "vm/qemu/vm_console.h"
@@ -61,6 +62,7 @@ struct vm_instance {
     struct vm_files_job *job; /* the worker writes the record or removes the directory */
     struct vm_qmp *qmp;
     struct vm_cds cds;
+    struct vm_clock clock;
     struct vm_console *console;
     struct vm_console *channel;      /* one viewer at a time */
     struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */
@@ -124,6 +126,8 @@ struct vm_host {
     char root[VM_PATH_MAX + 1]; /* STATE/vms */
     char program[VM_PATH_MAX + 1];
     char cpu[128];
+    enum ppn_cpu_type best_cpu; /* as in its profile */
+    int64_t slept_ms;           /* since the machine booted, at the last look (vm_clock.c) */
     char write_problem[PPN_FAILURE_TEXT_MAX]; /* the last record could not be written */
     uid_t uid_base;                           /* 0: our own user */
     bool closing;

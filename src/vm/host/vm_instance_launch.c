@@ -77,6 +77,7 @@ struct vm_event vm_instance_launch(struct vm_instance *instance, os_child_exit_f
         .image = &image,
         .program = host->program,
         .cpu = host->cpu,
+        .best_cpu = host->best_cpu,
         .tap_fd = -1,
         .lan_fd = -1,
         .uid = vm_host_uid(host, instance->vm.record.slot),

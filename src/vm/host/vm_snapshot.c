@@ -18,7 +18,7 @@
 
 enum {
     CHANGING_LOOK_MS = 100,
-    CHANGING_S = 900, /* beyond the time for the guest to shut down */
+    CHANGING_S = 900 + PPN_SHUTDOWN_WINDOWS_S, /* beyond the time that the request names */
     WAIT_S = 2,
     TABLE_ROOM_MIB = 16,
     DISK_WORK_S = 3600 /* QEMU and qemu-img walk all tables of the disk */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Asks what this machine can give a guest. A QEMU with the CPU of new guests starts, never runs, and
+/* Asks what this machine can give a guest. A QEMU with its whole CPU starts, never runs, and
  * is read as the source reads the guest's. Nothing is cached, since QEMU may be upgraded. */
 
 #include <errno.h>
@@ -43,13 +43,15 @@ static void on_end(void *context, const struct os_child_result *result)
 static enum ppn_error spawn(struct vm_fitting *fitting, int qmp_fd, struct ppn_failure *failure)
 {
     const struct vm_host *host = fitting->script.host;
+    char cpu[VM_CPU_MODEL_TEXT];
+    vm_cpu_model(&(struct vm_cpu_wish){.kvm = fitting->offer.kvm, .host = host->cpu}, cpu);
     const char *const argv[] = {host->program, "-no-user-config",
                                 "-nodefaults", "-S",
                                 "-display",    "none",
                                 "-m",          "32",
                                 "-machine",    "q35",
                                 "-accel",      fitting->offer.kvm ? "kvm" : "tcg,tb-size=16",
-                                "-cpu",        vm_argv_cpu(fitting->offer.kvm, host->cpu),
+                                "-cpu",        cpu,
                                 "-chardev",    "socket,id=qmp,fd=3,server=on,wait=off",
                                 "-mon",        "chardev=qmp,mode=control",
                                 NULL};

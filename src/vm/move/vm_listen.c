@@ -143,11 +143,19 @@ static void on_fitted(void *context, const struct ppn_failure *failure)
 {
     struct vm_arrival *arrival = context;
     struct vm_script *script = &arrival->script;
+    const struct vm_record *record = &arrival->expected.record;
+    /* Not the type in its config: that may have changed since the guest booted. */
+    struct vm_cpu_wish wish = {.type = vm_cpu_type_of(record->status.hardware.cpu_model),
+                               .kvm = arrival->machine.kvm,
+                               .host = script->host->cpu,
+                               .hyperv = record->config.demand.windows &&
+                                         arrival->machine.generation >= VM_DEVICES_CPU_TYPES};
+    char model[VM_CPU_MODEL_TEXT];
+    vm_cpu_model(&wish, model);
     if (failure)
         vm_script_fail(script, failure->code, "%s", failure->text);
     else
-        vm_machine_cpu(&arrival->machine, vm_fitting_offer(arrival->fitting),
-                       vm_argv_cpu(arrival->machine.kvm, script->host->cpu), arrival->cpu);
+        vm_machine_cpu(&arrival->machine, vm_fitting_offer(arrival->fitting), model, arrival->cpu);
     arrival->fitting = NULL;
 }
 

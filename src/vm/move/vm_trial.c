@@ -164,6 +164,7 @@ static enum ppn_error launch(const struct vm_arrival *arrival, struct ppn_failur
                              .record = &arrival->expected.record,
                              .program = host->program,
                              .cpu = host->cpu,
+                             .best_cpu = host->best_cpu,
                              .tap_fd = -1,
                              .lan_fd = -1,
                              .uid = vm_host_uid(host, arrival->expected.record.slot)};

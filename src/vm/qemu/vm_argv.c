@@ -59,12 +59,6 @@ static const char *or_else(const char *text, const char *otherwise)
     return text && text[0] ? text : otherwise;
 }
 
-const char *vm_argv_cpu(bool kvm, const char *cpu)
-{
-    /* All that QEMU can emulate; five levels of page tables would only slow it down. */
-    return kvm ? or_else(cpu, "host") : "max,la57=off";
-}
-
 static void begin(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     argv->count = 0;
@@ -88,9 +82,28 @@ static bool secure_boot(const struct vm_qemu *qemu)
     return qemu->windows && qemu->firmware == PPN_FIRMWARE_UEFI;
 }
 
+/* A guest that boots gets the oldest generation that has all its devices, so that it still moves
+ * live to a node of that release. */
 static uint32_t generation(const struct vm_qemu *qemu)
 {
-    return qemu->generation != 0 ? qemu->generation : VM_DEVICES_GENERATION;
+    if (qemu->generation != 0)
+        return qemu->generation;
+    return qemu->cpu_type > PPN_CPU_HOST || (qemu->windows && qemu->kvm) ? VM_DEVICES_CPU_TYPES
+                                                                         : VM_DEVICES_TABLET;
+}
+
+static void add_cpu(struct vm_argv *argv, const struct vm_qemu *qemu)
+{
+    char text[VM_CPU_MODEL_TEXT];
+    struct vm_cpu_wish wish = {
+        .type = qemu->cpu_type, .kvm = qemu->kvm, .host = qemu->cpu, .hyperv = qemu->windows};
+    if (qemu->incoming_cpu) {
+        option(argv, "-cpu", qemu->incoming_cpu);
+        return;
+    }
+    vm_cpu_for_boot(&wish, qemu->memory_bytes, text);
+    add(argv, "-cpu");
+    addf(argv, "%s", text);
 }
 
 /* The VNC server listens nowhere; vm/host/vm_screen.h hands it its viewers. */
@@ -146,7 +159,7 @@ static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
         add(argv, "kvm");
     else
         addf(argv, "tcg,thread=multi,tb-size=%" PRIu32, vm_tb_mib(qemu->memory_bytes));
-    option(argv, "-cpu", or_else(qemu->incoming_cpu, vm_argv_cpu(qemu->kvm, qemu->cpu)));
+    add_cpu(argv, qemu);
     add(argv, "-m");
     /* Under TCG, QEMU before 9.0 loses writes to the memory in a live move, but only if its size is
      * a multiple of 256 KiB (the fast path of cpu_physical_memory_sync_dirty_bitmap). */

@@ -16,6 +16,7 @@
 #include "base/id.h"
 #include "base/name.h"
 #include "image/image_format.h"
+#include "vm/core/vm_cpu.h"
 #include "vm/core/vm_machine.h"
 #include "vm/core/vm_msg.h"
 
@@ -49,7 +50,7 @@ enum { VM_READY_BUFFER = 4096 };
 /* qemu-guest-agent starts when it sees this port. Its other end is agent.sock. */
 #define VM_AGENT_PORT "org.qemu.guest_agent.0"
 
-/* A character device with this name and VM_DEVICES_GENERATION tells a later daemon which devices a
+/* A character device with this name and the generation tells a later daemon which devices a
  * running QEMU has. */
 #define VM_GENERATION_CHARDEV "devices-"
 
@@ -96,7 +97,8 @@ struct vm_qemu {
     uint64_t memory_bytes;
     uint32_t vcpus;
     bool kvm;
-    const char *cpu;          /* -cpu under KVM; NULL or "": host */
+    const char *cpu; /* as `host` in struct vm_cpu_wish */
+    enum ppn_cpu_type cpu_type;
     const char *machine_type; /* NULL or "": the newest q35 */
     enum ppn_firmware firmware;
     bool tpm;
@@ -110,7 +112,7 @@ struct vm_qemu {
     bool lan; /* a second one comes as VM_FD_LAN */
     uint8_t lan_mac[6];
     bool vhost[VM_CARDS_MAX]; /* /dev/vhost-net comes open for this card */
-    uint32_t generation;      /* of the devices; 0: VM_DEVICES_GENERATION */
+    uint32_t generation;      /* of the devices; 0: as for a guest that boots */
     bool by_hand, windows;    /* as in struct ppn_demand */
     uint32_t cd_sets[PPN_CDS]; /* vm_cd_set of the ISO that comes as VM_FD_CD; 0: an empty drive */
 };
@@ -124,9 +126,6 @@ struct vm_argv {
     char text[VM_ARGV_TEXT]; /* storage for the arguments that are not constants */
     size_t text_size;
 };
-
-/* -cpu for a guest that boots. cpu: as in struct vm_qemu. */
-const char *vm_argv_cpu(bool kvm, const char *cpu);
 
 /* INVALID: a name or CPU string that could be read as something else. The struct must not move. */
 enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu) PPN_CHECK;

@@ -313,6 +313,8 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
         .vcpus = sizes.vcpus,
         .kvm = record->kvm,
         .cpu = launch->cpu,
+        .cpu_type = record->kvm ? vm_cpu_given(record->config.demand.cpu_type, launch->best_cpu)
+                                : record->config.demand.cpu_type,
         .machine_type = record->status.hardware.machine_type,
         .firmware = record->config.demand.firmware,
         .tpm = record->config.demand.tpm,

@@ -23,6 +23,7 @@ struct vm_launch {
     const struct vm_image *image; /* not read for a standalone disk */
     const char *program;
     const char *cpu;
+    enum ppn_cpu_type best_cpu; /* of this machine, under KVM */
     const char *incoming_cpu; /* as in struct vm_qemu */
     uint32_t generation;      /* likewise */
     int cd_fds[PPN_CDS];      /* the ISOs; 0: an empty drive. They stay the caller's */

@@ -180,6 +180,8 @@ static void on_event(struct vm_qmp *qmp)
             qmp->handler->on_guest_reset(qmp->context);
     } else if (!strcmp(message->word, "STOP") || !strcmp(message->word, "RESUME")) {
         send_command(qmp, "query-status", ID_STATUS);
+        if (!strcmp(message->word, "RESUME") && qmp->handler->on_resumed)
+            qmp->handler->on_resumed(qmp->context);
     } else if (!strcmp(message->word, "VSERPORT_CHANGE") && !strcmp(message->device, "ready")) {
         qmp->looks_left = LOOKS_MAX;
         look_for_ready(qmp);

@@ -60,6 +60,7 @@ struct vm_qmp;
 struct vm_qmp_handler {
     void (*on_negotiated)(void *context); /* may be NULL */
     void (*on_running)(void *context);
+    void (*on_resumed)(void *context); /* after each pause, however short; may be NULL */
     /* QEMU paused the guest. disk_full: because a write found no space. */
     void (*on_paused)(void *context, const char *why, bool disk_full);
     void (*on_begun)(void *context); /* cloud-init in the guest */

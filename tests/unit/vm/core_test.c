@@ -50,6 +50,25 @@ Test(vm, guest_that_ignores_the_button_is_pressed_again_and_then_killed)
     STATE(PPN_VM_STOPPED);
 }
 
+Test(vm, windows_gets_time_for_its_updates_whatever_stops_it)
+{
+    static const enum vm_event_kind ways[] = {VM_EVENT_STOP, VM_EVENT_REMOVE, VM_EVENT_HOST_OFF,
+                                              VM_EVENT_HALT, VM_EVENT_RESTORED_ALIVE};
+    for (size_t i = 0; i < sizeof(ways) / sizeof(ways[0]); i++) {
+        if (ways[i] == VM_EVENT_RESTORED_ALIVE)
+            restore(PPN_VM_STOPPING, false, VM_DISK_KEPT);
+        else
+            run();
+        vm.record.config.demand.windows = true;
+        step(ways[i]);
+        now = ppn_after(now, ppn_seconds(14 * 60));
+        step(VM_EVENT_TIME);
+        cr_expect_not(vm.killed, "way %zu", i);
+        pass(ppn_seconds(60));
+        EXPECT("kill");
+    }
+}
+
 Test(vm, guest_that_switches_itself_off_is_stopped_with_a_reason)
 {
     run();

@@ -178,7 +178,7 @@ void node_start(struct node *node)
     CHECK(!vm_host_restore(node->host, &rig.failure));
     CHECK(!vm_moves_open(node->host, &rig.failure));
     CHECK(!vm_tracks_open(node->host, &rig.failure));
-    vm_host_set_cpu(node->host, "");
+    vm_host_set_cpu(node->host, "", PPN_CPU_DEFAULT);
     vm_host_allow_starts(node->host);
 }
 

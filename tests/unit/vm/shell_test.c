@@ -47,7 +47,7 @@ static const char *const golden[] = {
     "-accel",
     "tcg,thread=multi,tb-size=128",
     "-cpu",
-    "max,la57=off",
+    "max,la57=off,-pcommit",
     "-m",
     "size=524296k",
     "-smp",
@@ -279,11 +279,13 @@ Test(seed, documents)
                      "ssh-ed25519 AAAA \"]}\\n: ada");
     json_decref(meta);
     json_t *vendor = part(value, VM_SEED_VENDOR);
-    cr_assert_eq(json_array_size(vendor), 4);
+    cr_assert_eq(json_array_size(vendor), 6);
     const char *config = string_at(json_array_get(vendor, 0), "content");
     cr_expect(strstr(config, "#cloud-config\n{\"ssh_keys\":{\"ed25519_private\":\"-----BEGIN") ==
               config);
-    cr_expect(strstr(config, "\"user\":{\"name\":\"ada\"}}\n"), "%s", config);
+    cr_expect(strstr(config, "\"user\":{\"name\":\"ada\",\"lock_passwd\":false,"), "%s", config);
+    const char *hash = strstr(config, "\"hashed_passwd\":\"$6$nopassword$");
+    cr_expect(hash && strspn(strrchr(hash, '$') + 1, ".") == 86, "%s", config);
     cr_expect(strstr(string_at(json_array_get(vendor, 1), "content"), "'begun " UUID "'"));
     const char *script = string_at(json_array_get(vendor, 2), "content");
     cr_expect(strstr(script, "#!/bin/sh\n") == script);

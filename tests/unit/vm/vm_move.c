@@ -348,7 +348,7 @@ static void other_cpus(void)
     struct vm_fitting *fitting = NULL;
     copy_frozen();
     MUST(vm_departure_describe, departure, &machine);
-    CHECK(machine.generation == VM_DEVICES_GENERATION &&
+    CHECK(machine.generation == VM_DEVICES_TABLET &&
           vm_words_have(machine.cpu.features, "sse2"));
     CHECK(vm_words_add(machine.cpu.features, sizeof(machine.cpu.features), "future"));
     rig.ended = false;

@@ -61,6 +61,7 @@ struct ppn_profile sample_profile(bool maximal)
     profile.log_version = maximal ? UINT16_MAX : 1;
     profile.features = maximal ? UINT32_MAX : PPN_FEATURES_ALL;
     profile.vcpus_per_cpu = maximal ? UINT8_MAX : 0;
+    profile.cpu_type = maximal ? PPN_CPU_BROADWELL : PPN_CPU_DEFAULT;
     profile.candidate_count = maximal ? PPN_ENDPOINTS_MAX : 1;
     for (uint32_t i = 0; i < profile.candidate_count; i++) {
         profile.candidates[i].endpoint = endpoint(maximal, (uint8_t)i);

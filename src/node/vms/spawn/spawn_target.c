@@ -17,6 +17,7 @@
 #include "os/os_clock.h"
 #include "placement/placement.h"
 #include "vm/core/vm.h"
+#include "vm/core/vm_cpu.h"
 #include "vm/host/vm_preparation.h"
 #include "wire/vm.h"
 
@@ -250,6 +251,18 @@ static void look_at_disk(void *context)
     working(work, FLEET_STEP_DISK, percent);
 }
 
+/* Machines that are off count too, by their last profile. */
+static enum ppn_cpu_type shared_cpu(const struct node_pool *pool)
+{
+    enum ppn_cpu_type type = pool->profile.cpu_type;
+    struct ppn_profile profile;
+    struct node_member member;
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);)
+        if (node_profile_by_id(pool, &member.id, &profile))
+            type = vm_cpu_shared(type, &profile, (member.rights & PPN_RIGHT_RENTED) != 0);
+    return type;
+}
+
 static void make_disk(struct work *work)
 {
     struct node_spawn_target *target = work->target;
@@ -268,6 +281,8 @@ static void make_disk(struct work *work)
     if (granted > demand->disk_bytes)
         demand->disk_bytes = granted;
     default_firmware(target, demand);
+    if (demand->cpu_type == PPN_CPU_DEFAULT && !work->emulated)
+        demand->cpu_type = shared_cpu(pool);
     work->spec.ownership.node = pool->identity.id; /* is_assigned_by has verified it */
     work->kind = WORK_DISK;
     work->percent = 0;

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Sets the clock of a guest that runs qemu-guest-agent after it has stood still: QEMU goes on with
+ * the time at which it paused. ppn-freeze talks to the agent. A guest without one has the script of
+ * its seed (vm_seed.c), or NTP. */
+
+#include <stdbool.h>
+
+#include "vm/guest/vm_freeze.h"
+#include "vm/qemu/vm_qmp_call.h"
+
+struct vm_host;
+struct vm_instance;
+
+/* Part of an instance; starts as zeros. */
+struct vm_clock {
+    bool behind, setting;
+    struct vm_qmp_call ports;
+    struct vm_freeze helper;
+};
+
+/* The guest has stood still, and runs again. */
+void vm_clock_resumed(struct vm_instance *instance);
+/* Every few seconds. It also notices that the machine has slept. */
+void vm_clocks_care(struct vm_host *host);
+/* Its QEMU has ended, or is no longer ours. */
+void vm_clock_forget(struct vm_instance *instance);

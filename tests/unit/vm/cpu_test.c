@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: ISC
+/* Which guests move live between the laptops of a pool. A laptop has the features of QEMU's model of
+ * its generation, as the installed QEMU lists them, with the differences that libvirt's
+ * tests/cputestdata records for real CPUs of that generation. The rates are Intel's base clocks. */
+
+#include <criterion/criterion.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/features.h"
+#include "host/kvm.h"
+#include "vm/qemu/vm_argv.h"
+
+#define BY_KVM    ",+ss,+vmx,+tsc-adjust"
+#define MICROCODE ",+spec-ctrl,+stibp,+ssbd,+md-clear"
+
+enum { IVY_I3, SANDY, IVY, HASWELL, KABY, KABY_R, ICE, LAPTOPS };
+
+static struct laptop {
+    const char *cpu;
+    uint32_t address_bits, tsc_khz;
+    enum ppn_cpu_type best;
+    struct vm_offer offer;
+} laptops[LAPTOPS] = {
+    [IVY_I3] = {"IvyBridge-v1,+pcid,-aes,-rdrand" BY_KVM MICROCODE, 36, 2400000, PPN_CPU_NEHALEM},
+    [SANDY] = {"SandyBridge-v1,+pcid" BY_KVM MICROCODE, 36, 2600000, PPN_CPU_SANDY_BRIDGE},
+    [IVY] = {"IvyBridge-v1,+pcid" BY_KVM MICROCODE, 36, 2700000, PPN_CPU_IVY_BRIDGE},
+    [HASWELL] = {"Haswell-v1,+pdpe1gb" BY_KVM MICROCODE, 39, 2100000, PPN_CPU_HASWELL},
+    /* The i7-7600U has MPX and TSX, the i7-8550U only MPX, and Ice Lake neither. */
+    [KABY] = {"Skylake-Client-v1,+mpx" BY_KVM MICROCODE, 39, 2800000, PPN_CPU_BROADWELL},
+    [KABY_R] = {"Skylake-Client-v3,+mpx" BY_KVM MICROCODE, 39, 1800000, PPN_CPU_BROADWELL},
+    [ICE] = {"Icelake-Server-v3,-la57,-clwb" BY_KVM MICROCODE, 39, 1300000, PPN_CPU_BROADWELL},
+};
+
+/* The features of an argument of -cpu, before any machine has filtered them. */
+static void expand(const char *argument, char features[static VM_FEATURES_TEXT])
+{
+    char words[VM_CPU_TEXT], *command = NULL, *line = NULL, *rest = NULL;
+    size_t capacity = 0;
+    json_t *props = json_object(), *answer = NULL, *value;
+    const char *name;
+    (void)snprintf(words, sizeof(words), "%s", argument);
+    const char *model = strtok_r(words, ",", &rest);
+    for (char *word; (word = strtok_r(NULL, ",", &rest));)
+        if (word[0] == '+' || word[0] == '-')
+            json_object_set_new(props, word + 1, json_boolean(word[0] == '+'));
+    char *text = json_dumps(props, 0);
+    cr_assert(asprintf(&command,
+                       "echo '{\"execute\":\"qmp_capabilities\"} {\"execute\":"
+                       "\"query-cpu-model-expansion\",\"arguments\":{\"type\":\"static\",\"model\":"
+                       "{\"name\":\"%s\",\"props\":%s}}} {\"execute\":\"quit\"}' | "
+                       "qemu-system-x86_64 -M none -nodefaults -display none -qmp stdio",
+                       model, text) > 0);
+    FILE *qemu = popen(command, "r"); // NOLINT(cert-env33-c): the command is the test's own
+    while (getline(&line, &capacity, qemu) > 0)
+        if (strstr(line, "\"props\""))
+            answer = json_loads(line, 0, NULL);
+    (void)pclose(qemu);
+    cr_assert_not_null(answer, "QEMU does not know %s", argument);
+    strcpy(features, "kvmclock "); /* each model has it under KVM, and this QEMU has no KVM */
+    json_t *all =
+        json_object_get(json_object_get(json_object_get(answer, "return"), "model"), "props");
+    json_object_foreach(all, name, value)
+    {
+        if (json_is_true(value))
+            cr_assert(vm_words_add(features, VM_FEATURES_TEXT, name));
+    }
+    json_decref(answer);
+    json_decref(props);
+    free(text);
+    free(command);
+    free(line);
+}
+
+static const struct vm_offer *offer_of(int which)
+{
+    struct laptop *laptop = &laptops[which];
+    if (!laptop->offer.kvm) {
+        laptop->offer = (struct vm_offer){.kvm = true,
+                                          .types = "pc-q35-7.2 ",
+                                          .cpu = {.vendor = "GenuineIntel",
+                                                  .address_bits = laptop->address_bits,
+                                                  .tsc_khz = laptop->tsc_khz}};
+        expand(laptop->cpu, laptop->offer.cpu.features);
+    }
+    return &laptop->offer;
+}
+
+/* What the node finds in a /proc/cpuinfo with these features. */
+static enum ppn_cpu_type detected(const char *vendor, const char *features)
+{
+    char root[] = "/tmp/ppn-cpu-XXXXXX", folder[64], path[80], word[VM_WORD_MAX + 1];
+    cr_assert_not_null(mkdtemp(root));
+    (void)snprintf(folder, sizeof(folder), "%s/proc", root);
+    (void)snprintf(path, sizeof(path), "%s/cpuinfo", folder);
+    cr_assert_eq(mkdir(folder, 0700), 0);
+    FILE *file = fopen(path, "w");
+    (void)fprintf(file, "processor\t: 0\nvendor_id\t: %s\nflags\t\t:", vendor);
+    while (vm_words_next(&features, word))
+        (void)fprintf(file, " %s", strcmp(word, "sse4.2") == 0 ? "sse4_2" : word);
+    (void)fputs("\nbugs\t\t: aes avx2\n", file);
+    (void)fclose(file);
+    enum ppn_cpu_type type = host_cpu_type(root);
+    cr_assert(unlink(path) == 0 && rmdir(folder) == 0 && rmdir(root) == 0);
+    return type;
+}
+
+/* A guest as it runs on a laptop that has all features of its type. */
+static struct vm_machine boot(enum ppn_cpu_type type, int on)
+{
+    static char known[PPN_CPU_TYPES][VM_FEATURES_TEXT];
+    char argument[VM_CPU_MODEL_TEXT];
+    struct vm_machine guest = {.generation = VM_DEVICES_GENERATION,
+                               .kvm = true,
+                               .type = "pc-q35-7.2",
+                               .cpu = offer_of(on)->cpu};
+    if (type <= PPN_CPU_HOST)
+        return guest;
+    vm_cpu_for_boot(&(struct vm_cpu_wish){.type = type, .kvm = true}, 4ULL << 30, argument);
+    guest.cpu.address_bits = (uint32_t)strtoul(strrchr(argument, '=') + 1, NULL, 10);
+    if (!known[type][0])
+        expand(argument, known[type]);
+    memcpy(guest.cpu.features, known[type], VM_FEATURES_TEXT);
+    return guest;
+}
+
+static enum ppn_cpu_type shared(enum ppn_cpu_type own, enum ppn_cpu_type other, bool rented)
+{
+    return vm_cpu_shared(
+        own, &(struct ppn_profile){.features = PPN_FEATURES_ALL, .cpu_type = other}, rented);
+}
+
+Test(cpu, a_new_guest_moves_between_any_two_laptops)
+{
+    char why[PPN_REASON_MAX + 1];
+    for (int from = 0; from < LAPTOPS; from++) {
+        cr_expect_eq(detected("GenuineIntel", offer_of(from)->cpu.features), laptops[from].best,
+                     "%s", laptops[from].cpu);
+        for (int to = 0; to < LAPTOPS; to++) {
+            struct vm_machine guest =
+                boot(shared(laptops[from].best, laptops[to].best, false), from);
+            cr_expect(vm_machine_fits(&guest, offer_of(to), why), "%d to %d: %s", from, to, why);
+        }
+    }
+    cr_expect_eq(detected("AuthenticAMD", offer_of(ICE)->cpu.features), PPN_CPU_DEFAULT);
+    cr_expect_eq(detected("GenuineIntel", "sse2 ssse3 "), PPN_CPU_DEFAULT);
+}
+
+static void refused(struct vm_machine guest, const struct vm_offer *offer, const char *words)
+{
+    char why[PPN_REASON_MAX + 1];
+    cr_expect(!vm_machine_fits(&guest, offer, why) && strstr(why, words), "%s: %s", words, why);
+}
+
+Test(cpu, what_would_break_a_guest_is_still_refused)
+{
+    struct vm_offer without_microcode = *offer_of(IVY);
+    expand("IvyBridge-v1,+pcid" BY_KVM, without_microcode.cpu.features);
+    refused(boot(PPN_CPU_HOST, KABY), offer_of(KABY_R), "rtm");
+    refused(boot(PPN_CPU_HOST, KABY_R), offer_of(ICE), "mpx");
+    refused(boot(PPN_CPU_HOST, KABY_R), offer_of(KABY), "kHz");
+    refused(boot(PPN_CPU_HASWELL, ICE), offer_of(IVY), "lacks");
+    refused(boot(PPN_CPU_IVY_BRIDGE, ICE), &without_microcode, "intel-microcode");
+}
+
+Test(cpu, who_counts_for_the_pool)
+{
+    struct ppn_profile older = {.features = PPN_FEATURE_CPU_TYPES - 1};
+    cr_expect_eq(shared(PPN_CPU_HASWELL, PPN_CPU_NEHALEM, true), PPN_CPU_HASWELL);
+    cr_expect_eq(shared(PPN_CPU_HASWELL, PPN_CPU_DEFAULT, false), PPN_CPU_HASWELL);
+    cr_expect_eq(shared(PPN_CPU_DEFAULT, PPN_CPU_HASWELL, false), PPN_CPU_DEFAULT);
+    cr_expect_eq(vm_cpu_shared(PPN_CPU_HASWELL, &older, false), PPN_CPU_DEFAULT);
+    cr_expect_eq(vm_cpu_given(PPN_CPU_HASWELL, PPN_CPU_IVY_BRIDGE), PPN_CPU_IVY_BRIDGE);
+    cr_expect_eq(vm_cpu_given(PPN_CPU_HASWELL, PPN_CPU_DEFAULT), PPN_CPU_DEFAULT);
+    cr_expect_eq(vm_cpu_given(PPN_CPU_DEFAULT, PPN_CPU_HASWELL), PPN_CPU_DEFAULT);
+    cr_expect_eq(vm_cpu_given(PPN_CPU_HOST, PPN_CPU_HASWELL), PPN_CPU_HOST);
+}
+
+static bool starts_with(struct vm_qemu qemu, const char *text)
+{
+    static struct vm_argv argv;
+    qemu.program = "qemu";
+    qemu.name = "web";
+    qemu.kvm = true;
+    cr_assert_eq(vm_argv_build(&argv, &qemu), PPN_OK);
+    for (uint32_t i = 0; i < argv.count; i++)
+        if (strstr(argv.list[i], text))
+            return true;
+    return false;
+}
+
+/* Release 0.3.0 takes guests of generation 2, and would give them its whole CPU. */
+Test(cpu, only_a_guest_with_the_old_cpu_has_the_old_generation)
+{
+    cr_expect(starts_with((struct vm_qemu){0}, "devices-2"));
+    cr_expect(!starts_with((struct vm_qemu){0}, "hv-"));
+    cr_expect(starts_with((struct vm_qemu){.cpu_type = PPN_CPU_HASWELL}, "devices-3"));
+    cr_expect(starts_with((struct vm_qemu){.windows = true}, "devices-3"));
+    cr_expect(starts_with((struct vm_qemu){.windows = true}, "host,hv-relaxed=on"));
+}
+
+Test(cpu, a_large_guest_gets_the_addresses_of_its_machine)
+{
+    struct vm_qemu qemu = {.cpu_type = PPN_CPU_IVY_BRIDGE, .memory_bytes = 28ULL << 30};
+    cr_expect(starts_with(qemu, "phys-bits=36"));
+    qemu.memory_bytes = 32ULL << 30;
+    cr_expect(starts_with(qemu, "host-phys-bits=on"));
+}
