@@ -596,6 +596,7 @@ paths:
                 private: { type: boolean }
                 allow_emulation: { type: boolean }
                 isolation_min: { $ref: '#/components/schemas/Isolation' }
+                cpu_type: { $ref: '#/components/schemas/CpuType' }
                 copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
                 copy_on: { type: string, description: "the only node for the copy; empty: any" }
                 copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
@@ -2124,6 +2125,7 @@ components:
         tpm: { type: boolean, description: "a TPM 2.0, for life" }
         encrypted: { type: boolean, description: "default: the pool's. Then `copy` is any unless it is given, or the VM is private" }
         isolation_min: { $ref: '#/components/schemas/Isolation' }
+        cpu_type: { $ref: '#/components/schemas/CpuType' }
         network: { type: boolean, default: true, description: 'false: no network card' }
         restart: { type: string, enum: [always, never], default: always, description: after a crash or a power cut }
         copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
@@ -2136,6 +2138,10 @@ components:
         windows: { type: boolean, default: false, description: "a SATA disk, e1000e cards, CD drives, local time, and with UEFI firmware for Secure Boot. The defaults become 4 GiB, 2 CPUs, a TPM, and with `iso` a disk of 64 GiB" }
         lan: { type: boolean, default: false, description: a second card in the node's LAN }
         wait_ready: { type: boolean, default: false, description: 'answer after the first boot. It is an error if before that the VM gets a `problem`, stops or is removed, or its node is lost' }
+    CpuType:
+      type: string
+      enum: [default, host, Nehalem, Westmere, SandyBridge, IvyBridge, Haswell, Broadwell]
+      description: The CPU from the VM's next start on. For a new VM, default becomes the newest that all the owner's Intel machines can give; where it stays, it acts as host
     Isolation: { type: string, enum: [tcg, kvm, kvm+sandbox, sev-snp, tdx] }
     Progress:
       type: object
@@ -2259,7 +2265,7 @@ components:
         arch: { type: string }
         version: { type: string }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
         clear_swap: { type: boolean, description: "it has swap that is not encrypted, so it runs no encrypted VM" }
@@ -2358,6 +2364,7 @@ components:
         labels: { type: object, additionalProperties: { type: string }, description: that its node must have }
         allow_emulation: { type: boolean }
         isolation_min: { $ref: '#/components/schemas/Isolation' }
+        cpu_type: { $ref: '#/components/schemas/CpuType' }
         lan: { type: boolean }
         user: { type: string }
         pending:
