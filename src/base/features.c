@@ -25,6 +25,7 @@ static const struct words {
     {"web", "serve the page to a device"},
     {"encryption", "run, hold or help to open an encrypted VM"},
     {"cpu-types", "give a VM a CPU type"},
+    {"backup-places", "use this place for backups"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

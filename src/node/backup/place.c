@@ -98,20 +98,21 @@ enum ppn_error node_place_check_asker(const struct node_pool *pool, const struct
                     "one of them; see ppn rights");
 }
 
-static enum ppn_error check_member(const struct node_pool *pool, const struct ppn_node_id *member,
-                                   struct ppn_failure *failure)
+static enum ppn_error check_member(const struct node_pool *pool, const struct restic_place *place,
+                                   const struct ppn_node_id *member, struct ppn_failure *failure)
 {
     char scratch[PPN_FINGERPRINT_TEXT];
     const char *name = node_member_name(pool, member, scratch);
     struct ppn_profile profile;
+    uint32_t needed =
+        restic_place_version(place) > 1 ? PPN_FEATURE_BACKUP_PLACES : PPN_FEATURE_BACKUPS;
     if (!node_profile_by_id(pool, member, &profile))
         return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
                         "%s was not heard yet; try again when ppn nodes shows it alive", name);
-    if (!ppn_node_id_equal(member, &pool->identity.id) &&
-        (profile.features & PPN_FEATURE_BACKUPS) == 0)
+    if (!ppn_node_id_equal(member, &pool->identity.id) && (profile.features & needed) == 0)
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                         "%s runs an older version of PPN, so it cannot %s: upgrade %s", name,
-                        ppn_feature_text(PPN_FEATURE_BACKUPS), name);
+                        ppn_feature_text(needed), name);
     if (!node_shared_trusted(pool, member))
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
                         "%s is rented or lacks the right `operate`, so it may not open backups; "
@@ -130,7 +131,7 @@ enum ppn_error node_place_check_runner(const struct node_pool *pool,
     if (place->location.kind == RESTIC_FOLDER && strcmp(name, place->location.host) != 0)
         return ppn_fail(failure, PPN_ERROR_REFUSED, "%s is a folder of another machine than %s",
                         place->location.text, name);
-    return check_member(pool, member, failure);
+    return check_member(pool, place, member, failure);
 }
 
 enum ppn_error node_place_check_reader(const struct node_pool *pool,
@@ -139,7 +140,7 @@ enum ppn_error node_place_check_reader(const struct node_pool *pool,
                                        struct ppn_failure *failure)
 {
     struct ppn_node_id host;
-    enum ppn_error error = check_member(pool, member, failure);
+    enum ppn_error error = check_member(pool, place, member, failure);
     if (error != PPN_OK || place->location.kind != RESTIC_FOLDER)
         return error;
     error = node_place_runner(pool, place, NULL, &host, failure);
