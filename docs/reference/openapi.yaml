@@ -294,6 +294,7 @@ paths:
                   fix: { type: string }
                   node: { type: string, description: that the sentence is about }
                   unknown: { type: string, description: why this node cannot tell }
+                  effect: { $ref: '#/components/schemas/Effect' }
                   nodes:
                     type: array
                     items:
@@ -304,6 +305,7 @@ paths:
                         safe: { type: boolean }
                         needs_paper: { type: boolean, description: "without it, some encrypted VM opens only with the paper" }
                         sentence: { type: string }
+                        effect: { $ref: '#/components/schemas/Effect' }
                         fix: { type: string }
         default: { $ref: '#/components/responses/Failure' }
   /v1/what-if/{who}:
@@ -398,6 +400,7 @@ paths:
                         problem: { type: string, description: why it cannot come back; empty if it can }
                         fix: { type: string }
                         warning: { type: string }
+                        lost: { type: array, items: { type: string }, description: "settings that the copy lacks, for people" }
                         node: { type: string, description: that has the copy }
                         encrypted: { type: boolean }
                         needs_paper: { type: boolean, description: "it will start only after ppn unlock --paper" }
@@ -537,7 +540,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/kill:
     parameters:
@@ -551,7 +554,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/thaw:
     parameters:
@@ -566,7 +569,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/change:
     parameters:
@@ -611,7 +614,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/protect:
     parameters:
@@ -638,7 +641,7 @@ paths:
           description: The VM, once that is stored
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/copy:
     parameters:
@@ -647,12 +650,14 @@ paths:
       operationId: vm_copy_update
       x-from: members
       summary: Begins an update of the VM's copy now
+      parameters:
+        - { name: wait, in: query, schema: { type: string }, description: "begins nothing, but answers with ok, and perhaps copy_warning, as a change of the VM does" }
       responses:
         "200":
           description: The update is done when the VM's copy_unix_ms, plus its clock_lead_ms, has reached asked_unix_ms
           content:
             application/json:
-              schema: { type: object, required: [schema, asked_unix_ms], properties: { schema: { type: integer, enum: [1] }, asked_unix_ms: { type: integer } } }
+              schema: { type: object, required: [schema], properties: { schema: { type: integer, enum: [1] }, asked_unix_ms: { type: integer }, ok: { type: boolean }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/copies:
     get:
@@ -721,7 +726,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/restart:
     parameters:
@@ -1327,7 +1332,7 @@ paths:
           description: Where it answers
           content:
             application/json:
-              schema: { type: object, required: [schema, port], properties: { schema: { type: integer, enum: [1] }, port: { $ref: '#/components/schemas/Port' } } }
+              schema: { type: object, required: [schema, port], properties: { schema: { type: integer, enum: [1] }, port: { $ref: '#/components/schemas/Port' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
         default: { $ref: '#/components/responses/Failure' }
     delete:
       operationId: vm_unpublish
@@ -1403,7 +1408,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/host/vms-off:
     post:
@@ -2086,7 +2091,13 @@ components:
         signer_id: { type: string, description: "the id of the node on which it was published; it may be no member now" }
     Done:
       type: object
-      properties: { schema: { type: integer }, ok: { type: boolean }, message: { type: string } }
+      properties: { schema: { type: integer }, ok: { type: boolean }, message: { type: string }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } }
+    CopyWarning:
+      type: string
+      description: The VM is changed, but its copy lacks that, so a takeover could undo it. The answer has waited for the copy for up to 12 s.
+    Effect:
+      type: object
+      description: The worst entry of /v1/what-if/{who}, which the sentence tells of
     Rights:
       type: string
       default: host,operate
@@ -2409,7 +2420,7 @@ components:
         done_bytes: { type: integer, description: of this step }
         total_bytes: { type: integer, description: "0: unknown" }
         notes: { type: array, items: { type: string }, description: sentences for people }
-        result: { type: object, description: depends on the kind, properties: { message: { type: string } } }
+        result: { type: object, description: depends on the kind, properties: { message: { type: string }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
         error: { $ref: '#/components/schemas/Error' }
     Join:
       type: object
