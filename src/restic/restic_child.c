@@ -196,7 +196,7 @@ static enum ppn_error run_once(struct restic_job *job, const struct restic_call 
     if (os_file_read_text(log, ssh_words, sizeof(ssh_words)) != PPN_OK)
         ssh_words[0] = '\0';
     if (job->place.location.kind == RESTIC_SFTP && result->err.size > 0 &&
-        restic_trouble_wants_login((const char *)result->err.data))
+        restic_trouble_wants_login((const char *)result->err.data, ssh_words))
         read_login(ssh, login);
     (void)unlink(log);
     if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)

@@ -162,9 +162,11 @@ bool restic_trouble_is_final(const struct restic_place *place, struct ppn_slice 
     return !patient && strtod(pause, &unit) >= IMPATIENT_PAUSE_S && *unit == 's';
 }
 
-bool restic_trouble_wants_login(const char *errors)
+/* restic loses the text of an account that prints it and ends at once. */
+bool restic_trouble_wants_login(const char *errors, const char *ssh)
 {
-    return strstr(errors, NOT_SFTP) != NULL;
+    return strstr(errors, NOT_SFTP) != NULL ||
+           (ssh[0] == '\0' && strstr(errors, "start the sftp session") != NULL);
 }
 
 struct finding {
@@ -242,6 +244,8 @@ enum ppn_error restic_trouble_explain(const struct restic_said *said,
     search(said->place, said->ssh, &found);
     search(said->place, said->errors, &found);
     enum trouble trouble = found.sign < SIGNS ? signs[found.sign].trouble : UNKNOWN;
+    if (trouble == AWAY && said->login[0] != '\0')
+        trouble = GREETING;
     const struct meaning *meaning = &meanings[trouble];
     /* restic only sees that ssh has ended. */
     if (trouble == AWAY)

@@ -29,5 +29,5 @@ enum ppn_error restic_trouble_explain(const struct restic_said *said,
  * transfer has failed several times. */
 bool restic_trouble_is_final(const struct restic_place *place, struct ppn_slice line, bool patient);
 
-/* Whether something else than SFTP has answered, so that "login" is worth fetching. */
-bool restic_trouble_wants_login(const char *errors);
+/* Whether something else than SFTP may have answered, so that "login" is worth fetching. */
+bool restic_trouble_wants_login(const char *errors, const char *ssh);

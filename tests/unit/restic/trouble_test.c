@@ -81,6 +81,18 @@ Test(trouble, a_long_place_leaves_room_for_cause_and_step)
     cr_assert_not_null(strstr(failure.text, "cap exceeded. Raise it, or keep fewer backups"));
 }
 
+Test(trouble, an_account_that_ends_at_once_is_quoted_too)
+{
+    struct restic_said said = {&place, "here", NO_START "error: read |0: file already closed\n", "",
+                               "This account is closed.\n"};
+    char words[RESTIC_WORDS_MAX + 1];
+    struct ppn_failure failure;
+    cr_assert(restic_trouble_wants_login(said.errors, ""));
+    cr_assert_not(restic_trouble_wants_login(said.errors, "Connection refused"));
+    (void)restic_trouble_explain(&said, words, &failure);
+    cr_assert_not_null(strstr(failure.text, "not with SFTP: This account is closed"));
+}
+
 static bool is_final(const char *line, bool patient)
 {
     return restic_trouble_is_final(&place, input_string(line), patient);
