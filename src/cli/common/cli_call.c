@@ -6,6 +6,7 @@
 #include "base/name.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
+#include "cli/common/cli_request.h"
 
 struct api_client *cli_api(struct cli *cli)
 {
@@ -64,12 +65,12 @@ json_t *cli_call(struct cli *cli, enum api_method method, const char *target, js
     char *answer = NULL;
     json_t *json = NULL;
     json_error_t why;
-    enum ppn_error error = api_client_do(cli_api(cli), &call, &answer, &failure);
+    enum ppn_error error = cli_request(cli, &call, &answer, &failure);
+    if (error != PPN_OK)
+        *code = cli_request_failed(cli, &call, &failure);
     json_decref(body);
-    if (error != PPN_OK) {
-        *code = cli_failed(cli, &failure);
+    if (error != PPN_OK)
         return NULL;
-    }
     json = json_loads(answer, 0, &why);
     if (json == NULL) {
         (void)fprintf(stderr,

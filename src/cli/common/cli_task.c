@@ -11,6 +11,7 @@
 #include "base/name.h"
 #include "base/task_id.h"
 #include "cli/common/cli_print.h"
+#include "cli/common/cli_request.h"
 
 enum {
     TARGET_MAX = 512,
@@ -266,7 +267,7 @@ static json_t *ask(struct cli *cli, enum api_method method, const char *target, 
 {
     struct api_client_call call = {.method = method, .target = target, .body = body};
     char *text = NULL;
-    if (api_client_do(cli_api(cli), &call, &text, failure) != PPN_OK)
+    if (cli_request(cli, &call, &text, failure) != PPN_OK)
         return NULL;
     json_t *answer = json_loads(text, 0, NULL);
     free(text);
@@ -277,22 +278,13 @@ static json_t *ask(struct cli *cli, enum api_method method, const char *target, 
     return answer;
 }
 
-/* Whether the task may have begun although the request failed. A daemon that is not there, or a
- * node that is known to be down, began nothing. */
-static bool may_have_begun(const struct api_client_failure *failure)
-{
-    enum ppn_error code = failure->failure.code;
-    return !failure->no_daemon && (failure->status == 0 || code == PPN_ERROR_CLOSED ||
-                                   code == PPN_ERROR_TIMEOUT || code == PPN_ERROR_IO);
-}
-
 /* After a lost answer it looks for the task first, since its VM may have a new name or node. */
 static json_t *post(struct cli *cli, const char *target, json_t *body,
                     struct api_client_failure *failure)
 {
     char lookup[TARGET_MAX];
     json_t *answer = ask(cli, API_POST, target, body, failure);
-    if (answer != NULL || !may_have_begun(failure) ||
+    if (answer != NULL || !cli_may_have_begun(failure) ||
         !cli_target(lookup, sizeof(lookup), "tasks", cli_text(body, "id"), ""))
         return answer;
     int64_t until_ms = cli_now_ms() + (int64_t)POST_TRIES * PAUSE_MS;
@@ -303,7 +295,7 @@ static json_t *post(struct cli *cli, const char *target, json_t *body,
             return answer;
         bool never_begun = is_final(failure);
         answer = ask(cli, API_POST, target, body, failure);
-        if (answer != NULL || (never_begun && !may_have_begun(failure)))
+        if (answer != NULL || (never_begun && !cli_may_have_begun(failure)))
             return answer;
     }
     (void)fprintf(stderr, "The task may have begun. Look for it later: ppn tasks %s\n",

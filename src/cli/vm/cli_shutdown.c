@@ -7,52 +7,106 @@
 
 #include "base/vm.h"
 #include "cli/common/cli_print.h"
+#include "cli/common/cli_request.h"
+#include "input/name.h"
 
 enum {
     TARGET_MAX = 512,
     POLL_MS = 100,
-    QUIET_POLLS = 2000 / POLL_MS,
-    POLLS_MAX = (PPN_SHUTDOWN_WINDOWS_S + 30) * 1000 / POLL_MS
+    LAG_MS = 300, /* until the list shows what a VM's own node has said */
+    QUIET_MS = 2000,
+    PATIENCE_MS = (PPN_SHUTDOWN_WINDOWS_S + 30) * 1000
 };
 
-/* Makes the request, and returns whether its answer or its refusal says "stopping". A refusal has
- * no field for the state, and the text is that of 0.2.0. */
-static bool answers_stopping(struct cli *cli, const char *target)
+struct waiting {
+    struct cli *cli;
+    const char *vm;
+    int64_t since_ms;
+    bool told;
+};
+
+static bool is_stopping(const json_t *vm)
 {
-    struct api_client_call call = {.method = API_POST, .target = target};
-    struct api_client_failure failure;
-    char *text = NULL;
-    enum ppn_error error = api_client_do(cli_api(cli), &call, &text, &failure);
-    if (error != PPN_OK)
-        return error == PPN_ERROR_CONFLICT && strstr(failure.failure.text, " is stopping") != NULL;
-    json_t *answer = json_loads(text, 0, NULL);
-    bool stopping = strcmp(cli_text(json_object_get(answer, "vm"), "state"), "stopping") == 0;
-    json_decref(answer);
-    free(text);
+    return strcmp(cli_text(vm, "state"), "stopping") == 0;
+}
+
+static bool is_listed_as_stopping(struct cli *cli, const char *name)
+{
+    json_t *vms = cli_fetch_list(cli, "/v1/vms");
+    bool stopping = false;
+    for (size_t i = 0; i < json_array_size(vms); i++) {
+        const json_t *vm = json_array_get(vms, i);
+        stopping |= is_stopping(vm) && (input_name_means(name, cli_text(vm, "name")) ||
+                                        input_name_means(name, cli_text(vm, "id")));
+    }
+    json_decref(vms);
     return stopping;
 }
 
-/* The list of VMs lags behind a VM's own node, so the request itself is repeated. */
-static bool repeat_while_stopping(struct cli *cli, const char *vm, const char *action)
+/* False: the patience has ended. */
+static bool pause_for(struct waiting *waiting, long ms)
 {
-    static const struct timespec pause = {0, POLL_MS * 1000000L};
-    char target[TARGET_MAX];
-    if (!cli_target(target, sizeof(target), "vms", vm, action))
-        return true;
-    for (int polls = 0; answers_stopping(cli, target); polls++) {
-        if (polls == POLLS_MAX)
+    int64_t waited_ms = cli_now_ms() - waiting->since_ms;
+    if (waited_ms >= QUIET_MS && !waiting->told && !waiting->cli->json) {
+        (void)fputs("Waiting for the guest to shut down; if it does not, it is switched off.\n",
+                    stderr);
+        waiting->told = true;
+    }
+    (void)nanosleep(&(struct timespec){.tv_nsec = ms * 1000000L}, NULL);
+    return waited_ms < PATIENCE_MS;
+}
+
+/* It asks the list, because each request that changes a VM is a line in the history. */
+static bool wait_until_off(struct waiting *waiting)
+{
+    while (is_listed_as_stopping(waiting->cli, waiting->vm)) {
+        if (!pause_for(waiting, POLL_MS))
             return false;
-        if (polls == QUIET_POLLS && !cli->json)
-            (void)fputs("Waiting for the guest to shut down; if it does not, it is switched off.\n",
-                        stderr);
-        (void)nanosleep(&pause, NULL);
     }
     return true;
 }
 
-bool cli_shut_down(struct cli *cli, const char *vm)
+/* A refusal has no field for the state, and the text is that of 0.2.0. */
+static bool says_stopping(const char *text, const struct api_client_failure *failure)
 {
-    return repeat_while_stopping(cli, vm, "/stop");
+    if (text == NULL)
+        return failure->failure.code == PPN_ERROR_CONFLICT &&
+               strstr(failure->failure.text, " is stopping") != NULL;
+    json_t *answer = json_loads(text, 0, NULL);
+    bool stopping = is_stopping(json_object_get(answer, "vm"));
+    json_decref(answer);
+    return stopping;
+}
+
+/* The list lags behind a VM's own node, so only that node's answer ends the wait. Returns the last
+ * answer; NULL: `failure` has it. */
+static char *repeat_while_stopping(struct waiting *waiting, const struct api_client_call *call,
+                                   struct api_client_failure *failure)
+{
+    for (;;) {
+        char *text = NULL;
+        if (cli_request(waiting->cli, call, &text, failure) != PPN_OK)
+            text = NULL;
+        if (!says_stopping(text, failure) || !pause_for(waiting, LAG_MS) ||
+            !wait_until_off(waiting))
+            return text;
+        free(text);
+    }
+}
+
+bool cli_wait_until_off(struct cli *cli, const char *vm)
+{
+    return wait_until_off(&(struct waiting){.cli = cli, .vm = vm, .since_ms = cli_now_ms()});
+}
+
+void cli_shut_down(struct cli *cli, const char *vm)
+{
+    char target[TARGET_MAX];
+    struct waiting waiting = {.cli = cli, .vm = vm, .since_ms = cli_now_ms()};
+    struct api_client_call call = {.method = API_POST, .target = target};
+    struct api_client_failure failure;
+    if (cli_target(target, sizeof(target), "vms", vm, "/stop"))
+        free(repeat_while_stopping(&waiting, &call, &failure));
 }
 
 int cli_ask_to_stop(struct cli *cli, const char *vm)
@@ -62,12 +116,29 @@ int cli_ask_to_stop(struct cli *cli, const char *vm)
     struct api_client_failure failure;
     if (!cli_target(target, sizeof(target), "vms", vm, "/stop"))
         return cli_usage(cli, "\"%.40s...\" is too long for a name", vm);
-    enum ppn_error error = api_client_do(cli_api(cli), &call, NULL, &failure);
+    enum ppn_error error = cli_request(cli, &call, NULL, &failure);
     bool off = error == PPN_ERROR_CONFLICT && strstr(failure.failure.text, " is failed") != NULL;
     return error == PPN_OK || off ? CLI_OK : cli_failed(cli, &failure);
 }
 
-void cli_start_when_off(struct cli *cli, const char *vm)
+int cli_start_when_off(struct cli *cli, const char *vm, json_t **answer)
 {
-    (void)repeat_while_stopping(cli, vm, "/start");
+    char target[TARGET_MAX];
+    struct waiting waiting = {.cli = cli, .vm = vm, .since_ms = cli_now_ms()};
+    struct api_client_call call = {.method = API_POST, .target = target};
+    struct api_client_failure failure;
+    *answer = NULL;
+    if (!cli_target(target, sizeof(target), "vms", vm, "/start"))
+        return cli_usage(cli, "\"%.40s...\" is too long for a name", vm);
+    (void)wait_until_off(&waiting);
+    char *text = repeat_while_stopping(&waiting, &call, &failure);
+    if (text == NULL)
+        return cli_request_failed(cli, &call, &failure);
+    *answer = json_loads(text, 0, NULL);
+    if (cli->json)
+        (void)fputs(text, stdout);
+    else
+        cli_copy_warning(*answer);
+    free(text);
+    return CLI_OK;
 }

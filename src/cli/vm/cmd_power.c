@@ -36,14 +36,9 @@ static int each_without_options(struct cli *cli, int argc, char **argv, action_f
     return each(cli, argc, argv, action, NULL);
 }
 
-/* Prints the state in which that leaves the VM. */
-static int post(struct cli *cli, const char *vm, const char *rest, json_t *body)
+/* Prints the state in which a request left the VM, and releases its answer. */
+static int tell_state(const struct cli *cli, const char *vm, int code, json_t *answer)
 {
-    char target[TARGET_MAX];
-    json_t *answer = NULL;
-    if (!cli_target(target, sizeof(target), "vms", vm, rest))
-        return cli_usage(cli, "\"%.40s...\" is too long for a name", vm);
-    int code = cli_simple(cli, API_POST, target, json_incref(body), &answer);
     const json_t *now = json_object_get(answer, "vm");
     const char *state = cli_text(now, "state");
     if (code == CLI_OK && !cli->json)
@@ -53,6 +48,16 @@ static int post(struct cli *cli, const char *vm, const char *rest, json_t *body)
                       cli_text(now, "reason"));
     json_decref(answer);
     return code;
+}
+
+static int post(struct cli *cli, const char *vm, const char *rest, json_t *body)
+{
+    char target[TARGET_MAX];
+    json_t *answer = NULL;
+    if (!cli_target(target, sizeof(target), "vms", vm, rest))
+        return cli_usage(cli, "\"%.40s...\" is too long for a name", vm);
+    int code = cli_simple(cli, API_POST, target, json_incref(body), &answer);
+    return tell_state(cli, vm, code, answer);
 }
 
 static int stop_one(struct cli *cli, const char *vm, void *body)
@@ -132,9 +137,10 @@ const struct cli_command cli_thaw = {.name = "thaw",
 
 static int start_one(struct cli *cli, const char *vm, void *context)
 {
+    json_t *answer;
     (void)context;
-    cli_start_when_off(cli, vm);
-    return post(cli, vm, "/start", NULL);
+    int code = cli_start_when_off(cli, vm, &answer);
+    return tell_state(cli, vm, code, answer);
 }
 
 static int run_start(struct cli *cli, int argc, char **argv)

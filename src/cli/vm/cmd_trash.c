@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: ISC
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
+#include "cli/common/cli_request.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/vm/cli_shutdown.h"
 #include "input/name.h"
@@ -12,6 +14,7 @@
 /* Removing VMs, and the trash from which they come back. */
 
 enum { TARGET_MAX = 512, OPTION_YES = CLI_LONG, OPTION_NODE, OPTION_NAME, OPTION_LOST };
+enum { RESTART_PATIENCE_S = 20 }; /* for a daemon that ended before its answer */
 
 static const struct option trash_options[] = {{"yes", no_argument, NULL, OPTION_YES},
                                               {"node", required_argument, NULL, OPTION_NODE},
@@ -105,6 +108,60 @@ static int call_one(struct cli *cli, enum api_method method, const char *folder,
     return code;
 }
 
+/* An older disk of the same VM may lie in the trash of another node. */
+static bool is_in_trash(struct cli *cli, const json_t *vm)
+{
+    struct api_client_call call = {.method = API_GET, .target = "/v1/trash"};
+    struct api_client_failure failure;
+    char *text = NULL;
+    bool found = false;
+    json_t *answer =
+        cli_request(cli, &call, &text, &failure) == PPN_OK ? json_loads(text, 0, NULL) : NULL;
+    const json_t *vms = json_object_get(answer, "vms");
+    for (size_t i = 0; i < json_array_size(vms); i++)
+        found |= is_meant(json_array_get(vms, i), cli_text(vm, "id")) &&
+                 strcmp(cli_text(json_array_get(vms, i), "node"), cli_text(vm, "node")) == 0;
+    json_decref(answer);
+    free(text);
+    return found;
+}
+
+static bool arrives_in_trash(struct cli *cli, const json_t *vm)
+{
+    for (int seconds = 0; seconds < RESTART_PATIENCE_S; seconds++) {
+        if (is_in_trash(cli, vm))
+            return true;
+        (void)nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
+    }
+    return false;
+}
+
+/* If the answer is lost, the trash tells whether it worked. vm: as it was listed, or NULL. */
+static int ask_to_remove(struct cli *cli, const char *name, const json_t *vm)
+{
+    char target[TARGET_MAX], *text = NULL;
+    struct api_client_call call = {.method = API_DELETE, .target = target};
+    struct api_client_failure failure;
+    if (!cli_target(target, sizeof(target), "vms", name, ""))
+        return cli_usage(cli, "\"%.40s...\" is too long for a name", name);
+    if (cli_request(cli, &call, &text, &failure) == PPN_OK) {
+        json_t *answer = json_loads(text, 0, NULL);
+        if (cli->json)
+            (void)fputs(text, stdout);
+        else
+            cli_copy_warning(answer);
+        json_decref(answer);
+        free(text);
+        return CLI_OK;
+    }
+    if (vm == NULL || !cli_answer_is_lost(&failure) || !arrives_in_trash(cli, vm))
+        return cli_request_failed(cli, &call, &failure);
+    if (cli->json)
+        cli_print_json(
+            json_pack("{si sb ss}", "schema", API_SCHEMA, "ok", true, "message", "removed"));
+    return CLI_OK;
+}
+
 /* A node that shuts the guest down itself goes on if this command is interrupted. Any other would
  * pull the plug, so its guest is stopped first. */
 static int remove_one(struct cli *cli, const char *name)
@@ -117,11 +174,11 @@ static int remove_one(struct cli *cli, const char *name)
         if (is_meant(json_array_get(vms, i), name) && count++ == 0)
             vm = json_array_get(vms, i);
     bool graceful = count == 1 && cli_host_has(cli, vm, PPN_FEATURE_GRACEFUL_REMOVE);
-    if (!graceful)
-        (void)cli_shut_down(cli, name);
-    int code = call_one(cli, API_DELETE, "vms", name, "", NULL);
+    if (!graceful && count > 0)
+        cli_shut_down(cli, name);
+    int code = ask_to_remove(cli, name, count == 1 ? vm : NULL);
     if (graceful && code == CLI_OK) /* the node answers before a slow guest is off */
-        off = cli_shut_down(cli, cli_text(vm, "id"));
+        off = cli_wait_until_off(cli, cli_text(vm, "id"));
     if (code == CLI_OK && !cli->json && off)
         (void)printf("%s removed; \"ppn trash restore %s\" brings it back, for 7 days. It is "
                      "deleted sooner when the disk of its machine is full\n",

@@ -207,6 +207,16 @@ static void placement(void *context, struct api_request *request, const struct a
 
 static bool known(struct api_request *request, const struct api_vm_ref *vm)
 {
+    static unsigned asked;
+    if (strcmp(vm->text, "encrypted") == 0 && asked++ == 0) {
+        api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
+                        "the VM is encrypted, and n1 has not shown yet that it is at home");
+        return false;
+    }
+    if (strcmp(vm->text, "cut") == 0) {
+        api_reply_error(request, PPN_ERROR_CLOSED, "node n2: the connection ended");
+        return false;
+    }
     if (strcmp(vm->text, "none") != 0)
         return true;
     api_reply_error(request, PPN_ERROR_NOT_FOUND, "there is no VM \"none\"");

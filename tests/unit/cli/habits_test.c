@@ -83,6 +83,20 @@ Test(habits, the_words_of_other_hypervisors_lead_to_the_command)
     }
 }
 
+Test(habits, a_refusal_right_after_a_restart_is_waited_out)
+{
+    cr_expect_eq(PPN("stop", "encrypted"), CLI_OK, "%s", err_text);
+    cr_expect_str_empty(err_text);
+}
+
+Test(habits, a_lost_answer_is_not_taken_for_a_refusal)
+{
+    cr_expect_eq(PPN("stop", "cut"), CLI_FAILED);
+    cr_expect_not_null(strstr(err_text, "may have worked"), "%s", err_text);
+    cr_expect_eq(PPN("stop", "none"), CLI_NOT_FOUND);
+    cr_expect_null(strstr(err_text, "may have worked"), "%s", err_text);
+}
+
 Test(habits, a_restart_whose_stop_fails_asks_for_no_start)
 {
     cr_expect_eq(PPN("restart", "none"), CLI_NOT_FOUND);

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* One request to ppn-node, and what its failure says about the work that it asked for. */
+
+#include "cli/common/cli.h"
+
+/* Like api_client_do. For some seconds after a daemon's start, the others refuse it the encrypted
+ * VMs; that refusal has changed nothing, so the request is repeated. */
+enum ppn_error cli_request(struct cli *cli, const struct api_client_call *call, char **text,
+                           struct api_client_failure *failure);
+
+/* Whether the work may have begun although the request failed. A daemon that is not there, or a
+ * node that is known to be down, began nothing. */
+bool cli_may_have_begun(const struct api_client_failure *failure);
+/* The same, but for the error of a disk, which says itself what became of the work. */
+bool cli_answer_is_lost(const struct api_client_failure *failure);
+
+/* Like cli_failed. If the answer to a change was lost, it adds that the change may be made. */
+int cli_request_failed(struct cli *cli, const struct api_client_call *call,
+                       const struct api_client_failure *failure);
