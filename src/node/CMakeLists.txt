@@ -35,7 +35,7 @@ ppn_library(node_spawn SOURCES ${sources}
     LINK ppn_node_vms ppn_placement ppn_fleet)
 file(GLOB sources CONFIGURE_DEPENDS alerts/*.c)
 ppn_library(node_alerts SOURCES ${sources}
-    LINK ppn_node_vms ppn_node_backup ppn_alert_json)
+    LINK ppn_node_vms ppn_alert_json)
 set_source_files_properties(alerts/outlet.c PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
 file(GLOB sources CONFIGURE_DEPENDS figures/*.c)
 ppn_library(node_figures SOURCES ${sources}

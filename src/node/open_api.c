@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: ISC
+#include <stdio.h>
+
 #include "node/alerts/alerts.h"
+#include "node/alerts/observe.h"
 #include "node/api/action_table.h"
 #include "node/api/events.h"
 #include "node/api/history.h"
@@ -8,12 +11,26 @@
 #include "node/api/pulse.h"
 #include "node/api/remote.h"
 #include "node/api/serve.h"
+#include "node/backup/schedule.h"
 #include "node/node.h"
+
+static bool describe_notice(const void *context, const struct ppn_vm_info *vm,
+                            struct alert_trouble *trouble)
+{
+    struct schedule_notice notice;
+    if (!node_schedule_notice(context, vm, &notice))
+        return false;
+    trouble->level = (uint64_t)notice.asked_ms;
+    (void)snprintf(trouble->text, sizeof(trouble->text), "Some %.210s. To keep them, %.150s",
+                   notice.text, notice.fix);
+    return true;
+}
 
 enum ppn_error node_open_api(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
-    node_alerts_observe_schedule(flows->alerts, flows->schedule);
+    node_alerts_observe_retention(
+        flows->alerts, &(struct node_retention_source){describe_notice, flows->schedule});
     flows->events = node_events_open(flows);
     flows->remote = node_remote_open(flows);
     if (flows->events == NULL || flows->remote == NULL)

@@ -185,7 +185,8 @@ void node_alerts_close(struct node_alerts *alerts)
     free(alerts);
 }
 
-void node_alerts_observe_schedule(struct node_alerts *alerts, const struct node_schedule *schedule)
+void node_alerts_observe_retention(struct node_alerts *alerts,
+                                   const struct node_retention_source *source)
 {
-    alerts->observer.schedule = schedule;
+    alerts->observer.retention = *source;
 }

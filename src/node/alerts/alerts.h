@@ -9,7 +9,7 @@
 struct node_alerts;
 struct node_directory;
 struct node_keys;
-struct node_schedule;
+struct node_retention_source;
 struct wire_peer_frame;
 
 enum { NODE_ALERT_CHANNELS_MAX = 8 };
@@ -26,8 +26,9 @@ struct node_alerts_config {
 struct node_alerts *node_alerts_open(const struct node_alerts_config *config);
 /* NULL is allowed. */
 void node_alerts_close(struct node_alerts *alerts);
-/* From now on its waiting changes are told too. It must outlive the alerts. */
-void node_alerts_observe_schedule(struct node_alerts *alerts, const struct node_schedule *schedule);
+/* From now on these are told too. The source must outlive the alerts. */
+void node_alerts_observe_retention(struct node_alerts *alerts,
+                                   const struct node_retention_source *source);
 
 /* NULL: this node cannot send through a channel of that name. Valid until the caller returns to
  * the loop. */

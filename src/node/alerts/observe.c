@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "node/alerts/health.h"
-#include "node/backup/schedule.h"
 #include "node/keys/keys.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
@@ -203,19 +202,21 @@ static void observe_restart(struct node_observer *observer, const struct node_vm
 static const struct ppn_request_id all_vms;
 
 /* vm NULL: the schedule itself. */
+static bool retention_waits(const struct node_observer *observer, const struct ppn_vm_info *vm,
+                            struct alert_trouble *trouble)
+{
+    return observer->retention.waits != NULL &&
+           observer->retention.waits(observer->retention.context, vm, trouble);
+}
+
 static void observe_retention(struct node_observer *observer, const struct ppn_vm_info *vm)
 {
-    struct schedule_notice notice;
-    if (!node_schedule_notice(observer->schedule, vm, &notice))
-        return;
     struct alert_trouble trouble = {
-        .key = alert_vm_key(ALERT_RETENTION, vm != NULL ? &vm->id : &all_vms),
-        .level = (uint64_t)notice.asked_ms};
+        .key = alert_vm_key(ALERT_RETENTION, vm != NULL ? &vm->id : &all_vms)};
     (void)ppn_text_copy(trouble.name, sizeof(trouble.name),
                         vm != NULL ? vm->config.name : "all VMs");
-    (void)snprintf(trouble.text, sizeof(trouble.text), "Some %.210s. To keep them, %.150s",
-                   notice.text, notice.fix);
-    add(observer, &trouble);
+    if (retention_waits(observer, vm, &trouble))
+        add(observer, &trouble);
 }
 
 static bool observe_vm(void *context, const struct node_vm *vm)
@@ -275,8 +276,7 @@ static bool is_well(const void *context, const struct alert_key *key)
     enum ppn_error error = node_vm_by_id(observer->directory, &id, &vm);
     if (key->kind == ALERT_RETENTION && (error == PPN_OK || ppn_request_id_equal(&id, &all_vms)))
         return node_shared_trusted(observer->pool, &observer->pool->identity.id) &&
-               !node_schedule_notice(observer->schedule, error == PPN_OK ? &vm.info : NULL,
-                                     &(struct schedule_notice){0});
+               !retention_waits(observer, error == PPN_OK ? &vm.info : NULL, &unused);
     if (error != PPN_OK)
         return error == PPN_ERROR_NOT_FOUND && has_all_lists(observer);
     return is_current(observer, &vm) &&

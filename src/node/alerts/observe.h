@@ -10,9 +10,16 @@ struct node_directory;
 struct node_health;
 struct node_keys;
 struct node_pool;
-struct node_schedule;
+struct ppn_vm_info;
 
 enum { NODE_TROUBLES_MAX = 2 * ALERT_LEDGER_MAX };
+
+/* Whether a change waits to delete backups of this VM, or with NULL of all. It fills in the level and
+ * the text. */
+struct node_retention_source {
+    bool (*waits)(const void *context, const struct ppn_vm_info *vm, struct alert_trouble *trouble);
+    const void *context;
+};
 
 /* Zero but for the first four at first. */
 struct node_observer {
@@ -20,7 +27,7 @@ struct node_observer {
     const struct node_directory *directory;
     const struct node_health *health;
     const struct node_keys *keys;
-    const struct node_schedule *schedule; /* may be NULL */
+    struct node_retention_source retention; /* may be zeros */
     struct alert_trouble *troubles;
     uint32_t count, capacity;
 };

@@ -16,8 +16,7 @@ static const char *const prune[] = {"prune", "--max-unused", "10%", "--max-repac
 
 bool retention_waits(const struct report_event *waited)
 {
-    return waited->order != 0 &&
-           waited->data_ms < (int64_t)SCHEDULE_WAIT_DAYS * BACKUP_DAY_S * 1000;
+    return waited->order != 0 && waited->data_ms < SCHEDULE_WAIT_MS;
 }
 
 /* They are written before restic runs too, so that a power cut hides no deletion. */

@@ -20,7 +20,6 @@
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
 
-#define WAIT_MS  ((int64_t)SCHEDULE_WAIT_DAYS * BACKUP_DAY_S * 1000)
 #define COUNT_MS ((int64_t)BACKUP_HOUR_S * 1000) /* how often the count is written */
 
 /* ---- requests ---- */
@@ -132,17 +131,6 @@ static const struct report_event *waited_for(const struct node_schedule *schedul
     return node_report_find(schedule->report, vm != NULL ? &vm->id : NULL, REPORT_WAITED, NULL);
 }
 
-int64_t schedule_change_due_ms(const struct node_schedule *schedule, const struct ppn_vm_info *vm)
-{
-    const struct report_event *waited = waited_for(schedule, vm);
-    int64_t asked_ms = vm != NULL ? waited->first_ms : schedule->setting.waiting.asked_ms;
-    if (!schedule->on || asked_ms == 0 ||
-        (vm != NULL && !(schedule_covers(vm) && retention_waits(waited))))
-        return 0;
-    return waited->first_ms == asked_ms ? waited->at_ms - waited->data_ms + WAIT_MS
-                                        : asked_ms + WAIT_MS;
-}
-
 /* Brings the count of the wait that began at first_ms up to now. True: it is worth writing. */
 static bool count(struct report_event *waited, int64_t first_ms, int64_t now_ms)
 {
@@ -222,7 +210,7 @@ bool schedule_change_step(struct node_schedule *schedule)
     bool waits = stands && setting.waiting.asked_ms != 0;
     if (waits && count(&waited, setting.waiting.asked_ms, search.now_ms))
         node_report_add(schedule->report, waited);
-    bool ripe = waits && waited.data_ms >= WAIT_MS;
+    bool ripe = waits && waited.data_ms >= SCHEDULE_WAIT_MS;
     enum ppn_error error =
         ripe ? bring_into_force(schedule, &setting, &failure)
              : write_setting(schedule, stands ? SCHEDULE_LAST_NAME : SCHEDULE_SETTING_NAME,

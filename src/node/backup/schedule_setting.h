@@ -15,6 +15,7 @@
 #define SCHEDULE_LAST_NAME "backup-last-schedule"
 
 enum { SCHEDULE_WAIT_DAYS = 7 };
+#define SCHEDULE_WAIT_MS ((int64_t)SCHEDULE_WAIT_DAYS * BACKUP_DAY_S * 1000)
 
 /* A shorter retention that is not in force yet. */
 struct schedule_waiting {

@@ -88,5 +88,3 @@ void schedule_change_remember(struct node_schedule *schedule);
 /* On the runner, before retention: counts the days of what waits, and brings it into force. False: the
  * setting is being replaced, and must not be acted on. */
 bool schedule_change_step(struct node_schedule *schedule);
-/* When the waiting change comes into force for the VM, or with NULL for the schedule. 0: none waits. */
-int64_t schedule_change_due_ms(const struct node_schedule *schedule, const struct ppn_vm_info *vm);

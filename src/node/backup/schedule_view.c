@@ -51,6 +51,19 @@ const struct report_event *schedule_verdict(const struct node_schedule *schedule
                  node_report_find(schedule->report, vm, REPORT_DISPROVEN, place));
 }
 
+/* When the waiting change comes into force for the VM, or with NULL for the schedule. 0: none waits. */
+static int64_t change_due_ms(const struct node_schedule *schedule, const struct ppn_vm_info *vm)
+{
+    const struct report_event *waited =
+        node_report_find(schedule->report, vm != NULL ? &vm->id : NULL, REPORT_WAITED, NULL);
+    int64_t asked_ms = vm != NULL ? waited->first_ms : schedule->setting.waiting.asked_ms;
+    if (!schedule->on || asked_ms == 0 ||
+        (vm != NULL && !(schedule_covers(vm) && retention_waits(waited))))
+        return 0;
+    return (waited->first_ms == asked_ms ? waited->at_ms - waited->data_ms : asked_ms) +
+           SCHEDULE_WAIT_MS;
+}
+
 /* ---- one VM ---- */
 
 static void explain_overdue(const struct node_schedule *schedule, const struct ppn_node_id *node,
@@ -159,8 +172,7 @@ static bool add_vm(void *context, const struct node_vm *vm)
                       status->backup_note, "proof_unix_ms", (json_int_t)status->proof_unix_ms,
                       "proof_boot_s", (json_int_t)status->proof_boot_s, "proof_sign",
                       vm_proof_sign_words[sign], "proof_note", status->proof_note,
-                      "thinning_unix_ms",
-                      (json_int_t)schedule_change_due_ms(view->schedule, &vm->info)));
+                      "thinning_unix_ms", (json_int_t)change_due_ms(view->schedule, &vm->info)));
     return true;
 }
 
@@ -210,7 +222,7 @@ static json_t *setting_json(const struct node_schedule *schedule)
                           "spare_places", unnamed_json(schedule), "runner_outdated",
                           name[0] != '\0' && is_outdated(schedule->parts->pool, &runner)));
     (void)json_object_set_new(json_object_get(object, "waiting"), "due_unix_ms",
-                              json_integer(schedule_change_due_ms(schedule, NULL)));
+                              json_integer(change_due_ms(schedule, NULL)));
     return object;
 }
 
@@ -260,7 +272,7 @@ bool node_schedule_problem(const struct node_schedule *schedule, bool proofs, ch
 bool node_schedule_notice(const struct node_schedule *schedule, const struct ppn_vm_info *vm,
                           struct schedule_notice *notice)
 {
-    int64_t due_ms = schedule != NULL ? schedule_change_due_ms(schedule, vm) : 0;
+    int64_t due_ms = schedule != NULL ? change_due_ms(schedule, vm) : 0;
     char day[sizeof("10000-01-01")] = "", now[BACKUP_KEEP_TEXT], then[BACKUP_KEEP_TEXT],
          every[BACKUP_WORD_TEXT];
     struct tm local;
