@@ -129,7 +129,12 @@ static void on_done(void *counter, struct node_task *task, const struct ppn_fail
     told.failure = failure != NULL ? *failure : (struct ppn_failure){PPN_OK, ""};
 }
 
-static struct node_task_kind kind = {"count", 2, on_start, on_resume, on_cancel, on_close};
+static struct node_task_kind kind = {.name = "count",
+                                     .version = 2,
+                                     .start = on_start,
+                                     .resume = on_resume,
+                                     .cancel = on_cancel,
+                                     .close = on_close};
 
 static void on_fatal(void *context, const char *text)
 {
