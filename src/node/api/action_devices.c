@@ -13,7 +13,6 @@
 #include "node/api/remote.h"
 #include "node/keys/keys.h"
 #include "node/pool/shared_settings.h"
-#include "node/reach/names_text.h"
 #include "node/vms/directory.h"
 #include "os/os_address.h"
 

@@ -11,9 +11,6 @@
 #include "base/name.h"
 #include "ownership/listing.h"
 
-/* The page for devices has this name, unless a VM or machine has it. */
-#define NODE_PAGE_NAME "pool"
-
 struct node_named_machine {
     const char *name;
     uint8_t address[16];

@@ -9,6 +9,9 @@
 #include "base/publication.h"
 #include "node/vms/vm_owner.h"
 
+/* The page for devices has this name, unless a VM or machine has it. */
+#define NODE_PAGE_NAME "pool"
+
 struct node_directory;
 struct node_own_vms;
 struct node_peers;

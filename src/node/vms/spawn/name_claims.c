@@ -7,7 +7,6 @@
 #include "base/log.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
-#include "node/reach/names_text.h"
 #include "node/vms/directory.h"
 #include "node/vms/spawn/spawn.h"
 #include "wire/vm.h"
