@@ -107,7 +107,9 @@ static bool clock_fits(const struct vm_cpu *guest, const struct vm_offer *offer)
 
 static bool cpu_fits(const struct vm_machine *guest, const struct vm_offer *offer, char *why)
 {
-    if (strcmp(guest->cpu.vendor, offer->cpu.vendor) != 0)
+    /* An emulated model names its own maker on each machine. */
+    bool own_maker = !guest->kvm && guest->generation >= VM_DEVICES_CPU_TYPES;
+    if (!own_maker && strcmp(guest->cpu.vendor, offer->cpu.vendor) != 0)
         return refuse(why, "the target's CPU is of another maker");
     if (!features_fit(&guest->cpu, &offer->cpu, why))
         return false;
