@@ -95,17 +95,36 @@ static struct ppn_slice title_of(struct ppn_slice page)
     return ppn_slice(page.data, input_find(page, "<"));
 }
 
-static void hide(char *words, struct ppn_slice secret)
+/* All secrets are marked before any is replaced, since one may be part of another. */
+struct marks {
+    const char *words;
+    bool cut; /* by ALERT_REPLY_MAX, perhaps within a secret */
+    bool hidden[ALERT_REPLY_MAX];
+};
+
+static void hide(struct marks *marks, struct ppn_slice secret)
 {
-    for (char *at = words;
-         secret.size > 0 && (at = memmem(at, strlen(at), secret.data, secret.size)) != NULL; at++) {
-        *at = '*';
-        memmove(at + 1, at + secret.size, strlen(at + secret.size) + 1);
+    for (size_t at = 0, left = strlen(marks->words); secret.size > 0 && left > 0; at++, left--) {
+        size_t size = marks->cut && left < secret.size ? left : secret.size;
+        if (size <= left && memcmp(marks->words + at, secret.data, size) == 0)
+            memset(marks->hidden + at, true, size);
     }
 }
 
+static void replace_hidden(char *words, const bool *hidden)
+{
+    char *to = words;
+    for (size_t at = 0; words[at] != '\0'; at++) {
+        if (!hidden[at])
+            *to++ = words[at];
+        else if (at == 0 || !hidden[at - 1])
+            *to++ = '*';
+    }
+    *to = '\0';
+}
+
 /* Piece by piece, since a server may repeat only the key, or decode it. */
-static void hide_path(char *words, const char *url)
+static void hide_path(struct marks *marks, const char *url)
 {
     const char *at = strstr(url, "://") + 3;
     for (at += strcspn(at, "/?"); *at != '\0';) {
@@ -113,7 +132,7 @@ static void hide_path(char *words, const char *url)
         size_t size = strspn(at, KEY_LETTERS);
         bool names_parameter = at[size] == '=' && (at[-1] == '?' || at[-1] == '&');
         if (size >= PIECE_MIN && !names_parameter)
-            hide(words, ppn_slice(at, size));
+            hide(marks, ppn_slice(at, size));
         at += size;
     }
 }
@@ -142,8 +161,10 @@ void alert_reply_words(const struct alert_reply *reply, const struct alert_chann
         text = title_of(text);
     (void)input_copy(words, ALERT_REPLY_MAX + 1, text);
     json_decref(json);
-    hide(words, input_string(channel->secret));
-    hide(words, input_string(reply->sent));
-    hide_path(words, channel->url);
+    struct marks marks = {.words = words, .cut = reply->size == ALERT_REPLY_MAX};
+    hide(&marks, input_string(channel->secret));
+    hide(&marks, input_string(reply->sent));
+    hide_path(&marks, channel->url);
+    replace_hidden(words, marks.hidden);
     make_one_line(words);
 }

@@ -81,6 +81,26 @@ Test(reply, of_http_gives_the_reason_without_secrets)
     }
 }
 
+Test(reply, hides_a_key_that_contains_another_piece_of_the_url)
+{
+    const struct alert_channel channel = {.url = "https://h.test/webhook/shop-webhook-8f3a",
+                                          .secret = ""};
+    struct alert_reply reply = {0};
+    alert_reply_add(&reply, input_string("POST shop-webhook-8f3a is not registered"));
+    alert_reply_words(&reply, &channel, words);
+    cr_expect_str_eq(words, "POST * is not registered");
+}
+
+Test(reply, hides_a_secret_that_the_limit_cuts)
+{
+    char text[ALERT_REPLY_MAX + sizeof("h")];
+    struct alert_reply reply = {0};
+    (void)snprintf(text, sizeof(text), "no%*s", ALERT_REPLY_MAX - 1, "tk_hush");
+    alert_reply_add(&reply, input_string(text));
+    alert_reply_words(&reply, &hook, words);
+    cr_expect_str_eq(words, "no *");
+}
+
 Test(reply, in_any_pieces_shows_no_secret)
 {
     static const char *const pieces[] = {"tk_",  "hush", "tk_hush", "path-key", "path-",
