@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
+#include <sodium.h>
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/random.h"
 #include "input/certificate.h"
 #include "input/secret.h"
 #include "input/text.h"
@@ -25,6 +27,32 @@ Test(secret, is_the_same_however_it_was_saved)
         cr_assert_eq(input_secret_line(files[i], line, NULL), PPN_OK, "%zu", i);
         (void)input_secret_trim(line);
         cr_assert_str_eq(line, "my wö", "%zu", i);
+    }
+}
+
+static char *add_padding(char *end, struct ppn_random *chance)
+{
+    static const char *const pieces[] = {" ", "\t", "\xc2\xa0", "\r\n", "\n"};
+    for (uint64_t left = ppn_random_below(chance, 6); left > 0; left--)
+        end = stpcpy(end, pieces[ppn_random_below(chance, sizeof(pieces) / sizeof(pieces[0]))]);
+    return end;
+}
+
+Test(secret, comes_back_from_any_blanks_and_empty_lines)
+{
+    static const char *const letters[] = {"a", "ö", "'", "\"", "#", "\\", "a b"};
+    struct ppn_random chance;
+    ppn_random_init(&chance, 1);
+    for (int round = 0; round < 1000; round++) {
+        char secret[64], file[128], line[INPUT_SECRET_MAX + 1], *end = secret;
+        for (uint64_t left = 1 + ppn_random_below(&chance, 16); left > 0; left--)
+            end = stpcpy(end,
+                         letters[ppn_random_below(&chance, sizeof(letters) / sizeof(letters[0]))]);
+        end = add_padding(stpcpy(file, round % 2 == 0 ? MARK : ""), &chance);
+        (void)add_padding(stpcpy(end, secret), &chance);
+        cr_assert_eq(input_secret_line(input_string(file), line, NULL), PPN_OK);
+        (void)input_secret_trim(line);
+        cr_assert_str_eq(line, secret);
     }
 }
 
@@ -102,4 +130,28 @@ Test(certificate, becomes_pem_and_never_has_a_key)
     }
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
         cr_assert_eq(input_certificate(bad[i], pem, NULL), PPN_ERROR_INVALID, "%zu", i);
+}
+
+Test(certificate, in_der_keeps_each_byte_and_is_refused_when_cut)
+{
+    static char pem[INPUT_CERTIFICATE_MAX + 1];
+    struct ppn_random chance;
+    ppn_random_init(&chance, 2);
+    for (int round = 0; round < 200; round++) {
+        size_t size = 256 + ppn_random_below(&chance, 1024), decoded_size;
+        uint8_t der[2048] = {0x30, 0x82, (uint8_t)((size - 4) >> 8), (uint8_t)(size - 4),
+                             0x30, 0x82};
+        uint8_t decoded[sizeof(der)];
+        const char *end;
+        for (size_t i = 6; i < size; i++)
+            der[i] = (uint8_t)ppn_random_below(&chance, 256);
+        cr_assert_neq(input_certificate(ppn_slice(der, ppn_random_below(&chance, size)), pem, NULL),
+                      PPN_OK);
+        cr_assert_eq(input_certificate(ppn_slice(der, size), pem, NULL), PPN_OK);
+        const char *body = strchr(pem, '\n');
+        cr_assert_eq(sodium_base642bin(decoded, sizeof(decoded), body, strlen(body), "\n",
+                                       &decoded_size, &end, sodium_base64_VARIANT_ORIGINAL),
+                     0);
+        cr_assert(ppn_slice_equal(ppn_slice(decoded, decoded_size), ppn_slice(der, size)));
+    }
 }

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "base/random.h"
 #include "input/text.h"
 #include "restic/restic_trouble.h"
 
@@ -110,4 +111,28 @@ Test(trouble, a_refusal_is_final_and_a_bad_line_is_not)
     cr_assert_not(
         is_final("Load(<lock/01>, 0, 0)" AGAIN "The specified key does not exist.", false));
     cr_assert_not(is_final("Load(<index/01>, 0, 0)" AGAIN "invalid data returned", true));
+}
+
+Test(trouble, any_words_become_one_printable_line_without_the_password)
+{
+    static const char *const pieces[] = {
+        "Fatal: ", "ssh: ", "no space left", "packet too long", "hunter2", "hunter", "2",
+        "\r\n",    ": ",    "\033[2J",       "(<data/",         "\xff",    AGAIN};
+    struct ppn_random chance;
+    ppn_random_init(&chance, 1);
+    for (int round = 0; round < 1000; round++) {
+        char texts[3][1024], words[RESTIC_WORDS_MAX + 1];
+        struct ppn_failure failure;
+        for (size_t i = 0; i < 3; i++) {
+            char *end = stpcpy(texts[i], "");
+            for (uint64_t left = ppn_random_below(&chance, 20); left > 0; left--)
+                end = stpcpy(end,
+                             pieces[ppn_random_below(&chance, sizeof(pieces) / sizeof(pieces[0]))]);
+        }
+        struct restic_said said = {&place, "n1", texts[0], texts[1], texts[2]};
+        cr_assert_neq(restic_trouble_explain(&said, words, &failure), PPN_OK);
+        cr_assert(strstr(failure.text, "hunter2") == NULL &&
+                      strpbrk(failure.text, "\r\n\033\xff") == NULL,
+                  "%s", failure.text);
+    }
 }
