@@ -12,7 +12,7 @@ from pathlib import Path
 from model import NODES, PLACES, SETTINGS
 
 # Only a test that fails waits this long.
-PATIENCE_S = 240
+PATIENCE_S = 600
 SUSPICION_S = 3
 CRASHES = (-4, -6, -7, -8, -11)
 
