@@ -30,8 +30,10 @@ static void judge_places(struct replica_source *source, struct view view, int64_
         struct replica_place *place = &source->places[i];
         const struct replica_candidate *member = find(view, &place->node);
         bool forbidden = member == NULL || member->fit == REPLICA_FORBIDDEN;
-        if (forbidden && !place->forbidden)
+        if (forbidden && !place->forbidden) {
             place->probe_ms = now_ms;
+            place->probe_count = 0;
+        }
         place->forbidden = forbidden;
         if (!forbidden)
             continue;

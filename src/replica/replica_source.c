@@ -5,7 +5,9 @@
 #include "base/retry.h"
 
 enum {
-    PROBE_AGAIN_MS = 20 * 1000,
+    PROBE_AGAIN_FIRST_MS = 500,
+    PROBE_AGAIN_MAX_MS = 20 * 1000,
+    LONG_ROUND_MS = 60 * 1000,
     SAVE_AGAIN_MS = 5 * 1000,
     SAVE_TIME_MS =
         3600 * 1000, /* a stored time only serves until the first round after a restart */
@@ -325,6 +327,13 @@ static bool may_drop(const struct replica_source *source, const struct replica_p
     return stored && !is_good(source, &place->node) && (replaced || place->forbidden);
 }
 
+/* A holder at work drops nothing: it only cancels that work, or ends it first. A person may wait. */
+static int64_t probe_pause_ms(struct replica_place *place)
+{
+    return ppn_to_ms(ppn_doubled(ppn_ms(PROBE_AGAIN_FIRST_MS), place->probe_count++,
+                                 ppn_ms(PROBE_AGAIN_MAX_MS)));
+}
+
 static struct replica_action next_for_strays(struct replica_source *source, int64_t now_ms)
 {
     for (uint32_t i = 0; i < source->place_count; i++) {
@@ -342,7 +351,7 @@ static struct replica_action next_for_strays(struct replica_source *source, int6
         if (now_ms < place->probe_ms)
             continue;
         place->dropping = false;
-        place->probe_ms = place->forbidden ? now_ms + PROBE_AGAIN_MS : INT64_MAX;
+        place->probe_ms = place->forbidden ? now_ms + probe_pause_ms(place) : INT64_MAX;
         place->round = --source->probes;
         return send(source, &place->node, REPLICA_PROBE, place->round, 0);
     }
@@ -441,6 +450,12 @@ const struct ppn_node_id *replica_source_outdated(const struct replica_source *s
     bool taken =
         source->has_increment || (source->work == REPLICA_SOURCE_TAKE && !source->unwanted);
     return taken && source->taken_ms <= changed_ms ? &source->holder : NULL;
+}
+
+bool replica_source_round_is_long(const struct replica_source *source, int64_t now_ms)
+{
+    return source->phase != REPLICA_RESTING && source->phase != REPLICA_ASKING &&
+           now_ms - source->ticket_ms > LONG_ROUND_MS;
 }
 
 int64_t replica_source_age_ms(const struct replica_source *source, int64_t now_ms)

@@ -20,6 +20,7 @@ struct replica_place {
     bool refused;           /* the last time that it was the holder */
     bool away;              /* it was replaced for its silence, and has not spoken since */
     bool dropping;          /* DROP was sent since the last PROBE */
+    uint32_t probe_count;   /* since it is forbidden */
     uint64_t round, ticket; /* of that PROBE; that it has just given out */
     int64_t avoided_until_ms, probe_ms;
 };
@@ -121,4 +122,6 @@ bool replica_source_is_empty(const struct replica_source *source);
  * undo the change. NULL: there is none. */
 const struct ppn_node_id *replica_source_outdated(const struct replica_source *source,
                                                   int64_t changed_ms);
+/* Whether the present round has lasted so long that its end is not worth a person's wait. */
+bool replica_source_round_is_long(const struct replica_source *source, int64_t now_ms);
 int64_t replica_source_age_ms(const struct replica_source *source, int64_t now_ms);

@@ -183,7 +183,9 @@ static const char *obstacle(const struct node_feed *feed, const struct ppn_node_
         return "that machine does not answer";
     if (ppn_node_id_equal(member, &core->good) && !ppn_node_id_equal(member, &core->holder))
         return "another machine is to get the copy";
-    if (node_replica_now_ms() - feed->changed_ms < (int64_t)NODE_REPLICAS_PATIENCE_S * 1000)
+    int64_t now_ms = node_replica_now_ms();
+    if (now_ms - feed->changed_ms < (int64_t)NODE_REPLICAS_PATIENCE_S * 1000 &&
+        !replica_source_round_is_long(core, now_ms))
         return NULL;
     if (core->failures > 0 && note[0] != '\0')
         return note;

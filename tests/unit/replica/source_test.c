@@ -68,3 +68,38 @@ Test(source, a_restart_sends_nothing_under_the_old_ask)
     cr_assert_eq(action.order.kind, REPLICA_ASK);
     cr_assert_neq(action.order.round, round);
 }
+
+Test(source, a_holder_that_was_too_busy_to_drop_is_asked_again_soon_and_then_ever_less)
+{
+    int64_t times_ms[16];
+    size_t count = 0;
+    replica_source_taken(&source, &none, &point, 20);
+    replica_choose(&source, &(struct replica_candidate){holder, REPLICA_FORBIDDEN, true}, 1, 100);
+    for (int64_t now_ms = 100; now_ms <= 100000; now_ms += 100) {
+        for (struct replica_action action; (action = next(now_ms)).work;) {
+            if (action.work != REPLICA_SOURCE_SEND || action.order.kind != REPLICA_PROBE)
+                continue;
+            cr_assert_lt(count, 16);
+            times_ms[count++] = now_ms;
+            /* It gives no ticket while it applies an increment. */
+            struct replica_state busy = {.answer = REPLICA_IDLE, .round = action.order.round};
+            replica_source_state(&source, &holder, &busy, now_ms);
+        }
+    }
+    cr_assert_geq(count, 2);
+    cr_assert_leq(times_ms[1] - times_ms[0], 1000);
+    cr_assert_eq(times_ms[count - 1] - times_ms[count - 2], 20000);
+}
+
+Test(source, only_a_round_that_is_still_under_way_after_a_minute_is_long)
+{
+    replica_source_taken(&source, &none, &point, 20);
+    cr_assert_not(replica_source_round_is_long(&source, 59000));
+    cr_assert(replica_source_round_is_long(&source, 61000));
+    answer(REPLICA_UPDATED, true, 62000);
+    cr_assert_not(replica_source_round_is_long(&source, 62000));
+    source.hurry = true;
+    cr_assert_eq(next(62000).work, REPLICA_SOURCE_CONFIRM);
+    cr_assert_eq(next(62000).order.kind, REPLICA_ASK);
+    cr_assert_not(replica_source_round_is_long(&source, 62000));
+}
