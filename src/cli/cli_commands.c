@@ -164,7 +164,7 @@ const struct cli_command *const cli_commands[] = {
         "Manages images",
         "  ls               all images, and which nodes have them\n"
         "  add FILE|URL     adds a qcow2, raw, VMDK, VHD, VHDX, VDI, OVA or ISO, also packed with\n"
-        "                   xz, gzip, zstd, bzip2, zip or tar\n"
+        "                   xz, gzip, zstd, bzip2, zip or tar; or the disk in the folder of a VM\n"
         "  pull [NAME]      downloads Debian, Ubuntu, AlmaLinux, Fedora or Alpine and checks it;\n"
         "                   without NAME, lists them\n"
         "  fetch NAME       copies it from another node to this one\n"
