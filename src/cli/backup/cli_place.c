@@ -167,9 +167,66 @@ static int introduce(struct cli *cli, const struct cli_place *place,
     return cli_place_page(cli, location->text, stderr);
 }
 
-static int only_place(struct cli *cli, const json_t *places,
-                      char location[static RESTIC_LOCATION_MAX + 1])
+json_t *cli_place_scheduled(struct cli *cli)
 {
+    struct api_client_call call = {.method = API_GET, .target = "/v1/backup-schedule"};
+    struct api_client_failure failure;
+    char *text = NULL;
+    bool answered = api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK;
+    json_t *answer = answered ? json_loads(text, 0, NULL) : NULL, *places = json_array();
+    const json_t *schedule = json_object_get(answer, "schedule");
+    (void)json_array_append(places, json_object_get(schedule, "place"));
+    if (cli_text(schedule, "other_place")[0] != '\0')
+        (void)json_array_append(places, json_object_get(schedule, "other_place"));
+    (void)json_array_extend(places, json_object_get(schedule, "spare_places"));
+    json_decref(answer);
+    free(text);
+    return places;
+}
+
+enum ppn_error cli_place_list(struct cli *cli, const char *location, char **text,
+                              struct api_client_failure *failure)
+{
+    char key[RESTIC_PLACE_KEY_TEXT], target[128];
+    restic_place_key(location, key);
+    (void)snprintf(target, sizeof(target), "/v1/backups?place=%s", key);
+    api_client_timeout(cli_api(cli), CLI_PLACE_TIMEOUT_S);
+    enum ppn_error error =
+        api_client_do(cli_api(cli), &(struct api_client_call){.method = API_GET, .target = target},
+                      text, failure);
+    api_client_timeout(cli_api(cli), API_CLIENT_TIMEOUT_S);
+    return error;
+}
+
+static bool is_away(struct cli *cli, const char *location)
+{
+    struct api_client_failure failure;
+    char *text = NULL;
+    enum ppn_error error = cli_place_list(cli, location, &text, &failure);
+    free(text);
+    return error != PPN_OK && failure.failure.code == PPN_ERROR_UNREACHABLE;
+}
+
+/* If none of its disks is there, the work fails at the first, and says why. */
+static bool scheduled_place(struct cli *cli, char location[static RESTIC_LOCATION_MAX + 1])
+{
+    json_t *places = cli_place_scheduled(cli);
+    size_t count = json_array_size(places), i = 0;
+    while (count > 1 && i < count && is_away(cli, json_string_value(json_array_get(places, i))))
+        i++;
+    if (count > 0)
+        (void)ppn_text_copy(location, RESTIC_LOCATION_MAX + 1,
+                            json_string_value(json_array_get(places, i < count ? i : 0)));
+    json_decref(places);
+    return count > 0;
+}
+
+/* A restore guesses no place, because the disk that is there may have only older backups. */
+static int default_place(struct cli *cli, const json_t *places, bool writes,
+                         char location[static RESTIC_LOCATION_MAX + 1])
+{
+    if (json_array_size(places) > 1 && writes && scheduled_place(cli, location))
+        return CLI_OK;
     if (json_array_size(places) == 0)
         return cli_usage(cli, "the pool knows no place for backups yet: name one, such as "
                               "/media/usb/ppn, sftp:USER@HOST:PATH or s3:https://HOST/BUCKET");
@@ -190,7 +247,7 @@ int cli_place_resolve(struct cli *cli, const struct cli_place *place,
     if (answer == NULL)
         return code;
     if (place->text == NULL)
-        code = only_place(cli, json_object_get(answer, "places"), location);
+        code = default_place(cli, json_object_get(answer, "places"), place->create, location);
     if (code == CLI_OK && restic_location_parse(place->text != NULL ? place->text : location,
                                                 cli_text(answer, "node"), &parsed, &failure))
         code = cli_usage(cli, "%s", failure.text);

@@ -7,7 +7,7 @@
 #include "restic/restic_place.h"
 
 struct cli_place {
-    const char *text; /* as typed; NULL: the pool's only place */
+    const char *text; /* as typed; NULL: the pool's only place, or with `create` the schedule's */
     bool create;      /* make a repository if there is none, and print its page */
     bool yes;         /* --yes: trust the host key that an SFTP server shows */
     bool system_disk; /* --system-disk */
@@ -25,6 +25,13 @@ struct cli_place {
 /* Gives the location, which routes take as "place". Returns the exit code; an error is printed. */
 int cli_place_resolve(struct cli *cli, const struct cli_place *place,
                       char location[static RESTIC_LOCATION_MAX + 1]);
+
+/* The places of the schedule, in the order in which it tries them. Empty without a schedule. */
+json_t *cli_place_scheduled(struct cli *cli);
+
+/* Asks for the backups in a known place, and prints nothing. The caller frees *text. */
+enum ppn_error cli_place_list(struct cli *cli, const char *location, char **text,
+                              struct api_client_failure *failure);
 
 /* Prints the page of a known place. Returns the exit code. */
 int cli_place_page(struct cli *cli, const char *location, FILE *out);

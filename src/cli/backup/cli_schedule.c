@@ -233,6 +233,11 @@ static int confirm_keep(struct cli *cli, const char *keep, bool yes)
     return code;
 }
 
+static bool names_place(const struct cli_place *place)
+{
+    return place->text != NULL || place->ca != NULL || place->new_keys;
+}
+
 static int set(struct cli *cli, const struct cli_schedule *given, const struct cli_place *place)
 {
     char location[RESTIC_LOCATION_MAX + 1] = "", other[RESTIC_LOCATION_MAX + 1] = "";
@@ -241,8 +246,10 @@ static int set(struct cli *cli, const struct cli_schedule *given, const struct c
     int code = check_words(cli, given);
     if (code == CLI_OK && given->keep != NULL)
         code = confirm_keep(cli, given->keep, place->yes);
-    if (code == CLI_OK && place->text != NULL)
+    if (code == CLI_OK && names_place(place))
         code = cli_place_resolve(cli, place, location);
+    if (place->text == NULL)
+        location[0] = '\0'; /* the schedule keeps its place */
     second.text = given->other_place;
     if (code == CLI_OK && second.text != NULL && strcmp(second.text, "none") != 0)
         code = cli_place_resolve(cli, &second, other);
@@ -278,7 +285,7 @@ static int leave_out(struct cli *cli, const char *vm, bool out)
 int cli_schedule_run(struct cli *cli, const struct cli_schedule *schedule, const char *vm,
                      const struct cli_place *place)
 {
-    bool more = has_words(schedule) || place->text != NULL;
+    bool more = has_words(schedule) || names_place(place);
     if ((schedule->on && schedule->off) || ((schedule->on || schedule->off) && more))
         return cli_usage(cli, "--on and --off go with no other option");
     if (vm != NULL && more)

@@ -80,7 +80,7 @@ const struct cli_command cli_backup = {
     .summary = "Backs a VM up while it runs, encrypted: to a USB disk, SFTP or S3",
     .options =
         "  --to PLACE       /media/usb/ppn, NODE:/PATH, sftp:USER@HOST:PATH or\n"
-        "                   s3:https://HOST/BUCKET; not needed if the pool has one place\n"
+        "                   s3:https://HOST/BUCKET; without it, the schedule's or the only one\n"
         "  --system-disk    allow a new folder on a machine's own disk\n"
         "  --new-keys       the keys of an S3 or SFTP server have changed\n" CLI_SCHEDULE_HELP
             CLI_PLACE_PASSWORD_HELP CLI_YES_HELP CLI_DETACH_HELP,

@@ -18,15 +18,42 @@ static const struct option options[] = {{"from", required_argument, NULL, FROM},
                                         {"yes", no_argument, NULL, CLI_OPTION_YES},
                                         CLI_COMMON_OPTIONS};
 
-/* The backups of one place, and of `vm` unless that is NULL, go into `all`. */
-static int gather(struct cli *cli, const json_t *place, const char *vm, json_t *all)
+/* Disks that the schedule uses in turns. That some are away is no error while one is there. */
+struct turns {
+    json_t *places;
+    size_t away;
+};
+
+static bool takes_turns(const struct turns *turns, const json_t *location)
 {
-    char target[128];
-    int code = CLI_OK;
-    (void)snprintf(target, sizeof(target), "/v1/backups?place=%s", cli_text(place, "key"));
-    api_client_timeout(cli_api(cli), CLI_PLACE_TIMEOUT_S);
-    json_t *answer = cli_call(cli, API_GET, target, NULL, NULL, &code);
-    api_client_timeout(cli_api(cli), API_CLIENT_TIMEOUT_S);
+    for (size_t i = 0; i < json_array_size(turns->places); i++)
+        if (json_equal(json_array_get(turns->places, i), location))
+            return true;
+    return false;
+}
+
+/* The backups of one place, and of `vm` unless that is NULL, go into `all`. */
+static int gather(struct cli *cli, const json_t *place, const char *vm, struct turns *turns,
+                  json_t *all)
+{
+    struct api_client_failure failure;
+    char *text = NULL, line[sizeof(failure.failure.text)];
+    if (cli_place_list(cli, cli_text(place, "location"), &text, &failure) != PPN_OK) {
+        if (failure.failure.code != PPN_ERROR_UNREACHABLE ||
+            !takes_turns(turns, json_object_get(place, "location")) ||
+            ++turns->away == json_array_size(turns->places))
+            return cli_failed(cli, &failure);
+        (void)ppn_text_copy(line, sizeof(line), failure.failure.text);
+        cli_clean(line);
+        (void)fprintf(stderr, "One of the disks that take turns is not listed: %s\n", line);
+        return CLI_OK;
+    }
+    json_t *answer = json_loads(text, 0, NULL);
+    free(text);
+    if (answer == NULL) {
+        (void)fputs("ppn backups: ppn-node's answer is not valid JSON\n", stderr);
+        return CLI_FAILED;
+    }
     const json_t *backups = json_object_get(answer, "backups");
     for (size_t i = 0; i < json_array_size(backups); i++) {
         json_t *backup = json_array_get(backups, i);
@@ -37,7 +64,7 @@ static int gather(struct cli *cli, const json_t *place, const char *vm, json_t *
         (void)json_array_append(all, backup);
     }
     json_decref(answer);
-    return code;
+    return CLI_OK;
 }
 
 static void print_backups(const struct cli *cli, const json_t *all)
@@ -73,12 +100,15 @@ static int show(struct cli *cli, const char *only, const char *vm, bool pages)
     int code = CLI_OK;
     json_t *answer = cli_call(cli, API_GET, "/v1/backup-places", NULL, NULL, &code);
     json_t *places = json_object_get(answer, "places"), *all = json_array();
+    bool several = !pages && only[0] == '\0' && json_array_size(places) > 1;
+    struct turns turns = {.places = several ? cli_place_scheduled(cli) : NULL};
     for (size_t i = 0; i < json_array_size(places); i++) {
         const json_t *place = json_array_get(places, i);
         const char *location = cli_text(place, "location");
         if (only[0] != '\0' && strcmp(only, location) != 0)
             continue;
-        int one = pages ? cli_place_page(cli, location, stdout) : gather(cli, place, vm, all);
+        int one =
+            pages ? cli_place_page(cli, location, stdout) : gather(cli, place, vm, &turns, all);
         code = code != CLI_OK ? code : one;
     }
     if (answer != NULL && !pages && cli->json)
@@ -87,10 +117,11 @@ static int show(struct cli *cli, const char *only, const char *vm, bool pages)
                                                        places, "backups", all)));
     else if (json_array_size(all) > 0)
         print_backups(cli, all);
-    else if (code == CLI_OK && (!pages || json_array_size(places) == 0))
+    else if (code == CLI_OK && turns.away == 0 && (!pages || json_array_size(places) == 0))
         (void)fputs("There is no backup yet. Make one: ppn backup VM --to PLACE\n", stderr);
     if (!pages && !cli->json && json_array_size(places) > 0)
         cli_schedule_print(cli, vm);
+    json_decref(turns.places);
     json_decref(all);
     json_decref(answer);
     return code;

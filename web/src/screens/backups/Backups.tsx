@@ -29,7 +29,7 @@ export function Backups() {
     planned.reload();
   };
   const error = known.error ?? planned.error;
-  const restore = <Opens icon="restart" dialog={(close) => <Restore places={places} first={schedule?.place} onClose={close} />}>Restore a VM</Opens>;
+  const restore = <Opens icon="restart" dialog={(close) => <Restore places={places} first={schedule?.present_place ?? schedule?.place} onClose={close} />}>Restore a VM</Opens>;
   const first = <button type="button" class="button primary" onClick={() => setAdding(true)}>Add a place</button>;
   return (
     <Page title="Backups" lead="They bring a VM back after a mistake, a theft or a fire." actions={operate && places.length > 0 && restore}>
