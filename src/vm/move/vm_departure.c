@@ -256,10 +256,15 @@ static void seal(struct vm_script *script)
     vm_instance_event(script->instance, VM_EVENT_HOST_OFF, NULL);
 }
 
+/* Windows has longer to shut down than a step waits, so the wait counts from the guest's deadline. */
 static void await_off(struct vm_script *script)
 {
-    if (script->instance->vm.process != VM_PROCESS_NONE || vm_process_alive(script->directory))
-        vm_script_wait(script, "the VM's QEMU does not end");
+    const struct vm *vm = &script->instance->vm;
+    if (vm->process == VM_PROCESS_NONE && !vm_process_alive(script->directory))
+        return;
+    if (vm->stop_deadline.ns != PPN_NEVER.ns)
+        script->give_up_at = ppn_after(vm->stop_deadline, ppn_seconds(VM_SCRIPT_PATIENCE_S));
+    vm_script_wait(script, "the VM's QEMU does not end");
 }
 
 static void sync_top(struct vm_script *script)

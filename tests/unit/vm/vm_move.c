@@ -20,6 +20,7 @@
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_hold.h"
 #include "vm/host/vm_instance.h"
+#include "vm/move/vm_move_internal.h"
 #include "vm/qemu/vm_qmp_call.h"
 #include "vm/qemu/vm_uefi.h"
 
@@ -182,6 +183,11 @@ static void moves_with_a_restart(void)
     rig.ended = false;
     vm_departure_seal(departure, rig_done, NULL);
     UNTIL(node_state(here) == PPN_VM_STOPPING);
+    /* Windows may shut down for longer than a step of a script usually waits. */
+    departure->script.give_up_at = os_now(rig.loop);
+    for (int i = 0; i < 10; i++)
+        rig_nap();
+    CHECK(!rig.ended);
     CHECK(node_signal(here, "vms", SIGKILL)); /* a boot sector has no power button */
     CHECK(rig_outcome() == PPN_OK);
     restart_here(false);
@@ -348,8 +354,7 @@ static void other_cpus(void)
     struct vm_fitting *fitting = NULL;
     copy_frozen();
     MUST(vm_departure_describe, departure, &machine);
-    CHECK(machine.generation == VM_DEVICES_TABLET &&
-          vm_words_have(machine.cpu.features, "sse2"));
+    CHECK(machine.generation == VM_DEVICES_TABLET && vm_words_have(machine.cpu.features, "sse2"));
     CHECK(vm_words_add(machine.cpu.features, sizeof(machine.cpu.features), "future"));
     rig.ended = false;
     CHECK(!vm_host_fits(there->host, &machine, false, rig_done, NULL, &fitting, &rig.failure));

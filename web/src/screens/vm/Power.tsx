@@ -15,7 +15,7 @@ function Stop({ vm, onClose }: VmDialog) {
   const [cut, setCut] = useState(false);
   return (
     <FormDialog title={`Stop ${vm.name}`} action={cut ? "Cut the power" : "Stop"} danger={cut} onClose={onClose} onSubmit={() => request("POST", path`/v1/vms/${vm.id}/${cut ? "kill" : "stop"}`, {})}>
-      <p>It is asked to shut down, and loses its power if it is not off after a minute. It stays off until somebody starts it.</p>
+      <p>It is asked to shut down, and loses its power if it is not off after {vm.windows ? "15 minutes" : "a minute"}. It stays off until somebody starts it.</p>
       <Checkbox label="Cut the power at once" hint="For a VM that hangs. What it has not saved is lost." checked={cut} onChange={setCut} />
     </FormDialog>
   );
