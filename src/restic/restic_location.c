@@ -161,8 +161,8 @@ static const char *parse_s3(const char *at, struct restic_location *location)
     return spell(location, plain ? "s3:http://" : "s3:https://", usual_port, "") ? NULL : TOO_LONG;
 }
 
-/* What other programs take for a place. */
-static const char *name_stranger(const char *at)
+/* What is wrong with a place that is written as for another program, or NULL. */
+static const char *explain_foreign_form(const char *at)
 {
     if (skip(&at, "\\\\") || skip(&at, "//") || skip(&at, "smb://") || skip(&at, "nfs://"))
         return "a share must first be mounted on a machine of the pool";
@@ -177,7 +177,7 @@ static const char *name_stranger(const char *at)
 
 static const char *parse_folder(const char *at, const char *node, struct restic_location *location)
 {
-    const char *wrong = name_stranger(at);
+    const char *wrong = explain_foreign_form(at);
     if (wrong != NULL)
         return wrong;
     if (*at == '/')

@@ -13,7 +13,7 @@ enum ppn_error cli_request(struct cli *cli, const struct api_client_call *call, 
 /* Whether the work may have begun although the request failed. A daemon that is not there, or a
  * node that is known to be down, began nothing. */
 bool cli_may_have_begun(const struct api_client_failure *failure);
-/* The same, but for the error of a disk, which says itself what became of the work. */
+/* The same, but false after an I/O error, whose text says what became of the work. */
 bool cli_answer_is_lost(const struct api_client_failure *failure);
 
 /* Like cli_failed. If the answer to a change was lost, it adds that the change may be made. */

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: ISC
 #include "cli/image/disk_helper.h"
-#include "os/os_process.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,6 +9,8 @@
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#include "os/os_process.h"
 
 enum {
     NOBODY = 65534,

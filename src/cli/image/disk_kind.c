@@ -127,7 +127,6 @@ static const struct magic *find_magic(struct ppn_slice head)
         .kind = DISK_FOREIGN,
         .refusal = "it is an XML file, not a disk; read it: it may name the disk, or be a server's "
                    "error"};
-    char start[DISK_TEXT_START_MAX + 1];
     static const struct magic page = {
         .kind = DISK_FOREIGN,
         .refusal = "it is a web page, not a disk; the link may lead to a download page, a login "
@@ -136,6 +135,7 @@ static const struct magic *find_magic(struct ppn_slice head)
         if (has(head, magics[i].at, magics[i].bytes, magics[i].size))
             return &magics[i];
     }
+    char start[DISK_TEXT_START_MAX + 1];
     struct ppn_slice text = disk_text_start(head, start), bare = input_trim(text);
     if (input_begins(bare, "<") && bare.size > 4) {
         if (contains(text, "Envelope"))

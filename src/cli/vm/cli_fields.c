@@ -39,8 +39,8 @@ void cli_field_options(struct cli_field_options *options, enum cli_fields_use us
         if (!is_used(field, use))
             continue;
         options->list[count++] = (struct option){field->option, argument, NULL, CLI_FIELD + row};
-        if (strcmp(field->option, "cpus") ==
-            0) /* --cpu-type would make this short form ambiguous */
+        /* Scripts may abbreviate --cpus to --cpu, which --cpu-type would make ambiguous. */
+        if (strcmp(field->option, "cpus") == 0)
             options->list[count++] = (struct option){"cpu", argument, NULL, CLI_FIELD + row};
         if (use != CLI_FIELDS_CHANGE || !can_be_cleared(field))
             continue;

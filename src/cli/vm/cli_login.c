@@ -16,7 +16,7 @@ bool cli_login_password(char hash[static PPN_PASSWORD_HASH_MAX + 1])
     char salt[CRYPT_GENSALT_OUTPUT_SIZE];
     bool asked = cli_ask_exact("Password for the console: ", first) &&
                  cli_ask("The same again: ", true, second);
-    /* The guest will not forgive them. */
+    /* The guest's login does not trim, so the person must know what to type there. */
     if (input_secret_trim(first))
         (void)fputs("The blanks at the ends are no part of the password.\n", stderr);
     const char *made = NULL;

@@ -43,7 +43,7 @@ static bool is_listed_as_stopping(struct cli *cli, const char *name)
     return stopping;
 }
 
-/* False: the patience has ended. */
+/* False: it has waited for PATIENCE_MS. */
 static bool pause_for(struct waiting *waiting, long ms)
 {
     int64_t waited_ms = cli_now_ms() - waiting->since_ms;

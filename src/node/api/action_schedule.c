@@ -66,7 +66,7 @@ static void read_schedule(struct api_fields *fields, void *context)
         json_decref(api_field_take(fields, words[i]));
 }
 
-/* A new place ends the turns with the other one, unless the two only change seats. */
+/* Naming the second disk as the place swaps the two. Any other new place drops the second disk. */
 static enum ppn_error choose_places(const struct node_call *call, struct schedule_setting *setting,
                                     struct ppn_failure *failure)
 {

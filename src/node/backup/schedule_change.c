@@ -204,18 +204,19 @@ bool schedule_change_step(struct node_schedule *schedule)
     node_vm_each(schedule->parts->directory, count_for_vm, &search);
     if (search.found)
         node_report_add(schedule->report, search.waited);
-    /* Only what a node of 0.3.0 has shortened or dropped is written again. */
-    bool stands = setting.waiting.asked_ms == schedule->setting.waiting.asked_ms &&
-                  strcmp(setting.other_place, schedule->setting.other_place) == 0;
-    bool waits = stands && setting.waiting.asked_ms != 0;
+    /* The two differ if a node of 0.3.0 has shortened the retention or dropped the second disk. Then
+     * the corrected setting is stored, and else only its copy. */
+    bool same = setting.waiting.asked_ms == schedule->setting.waiting.asked_ms &&
+                strcmp(setting.other_place, schedule->setting.other_place) == 0;
+    bool waits = same && setting.waiting.asked_ms != 0;
     if (waits && count(&waited, setting.waiting.asked_ms, search.now_ms))
         node_report_add(schedule->report, waited);
-    bool ripe = waits && waited.data_ms >= SCHEDULE_WAIT_MS;
+    bool due = waits && waited.data_ms >= SCHEDULE_WAIT_MS;
     enum ppn_error error =
-        ripe ? bring_into_force(schedule, &setting, &failure)
-             : write_setting(schedule, stands ? SCHEDULE_LAST_NAME : SCHEDULE_SETTING_NAME,
-                             &setting, NULL, NULL, &failure);
+        due ? bring_into_force(schedule, &setting, &failure)
+            : write_setting(schedule, same ? SCHEDULE_LAST_NAME : SCHEDULE_SETTING_NAME, &setting,
+                            NULL, NULL, &failure);
     if (error != PPN_OK)
         ppn_log(PPN_LOG_WARN, "backup-schedule", "cause=\"%s\"", failure.text);
-    return stands && !ripe;
+    return same && !due;
 }

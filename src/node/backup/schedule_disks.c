@@ -6,7 +6,7 @@
 
 #include "node/backup/schedule_state.h"
 
-enum { FOUND_S = 5 }; /* a search serves one piece of work that begins so soon */
+enum { FOUND_S = 5 }; /* how long the result of a search is trusted, for one backup or proof */
 
 bool schedule_disks_have(const struct node_schedule *schedule, const char *key)
 {

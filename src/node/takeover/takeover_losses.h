@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a takeover loses besides the guest's last writes: the snapshots, and the settings that were
- * changed after the copy's last update. Pure. */
+/* The settings that a takeover loses, because they were changed after the copy's last update.
+ * Pure. */
 
 #include <jansson.h>
 
