@@ -30,14 +30,16 @@ static bool is_stopping(const json_t *vm)
     return strcmp(cli_text(vm, "state"), "stopping") == 0;
 }
 
+/* A VM that a task holds does not count: its node refuses a request at once, and names the task. */
 static bool is_listed_as_stopping(struct cli *cli, const char *name)
 {
     json_t *vms = cli_fetch_list(cli, "/v1/vms");
     bool stopping = false;
     for (size_t i = 0; i < json_array_size(vms); i++) {
         const json_t *vm = json_array_get(vms, i);
-        stopping |= is_stopping(vm) && (input_name_means(name, cli_text(vm, "name")) ||
-                                        input_name_means(name, cli_text(vm, "id")));
+        stopping |= is_stopping(vm) && cli_text(vm, "task")[0] == '\0' &&
+                    (input_name_means(name, cli_text(vm, "name")) ||
+                     input_name_means(name, cli_text(vm, "id")));
     }
     json_decref(vms);
     return stopping;
