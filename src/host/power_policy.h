@@ -8,7 +8,7 @@
 #include "host/facts.h"
 
 enum {
-    /* Guests shut down at this charge. They get a minute, and old batteries drop suddenly. */
+    /* Guests shut down at this charge. Old batteries drop suddenly, so it leaves a margin. */
     HOST_BATTERY_LOW_PERCENT = 20,
     /* The machine stops waiting for mains power, so that it can sleep before the battery dies. */
     HOST_BATTERY_EMPTY_PERCENT = 5

@@ -12,7 +12,7 @@
 #include "base/time.h"
 
 enum {
-    VM_THROTTLE_STEP_PERCENT = 30, /* QEMU takes this much more CPU time after two vain passes */
+    VM_THROTTLE_STEP_PERCENT = 30, /* more, each time that two passes have not gained enough */
     VM_THROTTLE_MAX_PERCENT = 90,
     VM_DOWNTIME_FIRST_MS = 50, /* QEMU switches when the rest takes this long to send */
     VM_DOWNTIME_MAX_MS = 600,

@@ -180,8 +180,8 @@ bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id
 
 /* Shuts down all guests that run. They start again when the hook `room` agrees. Repeatable. */
 void vm_host_park(struct vm_host *host);
-/* This machine shuts down: asks all guests to switch themselves off and kills those that do not
- * in its time, and starts no other one. want_running does not change, so the next start of ppn-node
+/* This machine shuts down: asks all guests to switch themselves off, kills those that miss their
+ * deadline, and starts no other one. want_running does not change, so the next start of ppn-node
  * starts them again. */
 void vm_host_off(struct vm_host *host);
 bool vm_host_is_off(const struct vm_host *host);

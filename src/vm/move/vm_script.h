@@ -15,7 +15,7 @@
 enum {
     VM_SCRIPT_DEPTH = 8,
     VM_SCRIPT_POLL_MS = 20,
-    VM_SCRIPT_PATIENCE_S = 120, /* above the time that a guest has to shut down */
+    VM_SCRIPT_PATIENCE_S = 120, /* for one step; the time that a guest has to shut down is extra */
     VM_SCRIPT_REPEATS_MAX = 3
 };
 
