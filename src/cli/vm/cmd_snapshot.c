@@ -74,8 +74,8 @@ const struct cli_command cli_revert = {
     .name = "revert",
     .synopsis = "VM NAME [--grace TIME]",
     .summary = "Takes a VM back to a snapshot; its present state becomes one",
-    .options =
-        "  --grace TIME     force it off after this time (default 60s; Windows 15m)\n" CLI_DETACH_HELP,
+    .options = "  --grace TIME     force it off after this time (default 60s; Windows "
+               "15m)\n" CLI_DETACH_HELP,
     .run = run_revert,
     .group = CLI_GROUP_VMS,
     .examples = "ppn revert web before-upgrade\n",

@@ -24,7 +24,7 @@ enum { VM_AGENT_FROZEN = 'F', VM_AGENT_NOT_FROZEN = 'N' };
 
 enum vm_agent_answer {
     VM_AGENT_NOTHING, /* the line has not ended, or is none of these */
-    VM_AGENT_NUMBER, /* a command that returns nothing gives 0 */
+    VM_AGENT_NUMBER,  /* a command that returns nothing gives 0 */
     VM_AGENT_ERROR
 };
 
