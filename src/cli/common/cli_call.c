@@ -8,48 +8,6 @@
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
 
-struct api_client *cli_api(struct cli *cli)
-{
-    if (cli->api == NULL)
-        cli->api = api_client_open(cli->socket);
-    if (cli->api == NULL) {
-        (void)fputs("ppn: out of memory\n", stderr);
-        exit(CLI_FAILED);
-    }
-    return cli->api;
-}
-
-int cli_exit_code(enum ppn_error error)
-{
-    switch ((int)error) {
-    case PPN_ERROR_OK:
-        return CLI_OK;
-    case PPN_ERROR_REFUSED:
-    case PPN_ERROR_NO_CANDIDATE:
-    case PPN_ERROR_UNAUTHORIZED:
-        return CLI_REFUSED;
-    case PPN_ERROR_NOT_FOUND:
-        return CLI_NOT_FOUND;
-    case PPN_ERROR_TIMEOUT:
-        return CLI_TIMEOUT;
-    case PPN_ERROR_UNSUPPORTED:
-    case PPN_ERROR_VERSION:
-        return CLI_UNSUPPORTED;
-    default:
-        return CLI_FAILED;
-    }
-}
-
-int cli_failed(struct cli *cli, const struct api_client_failure *failure)
-{
-    char text[PPN_FAILURE_TEXT_MAX];
-    (void)ppn_text_copy(text, sizeof(text), failure->failure.text);
-    cli_clean(text);
-    (void)fflush(stdout);
-    (void)fprintf(stderr, "ppn %s: %s\n", cli->command->name, text);
-    return failure->no_daemon ? CLI_NO_DAEMON : cli_exit_code(failure->failure.code);
-}
-
 int cli_admin_failed(struct cli *cli, enum ppn_error error, const struct ppn_failure *failure)
 {
     struct api_client_failure shown = {.failure = *failure};

@@ -86,8 +86,14 @@ struct vm_departure {
     struct vm_sending sending;
 };
 
-/* Fails the script, because the move does not converge. */
-void vm_send_give_up(struct vm_script *script);
+/* Fails the script, because the move does not converge. The code tells the core of the move that
+ * another try is of no use. */
+static inline void vm_send_give_up(struct vm_script *script, const struct vm_sending *sending)
+{
+    vm_script_fail(script, PPN_ERROR_TOO_BIG,
+                   "the guest changes its %s faster than the link carries it",
+                   sending->memory ? "memory" : "disk");
+}
 
 /* Steps before and after the passes. They do nothing for a plain VM. */
 void vm_pass_open(struct vm_script *script);

@@ -145,7 +145,7 @@ static void again_if_long(struct vm_script *script)
     if (bytes <= SMALL_BYTES || !ppn_due(ppn_after(sending->pass_begun, ppn_ms(CAUGHT_UP_MS)), now))
         return;
     if (vm_disk_stalled(&sending->disk_backlog, now, bytes))
-        vm_send_give_up(script);
+        vm_send_give_up(script, sending);
     else
         vm_script_back(script, 2);
 }

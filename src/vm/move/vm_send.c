@@ -140,14 +140,6 @@ static bool passed(struct ppn_instant since, int64_t ms, struct ppn_instant now)
     return since.ns != PPN_NEVER.ns && ppn_due(ppn_after(since, ppn_ms(ms)), now);
 }
 
-/* The code tells the core of the move that another try is of no use. */
-void vm_send_give_up(struct vm_script *script)
-{
-    vm_script_fail(script, PPN_ERROR_TOO_BIG,
-                   "the guest changes its %s faster than the link carries it",
-                   sending_of(script)->memory ? "memory" : "disk");
-}
-
 /* For a mirror. vm_pass.c judges the passes of an encrypted disk. */
 static bool disk_stalled(struct vm_script *script, struct ppn_instant now)
 {
@@ -174,7 +166,7 @@ static void on_watchdog(void *context)
         vm_script_fail(script, PPN_ERROR_UNREACHABLE, "the target's QEMU does not answer");
     else if (sending->stopped.ns == PPN_NEVER.ns &&
              (ppn_due(sending->end, now) || disk_stalled(script, now)))
-        vm_send_give_up(script);
+        vm_send_give_up(script, sending);
     else
         os_timer_after(&sending->watchdog, ppn_ms(WATCH_MS));
 }
@@ -362,7 +354,7 @@ static void read_migration(struct vm_script *script)
                             words ? words : "its QEMU ended or refused it");
         vm_script_fail(script, failure.code, "%s", failure.text);
     } else if (stalled && sending->stopped.ns == PPN_NEVER.ns) {
-        vm_send_give_up(script);
+        vm_send_give_up(script, sending);
     } else if (sending->downtime_ms < vm_downtime_ms(&sending->memory_progress)) {
         sending->downtime_ms = vm_downtime_ms(&sending->memory_progress);
         set_parameters(script);
