@@ -11,7 +11,13 @@ give_clocks() { # NODE...
     "${CC:-cc}" -shared -fPIC -O1 -w -o "$clocks/clock.so" "$root/tests/lib/clock.c" || fail "clock.c does not build"
     for node; do printf '%s\n' "${with_clocks[@]}" >>"/run/ppn-lab/$LAB/nodes/$node/environment"; done
 }
-# The steady clock may only go ahead.
+# Both clocks of all these nodes jump at one moment, as when time really passes. SECONDS counts from the test's start.
+time_passes() { # SECONDS NODE...
+    local node
+    for node in "${@:2}"; do ln -sfn ../passed "$clocks/wall/$node" && ln -sfn ../passed "$clocks/steady/$node"; done
+    echo "$1" >"$clocks/new" && mv "$clocks/new" "$clocks/passed"
+}
+# The steady clock may only go ahead. A wall clock that jumps alone is a wrong one, and its node goes by the others.
 clocks_ahead() { # wall|steady SECONDS NODE...
     local node
     for node in "${@:3}"; do echo "$2" >"$clocks/new" && mv "$clocks/new" "$clocks/$1/$node"; done

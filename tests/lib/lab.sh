@@ -122,8 +122,11 @@ import os, pty, select, sys, time
 pid, fd = pty.fork()
 if pid == 0:
     os.execvp(sys.argv[2], sys.argv[2:])
-said, end = b"", time.time() + 20
-while time.time() < end:
+said, left, last, cores = b"", 20, time.time(), len(os.sched_getaffinity(0))
+while left > 0:
+    # As in `within`, the time in which other processes have the cores does not count.
+    now, runnable = time.time(), int(open("/proc/loadavg").read().split()[3].split("/")[0])
+    left, last = left - (now - last) * cores / max(runnable, cores), now
     if select.select([fd], [], [], 0.2)[0]:
         try:
             data = os.read(fd, 4096)
@@ -152,6 +155,9 @@ node_is() { # FROM NODE STATE
     on "$1" ppn nodes --json | jq -e --arg n "$2" --arg s "$3" \
         '[.nodes[] | select(.name == $n and .state == $s)] | length == 1'
 }
+# Without a majority, a member is dead only if its machine refuses in time, and else unreachable.
+node_is_lost() { node_is "$1" "$2" dead || node_is "$1" "$2" unreachable; } # FROM NODE
+daemon_of() { lab status | awk -v n="$1" '$1 == n && $3 != "-" {print $3}'; } # NODE: its process, or nothing
 # QEMU processes in a node's namespace: the truth beneath what daemons say.
 qemus() { # NODE
     local pid name count=0

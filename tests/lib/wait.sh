@@ -34,6 +34,24 @@ for_at_most() { # SECONDS COMMAND...
     done
 }
 
+# A member that stalls for half a second is suspect, and a command that needs it is refused at once. This repeats the
+# command as a person would, but only after such a refusal.
+patiently() { # COMMAND...
+    local wait_end=$((SECONDS + 120)) wait_said wait_status
+    local wait_stalled='does not answer|did not answer|is dead|cannot be reached|that can be reached|not reported its resources'
+    wait_stalled+='|no other member is alive|has not yet received|may be old'
+    while true; do
+        { wait_said=$("$@" 2>&1 >&3 3>&-); wait_status=$?; } 3>&1
+        [[ $wait_status != 0 && $wait_said =~ $wait_stalled && $SECONDS -lt $wait_end ]] || break
+        sleep 1
+    done
+    [ -z "$wait_said" ] || echo "$wait_said" >&2
+    return $wait_status
+}
+
+# For the end of a pipe. "grep -q" ends at the first match, and with pipefail the writer's SIGPIPE then fails the pipe.
+contains() { grep -c "$@" >/dev/null; } # [OPTION OF grep...] PATTERN
+
 # The command succeeds for SECONDS, however often it is asked.
 stays() { # SECONDS COMMAND...
     local wait_end=$((SECONDS + $1 + 1))
