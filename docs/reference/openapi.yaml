@@ -190,7 +190,7 @@ paths:
       summary: The figures of all machines and VMs for Prometheus
       responses:
         "200":
-          description: The text format 0.0.4; manual/figures.md lists the metrics
+          description: The text format 0.0.4, with a description of each metric; see reference/monitoring.md
           content:
             text/plain:
               schema: { type: string }
