@@ -21,10 +21,11 @@ disk_has_mark() { # QCOW2 VALUE
     qemu-io -r -f qcow2 -c "read -v $((mark_block * 4096)) 16" "$1" | grep -qF "known.text.$2" ||
         fail "$1 lacks the mark $2"
 }
-# For a VM that is off. It saves a boot.
+decrypts_folder() { said=$(with_paper "$PPN_BIN/ppn" decrypt "$(folder_of "$1")" "$work/seen.qcow2"); } # VM
+# For a VM that is off. It saves a boot. The daemon has the disk while it takes an increment.
 folder_has_mark() { # VM VALUE
     rm -f "$work/seen.qcow2"
-    said=$(with_paper "$PPN_BIN/ppn" decrypt "$(folder_of "$1")" "$work/seen.qcow2") || fail "decrypt $1: $said"
+    within 30 decrypts_folder "$1" || fail "decrypt $1: $said"
     disk_has_mark "$work/seen.qcow2" "$2"
 }
 has_gibs() { # VM COUNT
