@@ -75,6 +75,23 @@ function(ppn_core name)
     set_property(GLOBAL APPEND PROPERTY PPN_CORES ppn_${name})
 endfunction()
 
+# ppn_subject(NAME LINK ...) makes ppn_NAME of a subject's folder, and ppn_NAME_core of its folder core, if it has one.
+function(ppn_subject name)
+    file(GLOB core CONFIGURE_DEPENDS core/*.c)
+    file(GLOB shell CONFIGURE_DEPENDS *.c)
+    ppn_library(${name} SOURCES ${shell} ${ARGN})
+    if(core)
+        ppn_core(${name}_core SOURCES ${core} LINK ppn_wire)
+        target_link_libraries(ppn_${name} PUBLIC ppn_${name}_core)
+    endif()
+endfunction()
+
+# These files start programs that are installed in libexec, and find them from the daemon's own path.
+function(ppn_starts_helpers)
+    file(RELATIVE_PATH helpers ${CMAKE_INSTALL_FULL_SBINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/ppn)
+    set_source_files_properties(${ARGN} PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
+endfunction()
+
 # A sanitizer's report fails the test even where the runner exits 0 (Criterion does, on a leak).
 set(PPN_TEST_FAILS "LeakSanitizer|runtime error:|AddressSanitizer")
 
@@ -102,7 +119,7 @@ function(ppn_test name)
         TIMEOUT ${ARG_TIMEOUT} FAIL_REGULAR_EXPRESSION "${PPN_TEST_FAILS}")
 endfunction()
 
-# A target for all but the programs of ppn_test, which tools/test runs only with the sanitizers. Call it last.
+# A target for all but the programs of ppn_test, which take long to compile. Call it last.
 function(ppn_target_without_unit_tests name)
     get_property(unit_tests GLOBAL PROPERTY PPN_UNIT_TESTS)
     add_custom_target(${name})

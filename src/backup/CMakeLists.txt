@@ -1,2 +1,3 @@
-file(GLOB sources CONFIGURE_DEPENDS *.c)
-ppn_core(backup SOURCES ${sources} LINK ppn_base)
+ppn_subject(backup LINK ppn_clone ppn_restic)
+ppn_starts_helpers(restic.c)
+add_subdirectory(restic)

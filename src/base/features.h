@@ -28,7 +28,8 @@ enum ppn_feature {
     PPN_FEATURE_WEB = 1 << 15,        /* it serves the page to devices that have the right */
     PPN_FEATURE_ENCRYPTION = 1 << 16, /* it runs and holds encrypted VMs, and helps to open them */
     PPN_FEATURE_CPU_TYPES = 1 << 17,  /* it gives a VM the CPU of its config */
-    PPN_FEATURE_BACKUP_PLACES = 1 << 18 /* it uses places of version 2 (restic/restic_place.h) */
+    PPN_FEATURE_BACKUP_PLACES =
+        1 << 18 /* it uses places of version 2 (backup/restic/restic_place.h) */
 };
 
 enum { PPN_FEATURE_COUNT = 19, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };

@@ -1,1 +1,1 @@
-ppn_core(move SOURCES move_source.c move_target.c LINK ppn_base)
+ppn_subject(move LINK ppn_replica)

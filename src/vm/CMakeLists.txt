@@ -2,15 +2,13 @@ file(GLOB core CONFIGURE_DEPENDS core/*.c)
 file(GLOB pure_net CONFIGURE_DEPENDS net/vm_address.c net/vm_dhcp.c net/vm_packet.c)
 ppn_core(vm SOURCES ${core} ${pure_net} LINK ppn_base)
 ppn_library(vm_json SOURCES json/vm_json.c json/vm_json_fields.c json/vm_manifest.c LINK ppn_os ppn_base PkgConfig::JANSSON)
-file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c secret/*.c guest/*.c disk/*.c host/*.c move/*.c replica/*.c)
+file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c secret/*.c guest/*.c disk/*.c host/*.c move/*.c increment/*.c replica/*.c)
 list(REMOVE_ITEM shell ${pure_net} ${CMAKE_CURRENT_SOURCE_DIR}/guest/freeze_main.c
     ${CMAKE_CURRENT_SOURCE_DIR}/host/fence_main.c)
 list(FILTER shell EXCLUDE REGEX "/vm_sums_(main|chain)\\.c$")
 ppn_library(vm_shell SOURCES ${shell}
     LINK ppn_vm ppn_vm_json ppn_vm_key ppn_image ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
-file(RELATIVE_PATH helpers ${CMAKE_INSTALL_FULL_SBINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/ppn)
-set_source_files_properties(disk/vm_img.c guest/vm_freeze.c host/vm_fence.c replica/vm_sums_run.c
-    PROPERTIES COMPILE_DEFINITIONS PPN_HELPERS_FROM_SBIN="${helpers}")
+ppn_starts_helpers(disk/vm_img.c guest/vm_freeze.c host/vm_fence.c increment/vm_sums_run.c)
 
 add_executable(ppn-freeze guest/freeze_main.c guest/vm_agent.c)
 target_link_libraries(ppn-freeze PRIVATE ppn_os PkgConfig::JANSSON)
@@ -24,8 +22,8 @@ install(TARGETS ppn-fence RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
 
 pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp)
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
-ppn_library(vm_chain SOURCES replica/vm_sums_chain.c LINK ppn_base PkgConfig::ZLIB)
-add_executable(ppn-sums replica/vm_sums_main.c replica/vm_sums.c ../unpack/confine.c)
+ppn_library(vm_chain SOURCES increment/vm_sums_chain.c LINK ppn_base PkgConfig::ZLIB)
+add_executable(ppn-sums increment/vm_sums_main.c increment/vm_sums.c ../unpack/confine.c)
 target_link_libraries(ppn-sums PRIVATE ppn_vm_chain ppn_os ppn_os_sha256 PkgConfig::SECCOMP PkgConfig::SODIUM ${CMAKE_DL_LIBS})
 set_target_properties(ppn-sums PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-sums RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)

@@ -224,12 +224,12 @@ struct wire_peer_frame {
         struct ppn_slice batch;  /* LOG_ENTRIES, LOG_PUSH: wire/log.h */
         struct ppn_slice fleet;  /* wire/fleet.h */
         struct ppn_slice owners; /* OWNERS*: wire/ownership.h */
-        struct ppn_slice move;   /* MOVE*: wire/move.h */
+        struct ppn_slice move;   /* MOVE*: move/core/move_codec.h */
         struct ppn_slice shared; /* SHARED*: wire/shared.h */
-        struct ppn_slice alerts; /* wire/alert.h */
-        struct ppn_slice lease;  /* wire/lease.h */
-        struct ppn_slice replica; /* wire/replica.h */
-        struct ppn_slice figures; /* wire/figures.h */
+        struct ppn_slice alerts; /* monitor/core/alert_codec.h */
+        struct ppn_slice lease;  /* failover/core/lease_codec.h */
+        struct ppn_slice replica; /* replica/core/replica_codec.h */
+        struct ppn_slice figures; /* monitor/core/figures_codec.h */
         struct ppn_slice keys;    /* wire/keys.h */
         struct wire_join_note join;
         struct wire_transfer transfer;

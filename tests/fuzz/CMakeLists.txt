@@ -7,7 +7,7 @@ if(PPN_FUZZ)
     # Writes the seeds of the wire targets: `wire_seeds tests/fuzz/corpus`.
     add_executable(wire_seeds wire_seeds.c ${PROJECT_SOURCE_DIR}/tests/unit/wire/samples.c
         ${PROJECT_SOURCE_DIR}/tests/unit/wire/samples_vm_care.c)
-    target_link_libraries(wire_seeds PRIVATE ppn_flags ppn_wire)
+    target_link_libraries(wire_seeds PRIVATE ppn_flags ppn_failover_core ppn_monitor_core ppn_move_core ppn_replica_core)
     target_include_directories(wire_seeds PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/wire)
     target_compile_options(wire_seeds PRIVATE -Wno-conversion -Wno-sign-conversion)
     target_link_options(wire_seeds PRIVATE -fsanitize=fuzzer-no-link)

@@ -3,13 +3,13 @@
 
 #include <string.h>
 
-#include "alert/message.h"
-#include "alert/send/channel.h"
-#include "alert/send/reply.h"
-#include "alert/send/smart.h"
-#include "alert/send/webhook.h"
 #include "fuzz.h"
-#include "wire/alert.h"
+#include "monitor/core/alert_codec.h"
+#include "monitor/core/message.h"
+#include "monitor/send/channel.h"
+#include "monitor/send/reply.h"
+#include "monitor/send/smart.h"
+#include "monitor/send/webhook.h"
 #include "wire/shared.h"
 
 static void assert_one_line(const char *text)

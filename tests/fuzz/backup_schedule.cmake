@@ -1,1 +1,1 @@
-ppn_fuzz(backup_schedule SOURCES backup_schedule.c LINK ppn_node_backup)
+ppn_fuzz(backup_schedule SOURCES backup_schedule.c LINK ppn_backup)

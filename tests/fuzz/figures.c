@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: ISC
 /* A member's figures, the file with the day, and the kernel's counters. */
 
-#include "wire/figures.h"
+#include "monitor/core/figures_codec.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "figures/book.h"
-#include "figures/proc.h"
 #include "fuzz.h"
+#include "monitor/core/book.h"
+#include "monitor/core/proc.h"
 
 union room {
     struct figures_report report;

@@ -1,1 +1,1 @@
-ppn_fuzz(figures SOURCES figures.c LINK ppn_figures ppn_wire CORPUS wire_figures)
+ppn_fuzz(figures SOURCES figures.c LINK ppn_monitor_core ppn_wire CORPUS wire_figures)

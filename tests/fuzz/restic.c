@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/restic/restic_pieces.h"
+#include "backup/restic/restic_snapshot.h"
+#include "backup/restic/restic_trouble.h"
 #include "fuzz.h"
-#include "restic/restic_pieces.h"
-#include "restic/restic_snapshot.h"
-#include "restic/restic_trouble.h"
 
 static void read_json(const char *text)
 {

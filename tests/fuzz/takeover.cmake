@@ -1,1 +1,1 @@
-ppn_fuzz(takeover SOURCES takeover.c LINK ppn_node_takeover)
+ppn_fuzz(takeover SOURCES takeover.c LINK ppn_failover)

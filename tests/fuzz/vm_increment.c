@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "fuzz.h"
-#include "vm/replica/vm_track_bitmaps.h"
-#include "vm/replica/vm_track_file.h"
+#include "vm/increment/vm_track_bitmaps.h"
+#include "vm/increment/vm_track_file.h"
 
 /* The input is the start of each cluster of a file, so that a short one has tables. */
 enum { CLUSTER = 4096, PIECE = 128 };

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "fuzz.h"
+#include "vm/increment/vm_sums.h"
+#include "vm/increment/vm_sums_chain.h"
 #include "vm/replica/vm_replica_facts.h"
 #include "vm/replica/vm_replica_pack.h"
-#include "vm/replica/vm_sums.h"
-#include "vm/replica/vm_sums_chain.h"
 
 enum { PIECE = 4096, PIECES = 16, SMALL_DISK = 64 * 1024 * 1024 };
 

@@ -1,1 +1,1 @@
-ppn_fuzz(wire_lease SOURCES wire_lease.c LINK ppn_wire)
+ppn_fuzz(wire_lease SOURCES wire_lease.c LINK ppn_failover_core)

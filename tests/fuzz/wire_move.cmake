@@ -1,1 +1,1 @@
-ppn_fuzz(wire_move SOURCES wire_move.c LINK ppn_wire)
+ppn_fuzz(wire_move SOURCES wire_move.c LINK ppn_move_core)

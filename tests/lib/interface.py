@@ -66,7 +66,8 @@ def api():
 
 def tables():
     """Since 0.3.0 the actions on VMs and the fields of a VM are rows of tables."""
-    actions = "".join(file.read_text() for file in SOURCE.glob("src/node/api/action_*.c"))
+    actions = "".join(file.read_text() for file in (SOURCE / "src").rglob("*.c")
+                      if "struct node_action node_action_" in file.read_text())
     for method, path in re.findall(r'\.method = API_([A-Z]+),\s*\.path = "([^"]+)"', actions):
         yield f"route {method} {path}"
     yield from (f"request-field {key}" for key in re.findall(r'\bapi_field_\w+\(&?\w+,\s*"(\w+)"', actions))

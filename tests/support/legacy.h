@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "node/migrate.h"
+#include "daemon/migrate.h"
 #include "vm/guest/vm_fat.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/host/vm_file.h"

@@ -82,7 +82,7 @@ long_check(fuzz/all "'${PROJECT_SOURCE_DIR}/tools/fuzz' $(scaled 5 60)")
 
 # The daemon of a later version: VM lists, VM records and admission entries have raised numbers (the store's:
 # tests/unit/store).
-set(newer_sources ${PROJECT_SOURCE_DIR}/src/node/main.c)
+set(newer_sources ${PROJECT_SOURCE_DIR}/src/daemon/main.c)
 foreach(file wire/vm.c vm/host/vm_file.c)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${file})
     file(READ ${PROJECT_SOURCE_DIR}/src/${file} text)
@@ -96,14 +96,14 @@ string(REGEX REPLACE "ADMISSION_VERSION = [0-9]+" "ADMISSION_VERSION = 99" text 
 file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/newer/admission/entry.h CONTENT "${text}")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/admission/entry.h)
 file(GLOB newer_admission CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/admission/*.c)
-add_executable(ppn-node-newer ${newer_sources} ${newer_admission} ${PROJECT_SOURCE_DIR}/src/node/api/alarms.c
-    ${PROJECT_SOURCE_DIR}/src/node/host_facts.c)
+add_executable(ppn-node-newer ${newer_sources} ${newer_admission} ${PROJECT_SOURCE_DIR}/src/daemon/api/alarms.c
+    ${PROJECT_SOURCE_DIR}/src/daemon/host_facts.c)
 target_include_directories(ppn-node-newer BEFORE PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/newer)
 target_link_libraries(ppn-node-newer PRIVATE ppn_node)
 set_target_properties(ppn-node-newer PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 # For tools/bench watchers.
-add_executable(ppn-node-crowded EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/tests/lib/crowded.c ${PROJECT_SOURCE_DIR}/src/node/main.c)
+add_executable(ppn-node-crowded EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/tests/lib/crowded.c ${PROJECT_SOURCE_DIR}/src/daemon/main.c)
 target_link_libraries(ppn-node-crowded PRIVATE ppn_node)
 target_link_options(ppn-node-crowded PRIVATE LINKER:--wrap=vm_host_list,--wrap=node_vm_assigned,--wrap=node_vm_disowned,--wrap=node_moved_touch)
 set_target_properties(ppn-node-crowded PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

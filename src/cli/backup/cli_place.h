@@ -3,8 +3,8 @@
 
 /* Makes a place known to the pool, for the commands that name one. */
 
+#include "backup/restic/restic_place.h"
 #include "cli/common/cli.h"
-#include "restic/restic_place.h"
 
 struct cli_place {
     const char *text; /* as typed; NULL: the pool's only place, or with `create` the schedule's */

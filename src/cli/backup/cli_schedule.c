@@ -4,7 +4,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "backup/backup_plan.h"
+#include "backup/core/backup_plan.h"
 #include "cli/common/cli_task.h"
 
 #define TARGET "/v1/backup-schedule"

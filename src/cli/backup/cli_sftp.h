@@ -4,8 +4,8 @@
 /* The two keys that an SFTP server needs, got with OpenSSH's own programs. Both functions return an
  * exit code, and have printed an error. */
 
+#include "backup/restic/restic_place.h"
 #include "cli/common/cli.h"
-#include "restic/restic_place.h"
 
 /* Adds "ssh_key" and "host_key" to `body`. The first is made once, and kept in ~/.config/ppn. The
  * second is the server's; the person confirms it unless their known_hosts has it. */

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "backup/backup_keep.h"
+#include "backup/core/backup_keep.h"
 #include "cli/backup/cli_schedule.h"
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_publish.h"

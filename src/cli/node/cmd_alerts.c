@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "alert/send/channel.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_ask.h"
+#include "monitor/send/channel.h"
 
 enum { TARGET_MAX = 512, TEST_S = 60 };
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/api/serve_internal.h"
+#include "node/api/find.h"
 #include "node/vms/moved.h"
 
 struct call {

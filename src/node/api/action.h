@@ -15,7 +15,7 @@
 #include "api/api_action.h"
 #include "api/api_fields.h"
 #include "base/features.h"
-#include "node/api/flows.h"
+#include "node/pool/flows.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/vm_owner.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "node/api/remote.h"
-#include "node/api/flows.h"
+#include "node/pool/flows.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "node/api/flows.h"
 #include "node/peers/peers.h"
+#include "node/pool/flows.h"
 
 enum {
     AT_ONCE = 32,

@@ -237,3 +237,19 @@ void node_page_address(const struct node_pool *pool, uint8_t address[static 16])
     node_guest_ranges(pool, address, &bits, network6);
     address[15] = 1;
 }
+
+bool node_lacks_recovery_key(const struct admission *log)
+{
+    struct admission_entry entry;
+    struct ppn_hash ruling = admission_roots_by(log);
+    uint32_t index, roots = 0;
+    if (!admission_record_find(log, &ruling, &index))
+        return false;
+    admission_record_entry(log, index, &entry);
+    for (uint32_t i = 0; i < admission_admin_count(log); i++) {
+        const struct admission_admin *admin = admission_admin_at(log, i);
+        roots += admin->live && (admin->powers & ADMISSION_POWER_ROOT) != 0;
+    }
+    return roots < 2 && (entry.kind == ADMISSION_RECOVER ? entry.as.recover.recovery_count
+                                                         : entry.as.genesis.recovery_count) == 0;
+}

@@ -16,7 +16,7 @@
 #include "input/text.h"
 #include "node/pool/guest_range.h"
 #include "node/pool/options_file.h"
-#include "replica/replica.h"
+#include "replica/core/replica.h"
 
 enum { KEY_MAX = 63, VALUE_MAX = 4095, PLACE_MAX = NODE_PATH_MAX + 16 };
 

@@ -190,3 +190,6 @@ bool node_settled(const struct node_pool *pool);
 /* True unless the member is unreachable, dead or has left. Suspects and members that were not heard
  * yet also get news. */
 bool node_member_may_hear(const struct node_pool *pool, const struct ppn_node_id *id);
+
+/* Whether there is only one root key and no recovery key. */
+bool node_lacks_recovery_key(const struct admission *log);

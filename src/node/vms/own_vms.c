@@ -23,7 +23,7 @@
 #include "os/os_file.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/move/vm_moves.h"
-#include "vm/replica/vm_track.h"
+#include "vm/increment/vm_track.h"
 #include "wire/vm.h"
 
 enum { TOLD_MAX = 64, OBEY_AGAIN_S = 1, DESCRIBERS_MAX = 4, TIMES_EVERY_S = 15 };

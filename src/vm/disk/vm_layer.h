@@ -14,7 +14,7 @@
 
 enum { VM_LAYER_HEADER = 104 };
 
-/* The names of the increments beside them begin so (vm/replica/vm_track.h). */
+/* The names of the increments beside them begin so (vm/increment/vm_track.h). */
 #define VM_TRACK_PREFIX "increment-"
 
 /* Checks the start of a file that another machine or a QEMU wrote, and gives the size of its disk.

@@ -47,7 +47,7 @@ struct vm_instance {
     bool merging;     /* a merge must end before the launch, or before the guest goes on */
     bool fenced;      /* no guest is launched until vm_fence_lift */
     bool departing;   /* its departure is open */
-    bool tracking;    /* an increment is being taken (vm/replica/vm_track.h) */
+    bool tracking;    /* an increment is being taken (vm/increment/vm_track.h) */
     bool tidied;      /* its QEMU has no job and no broken bitmap of an earlier round */
     bool arrived;     /* it has come from another node a moment ago */
     bool exited;      /* the process ended; its last QMP events are still awaited */

@@ -12,9 +12,9 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "vm/increment/vm_sums.h"
 #include "vm/replica/vm_replica_pack.h"
 #include "vm/replica/vm_replica_shred.h"
-#include "vm/replica/vm_sums.h"
 
 /* In the header of a qcow2 file. */
 enum { SNAPSHOTS_AT = 60, INCOMPATIBLE_AT = 72, AUTOCLEAR_AT = 88, FEATURE_DIRTY = 1 };

@@ -4,8 +4,8 @@
 /* Shared by the files vm_replica*.c only. vm_replica.c has the table and the turns; the others have
  * the steps. The facts change in memory first, and vm_replica_step_save writes them. */
 
+#include "vm/increment/vm_sums.h"
 #include "vm/replica/vm_replica_files.h"
-#include "vm/replica/vm_sums.h"
 
 /* What a caller has asked for. */
 struct vm_replica_request {

@@ -1,5 +1,5 @@
-# The cores of src/lease, with a switch in each rule (mutants.cmake), in random worlds.
-set(core ${PROJECT_SOURCE_DIR}/src/lease)
+# The cores of src/failover/core, with a switch in each rule (mutants.cmake), in random worlds.
+set(core ${PROJECT_SOURCE_DIR}/src/failover/core)
 set(mutants ${CMAKE_CURRENT_BINARY_DIR}/mutants)
 set(copies ${mutants}/lease.c ${mutants}/owner.c ${mutants}/keeper.c ${mutants}/mutants.h)
 add_custom_command(OUTPUT ${copies}

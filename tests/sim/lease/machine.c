@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* What src/node/lease, the fence, copies and takeovers do around the cores. */
+/* What src/failover, the fence, copies and takeovers do around the cores. */
 
 #include <stddef.h>
 

@@ -1,5 +1,5 @@
 # The two cores of a move, with a switch in each rule (mutants.cmake), in random worlds.
-set(core ${PROJECT_SOURCE_DIR}/src/move)
+set(core ${PROJECT_SOURCE_DIR}/src/move/core)
 set(mutants ${CMAKE_CURRENT_BINARY_DIR}/mutants)
 set(copies ${mutants}/move_source.c ${mutants}/move_target.c ${mutants}/mutants.h)
 add_custom_command(OUTPUT ${copies}

@@ -2,8 +2,8 @@
 #include "world.h"
 
 #include "base/random.h"
-#include "move/move_source.h"
-#include "move/move_target.h"
+#include "move/core/move_source.h"
+#include "move/core/move_target.h"
 
 /* A disk is the number of its last write. The target's is whole if it has every write up to that. */
 

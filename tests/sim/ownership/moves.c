@@ -2,7 +2,7 @@
 #include "ownership/record.h"
 #include "world_internal.h"
 
-/* Drives the two cores of src/move. A disk is one number, so layers need no more than a count;
+/* Drives the two cores of src/move/core. A disk is one number, so layers need no more than a count;
  * tests/sim/move looks inside them. */
 
 static const struct ppn_failure failed = {PPN_ERROR_CLOSED, "it failed"};

@@ -2,7 +2,7 @@
 #pragma once
 
 /* One VM on a few machines that are cut off from each other and lose power, with messages that are
- * lost, late and doubled. The real cores of src/ownership and src/move decide; this plays the disks,
+ * lost, late and doubled. The real cores of src/ownership and src/move/core decide; this plays the disks,
  * the network, QEMU and the people. Signatures are taken as unforgeable.
  *
  * In every world:

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/random.h"
-#include "move/move_source.h"
-#include "move/move_target.h"
+#include "move/core/move_source.h"
+#include "move/core/move_target.h"
 #include "ownership/ownership.h"
 #include "ownership/table.h"
 #include "world.h"

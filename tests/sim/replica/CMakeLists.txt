@@ -1,5 +1,5 @@
 # The cores of a copy, with a switch in each rule (mutants.cmake), in random worlds.
-set(core ${PROJECT_SOURCE_DIR}/src/replica)
+set(core ${PROJECT_SOURCE_DIR}/src/replica/core)
 set(mutants ${CMAKE_CURRENT_BINARY_DIR}/mutants)
 set(sources replica_choice.c replica_holder.c replica_source.c)
 list(TRANSFORM sources PREPEND ${mutants}/ OUTPUT_VARIABLE copies)

@@ -13,8 +13,8 @@
  *   - when the faults have ended, exactly one copy is left, and it is current. */
 
 #include "base/random.h"
-#include "replica/replica_choice.h"
-#include "replica/replica_holder.h"
+#include "replica/core/replica_choice.h"
+#include "replica/core/replica_holder.h"
 
 struct tally {
     uint64_t increments, resyncs, fulls, drops, handovers;

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "alert/send/channel.h"
-#include "alert/send/smart.h"
 #include "base/vm.h"
+#include "monitor/send/channel.h"
+#include "monitor/send/smart.h"
 
 static json_t *parse(const char *quoted)
 {

@@ -5,10 +5,10 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "alert/send/reply.h"
-#include "alert/send/webhook.h"
 #include "base/random.h"
 #include "input/text.h"
+#include "monitor/send/reply.h"
+#include "monitor/send/webhook.h"
 
 #define GENERIC "{'subject':'S','pool':'shop','text':'a <!b>\\n\\nc\\n'"
 #define DISCORD                                                                                    \

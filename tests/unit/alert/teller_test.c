@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "alert/message.h"
 #include "base/random.h"
-#include "wire/alert.h"
+#include "monitor/core/alert_codec.h"
+#include "monitor/core/message.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, MANY = 2 * ALERT_LEDGER_MAX };
 

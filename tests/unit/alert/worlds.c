@@ -14,7 +14,7 @@
 
 #include "base/assert.h"
 #include "base/random.h"
-#include "wire/alert.h"
+#include "monitor/core/alert_codec.h"
 
 enum {
     TELLERS = 5,

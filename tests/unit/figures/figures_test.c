@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "base/random.h"
-#include "figures/book.h"
-#include "host/counters.h"
+#include "monitor/core/book.h"
+#include "monitor/core/figures_codec.h"
+#include "monitor/counters.h"
 #include "os/os_file.h"
-#include "wire/figures.h"
 
 #define MINUTE INT64_C(60000)
 #define NOON   (INT64_C(29000000) * MINUTE)

@@ -9,9 +9,9 @@
 #include "../../fuzz/fuzz.h"
 #include "base/random.h"
 #include "os/os_file.h"
+#include "vm/increment/vm_sums.h"
 #include "vm/replica/vm_replica_facts.h"
 #include "vm/replica/vm_replica_pack.h"
-#include "vm/replica/vm_sums.h"
 
 static const struct ppn_request_id id = {{7}}, other_id = {{8}};
 

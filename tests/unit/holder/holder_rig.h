@@ -6,8 +6,8 @@
 
 #include "../vm/move_rig.h"
 #include "base/random.h"
+#include "vm/increment/vm_sums.h"
 #include "vm/replica/vm_replica.h"
-#include "vm/replica/vm_sums.h"
 
 enum { KIB = 1024, MIB = 1024 * KIB, BLOCK = 64 * KIB, BASE_BYTES = MIB, DISK_BYTES = 8 * MIB };
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/kvm.h"
+#include "daemon/kvm.h"
 #include "node/pool/pool.h"
 #include "os/os_child.h"
 #include "os/os_file.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "node/advertised.h"
+#include "daemon/advertised.h"
 
 #include <criterion/criterion.h>
 

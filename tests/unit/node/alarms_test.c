@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
 /* The alarms about keys alone: the mesh, gossip, clocks and encryption have none to tell. */
-#include "node/api/alarms.h"
+#include "daemon/api/alarms.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "../admission/fixture.h"
-#include "node/api/encryption_view.h"
-#include "node/api/flows.h"
+#include "daemon/api/encryption_view.h"
+#include "node/pool/flows.h"
 #include "node/keys/keys.h"
 #include "node/membership/time.h"
 #include "node/mesh/filter.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "node/api/history_entry.h"
+#include "daemon/api/history_entry.h"
 
 #include <criterion/criterion.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "node/offer.h"
+#include "daemon/offer.h"
 
 static const uint64_t MIB = 1 << 20;
 

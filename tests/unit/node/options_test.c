@@ -8,7 +8,7 @@
 
 #include "admission/token.h"
 #include "node/pool/options.h"
-#include "node/ports.h"
+#include "daemon/ports.h"
 
 enum { ARGUMENTS_MAX = 40 };
 

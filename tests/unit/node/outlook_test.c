@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "node/takeover/takeover_secret.h"
+#include "failover/takeover_secret.h"
 
 /* Whether the plan of a takeover asks for the paper. */
 

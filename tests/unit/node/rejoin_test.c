@@ -15,10 +15,10 @@
 
 #include "../store/store_faults.h"
 #include "base/log.h"
-#include "node/founded.h"
+#include "daemon/founded.h"
 #include "node/pool/identity.h"
 #include "node/pool/settings.h"
-#include "node/rejoin.h"
+#include "daemon/rejoin.h"
 #include "os/os_file.h"
 #include "os/os_loop.h"
 #include "os/os_process.h"

@@ -3,8 +3,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "node/takeover/takeover_losses.h"
-#include "node/vms/copies/move_report.h"
+#include "failover/takeover_losses.h"
+#include "move/move_report.h"
 
 static const struct ppn_vm_config copied = {
     .name = "a",

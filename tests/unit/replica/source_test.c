@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "replica/replica_choice.h"
+#include "replica/core/replica_choice.h"
 
 static const struct ppn_node_id holder = {{1}};
 static const struct replica_candidate candidate = {{{1}}, REPLICA_FITS, true};

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/restic/restic_pieces.h"
+#include "backup/restic/restic_snapshot.h"
 #include "base/hash.h"
-#include "restic/restic_pieces.h"
-#include "restic/restic_snapshot.h"
 
 enum { ROUNDS = 20000 };
 

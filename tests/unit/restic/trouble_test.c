@@ -4,9 +4,9 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "backup/restic/restic_trouble.h"
 #include "base/random.h"
 #include "input/text.h"
-#include "restic/restic_trouble.h"
 
 #define S3    "s3:https://nas/quota"
 #define SFTP  "sftp:a@nas:b"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "backup/backup_keep.h"
+#include "backup/core/backup_keep.h"
 #include "base/random.h"
 
 #define DAY_MS   ((int64_t)BACKUP_DAY_S * 1000)

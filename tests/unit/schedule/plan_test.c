@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "backup/backup_plan.h"
+#include "backup/core/backup_plan.h"
 #include "base/random.h"
 
 #define HOUR_MS   ((int64_t)BACKUP_HOUR_S * 1000)

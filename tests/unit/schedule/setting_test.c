@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "backup/schedule_setting.h"
 #include "base/random.h"
-#include "node/backup/schedule_setting.h"
 
 enum { NOW_MS = 1000000 };
 

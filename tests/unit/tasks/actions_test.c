@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "api/api_internal.h"
+#include "daemon/api/action_table.h"
 #include "node/api/action.h"
-#include "node/api/action_table.h"
 
 enum { ROUTES_MAX = 256, FILE_MAX = 512 * 1024, PATH_SIZE = 128 };
 

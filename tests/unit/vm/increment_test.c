@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "base/slice.h"
-#include "vm/replica/vm_track_bitmaps.h"
-#include "vm/replica/vm_track_file.h"
+#include "vm/increment/vm_track_bitmaps.h"
+#include "vm/increment/vm_track_file.h"
 
 #define CLUSTER    ((size_t)4096)
 #define DISK_BYTES (4 * 1024 * 1024 - 512)

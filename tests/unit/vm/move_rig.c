@@ -15,9 +15,9 @@
 #include "os/os_worker.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_keys.h"
+#include "vm/increment/vm_track.h"
 #include "vm/move/vm_moves.h"
 #include "vm/qemu/vm_launch.h"
-#include "vm/replica/vm_track.h"
 
 enum { MIB = 1024 * 1024, STRIDE_BYTES = 256 * 512, LOG_MAX = 4 * MIB };
 enum { DISK_BYTES = 1024 * MIB - 100 }; /* as with --disk 0.3G, QEMU rounds it up */

@@ -11,10 +11,10 @@
 
 #include "os/os_file.h"
 #include "vm/host/vm_hold.h"
+#include "vm/increment/vm_sums.h"
+#include "vm/increment/vm_track_bitmaps.h"
+#include "vm/increment/vm_track_file.h"
 #include "vm/qemu/vm_qmp_call.h"
-#include "vm/replica/vm_sums.h"
-#include "vm/replica/vm_track_bitmaps.h"
-#include "vm/replica/vm_track_file.h"
 
 enum { TEXT = 2048, NUMBERS_MAX = 8000, LONG_JOB_BYTES = 16 << 20 };
 #define NUMBER_BYTES (128 * KIB) /* from one number of the guest to the next */

@@ -6,7 +6,7 @@
 #include <jansson.h>
 
 #include "move_rig.h"
-#include "vm/replica/vm_track.h"
+#include "vm/increment/vm_track.h"
 
 #define KIB ((uint64_t)1 << 10)
 #define MIB ((uint64_t)1 << 20)

@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "failover/core/lease_codec.h"
+#include "monitor/core/figures_codec.h"
+#include "move/core/move_codec.h"
+#include "replica/core/replica_codec.h"
 #include "samples.h"
-#include "wire/figures.h"
 #include "wire/keys.h"
-#include "wire/lease.h"
-#include "wire/move.h"
 #include "wire/ownership.h"
-#include "wire/replica.h"
 #include "wire/vm.h"
 
 static uint8_t scratch[PPN_FRAME_MAX + 4096];

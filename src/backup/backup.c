@@ -1,0 +1,589 @@
+// SPDX-License-Identifier: ISC
+#include "backup/backup.h"
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/backup_link.h"
+#include "backup/backup_terms.h"
+#include "backup/flow.h"
+#include "base/features.h"
+#include "base/log.h"
+#include "node/transfer/transfer.h"
+#include "node/vms/directory.h"
+#include "os/os_clock.h"
+#include "os/os_file.h"
+#include "vm/json/vm_json.h"
+#include "vm/json/vm_manifest.h"
+
+_Static_assert((int)RESTIC_FORMAT_ENCRYPTED == (int)VM_MANIFEST_ENCRYPTED_VERSION, "one numbering");
+
+enum {
+    POLL_MS = 250,
+    KNOWN_S = 20, /* for a new place or VM to become known here, and a new daemon to settle */
+    ROUNDS_MAX = 4,
+    FILE_PATH = NODE_PATH_MAX + 64
+};
+
+enum step { WAIT, LOOK, SUMS, TAKE, FETCH, STORE };
+
+static const struct {
+    const char *name, *text;
+} steps[] = {
+    [WAIT] = {"wait", "Waiting for its turn"},   [LOOK] = {"look", "Looking for the last backup"},
+    [SUMS] = {"sums", "Reading its checksums"},  [TAKE] = {"take", "Collecting the changes"},
+    [FETCH] = {"fetch", "Fetching the changes"}, [STORE] = {"store", "Storing the changes"},
+};
+
+static const char *const file_names[] = {"increment", "pack", "sums"};
+static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+
+struct node_backup {
+    struct node_backup *next;
+    struct node_backups *backups;
+    struct node_task *task;
+    enum step step;
+    struct os_timer timer;
+    struct ppn_instant until;
+    struct restic_place place;
+    struct restic_snapshot parent, made; /* the parent is complete, or there is none */
+    bool sweep, stepping;
+    enum vm_track_kind kind;
+    uint32_t rounds;
+    struct node_backup_link link;
+    struct node_vm listed; /* when the round began */
+    json_t *taken;         /* the source's answer */
+    enum node_backup_file pulled;
+    char paths[NODE_BACKUP_SUMS + 1][FILE_PATH];
+    struct node_restic *job;
+    struct node_pull *pull;
+};
+
+static void folder_of(const struct node_backups *backups, char path[static FILE_PATH])
+{
+    (void)snprintf(path, FILE_PATH, "%s/backup/job", backups->flows->pool->options.state_dir);
+}
+
+static void delete_files(const struct node_backups *backups)
+{
+    char folder[FILE_PATH];
+    struct ppn_failure failure;
+    folder_of(backups, folder);
+    if (os_delete(folder, &failure) != PPN_OK)
+        ppn_log(PPN_LOG_WARN, "backup-leftover", "%s", failure.text);
+}
+
+static void stop_work(struct node_backup *backup)
+{
+    os_timer_stop(&backup->timer);
+    node_restic_cancel(backup->job);
+    node_pull_forget(backup->pull);
+    node_backup_link_close(&backup->link);
+    json_decref(backup->taken);
+    backup->job = NULL;
+    backup->pull = NULL;
+    backup->taken = NULL;
+}
+
+static void close_backup(void *context, struct node_task *task)
+{
+    struct node_backups *backups = context;
+    struct node_backup *backup = node_task_work(task), **at = &backups->first;
+    if (backup == NULL)
+        return;
+    stop_work(backup);
+    if (backup == backups->first) {
+        delete_files(backups);
+        if (backup->next != NULL)
+            os_timer_after(&backup->next->timer, ppn_ms(0));
+    }
+    while (*at != backup)
+        at = &(*at)->next;
+    *at = backup->next;
+    node_task_set_work(task, NULL);
+    sodium_memzero(&backup->place, sizeof(backup->place));
+    free(backup);
+}
+
+static const char *location_of(const struct node_task *task)
+{
+    const char *text = json_string_value(json_object_get(node_task_state(task), "place"));
+    return text != NULL ? text : "?";
+}
+
+static void end(struct node_backup *backup, const struct ppn_failure *failure, json_t *result)
+{
+    struct node_backups *backups = backup->backups;
+    struct node_task *task = backup->task;
+    struct restic_snapshot made = backup->made;
+    char place[RESTIC_LOCATION_MAX + 1];
+    struct node_backup_outcome outcome = {
+        *node_task_id(task), made.vm, place, failure == NULL ? made.id : NULL,
+        made.unix_ms,        failure};
+    (void)ppn_text_copy(place, sizeof(place), location_of(task));
+    close_backup(backups, task);
+    node_task_end(task, failure, result);
+    if (backups->ended != NULL)
+        backups->ended(backups->ended_context, &outcome);
+}
+
+static void fail(struct node_backup *backup, const struct ppn_failure *cause)
+{
+    const char *name = node_task_subject(backup->task);
+    struct ppn_failure failure;
+    if (cause->code == PPN_ERROR_CANCELLED)
+        (void)ppn_fail(&failure, cause->code, "the backup of %s was cancelled", name);
+    else
+        (void)ppn_fail(&failure, cause->code, "the backup of %s failed: %s", name, cause->text);
+    end(backup, &failure, NULL);
+}
+
+static void on_step(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct node_backup *backup = node_task_work(task);
+    (void)context;
+    backup->stepping = false;
+    backup->until = ppn_after(os_now(backup->timer.loop), ppn_seconds(KNOWN_S));
+    if (failure != NULL)
+        fail(backup, failure);
+    else
+        os_timer_after(&backup->timer, ppn_ms(0));
+}
+
+static void go_to(struct node_backup *backup, enum step step)
+{
+    backup->step = step;
+    backup->stepping = true;
+    node_task_step(backup->task, &(struct node_task_step){.name = steps[step].name,
+                                                          .text = steps[step].text,
+                                                          .done = on_step});
+}
+
+static void wait_or_fail(struct node_backup *backup, const struct ppn_failure *failure)
+{
+    if (ppn_due(backup->until, os_now(backup->timer.loop)))
+        fail(backup, failure);
+    else
+        os_timer_after(&backup->timer, ppn_ms(POLL_MS));
+}
+
+/* Another round may succeed after the source restarted, the VM moved, or the parent failed. */
+static void try_again(struct node_backup *backup, const struct ppn_failure *cause, bool whole)
+{
+    struct ppn_failure failure = *cause;
+    if (++backup->rounds == ROUNDS_MAX || (whole && !backup->parent.complete)) {
+        fail(backup, &failure);
+        return;
+    }
+    stop_work(backup);
+    if (whole) {
+        node_task_note(backup->task, "The last backup is damaged, so the whole disk is read.");
+        backup->parent.complete = false;
+        backup->kind = VM_TRACK_FLAT;
+    }
+    go_to(backup, TAKE);
+}
+
+/* ---- restic ---- */
+
+static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    const struct node_backup *backup = context;
+    node_task_progress(backup->task, done_bytes, total_bytes);
+}
+
+static void choose_parent(struct node_backup *backup, const struct node_restic_result *result)
+{
+    for (size_t i = 0; i < result->count; i++) {
+        const struct restic_snapshot *snapshot = &result->snapshots[i];
+        if (!ppn_request_id_equal(&snapshot->vm, &backup->made.vm) ||
+            snapshot->format > RESTIC_FORMAT)
+            continue;
+        if (!snapshot->complete)
+            backup->sweep = true;
+        else if (snapshot->sequence >= backup->parent.sequence)
+            backup->parent = *snapshot;
+    }
+    backup->made.sequence = backup->parent.sequence + 1;
+    backup->kind = backup->parent.complete ? VM_TRACK_CHANGES : VM_TRACK_FLAT;
+}
+
+static void succeed(struct node_backup *backup, const json_t *answer)
+{
+    struct restic_snapshot *made = &backup->made;
+    json_int_t stored = json_integer_value(json_object_get(answer, "stored_bytes"));
+    const char *place = backup->place.location.text;
+    struct restic_snapshot listed;
+    if (!restic_snapshot_read(json_object_get(answer, "snapshot"), &listed)) {
+        fail(backup, &(struct ppn_failure){PPN_ERROR_IO, "ppn-backup named no snapshot"});
+        return;
+    }
+    *made = listed;
+    end(backup, NULL,
+        json_pack("{s:o, s:{s:s, s:s, s:I, s:I, s:I}}", "message",
+                  json_sprintf("%s is backed up to %s: %" PRId64 " of %" PRIu64 " MiB were new.",
+                               made->name, place, (int64_t)stored >> 20, made->data_bytes >> 20),
+                  "backup", "id", made->id, "place", place, "time_unix_ms",
+                  (json_int_t)made->unix_ms, "data_bytes", (json_int_t)made->data_bytes,
+                  "new_bytes", stored));
+}
+
+static void on_restic(void *context, const struct node_restic_result *result,
+                      const struct ppn_failure *failure)
+{
+    struct node_backup *backup = context;
+    backup->job = NULL;
+    if (failure != NULL && failure->code == PPN_ERROR_STALE) {
+        try_again(backup, failure, true);
+    } else if (failure != NULL) {
+        fail(backup, failure);
+    } else if (backup->step == STORE) {
+        succeed(backup, result->answer);
+    } else {
+        if (backup->step == LOOK)
+            choose_parent(backup, result);
+        go_to(backup, TAKE);
+    }
+}
+
+static void run_restic(struct node_backup *backup, json_t *order)
+{
+    struct node_restic_request request = {&backup->place, backup, on_restic, on_progress};
+    if (backup->parent.complete &&
+        json_object_set_new(order, "parent", restic_snapshot_json(&backup->parent)) != 0) {
+        json_decref(order);
+        order = NULL;
+    }
+    backup->job = node_restic_order(backup->backups->restics, &request, order);
+    if (backup->job == NULL)
+        fail(backup, &no_memory);
+}
+
+static bool is_local(const struct node_backup *backup)
+{
+    return ppn_node_id_equal(&backup->link.source, &backup->backups->flows->pool->identity.id);
+}
+
+/* A path from another node is never used. NULL: there is no such file. */
+static const char *path_of(const struct node_backup *backup, enum node_backup_file file)
+{
+    const json_t *named = json_object_get(backup->taken, file_names[file]);
+    return named == NULL || is_local(backup) ? json_string_value(named) : backup->paths[file];
+}
+
+static void store(struct node_backup *backup)
+{
+    memset(backup->made.id, '0', RESTIC_ID_TEXT - 1);
+    run_restic(backup, json_pack("{s:s, s:o, s:O, s:b, s:s*, s:s*}", "verb", "store", "next",
+                                 restic_snapshot_json(&backup->made), "manifest",
+                                 json_object_get(backup->taken, "manifest"), "sweep", backup->sweep,
+                                 "increment", path_of(backup, NODE_BACKUP_INCREMENT), "pack",
+                                 path_of(backup, NODE_BACKUP_PACK)));
+}
+
+/* ---- the source ---- */
+
+static void fetch(struct node_backup *backup);
+
+static void on_pulled(void *context, const struct ppn_failure *failure)
+{
+    struct node_backup *backup = context;
+    backup->pull = NULL;
+    backup->pulled++;
+    if (failure == NULL)
+        fetch(backup);
+    else if (failure->code == PPN_ERROR_NOT_FOUND || failure->code == PPN_ERROR_CONFLICT)
+        try_again(backup, failure, false);
+    else
+        fail(backup, failure);
+}
+
+static void on_pulling(void *context, const struct node_pull_progress *progress)
+{
+    on_progress(context, progress->done_bytes, progress->total_bytes);
+}
+
+static void fetch(struct node_backup *backup)
+{
+    struct ppn_failure failure;
+    while (backup->pulled <= NODE_BACKUP_PACK && path_of(backup, backup->pulled) == NULL)
+        backup->pulled++;
+    if (backup->pulled > NODE_BACKUP_PACK) {
+        node_backup_link_close(&backup->link);
+        go_to(backup, STORE);
+        return;
+    }
+    struct node_pull_config config = {
+        .key = node_backup_file_key(&backup->link.question.round, backup->pulled),
+        .from = backup->link.source,
+        .path = backup->paths[backup->pulled],
+        .patience = ppn_seconds(NODE_BACKUP_PATIENCE_S),
+        .context = backup,
+        .progress = on_pulling,
+        .done = on_pulled};
+    if (node_pull_start(backup->backups->flows->transfers, &config, &backup->pull, &failure)) {
+        backup->pull = NULL;
+        fail(backup, &failure);
+    }
+}
+
+/* A backup whose manifest cannot be read could never be restored. */
+static bool read_taken(struct node_backup *backup, const json_t *answer)
+{
+    static struct ppn_vm_config config;
+    const char *point = json_string_value(json_object_get(answer, "point"));
+    backup->taken = json_deep_copy(answer);
+    backup->pulled = NODE_BACKUP_INCREMENT;
+    json_t *manifest = json_object_get(backup->taken, "manifest");
+    if (point == NULL || ppn_request_id_parse(point, &backup->made.point) != PPN_OK ||
+        vm_config_from_json(json_object_get(manifest, "config"), &config, NULL) != PPN_OK)
+        return false;
+    backup->made.format = (uint32_t)vm_manifest_version(&config);
+    if (vm_manifest_contradiction(backup->made.format, &config) != NULL)
+        return false;
+    if (node_backup_terms(backup->backups->flows->pool, &backup->listed, &config) &&
+        json_object_set_new(manifest, "config", vm_config_to_json(&config)) != 0)
+        return false;
+    return backup->kind == VM_TRACK_CHANGES || path_of(backup, NODE_BACKUP_INCREMENT) != NULL;
+}
+
+static void on_news(void *context, const json_t *answer, const struct ppn_failure *failure)
+{
+    struct node_backup *backup = context;
+    const char *state = json_string_value(json_object_get(answer, "state"));
+    /* The next question has the same answer. */
+    if (backup->stepping) {
+        os_timer_after(&backup->link.timer, ppn_ms(POLL_MS));
+    } else if (failure != NULL) {
+        if (failure->code == PPN_ERROR_STALE || failure->code == PPN_ERROR_NOT_FOUND)
+            try_again(backup, failure, false);
+        else
+            fail(backup, failure);
+    } else if (strcmp(state, "unknown-point") == 0 && backup->kind == VM_TRACK_CHANGES) {
+        node_backup_link_close(&backup->link);
+        backup->kind = VM_TRACK_DIFFERENCES;
+        go_to(backup, SUMS);
+    } else if (strcmp(state, "ready") == 0 && read_taken(backup, answer)) {
+        go_to(backup, is_local(backup) ? STORE : FETCH);
+    } else {
+        fail(backup, &(struct ppn_failure){PPN_ERROR_INVALID,
+                                           "the VM's machine gave an answer that makes no sense"});
+    }
+}
+
+static bool is_off(const struct node_pool *pool, const struct ppn_node_id *node)
+{
+    struct gossip_member member;
+    return !ppn_node_id_equal(node, &pool->identity.id) &&
+           node_gossip_member(pool, node, &member) == PPN_OK &&
+           (member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE);
+}
+
+/* "ppn encrypt" has changed every block, so there is nothing to compare. */
+static void drop_plain_parent(struct node_backup *backup, const struct node_vm *vm)
+{
+    if (!vm->info.config.demand.encrypted || !backup->parent.complete ||
+        backup->parent.format != RESTIC_FORMAT_PLAIN)
+        return;
+    node_task_note(backup->task, "The VM is encrypted now, so its whole disk is stored. The "
+                                 "password of the place alone still opens its earlier backups.");
+    backup->parent.complete = false;
+    backup->kind = VM_TRACK_FLAT;
+}
+
+static void take(struct node_backup *backup)
+{
+    const struct node_flows *flows = backup->backups->flows;
+    struct ppn_failure failure = {PPN_ERROR_NOT_FOUND, "the VM is gone"};
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct ppn_profile profile;
+    struct node_vm vm;
+    if (node_vm_by_id(flows->directory, &backup->made.vm, &vm) != PPN_OK) {
+        wait_or_fail(backup, &failure);
+        return;
+    }
+    /* A machine that goes during the backup may be restarting, and gets more patience. */
+    if (backup->rounds == 0 && is_off(flows->pool, &vm.node)) {
+        (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT, "its machine %s is off; see ppn nodes",
+                       node_member_name(flows->pool, &vm.node, scratch));
+        wait_or_fail(backup, &failure);
+        return;
+    }
+    if (node_profile_by_id(flows->pool, &vm.node, &profile) &&
+        (profile.features & PPN_FEATURE_BACKUPS) == 0) {
+        (void)ppn_fail(&failure, PPN_ERROR_UNSUPPORTED,
+                       "%s runs an older version of PPN: upgrade it",
+                       node_member_name(flows->pool, &vm.node, scratch));
+        fail(backup, &failure);
+        return;
+    }
+    drop_plain_parent(backup, &vm);
+    struct node_backup_question question = {.kind = backup->kind, .point = backup->parent.point};
+    const char *sums =
+        backup->kind == VM_TRACK_DIFFERENCES ? backup->paths[NODE_BACKUP_SUMS] : NULL;
+    /* By this clock, and before the source acts: so the data is never older than is said. */
+    backup->made.unix_ms = os_clock_wall().unix_ms;
+    backup->listed = vm;
+    node_backup_name(flows->pool, &vm, backup->made.name);
+    restic_place_key(backup->place.location.text, question.place);
+    if (node_backup_link_open(&backup->link, &vm.node, &backup->made.vm, &question, sums, &failure))
+        fail(backup, &failure);
+}
+
+/* ---- the task ---- */
+
+static void begin_work(struct node_backup *backup)
+{
+    struct node_backups *backups = backup->backups;
+    const struct node_pool *pool = backups->flows->pool;
+    struct ppn_failure failure;
+    char folder[FILE_PATH];
+    if (node_place_find(backups, location_of(backup->task), &backup->place, &failure) != PPN_OK ||
+        node_place_check_runner(pool, &backup->place, &pool->identity.id, &failure) != PPN_OK) {
+        wait_or_fail(backup, &failure);
+        return;
+    }
+    folder_of(backups, folder);
+    for (enum node_backup_file file = 0; file <= NODE_BACKUP_SUMS; file++)
+        (void)snprintf(backup->paths[file], FILE_PATH, "%.*s/%s", FILE_PATH - 16, folder,
+                       file_names[file]);
+    backup->made.pool = pool->network;
+    if (os_directory_make_all(folder, 0700, &failure) != PPN_OK)
+        fail(backup, &failure);
+    else
+        go_to(backup, LOOK);
+}
+
+static void do_step(void *context)
+{
+    struct node_backup *backup = context;
+    if (backup->step == WAIT)
+        begin_work(backup);
+    else if (backup->step == LOOK)
+        run_restic(backup, json_pack("{s:s}", "verb", "list"));
+    else if (backup->step == SUMS)
+        run_restic(backup, json_pack("{s:s, s:s}", "verb", "sums", "output",
+                                     backup->paths[NODE_BACKUP_SUMS]));
+    else if (backup->step == TAKE)
+        take(backup);
+    else if (backup->step == FETCH)
+        fetch(backup);
+    else
+        store(backup);
+}
+
+static void take_up(void *context, struct node_task *task)
+{
+    struct node_backups *backups = context;
+    struct os_loop *loop = backups->flows->pool->loop;
+    const char *vm = json_string_value(json_object_get(node_task_state(task), "vm"));
+    struct node_backup *backup = calloc(1, sizeof(*backup)), **last = &backups->first;
+    if (backup == NULL) {
+        node_task_end(task, &no_memory, NULL);
+        return;
+    }
+    backup->backups = backups;
+    backup->task = task;
+    backup->until = ppn_after(os_now(loop), ppn_seconds(KNOWN_S));
+    backup->link = (struct node_backup_link){
+        .flows = backups->flows, .sources = backups->sources, .context = backup, .news = on_news};
+    while (*last != NULL)
+        last = &(*last)->next;
+    *last = backup;
+    node_task_set_work(task, backup);
+    os_timer_init(&backup->timer, loop, do_step, backup);
+    if (vm == NULL || ppn_request_id_parse(vm, &backup->made.vm) != PPN_OK)
+        fail(backup, &(struct ppn_failure){PPN_ERROR_CORRUPT, "its task is damaged"});
+    else if (backup == backups->first)
+        os_timer_after(&backup->timer, ppn_ms(0));
+}
+
+static void cancel_backup(void *context, struct node_task *task)
+{
+    (void)context;
+    fail(node_task_work(task), &(struct ppn_failure){.code = PPN_ERROR_CANCELLED});
+}
+
+static const struct node_task_kind kind = {.name = NODE_BACKUP_KIND,
+                                           .version = 1,
+                                           .start = take_up,
+                                           .resume = take_up,
+                                           .cancel = cancel_backup,
+                                           .close = close_backup};
+
+void node_backup_describe(const struct ppn_request_id *vm, const char *name,
+                          const struct restic_place *place, struct node_task_request *request)
+{
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(vm, id);
+    request->kind = &kind;
+    request->vm = (struct ppn_request_id){0};
+    request->subject = name;
+    request->step = (struct node_task_step){
+        .name = steps[WAIT].name,
+        .text = steps[WAIT].text,
+        .state = json_pack("{s:s, s:s}", "vm", id, "place", place->location.text)};
+}
+
+/* ---- the flow ---- */
+
+struct node_backups *node_backups_open(const struct node_flows *flows, struct node_shared *shared)
+{
+    struct node_backups *backups = calloc(1, sizeof(*backups));
+    if (backups == NULL)
+        return NULL;
+    backups->flows = flows;
+    backups->shared = shared;
+    backups->restics = node_restics_open(backups->flows);
+    backups->sources = node_backup_sources_open(backups->flows);
+    backups->errands = node_errand_host_open(backups->flows, backups->restics);
+    if (backups->restics == NULL || backups->sources == NULL || backups->errands == NULL) {
+        node_backups_close(backups);
+        return NULL;
+    }
+    delete_files(backups);
+    node_tasks_register(flows->tasks, &kind, backups);
+    return backups;
+}
+
+void node_backups_close(struct node_backups *backups)
+{
+    if (backups == NULL)
+        return;
+    node_places_close(backups);
+    node_errand_host_close(backups->errands);
+    node_restics_close(backups->restics);
+    node_backup_sources_close(backups->sources);
+    free(backups);
+}
+
+const struct node_flows *node_backups_flows(const struct node_backups *backups)
+{
+    return backups->flows;
+}
+
+struct node_restics *node_backups_restics(const struct node_backups *backups)
+{
+    return backups->restics;
+}
+
+struct node_backup_sources *node_backups_sources(const struct node_backups *backups)
+{
+    return backups->sources;
+}
+
+struct node_errand_host *node_backups_errands(const struct node_backups *backups)
+{
+    return backups->errands;
+}
+
+void node_backups_listen(struct node_backups *backups,
+                         void (*ended)(void *context, const struct node_backup_outcome *outcome),
+                         void *context)
+{
+    backups->ended = ended;
+    backups->ended_context = context;
+}

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: ISC
+#include "backup/backup_link.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/transfer/transfer.h"
+#include "os/os_random.h"
+#include "vm/json/vm_manifest.h"
+
+enum { WORKING_MS = 200, READY_MS = 2000, ANSWER_MAX = 2 * VM_MANIFEST_TEXT_MAX };
+
+static bool is_local(const struct node_backup_link *link)
+{
+    return ppn_node_id_equal(&link->source, &link->flows->pool->identity.id);
+}
+
+static void take_answer(void *context, const json_t *answer, const struct ppn_failure *failure)
+{
+    struct node_backup_link *link = context;
+    const struct node_pool *pool = link->flows->pool;
+    const char *state = json_string_value(json_object_get(answer, "state"));
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct ppn_failure silent;
+    if (failure == NULL && state == NULL &&
+        ppn_due(ppn_after(link->heard, ppn_seconds(NODE_BACKUP_PATIENCE_S)), os_now(pool->loop))) {
+        (void)ppn_fail(&silent, PPN_ERROR_TIMEOUT, "%s, which has the VM, does not answer",
+                       node_member_name(pool, &link->source, scratch));
+        failure = &silent;
+    }
+    if (failure != NULL) {
+        link->news(link->context, NULL, failure);
+        return;
+    }
+    if (state != NULL) {
+        link->heard = os_now(pool->loop);
+        link->question.verb = NODE_BACKUP_LOOK;
+    }
+    bool fresh = state != NULL && strcmp(state, "working") != 0 && !link->ready;
+    link->ready = link->ready || fresh;
+    os_timer_after(&link->timer, ppn_ms(link->ready || state == NULL ? READY_MS : WORKING_MS));
+    if (fresh)
+        link->news(link->context, answer, NULL);
+}
+
+static bool send_question(struct node_backup_link *link)
+{
+    char vm[PPN_UUID_TEXT], path[sizeof("/v1/vms//increment") + PPN_UUID_TEXT];
+    ppn_request_id_text(&link->vm, vm);
+    (void)snprintf(path, sizeof(path), "/v1/vms/%s/increment", vm);
+    return node_question_ask(
+        &link->asking, link->flows->peers, &link->source, path,
+        json_pack("{s:o}", "question", node_backup_question_json(&link->question)));
+}
+
+static json_t *ask_here(const struct node_backup_link *link, struct ppn_failure *failure)
+{
+    return node_backup_source_answer(link->sources, &link->source, &link->vm, &link->question,
+                                     link->sums, failure);
+}
+
+static void ask(void *context)
+{
+    struct node_backup_link *link = context;
+    struct ppn_failure failure;
+    if (is_local(link)) {
+        json_t *answer = ask_here(link, &failure);
+        take_answer(link, answer, answer == NULL ? &failure : NULL);
+        json_decref(answer);
+    } else if (!send_question(link)) {
+        take_answer(link, NULL, NULL);
+    }
+}
+
+enum ppn_error node_backup_link_open(struct node_backup_link *link,
+                                     const struct ppn_node_id *source,
+                                     const struct ppn_request_id *vm,
+                                     const struct node_backup_question *question, const char *sums,
+                                     struct ppn_failure *failure)
+{
+    node_backup_link_close(link);
+    link->source = *source;
+    link->vm = *vm;
+    link->question = *question;
+    link->question.verb = NODE_BACKUP_BEGIN;
+    os_random_bytes(&link->question.round, sizeof(link->question.round));
+    link->sums = sums;
+    struct ppn_hash key = node_backup_file_key(&link->question.round, NODE_BACKUP_SUMS);
+    if (sums != NULL && !is_local(link) &&
+        node_transfer_offer(link->flows->transfers, &key, source, sums, failure) != PPN_OK)
+        return failure->code;
+    link->asking =
+        (struct node_question){.answer_max = ANSWER_MAX, .context = link, .answered = take_answer};
+    link->open = true;
+    link->ready = false;
+    link->heard = os_now(link->flows->pool->loop);
+    os_timer_init(&link->timer, link->flows->pool->loop, ask, link);
+    os_timer_after(&link->timer, ppn_ms(0));
+    return PPN_OK;
+}
+
+void node_backup_link_close(struct node_backup_link *link)
+{
+    struct ppn_hash key = node_backup_file_key(&link->question.round, NODE_BACKUP_SUMS);
+    struct ppn_failure unheard;
+    if (!link->open)
+        return;
+    link->open = false;
+    link->question.verb = NODE_BACKUP_END;
+    os_timer_stop(&link->timer);
+    node_transfer_withdraw(link->flows->transfers, &key);
+    node_question_close(&link->asking);
+    if (is_local(link))
+        json_decref(ask_here(link, &unheard));
+    else if (send_question(link))
+        node_question_leave(&link->asking);
+}

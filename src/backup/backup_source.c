@@ -1,0 +1,322 @@
+// SPDX-License-Identifier: ISC
+#include "backup/backup_source.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/restic/restic_pieces.h"
+#include "base/features.h"
+#include "base/log.h"
+#include "node/transfer/transfer.h"
+#include "os/os_file.h"
+#include "vm/host/vm_host.h"
+#include "vm/json/vm_json.h"
+
+enum {
+    RIVAL_S = 15,     /* of silence, after which another runner may take over */
+    OCCUPIED_S = 1800 /* then the backup fails, so that those of other VMs get their turn */
+};
+
+static const char *const verbs[] = {"begin", "look", "end", NULL};
+static const char *const kinds[] = {"changes", "differences", "overlay", "flat", NULL};
+_Static_assert(VM_TRACK_CHANGES == 0 && VM_TRACK_DIFFERENCES == 1 && VM_TRACK_FLAT == 3,
+               "as above");
+
+struct node_backup_sources {
+    const struct node_flows *flows;
+    struct round *first;
+    char folder[NODE_PATH_MAX + 32]; /* for the sums of runners */
+};
+
+struct round {
+    struct round *next;
+    struct node_backup_sources *sources;
+    struct ppn_node_id runner;
+    struct ppn_request_id vm;
+    struct node_backup_question question;
+    char sink[VM_TRACK_SINK_MAX + 1];
+    char sums[OS_PATH_MAX]; /* that were pulled; "": none */
+    struct node_pull *pull;
+    struct vm_track_round *taking;
+    json_t *answer; /* once it is taken */
+    struct ppn_failure failure;
+    struct ppn_instant heard;
+    struct os_timer silence;
+};
+
+json_t *node_backup_question_json(const struct node_backup_question *question)
+{
+    char round[PPN_UUID_TEXT], point[PPN_UUID_TEXT];
+    ppn_request_id_text(&question->round, round);
+    ppn_request_id_text(&question->point, point);
+    return json_pack("{s:s, s:s, s:s, s:s, s:s}", "verb", verbs[question->verb], "round", round,
+                     "place", question->place, "kind", kinds[question->kind], "point", point);
+}
+
+static int index_of(const char *const *words, const char *word)
+{
+    for (int i = 0; words[i] != NULL; i++)
+        if (strcmp(words[i], word) == 0)
+            return i;
+    return -1;
+}
+
+bool node_backup_question_read(const json_t *object, struct node_backup_question *question)
+{
+    const char *texts[5];
+    static const char *const keys[] = {"verb", "kind", "round", "point", "place"};
+    uint8_t key[RESTIC_PLACE_KEY_TEXT / 2];
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        texts[i] = json_string_value(json_object_get(object, keys[i]));
+        if (texts[i] == NULL)
+            return false;
+    }
+    int verb = index_of(verbs, texts[0]), kind = index_of(kinds, texts[1]);
+    question->verb = (enum node_backup_verb)verb;
+    question->kind = (enum vm_track_kind)kind;
+    return verb >= 0 && kind >= 0 && kind != VM_TRACK_OVERLAY &&
+           ppn_request_id_parse(texts[2], &question->round) == PPN_OK &&
+           ppn_request_id_parse(texts[3], &question->point) == PPN_OK &&
+           ppn_unhex(texts[4], key, sizeof(key)) == PPN_OK &&
+           ppn_text_copy(question->place, sizeof(question->place), texts[4]);
+}
+
+struct ppn_hash node_backup_file_key(const struct ppn_request_id *round, enum node_backup_file file)
+{
+    return node_transfer_key("backup", round, file);
+}
+
+static bool is_local(const struct round *round)
+{
+    return ppn_node_id_equal(&round->runner, &round->sources->flows->pool->identity.id);
+}
+
+static void remove_sums(struct round *round)
+{
+    struct ppn_failure failure;
+    if (round->sums[0] != '\0' && os_file_remove(round->sums, &failure) != PPN_OK)
+        ppn_log(PPN_LOG_WARN, "backup-leftover", "%s", failure.text);
+    round->sums[0] = '\0';
+}
+
+static void end_round(void *context)
+{
+    struct round *round = context, **at = &round->sources->first;
+    const struct node_flows *flows = round->sources->flows;
+    while (*at != round)
+        at = &(*at)->next;
+    *at = round->next;
+    for (enum node_backup_file file = NODE_BACKUP_INCREMENT; file <= NODE_BACKUP_PACK; file++) {
+        struct ppn_hash key = node_backup_file_key(&round->question.round, file);
+        node_transfer_withdraw(flows->transfers, &key);
+    }
+    os_timer_stop(&round->silence);
+    node_pull_forget(round->pull);
+    vm_track_cancel(round->taking);
+    vm_track_discard(flows->host, &round->vm, round->sink);
+    remove_sums(round);
+    json_decref(round->answer);
+    free(round);
+}
+
+static void add_file(struct round *round, const char *name, enum node_backup_file file,
+                     const char *path)
+{
+    struct ppn_hash key = node_backup_file_key(&round->question.round, file);
+    if (path[0] == '\0' ||
+        (!is_local(round) && node_transfer_offer(round->sources->flows->transfers, &key,
+                                                 &round->runner, path, &round->failure) != PPN_OK))
+        return;
+    if (json_object_set_new(round->answer, name, is_local(round) ? json_string(path) : json_true()))
+        (void)ppn_fail(&round->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+static void on_taken(void *context, const struct vm_increment *increment,
+                     const struct ppn_failure *failure)
+{
+    struct round *round = context;
+    struct ppn_vm_info info;
+    char point[PPN_UUID_TEXT];
+    round->taking = NULL;
+    remove_sums(round);
+    if (failure != NULL) {
+        round->failure = *failure;
+    } else if (increment->outcome == VM_TRACK_UNKNOWN_POINT) {
+        round->answer = json_pack("{s:s}", "state", "unknown-point");
+    } else if (vm_host_find(round->sources->flows->host, &round->vm, &info)) {
+        ppn_request_id_text(&increment->point, point);
+        round->answer = json_pack(
+            "{s:s, s:s, s:{s:I, s:b, s:b, s:b, s:o}}", "state", "ready", "point", point, "manifest",
+            "disk_bytes", (json_int_t)increment->disk_bytes, "frozen", increment->frozen, "stopped",
+            info.status.state == PPN_VM_STOPPED, "no_cloud_init", info.status.no_cloud_init,
+            "config", vm_config_to_json(&info.config));
+        if (increment->outcome == VM_TRACK_TAKEN) {
+            add_file(round, "increment", NODE_BACKUP_INCREMENT, increment->path);
+            add_file(round, "pack", NODE_BACKUP_PACK, increment->pack_path);
+        }
+    }
+    if (round->answer == NULL && round->failure.code == PPN_OK)
+        (void)ppn_fail(&round->failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
+}
+
+static void take(struct round *round, const char *sums)
+{
+    struct vm_track_request request = {.vm = round->vm,
+                                       .sink = round->sink,
+                                       .block_bytes = RESTIC_PIECE_BYTES,
+                                       .kind = round->question.kind,
+                                       .point = round->question.point,
+                                       .sums_path = sums,
+                                       .freeze = true,
+                                       .patience = ppn_seconds(OCCUPIED_S),
+                                       .done = on_taken,
+                                       .context = round};
+    if (vm_track_take(round->sources->flows->host, &request, &round->taking, &round->failure))
+        round->taking = NULL;
+}
+
+static void on_sums(void *context, const struct ppn_failure *failure)
+{
+    struct round *round = context;
+    round->pull = NULL;
+    if (failure != NULL)
+        round->failure = *failure;
+    else
+        take(round, round->sums);
+}
+
+static void pull_sums(struct round *round)
+{
+    const struct node_backup_sources *sources = round->sources;
+    char name[PPN_UUID_TEXT];
+    ppn_request_id_text(&round->question.round, name);
+    (void)snprintf(round->sums, sizeof(round->sums), "%s/%s", sources->folder, name);
+    struct node_pull_config config = {
+        .key = node_backup_file_key(&round->question.round, NODE_BACKUP_SUMS),
+        .from = round->runner,
+        .path = round->sums,
+        .patience = ppn_seconds(NODE_BACKUP_PATIENCE_S),
+        .max_bytes = 2 * vm_sums_offset(RESTIC_PIECES_MAX),
+        .context = round,
+        .done = on_sums};
+    if (os_directory_make_all(sources->folder, 0700, &round->failure) != PPN_OK ||
+        node_pull_start(sources->flows->transfers, &config, &round->pull, &round->failure) !=
+            PPN_OK)
+        round->pull = NULL;
+}
+
+/* A runner has one round at a time, so its new one ends its old one. */
+static enum ppn_error make_room(struct node_backup_sources *sources, const struct round *wanted,
+                                struct ppn_failure *failure)
+{
+    const struct node_pool *pool = sources->flows->pool;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    uint32_t count = 0;
+    for (struct round *round = sources->first, *next; round != NULL; round = next) {
+        bool rival =
+            ppn_request_id_equal(&round->vm, &wanted->vm) && strcmp(round->sink, wanted->sink) == 0;
+        bool silent = !is_local(round) &&
+                      ppn_due(ppn_after(round->heard, ppn_seconds(RIVAL_S)), os_now(pool->loop));
+        next = round->next;
+        if (ppn_node_id_equal(&round->runner, &wanted->runner) || (rival && silent))
+            end_round(round);
+        else if (rival || ++count == NODE_BACKUP_ROUNDS_MAX)
+            return ppn_fail(failure, PPN_ERROR_BUSY, "%s is making a backup; see ppn tasks",
+                            node_member_name(pool, &round->runner, scratch));
+    }
+    return PPN_OK;
+}
+
+/* An older runner would store the ciphertext as a plain disk, and without its lock. */
+static enum ppn_error check_runner(const struct round *wanted, struct ppn_failure *failure)
+{
+    const struct node_flows *flows = wanted->sources->flows;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct ppn_profile profile;
+    struct ppn_vm_info info;
+    if (!vm_host_find(flows->host, &wanted->vm, &info) || !info.config.demand.encrypted ||
+        !node_profile_by_id(flows->pool, &wanted->runner, &profile) ||
+        (profile.features & PPN_FEATURE_ENCRYPTION) != 0)
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
+                    "it is encrypted, and %s runs an older version of PPN: upgrade it",
+                    node_member_name(flows->pool, &wanted->runner, scratch));
+}
+
+static struct round *begin(struct node_backup_sources *sources, const struct round *wanted,
+                           const char *sums, struct ppn_failure *failure)
+{
+    if (check_runner(wanted, failure) != PPN_OK || make_room(sources, wanted, failure) != PPN_OK)
+        return NULL;
+    struct round *round = malloc(sizeof(*round));
+    if (round == NULL) {
+        (void)ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+        return NULL;
+    }
+    *round = *wanted;
+    round->next = sources->first;
+    sources->first = round;
+    os_timer_init(&round->silence, sources->flows->pool->loop, end_round, round);
+    if (round->question.kind == VM_TRACK_DIFFERENCES && sums == NULL)
+        pull_sums(round);
+    else
+        take(round, sums);
+    return round;
+}
+
+json_t *node_backup_source_answer(struct node_backup_sources *sources,
+                                  const struct ppn_node_id *runner, const struct ppn_request_id *vm,
+                                  const struct node_backup_question *question, const char *sums,
+                                  struct ppn_failure *failure)
+{
+    struct round wanted = {.sources = sources, .runner = *runner, .vm = *vm, .question = *question};
+    struct round *round = sources->first;
+    while (round != NULL && !(ppn_request_id_equal(&round->question.round, &question->round) &&
+                              ppn_node_id_equal(&round->runner, runner)))
+        round = round->next;
+    (void)snprintf(wanted.sink, sizeof(wanted.sink), "backup-%s", question->place);
+    (void)ppn_fail(failure, PPN_ERROR_STALE, "%s has lost the changes that it had collected",
+                   sources->flows->pool->name);
+    if (round == NULL && question->verb == NODE_BACKUP_BEGIN)
+        round = begin(sources, &wanted, sums, failure);
+    if (round == NULL)
+        return NULL;
+    if (round->failure.code != PPN_OK) {
+        *failure = round->failure;
+        end_round(round);
+        return NULL;
+    }
+    json_t *answer =
+        round->answer != NULL ? json_incref(round->answer) : json_pack("{s:s}", "state", "working");
+    round->heard = os_now(sources->flows->pool->loop);
+    if (question->verb == NODE_BACKUP_END)
+        end_round(round);
+    else if (!is_local(round))
+        os_timer_after(&round->silence, ppn_seconds(NODE_BACKUP_PATIENCE_S));
+    return answer;
+}
+
+struct node_backup_sources *node_backup_sources_open(const struct node_flows *flows)
+{
+    struct node_backup_sources *sources = calloc(1, sizeof(*sources));
+    struct ppn_failure failure;
+    if (sources == NULL)
+        return NULL;
+    sources->flows = flows;
+    (void)snprintf(sources->folder, sizeof(sources->folder), "%s/backup/sums",
+                   flows->pool->options.state_dir);
+    if (os_delete(sources->folder, &failure) != PPN_OK)
+        ppn_log(PPN_LOG_WARN, "backup-leftover", "%s", failure.text);
+    return sources;
+}
+
+void node_backup_sources_close(struct node_backup_sources *sources)
+{
+    for (struct round *round = sources != NULL ? sources->first : NULL, *next; round != NULL;
+         round = next) {
+        next = round->next;
+        end_round(round);
+    }
+    free(sources);
+}

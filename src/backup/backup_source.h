@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The side of a backup on the VM's node. The runner asks again and again, with
+ * POST /v1/vms/VM/increment or directly, and each answer says how far its round is.
+ *
+ *   begin --> [pull the runner's sums] --> vm_track_take --> ready: the files are on offer --> end
+ *
+ * Nothing is stored. A round that is lost answers STALE, and the runner begins another. */
+
+#include <jansson.h>
+
+#include "backup/restic/restic_place.h"
+#include "node/pool/flows.h"
+#include "vm/increment/vm_track.h"
+
+struct node_backup_sources;
+
+enum {
+    NODE_BACKUP_PATIENCE_S = 120, /* for a runner or a source that is silent */
+    NODE_BACKUP_ROUNDS_MAX = 64
+};
+
+enum node_backup_verb { NODE_BACKUP_BEGIN, NODE_BACKUP_LOOK, NODE_BACKUP_END };
+enum node_backup_file { NODE_BACKUP_INCREMENT, NODE_BACKUP_PACK, NODE_BACKUP_SUMS };
+
+struct node_backup_question {
+    enum node_backup_verb verb;
+    struct ppn_request_id round; /* random */
+    char place[RESTIC_PLACE_KEY_TEXT];
+    enum vm_track_kind kind;
+    struct ppn_request_id point;
+};
+
+/* NULL: out of memory. */
+json_t *node_backup_question_json(const struct node_backup_question *question);
+bool node_backup_question_read(const json_t *object, struct node_backup_question *question);
+struct ppn_hash node_backup_file_key(const struct ppn_request_id *round,
+                                     enum node_backup_file file);
+
+/* The caller has checked that the runner may read the VM. `sums` is the table of a runner on this
+ * node, or NULL. The answer has "state": "working", "unknown-point" or "ready"; then also "point",
+ * "manifest", and "increment" and "pack" if there are such files: true, or for this node their paths.
+ * NULL: see the failure. BUSY: another runner is at work. */
+json_t *node_backup_source_answer(struct node_backup_sources *sources,
+                                  const struct ppn_node_id *runner, const struct ppn_request_id *vm,
+                                  const struct node_backup_question *question, const char *sums,
+                                  struct ppn_failure *failure);
+
+/* `flows` must stay valid. NULL: out of memory. */
+struct node_backup_sources *node_backup_sources_open(const struct node_flows *flows);
+/* NULL is allowed. */
+void node_backup_sources_close(struct node_backup_sources *sources);

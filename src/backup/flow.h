@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What backup.c and place.c share. */
+
+#include "node/pool/flows.h"
+
+struct node_backup_outcome;
+
+struct node_backups {
+    const struct node_flows *flows;
+    struct node_shared *shared;
+    struct node_restics *restics;
+    struct node_backup_sources *sources;
+    struct node_errand_host *errands;
+    struct node_place_change *changes;
+    struct node_backup *first; /* the one that runs; the others wait in their order */
+    void (*ended)(void *context, const struct node_backup_outcome *outcome);
+    void *ended_context;
+};

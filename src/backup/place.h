@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The places that the pool knows. Each is a shared setting that only the owner's machines with
+ * `operate` get, because it opens the backups of all VMs. A struct restic_place holds secrets: only
+ * location.text may be shown. */
+
+#include "backup/restic/restic_place.h"
+#include "node/pool/pool.h"
+
+struct node_backups;
+
+enum { NODE_PLACES_MAX = 16 };
+
+/* `text` is a location as people write it, or its key (restic_place_key); "": the only place.
+ * NOT_FOUND, INVALID, or UNAUTHORIZED on a machine that gets no places. */
+enum ppn_error node_place_find(const struct node_backups *backups, const char *text,
+                               struct restic_place *place, struct ppn_failure *failure) PPN_CHECK;
+/* All that have a repository: start with *cursor = 0; false at the end. */
+bool node_place_next(const struct node_backups *backups, uint32_t *cursor,
+                     struct restic_place *place);
+
+/* UNAUTHORIZED for a member that is rented or lacks `operate`. */
+enum ppn_error node_place_check_asker(const struct node_pool *pool, const struct ppn_node_id *asker,
+                                      struct ppn_failure *failure) PPN_CHECK;
+/* Whether this member may run restic for the place, if it is alive: it has `operate`, is not
+ * rented, has the feature `backups`, and the folder is its own. The failure says what it lacks. */
+enum ppn_error node_place_check_runner(const struct node_pool *pool,
+                                       const struct restic_place *place,
+                                       const struct ppn_node_id *member,
+                                       struct ppn_failure *failure) PPN_CHECK;
+/* Whether this member may restore from the place: as a runner, or through the machine that has the
+ * folder (errand.h), which must be on. */
+enum ppn_error node_place_check_reader(const struct node_pool *pool,
+                                       const struct restic_place *place,
+                                       const struct ppn_node_id *member,
+                                       struct ppn_failure *failure) PPN_CHECK;
+/* The member with the folder; for other places `wished` (may be NULL) if it can, else this node. */
+enum ppn_error node_place_runner(const struct node_pool *pool, const struct restic_place *place,
+                                 const struct ppn_node_id *wished, struct ppn_node_id *runner,
+                                 struct ppn_failure *failure) PPN_CHECK;
+
+/* Called once, from the loop. `created`: nobody has seen its page yet. */
+typedef void node_place_fn(void *context, const struct restic_place *place, bool created,
+                           const struct ppn_failure *failure);
+
+/* On a runner of the place: opens its repository, or with `create` makes one if there is none, and
+ * tells the pool. Without a password in `place` it takes the known one, or a new one. That is durable
+ * before the repository exists. UNAUTHORIZED: there is one with another password. After an error
+ * `done` is not called. */
+enum ppn_error node_place_add(struct node_backups *backups, const struct restic_place *place,
+                              bool create, node_place_fn *done, void *context,
+                              struct ppn_failure *failure) PPN_CHECK;
+/* The pool forgets the place and its password; the repository stays. `done` gets no place. */
+enum ppn_error node_place_forget(struct node_backups *backups, const struct restic_place *place,
+                                 node_place_fn *done, void *context,
+                                 struct ppn_failure *failure) PPN_CHECK;
+/* For node_backups_close: unfinished changes get CLOSED. */
+void node_places_close(struct node_backups *backups);

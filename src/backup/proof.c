@@ -1,0 +1,462 @@
+// SPDX-License-Identifier: ISC
+#include "backup/proof.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/vm_fields.h"
+#include "clone/copy_key.h"
+#include "clone/copy_order.h"
+#include "node/keys/keys.h"
+#include "node/vms/directory.h"
+#include "node/vms/spawn/placement_view.h"
+#include "os/os_clock.h"
+#include "vm/move/vm_trial.h"
+#include "vm/qemu/vm_launch.h"
+
+enum { KEY_POLL_MS = 100 };
+
+static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+
+struct proof {
+    struct node_proofs *proofs;
+    const struct node_flows *flows;
+    struct node_task *task;
+    struct restic_place place;
+    char snapshot[RESTIC_ID_TEXT];
+    bool reports; /* its guest has cloud-init */
+    struct node_restic *job;
+    struct vm_manifest manifest;
+    struct os_timer key_timer;
+    struct vm_arrival *arrival;
+    struct vm_trial *trial;
+    bool removing;
+    struct report_event event;
+    struct ppn_failure failure;
+};
+
+/* What binds the VM to certain machines is left out. Its rule on isolation stays. */
+static void unbind(struct ppn_vm_config *config)
+{
+    vm_config_of_copy(config);
+    (void)snprintf(config->name, sizeof(config->name), NODE_PROOF_KIND);
+    memset(config->group, 0, sizeof(config->group));
+    memset(config->demand.labels, 0, sizeof(config->demand.labels));
+    config->protection = (struct ppn_protection){0};
+    config->demand.label_count = 0;
+    config->demand.lan = false;
+    config->demand.disk_default = false;
+    config->no_network = true;
+}
+
+/* ---- the end ---- */
+
+static void stop_work(struct proof *proof)
+{
+    os_timer_stop(&proof->key_timer);
+    node_restic_cancel(proof->job);
+    vm_trial_close(proof->trial);
+    proof->job = NULL;
+    proof->trial = NULL;
+}
+
+static void close_proof(void *context, struct node_task *task)
+{
+    struct proof *proof = node_task_work(task);
+    (void)context;
+    if (proof == NULL)
+        return;
+    stop_work(proof);
+    vm_arrival_discard(proof->arrival);
+    vm_launch_clean(node_task_id(task));
+    node_task_set_work(task, NULL);
+    free(proof);
+}
+
+static json_t *result_of(const struct proof *proof)
+{
+    static const char *const seen[] = {[VM_PROOF_DISK] =
+                                           "its system wrote to its disk and came to rest",
+                                       [VM_PROOF_LOGIN] = "it showed its login prompt",
+                                       [VM_PROOF_CLOUD_INIT] = "cloud-init finished"};
+    const struct report_event *event = &proof->event;
+    return json_pack("{s:o, s:s, s:I, s:s}", "message",
+                     json_sprintf("The backup of %s is proven on %s: up in %u s, %s.",
+                                  node_task_subject(proof->task), proof->flows->pool->name,
+                                  event->boot_s, seen[event->sign]),
+                     "backup", proof->snapshot, "boot_s", (json_int_t)event->boot_s, "sign",
+                     vm_proof_sign_words[event->sign]);
+}
+
+static void on_removed(void *context, const struct ppn_failure *ignored)
+{
+    struct proof *proof = context;
+    struct node_task *task = proof->task;
+    struct ppn_failure failure = proof->failure;
+    json_t *result = failure.code == PPN_OK ? result_of(proof) : NULL;
+    (void)ignored;
+    proof->proofs->ended(proof->proofs->context, &proof->event);
+    close_proof(NULL, task);
+    node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
+}
+
+/* QEMU's control group can be removed only when QEMU has ended. */
+static void remove_guest(struct proof *proof)
+{
+    stop_work(proof);
+    proof->removing = true;
+    if (proof->arrival != NULL && vm_arrival_has_guest(proof->arrival))
+        vm_arrival_hang_up(proof->arrival, on_removed, proof);
+    else
+        on_removed(proof, NULL);
+}
+
+static void disprove(struct proof *proof, const char *what, const char *cause)
+{
+    proof->event.kind = REPORT_DISPROVEN;
+    report_note(proof->event.note, "the backup %s: %s", what, cause);
+    (void)ppn_fail(&proof->failure, PPN_ERROR_CORRUPT, "the backup %.8s of %s %s: %s",
+                   proof->snapshot, node_task_subject(proof->task), what, cause);
+    remove_guest(proof);
+}
+
+static void fail(struct proof *proof, const struct ppn_failure *cause)
+{
+    if (cause->code == PPN_ERROR_CORRUPT) {
+        disprove(proof, "is damaged", cause->text);
+        return;
+    }
+    proof->event.kind = REPORT_UNTRIED;
+    report_note(proof->event.note, "no proof was possible: %s", cause->text);
+    if (cause->code == PPN_ERROR_CANCELLED || cause->code == PPN_ERROR_BUSY ||
+        cause->code == PPN_ERROR_NOT_FOUND)
+        proof->event.place[0] = '\0';
+    (void)ppn_fail(&proof->failure, cause->code, "the backup of %s was not tried: %s",
+                   node_task_subject(proof->task), cause->text);
+    remove_guest(proof);
+}
+
+/* ---- boot ---- */
+
+static void on_verdict(void *context, const struct vm_proof *verdict,
+                       const struct ppn_failure *failure)
+{
+    struct proof *proof = context;
+    if (failure != NULL) {
+        fail(proof, failure);
+    } else if (verdict->failure != NULL) {
+        disprove(proof, "does not boot", verdict->failure);
+    } else {
+        proof->event.kind = REPORT_PROVEN;
+        proof->event.sign = verdict->sign;
+        proof->event.boot_s = verdict->boot_s;
+        remove_guest(proof);
+    }
+}
+
+static void on_taken(void *context, const struct ppn_failure *failure)
+{
+    struct proof *proof = context;
+    struct ppn_failure cause;
+    if (failure != NULL)
+        fail(proof, failure);
+    else if (vm_trial_begin(proof->arrival, proof->reports, on_verdict, proof, &proof->trial,
+                            &cause) != PPN_OK)
+        fail(proof, &cause);
+}
+
+static void on_boot_step(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct proof *proof = node_task_work(task);
+    (void)context;
+    if (failure != NULL)
+        fail(proof, failure);
+    else
+        vm_arrival_take(proof->arrival, 0, on_taken, proof);
+}
+
+/* ---- fetch ---- */
+
+static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    node_task_progress(((struct proof *)context)->task, done_bytes, total_bytes);
+}
+
+static void on_fetched(void *context, const struct node_restic_result *result,
+                       const struct ppn_failure *failure)
+{
+    struct proof *proof = context;
+    (void)result;
+    proof->job = NULL;
+    if (failure != NULL)
+        fail(proof, failure);
+    else
+        node_task_step(proof->task, &(struct node_task_step){.name = "boot",
+                                                             .text = "Booting it without a network",
+                                                             .done = on_boot_step});
+}
+
+static void on_fetch_step(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct proof *proof = node_task_work(task);
+    struct node_restic_request request = {&proof->place, proof, on_fetched, on_progress};
+    (void)context;
+    if (failure == NULL)
+        proof->job = node_restic_fetch(node_backups_restics(proof->proofs->backups), &request,
+                                       proof->snapshot, vm_arrival_directory(proof->arrival));
+    if (proof->job == NULL)
+        fail(proof, failure != NULL ? failure : &no_memory);
+}
+
+/* ---- look ---- */
+
+static enum ppn_error make_arrival(struct proof *proof, const struct vm_manifest *manifest,
+                                   struct ppn_failure *failure)
+{
+    static struct node_copy_order order;
+    static struct ppn_vm_spec spec;
+    const struct node_flows *flows = proof->flows;
+    struct ppn_demand *demand = &order.manifest.config.demand;
+    struct node_vm vm;
+    if (node_vm_by_id(flows->directory, &proof->event.vm, &vm) != PPN_OK)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
+    if (vm.info.config.demand.encrypted && !manifest->config.demand.encrypted)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "it is from before the VM was encrypted, and would lie on this machine in "
+                        "clear; make a new one with ppn backup");
+    order = (struct node_copy_order){.manifest = *manifest,
+                                     .assignment.owner = flows->pool->identity.id};
+    unbind(&order.manifest.config);
+    /* The VM's present rule counts, and not the one that it had then. */
+    demand->allow_emulation = vm.info.config.demand.allow_emulation;
+    demand->kvm_required = vm.info.config.demand.kvm_required;
+    demand->isolation_min = vm.info.config.demand.isolation_min;
+    proof->reports = vm.info.status.ready && !manifest->no_cloud_init;
+    spec = (struct ppn_vm_spec){.id = *node_task_id(proof->task), .config = order.manifest.config};
+    enum ppn_error error = node_copy_fit(flows, &spec.id, &order, failure);
+    struct vm_prepare prepare = {.spec = &spec,
+                                 .kvm = order.isolation != PPN_ISOLATION_TCG,
+                                 .isolation = order.isolation,
+                                 .created_unix_ms = os_clock_wall().unix_ms};
+    if (error == PPN_OK)
+        error = vm_arrival_create(flows->host, &prepare, &proof->arrival, failure);
+    if (error == PPN_OK)
+        vm_trial_reserve(proof->arrival);
+    return error;
+}
+
+static void arrive(void *context)
+{
+    struct proof *proof = context;
+    struct ppn_failure cause;
+    enum ppn_error error = node_copy_key_need(proof->flows, &proof->manifest.config, &cause);
+    if (error == PPN_ERROR_BUSY)
+        os_timer_after(&proof->key_timer, ppn_ms(KEY_POLL_MS));
+    else if (error != PPN_OK || make_arrival(proof, &proof->manifest, &cause) != PPN_OK)
+        fail(proof, &cause);
+    else
+        node_task_step(proof->task, &(struct node_task_step){.name = "fetch",
+                                                             .text = "Restoring the disk",
+                                                             .done = on_fetch_step});
+}
+
+static void on_described(void *context, const struct node_restic_result *result,
+                         const struct ppn_failure *failure)
+{
+    struct proof *proof = context;
+    proof->job = NULL;
+    if (failure != NULL) {
+        fail(proof, failure);
+        return;
+    }
+    proof->manifest = *result->manifest;
+    arrive(proof);
+}
+
+static void on_listed(void *context, const struct node_restic_result *result,
+                      const struct ppn_failure *failure)
+{
+    static const struct ppn_failure none = {
+        PPN_ERROR_NO_CANDIDATE, "the place has no backup of this VM; make one with ppn backup"};
+    struct proof *proof = context;
+    struct node_restic_request request = {&proof->place, proof, on_described, NULL};
+    const struct restic_snapshot *newest = NULL;
+    proof->job = NULL;
+    for (size_t i = 0; failure == NULL && i < result->count; i++) {
+        const struct restic_snapshot *snapshot = &result->snapshots[i];
+        if (snapshot->complete && ppn_request_id_equal(&snapshot->vm, &proof->event.vm) &&
+            ppn_hash_equal(&snapshot->pool, &proof->flows->pool->network) &&
+            (newest == NULL || snapshot->sequence >= newest->sequence))
+            newest = snapshot;
+    }
+    if (newest == NULL) {
+        fail(proof, failure != NULL ? failure : &none);
+        return;
+    }
+    memcpy(proof->snapshot, newest->id, sizeof(proof->snapshot));
+    memcpy(proof->event.snapshot, newest->id, REPORT_SNAPSHOT_TEXT - 1);
+    proof->job = node_restic_describe(node_backups_restics(proof->proofs->backups), &request,
+                                      proof->snapshot);
+    if (proof->job == NULL)
+        fail(proof, &no_memory);
+}
+
+/* ---- the kind ---- */
+
+static struct proof *take_up(struct node_proofs *proofs, struct node_task *task)
+{
+    const char *vm = json_string_value(json_object_get(node_task_state(task), "vm"));
+    struct proof *proof = calloc(1, sizeof(*proof));
+    if (proof == NULL) {
+        node_task_end(task, &no_memory, NULL);
+        return NULL;
+    }
+    proof->proofs = proofs;
+    proof->flows = node_backups_flows(proofs->backups);
+    proof->task = task;
+    os_timer_init(&proof->key_timer, proof->flows->pool->loop, arrive, proof);
+    (void)!ppn_request_id_parse(vm != NULL ? vm : "", &proof->event.vm);
+    node_task_set_work(task, proof);
+    return proof;
+}
+
+static void start_proof(void *context, struct node_task *task)
+{
+    const char *place = json_string_value(json_object_get(node_task_state(task), "place"));
+    struct proof *proof = take_up(context, task);
+    struct ppn_failure failure = no_memory;
+    if (proof == NULL)
+        return;
+    struct node_restic_request request = {&proof->place, proof, on_listed, NULL};
+    restic_place_key(place, proof->event.place);
+    if (node_place_find(proof->proofs->backups, place, &proof->place, &failure) == PPN_OK)
+        proof->job = node_restic_list(node_backups_restics(proof->proofs->backups), &request);
+    if (proof->job == NULL)
+        fail(proof, &failure);
+}
+
+/* It is not repeated at once, because the proof may be what brought the machine down. */
+static void resume_proof(void *context, struct node_task *task)
+{
+    struct proof *proof = take_up(context, task);
+    if (proof == NULL)
+        return;
+    proof->arrival = vm_arrival_find(proof->flows->host, node_task_id(task));
+    fail(proof, &(struct ppn_failure){PPN_ERROR_BUSY, "ppn-node was restarted; try again"});
+}
+
+static void cancel_proof(void *context, struct node_task *task)
+{
+    struct proof *proof = node_task_work(task);
+    (void)context;
+    if (proof != NULL && !proof->removing)
+        fail(proof, &(struct ppn_failure){PPN_ERROR_CANCELLED, "the proof was cancelled"});
+}
+
+static const struct node_task_kind kind = {.name = NODE_PROOF_KIND,
+                                           .version = 1,
+                                           .start = start_proof,
+                                           .resume = resume_proof,
+                                           .cancel = cancel_proof,
+                                           .close = close_proof};
+
+void node_proofs_register(struct node_proofs *proofs)
+{
+    node_tasks_register(node_backups_flows(proofs->backups)->tasks, &kind, proofs);
+}
+
+void node_proof_describe(const struct ppn_vm_info *vm, const struct restic_place *place,
+                         struct node_task_request *request)
+{
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&vm->id, id);
+    request->kind = &kind;
+    request->subject = vm->config.name;
+    request->step = (struct node_task_step){
+        .name = "look",
+        .text = "Looking for the newest backup",
+        .state = json_pack("{s:s, s:s}", "vm", id, "place", place->location.text)};
+}
+
+/* ---- the prover ---- */
+
+static bool runs(const struct node_pool *pool, const struct ppn_node_id *id)
+{
+    struct gossip_member member;
+    return ppn_node_id_equal(id, &pool->identity.id) ||
+           (node_gossip_member(pool, id, &member) == PPN_OK && member.state == GOSSIP_ALIVE);
+}
+
+static bool gets_key(const struct node_flows *flows, const struct ppn_node_id *id,
+                     const struct node_vm *vm)
+{
+    static struct keys_view view;
+    if (!vm->info.config.demand.encrypted ||
+        (ppn_node_id_equal(id, &vm->node) && !vm->info.status.locked))
+        return true;
+    node_keys_view(flows->keys, &view);
+    int index = keys_view_find(&view, id);
+    bool gets = index >= 0 && view.members[index].self && view.paper_s > 0;
+    for (uint32_t i = 0; index >= 0 && i < view.member_count; i++)
+        gets |=
+            (view.members[index].helped >> i & 1) != 0 && runs(flows->pool, &view.members[i].id);
+    return gets;
+}
+
+static struct backup_machine judge(const struct node_flows *flows,
+                                   const struct placement_node *node,
+                                   const struct placement_request *request,
+                                   const struct node_vm *vm, struct ppn_failure *reasons)
+{
+    struct placement_verdict verdict;
+    char why[PPN_REASON_MAX + 1] = "no member would release the key to it; see ppn encryption";
+    bool fits = placement_fit(node, request, &verdict) == PLACEMENT_FITS;
+    if (!fits)
+        placement_verdict_text(node, request, &verdict, why, sizeof(why));
+    if (!fits || !gets_key(flows, &node->id, vm)) {
+        size_t size = strlen(reasons->text);
+        (void)snprintf(reasons->text + size, sizeof(reasons->text) - size,
+                       "%s%s cannot boot it: %s", size > 0 ? "; " : "", node->name, why);
+        return (struct backup_machine){0};
+    }
+    return (struct backup_machine){.id = node->id,
+                                   .alive = true,
+                                   .fits = true,
+                                   .kvm = !verdict.emulated,
+                                   .on_battery = node->load->power == PPN_POWER_BATTERY,
+                                   .runs_vm = ppn_node_id_equal(&node->id, &vm->node),
+                                   .load_per_mille = node->load->load_per_mille};
+}
+
+enum ppn_error node_proof_choose(const struct node_backups *backups,
+                                 const struct restic_place *place, const struct node_vm *vm,
+                                 enum backup_urge urge, struct ppn_node_id *prover,
+                                 struct ppn_failure *failure)
+{
+    const struct node_flows *flows = node_backups_flows(backups);
+    struct ppn_vm_config config = vm->info.config;
+    struct placement_request request = {
+        .demand = &config.demand, .arch = "", .asker_rights = node_rights(flows->pool)};
+    size_t count = 0;
+    struct placement_node *nodes = node_placement_view(flows->pool, flows->peers, &count);
+    struct backup_machine *machines = nodes != NULL ? calloc(count + 1, sizeof(*machines)) : NULL;
+    struct ppn_failure reasons = {0};
+    unbind(&config);
+    (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "no machine that reads the place is free");
+    for (size_t i = 0; machines != NULL && i < count; i++) {
+        if (node_place_check_reader(flows->pool, place, &nodes[i].id, NULL) != PPN_OK)
+            continue;
+        machines[i] = judge(flows, &nodes[i], &request, vm, &reasons);
+        machines[i].has_place =
+            node_place_check_runner(flows->pool, place, &nodes[i].id, NULL) == PPN_OK;
+    }
+    if (reasons.text[0] != '\0')
+        (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s", reasons.text);
+    size_t best = machines != NULL ? backup_choose_prover(machines, count, urge) : count;
+    if (best < count)
+        *prover = machines[best].id;
+    free(machines);
+    free(nodes);
+    return best < count ? PPN_OK : PPN_ERROR_NO_CANDIDATE;
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* One event of backup/report.h, and its stored form. No I/O. */
+
+#include <jansson.h>
+
+#include "backup/restic/restic_place.h"
+#include "base/id.h"
+#include "base/vm.h"
+#include "vm/core/vm_proof.h"
+
+/* Their words are stored. */
+enum report_kind {
+    REPORT_MADE,
+    REPORT_FAILED, /* without a VM: the place is at fault */
+    REPORT_PROVEN,
+    REPORT_DISPROVEN,
+    REPORT_UNTRIED, /* a proof came to no verdict */
+    /* Of a place; a note says that it failed: */
+    REPORT_THINNED, /* retention ran */
+    REPORT_FORGOT,  /* and it forgot backups */
+    REPORT_PRUNED,
+    REPORT_WAITED, /* for a shorter retention: of the schedule, or of a VM that was left out */
+    REPORT_KINDS
+};
+extern const char *const report_kind_words[REPORT_KINDS];
+
+enum { REPORT_SNAPSHOT_TEXT = 17 }; /* the start of a snapshot's id */
+
+struct report_event {
+    struct ppn_request_id vm;
+    enum report_kind kind;
+    char place[RESTIC_PLACE_KEY_TEXT];
+    uint64_t order;
+    int64_t at_ms;    /* by the writer's clock */
+    int64_t data_ms;  /* MADE, PROVEN: the moment whose data the backup has. WAITED: how long */
+    int64_t first_ms; /* MADE: at_ms of the VM's first backup there. WAITED: since when */
+    char snapshot[REPORT_SNAPSHOT_TEXT];
+    uint32_t boot_s;
+    enum vm_proof_sign sign;
+    char note[PPN_PROTECTION_NOTE_MAX + 1];
+    bool own; /* this node wrote it; not stored */
+};
+
+/* Without its kind, which is in the name of the setting. NULL: out of memory. */
+json_t *report_event_json(const struct report_event *event);
+bool report_event_read(const json_t *object, enum report_kind kind, struct report_event *event);
+
+/* Copies a sentence into a note. A longer one is cut, but never inside a character. */
+void report_note(char note[static PPN_PROTECTION_NOTE_MAX + 1], const char *format, ...)
+    __attribute__((format(printf, 2, 3)));

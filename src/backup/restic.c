@@ -1,0 +1,370 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restic.h"
+
+#include <errno.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "backup/errand.h"
+#include "backup/question.h"
+#include "backup/restic/restic_order.h"
+#include "os/os_child.h"
+#include "os/os_file.h"
+#include "os/os_process.h"
+#include "vm/json/vm_json.h"
+
+enum {
+    LIGHT_AT_ONCE = 2,
+    JOBS_MAX = 1024,
+    PROGRESS_MS = 500,
+    OOM_SCORE = 900, /* before any guest */
+    ANSWER_MAX = RESTIC_SNAPSHOTS_MAX * 2 * RESTIC_TAGS_TEXT
+};
+
+static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+
+struct node_restics {
+    const struct node_flows *flows;
+    const struct node_pool *pool;
+    struct node_restic *first;
+    struct os_timer timer;
+    char work[OS_PATH_MAX];
+};
+
+struct node_restic {
+    struct node_restic *next;
+    struct node_restics *restics;
+    struct node_restic_request request;
+    json_t *order;
+    bool light; /* it does not wait for its turn */
+    struct os_child *child;
+    int progress;
+    struct node_errand *errand; /* in place of the child */
+};
+
+static void free_job(struct node_restics *restics, struct node_restic *job)
+{
+    struct node_restic **at = &restics->first;
+    while (*at != job)
+        at = &(*at)->next;
+    *at = job->next;
+    os_timer_after(&restics->timer, ppn_ms(0));
+    if (job->progress >= 0)
+        close(job->progress);
+    node_errand_close(job->errand);
+    json_decref(job->order);
+    free(job);
+}
+
+void node_restic_cancel(struct node_restic *job)
+{
+    if (job == NULL)
+        return;
+    os_child_kill(job->child);
+    free_job(job->restics, job);
+}
+
+static void finish(struct node_restic *job, const struct node_restic_result *result,
+                   const struct ppn_failure *failure)
+{
+    struct node_restic_request request = job->request;
+    free_job(job->restics, job);
+    request.done(request.context, failure == NULL ? result : NULL, failure);
+}
+
+static enum ppn_error read_manifest(const json_t *object, struct vm_manifest *manifest,
+                                    struct ppn_failure *failure)
+{
+    struct ppn_failure cause;
+    memset(manifest, 0, sizeof(*manifest));
+    if (vm_config_from_json(json_object_get(object, "config"), &manifest->config, &cause) != PPN_OK)
+        return ppn_fail(failure, PPN_ERROR_CORRUPT, "the manifest of the backup is damaged: %.160s",
+                        cause.text);
+    json_int_t disk_bytes = json_integer_value(json_object_get(object, "disk_bytes"));
+    if (disk_bytes <= 0)
+        return ppn_fail(failure, PPN_ERROR_CORRUPT, "the manifest of the backup has no disk");
+    const char *wrong = vm_manifest_contradiction(
+        json_integer_value(json_object_get(object, "version")), &manifest->config);
+    if (wrong != NULL)
+        return ppn_fail(failure, PPN_ERROR_CORRUPT, "the manifest of the backup is damaged: %s",
+                        wrong);
+    manifest->no_cloud_init = json_is_true(json_object_get(object, "no_cloud_init"));
+    /* That of an encrypted VM is the size of its volume, and the guest's disk grows to the config's. */
+    if (!manifest->config.demand.encrypted)
+        manifest->config.demand.disk_bytes = (uint64_t)disk_bytes;
+    return PPN_OK;
+}
+
+/* A fetch makes all files, and gives the disk to restic's user for a while. */
+static enum ppn_error take_files(const json_t *order, const json_t *answer,
+                                 struct ppn_failure *failure)
+{
+    const char *disk = json_string_value(json_object_get(order, "disk"));
+    enum ppn_error error = PPN_OK;
+    if (disk != NULL && lchown(disk, geteuid(), getegid()) != 0)
+        return ppn_fail(failure, os_errno(errno), "%s: %s", disk, strerror(errno));
+    for (enum vm_small small = 0; error == PPN_OK && small < VM_SMALLS; small++) {
+        const char *name = vm_small_kind(small)->name;
+        const char *path = json_string_value(json_object_get(order, name));
+        if (path != NULL && !json_is_true(json_object_get(answer, name)))
+            error = os_file_remove(path, failure);
+    }
+    return error;
+}
+
+/* A prune beside it may have moved what it read. */
+static void wait_for_turn(struct node_restic *job)
+{
+    struct node_restic **at = &job->restics->first;
+    while (*at != job)
+        at = &(*at)->next;
+    *at = job->next;
+    while (*at != NULL)
+        at = &(*at)->next;
+    *at = job;
+    close(job->progress);
+    job->next = NULL;
+    job->light = false;
+    job->child = NULL;
+    job->progress = -1;
+    os_timer_after(&job->restics->timer, ppn_ms(0));
+}
+
+static void take_answer(struct node_restic *job, const json_t *answer)
+{
+    static struct vm_manifest manifest;
+    const json_t *list = json_object_get(answer, "snapshots");
+    bool described = json_object_get(job->order, "snapshot") != NULL;
+    struct restic_snapshot *snapshots = calloc(json_array_size(list) + 1, sizeof(*snapshots));
+    struct node_restic_result result = {answer, snapshots, 0, described ? &manifest : NULL};
+    struct ppn_failure failure = no_memory;
+    for (size_t i = 0; snapshots != NULL && i < json_array_size(list); i++)
+        result.count += restic_snapshot_read(json_array_get(list, i), &snapshots[result.count]);
+    bool failed = snapshots == NULL || node_failure_read(answer, "error", "text", &failure) ||
+                  (described && read_manifest(json_object_get(answer, "manifest"), &manifest,
+                                              &failure) != PPN_OK) ||
+                  take_files(job->order, answer, &failure) != PPN_OK;
+    if (failed && failure.code == PPN_ERROR_CORRUPT && described && job->light)
+        wait_for_turn(job);
+    else
+        finish(job, &result, failed ? &failure : NULL);
+    free(snapshots);
+}
+
+static void on_end(void *context, const struct os_child_result *result)
+{
+    struct node_restic *job = context;
+    struct ppn_failure failure;
+    json_t *answer = os_child_ok(result)
+                         ? json_loadb((const char *)result->out.data, result->out.size, 0, NULL)
+                         : NULL;
+    if (answer != NULL) {
+        take_answer(job, answer);
+        json_decref(answer);
+        return;
+    }
+    (void)ppn_fail(&failure, PPN_ERROR_IO, "ppn-backup failed on %s: %s", job->restics->pool->name,
+                   result->text[0] != '\0' ? result->text : "it gave no answer");
+    finish(job, NULL, &failure);
+}
+
+static enum ppn_error spawn(struct node_restic *job, struct ppn_failure *failure)
+{
+    char program[OS_PROGRAM_MAX], path[OS_PATH_MAX];
+    const char *search = getenv("PATH");
+    os_process_helper("ppn-backup", PPN_HELPERS_FROM_SBIN, program);
+    (void)snprintf(path, sizeof(path), "PATH=%s", search != NULL ? search : "/usr/bin");
+    if (!os_file_exists(program))
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "ppn-backup is missing; install PPN again");
+    if (os_directory_make_all(job->restics->work, 0700, failure) != PPN_OK)
+        return failure->code;
+    job->progress = memfd_create("progress", MFD_CLOEXEC);
+    char *input = job->progress >= 0 ? json_dumps(job->order, JSON_COMPACT) : NULL;
+    if (input == NULL)
+        return ppn_fail(failure, no_memory.code, "%s", no_memory.text);
+    struct os_child_config child = {.argv = (const char *const[]){program, NULL},
+                                    .environment = (const char *const[]){path, NULL},
+                                    .input = ppn_slice(input, strlen(input)),
+                                    .output_max = ANSWER_MAX,
+                                    .fds = {{job->progress, RESTIC_PROGRESS_FD}},
+                                    .fd_count = 1,
+                                    .no_new_privileges = true,
+                                    .ends_with_us = true,
+                                    .oom_score_adj = OOM_SCORE};
+    enum ppn_error error =
+        os_child_spawn(job->restics->pool->loop, &child, on_end, job, &job->child, failure);
+    sodium_memzero(input, child.input.size);
+    free(input);
+    return error;
+}
+
+/* A callback may change the list, so each turn makes only one. */
+static void go_on(void *context)
+{
+    struct node_restics *restics = context;
+    struct node_restic *heavy = NULL;
+    struct ppn_failure failure;
+    uint64_t bytes[2];
+    unsigned light = 0;
+    for (struct node_restic *job = restics->first; job != NULL; job = job->next) {
+        if (job->errand != NULL)
+            continue;
+        if (job->light ? light++ >= LIGHT_AT_ONCE : heavy != NULL)
+            continue;
+        if (job->child == NULL && spawn(job, &failure) != PPN_OK) {
+            finish(job, NULL, &failure);
+            return;
+        }
+        heavy = job->light ? heavy : job;
+    }
+    if (heavy == NULL || heavy->request.progress == NULL)
+        return;
+    os_timer_after(&restics->timer, ppn_ms(PROGRESS_MS));
+    if (pread(heavy->progress, bytes, sizeof(bytes), 0) == (ssize_t)sizeof(bytes))
+        heavy->request.progress(heavy->request.context, bytes[0], bytes[1]);
+}
+
+static void on_errand(void *context, const json_t *answer, const struct ppn_failure *failure)
+{
+    if (failure != NULL)
+        finish(context, NULL, failure);
+    else
+        take_answer(context, answer);
+}
+
+static void on_errand_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    const struct node_restic_request *request = &((struct node_restic *)context)->request;
+    if (request->progress != NULL)
+        request->progress(request->context, done_bytes, total_bytes);
+}
+
+struct node_restic *node_restic_order(struct node_restics *restics,
+                                      const struct node_restic_request *request, json_t *order)
+{
+    const char *verb = json_string_value(json_object_get(order, "verb"));
+    struct node_restic **last = &restics->first;
+    size_t count = 0;
+    for (; *last != NULL; last = &(*last)->next)
+        count++;
+    struct node_restic *job = verb != NULL && count < JOBS_MAX ? calloc(1, sizeof(*job)) : NULL;
+    if (job == NULL ||
+        json_object_set_new(order, "place", restic_place_json(request->place)) != 0 ||
+        json_object_set_new(order, "node", json_string(restics->pool->name)) != 0 ||
+        json_object_set_new(order, "work", json_string(restics->work)) != 0) {
+        json_decref(order);
+        free(job);
+        return NULL;
+    }
+    *job =
+        (struct node_restic){.restics = restics,
+                             .request = *request,
+                             .order = order,
+                             .light = strcmp(verb, "list") == 0 || strcmp(verb, "prepare") == 0 ||
+                                      strcmp(verb, "describe") == 0,
+                             .progress = -1};
+    job->request.place = NULL;
+    *last = job;
+    os_timer_after(&restics->timer, ppn_ms(0));
+    return job;
+}
+
+/* Turns a job that has not begun into an errand, if the folder is another machine's. */
+static struct node_restic *send_away(struct node_restic *job, const struct restic_place *place,
+                                     const char *directory)
+{
+    if (job == NULL || place->location.kind != RESTIC_FOLDER ||
+        strcmp(place->location.host, job->restics->pool->name) == 0)
+        return job;
+    job->light = false;
+    job->errand = node_errand_open(&(struct node_errand_config){
+        .flows = job->restics->flows,
+        .place = place,
+        .verb = json_string_value(json_object_get(job->order, "verb")),
+        .snapshot = json_string_value(json_object_get(job->order, "snapshot")),
+        .directory = directory,
+        .answer_max = ANSWER_MAX,
+        .context = job,
+        .progress = on_errand_progress,
+        .done = on_errand});
+    if (job->errand != NULL)
+        return job;
+    node_restic_cancel(job);
+    return NULL;
+}
+
+struct node_restic *node_restic_list(struct node_restics *restics,
+                                     const struct node_restic_request *request)
+{
+    json_t *order = json_pack("{s:s}", "verb", "list");
+    return send_away(node_restic_order(restics, request, order), request->place, NULL);
+}
+
+struct node_restic *node_restic_run(struct node_restics *restics,
+                                    const struct node_restic_request *request,
+                                    const char *const *arguments)
+{
+    json_t *list = json_array();
+    for (; *arguments != NULL; arguments++) {
+        if (json_array_append_new(list, json_string(*arguments)) != 0) {
+            json_decref(list);
+            return NULL;
+        }
+    }
+    return node_restic_order(restics, request,
+                             json_pack("{s:s, s:o}", "verb", "run", "arguments", list));
+}
+
+struct node_restic *node_restic_fetch(struct node_restics *restics,
+                                      const struct node_restic_request *request,
+                                      const char *snapshot, const char *directory)
+{
+    json_t *order = json_pack("{s:s, s:s, s:s++}", "verb", "fetch", "snapshot", snapshot, "disk",
+                              directory, "/", vm_manifest_file_name(VM_MANIFEST_DISK));
+    for (enum vm_small small = 0; small < VM_SMALLS; small++) {
+        const char *name = vm_small_kind(small)->name;
+        (void)json_object_set_new(order, name, json_pack("s++", directory, "/", name));
+    }
+    return send_away(node_restic_order(restics, request, order), request->place, directory);
+}
+
+struct node_restic *node_restic_describe(struct node_restics *restics,
+                                         const struct node_restic_request *request,
+                                         const char *snapshot)
+{
+    json_t *order = json_pack("{s:s, s:s}", "verb", "describe", "snapshot", snapshot);
+    return send_away(node_restic_order(restics, request, order), request->place, NULL);
+}
+
+struct node_restics *node_restics_open(const struct node_flows *flows)
+{
+    const struct node_pool *pool = flows->pool;
+    struct node_restics *restics = calloc(1, sizeof(*restics));
+    if (restics == NULL)
+        return NULL;
+    restics->flows = flows;
+    restics->pool = pool;
+    (void)snprintf(restics->work, sizeof(restics->work), "%s/backup/places",
+                   pool->options.state_dir);
+    os_timer_init(&restics->timer, pool->loop, go_on, restics);
+    return restics;
+}
+
+void node_restics_close(struct node_restics *restics)
+{
+    if (restics == NULL)
+        return;
+    while (restics->first != NULL) {
+        struct node_restic_request request = restics->first->request;
+        os_child_kill(restics->first->child);
+        free_job(restics, restics->first);
+        request.done(request.context, NULL,
+                     &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
+    }
+    os_timer_stop(&restics->timer);
+    free(restics);
+}

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: ISC
+/* ppn-backup: see restic_order.h. */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "backup/restic/restic_child.h"
+#include "os/os_process.h"
+
+static enum ppn_error read_config(struct restic_job *job)
+{
+    const char *const arguments[] = {"cat", "--no-lock", "config", NULL};
+    struct os_child_result result;
+    if (restic_child_run(job, &(struct restic_call){.arguments = arguments}, &result) != PPN_OK)
+        return job->failure.code;
+    json_t *config = json_loadb((const char *)result.out.data, result.out.size, 0, NULL);
+    int failed = json_object_set(job->answer, "repository", json_object_get(config, "id"));
+    json_decref(config);
+    os_child_result_free(&result);
+    return failed ? ppn_fail(&job->failure, PPN_ERROR_CORRUPT, "the repository %s has no id",
+                             job->place.location.text)
+                  : PPN_OK;
+}
+
+static enum ppn_error prepare(struct restic_job *job)
+{
+    const char *const arguments[] = {"init", "--quiet", NULL};
+    enum ppn_error error = read_config(job);
+    if (error != PPN_ERROR_NOT_FOUND || !json_is_true(json_object_get(job->order, "create")))
+        return error;
+    if (json_is_true(json_object_get(job->order, "probe")))
+        return PPN_OK;
+    error = restic_child_run(job, &(struct restic_call){.arguments = arguments}, NULL);
+    return error != PPN_OK ? error : read_config(job);
+}
+
+static enum ppn_error list(struct restic_job *job)
+{
+    struct restic_snapshot *all;
+    size_t count;
+    if (restic_child_list(job, &all, &count) != PPN_OK)
+        return job->failure.code;
+    json_t *entries = json_array();
+    int failed = json_object_set_new(job->answer, "snapshots", entries);
+    for (size_t i = count > RESTIC_SNAPSHOTS_MAX ? count - RESTIC_SNAPSHOTS_MAX : 0;
+         !failed && i < count; i++)
+        failed = json_array_append_new(entries, restic_snapshot_json(&all[i]));
+    free(all);
+    return failed ? ppn_fail(&job->failure, PPN_ERROR_NO_MEMORY, "out of memory") : PPN_OK;
+}
+
+static enum ppn_error run(struct restic_job *job)
+{
+    const json_t *given = json_object_get(job->order, "arguments");
+    const char **arguments = (const char **)calloc(json_array_size(given) + 1, sizeof(*arguments));
+    if (arguments == NULL)
+        return ppn_fail(&job->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    for (size_t i = 0; i < json_array_size(given); i++)
+        arguments[i] = json_string_value(json_array_get(given, i));
+    enum ppn_error error = restic_child_run(
+        job, &(struct restic_call){.arguments = arguments, .patience = RESTIC_LONG}, NULL);
+    free((void *)arguments);
+    return error;
+}
+
+static const struct {
+    const char *name;
+    enum ppn_error (*run)(struct restic_job *job);
+    bool alone;
+} verbs[] = {{"prepare", prepare, false},
+             {"list", list, false},
+             {"describe", restic_job_describe, false},
+             {"run", run, true},
+             {"sums", restic_job_sums, true},
+             {"store", restic_job_store, true},
+             {"fetch", restic_job_fetch, true}};
+
+static enum ppn_error obey(struct restic_job *job)
+{
+    job->node = restic_job_text(job, "node");
+    for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
+        if (strcmp(verbs[i].name, restic_job_text(job, "verb")) == 0 &&
+            restic_place_read(json_object_get(job->order, "place"), &job->place))
+            return restic_job_enter(job, verbs[i].alone) != PPN_OK ? job->failure.code
+                                                                   : verbs[i].run(job);
+    return ppn_fail(&job->failure, PPN_ERROR_VERSION,
+                    "ppn-backup does not understand ppn-node: restart ppn-node after an upgrade");
+}
+
+/* A text that was cut may end within a character. */
+static json_t *valid_text(char *text)
+{
+    json_t *string = json_string(text);
+    for (size_t length = strlen(text); string == NULL && length > 0; string = json_string(text))
+        text[--length] = '\0';
+    return string;
+}
+
+int main(int argc, char **argv)
+{
+    (void)argv;
+    if (argc != 1 || fcntl(RESTIC_PROGRESS_FD, F_GETFD) < 0 || sodium_init() < 0) {
+        (void)fputs("ppn-backup is run by ppn-node; see ppn backup --help\n", stderr);
+        return 2;
+    }
+    os_process_harden();
+    json_t *order = json_loadf(stdin, 0, NULL);
+    struct restic_job job = {.order = order,
+                             .answer = json_object(),
+                             .work = -1,
+                             .folder = -1,
+                             .files = {-1, -1, -1, -1, -1}};
+    enum ppn_error error = obey(&job);
+    if (error == PPN_ERROR_NOT_FOUND)
+        error = PPN_ERROR_UNREACHABLE;
+    if (error != PPN_OK) {
+        (void)json_object_set_new(job.answer, "error", json_string(ppn_error_name(error)));
+        (void)json_object_set_new(job.answer, "text", valid_text(job.failure.text));
+    }
+    bool told = json_dumpf(job.answer, stdout, JSON_COMPACT) == 0 && fflush(stdout) == 0;
+    /* The leak check of the sanitizers cannot attach to a process that has changed its user. */
+    _exit(told ? 0 : 1);
+}

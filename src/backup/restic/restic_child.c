@@ -1,0 +1,295 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restic/restic_child.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/disk.h"
+#include "input/text.h"
+#include "os/os_file.h"
+
+enum {
+    FD_WORK = 3, /* as in RESTIC_WORK */
+    FD_FOLDER = 4,
+    QUICK_S = 5 * 60,
+    LONG_S = 48 * 3600,
+    LOCK_PAUSE_S = 10,
+    LOCK_TRIES = 200, /* restic calls the lock of another machine stale after 30 minutes */
+    EXIT_UNREAD = 3,
+    OUTPUT_MAX = 512 * 1024 * 1024, /* the names of all pieces of the largest disk */
+    OPTIONS_MAX = 8,
+    VARIABLES_MAX = 16,
+    VARIABLE_MAX = 1024,
+    SSH_LOG_PATH = 32,
+    SSH_LOG_MAX = 8192,
+    LOGIN_S = 30,
+    UNLOCK_S = 10 /* for restic to remove its lock when it is interrupted */
+};
+
+#define SSH_OPTION "--option=sftp.command="
+
+/* restic 0.14 sometimes loses the last words of ssh, so ssh writes them into a file. */
+static void ssh_log_path(const char *up, char path[static SSH_LOG_PATH])
+{
+    (void)snprintf(path, SSH_LOG_PATH, "%stmp/ssh.%d", up, (int)getpid());
+}
+
+struct environment {
+    const char *list[VARIABLES_MAX + 1];
+    char texts[VARIABLES_MAX][VARIABLE_MAX];
+    size_t count;
+};
+
+static void set(struct environment *environment, const char *name, const char *value)
+{
+    char *text = environment->texts[environment->count];
+    if (value == NULL || value[0] == '\0')
+        return;
+    (void)snprintf(text, VARIABLE_MAX, "%s=%s", name, value);
+    environment->list[environment->count++] = text;
+}
+
+static void fill_environment(const struct restic_place *place, struct environment *environment)
+{
+    const struct restic_location *location = &place->location;
+    char sftp[sizeof("sftp:server:") + RESTIC_LOCATION_MAX];
+    /* The command for ssh names the real server. */
+    (void)snprintf(sftp, sizeof(sftp), "sftp:server:%s", location->path);
+    set(environment, "RESTIC_REPOSITORY",
+        location->kind == RESTIC_FOLDER ? "/proc/self/fd/4/."
+        : location->kind == RESTIC_SFTP ? sftp
+                                        : location->text);
+    set(environment, "RESTIC_PASSWORD", place->password);
+    set(environment, "AWS_ACCESS_KEY_ID", place->s3_key_id);
+    set(environment, "AWS_SECRET_ACCESS_KEY", place->s3_secret);
+    set(environment, "AWS_DEFAULT_REGION", place->s3_region);
+    /* Unlike --cacert this adds to the system's authorities, so the server may change to a public one. */
+    set(environment, "SSL_CERT_FILE", place->ca[0] != '\0' ? RESTIC_WORK "/ca.pem" : NULL);
+    set(environment, "PATH", getenv("PATH"));
+    set(environment, "HOME", RESTIC_WORK "/tmp");
+    set(environment, "TMPDIR", RESTIC_WORK "/tmp");
+    set(environment, "TZ", "UTC");
+    /* restic takes buffers for each CPU, and Go lets the heap double. */
+    set(environment, "GOMAXPROCS", "2");
+    set(environment, "GOGC", "50");
+    set(environment, "GOMEMLIMIT", "384MiB");
+}
+
+/* ssh closes all descriptors, so it finds its files from the current folder. restic splits the
+ * command at blanks and at backslashes, except between quotes. */
+static void ssh_command(const struct restic_location *location, const char *up,
+                        char option[static VARIABLE_MAX])
+{
+    char log[SSH_LOG_PATH];
+    ssh_log_path(up, log);
+    (void)snprintf(option, VARIABLE_MAX,
+                   SSH_OPTION
+                   "ssh -F none -E %s -i %sssh-key -oIdentitiesOnly=yes "
+                   "-oBatchMode=yes -oUserKnownHostsFile=%sknown-hosts -oGlobalKnownHostsFile=none "
+                   "-oHostKeyAlias=server -oStrictHostKeyChecking=yes -oUpdateHostKeys=no "
+                   "-oConnectTimeout=20 -oServerAliveInterval=15 -oServerAliveCountMax=8 "
+                   "-p %u -l '%s' %s -s sftp",
+                   log, up, up, (unsigned)location->port, location->user, location->host);
+}
+
+/* restic does not pass on what an account prints in the place of SFTP, so this logs in again. */
+static void read_login(char *option, char login[static SSH_LOG_MAX])
+{
+    const char *argv[VARIABLE_MAX / 2] = {NULL};
+    struct os_child_result result;
+    char *rest = option + strlen(SSH_OPTION);
+    for (size_t i = 0; (argv[i] = strtok_r(rest, " '", &rest)) != NULL; i++)
+        ;
+    struct os_child_config child = {
+        .argv = argv, .directory = ".", .ends_with_us = true, .timeout = ppn_seconds(LOGIN_S)};
+    if (os_child_run_sync(&child, &result, NULL) != PPN_OK)
+        return;
+    (void)input_copy(login, SSH_LOG_MAX, result.out);
+    os_child_result_free(&result);
+}
+
+struct watch {
+    const struct restic_place *place;
+    bool patient, interrupted;
+    size_t judged; /* bytes of whole lines */
+};
+
+static bool is_final(void *context, struct ppn_slice errors)
+{
+    struct watch *watch = context;
+    struct ppn_slice rest = input_after(errors, watch->judged);
+    while (!watch->interrupted && memchr(rest.data, '\n', rest.size) != NULL)
+        watch->interrupted =
+            restic_trouble_is_final(watch->place, input_line(&rest), watch->patient);
+    watch->judged = errors.size - rest.size;
+    return watch->interrupted;
+}
+
+static enum ppn_error explain(struct restic_job *job, const struct os_child_result *result,
+                              const struct watch *watch, struct restic_said *said)
+{
+    struct ppn_failure *failure = &job->failure;
+    if (result->error == PPN_ERROR_NOT_FOUND)
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
+                        "restic is not installed on %s: run sudo apt install restic there",
+                        job->node);
+    if (result->error == PPN_ERROR_TIMEOUT && result->err.size == 0)
+        return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer in time",
+                        job->place.location.text);
+    /* What restic says after an interruption is about that. */
+    char *errors = strndup(result->err.size > 0 ? (const char *)result->err.data : result->text,
+                           watch->interrupted ? watch->judged : SIZE_MAX);
+    if (errors == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    said->errors = errors;
+    enum ppn_error error = restic_trouble_explain(said, job->words, failure);
+    free(errors);
+    if (result->error == PPN_ERROR_TIMEOUT)
+        return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer in time: %s",
+                        job->place.location.text, job->words);
+    if (result->exit_code == EXIT_UNREAD && error != PPN_ERROR_NO_SPACE)
+        return ppn_fail(failure, PPN_ERROR_STALE, "restic could not read a piece: %s", job->words);
+    return error;
+}
+
+static enum ppn_error run_once(struct restic_job *job, const struct restic_call *call,
+                               struct os_child_result *result)
+{
+    struct environment environment = {0};
+    const char *up = call->in_tree ? "../../" : "";
+    char ssh[VARIABLE_MAX], log[SSH_LOG_PATH], ssh_words[SSH_LOG_MAX], login[SSH_LOG_MAX] = "";
+    struct restic_said said = {&job->place, job->node, "", ssh_words, login};
+    struct watch watch = {.place = &job->place, .patient = call->patience == RESTIC_LONG};
+    size_t count = 0, used = 0;
+    while (call->arguments[count] != NULL)
+        count++;
+    const char **argv = (const char **)calloc(count + OPTIONS_MAX, sizeof(*argv));
+    if (argv == NULL)
+        return ppn_fail(&job->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    argv[used++] = "restic";
+    argv[used++] = job->folder >= 0 ? "--no-cache" : "--cache-dir=" RESTIC_WORK "/cache";
+    if (job->place.location.kind == RESTIC_SFTP) {
+        ssh_command(&job->place.location, up, ssh);
+        argv[used++] = ssh;
+    }
+    memcpy((void *)(argv + used), (const void *)call->arguments, count * sizeof(*argv));
+    fill_environment(&job->place, &environment);
+    struct os_child_config child = {
+        .argv = argv,
+        .environment = environment.list,
+        .directory = ".",
+        .output_max = OUTPUT_MAX,
+        .fds = {{job->work, FD_WORK}, {job->folder, FD_FOLDER}},
+        .fd_count = job->folder >= 0 ? 2 : 1,
+        .ends_with_us = true,
+        .interrupts = is_final,
+        .interrupts_context = &watch,
+        .grace = ppn_seconds(UNLOCK_S),
+        .timeout = ppn_seconds(call->patience == RESTIC_QUICK ? QUICK_S : LONG_S)};
+    enum ppn_error error = os_child_run_sync(&child, result, &job->failure);
+    free((void *)argv);
+    ssh_log_path(up, log);
+    if (os_file_read_text(log, ssh_words, sizeof(ssh_words)) != PPN_OK)
+        ssh_words[0] = '\0';
+    if (job->place.location.kind == RESTIC_SFTP && result->err.size > 0 &&
+        restic_trouble_wants_login((const char *)result->err.data, ssh_words))
+        read_login(ssh, login);
+    (void)unlink(log);
+    if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)
+        return error;
+    if (error != PPN_OK)
+        result->error = error;
+    error =
+        os_child_ok(result) && !watch.interrupted ? PPN_OK : explain(job, result, &watch, &said);
+    if (error != PPN_OK)
+        os_child_result_free(result);
+    return error;
+}
+
+/* `restic unlock` removes only the locks of processes that are gone. */
+enum ppn_error restic_child_run(struct restic_job *job, const struct restic_call *call,
+                                struct os_child_result *result)
+{
+    const struct restic_call unlock = {(const char *const[]){"unlock", NULL}, RESTIC_QUICK,
+                                       call->in_tree};
+    struct os_child_result own;
+    enum ppn_error error = run_once(job, call, &own);
+    for (unsigned tries = 0; error == PPN_ERROR_BUSY && tries < LOCK_TRIES; tries++) {
+        if (tries > 0)
+            sleep(LOCK_PAUSE_S);
+        error = run_once(job, &unlock, &own);
+        if (error != PPN_OK)
+            return error;
+        os_child_result_free(&own);
+        error = run_once(job, call, &own);
+    }
+    if (error != PPN_OK)
+        return error;
+    job->failure = (struct ppn_failure){0};
+    if (result != NULL)
+        *result = own;
+    else
+        os_child_result_free(&own);
+    return PPN_OK;
+}
+
+static int by_time(const void *one, const void *other)
+{
+    const struct restic_snapshot *a = one, *b = other;
+    return a->unix_ms != b->unix_ms ? (a->unix_ms > b->unix_ms) - (a->unix_ms < b->unix_ms)
+                                    : strcmp(a->id, b->id);
+}
+
+enum ppn_error restic_child_list(struct restic_job *job, struct restic_snapshot **snapshots,
+                                 size_t *count)
+{
+    const char *const arguments[] = {"snapshots", "--no-lock", "--json", "--host=ppn", NULL};
+    struct os_child_result result;
+    *snapshots = NULL;
+    *count = 0;
+    if (restic_child_run(job, &(struct restic_call){.arguments = arguments}, &result) != PPN_OK)
+        return job->failure.code;
+    json_t *list =
+        json_loadb((const char *)result.out.data, result.out.size, JSON_DECODE_ANY, NULL);
+    os_child_result_free(&result);
+    if (list != NULL)
+        *snapshots = calloc(json_array_size(list) + 1, sizeof(**snapshots));
+    for (size_t i = 0; *snapshots != NULL && i < json_array_size(list); i++)
+        *count += restic_snapshot_read(json_array_get(list, i), &(*snapshots)[*count]);
+    json_decref(list);
+    if (*snapshots == NULL)
+        return ppn_fail(&job->failure, PPN_ERROR_IO, "restic's list of %s cannot be read",
+                        job->place.location.text);
+    qsort(*snapshots, *count, sizeof(**snapshots), by_time);
+    return PPN_OK;
+}
+
+void restic_progress(uint64_t done_bytes, uint64_t total_bytes)
+{
+    const uint64_t both[] = {done_bytes, total_bytes};
+    ssize_t written = pwrite(RESTIC_PROGRESS_FD, both, sizeof(both), 0);
+    (void)written;
+}
+
+enum ppn_error restic_local_failure(struct restic_job *job, const char *what)
+{
+    enum ppn_error error = os_errno(errno);
+    if (error == PPN_ERROR_NO_SPACE)
+        return ppn_fail(&job->failure, error,
+                        "the disk of %s is too full to %s: make room there, and try again",
+                        job->node, what);
+    return ppn_fail(&job->failure, PPN_ERROR_IO, "%s cannot %s: %s", job->node, what,
+                    strerror(errno));
+}
+
+uint64_t restic_spare_bytes(int fd)
+{
+    struct statvfs disk;
+    return fstatvfs(fd, &disk) != 0 ? 0
+                                    : ppn_disk_spare((uint64_t)disk.f_blocks * disk.f_frsize,
+                                                     (uint64_t)disk.f_bavail * disk.f_frsize);
+}

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: ISC
+/* The start of a job: all that needs root, and then the order of its work folder. */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <grp.h>
+#include <netdb.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "backup/restic/restic_child.h"
+#include "backup/restic/restic_folder.h"
+#include "os/os_file.h"
+#include "os/os_process.h"
+
+enum { NOBODY = 65534, NICENESS = 10, DAY_S = 86400, CONNECT_S = 15, OPEN_FOLDERS = 8 };
+
+#define PREPARE "prepare its folder for backups"
+
+static bool remove_if_unused(void *context, const char *name)
+{
+    char path[OS_PATH_MAX];
+    struct stat about;
+    if (os_path_join(path, sizeof(path), context, name) == PPN_OK && lstat(path, &about) == 0 &&
+        about.st_mtime < time(NULL) - (time_t)RESTIC_UNUSED_DAYS * DAY_S) {
+        enum ppn_error left = os_directory_remove(context, name, NULL);
+        (void)left;
+    }
+    return true;
+}
+
+static void remove_unused(const char *folder)
+{
+    char path[OS_PATH_MAX];
+    (void)ppn_text_copy(path, sizeof(path), folder);
+    enum ppn_error left = os_directory_each(path, remove_if_unused, path, NULL);
+    (void)left;
+}
+
+/* Root does nothing inside it. */
+static enum ppn_error open_work(struct restic_job *job, uid_t user)
+{
+    const char *all = restic_job_text(job, "work");
+    char key[RESTIC_PLACE_KEY_TEXT], path[OS_PATH_MAX];
+    struct stat about;
+    restic_place_key(job->place.location.text, key);
+    if (os_path_join(path, sizeof(path), all, key) != PPN_OK)
+        return ppn_fail(&job->failure, PPN_ERROR_TOO_BIG, "the state directory's path is too long");
+    if (lstat(path, &about) == 0 && about.st_uid != user && about.st_uid != 0 &&
+        os_directory_remove(all, key, &job->failure) != PPN_OK)
+        return job->failure.code;
+    (void)mkdir(path, 0700);
+    job->work = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (job->work < 0 || fchown(job->work, user, (gid_t)-1) != 0 ||
+        futimens(job->work, NULL) != 0 || fchdir(job->work) != 0)
+        return restic_local_failure(job, PREPARE);
+    remove_unused(all);
+    return PPN_OK;
+}
+
+static enum ppn_error open_files(struct restic_job *job, uid_t user)
+{
+    static const char *const keys[RESTIC_SMALL] = {"increment", "pack", "output", "disk"};
+    for (enum restic_file file = 0; file < RESTIC_FILES; file++) {
+        const char *key = file < RESTIC_SMALL
+                              ? keys[file]
+                              : vm_small_kind((enum vm_small)(file - RESTIC_SMALL))->name;
+        const char *path = restic_job_text(job, key);
+        bool made = file >= RESTIC_OUTPUT;
+        if (path[0] == '\0')
+            continue;
+        if (made && os_file_remove(path, &job->failure) != PPN_OK)
+            return job->failure.code;
+        job->files[file] = open(path,
+                                (made ? O_RDWR | O_CREAT | O_EXCL : O_RDONLY | O_NONBLOCK) |
+                                    O_NOFOLLOW | O_CLOEXEC,
+                                0600);
+        /* qemu-io opens the disk again. */
+        if (job->files[file] < 0 ||
+            (file == RESTIC_DISK && fchown(job->files[file], user, (gid_t)-1) != 0))
+            return restic_local_failure(job, "open the files of the backup");
+    }
+    return PPN_OK;
+}
+
+/* The group is never that of a person, who thus cannot read restic's memory or environment. */
+static enum ppn_error give_up_root(struct restic_job *job, uid_t user, gid_t group)
+{
+    pid_t daemon = getppid();
+    if (os_process_is_root() && (setgroups(0, NULL) != 0 || setresgid(group, group, group) != 0 ||
+                                 setresuid(user, user, user) != 0))
+        return restic_local_failure(job, "run restic as a user of its own");
+    os_process_harden();
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ||
+        prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0 || getppid() != daemon)
+        return restic_local_failure(job, "run restic as a user of its own");
+    (void)setpriority(PRIO_PROCESS, 0, NICENESS);
+    return PPN_OK;
+}
+
+/* A list may run beside another job, so a file never is half written. */
+static bool keep_file(const char *name, const char *before, const char *content)
+{
+    char text[INPUT_CERTIFICATE_MAX + 2], old[sizeof(text)], part[64];
+    size_t length = (size_t)snprintf(text, sizeof(text), "%s%s", before, content);
+    while (length > 0 && text[length - 1] == '\n')
+        text[--length] = '\0';
+    if (os_file_read_text(name, old, sizeof(old)) == PPN_OK && strcmp(old, text) == 0)
+        return true;
+    (void)snprintf(part, sizeof(part), "tmp/%s.%d", name, (int)getpid());
+    FILE *file = fopen(part, "we");
+    if (file == NULL)
+        return false;
+    (void)fprintf(file, "%s\n", text);
+    return fclose(file) == 0 && rename(part, name) == 0;
+}
+
+static uint64_t cache_bytes;
+
+static int count_file(const char *path, const struct stat *about, int kind, struct FTW *where)
+{
+    (void)path;
+    (void)where;
+    cache_bytes += kind == FTW_F ? (uint64_t)about->st_size : 0;
+    return 0;
+}
+
+void restic_job_tidy(const struct restic_job *job)
+{
+    enum ppn_error left =
+        fchdir(job->work) == 0 ? os_directory_remove(".", "scratch", NULL) : PPN_OK;
+    (void)left;
+}
+
+static enum ppn_error wait_and_tidy(struct restic_job *job)
+{
+    /* restic inherits the lock, so this also waits for that of a job that was killed. */
+    if (flock(job->work, LOCK_EX) != 0)
+        return restic_local_failure(job, PREPARE);
+    remove_unused("vms");
+    remove_unused("tmp");
+    (void)nftw("cache", count_file, OPEN_FOLDERS, FTW_PHYS);
+    if (cache_bytes >> 20 > RESTIC_CACHE_MAX_MIB &&
+        os_directory_remove(".", "cache", &job->failure) != PPN_OK)
+        return job->failure.code;
+    return os_directory_remove(".", "scratch", &job->failure);
+}
+
+/* Newer versions of restic try a silent server for a quarter of an hour. */
+static enum ppn_error check_server(struct restic_job *job)
+{
+    const struct restic_location *location = &job->place.location;
+    const struct timeval patience = {.tv_sec = CONNECT_S};
+    struct addrinfo *all = NULL;
+    char port[sizeof("65535")];
+    (void)snprintf(port, sizeof(port), "%u", (unsigned)location->port);
+    int code =
+        getaddrinfo(location->host, port, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all);
+    const char *why = gai_strerror(code);
+    for (const struct addrinfo *one = all; one != NULL && why != NULL; one = one->ai_next) {
+        int fd = socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        bool answers = fd >= 0 &&
+                       setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) == 0 &&
+                       connect(fd, one->ai_addr, one->ai_addrlen) == 0;
+        why = answers ? NULL : errno == EINPROGRESS ? "no answer" : strerror(errno);
+        if (fd >= 0)
+            close(fd);
+    }
+    if (all != NULL)
+        freeaddrinfo(all);
+    return why == NULL
+               ? PPN_OK
+               : ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE, "%s cannot be reached from %s: %s",
+                          location->text, job->node, why);
+}
+
+enum ppn_error restic_job_enter(struct restic_job *job, bool alone)
+{
+    const struct restic_place *place = &job->place;
+    const struct passwd *account = getpwnam("ppn-backup");
+    gid_t group = account != NULL ? account->pw_gid : NOBODY;
+    uid_t user = !os_process_is_root() ? getuid() : account != NULL ? account->pw_uid : NOBODY;
+    bool create = json_is_true(json_object_get(job->order, "create"));
+    /* Without keys, restic would ask the machine's surroundings for some. */
+    if (place->location.kind == RESTIC_S3 &&
+        (place->s3_key_id[0] == '\0' || place->s3_secret[0] == '\0'))
+        return ppn_fail(&job->failure, PPN_ERROR_INVALID, "S3 needs a key id and its secret");
+    if ((place->location.kind == RESTIC_FOLDER &&
+         restic_folder_open(job, create, &user) != PPN_OK) ||
+        open_work(job, user) != PPN_OK || open_files(job, user) != PPN_OK ||
+        give_up_root(job, user, group) != PPN_OK || (alone && wait_and_tidy(job) != PPN_OK))
+        return job->failure.code;
+    if ((mkdir("tmp", 0700) != 0 && errno != EEXIST) ||
+        (mkdir("vms", 0700) != 0 && errno != EEXIST))
+        return restic_local_failure(job, PREPARE);
+    if (place->ca[0] != '\0' && !keep_file("ca.pem", "", place->ca))
+        return restic_local_failure(job, PREPARE);
+    if (place->location.kind == RESTIC_SFTP &&
+        (!keep_file("ssh-key", "", place->ssh_key) ||
+         !keep_file("known-hosts", "server ", place->host_key)))
+        return restic_local_failure(job, PREPARE);
+    return place->location.kind == RESTIC_S3 ? check_server(job) : PPN_OK;
+}

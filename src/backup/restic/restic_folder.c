@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restic/restic_folder.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "os/os_file.h"
+#include "os/os_process.h"
+
+enum { FIRST_PERSON = 1000, LAST_PERSON = 59999, DEPTH_MAX = 2 };
+
+#define WRITABLE "ppn-node may write only to disks below /media, /mnt and /srv"
+
+/* The service's /tmp and /var/tmp are mounts of folders that systemd deletes when it stops. */
+static bool is_in_private_tmp(int fd)
+{
+    struct statx about;
+    if (statx(fd, "", AT_EMPTY_PATH, STATX_MNT_ID, &about) != 0)
+        return false;
+    FILE *mounts = fopen("/proc/self/mountinfo", "re");
+    char *line = NULL;
+    size_t capacity = 0;
+    bool found = false;
+    while (mounts != NULL && !found && getline(&line, &capacity, mounts) > 0)
+        found = strtoull(line, NULL, 10) == about.stx_mnt_id &&
+                strstr(line, "/systemd-private-") != NULL;
+    free(line);
+    if (mounts != NULL)
+        (void)fclose(mounts);
+    return found;
+}
+
+static bool is_below(const struct restic_job *job, const char *folder)
+{
+    return strncmp(job->place.location.path, folder, strlen(folder)) == 0;
+}
+
+/* Where a path ends up when the disk that it should lead to is not mounted. */
+static bool is_on_system_disk(const struct restic_job *job, int fd)
+{
+    const char *const paths[] = {"/",     "/usr",     "/var",
+                                 "/home", "/tmp",     "/run",
+                                 "/dev",  "/dev/shm", restic_job_text(job, "work")};
+    struct stat folder, other;
+    if (fstat(fd, &folder) != 0)
+        return true;
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+        if (stat(paths[i], &other) == 0 && other.st_dev == folder.st_dev)
+            return true;
+    return false;
+}
+
+static enum ppn_error check_disk(struct restic_job *job, int fd, bool create)
+{
+    if (is_in_private_tmp(fd))
+        return ppn_fail(&job->failure, PPN_ERROR_INVALID, "%s is a temporary folder: " WRITABLE,
+                        job->place.location.text);
+    if (job->place.system_disk || !is_on_system_disk(job, fd))
+        return PPN_OK;
+    return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
+                    "no disk is mounted for %s, so it is on that machine's own disk: mount the "
+                    "disk%s",
+                    job->place.location.text,
+                    create ? ", or add --system-disk if you mean that" : "");
+}
+
+static enum ppn_error cannot_use(struct restic_job *job)
+{
+    const char *place = job->place.location.text;
+    if (errno == EROFS &&
+        (is_below(job, "/media/") || is_below(job, "/mnt/") || is_below(job, "/srv/")))
+        return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY,
+                        "%s is read-only: see how its disk is mounted, and sudo dmesg for errors",
+                        place);
+    if (errno == EROFS)
+        return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY, "%s is read-only: " WRITABLE, place);
+    /* The service sees empty folders there. */
+    if (errno == ENOENT && (is_below(job, "/home/") || is_below(job, "/root/")))
+        return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE, "%s is in a home folder: " WRITABLE,
+                        place);
+    if (errno == ENOENT)
+        return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
+                        "%s does not exist; is its disk mounted?", place);
+    return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE, "%s cannot be used: %s", place,
+                    strerror(errno));
+}
+
+static enum ppn_error make_folder(struct restic_job *job)
+{
+    char above[RESTIC_LOCATION_MAX + 1];
+    const char *path = job->place.location.path, *name = strrchr(path, '/') + 1;
+    (void)snprintf(above, sizeof(above), "%.*s", (int)(name - path), path);
+    int parent = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (parent < 0)
+        return cannot_use(job);
+    enum ppn_error error = check_disk(job, parent, true);
+    if (error == PPN_OK && mkdirat(parent, name, 0700) == 0 && fsync(parent) == 0)
+        job->folder = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (error == PPN_OK && job->folder < 0)
+        error = cannot_use(job);
+    close(parent);
+    return error;
+}
+
+static const char *const parts[] = {"config", "keys", "locks", "index", "snapshots", "data"};
+enum { PARTS = sizeof(parts) / sizeof(parts[0]), DATA = PARTS - 1 };
+
+/* A first use that was cut leaves restic's folders without "config". */
+static bool note_stranger(void *context, const char *name)
+{
+    bool *found = context;
+    *found = strcmp(name, "lost+found") != 0;
+    for (size_t i = 0; i < PARTS; i++)
+        *found = *found && strcmp(name, parts[i]) != 0;
+    return !*found;
+}
+
+static enum ppn_error check_content(struct restic_job *job, bool create)
+{
+    const char *place = job->place.location.text;
+    char path[sizeof("/proc/self/fd/") + 10];
+    struct stat about;
+    bool stranger = false;
+    if (fstatat(job->folder, "config", &about, AT_SYMLINK_NOFOLLOW) == 0 &&
+        fstatat(job->folder, "snapshots", &about, AT_SYMLINK_NOFOLLOW) == 0)
+        return PPN_OK;
+    if (!create)
+        return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
+                        "%s has no repository; is the right disk mounted?", place);
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", job->folder);
+    if (os_directory_each(path, note_stranger, &stranger, NULL) != PPN_OK || stranger)
+        return ppn_fail(&job->failure, PPN_ERROR_EXISTS,
+                        "%s has other files: name a new folder in it, such as ppn", place);
+    return PPN_OK;
+}
+
+/* True if something had another owner. It follows no link. */
+static bool hand_over(int parent, const char *name, uid_t user, int depth)
+{
+    struct stat about;
+    int fd = openat(parent, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool known = fstat(fd, &about) == 0, folder = known && S_ISDIR(about.st_mode);
+    bool changed = known && about.st_uid != user &&
+                   (folder || (S_ISREG(about.st_mode) && about.st_nlink == 1)) &&
+                   fchownat(fd, "", user, (gid_t)-1, AT_EMPTY_PATH) == 0;
+    int inside = folder && depth < DEPTH_MAX ? openat(fd, ".", O_RDONLY | O_CLOEXEC) : -1;
+    DIR *entries = inside >= 0 ? fdopendir(inside) : NULL;
+    for (const struct dirent *entry; entries != NULL && (entry = readdir(entries)) != NULL;)
+        if (entry->d_name[0] != '.' && hand_over(inside, entry->d_name, user, depth + 1))
+            changed = true;
+    if (entries != NULL)
+        closedir(entries);
+    close(fd);
+    return changed;
+}
+
+/* The folder of a person stays theirs, and restic runs with their number: FAT, exFAT and NTFS have
+ * one owner for all files. Else it goes to restic's user, also after a move to another machine, and
+ * after root has run restic there. */
+static enum ppn_error choose_user(struct restic_job *job, uid_t *user)
+{
+    struct stat about;
+    if (fstat(job->folder, &about) != 0)
+        return cannot_use(job);
+    if (about.st_uid >= FIRST_PERSON && about.st_uid <= LAST_PERSON)
+        *user = about.st_uid;
+    bool changed = about.st_uid != *user;
+    if (changed && fchown(job->folder, *user, (gid_t)-1) != 0 && errno == EROFS)
+        return cannot_use(job);
+    if (fstat(job->folder, &about) != 0)
+        return cannot_use(job);
+    if (about.st_uid == 0)
+        return ppn_fail(&job->failure, PPN_ERROR_PERMISSION,
+                        "%s belongs to root and cannot change its owner, as on FAT: mount the disk "
+                        "with -o uid=%u",
+                        job->place.location.text, (unsigned)*user);
+    *user = about.st_uid;
+    for (size_t i = 0; i < PARTS; i++)
+        if ((i != DATA || changed) && hand_over(job->folder, parts[i], *user, 0))
+            changed = true;
+    return PPN_OK;
+}
+
+enum ppn_error restic_folder_open(struct restic_job *job, bool create, uid_t *user)
+{
+    enum ppn_error error;
+    job->folder = open(job->place.location.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (job->folder >= 0)
+        error = check_disk(job, job->folder, job->place.repository[0] == '\0');
+    else
+        error = errno == ENOENT && create ? make_folder(job) : cannot_use(job);
+    if (error == PPN_OK)
+        error = check_content(job, create);
+    return error == PPN_OK && os_process_is_root() ? choose_user(job, user) : error;
+}

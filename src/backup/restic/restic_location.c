@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restic/restic_location.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "input/text.h"
+
+#define ALPHANUMERIC INPUT_LETTERS INPUT_DIGITS
+#define PLAIN_USER   ALPHANUMERIC "._-"
+
+#define SFTP_FORM "sftp:USER@HOST:PATH, or sftp://USER@HOST:PORT//PATH"
+#define S3_FORM   "s3:https://HOST/BUCKET"
+#define ALL_FORMS "a whole path such as /media/usb/ppn, NODE:/PATH, sftp:USER@HOST:PATH or " S3_FORM
+
+enum { SSH_PORT = 22, HTTP_PORT = 80, HTTPS_PORT = 443 };
+
+static bool skip(const char **at, const char *prefix)
+{
+    bool found = input_begins(input_string(*at), prefix);
+    *at += found ? strlen(prefix) : 0;
+    return found;
+}
+
+/* A word that begins with a dash would be an option of ssh. */
+static bool take_word(const char **at, const char *alphabet, char *word, size_t capacity)
+{
+    size_t length = strspn(*at, alphabet);
+    if (length == 0 || length >= capacity || **at == '-')
+        return false;
+    memcpy(word, *at, length);
+    word[length] = '\0';
+    *at += length;
+    return true;
+}
+
+static bool take_host(const char **at, struct restic_location *location)
+{
+    if (!skip(at, "["))
+        return take_word(at, ALPHANUMERIC ".-_", location->host, sizeof(location->host));
+    return take_word(at, "0123456789abcdefABCDEF:.", location->host, sizeof(location->host)) &&
+           skip(at, "]");
+}
+
+static bool take_port(const char **at, struct restic_location *location)
+{
+    char digits[sizeof("65535")];
+    if (!skip(at, ":"))
+        return true;
+    if (!take_word(at, INPUT_DIGITS, digits, sizeof(digits)))
+        return false;
+    unsigned long port = strtoul(digits, NULL, 10);
+    location->port = (uint16_t)port;
+    return port > 0 && port <= UINT16_MAX;
+}
+
+/* Drops ".", and slashes that say nothing. It refuses "..", which would give a folder two names. */
+static bool take_path(const char *at, char path[static RESTIC_LOCATION_MAX + 1])
+{
+    size_t size = 0;
+    bool slash = *at == '/';
+    for (at += strspn(at, "/"); *at != '\0'; at += strspn(at, "/")) {
+        size_t length = strcspn(at, "/");
+        if ((length == 2 && strncmp(at, "..", 2) == 0) || size + 1 + length > RESTIC_LOCATION_MAX)
+            return false;
+        if (length != 1 || *at != '.') {
+            if (slash)
+                path[size++] = '/';
+            memcpy(path + size, at, length);
+            size += length;
+            slash = true;
+        }
+        at += length;
+    }
+    path[size] = '\0';
+    return size > 0;
+}
+
+static bool spell(struct restic_location *location, const char *before, uint16_t usual_port,
+                  const char *between)
+{
+    char port[sizeof(":65535")] = "";
+    bool brackets = strchr(location->host, ':') != NULL;
+    if (location->port != usual_port)
+        (void)snprintf(port, sizeof(port), ":%u", (unsigned)location->port);
+    int length = snprintf(location->text, sizeof(location->text), "%s%s%s%s%s%s%s%s%s", before,
+                          location->user, location->user[0] != '\0' ? "@" : "", brackets ? "[" : "",
+                          location->host, brackets ? "]" : "", port, between, location->path);
+    return length > 0 && (size_t)length < sizeof(location->text);
+}
+
+/* Each parse_ function returns NULL, or what is wrong. None repeats the text, because people put
+ * passwords into URLs. */
+
+#define BAD_HOST "the host is no name or address"
+#define BAD_PORT "the port is no number from 1 to 65535"
+#define BAD_PATH "the folder is missing, or has .."
+#define TOO_LONG "it is too long"
+
+/* Accounts of a directory are written me@example.org or DOMAIN\me. The user stands between quotes
+ * in the command for ssh, so it cannot end in a backslash. */
+static const char *parse_user(const char **at, struct restic_location *location)
+{
+    const char *end = memrchr(*at, '@', strcspn(*at, ":/["));
+    if (end == NULL && strchr(*at, '@') != NULL)
+        return "a password does not belong into it, since PPN logs in with a key";
+    if (end == NULL || end == *at)
+        return "the user is missing";
+    struct ppn_slice user = ppn_slice(*at, (size_t)(end - *at));
+    bool valid =
+        input_copy(location->user, sizeof(location->user), user) && **at != '-' && end[-1] != '\\';
+    for (size_t i = 0; valid && i < user.size; i++)
+        valid = user.data[i] >= 0x80 || strchr(PLAIN_USER "@\\+", user.data[i]) != NULL;
+    *at = end + 1;
+    return valid ? NULL : "the user may have up to 63 letters, digits and . _ - + @ \\";
+}
+
+static const char *parse_sftp(const char *at, struct restic_location *location)
+{
+    bool url = skip(&at, "//");
+    location->kind = RESTIC_SFTP;
+    location->port = SSH_PORT;
+    const char *wrong = parse_user(&at, location);
+    if (wrong != NULL)
+        return wrong;
+    if (!take_host(&at, location) || strchr(":/", *at) == NULL)
+        return BAD_HOST;
+    if (url && (!take_port(&at, location) || strchr("/", *at) == NULL))
+        return BAD_PORT;
+    if (!skip(&at, url ? "/" : ":") && *at != '\0')
+        return "the colon after the host is missing";
+    if (skip(&at, "~/"))
+        at += strspn(at, "/");
+    if (!take_path(at, location->path))
+        return BAD_PATH;
+    if (location->path[0] == '~')
+        return "SFTP does not know ~, but a path without / at its start is in the home folder";
+    url = location->port != SSH_PORT || strchr(location->host, ':') != NULL;
+    return spell(location, url ? "sftp://" : "sftp:", SSH_PORT, url ? "/" : ":") ? NULL : TOO_LONG;
+}
+
+static const char *parse_s3(const char *at, struct restic_location *location)
+{
+    bool plain = skip(&at, "http://");
+    uint16_t usual_port = plain ? HTTP_PORT : HTTPS_PORT;
+    if (!plain && !skip(&at, "https://") && *at == '/')
+        return "the address of the provider's server must come before the bucket";
+    location->kind = RESTIC_S3;
+    location->port = usual_port;
+    if (strchr(at, '@') != NULL)
+        return "the keys do not belong into it, since PPN asks for them";
+    if (!take_host(&at, location) || strchr(":/", *at) == NULL)
+        return BAD_HOST;
+    if (!take_port(&at, location) || strchr("/", *at) == NULL)
+        return BAD_PORT;
+    if (at[strspn(at, ALPHANUMERIC "._-/")] != '\0')
+        return "the bucket and its folder may have letters, digits and . _ -";
+    if (!take_path(at, location->path))
+        return "the bucket is missing, or its folder has ..";
+    return spell(location, plain ? "s3:http://" : "s3:https://", usual_port, "") ? NULL : TOO_LONG;
+}
+
+/* What is wrong with a place that is written as for another program, or NULL. */
+static const char *explain_foreign_form(const char *at)
+{
+    if (skip(&at, "\\\\") || skip(&at, "//") || skip(&at, "smb://") || skip(&at, "nfs://"))
+        return "a share must first be mounted on a machine of the pool";
+    if (strspn(at, INPUT_LETTERS) == 1 && at[1] == ':' && at[2] == '\\')
+        return "a drive of Windows is no folder on a machine of the pool";
+    if (skip(&at, "https://") || skip(&at, "http://"))
+        return "s3: is missing before the address";
+    if (skip(&at, "ssh://") || skip(&at, "scp://") || memchr(at, '@', strcspn(at, ":/")) != NULL)
+        return "an SSH server begins with sftp:";
+    return NULL;
+}
+
+static const char *parse_folder(const char *at, const char *node, struct restic_location *location)
+{
+    const char *wrong = explain_foreign_form(at);
+    if (wrong != NULL)
+        return wrong;
+    if (*at == '/')
+        (void)ppn_text_copy(location->host, sizeof(location->host), node);
+    else if (!take_word(&at, ALPHANUMERIC "-", location->host, PPN_NAME_MAX + 1) || !skip(&at, ":"))
+        return "the path does not begin with /";
+    else if (!ppn_name_valid(location->host))
+        return "the name of a machine has small letters, digits and dashes";
+    if (*at != '/' || at[1] == '/')
+        return "PPN does not know this kind of place";
+    if (!take_path(at, location->path))
+        return BAD_PATH;
+    return spell(location, "", 0, location->host[0] != '\0' ? ":" : "") ? NULL : TOO_LONG;
+}
+
+/* A location is printed, and is sent as JSON. */
+static bool is_printable(const char *text)
+{
+    bool plain = input_utf8_size(input_string(text)) == strlen(text);
+    for (const unsigned char *at = (const unsigned char *)text; plain && *at != '\0'; at++)
+        plain = *at >= ' ' && *at != 0x7f && (*at != 0xc2 || at[1] >= 0xa0);
+    return plain;
+}
+
+/* A pasted place may bring quotes and blanks. A blank at the end alone is part of the folder. */
+static bool unwrap(const char *typed, char text[static RESTIC_LOCATION_MAX + 1])
+{
+    struct ppn_slice all = input_string(typed), inner = input_unquote(input_trim(all));
+    return input_copy(text, RESTIC_LOCATION_MAX + 1, inner.data != all.data ? inner : all);
+}
+
+enum ppn_error restic_location_parse(const char *text, const char *node,
+                                     struct restic_location *location, struct ppn_failure *failure)
+{
+    char bare[RESTIC_LOCATION_MAX + 1];
+    const char *at = bare, *form = ALL_FORMS, *wrong;
+    memset(location, 0, sizeof(*location));
+    if (!unwrap(text, bare) || !is_printable(bare))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "a place has at most %d bytes of UTF-8, and no control character",
+                        RESTIC_LOCATION_MAX);
+    if (skip(&at, "sftp:")) {
+        form = SFTP_FORM;
+        wrong = parse_sftp(at, location);
+    } else if (skip(&at, "s3:")) {
+        form = S3_FORM;
+        wrong = parse_s3(at, location);
+    } else {
+        wrong = parse_folder(at, node, location);
+    }
+    return wrong == NULL
+               ? PPN_OK
+               : ppn_fail(failure, PPN_ERROR_INVALID, "%s; write the place as %s", wrong, form);
+}
+
+static bool has(const char *text, const char *part)
+{
+    return input_find(input_string(text), part) < strlen(text);
+}
+
+enum ppn_error restic_location_check_new(const char *typed, const struct restic_location *location,
+                                         struct ppn_failure *failure)
+{
+    const char *path = location->path, *rest = path + strspn(path, INPUT_DIGITS);
+    int digits = (int)(rest - path);
+    if (path[strlen(path) - 1] == ' ')
+        return ppn_fail(failure, PPN_ERROR_INVALID, "the place ends in a blank: leave it out");
+    if (location->kind != RESTIC_SFTP || has(typed, "sftp://") || has(typed, ":./") ||
+        has(typed, ":~/") || digits == 0 || strchr(":/", *rest) == NULL ||
+        strtoul(path, NULL, 10) > UINT16_MAX)
+        return PPN_OK;
+    rest += *rest != '\0';
+    return ppn_fail(failure, PPN_ERROR_INVALID,
+                    "is %.*s a port or a folder? For the port write sftp://%s@%s:%.*s/%s, with two "
+                    "slashes before a path from the root. For the folder put ./ before %.*s",
+                    digits, path, location->user, location->host, digits, path,
+                    *rest != '\0' ? rest : "PATH", digits, path);
+}
+
+bool restic_location_looks_absolute(const char *typed, const struct restic_location *location)
+{
+    return location->kind == RESTIC_SFTP && location->path[0] != '/' && has(typed, "sftp://") &&
+           !has(typed, "/~/") && !has(typed, "/./");
+}
+
+bool restic_location_is_first_version(const struct restic_location *location)
+{
+    return strchr(location->text, '\'') == NULL &&
+           input_only(input_string(location->user), PLAIN_USER);
+}

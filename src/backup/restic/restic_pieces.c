@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restic/restic_pieces.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "image/image_format.h"
+
+enum { FOLDER_PIECES = 1024, PIECE_TIME = 1000000000, OPEN_FOLDERS = 4 };
+_Static_assert((uint64_t)RESTIC_PIECES_MAX *RESTIC_PIECE_BYTES >= IMAGE_VIRTUAL_MAX, "all fit");
+
+void restic_pieces_set(struct restic_pieces *pieces, uint32_t number, const struct vm_sum *sum)
+{
+    pieces->sums[number] = *sum;
+    if (number < RESTIC_SMALL_PIECE && number >= pieces->end)
+        pieces->end = number + 1;
+}
+
+void restic_pieces_cut(struct restic_pieces *pieces, uint32_t end)
+{
+    for (; pieces->end > end; pieces->end--)
+        if (!vm_sum_is_zero(&pieces->sums[pieces->end - 1]))
+            pieces->sums[pieces->end - 1] = (struct vm_sum){0};
+}
+
+bool restic_pieces_next(const struct restic_pieces *pieces, uint32_t *number)
+{
+    for (; *number < RESTIC_PIECES_END; ++*number) {
+        if (*number >= pieces->end && *number < RESTIC_SMALL_PIECE)
+            *number = RESTIC_SMALL_PIECE;
+        if (!vm_sum_is_zero(&pieces->sums[*number]))
+            return true;
+    }
+    return false;
+}
+
+struct ppn_hash restic_pieces_digest(const struct restic_pieces *pieces, uint32_t *count)
+{
+    crypto_generichash_state state;
+    struct ppn_hash digest;
+    uint32_t found = 0;
+    (void)crypto_generichash_init(&state, NULL, 0, sizeof(digest.bytes));
+    for (uint32_t number = 0; restic_pieces_next(pieces, &number); number++, found++) {
+        char path[RESTIC_PIECE_PATH];
+        restic_piece_path(number, &pieces->sums[number], path);
+        (void)crypto_generichash_update(&state, (const uint8_t *)path, strlen(path) + 1);
+    }
+    (void)crypto_generichash_final(&state, digest.bytes, sizeof(digest.bytes));
+    if (count != NULL)
+        *count = found;
+    return digest;
+}
+
+static const struct vm_small_kind *kind_of(uint32_t number)
+{
+    return vm_small_kind((enum vm_small)(number - RESTIC_SMALL_PIECE));
+}
+
+size_t restic_piece_size(uint32_t number)
+{
+    return number >= RESTIC_SMALL_PIECE ? kind_of(number)->bytes_max : RESTIC_PIECE_BYTES;
+}
+
+void restic_piece_path(uint32_t number, const struct vm_sum *sum,
+                       char path[static RESTIC_PIECE_PATH])
+{
+    char hex[2 * VM_SUM_BYTES + 1];
+    ppn_hex(sum->bytes, sizeof(sum->bytes), hex);
+    if (number >= RESTIC_SMALL_PIECE)
+        (void)snprintf(path, RESTIC_PIECE_PATH, "%s.%s", kind_of(number)->piece, hex);
+    else
+        (void)snprintf(path, RESTIC_PIECE_PATH, "disk/%u/%u.%s", number / FOLDER_PIECES, number,
+                       hex);
+}
+
+static uint32_t small_number(const char *path)
+{
+    uint32_t number = RESTIC_SMALL_PIECE;
+    while (number < RESTIC_PIECES_END &&
+           strncmp(path, kind_of(number)->piece, strlen(kind_of(number)->piece)) != 0)
+        number++;
+    return number;
+}
+
+bool restic_piece_parse(const char *path, uint32_t *number, struct vm_sum *sum)
+{
+    const char *slash = strrchr(path, '/'), *dot = strrchr(path, '.');
+    unsigned long found = slash != NULL ? strtoul(slash + 1, NULL, 10) : small_number(path);
+    char again[RESTIC_PIECE_PATH];
+    if (dot == NULL || found >= RESTIC_PIECES_END ||
+        ppn_unhex(dot + 1, sum->bytes, sizeof(sum->bytes)) != PPN_OK || vm_sum_is_zero(sum))
+        return false;
+    *number = (uint32_t)found;
+    restic_piece_path(*number, sum, again);
+    return strcmp(path, again) == 0;
+}
+
+static bool make_folders(const char *path)
+{
+    char folder[RESTIC_PIECE_PATH];
+    (void)snprintf(folder, sizeof(folder), "%.*s", (int)(strrchr(path, '/') - path), path);
+    return (mkdir("disk", 0700) == 0 || errno == EEXIST) && mkdir(folder, 0700) == 0;
+}
+
+static bool write_all(int fd, const uint8_t *bytes, size_t size)
+{
+    for (size_t done = 0; done < size;) {
+        ssize_t written = write(fd, bytes + done, size - done);
+        if (written < 0)
+            return false;
+        done += (size_t)written;
+    }
+    return true;
+}
+
+int restic_tree_put(uint32_t number, const struct vm_sum *sum, const uint8_t *bytes)
+{
+    static const struct timespec times[] = {{.tv_sec = PIECE_TIME}, {.tv_sec = PIECE_TIME}};
+    const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
+    mode_t mode = bytes != NULL ? 0400 : 0;
+    size_t size = restic_piece_size(number);
+    char path[RESTIC_PIECE_PATH];
+    restic_piece_path(number, sum, path);
+    (void)unlink(path);
+    int fd = open(path, flags, mode);
+    if (fd < 0 && errno == ENOENT && number < RESTIC_SMALL_PIECE && make_folders(path))
+        fd = open(path, flags, mode);
+    if (fd < 0)
+        return errno;
+    bool done = (bytes != NULL ? write_all(fd, bytes, size) : ftruncate(fd, (off_t)size) == 0) &&
+                futimens(fd, times) == 0;
+    int error = done ? 0 : errno;
+    return close(fd) != 0 && done ? errno : error;
+}
+
+/* nftw passes no context. */
+static struct restic_pieces *being_read;
+static const struct restic_pieces *being_mended;
+
+static int read_entry(const char *path, const struct stat *about, int kind, struct FTW *where)
+{
+    struct vm_sum sum;
+    uint32_t number;
+    (void)about;
+    if (kind == FTW_F && where->level > 0 && restic_piece_parse(path + strlen("./"), &number, &sum))
+        restic_pieces_set(being_read, number, &sum);
+    return 0;
+}
+
+int restic_tree_read(struct restic_pieces *pieces)
+{
+    being_read = pieces;
+    return nftw(".", read_entry, OPEN_FOLDERS, FTW_PHYS) == 0 ? 0 : errno;
+}
+
+static int mend_entry(const char *path, const struct stat *about, int kind, struct FTW *where)
+{
+    struct vm_sum sum;
+    uint32_t number;
+    if (where->level == 0)
+        return 0;
+    if (kind == FTW_DP) {
+        (void)rmdir(path);
+        return 0;
+    }
+    bool right = kind == FTW_F && restic_piece_parse(path + strlen("./"), &number, &sum) &&
+                 vm_sum_matches(&sum, &being_mended->sums[number]) && about->st_mode == S_IFREG &&
+                 about->st_size == (off_t)restic_piece_size(number) &&
+                 about->st_mtim.tv_sec == PIECE_TIME && about->st_mtim.tv_nsec == 0;
+    return right ? 0 : unlink(path);
+}
+
+int restic_tree_mend(const struct restic_pieces *pieces)
+{
+    being_mended = pieces;
+    int error = nftw(".", mend_entry, OPEN_FOLDERS, FTW_PHYS | FTW_DEPTH) == 0 ? 0 : errno;
+    for (uint32_t number = 0; error == 0 && restic_pieces_next(pieces, &number); number++) {
+        char path[RESTIC_PIECE_PATH];
+        restic_piece_path(number, &pieces->sums[number], path);
+        if (access(path, F_OK) != 0)
+            error = restic_tree_put(number, &pieces->sums[number], NULL);
+    }
+    return error;
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A place: a restic repository, and all that opens it. No I/O. */
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "backup/restic/restic_location.h"
+#include "base/error.h"
+#include "base/id.h"
+#include "input/certificate.h"
+
+enum {
+    RESTIC_SECRET_MAX = 255,
+    RESTIC_SSH_TEXT_MAX = 1023,
+    RESTIC_ID_TEXT = 65 /* of a repository or a snapshot: 64 hexadecimal digits and NUL */
+};
+
+struct restic_place {
+    struct restic_location location;
+    struct ppn_node_id node;         /* that has the folder */
+    bool system_disk;                /* the owner allowed a folder on the system's own disk */
+    char repository[RESTIC_ID_TEXT]; /* "": it is being made */
+    char password[RESTIC_SECRET_MAX + 1];
+    char s3_key_id[RESTIC_SECRET_MAX + 1], s3_secret[RESTIC_SECRET_MAX + 1];
+    char s3_region[PPN_NAME_MAX + 1];
+    char ssh_key[RESTIC_SSH_TEXT_MAX + 1];  /* private, as in its file */
+    char host_key[RESTIC_SSH_TEXT_MAX + 1]; /* "TYPE BASE64" */
+    char ca[INPUT_CERTIFICATE_MAX + 1];     /* PEM, of an S3 server with its own certificate */
+};
+
+/* 1: PPN 0.3.0 can use it. 2: it has a certificate, or a location that 0.3.0 refuses. */
+int restic_place_version(const struct restic_place *place);
+
+/* With its secrets. NULL: out of memory. */
+json_t *restic_place_json(const struct restic_place *place);
+/* False: it is damaged, or of a newer version. */
+bool restic_place_read(const json_t *object, struct restic_place *place);
+/* 16 hexadecimal digits for a location, to name files and settings. */
+enum { RESTIC_PLACE_KEY_TEXT = 17 };
+void restic_place_key(const char *location, char key[static RESTIC_PLACE_KEY_TEXT]);

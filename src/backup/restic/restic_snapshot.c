@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restic/restic_snapshot.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+
+enum { DIGITS_MAX = 18 };
+
+/* What follows `start` in the first tag that begins with it, or "". */
+static const char *text_of(const json_t *tags, const char *start)
+{
+    for (size_t i = 0; i < json_array_size(tags); i++) {
+        const char *tag = json_string_value(json_array_get(tags, i));
+        if (tag != NULL && strncmp(tag, start, strlen(start)) == 0)
+            return tag + strlen(start);
+    }
+    return "";
+}
+
+static bool has_tag(const json_t *tags, const char *wanted)
+{
+    for (size_t i = 0; i < json_array_size(tags); i++) {
+        const char *tag = json_string_value(json_array_get(tags, i));
+        if (tag != NULL && strcmp(tag, wanted) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool read_number(const char *text, uint64_t *number)
+{
+    size_t length = strspn(text, "0123456789");
+    *number = strtoull(text, NULL, 10);
+    return length > 0 && length <= DIGITS_MAX && text[length] == '\0';
+}
+
+static bool read_hash(const char *text, struct ppn_hash *hash)
+{
+    return ppn_unhex(text, hash->bytes, sizeof(hash->bytes)) == PPN_OK;
+}
+
+bool restic_snapshot_read(const json_t *entry, struct restic_snapshot *snapshot)
+{
+    const json_t *tags = json_object_get(entry, "tags");
+    const char *id = json_string_value(json_object_get(entry, "id"));
+    struct ppn_hash hash;
+    uint64_t format, unix_ms;
+    memset(snapshot, 0, sizeof(*snapshot));
+    if (id == NULL || !read_hash(id, &hash) || !read_number(text_of(tags, "ppn="), &format) ||
+        format == 0 || format > UINT32_MAX || !read_number(text_of(tags, "taken="), &unix_ms) ||
+        !read_number(text_of(tags, "bytes="), &snapshot->data_bytes) ||
+        !read_number(text_of(tags, "seq="), &snapshot->sequence) ||
+        !read_hash(text_of(tags, "pool="), &snapshot->pool) ||
+        !read_hash(text_of(tags, "sums="), &snapshot->sums) ||
+        ppn_request_id_parse(text_of(tags, "vm="), &snapshot->vm) != PPN_OK ||
+        ppn_request_id_parse(text_of(tags, "point="), &snapshot->point) != PPN_OK ||
+        !ppn_name_valid(text_of(tags, "name=")))
+        return false;
+    ppn_hex(hash.bytes, sizeof(hash.bytes), snapshot->id);
+    (void)ppn_text_copy(snapshot->name, sizeof(snapshot->name), text_of(tags, "name="));
+    snapshot->format = (uint32_t)format;
+    snapshot->unix_ms = (int64_t)unix_ms;
+    snapshot->complete = has_tag(tags, "complete");
+    return true;
+}
+
+void restic_snapshot_tags(const struct restic_snapshot *snapshot,
+                          char tags[static RESTIC_TAGS_TEXT])
+{
+    char pool[PPN_HEX_MAX], sums[PPN_HEX_MAX], vm[PPN_UUID_TEXT], point[PPN_UUID_TEXT];
+    ppn_hex(snapshot->pool.bytes, sizeof(snapshot->pool.bytes), pool);
+    ppn_hex(snapshot->sums.bytes, sizeof(snapshot->sums.bytes), sums);
+    ppn_request_id_text(&snapshot->vm, vm);
+    ppn_request_id_text(&snapshot->point, point);
+    int length =
+        snprintf(tags, RESTIC_TAGS_TEXT,
+                 "name=%s,ppn=%" PRIu32 ",vm=%s,pool=%s,point=%s,sums=%s,taken=%" PRId64
+                 ",bytes=%" PRIu64 ",seq=%" PRIu64 "%s",
+                 snapshot->name, snapshot->format, vm, pool, point, sums, snapshot->unix_ms,
+                 snapshot->data_bytes, snapshot->sequence, snapshot->complete ? ",complete" : "");
+    PPN_ASSERT(length > 0 && length < RESTIC_TAGS_TEXT);
+}
+
+json_t *restic_snapshot_json(const struct restic_snapshot *snapshot)
+{
+    char tags[RESTIC_TAGS_TEXT], *rest = NULL;
+    json_t *list = json_array();
+    restic_snapshot_tags(snapshot, tags);
+    for (char *tag = strtok_r(tags, ",", &rest); tag != NULL; tag = strtok_r(NULL, ",", &rest))
+        (void)json_array_append_new(list, json_string(tag));
+    return json_pack("{s:s, s:o}", "id", snapshot->id, "tags", list);
+}

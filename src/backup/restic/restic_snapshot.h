@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A restic snapshot of PPN, as its tags describe it (docs/internals/backup-format.md). No I/O. */
+
+#include "backup/restic/restic_place.h"
+
+enum {
+    RESTIC_FORMAT_PLAIN = 1,
+    RESTIC_FORMAT_ENCRYPTED = 2,
+    RESTIC_FORMAT = RESTIC_FORMAT_ENCRYPTED, /* the newest that this release reads */
+    RESTIC_SNAPSHOTS_MAX = 32768
+};
+
+struct restic_snapshot {
+    char id[RESTIC_ID_TEXT];
+    struct ppn_hash pool; /* node_pool.network of the pool that made it */
+    struct ppn_request_id vm;
+    char name[PPN_NAME_MAX + 1]; /* of the VM, at that time */
+    int64_t unix_ms;             /* the moment whose data it has */
+    struct ppn_request_id point; /* of the increment that it ends with (vm_track.h) */
+    struct ppn_hash sums;        /* the digest of its pieces (restic_pieces.h) */
+    uint64_t data_bytes;         /* in these pieces */
+    uint64_t
+        sequence; /* counts the VM's backups there: it orders them, also if a clock was wrong */
+    uint32_t format;
+    bool complete; /* else it is under way or was cut: never offer or count it */
+};
+
+/* An entry of `restic snapshots --json`; only "id" and "tags" are read. False: not one of PPN. */
+bool restic_snapshot_read(const json_t *entry, struct restic_snapshot *snapshot);
+/* Its tags with commas between them, as `restic backup --tag` takes them. */
+enum { RESTIC_TAGS_TEXT = 480 };
+void restic_snapshot_tags(const struct restic_snapshot *snapshot,
+                          char tags[static RESTIC_TAGS_TEXT]);
+/* What restic_snapshot_read reads. NULL: out of memory. */
+json_t *restic_snapshot_json(const struct restic_snapshot *snapshot);

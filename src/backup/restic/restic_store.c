@@ -1,0 +1,570 @@
+// SPDX-License-Identifier: ISC
+/* Stores an increment. Changed pieces are staged in batches; each batch is a snapshot on top of the
+ * one before, and only the last is tagged complete. */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/inotify.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "backup/restic/restic_child.h"
+#include "backup/restic/restic_pieces.h"
+#include "os/os_file.h"
+#include "vm/disk/vm_pack.h"
+#include "vm/increment/vm_track_file.h"
+#include "vm/json/vm_manifest.h"
+#include "vm/qemu/vm_small_file.h"
+
+enum {
+    BATCH_MIN = 8,
+    PLACE_RESERVE_MIB = 32, /* for restic's index and locks, so that it can always prune */
+    PACK_MAX = 32 * 1024 * 1024,
+    ABANDONED_MS = 7 * 86400 * 1000,
+    FORGET_MAX = 1024
+};
+
+#define STAGE "stage the backup"
+
+struct store {
+    struct restic_job *job;
+    struct restic_snapshot next;
+    char parent[RESTIC_ID_TEXT]; /* "": none */
+    uint64_t disk_bytes, stored_bytes, total_bytes, read_bytes;
+    uint64_t done_bytes; /* of read_bytes, those before the present batch */
+    bool place_full;
+    uint32_t staged[RESTIC_BATCH_PIECES], staged_count, room;
+    uint64_t block, covered; /* the piece that is being read from the increment */
+    uint8_t bytes[RESTIC_PIECE_BYTES];
+    struct restic_pieces pieces;
+};
+
+static enum ppn_error local_result(struct store *store, int error)
+{
+    errno = error;
+    return error == 0 ? PPN_OK : restic_local_failure(store->job, STAGE);
+}
+
+static enum ppn_error run_in_tree(struct store *store, const char *const *arguments,
+                                  struct os_child_result *result)
+{
+    return restic_child_run(store->job, &(struct restic_call){arguments, RESTIC_LONG, true},
+                            result);
+}
+
+static enum ppn_error enter_tree(struct restic_job *job, const struct ppn_request_id *vm)
+{
+    char path[sizeof("vms/") + PPN_UUID_TEXT] = "vms/";
+    ppn_request_id_text(vm, path + strlen(path));
+    if (fchdir(job->work) != 0 || (mkdir(path, 0700) != 0 && errno != EEXIST) || chdir(path) != 0 ||
+        utimensat(AT_FDCWD, ".", NULL, 0) != 0)
+        return restic_local_failure(job, STAGE);
+    return PPN_OK;
+}
+
+/* ---- the parent ---- */
+
+static bool has_pieces_of(const struct store *store, const struct restic_snapshot *parent)
+{
+    struct ppn_hash digest = restic_pieces_digest(&store->pieces, NULL);
+    return ppn_hash_equal(&digest, &parent->sums);
+}
+
+static enum ppn_error list_pieces(struct store *store, const struct restic_snapshot *parent)
+{
+    const char *const arguments[] = {"ls", "--no-lock", parent->id, NULL};
+    struct os_child_result result;
+    restic_pieces_cut(&store->pieces, 0);
+    memset(&store->pieces.sums[RESTIC_SMALL_PIECE], 0, VM_SMALLS * sizeof(struct vm_sum));
+    enum ppn_error error = run_in_tree(store, arguments, &result);
+    if (error != PPN_OK)
+        return error;
+    for (const char *line = (const char *)result.out.data; line != NULL && *line != '\0';) {
+        char path[RESTIC_PIECE_PATH + 1];
+        size_t length = strcspn(line, "\n");
+        struct vm_sum sum;
+        uint32_t number;
+        (void)snprintf(path, sizeof(path), "%.*s", (int)length, line);
+        if (path[0] == '/' && restic_piece_parse(path + 1, &number, &sum))
+            restic_pieces_set(&store->pieces, number, &sum);
+        line += length + (line[length] == '\n');
+    }
+    os_child_result_free(&result);
+    return has_pieces_of(store, parent) ? PPN_OK : PPN_ERROR_CORRUPT;
+}
+
+/* The tree of the last run saves reading the parent's, if its digest is right. */
+static enum ppn_error load_parent(struct store *store, const struct restic_snapshot *parent)
+{
+    (void)ppn_text_copy(store->parent, sizeof(store->parent), parent->id);
+    if (restic_tree_read(&store->pieces) == 0 && has_pieces_of(store, parent))
+        return PPN_OK;
+    enum ppn_error error = list_pieces(store, parent);
+    if (error == PPN_ERROR_CORRUPT || error == PPN_ERROR_IO)
+        return ppn_fail(&store->job->failure, PPN_ERROR_STALE, "the last backup cannot be read");
+    return error;
+}
+
+/* Without a parent the pieces are none. */
+static enum ppn_error open_tree(struct store *store, const struct ppn_request_id *vm)
+{
+    struct restic_snapshot parent;
+    enum ppn_error error = enter_tree(store->job, vm);
+    if (error == PPN_OK &&
+        restic_snapshot_read(json_object_get(store->job->order, "parent"), &parent))
+        error = load_parent(store, &parent);
+    return error != PPN_OK ? error : local_result(store, restic_tree_mend(&store->pieces));
+}
+
+static enum ppn_error write_sums(struct store *store)
+{
+    uint8_t header[VM_SUMS_HEADER];
+    int fd = store->job->files[RESTIC_OUTPUT];
+    vm_sums_header(RESTIC_PIECE_BITS, header);
+    errno = ENOSPC;
+    bool written = pwrite(fd, header, sizeof(header), 0) == (ssize_t)sizeof(header);
+    for (uint32_t number = 0;
+         written && restic_pieces_next(&store->pieces, &number) && number < RESTIC_SMALL_PIECE;
+         number++)
+        written = pwrite(fd, &store->pieces.sums[number], VM_SUM_BYTES,
+                         (off_t)vm_sums_offset(number)) == VM_SUM_BYTES;
+    return local_result(store, written ? 0 : errno);
+}
+
+static struct store *new_store(struct restic_job *job, const char *key)
+{
+    struct store *store = calloc(1, sizeof(*store));
+    if (store != NULL && restic_snapshot_read(json_object_get(job->order, key), &store->next)) {
+        store->job = job;
+        return store;
+    }
+    free(store);
+    (void)ppn_fail(&job->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    return NULL;
+}
+
+enum ppn_error restic_job_sums(struct restic_job *job)
+{
+    struct store *store = new_store(job, "parent");
+    if (store == NULL)
+        return job->failure.code;
+    enum ppn_error error = open_tree(store, &store->next.vm);
+    if (error == PPN_OK)
+        error = write_sums(store);
+    free(store);
+    return error;
+}
+
+/* ---- progress ---- */
+
+/* A batch may take restic a quarter of an hour, and its own words come only at its end. So a thread
+ * counts the staged pieces that it has closed. Without that thread the progress moves by batches. */
+struct reading {
+    const struct store *store;
+    int events, stop;
+    pthread_t thread;
+    bool runs;
+};
+
+/* Staging counts as the first sixteenth of the work on a batch. */
+static void show_progress(const struct store *store, uint32_t closed)
+{
+    uint64_t batch = store->read_bytes - store->done_bytes, staging = batch / 16;
+    closed = closed < store->staged_count ? closed : store->staged_count;
+    restic_progress(store->done_bytes + staging +
+                        (closed > 0 ? (batch - staging) / store->staged_count * closed : 0),
+                    store->total_bytes);
+}
+
+static void *count_closed(void *context)
+{
+    const struct reading *reading = context;
+    struct pollfd both[] = {{reading->events, POLLIN, 0}, {reading->stop, POLLIN, 0}};
+    struct inotify_event event; /* that of a watched file has no name */
+    uint32_t closed = 0;
+    while (poll(both, 2, -1) > 0 && both[1].revents == 0 &&
+           read(reading->events, &event, sizeof(event)) > 0)
+        if ((event.mask & IN_CLOSE_NOWRITE) != 0)
+            show_progress(reading->store, ++closed);
+    return NULL;
+}
+
+static void begin_reading(const struct store *store, struct reading *reading)
+{
+    char path[RESTIC_PIECE_PATH];
+    *reading = (struct reading){
+        .store = store, .events = inotify_init1(IN_CLOEXEC), .stop = eventfd(0, EFD_CLOEXEC)};
+    if (reading->events < 0 || reading->stop < 0)
+        return;
+    for (uint32_t i = 0; i < store->staged_count; i++) {
+        restic_piece_path(store->staged[i], &store->pieces.sums[store->staged[i]], path);
+        (void)inotify_add_watch(reading->events, path, IN_CLOSE_NOWRITE | IN_ONESHOT);
+    }
+    reading->runs = pthread_create(&reading->thread, NULL, count_closed, reading) == 0;
+}
+
+static void end_reading(struct reading *reading)
+{
+    if (reading->runs && eventfd_write(reading->stop, 1) == 0)
+        (void)pthread_join(reading->thread, NULL);
+    if (reading->events >= 0)
+        close(reading->events);
+    if (reading->stop >= 0)
+        close(reading->stop);
+}
+
+/* ---- batches ---- */
+
+static enum ppn_error measure_room(struct store *store)
+{
+    struct restic_job *job = store->job;
+    json_int_t wished = json_integer_value(json_object_get(job->order, "batch_pieces"));
+    uint64_t room = restic_spare_bytes(job->work) >> RESTIC_PIECE_BITS >> 1;
+    struct statvfs place;
+    if (room < BATCH_MIN)
+        return local_result(store, ENOSPC);
+    if (job->folder >= 0 && fstatvfs(job->folder, &place) == 0) {
+        uint64_t free_mib = (uint64_t)place.f_bavail * place.f_frsize >> RESTIC_PIECE_BITS;
+        store->place_full = free_mib < PLACE_RESERVE_MIB + BATCH_MIN;
+        if (store->place_full)
+            return ppn_fail(&job->failure, PPN_ERROR_NO_SPACE,
+                            "%s is full: make room there, or keep fewer backups",
+                            job->place.location.text);
+        room = room < free_mib - PLACE_RESERVE_MIB ? room : free_mib - PLACE_RESERVE_MIB;
+    }
+    uint64_t most =
+        wished > 0 && wished < RESTIC_BATCH_PIECES ? (uint64_t)wished : RESTIC_BATCH_PIECES;
+    store->room = (uint32_t)(room < most ? room : most);
+    return PPN_OK;
+}
+
+static bool read_snapshot_id(const char *lines, char id[static RESTIC_ID_TEXT])
+{
+    static const char key[] = "\"snapshot_id\":\"";
+    const char *at = lines != NULL ? strstr(lines, key) : NULL;
+    if (at == NULL)
+        return false;
+    at += strlen(key);
+    (void)snprintf(id, RESTIC_ID_TEXT, "%.*s", (int)strspn(at, "0123456789abcdef"), at);
+    return id[0] != '\0';
+}
+
+/* The tree becomes the new parent. */
+static enum ppn_error run_backup(struct store *store)
+{
+    char tags[RESTIC_TAGS_TEXT], when[sizeof("2000-01-01 00:00:00")] = "";
+    char parent[sizeof("--parent=") + RESTIC_ID_TEXT] = "--force";
+    time_t seconds = (time_t)(store->next.unix_ms / 1000);
+    struct os_child_result result;
+    struct tm parts;
+    uint32_t count;
+    store->next.sums = restic_pieces_digest(&store->pieces, &count);
+    store->next.data_bytes = (uint64_t)count << RESTIC_PIECE_BITS;
+    restic_snapshot_tags(&store->next, tags);
+    if (gmtime_r(&seconds, &parts) != NULL)
+        (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &parts);
+    if (store->parent[0] != '\0')
+        (void)snprintf(parent, sizeof(parent), "--parent=%s", store->parent);
+    const char *const arguments[] = {"backup",         "--json", "--quiet", "--host=ppn",
+                                     "--ignore-inode", parent,   "--tag",   tags,
+                                     "--time",         when,     ".",       NULL};
+    struct reading reading;
+    begin_reading(store, &reading);
+    enum ppn_error error = run_in_tree(store, arguments, &result);
+    end_reading(&reading);
+    store->place_full = error == PPN_ERROR_NO_SPACE;
+    /* A backup reads only its parent, and the whole disk can be stored without that. */
+    if (error == PPN_ERROR_CORRUPT && store->parent[0] != '\0')
+        return store->job->failure.code = PPN_ERROR_STALE;
+    if (error != PPN_OK)
+        return error;
+    bool named = read_snapshot_id((const char *)result.out.data, store->parent);
+    os_child_result_free(&result);
+    if (!named)
+        return ppn_fail(&store->job->failure, PPN_ERROR_IO, "restic did not name its snapshot");
+    store->stored_bytes += (uint64_t)store->staged_count << RESTIC_PIECE_BITS;
+    store->done_bytes = store->read_bytes;
+    show_progress(store, 0);
+    for (; store->staged_count > 0; store->staged_count--) {
+        uint32_t number = store->staged[store->staged_count - 1];
+        int failed = restic_tree_put(number, &store->pieces.sums[number], NULL);
+        if (failed != 0)
+            return local_result(store, failed);
+    }
+    return PPN_OK;
+}
+
+/* bytes NULL: zeros. Each number comes once. */
+static enum ppn_error stage(struct store *store, uint32_t number, const uint8_t *bytes)
+{
+    const struct vm_sum *old = &store->pieces.sums[number];
+    struct vm_sum sum = {0};
+    char path[RESTIC_PIECE_PATH];
+    if (bytes != NULL)
+        sum = vm_sum_of(ppn_slice(bytes, restic_piece_size(number)));
+    if (memcmp(&sum, old, sizeof(sum)) == 0)
+        return PPN_OK;
+    if (store->staged_count == store->room &&
+        (run_backup(store) != PPN_OK || measure_room(store) != PPN_OK))
+        return store->job->failure.code;
+    restic_piece_path(number, old, path);
+    if (!vm_sum_is_zero(old) && unlink(path) != 0)
+        return local_result(store, errno);
+    restic_pieces_set(&store->pieces, number, &sum);
+    if (vm_sum_is_zero(&sum))
+        return PPN_OK;
+    store->staged[store->staged_count++] = number;
+    return local_result(store, restic_tree_put(number, &sum, bytes));
+}
+
+/* ---- the increment ---- */
+
+static enum ppn_error bad_increment(struct store *store)
+{
+    return ppn_fail(&store->job->failure, PPN_ERROR_INVALID,
+                    "the changes that the VM's machine sent are damaged; try again");
+}
+
+/* What the increment leaves out has not changed, and is known here only if it was zeros. */
+static enum ppn_error finish_block(struct store *store)
+{
+    uint64_t rest = store->disk_bytes - (store->block << RESTIC_PIECE_BITS),
+             covered = store->covered;
+    store->covered = 0;
+    if (covered == 0)
+        return PPN_OK;
+    if (covered < (rest < RESTIC_PIECE_BYTES ? rest : RESTIC_PIECE_BYTES) &&
+        !vm_sum_is_zero(&store->pieces.sums[store->block]))
+        return bad_increment(store);
+    return stage(store, (uint32_t)store->block, store->bytes);
+}
+
+static enum ppn_error take_part(struct store *store, const struct vm_range *part)
+{
+    uint64_t block = part->offset >> RESTIC_PIECE_BITS;
+    if (block >= RESTIC_PIECES_MAX)
+        return bad_increment(store);
+    if (block != store->block && finish_block(store) != PPN_OK)
+        return store->job->failure.code;
+    store->block = block;
+    if (part->zero && part->bytes == RESTIC_PIECE_BYTES)
+        return stage(store, (uint32_t)block, NULL);
+    if (store->covered == 0)
+        memset(store->bytes, 0, sizeof(store->bytes));
+    store->covered += part->bytes;
+    if (part->zero)
+        return PPN_OK;
+    store->read_bytes += part->bytes;
+    show_progress(store, 0);
+    ssize_t got =
+        pread(store->job->files[RESTIC_INCREMENT], store->bytes + part->offset % RESTIC_PIECE_BYTES,
+              part->bytes, (off_t)part->file_offset);
+    if (got < 0)
+        return local_result(store, errno);
+    return (uint64_t)got == part->bytes ? PPN_OK : bad_increment(store);
+}
+
+static enum ppn_error take_range(void *context, const struct vm_range *range)
+{
+    enum ppn_error error = PPN_OK;
+    for (uint64_t done = 0; error == PPN_OK && done < range->bytes;) {
+        struct vm_range part = {range->offset + done, range->bytes - done, range->zero,
+                                range->file_offset + done};
+        uint64_t fits = RESTIC_PIECE_BYTES - part.offset % RESTIC_PIECE_BYTES;
+        part.bytes = part.bytes < fits ? part.bytes : fits;
+        done += part.bytes;
+        error = take_part(context, &part);
+    }
+    return error;
+}
+
+static enum ppn_error take_increment(struct store *store)
+{
+    struct restic_job *job = store->job;
+    struct ppn_failure cause;
+    struct stat about;
+    uint64_t disk_bytes;
+    int fd = job->files[RESTIC_INCREMENT];
+    if (fd < 0)
+        return PPN_OK;
+    if (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode))
+        return bad_increment(store);
+    store->total_bytes = (uint64_t)about.st_size;
+    restic_progress(0, store->total_bytes);
+    enum ppn_error error = vm_increment_ranges(fd, &disk_bytes, take_range, store, &cause);
+    if (job->failure.code != PPN_OK)
+        return job->failure.code;
+    return error != PPN_OK || disk_bytes != store->disk_bytes ? bad_increment(store)
+                                                              : finish_block(store);
+}
+
+static enum ppn_error take_small(struct store *store, const char *folder, enum vm_small small)
+{
+    uint8_t *bytes = NULL, *piece = NULL;
+    size_t size = 0;
+    enum ppn_error error = vm_small_read(folder, small, &bytes, &size, NULL);
+    if (error == PPN_ERROR_NOT_FOUND)
+        return stage(store, RESTIC_SMALL_PIECE + small, NULL);
+    if (error != PPN_OK)
+        return bad_increment(store);
+    piece = calloc(1, vm_small_kind(small)->bytes_max);
+    error = piece != NULL ? stage(store, RESTIC_SMALL_PIECE + small, memcpy(piece, bytes, size))
+                          : local_result(store, ENOMEM);
+    free(piece);
+    free(bytes);
+    return error;
+}
+
+/* Of the pack only the small files are kept: a restored VM gets a new seed and login. */
+static enum ppn_error take_pack(struct store *store)
+{
+    static const char folder[] = "../../scratch";
+    int from = store->job->files[RESTIC_PACK];
+    char *record = NULL;
+    if (from < 0)
+        return PPN_OK;
+    int to = mkdir(folder, 0700) == 0
+                 ? open("../../scratch/" VM_PACK_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)
+                 : -1;
+    int failed = to < 0 || sendfile(to, from, NULL, PACK_MAX) < 0 ? errno : 0;
+    if (to >= 0)
+        close(to);
+    if (failed != 0)
+        return local_result(store, failed);
+    enum ppn_error error = vm_pack_unpack(folder, &record, NULL);
+    free(record);
+    if (error != PPN_OK)
+        return error == PPN_ERROR_NO_SPACE ? local_result(store, ENOSPC) : bad_increment(store);
+    for (enum vm_small small = 0; error == PPN_OK && small < VM_SMALLS; small++)
+        error = take_small(store, folder, small);
+    return error;
+}
+
+static enum ppn_error write_manifest(struct store *store)
+{
+    char sums[PPN_HEX_MAX];
+    uint32_t count;
+    struct ppn_hash digest = restic_pieces_digest(&store->pieces, &count);
+    ppn_hex(digest.bytes, sizeof(digest.bytes), sums);
+    json_t *manifest = json_pack("{s:s, s:i, s:i, s:I, s:s}", "format", "ppn-backup", "version",
+                                 (int)store->next.format, "piece_bytes", RESTIC_PIECE_BYTES,
+                                 "pieces", (json_int_t)count, "sums", sums);
+    errno = ENOMEM;
+    bool written =
+        json_object_update_missing(manifest, json_object_get(store->job->order, "manifest")) == 0 &&
+        json_dump_file(manifest, RESTIC_MANIFEST, JSON_INDENT(2)) == 0;
+    int error = written ? 0 : errno;
+    json_decref(manifest);
+    return local_result(store, error);
+}
+
+/* ---- the end ---- */
+
+/* Forgets the incomplete snapshots of this VM, and old ones of any. The next run repeats it. */
+static void sweep(struct store *store, const struct restic_snapshot *all, size_t count)
+{
+    const char *arguments[FORGET_MAX + 3] = {"forget", "--quiet"};
+    struct restic_job quiet = *store->job;
+    size_t used = 2;
+    for (size_t i = 0; i < count && used < FORGET_MAX + 2; i++)
+        if (!all[i].complete && all[i].format <= RESTIC_FORMAT &&
+            (ppn_request_id_equal(&all[i].vm, &store->next.vm) ||
+             all[i].unix_ms < store->next.unix_ms - ABANDONED_MS))
+            arguments[used++] = all[i].id;
+    enum ppn_error left =
+        used > 2
+            ? restic_child_run(&quiet, &(struct restic_call){arguments, RESTIC_LONG, false}, NULL)
+            : PPN_OK;
+    (void)left;
+}
+
+static void list_and_sweep(struct store *store, bool prune)
+{
+    const char *const arguments[] = {"prune", "--quiet", "--max-repack-size=0", NULL};
+    struct restic_job quiet = *store->job;
+    struct restic_snapshot *all;
+    size_t count;
+    if (fchdir(quiet.work) != 0 || restic_child_list(&quiet, &all, &count) != PPN_OK)
+        return;
+    sweep(store, all, count);
+    free(all);
+    enum ppn_error left =
+        prune ? restic_child_run(&quiet, &(struct restic_call){arguments, RESTIC_LONG, false}, NULL)
+              : PPN_OK;
+    (void)left;
+}
+
+/* The tag gives the snapshot a new id. */
+static enum ppn_error complete(struct store *store)
+{
+    const char *const arguments[] = {"tag", "--quiet", "--add=complete", store->parent, NULL};
+    struct restic_job *job = store->job;
+    struct restic_snapshot *all;
+    size_t count;
+    if (run_in_tree(store, arguments, NULL) != PPN_OK ||
+        local_result(store, fchdir(job->work) == 0 ? 0 : errno) != PPN_OK ||
+        restic_child_list(job, &all, &count) != PPN_OK)
+        return job->failure.code;
+    for (size_t i = 0; i < count; i++)
+        if (all[i].complete && all[i].unix_ms == store->next.unix_ms &&
+            ppn_request_id_equal(&all[i].vm, &store->next.vm) &&
+            ppn_hash_equal(&all[i].sums, &store->next.sums))
+            (void)json_object_set_new(job->answer, "snapshot", restic_snapshot_json(&all[i]));
+    sweep(store, all, count);
+    free(all);
+    (void)json_object_set_new(job->answer, "stored_bytes",
+                              json_integer((json_int_t)store->stored_bytes));
+    if (json_object_get(job->answer, "snapshot") == NULL)
+        return ppn_fail(&job->failure, PPN_ERROR_IO, "%s does not list the new backup",
+                        job->place.location.text);
+    return PPN_OK;
+}
+
+static enum ppn_error store_all(struct store *store)
+{
+    uint64_t end = (store->disk_bytes + RESTIC_PIECE_BYTES - 1) >> RESTIC_PIECE_BITS;
+    if (end == 0 || end > RESTIC_PIECES_MAX)
+        return bad_increment(store);
+    if (open_tree(store, &store->next.vm) != PPN_OK || measure_room(store) != PPN_OK)
+        return store->job->failure.code;
+    enum ppn_error error = PPN_OK;
+    /* A revert can make a disk smaller. */
+    for (uint32_t number = (uint32_t)end; error == PPN_OK && number < store->pieces.end; number++)
+        error = stage(store, number, NULL);
+    if (error != PPN_OK || take_increment(store) != PPN_OK || take_pack(store) != PPN_OK ||
+        write_manifest(store) != PPN_OK || run_backup(store) != PPN_OK)
+        return store->job->failure.code;
+    return complete(store);
+}
+
+enum ppn_error restic_job_store(struct restic_job *job)
+{
+    struct store *store = new_store(job, "next");
+    if (store == NULL)
+        return job->failure.code;
+    store->next.complete = false;
+    store->disk_bytes = (uint64_t)json_integer_value(
+        json_object_get(json_object_get(job->order, "manifest"), "disk_bytes"));
+    if (json_is_true(json_object_get(job->order, "sweep")))
+        list_and_sweep(store, false);
+    enum ppn_error error = store_all(store);
+    struct ppn_failure failure = job->failure;
+    if (error != PPN_OK && enter_tree(job, &store->next.vm) == PPN_OK)
+        (void)restic_tree_mend(&store->pieces);
+    /* What does not fit must leave room for the backups of other VMs. */
+    if (error != PPN_OK && store->place_full)
+        list_and_sweep(store, true);
+    restic_job_tidy(job);
+    job->failure = failure;
+    free(store);
+    return error;
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What went wrong, from the words of restic (0.14 to 0.18), of ssh and of the server. No I/O. */
+
+#include "backup/restic/restic_place.h"
+
+/* How restic sees the work folder of a job, which lies below a folder that it cannot enter. */
+#define RESTIC_WORK "/proc/self/fd/3"
+
+enum { RESTIC_WORDS_MAX = 150 };
+
+struct restic_said {
+    const struct restic_place *place;
+    const char *node;   /* the name of this machine */
+    const char *errors; /* restic's standard error */
+    const char *ssh;    /* the log of ssh, or "" */
+    const char *login;  /* what the SFTP account prints by itself, or "" */
+};
+
+/* Fills `failure` with an error of backup/restic.h, or NOT_FOUND: there is no repository.
+ * `words` gets the quoted part of its text: printable, and without the place's secrets. */
+enum ppn_error restic_trouble_explain(const struct restic_said *said,
+                                      char words[static RESTIC_WORDS_MAX + 1],
+                                      struct ppn_failure *failure);
+
+/* restic repeats a failed transfer for up to a quarter of an hour. True if this line announces a
+ * repetition that is not worth waiting for: the server has refused, or, unless `patient`, the
+ * transfer has failed several times. */
+bool restic_trouble_is_final(const struct restic_place *place, struct ppn_slice line, bool patient);
+
+/* Whether something else than SFTP may have answered, so that "login" is worth fetching. */
+bool restic_trouble_wants_login(const char *errors, const char *ssh);

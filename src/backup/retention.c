@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: ISC
+#include "backup/retention.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "backup/schedule_setting.h"
+#include "base/log.h"
+#include "node/vms/directory.h"
+
+/* Files without any used data are always deleted. Of the others it rewrites only this much. */
+static const char *const prune[] = {"prune", "--max-unused", "10%", "--max-repack-size", "2G",
+                                    NULL};
+
+bool retention_waits(const struct report_event *waited)
+{
+    return waited->order != 0 && waited->data_ms < SCHEDULE_WAIT_MS;
+}
+
+/* They are written before restic runs too, so that a power cut hides no deletion. */
+static void write_entries(struct node_retention *retention, bool running, bool failed)
+{
+    for (size_t i = 0; i < retention->entry_count; i++) {
+        retention->entries[i].running = running;
+        retention->entries[i].failed = failed;
+        retention->history.write(retention->history.context, &retention->entries[i]);
+    }
+}
+
+static void end(struct node_retention *retention, enum report_kind kind,
+                const struct ppn_failure *failure)
+{
+    enum ppn_error error = failure != NULL ? failure->code : PPN_OK;
+    struct report_event event = retention->event;
+    event.kind = kind;
+    if (failure != NULL)
+        report_note(event.note, "%s", failure->text);
+    ppn_log(failure != NULL ? PPN_LOG_WARN : PPN_LOG_INFO, "backup-retention",
+            "work=%s error=\"%s\"", report_kind_words[kind], failure != NULL ? failure->text : "");
+    if (error != PPN_ERROR_BUSY && error != PPN_ERROR_UNREACHABLE &&
+        (failure != NULL || !retention->more))
+        node_report_add(retention->report, event);
+    retention->ended(retention->context, error);
+}
+
+static void on_pruned(void *context, const struct node_restic_result *result,
+                      const struct ppn_failure *failure)
+{
+    (void)result;
+    ((struct node_retention *)context)->job = NULL;
+    end(context, REPORT_PRUNED, failure);
+}
+
+static void on_forgotten(void *context, const struct node_restic_result *result,
+                         const struct ppn_failure *failure)
+{
+    struct node_retention *retention = context;
+    struct report_event event = retention->event;
+    (void)result;
+    retention->job = NULL;
+    retention->refused = failure != NULL;
+    write_entries(retention, false, failure != NULL);
+    event.kind = REPORT_FORGOT;
+    if (failure == NULL)
+        node_report_add(retention->report, event);
+    end(retention, REPORT_THINNED, failure);
+}
+
+struct choice {
+    struct node_retention *retention;
+    const struct node_restic_result *listed;
+    struct backup_item *items;
+    const char *arguments[1 + RETENTION_FORGET_MAX + 1];
+    struct ppn_request_id *spared;
+    size_t spared_count;
+};
+
+/* Fills choice->items with the VM's backups and their fate. Returns their number. */
+static size_t judge(struct choice *choice, const struct ppn_request_id *vm)
+{
+    struct node_retention *retention = choice->retention;
+    const struct ppn_hash *pool = &node_backups_flows(retention->backups)->pool->network;
+    const char *proven =
+        node_report_find(retention->report, vm, REPORT_PROVEN, retention->event.place)->snapshot;
+    size_t count = 0;
+    for (uint32_t i = 0; i < choice->listed->count; i++) {
+        const struct restic_snapshot *snapshot = &choice->listed->snapshots[i];
+        if (snapshot->complete && snapshot->format <= RESTIC_FORMAT &&
+            ppn_hash_equal(&snapshot->pool, pool) && ppn_request_id_equal(&snapshot->vm, vm) &&
+            snapshot->unix_ms >= 0 && snapshot->unix_ms <= BACKUP_TIME_MAX_MS)
+            choice->items[count++] = (struct backup_item){
+                .sequence = snapshot->sequence,
+                .unix_ms = snapshot->unix_ms,
+                .pinned = proven[0] != '\0' && strncmp(snapshot->id, proven, strlen(proven)) == 0,
+                .index = i};
+    }
+    (void)backup_retain(&retention->rule, choice->items, count);
+    return count;
+}
+
+static void add_entry(struct node_retention *retention, const struct node_vm *vm,
+                      const struct restic_snapshot *snapshot)
+{
+    struct retention_entry *entry = &retention->entries[retention->entry_count++];
+    char when[sizeof("10000-01-01 00:00")] = "", keep[BACKUP_KEEP_TEXT];
+    time_t seconds = backup_local_s(retention->rule.zone, snapshot->unix_ms);
+    struct tm local;
+    if (gmtime_r(&seconds, &local) != NULL)
+        (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M", &local);
+    backup_keep_text(&retention->rule.keep, keep);
+    *entry = (struct retention_entry){.action = "delete backup"};
+    memcpy(entry->vm, vm->info.config.name, sizeof(entry->vm));
+    (void)snprintf(entry->note, sizeof(entry->note), "%.8s of %s, in %.150s; the schedule keeps %s",
+                   snapshot->id, when, retention->place.location.text, keep);
+}
+
+static bool choose(void *context, const struct node_vm *vm)
+{
+    struct choice *choice = context;
+    struct node_retention *retention = choice->retention;
+    const struct ppn_request_id *id = &vm->info.id;
+    /* A place that refuses each deletion must not push all else out of the history. */
+    size_t most = retention->refused ? 1 : RETENTION_FORGET_MAX;
+    if (vm->info.status.state == PPN_VM_TRASHED ||
+        retention_waits(node_report_find(retention->report, id, REPORT_WAITED, NULL)))
+        return true;
+    size_t count = judge(choice, id);
+    for (const struct backup_item *item = choice->items; item < choice->items + count; item++) {
+        if (vm->info.config.protection.no_backup && (item->forget || item->recent)) {
+            if (choice->spared_count < choice->listed->count)
+                choice->spared[choice->spared_count++] = *id;
+            break;
+        }
+        retention->more |= item->forget && retention->entry_count == most;
+        if (!item->forget || retention->more)
+            continue;
+        add_entry(retention, vm, &choice->listed->snapshots[item->index]);
+        choice->arguments[retention->entry_count] = choice->listed->snapshots[item->index].id;
+    }
+    return true;
+}
+
+static void on_listed(void *context, const struct node_restic_result *result,
+                      const struct ppn_failure *failure)
+{
+    static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct node_retention *retention = context;
+    struct choice choice = {.retention = retention, .listed = result, .arguments = {"forget"}};
+    retention->job = NULL;
+    retention->entry_count = 0;
+    if (failure == NULL) {
+        choice.items = calloc(result->count + 1, sizeof(*choice.items));
+        choice.spared = calloc(result->count + 1, sizeof(*choice.spared));
+        failure = choice.items == NULL || choice.spared == NULL ? &no_memory : NULL;
+    }
+    if (failure == NULL)
+        node_vm_each(node_backups_flows(retention->backups)->directory, choose, &choice);
+    for (size_t i = 0; i < choice.spared_count; i++)
+        node_report_add(retention->report,
+                        (struct report_event){.vm = choice.spared[i], .kind = REPORT_WAITED});
+    free(choice.items);
+    free(choice.spared);
+    if (retention->entry_count > 0) {
+        struct node_restic_request request = {
+            .place = &retention->place, .context = retention, .done = on_forgotten};
+        retention->job =
+            node_restic_run(node_backups_restics(retention->backups), &request, choice.arguments);
+        failure = &no_memory;
+    }
+    if (retention->job != NULL)
+        write_entries(retention, true, false);
+    else
+        end(retention, REPORT_THINNED, failure);
+}
+
+void node_retention_work(struct node_retention *retention, const struct restic_place *place,
+                         const struct backup_plan *plan, struct backup_clock now, bool full)
+{
+    const struct node_report *report = retention->report;
+    struct node_restics *restics = node_backups_restics(retention->backups);
+    struct node_restic_request request = {.place = &retention->place, .context = retention};
+    const char *key = retention->event.place;
+    retention->place = *place;
+    retention->rule = (struct backup_retention){plan->keep, plan->every_s, now.zone};
+    retention->event = (struct report_event){.at_ms = now.unix_ms};
+    retention->more = false;
+    restic_place_key(place->location.text, retention->event.place);
+    const struct report_event *pruned = node_report_find(report, NULL, REPORT_PRUNED, key);
+    bool forgotten = node_report_find(report, NULL, REPORT_FORGOT, key)->order > pruned->order ||
+                     pruned->note[0] != '\0';
+    if (node_report_last_made(report, key) >
+        node_report_find(report, NULL, REPORT_THINNED, key)->order) {
+        request.done = on_listed;
+        retention->job = node_restic_list(restics, &request);
+    } else if (backup_prune_due(now, pruned->at_ms, forgotten, full)) {
+        request.done = on_pruned;
+        retention->job = node_restic_run(restics, &request, prune);
+    }
+}
+
+void node_retention_cancel(struct node_retention *retention)
+{
+    node_restic_cancel(retention->job);
+    retention->job = NULL;
+}

@@ -1,0 +1,408 @@
+// SPDX-License-Identifier: ISC
+/* Backups and their places. Only the owner's machines with `operate` may ask. A request about a
+ * folder goes to that folder's machine. */
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/backup.h"
+#include "node/api/action.h"
+#include "node/api/find.h"
+#include "node/api/remote.h"
+
+static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+
+struct arguments {
+    char vm[PPN_NAME_MAX + 1];
+    char text[RESTIC_LOCATION_MAX + 1];
+    struct restic_place place;
+    bool create;
+    struct node_backup_question question;
+};
+
+/* False: the request was answered. */
+static bool is_trusted(const struct node_call *call)
+{
+    struct ppn_failure failure;
+    if (node_place_check_asker(call->flows->pool, &call->asker, &failure) == PPN_OK)
+        return true;
+    api_reply_failure(call->request, &failure);
+    return false;
+}
+
+/* The pool's place; or only its location, for a place that its runner may know already. */
+static enum ppn_error find_place(const struct node_call *call, const char *text,
+                                 struct restic_place *place, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = call->flows->pool;
+    enum ppn_error error = node_place_find(call->flows->backups, text, place, failure);
+    if (error != PPN_ERROR_NOT_FOUND)
+        return error;
+    memset(place, 0, sizeof(*place));
+    if (restic_location_parse(text, pool->name, &place->location, NULL) != PPN_OK)
+        return error;
+    bool elsewhere = place->location.kind == RESTIC_FOLDER
+                         ? strcmp(place->location.host, pool->name) != 0
+                         : !api_request_asker(call->request).local;
+    return elsewhere ? PPN_OK : error;
+}
+
+/* False: the request was answered, or went to the runner. */
+static bool runs_here(const struct node_call *call, const struct restic_place *place,
+                      const struct ppn_node_id *wished)
+{
+    const struct node_pool *pool = call->flows->pool;
+    struct ppn_node_id runner = pool->identity.id;
+    struct ppn_failure failure;
+    if ((api_request_asker(call->request).local
+             ? node_place_runner(pool, place, wished, &runner, &failure)
+             : node_place_check_runner(pool, place, &runner, &failure)) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else if (!ppn_node_id_equal(&runner, &pool->identity.id))
+        node_remote_forward(call->flows->remote, call->request, &runner);
+    else
+        return true;
+    return false;
+}
+
+/* ---- a backup ---- */
+
+static void read_backup(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    if (!api_fields_has(fields, "vm"))
+        api_fields_fail(fields, "field \"vm\" is missing");
+    api_field_text(fields, "vm", arguments->vm, sizeof(arguments->vm));
+    api_field_text(fields, "place", arguments->text, sizeof(arguments->text));
+}
+
+static void run_backup(const struct node_call *call)
+{
+    struct arguments *arguments = call->arguments;
+    struct node_task_request task = {.id = call->task, .asker = call->asker};
+    struct ppn_failure failure;
+    struct api_vm_ref ref;
+    struct node_vm vm;
+    if (!is_trusted(call))
+        return;
+    if (api_vm_ref_parse(arguments->vm, &ref, &failure) != PPN_OK ||
+        find_place(call, arguments->text, &arguments->place, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    if (!node_serve_which(call->flows, call->request, &ref, &vm))
+        return;
+    if (node_check_features(call->flows->pool, &vm.node, PPN_FEATURE_BACKUPS, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+    } else if (json_object_set_new(call->body, "place",
+                                   json_string(arguments->place.location.text)) != 0 ||
+               !api_request_set_body(call->request, call->body)) {
+        api_reply_failure(call->request, &no_memory);
+    } else if (runs_here(call, &arguments->place, &vm.node)) {
+        node_backup_describe(&vm.info.id, vm.info.config.name, &arguments->place, &task);
+        node_serve_begin_task(call->flows, call->request, &task);
+    }
+}
+
+const struct node_action node_action_backup = {.route = {.method = API_POST, .path = "backups"},
+                                               .task = true,
+                                               .no_vm = true,
+                                               .arguments_size = sizeof(struct arguments),
+                                               .read = read_backup,
+                                               .run = run_backup};
+
+static void read_increment(struct api_fields *fields, void *context)
+{
+    json_t *question = api_field_take(fields, "question");
+    if (!node_backup_question_read(question, &((struct arguments *)context)->question))
+        api_fields_fail(fields, "field \"question\" is missing or malformed");
+    json_decref(question);
+}
+
+static void run_increment(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    struct ppn_failure failure = {PPN_ERROR_REFUSED, "this route is for the runner of a backup"};
+    json_t *answer = NULL;
+    if (!is_trusted(call))
+        return;
+    if (!api_request_asker(call->request).local)
+        answer = node_backup_source_answer(node_backups_sources(call->flows->backups), &call->asker,
+                                           &call->vm.info.id, &arguments->question, NULL, &failure);
+    if (answer != NULL)
+        api_reply_json(call->request, answer);
+    else
+        api_reply_failure(call->request, &failure);
+}
+
+const struct node_action node_action_increment = {
+    .route = {.method = API_POST, .path = "vms/*/increment"},
+    .feature = PPN_FEATURE_BACKUPS,
+    .while_held = true,
+    .arguments_size = sizeof(struct arguments),
+    .read = read_increment,
+    .run = run_increment};
+
+/* ---- an errand ---- */
+
+struct errand_arguments {
+    char text[RESTIC_LOCATION_MAX + 1];
+    struct node_errand_request request;
+};
+
+static void read_errand(struct api_fields *fields, void *context)
+{
+    static const char *const verbs[] = {"list", "describe", "fetch", "end"};
+    struct errand_arguments *arguments = context;
+    struct node_errand_request *request = &arguments->request;
+    char id[PPN_UUID_TEXT] = "", verb[sizeof("describe")] = "";
+    api_field_text(fields, "errand", id, sizeof(id));
+    api_field_text(fields, "verb", verb, sizeof(verb));
+    api_field_text(fields, "place", arguments->text, sizeof(arguments->text));
+    api_field_text(fields, "backup", request->snapshot, sizeof(request->snapshot));
+    while (request->verb < NODE_ERRAND_END && strcmp(verb, verbs[request->verb]) != 0)
+        request->verb++;
+    if (ppn_request_id_parse(id, &request->id) != PPN_OK || strcmp(verb, verbs[request->verb]) != 0)
+        api_fields_fail(fields, "field \"errand\" or \"verb\" is missing or malformed");
+}
+
+static void run_errand(const struct node_call *call)
+{
+    struct errand_arguments *arguments = call->arguments;
+    const struct node_pool *pool = call->flows->pool;
+    struct ppn_failure failure = {PPN_ERROR_REFUSED, "this route is for the reader of a backup"};
+    struct restic_place place;
+    json_t *answer = NULL;
+    if (!is_trusted(call))
+        return;
+    arguments->request.asker = call->asker;
+    arguments->request.place = &place;
+    if (!api_request_asker(call->request).local &&
+        node_place_find(call->flows->backups, arguments->text, &place, &failure) == PPN_OK &&
+        node_place_check_runner(pool, &place, &pool->identity.id, &failure) == PPN_OK)
+        answer = node_errand_host_answer(node_backups_errands(call->flows->backups),
+                                         &arguments->request, &failure);
+    if (answer != NULL)
+        api_reply_json(call->request, answer);
+    else
+        api_reply_failure(call->request, &failure);
+}
+
+const struct node_action node_action_errand = {
+    .route = {.method = API_POST, .path = "backup-errands"},
+    .no_vm = true,
+    .arguments_size = sizeof(struct errand_arguments),
+    .read = read_errand,
+    .run = run_errand};
+
+/* ---- the list ---- */
+
+struct listing {
+    struct api_request *request;
+    struct node_restic *job;
+    struct ppn_hash pool;
+    char place[RESTIC_LOCATION_MAX + 1];
+};
+
+static json_t *backup_json(const struct restic_snapshot *snapshot, const struct ppn_hash *pool)
+{
+    char vm[PPN_UUID_TEXT];
+    ppn_request_id_text(&snapshot->vm, vm);
+    return json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:b, s:b}", "id", snapshot->id, "vm", vm,
+                     "name", snapshot->name, "time_unix_ms", (json_int_t)snapshot->unix_ms,
+                     "data_bytes", (json_int_t)snapshot->data_bytes, "sequence",
+                     (json_int_t)snapshot->sequence, "this_pool",
+                     ppn_hash_equal(&snapshot->pool, pool), "encrypted",
+                     snapshot->format == RESTIC_FORMAT_ENCRYPTED);
+}
+
+static void on_listed(void *context, const struct node_restic_result *result,
+                      const struct ppn_failure *failure)
+{
+    struct listing *listing = context;
+    json_t *list = failure == NULL ? json_array() : NULL;
+    for (size_t i = 0; list != NULL && i < result->count; i++)
+        if (result->snapshots[i].complete &&
+            json_array_append_new(list, backup_json(&result->snapshots[i], &listing->pool)) != 0)
+            failure = &no_memory;
+    api_request_watch(listing->request, &(struct api_watch){.context = NULL});
+    if (failure != NULL)
+        api_reply_failure(listing->request, failure);
+    else
+        api_reply_json(listing->request,
+                       json_pack("{s:s, s:O}", "place", listing->place, "backups", list));
+    json_decref(list);
+    free(listing);
+}
+
+static void on_asker_gone(void *context, struct api_request *request)
+{
+    struct listing *listing = context;
+    (void)request;
+    node_restic_cancel(listing->job);
+    free(listing);
+}
+
+static void run_list(const struct node_call *call)
+{
+    struct restic_place *place = &((struct arguments *)call->arguments)->place;
+    const char *text = api_request_parameter(call->request, "place");
+    struct ppn_failure failure;
+    if (!is_trusted(call))
+        return;
+    if (node_place_find(call->flows->backups, text != NULL ? text : "", place, &failure) !=
+        PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    if (!runs_here(call, place, NULL))
+        return;
+    struct listing *listing = calloc(1, sizeof(*listing));
+    if (listing != NULL) {
+        *listing = (struct listing){.request = call->request, .pool = call->flows->pool->network};
+        (void)ppn_text_copy(listing->place, sizeof(listing->place), place->location.text);
+        listing->job =
+            node_restic_list(node_backups_restics(call->flows->backups),
+                             &(struct node_restic_request){place, listing, on_listed, NULL});
+    }
+    if (listing != NULL && listing->job != NULL) {
+        api_request_watch(call->request,
+                          &(struct api_watch){.context = listing, .gone = on_asker_gone});
+        return;
+    }
+    free(listing);
+    api_reply_failure(call->request, &no_memory);
+}
+
+const struct node_action node_action_backups = {
+    .route = {.method = API_GET, .path = "backups", .query = "place"},
+    .no_vm = true,
+    .arguments_size = sizeof(struct arguments),
+    .run = run_list};
+
+/* ---- places ---- */
+
+static json_t *place_json(const struct restic_place *place)
+{
+    static const char *const kinds[] = {"folder", "sftp", "s3"};
+    char key[RESTIC_PLACE_KEY_TEXT];
+    restic_place_key(place->location.text, key);
+    return json_pack("{s:s, s:s, s:s, s:s}", "key", key, "location", place->location.text, "kind",
+                     kinds[place->location.kind], "repository", place->repository);
+}
+
+static void run_places(const struct node_call *call)
+{
+    struct restic_place *place = &((struct arguments *)call->arguments)->place;
+    if (!is_trusted(call))
+        return;
+    json_t *list = json_array();
+    for (uint32_t cursor = 0; node_place_next(call->flows->backups, &cursor, place);)
+        (void)json_array_append_new(list, place_json(place));
+    api_reply_json(call->request,
+                   json_pack("{s:s, s:o}", "node", call->flows->pool->name, "places", list));
+}
+
+const struct node_action node_action_places = {
+    .route = {.method = API_GET, .path = "backup-places", .local = true},
+    .no_vm = true,
+    .arguments_size = sizeof(struct arguments),
+    .run = run_places};
+
+#define READ_TEXT(member) api_field_text(fields, #member, place->member, sizeof(place->member))
+
+static void read_place(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    struct restic_place *place = &arguments->place;
+    api_field_text(fields, "place", arguments->text, sizeof(arguments->text));
+    api_field_bool(fields, "create", &arguments->create);
+    api_field_bool(fields, "system_disk", &place->system_disk);
+    READ_TEXT(password);
+    READ_TEXT(s3_key_id);
+    READ_TEXT(s3_secret);
+    READ_TEXT(s3_region);
+    READ_TEXT(ssh_key);
+    READ_TEXT(host_key);
+    READ_TEXT(ca);
+}
+
+static void on_changed(void *context, const struct restic_place *place, bool created,
+                       const struct ppn_failure *failure)
+{
+    if (failure != NULL)
+        api_reply_failure(context, failure);
+    else if (place == NULL)
+        api_reply_json(context, json_object());
+    else
+        api_reply_json(context,
+                       json_pack("{s:o, s:b}", "place", place_json(place), "created", created));
+}
+
+static void run_place_add(const struct node_call *call)
+{
+    struct arguments *arguments = call->arguments;
+    struct restic_place *place = &arguments->place;
+    struct ppn_failure failure;
+    if (!is_trusted(call))
+        return;
+    /* Without a watch the request lives until it is answered. */
+    api_request_watch(call->request, &(struct api_watch){.context = NULL});
+    if (restic_location_parse(arguments->text, call->flows->pool->name, &place->location,
+                              &failure) != PPN_OK ||
+        (runs_here(call, place, NULL) &&
+         node_place_add(call->flows->backups, place, arguments->create, on_changed, call->request,
+                        &failure) != PPN_OK))
+        api_reply_failure(call->request, &failure);
+    sodium_memzero(place, sizeof(*place));
+}
+
+const struct node_action node_action_place_add = {
+    .route = {.method = API_POST, .path = "backup-places"},
+    .no_vm = true,
+    .arguments_size = sizeof(struct arguments),
+    .read = read_place,
+    .run = run_place_add};
+
+static void run_place_forget(const struct node_call *call)
+{
+    struct restic_place *place = &((struct arguments *)call->arguments)->place;
+    struct node_backups *backups = call->flows->backups;
+    struct ppn_failure failure;
+    api_request_watch(call->request, &(struct api_watch){.context = NULL});
+    if (node_place_find(backups, api_request_segment(call->request, 0), place, &failure) !=
+            PPN_OK ||
+        node_place_forget(backups, place, on_changed, call->request, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+}
+
+const struct node_action node_action_place_forget = {
+    .route = {.method = API_DELETE, .path = "backup-places/*", .local = true},
+    .no_vm = true,
+    .arguments_size = sizeof(struct arguments),
+    .run = run_place_forget};
+
+/* The one answer that has secrets. */
+static void run_page(const struct node_call *call)
+{
+    struct restic_place *place = &((struct arguments *)call->arguments)->place;
+    struct ppn_failure failure;
+    if (node_place_find(call->flows->backups, api_request_segment(call->request, 0), place,
+                        &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    api_reply_json(call->request,
+                   json_pack("{s:s, s:o, s:s, s:s, s:s, s:s, s:s}", "pool",
+                             call->flows->pool->network_name, "place", place_json(place),
+                             "password", place->password, "s3_key_id", place->s3_key_id,
+                             "s3_secret", place->s3_secret, "s3_region", place->s3_region, "ca",
+                             place->ca));
+}
+
+const struct node_action node_action_page = {
+    .route = {.method = API_POST, .path = "backup-places/*/page", .local = true},
+    .no_vm = true,
+    .arguments_size = sizeof(struct arguments),
+    .run = run_page};

@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: ISC
+/* POST /v1/restores. The machine that is asked reads the backup's config, and chooses a machine that
+ * may read the place. That one reads it again, claims the name, signs for the new VM, and has the task. */
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/restore.h"
+#include "base/vm_fields.h"
+#include "clone/copy_key.h"
+#include "node/api/action.h"
+#include "node/api/remote.h"
+#include "node/vms/directory.h"
+#include "node/vms/ownership.h"
+#include "node/vms/spawn/name_claims.h"
+#include "node/vms/spawn/spawn_origin.h"
+#include "vm/core/vm.h"
+#include "vm/host/vm_host.h"
+
+enum { NAME_TRIES = 99, NAME_STEM_MAX = PPN_NAME_MAX - (int)sizeof("-restored-99") + 1 };
+
+struct arguments {
+    char place[RESTIC_LOCATION_MAX + 1], backup[RESTIC_ID_TEXT];
+    bool stopped, as_it_was;
+    struct ppn_vm_change change;
+};
+
+struct restore {
+    const struct node_flows *flows;
+    struct api_request *request; /* NULL: the asker has gone */
+    struct ppn_node_id asker;
+    struct arguments arguments;
+    struct restic_place place;
+    struct node_restic *job;
+    struct node_copy_order order;
+    struct ppn_vm_spec named;
+};
+
+static void read_restore(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    api_field_text(fields, "place", arguments->place, sizeof(arguments->place));
+    api_field_text(fields, "backup", arguments->backup, sizeof(arguments->backup));
+    if (strspn(arguments->backup, "0123456789abcdef") != RESTIC_ID_TEXT - 1)
+        api_fields_fail(fields, "field \"backup\" must be the whole id of a backup");
+    api_field_bool(fields, "stopped", &arguments->stopped);
+    api_field_bool(fields, "as_it_was", &arguments->as_it_was);
+    api_field_vm_change(fields, &arguments->change);
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct restore *restore = context;
+    (void)request;
+    restore->request = NULL;
+    if (restore->job == NULL) /* the claim of the name ends it */
+        return;
+    node_restic_cancel(restore->job);
+    free(restore);
+}
+
+/* Returns the request, which is no longer watched. */
+static struct api_request *release(const struct restore *restore)
+{
+    api_request_watch(restore->request, &(struct api_watch){.context = NULL});
+    return restore->request;
+}
+
+static void refuse(struct restore *restore, const struct ppn_failure *failure)
+{
+    if (restore->request != NULL)
+        api_reply_failure(release(restore), failure);
+    free(restore);
+}
+
+static void on_name(void *context, const struct ppn_failure *failure)
+{
+    struct restore *restore = context;
+    const struct node_flows *flows = restore->flows;
+    const struct ppn_vm_config *config = &restore->named.config;
+    const struct ppn_request_id *id = &restore->named.id;
+    struct node_task_request task = {
+        .id = *id, .vm = *id, .subject = config->name, .asker = restore->asker};
+    struct ppn_vm_ownership first;
+    struct ppn_failure cause;
+    if (failure != NULL && failure->code == PPN_ERROR_EXISTS) {
+        (void)ppn_fail(&cause, failure->code,
+                       "another VM is named %s, and a restore never replaces one; choose another "
+                       "name",
+                       config->name);
+        failure = &cause;
+    }
+    if (failure != NULL || restore->request == NULL) {
+        refuse(restore, failure);
+        return;
+    }
+    node_ownership_first(flows->pool, id, config->name, config->group, &flows->pool->identity.id,
+                         &first);
+    restore->order.assignment = first.assignment;
+    if (node_copy_fit(flows, id, &restore->order, &cause) != PPN_OK ||
+        node_copy_key_check(flows, &restore->asker, config, &cause) != PPN_OK) {
+        refuse(restore, &cause);
+        return;
+    }
+    node_copy_describe(NODE_RESTORE, &restore->order, &task);
+    node_serve_begin_task(flows, release(restore), &task);
+    free(restore);
+}
+
+/* Its old name if that is free, else NAME-restored, NAME-restored-2 and so on. */
+static void choose_name(const struct node_flows *flows, char name[static PPN_NAME_MAX + 1])
+{
+    char stem[NAME_STEM_MAX + 1];
+    struct node_vm other;
+    (void)snprintf(stem, sizeof(stem), "%.*s", NAME_STEM_MAX, name);
+    for (unsigned number = 1; number <= NAME_TRIES; number++) {
+        enum ppn_error error = node_vm_by_name(flows->directory, name, &other);
+        if (error == PPN_ERROR_NOT_FOUND ||
+            (error == PPN_OK && !node_vm_trusted(flows->pool, &other)))
+            return;
+        if (number == 1)
+            (void)snprintf(name, PPN_NAME_MAX + 1, "%s-restored", stem);
+        else
+            (void)snprintf(name, PPN_NAME_MAX + 1, "%s-restored-%u", stem, number);
+    }
+}
+
+static enum ppn_error settle(struct restore *restore, const struct vm_manifest *manifest,
+                             struct ppn_failure *failure)
+{
+    const struct node_flows *flows = restore->flows;
+    struct ppn_vm_config *config = &restore->order.manifest.config;
+    struct ppn_vm_info other;
+    node_restore_order(manifest, &restore->place, restore->arguments.backup, &restore->order);
+    restore->order.stopped = restore->arguments.stopped;
+    choose_name(flows, config->name);
+    /* A machine without a cable must not stand between the owner and the data. */
+    config->demand.lan &= flows->pool->profile.link == PPN_LINK_CABLE;
+    if (ppn_vm_config_change(config, &restore->arguments.change, failure) != PPN_OK)
+        return failure->code;
+    config->revision = 0;
+    restore->named.config = *config;
+    if (config->demand.memory_bytes < VM_MEMORY_MIN || config->demand.vcpus > VM_VCPUS_MAX)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "a VM has at least %" PRIu64 " MiB of memory, and at most %d CPUs",
+                        VM_MEMORY_MIN >> 20, VM_VCPUS_MAX);
+    if (vm_host_find(flows->host, &restore->named.id, &other))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "a VM has this id already; choose a new UUID");
+    return PPN_OK;
+}
+
+/* A machine that opens the place itself needs no disk sent. */
+static unsigned merit_of(void *context, const struct ppn_node_id *node)
+{
+    const struct restore *restore = context;
+    const struct node_pool *pool = restore->flows->pool;
+    if (!ppn_node_id_equal(node, &pool->identity.id) && !node_member_may_hear(pool, node))
+        return 0;
+    if (node_place_check_runner(pool, &restore->place, node, NULL) == PPN_OK)
+        return 2;
+    return node_place_check_reader(pool, &restore->place, node, NULL) == PPN_OK;
+}
+
+/* A request is forwarded only once. If no machine seems to fit, the one that comes nearest decides by
+ * its numbers of this moment, and says why. */
+static bool find_better_node(struct restore *restore, struct ppn_node_id *node)
+{
+    const struct ppn_node_id *self = &restore->flows->pool->identity.id;
+    struct node_copy_wish wish = {restore, merit_of};
+    *node = *self;
+    if (api_request_asker(restore->request).local)
+        (void)!node_copy_place(restore->flows, &restore->named.id, &restore->order, &wish, node,
+                               NULL);
+    return !ppn_node_id_equal(node, self);
+}
+
+static void on_described(void *context, const struct node_restic_result *result,
+                         const struct ppn_failure *failure)
+{
+    struct restore *restore = context;
+    struct ppn_failure cause;
+    struct ppn_node_id node;
+    restore->job = NULL;
+    if (failure == NULL && restore->arguments.as_it_was)
+        restore->arguments.stopped |=
+            json_is_true(json_object_get(json_object_get(result->answer, "manifest"), "stopped"));
+    if (failure != NULL || settle(restore, result->manifest, &cause) != PPN_OK) {
+        refuse(restore, failure != NULL ? failure : &cause);
+    } else if (find_better_node(restore, &node)) {
+        node_remote_forward(restore->flows->remote, release(restore), &node);
+        free(restore);
+    } else {
+        node_name_claim(node_spawn_origin_names(restore->flows->spawn_origin), &restore->named,
+                        restore->arguments.change.to.name[0] != '\0', on_name, restore);
+    }
+}
+
+static void describe(const struct node_call *call, const struct restic_place *place)
+{
+    const struct arguments *arguments = call->arguments;
+    struct restore *restore = calloc(1, sizeof(*restore));
+    struct node_restic_request request = {.place = place, .context = restore, .done = on_described};
+    if (restore != NULL)
+        restore->job = node_restic_describe(node_backups_restics(call->flows->backups), &request,
+                                            arguments->backup);
+    if (restore == NULL || restore->job == NULL) {
+        free(restore);
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    restore->flows = call->flows;
+    restore->request = call->request;
+    restore->asker = call->asker;
+    restore->arguments = *arguments;
+    restore->place = *place;
+    restore->named.id = call->task;
+    api_request_watch(call->request, &(struct api_watch){.context = restore, .gone = on_gone});
+}
+
+static void run_restore(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    const struct node_pool *pool = call->flows->pool;
+    struct restic_place place;
+    struct ppn_failure failure;
+    struct node_vm other;
+    enum ppn_error error = node_place_check_asker(pool, &call->asker, &failure);
+    if (error == PPN_OK)
+        error = node_place_find(call->flows->backups, arguments->place, &place, &failure);
+    if (error == PPN_OK)
+        error = node_place_check_reader(pool, &place, &pool->identity.id, &failure);
+    if (error != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else if (node_vm_by_id(call->flows->directory, &call->task, &other) == PPN_OK)
+        api_reply_error(call->request, PPN_ERROR_CONFLICT,
+                        "a VM has this id already; choose a new UUID");
+    else
+        describe(call, &place);
+}
+
+const struct node_action node_action_restore = {.route = {.method = API_POST, .path = "restores"},
+                                                .operators = true,
+                                                .task = true,
+                                                .no_vm = true,
+                                                .arguments_size = sizeof(struct arguments),
+                                                .read = read_restore,
+                                                .run = run_restore};

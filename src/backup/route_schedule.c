@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: ISC
+/* The pool's schedule of backups, and a proof that a person asks for. */
+
+#include <string.h>
+
+#include "backup/schedule.h"
+#include "node/api/action.h"
+#include "node/api/find.h"
+#include "node/api/remote.h"
+#include "node/membership/time.h"
+#include "node/pool/shared_settings.h"
+#include "node/vms/directory.h"
+
+/* ---- the schedule ---- */
+
+static void run_show(const struct node_call *call)
+{
+    const struct node_pool *pool = call->flows->pool;
+    if (node_shared_trusted(pool, &pool->identity.id))
+        api_reply_json(call->request, node_schedule_json(call->flows->schedule));
+    else
+        api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
+                        "only the owner's machines with the right `operate` know of backups; ask "
+                        "one of them");
+}
+
+const struct node_action node_action_schedule = {
+    .route = {.method = API_GET, .path = "backup-schedule", .local = true},
+    .no_vm = true,
+    .run = run_show};
+
+static void on_stored(void *context, const struct ppn_failure *failure)
+{
+    if (failure != NULL)
+        api_reply_failure(context, failure);
+    else
+        api_reply_json(context, json_object());
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    node_shared_forget(context, request);
+}
+
+static void await(const struct node_call *call, enum ppn_error error,
+                  const struct ppn_failure *failure)
+{
+    if (error != PPN_OK)
+        api_reply_failure(call->request, failure);
+    else
+        api_request_watch(call->request,
+                          &(struct api_watch){.context = call->flows->shared, .gone = on_gone});
+}
+
+struct schedule_arguments {
+    char place[RESTIC_LOCATION_MAX + 1], other_place[RESTIC_LOCATION_MAX + 1];
+};
+
+static void read_schedule(struct api_fields *fields, void *context)
+{
+    static const char *const words[] = {"every", "at", "keep", "prove_every"};
+    struct schedule_arguments *arguments = context;
+    api_field_text(fields, "place", arguments->place, sizeof(arguments->place));
+    api_field_text(fields, "other_place", arguments->other_place, sizeof(arguments->other_place));
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+        json_decref(api_field_take(fields, words[i]));
+}
+
+/* Naming the second disk as the place swaps the two. Any other new place drops the second disk. */
+static enum ppn_error choose_places(const struct node_call *call, struct schedule_setting *setting,
+                                    struct ppn_failure *failure)
+{
+    const struct schedule_arguments *named = call->arguments;
+    const struct node_backups *backups = call->flows->backups;
+    struct restic_place place, other;
+    enum ppn_error error = node_place_find(
+        backups, named->place[0] != '\0' ? named->place : setting->place, &place, failure);
+    if (error != PPN_OK)
+        return error;
+    if (strcmp(setting->other_place, place.location.text) == 0) {
+        memcpy(setting->other_place, setting->place, sizeof(setting->place));
+    } else if (strcmp(setting->place, place.location.text) != 0) {
+        setting->since_ms = node_time_now(call->flows->time).unix_ms;
+        setting->other_place[0] = '\0';
+    }
+    memcpy(setting->place, place.location.text, sizeof(setting->place));
+    if (json_object_get(call->body, "other_place") != NULL)
+        setting->other_place[0] = '\0';
+    if (named->other_place[0] == '\0')
+        return PPN_OK;
+    error = node_place_find(backups, named->other_place, &other, failure);
+    if (error != PPN_OK)
+        return error;
+    if (place.location.kind != RESTIC_FOLDER || other.location.kind != RESTIC_FOLDER ||
+        strcmp(place.location.host, other.location.host) != 0 ||
+        strcmp(place.location.text, other.location.text) == 0)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "only two different folders of one machine can take turns, such as "
+                        "/media/usb/ppn-a and /media/usb/ppn-b");
+    memcpy(setting->other_place, other.location.text, sizeof(setting->other_place));
+    return PPN_OK;
+}
+
+static void run_set(const struct node_call *call)
+{
+    struct node_schedule *schedule = call->flows->schedule;
+    const struct api_actor actor = api_request_asker(call->request).actor;
+    bool names_rule =
+        json_object_get(call->body, "keep") != NULL || json_object_get(call->body, "every") != NULL;
+    struct schedule_setting last, setting = {.plan = backup_plan_default()};
+    struct ppn_failure failure;
+    /* To end a schedule and begin it again must not delete what the last one kept. */
+    if (node_schedule_last(schedule, &last))
+        setting = last;
+    else if (last.place[0] != '\0')
+        setting.plan.keep = last.plan.keep;
+    enum ppn_error error = schedule_plan_change(call->body, &setting.plan, &failure);
+    if (error == PPN_OK)
+        error = choose_places(call, &setting, &failure);
+    if (error == PPN_OK)
+        error = node_schedule_set(schedule, &setting,
+                                  strcmp(actor.via, "device") == 0 ? actor.who : NULL, names_rule,
+                                  on_stored, call->request, &failure);
+    await(call, error, &failure);
+}
+
+const struct node_action node_action_schedule_set = {
+    .route = {.method = API_POST, .path = "backup-schedule", .local = true},
+    .no_vm = true,
+    .arguments_size = sizeof(struct schedule_arguments),
+    .read = read_schedule,
+    .run = run_set};
+
+static void run_off(const struct node_call *call)
+{
+    struct ppn_failure failure;
+    await(call, node_schedule_end(call->flows->schedule, on_stored, call->request, &failure),
+          &failure);
+}
+
+const struct node_action node_action_schedule_off = {
+    .route = {.method = API_DELETE, .path = "backup-schedule", .local = true},
+    .no_vm = true,
+    .run = run_off};
+
+/* ---- a proof ---- */
+
+struct proof_arguments {
+    char vm[PPN_NAME_MAX + 1], place[RESTIC_LOCATION_MAX + 1];
+};
+
+static void read_proof(struct api_fields *fields, void *context)
+{
+    struct proof_arguments *arguments = context;
+    if (!api_fields_has(fields, "vm"))
+        api_fields_fail(fields, "field \"vm\" is missing");
+    api_field_text(fields, "vm", arguments->vm, sizeof(arguments->vm));
+    api_field_text(fields, "place", arguments->place, sizeof(arguments->place));
+}
+
+static enum ppn_error find_prover(const struct node_call *call, const struct node_vm *vm,
+                                  struct restic_place *place, struct ppn_node_id *prover,
+                                  struct ppn_failure *failure)
+{
+    const struct node_flows *flows = call->flows;
+    const char *named = ((struct proof_arguments *)call->arguments)->place;
+    *prover = flows->pool->identity.id;
+    if (node_place_check_asker(flows->pool, &call->asker, failure) != PPN_OK ||
+        node_place_find(flows->backups,
+                        named[0] != '\0' ? named : node_schedule_place(flows->schedule), place,
+                        failure) != PPN_OK)
+        return failure->code;
+    enum ppn_error error = node_place_check_reader(flows->pool, place, prover, failure);
+    if (error != PPN_OK || !api_request_asker(call->request).local)
+        return error;
+    return node_proof_choose(flows->backups, place, vm, BACKUP_PROOF_NOW, prover, failure);
+}
+
+static void run_proof(const struct node_call *call)
+{
+    const struct node_flows *flows = call->flows;
+    struct node_task_request task = {.id = call->task, .asker = call->asker};
+    struct restic_place place;
+    struct ppn_failure failure;
+    struct ppn_node_id prover;
+    struct api_vm_ref ref;
+    struct node_vm vm;
+    if (api_vm_ref_parse(((struct proof_arguments *)call->arguments)->vm, &ref, &failure) !=
+        PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    if (!node_serve_which(flows, call->request, &ref, &vm))
+        return;
+    if (find_prover(call, &vm, &place, &prover, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+    } else if (!ppn_node_id_equal(&prover, &flows->pool->identity.id)) {
+        node_remote_forward(flows->remote, call->request, &prover);
+    } else {
+        node_proof_describe(&vm.info, &place, &task);
+        node_serve_begin_task(flows, call->request, &task);
+    }
+}
+
+const struct node_action node_action_proof = {.route = {.method = API_POST, .path = "proofs"},
+                                              .operators = true,
+                                              .task = true,
+                                              .no_vm = true,
+                                              .arguments_size = sizeof(struct proof_arguments),
+                                              .read = read_proof,
+                                              .run = run_proof};

@@ -1,0 +1,448 @@
+// SPDX-License-Identifier: ISC
+#include "backup/schedule.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/backup_terms.h"
+#include "backup/schedule_state.h"
+#include "base/log.h"
+#include "base/retry.h"
+#include "node/pool/shared_settings.h"
+#include "node/vms/directory.h"
+#include "node/vms/own_vms.h"
+#include "os/os_random.h"
+
+enum {
+    LOOK_S = 5,
+    SYNC_PATIENCE_S = 60, /* for the report of other members, after a start */
+    FIRST_BOOT_S = 600,   /* a new VM may finish its first boot before its first backup */
+    HOUR_OF_FAILURES = 8  /* so many give the longest wait */
+};
+
+static const struct ppn_request_id no_vm;
+
+static struct ppn_instant now_of(const struct node_schedule *schedule)
+{
+    return os_now(schedule->flows->pool->loop);
+}
+
+static void look_soon(struct node_schedule *schedule)
+{
+    os_timer_after(&schedule->timer, ppn_ms(0));
+}
+
+/* ---- back-off ---- */
+
+/* The VM's entry, or else the one that has been over for longest. */
+static struct schedule_wait *wait_of(struct node_schedule *schedule,
+                                     const struct ppn_request_id *vm, bool proof)
+{
+    struct schedule_wait *oldest = schedule->waits;
+    for (struct schedule_wait *wait = oldest; wait < schedule->waits + SCHEDULE_WAITS_MAX; wait++) {
+        if (wait->proof == proof && ppn_request_id_equal(&wait->vm, vm))
+            return wait;
+        oldest = ppn_before(wait->until, oldest->until) ? wait : oldest;
+    }
+    return oldest;
+}
+
+static bool is_over(const struct node_schedule *schedule, const struct schedule_wait *wait)
+{
+    return ppn_due(wait->until, now_of(schedule));
+}
+
+static bool must_wait(struct node_schedule *schedule, const struct ppn_request_id *vm, bool proof)
+{
+    const struct schedule_wait *wait = wait_of(schedule, vm, proof);
+    return wait->proof == proof && ppn_request_id_equal(&wait->vm, vm) && !is_over(schedule, wait);
+}
+
+/* failures 0: it has worked. */
+static void back_off(const struct node_schedule *schedule, struct schedule_wait *wait,
+                     uint32_t failures)
+{
+    wait->failures = failures > 0 ? wait->failures + failures : 0;
+    wait->until = failures > 0 ? ppn_after(now_of(schedule), ppn_retry_after(wait->failures))
+                               : (struct ppn_instant){0};
+}
+
+static void back_off_vm(struct node_schedule *schedule, const struct ppn_request_id *vm, bool proof,
+                        uint32_t failures)
+{
+    struct schedule_wait *wait = wait_of(schedule, vm, proof);
+    if (wait->proof != proof || !ppn_request_id_equal(&wait->vm, vm))
+        *wait = (struct schedule_wait){.vm = *vm, .proof = proof};
+    back_off(schedule, wait, failures);
+}
+
+/* ---- outcomes ---- */
+
+static void report(struct node_schedule *schedule, struct report_event event)
+{
+    event.at_ms = schedule_clock(schedule).unix_ms;
+    node_report_add(schedule->report, event);
+    node_own_vms_described(schedule->flows->own_vms, false);
+}
+
+/* Without the name of the VM, since it may be shown for others. */
+static const char *cause_of(const struct ppn_failure *failure)
+{
+    static const char start[] = " failed: ";
+    const char *found = strstr(failure->text, start);
+    return found != NULL ? found + strlen(start) : failure->text;
+}
+
+static void backup_failed(struct node_schedule *schedule, const struct ppn_request_id *vm,
+                          const struct ppn_failure *failure)
+{
+    enum ppn_error error = failure->code;
+    struct report_event event = {.vm = *vm, .kind = REPORT_FAILED};
+    back_off_vm(schedule, vm, false, error == PPN_ERROR_CANCELLED ? HOUR_OF_FAILURES : 1);
+    if (error == PPN_ERROR_CANCELLED)
+        return;
+    schedule->full |= error == PPN_ERROR_NO_SPACE;
+    memcpy(event.place, schedule->key, sizeof(event.place));
+    report_note(event.note, "%s", cause_of(failure));
+    report(schedule, event);
+    if (error != PPN_ERROR_UNREACHABLE && error != PPN_ERROR_UNAUTHORIZED)
+        return;
+    /* It may be this VM's fault after all, so the next try is for another one. */
+    event.vm = no_vm;
+    report(schedule, event);
+    back_off(schedule, &schedule->place_wait, 1);
+}
+
+static void on_backup(void *context, const struct node_backup_outcome *outcome)
+{
+    struct node_schedule *schedule = context;
+    struct report_event event = {.vm = outcome->vm, .kind = REPORT_MADE};
+    restic_place_key(outcome->place, event.place);
+    bool scheduled = schedule->on && schedule_disks_have(schedule, event.place);
+    look_soon(schedule);
+    if (outcome->failure != NULL) {
+        if (scheduled)
+            backup_failed(schedule, &outcome->vm, outcome->failure);
+        return;
+    }
+    event.data_ms = outcome->unix_ms;
+    event.first_ms =
+        node_report_find(schedule->report, &outcome->vm, REPORT_MADE, event.place)->first_ms;
+    int64_t now_ms = schedule_clock(schedule).unix_ms;
+    if (event.first_ms == 0 || event.first_ms > now_ms)
+        event.first_ms = now_ms;
+    memcpy(event.snapshot, outcome->snapshot, REPORT_SNAPSHOT_TEXT - 1);
+    report(schedule, event);
+    if (!scheduled)
+        return;
+    /* What waited for the place need not wait any longer. */
+    if (schedule->place_wait.failures > 0)
+        memset(schedule->waits, 0, sizeof(schedule->waits));
+    back_off(schedule, &schedule->place_wait, 0);
+    back_off_vm(schedule, &outcome->vm, false, 0);
+    schedule->full = false;
+}
+
+static void on_retention(void *context, enum ppn_error error)
+{
+    struct node_schedule *schedule = context;
+    back_off(schedule, &schedule->retention_wait, error != PPN_OK);
+    look_soon(schedule);
+}
+
+static void on_proof(void *context, const struct report_event *event)
+{
+    struct node_schedule *schedule = context;
+    bool told = event->place[0] != '\0';
+    uint32_t failures = event->kind != REPORT_UNTRIED ? 0 : told ? 1 : HOUR_OF_FAILURES;
+    back_off_vm(schedule, &event->vm, true, failures);
+    if (told)
+        report(schedule, *event);
+    look_soon(schedule);
+}
+
+/* ---- beginning work ---- */
+
+static void on_begun(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct node_schedule *schedule = context;
+    (void)task;
+    schedule->beginning = false;
+    if (failure == NULL)
+        return;
+    ppn_log(PPN_LOG_WARN, "backup-schedule", "cause=\"%s\"", failure->text);
+    back_off(schedule, &schedule->place_wait, 1);
+}
+
+static void begin(struct node_schedule *schedule, struct node_task_request *request)
+{
+    struct ppn_failure failure;
+    uint8_t random[10];
+    os_random_bytes(random, sizeof(random));
+    request->id = ppn_request_id_make(schedule_clock(schedule).unix_ms, random);
+    request->asker = schedule->flows->pool->identity.id;
+    schedule->beginning = true;
+    if (node_task_begin(schedule->flows->tasks, request, on_begun, schedule, &failure) != PPN_OK)
+        on_begun(schedule, NULL, &failure);
+}
+
+static bool is_busy(const struct node_schedule *schedule)
+{
+    const struct node_tasks *tasks = schedule->flows->tasks;
+    for (const struct node_task *task = NULL; (task = node_tasks_next(tasks, task)) != NULL;) {
+        const char *kind = node_task_kind_name(task);
+        if (!node_task_finished(task) &&
+            (strcmp(kind, NODE_BACKUP_KIND) == 0 || strcmp(kind, NODE_PROOF_KIND) == 0))
+            return true;
+    }
+    return schedule->beginning || schedule->retention.job != NULL || schedule->disks.job != NULL;
+}
+
+struct search {
+    struct node_schedule *schedule;
+    struct backup_clock now;
+    bool found;
+    uint64_t order; /* of the last try for the VM that was found */
+    struct node_vm vm;
+    struct ppn_failure failure; /* why it cannot be done */
+};
+
+static void offer(struct search *search, const struct node_vm *vm, uint64_t order)
+{
+    if (search->found && search->order <= order)
+        return;
+    search->found = true;
+    search->order = order;
+    search->vm = *vm;
+}
+
+static bool is_self(const struct node_schedule *schedule, const struct ppn_node_id *id)
+{
+    return ppn_node_id_equal(id, &schedule->flows->pool->identity.id);
+}
+
+static bool backup_is_due(const struct search *search, const struct node_vm *vm)
+{
+    const struct node_schedule *schedule = search->schedule;
+    const struct ppn_vm_status *status = &vm->info.status;
+    const struct report_event *made =
+        node_report_find(schedule->report, &vm->info.id, REPORT_MADE, schedule->key);
+    /* Also one that a person began, so that its alarm ends. */
+    bool failed = schedule_disks_find(schedule, &vm->info.id, REPORT_FAILED)->order >
+                  schedule_disks_find(schedule, &vm->info.id, REPORT_MADE)->order;
+    bool first_boot =
+        !status->ready && status->state != PPN_VM_STOPPED &&
+        status->created_unix_ms > search->now.unix_ms - FIRST_BOOT_S * INT64_C(1000) &&
+        status->created_unix_ms < search->now.unix_ms + FIRST_BOOT_S * INT64_C(1000) &&
+        status->created_unix_ms > schedule->setting.since_ms;
+    return schedule_covers(&vm->info) && !first_boot &&
+           (failed || backup_due(&schedule->setting.plan, search->now, made->at_ms)) &&
+           (is_self(schedule, &vm->node) || node_member_alive(schedule->flows->pool, &vm->node));
+}
+
+static bool find_backup(void *context, const struct node_vm *vm)
+{
+    struct search *search = context;
+    struct node_schedule *schedule = search->schedule;
+    const struct ppn_request_id *id = &vm->info.id;
+    uint64_t made = node_report_find(schedule->report, id, REPORT_MADE, schedule->key)->order;
+    uint64_t failed = node_report_find(schedule->report, id, REPORT_FAILED, schedule->key)->order;
+    if (backup_is_due(search, vm) && !must_wait(schedule, id, false))
+        offer(search, vm, made > failed ? made : failed);
+    return true;
+}
+
+static bool back_up(struct node_schedule *schedule, struct backup_clock now)
+{
+    struct search search = {.schedule = schedule, .now = now};
+    struct node_task_request request = {0};
+    node_vm_each(schedule->flows->directory, find_backup, &search);
+    if (!search.found)
+        return false;
+    if (schedule_disks_search(schedule))
+        return true;
+    node_backup_describe(&search.vm.info.id, search.vm.info.config.name, &schedule->place,
+                         &request);
+    begin(schedule, &request);
+    return true;
+}
+
+/* A VM that is due for a backup is proven after it, unless that backup fails. */
+static enum backup_urge proof_urge(const struct search *search, const struct node_vm *vm)
+{
+    const struct node_schedule *schedule = search->schedule;
+    const struct report_event *made =
+        node_report_find(schedule->report, &vm->info.id, REPORT_MADE, schedule->key);
+    const struct report_event *verdict = schedule_verdict(schedule, &vm->info.id, schedule->key);
+    struct backup_proof_past past = {.first_backup_ms = made->first_ms,
+                                     .tried_ms = verdict->at_ms,
+                                     .failed = verdict->kind == REPORT_DISPROVEN,
+                                     .newer_backup = made->order > verdict->order};
+    if (!schedule_covers(&vm->info) || node_backup_is_foreign(schedule->flows->pool, vm) ||
+        (backup_is_due(search, vm) && vm->info.status.protection.backup_note[0] == '\0'))
+        return BACKUP_PROOF_NOT_DUE;
+    return backup_proof_due(&schedule->setting.plan, search->now, &past);
+}
+
+static bool find_proof(void *context, const struct node_vm *vm)
+{
+    struct search *search = context;
+    struct node_schedule *schedule = search->schedule;
+    struct ppn_node_id chosen;
+    enum backup_urge urge = proof_urge(search, vm);
+    if (urge == BACKUP_PROOF_NOT_DUE || must_wait(schedule, &vm->info.id, true))
+        return true;
+    enum ppn_error error =
+        node_proof_choose(schedule->backups, &schedule->place, vm, urge, &chosen, &search->failure);
+    /* That no machine can do it is said by the runner, and only when it has waited a day. */
+    if (error != PPN_OK && (urge != BACKUP_PROOF_NOW || !schedule_runner(schedule, &chosen)))
+        return true;
+    if (!is_self(schedule, &chosen))
+        return true;
+    search->failure.code = error;
+    offer(search, vm, 0);
+    return false;
+}
+
+static void prove(struct node_schedule *schedule, struct backup_clock now)
+{
+    struct search search = {.schedule = schedule, .now = now};
+    struct node_task_request request = {0};
+    node_vm_each(schedule->flows->directory, find_proof, &search);
+    if (search.found && search.failure.code != PPN_OK) {
+        struct report_event event = {.vm = search.vm.info.id, .kind = REPORT_UNTRIED};
+        memcpy(event.place, schedule->key, sizeof(event.place));
+        report_note(event.note, "%s", search.failure.text);
+        on_proof(schedule, &event);
+    } else if (search.found && !schedule_disks_search(schedule)) {
+        node_proof_describe(&search.vm.info, &schedule->place, &request);
+        begin(schedule, &request);
+    }
+}
+
+/* After a start the clock may still be set, and it is not known which members are alive. */
+static bool may_work(const struct node_schedule *schedule)
+{
+    const struct node_pool *pool = schedule->flows->pool;
+    bool settled = node_settled(pool) || schedule->just_made;
+    bool informed =
+        node_shared_synced(schedule->shared) ||
+        ppn_due(ppn_after(pool->started, ppn_seconds(SYNC_PATIENCE_S)), now_of(schedule));
+    return pool->phase == NODE_MEMBER && !pool->stopping && settled && informed &&
+           !vm_host_is_off(schedule->flows->host) && !is_busy(schedule) &&
+           node_place_check_reader(pool, &schedule->place, &pool->identity.id, NULL) == PPN_OK;
+}
+
+static void look(void *context)
+{
+    struct node_schedule *schedule = context;
+    struct ppn_node_id runner;
+    if (!schedule->on)
+        return;
+    os_timer_after(&schedule->timer, ppn_seconds(LOOK_S));
+    schedule_change_remember(schedule);
+    if (!may_work(schedule))
+        return;
+    bool runs = schedule_runner(schedule, &runner) && is_self(schedule, &runner);
+    bool may_thin =
+        runs && schedule_change_step(schedule) && schedule->disks.present < schedule->disks.named;
+    if (!is_over(schedule, &schedule->place_wait))
+        return;
+    struct backup_clock now = schedule_clock(schedule);
+    if (runs) {
+        if (back_up(schedule, now))
+            return;
+        if (may_thin && is_over(schedule, &schedule->retention_wait))
+            node_retention_work(&schedule->retention, &schedule->place, &schedule->setting.plan,
+                                now, schedule->full);
+    }
+    if (schedule->retention.job == NULL)
+        prove(schedule, now);
+}
+
+/* ---- the setting ---- */
+
+static void read_settings(struct node_schedule *schedule)
+{
+    struct restic_place place;
+    struct schedule_setting before = schedule->setting;
+    schedule->on = schedule_setting_read(node_shared_get(schedule->shared, SCHEDULE_SETTING_NAME),
+                                         &schedule->setting) &&
+                   schedule_disks_read(schedule);
+    if (strcmp(before.place, schedule->setting.place) != 0) {
+        memset(schedule->waits, 0, sizeof(schedule->waits));
+        back_off(schedule, &schedule->place_wait, 0);
+    }
+    schedule->folder_count = 0;
+    for (uint32_t cursor = 0; schedule->folder_count < NODE_PLACES_MAX &&
+                              node_place_next(schedule->backups, &cursor, &place);) {
+        if (place.location.kind != RESTIC_FOLDER)
+            continue;
+        restic_place_key(place.location.text, schedule->folders[schedule->folder_count].key);
+        schedule->folders[schedule->folder_count++].node = place.node;
+    }
+}
+
+static void on_settings(void *context)
+{
+    struct node_schedule *schedule = context;
+    bool was_on = schedule->on;
+    read_settings(schedule);
+    schedule->just_made |=
+        schedule->on && !was_on &&
+        ppn_node_id_equal(&schedule->place.node, &schedule->flows->pool->identity.id);
+    node_own_vms_described(schedule->flows->own_vms, false);
+    look_soon(schedule);
+}
+
+const char *node_schedule_place(const struct node_schedule *schedule)
+{
+    return schedule->on ? schedule->place.location.text : "";
+}
+
+struct node_schedule *node_schedule_open(struct node_backups *backups, struct node_shared *shared,
+                                         struct retention_history history)
+{
+    const struct node_flows *flows = node_backups_flows(backups);
+    struct node_schedule *schedule = calloc(1, sizeof(*schedule));
+    if (schedule == NULL)
+        return NULL;
+    schedule->report =
+        node_report_open(flows->pool, shared, flows->directory, on_settings, schedule);
+    if (schedule->report == NULL) {
+        free(schedule);
+        return NULL;
+    }
+    schedule->backups = backups;
+    schedule->flows = flows;
+    schedule->shared = shared;
+    schedule->retention = (struct node_retention){.history = history,
+                                                  .backups = backups,
+                                                  .report = schedule->report,
+                                                  .ended = on_retention,
+                                                  .context = schedule};
+    schedule->proofs = (struct node_proofs){backups, on_proof, schedule};
+    node_proofs_register(&schedule->proofs);
+    node_backups_listen(backups, on_backup, schedule);
+    node_own_vms_add_describer(flows->own_vms, schedule_describe_own, schedule);
+    node_directory_describe(flows->directory, schedule_describe, schedule);
+    os_timer_init(&schedule->timer, flows->pool->loop, look, schedule);
+    read_settings(schedule);
+    look_soon(schedule);
+    return schedule;
+}
+
+void node_schedule_close(struct node_schedule *schedule)
+{
+    if (schedule == NULL)
+        return;
+    node_directory_describe(schedule->flows->directory, NULL, NULL);
+    node_own_vms_remove_describer(schedule->flows->own_vms, schedule);
+    node_backups_listen(schedule->backups, NULL, NULL);
+    os_timer_stop(&schedule->timer);
+    node_retention_cancel(&schedule->retention);
+    node_restic_cancel(schedule->disks.job);
+    node_shared_forget(schedule->shared, schedule);
+    node_report_close(schedule->report);
+    free(schedule);
+}

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: ISC
+/* Disks that take turns. Only the machine that has them can see which one is there. To all others it
+ * is the one with the last backup. */
+
+#include <string.h>
+
+#include "backup/schedule_state.h"
+
+enum { FOUND_S = 5 }; /* how long the result of a search is trusted, for one backup or proof */
+
+bool schedule_disks_have(const struct node_schedule *schedule, const char *key)
+{
+    for (uint32_t i = 0; i < schedule->disks.count; i++)
+        if (strcmp(schedule->disks.keys[i], key) == 0)
+            return true;
+    return false;
+}
+
+const struct report_event *schedule_disks_find(const struct node_schedule *schedule,
+                                               const struct ppn_request_id *vm,
+                                               enum report_kind kind)
+{
+    const struct report_event *last = node_report_find(schedule->report, vm, kind, schedule->key);
+    for (uint32_t i = 0; i < schedule->disks.count; i++) {
+        const struct report_event *event =
+            node_report_find(schedule->report, vm, kind, schedule->disks.keys[i]);
+        last = event->order > last->order ? event : last;
+    }
+    return last;
+}
+
+uint64_t schedule_disks_last_made(const struct node_schedule *schedule)
+{
+    uint64_t last = 0;
+    for (uint32_t i = 0; i < schedule->disks.count; i++) {
+        uint64_t made = node_report_last_made(schedule->report, schedule->disks.keys[i]);
+        last = made > last ? made : last;
+    }
+    return last;
+}
+
+static void add(struct node_schedule *schedule, const struct restic_place *place)
+{
+    char key[RESTIC_PLACE_KEY_TEXT];
+    restic_place_key(place->location.text, key);
+    if (schedule->disks.count < NODE_PLACES_MAX && !schedule_disks_have(schedule, key))
+        memcpy(schedule->disks.keys[schedule->disks.count++], key, sizeof(key));
+}
+
+/* Folders in one parent are on one disk, or on disks that are mounted there in turns. So none of
+ * them can hide that the disk is missing, as a share elsewhere would. */
+static bool is_beside(const struct restic_place *a, const struct restic_place *b)
+{
+    if (a->location.kind != RESTIC_FOLDER || b->location.kind != RESTIC_FOLDER || a->system_disk ||
+        b->system_disk)
+        return false;
+    const char *text = a->location.text, *other = b->location.text;
+    size_t size = (size_t)(strrchr(text, '/') + 1 - text);
+    return strncmp(text, other, size) == 0 && strchr(other + size, '/') == NULL;
+}
+
+static uint32_t choose_present(const struct node_schedule *schedule)
+{
+    const struct schedule_disks *disks = &schedule->disks;
+    uint64_t last = disks->count > 1 ? schedule_disks_last_made(schedule) : 0;
+    bool found = disks->found_order >= last && schedule_disks_have(schedule, disks->found);
+    for (uint32_t i = 0; i < disks->count; i++)
+        if (found ? strcmp(disks->keys[i], disks->found) == 0
+                  : node_report_last_made(schedule->report, disks->keys[i]) == last)
+            return i;
+    return 0;
+}
+
+bool schedule_disks_read(struct node_schedule *schedule)
+{
+    struct schedule_disks *disks = &schedule->disks;
+    const struct schedule_setting *setting = &schedule->setting;
+    struct restic_place place;
+    disks->count = 0;
+    if (node_place_find(schedule->backups, setting->place, &schedule->place, NULL) != PPN_OK)
+        return false;
+    add(schedule, &schedule->place);
+    if (setting->other_place[0] != '\0' &&
+        node_place_find(schedule->backups, setting->other_place, &place, NULL) == PPN_OK)
+        add(schedule, &place);
+    disks->named = disks->count;
+    for (uint32_t cursor = 0; node_place_next(schedule->backups, &cursor, &place);)
+        if (is_beside(&schedule->place, &place))
+            add(schedule, &place);
+    disks->present = choose_present(schedule);
+    memcpy(schedule->key, disks->keys[disks->present], sizeof(schedule->key));
+    return node_place_find(schedule->backups, schedule->key, &schedule->place, NULL) == PPN_OK;
+}
+
+static void on_listed(void *context, const struct node_restic_result *result,
+                      const struct ppn_failure *failure);
+
+static bool try_disk(struct node_schedule *schedule, uint32_t index)
+{
+    struct schedule_disks *disks = &schedule->disks;
+    struct restic_place place;
+    disks->trying = index;
+    if (index < disks->count &&
+        node_place_find(schedule->backups, disks->keys[index], &place, NULL) == PPN_OK)
+        disks->job =
+            node_restic_list(node_backups_restics(schedule->backups),
+                             &(struct node_restic_request){&place, schedule, on_listed, NULL});
+    return disks->job != NULL;
+}
+
+/* If none is there, the work fails at the first, and says why. */
+static void on_listed(void *context, const struct node_restic_result *result,
+                      const struct ppn_failure *failure)
+{
+    struct node_schedule *schedule = context;
+    struct schedule_disks *disks = &schedule->disks;
+    (void)result;
+    disks->job = NULL;
+    if (!schedule->on || (failure != NULL && try_disk(schedule, disks->trying + 1)))
+        return;
+    memcpy(disks->found, disks->keys[failure == NULL ? disks->trying : 0], sizeof(disks->found));
+    disks->found_order = schedule_disks_last_made(schedule);
+    disks->found_until = ppn_after(os_now(schedule->flows->pool->loop), ppn_seconds(FOUND_S));
+    schedule->on = schedule_disks_read(schedule);
+    os_timer_after(&schedule->timer, ppn_ms(0));
+}
+
+bool schedule_disks_search(struct node_schedule *schedule)
+{
+    const struct node_pool *pool = schedule->flows->pool;
+    struct schedule_disks *disks = &schedule->disks;
+    bool known = !ppn_due(disks->found_until, os_now(pool->loop)) &&
+                 strcmp(disks->found, schedule->key) == 0;
+    disks->found_until = (struct ppn_instant){0};
+    return disks->count > 1 && !known &&
+           ppn_node_id_equal(&schedule->place.node, &pool->identity.id) && try_disk(schedule, 0);
+}

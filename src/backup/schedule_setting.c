@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: ISC
+#include "backup/schedule_setting.h"
+
+#include <string.h>
+
+enum { VERSION = 1 };
+
+static json_t *waiting_json(const struct schedule_waiting *waiting)
+{
+    char every[BACKUP_WORD_TEXT], keep[BACKUP_KEEP_TEXT];
+    if (waiting->asked_ms == 0)
+        return json_null();
+    backup_every_text(waiting->every_s, every);
+    backup_keep_text(&waiting->keep, keep);
+    return json_pack("{s:s, s:s, s:s, s:I}", "every", every, "keep", keep, "by", waiting->by,
+                     "asked_unix_ms", (json_int_t)waiting->asked_ms);
+}
+
+json_t *schedule_setting_json(const struct schedule_setting *setting)
+{
+    char every[BACKUP_WORD_TEXT], at[BACKUP_WORD_TEXT], prove[BACKUP_WORD_TEXT];
+    char keep[BACKUP_KEEP_TEXT];
+    backup_every_text(setting->plan.every_s, every);
+    backup_hour_text(setting->plan.at_s, at);
+    backup_keep_text(&setting->plan.keep, keep);
+    backup_every_text(setting->plan.prove_s, prove);
+    return json_pack("{s:i, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:o}", "version", VERSION, "place",
+                     setting->place, "every", every, "at", at, "keep", keep, "prove_every", prove,
+                     "since_unix_ms", (json_int_t)setting->since_ms, "other_place",
+                     setting->other_place, "waiting", waiting_json(&setting->waiting));
+}
+
+/* NULL: absent. What is no text reads as "", which no parser takes. */
+static const char *text_of(const json_t *object, const char *key)
+{
+    const json_t *value = json_object_get(object, key);
+    return value == NULL ? NULL : json_is_string(value) ? json_string_value(value) : "";
+}
+
+enum ppn_error schedule_plan_change(const json_t *object, struct backup_plan *plan,
+                                    struct ppn_failure *failure)
+{
+    const char *every = text_of(object, "every"), *at = text_of(object, "at");
+    const char *keep = text_of(object, "keep"), *prove = text_of(object, "prove_every");
+    struct backup_plan next = *plan;
+    if ((every != NULL && backup_every_parse(every, false, &next.every_s, failure) != PPN_OK) ||
+        (at != NULL && backup_hour_parse(at, &next.at_s, failure) != PPN_OK) ||
+        (keep != NULL && backup_keep_parse(keep, &next.keep, failure) != PPN_OK) ||
+        (prove != NULL && backup_every_parse(prove, true, &next.prove_s, failure) != PPN_OK))
+        return PPN_ERROR_INVALID;
+    *plan = next;
+    return PPN_OK;
+}
+
+/* One that cannot be read never comes into force. */
+static void read_waiting(const json_t *object, struct schedule_waiting *waiting)
+{
+    struct backup_plan plan = {0};
+    const char *by = text_of(object, "by");
+    int64_t asked_ms = json_integer_value(json_object_get(object, "asked_unix_ms"));
+    if (asked_ms <= 0 || asked_ms > BACKUP_TIME_MAX_MS || by == NULL ||
+        schedule_plan_change(object, &plan, NULL) != PPN_OK || plan.every_s == 0 ||
+        !ppn_text_copy(waiting->by, sizeof(waiting->by), by))
+        return;
+    waiting->asked_ms = asked_ms;
+    waiting->every_s = plan.every_s;
+    waiting->keep = plan.keep;
+}
+
+bool schedule_setting_read(const json_t *object, struct schedule_setting *setting)
+{
+    const char *place = text_of(object, "place"), *other = text_of(object, "other_place");
+    *setting = (struct schedule_setting){
+        .since_ms = json_integer_value(json_object_get(object, "since_unix_ms")),
+        .checked = json_object_get(object, "waiting") != NULL};
+    read_waiting(json_object_get(object, "waiting"), &setting->waiting);
+    if (other != NULL && !ppn_text_copy(setting->other_place, sizeof(setting->other_place), other))
+        return false;
+    return json_integer_value(json_object_get(object, "version")) == VERSION && place != NULL &&
+           place[0] != '\0' && ppn_text_copy(setting->place, sizeof(setting->place), place) &&
+           schedule_plan_change(object, &setting->plan, NULL) == PPN_OK &&
+           setting->plan.every_s != 0 && setting->since_ms >= 0 &&
+           setting->since_ms <= BACKUP_TIME_MAX_MS;
+}
+
+void schedule_setting_change(const struct schedule_setting *last,
+                             const struct schedule_request *request,
+                             struct schedule_setting *setting)
+{
+    static const struct backup_keep all;
+    const struct backup_plan asked = setting->plan;
+    const struct backup_keep *kept = request->untouched       ? &all
+                                     : last->place[0] != '\0' ? &last->plan.keep
+                                                              : &asked.keep;
+    bool sooner = backup_keep_reaches_less(kept, last->plan.every_s, asked.every_s);
+    struct schedule_waiting *waiting = &setting->waiting;
+    setting->checked = true;
+    *waiting =
+        request->names_rule || request->new_place ? (struct schedule_waiting){0} : last->waiting;
+    if (request->by == NULL || !(sooner || backup_keep_is_less(kept, &asked.keep)))
+        return;
+    setting->plan.keep = backup_keep_union(kept, &asked.keep);
+    setting->plan.every_s = sooner ? last->plan.every_s : asked.every_s;
+    *waiting = last->waiting;
+    if (waiting->asked_ms != 0 && !request->new_place && waiting->every_s == asked.every_s &&
+        memcmp(&waiting->keep, &asked.keep, sizeof(asked.keep)) == 0)
+        return;
+    /* Whatever the clock says, a new request must not inherit the days that the last one waited. */
+    int64_t next_ms = waiting->asked_ms % BACKUP_TIME_MAX_MS + 1;
+    *waiting =
+        (struct schedule_waiting){.asked_ms = request->now_ms > next_ms ? request->now_ms : next_ms,
+                                  .every_s = asked.every_s,
+                                  .keep = asked.keep};
+    (void)ppn_text_copy(waiting->by, sizeof(waiting->by), request->by);
+}

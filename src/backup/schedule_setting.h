@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The pool's schedule as JSON, in the words that people type: for its shared setting and the API.
+ * No I/O. */
+
+#include <jansson.h>
+
+#include "backup/core/backup_plan.h"
+#include "backup/restic/restic_place.h"
+#include "base/name.h"
+
+#define SCHEDULE_SETTING_NAME "backup-schedule"
+/* A copy, which outlives the end of the schedule and a change by a node of 0.3.0. */
+#define SCHEDULE_LAST_NAME "backup-last-schedule"
+
+enum { SCHEDULE_WAIT_DAYS = 7 };
+#define SCHEDULE_WAIT_MS ((int64_t)SCHEDULE_WAIT_DAYS * BACKUP_DAY_S * 1000)
+
+/* A shorter retention that is not in force yet. */
+struct schedule_waiting {
+    int64_t asked_ms; /* 0: there is none. It tells one request from the next */
+    uint32_t every_s;
+    struct backup_keep keep;
+    char by[PPN_NAME_MAX + 1];
+};
+
+struct schedule_setting {
+    char place[RESTIC_LOCATION_MAX + 1];
+    char other_place[RESTIC_LOCATION_MAX + 1]; /* a second disk, or "" */
+    struct backup_plan plan;
+    int64_t since_ms; /* when it was switched on for this place */
+    struct schedule_waiting waiting;
+    bool checked; /* it has passed schedule_setting_change; 0.3.0 writes none such */
+};
+
+/* NULL: out of memory. */
+json_t *schedule_setting_json(const struct schedule_setting *setting);
+/* Takes "every", "at", "keep" and "prove_every", as far as the object has them. INVALID. */
+enum ppn_error schedule_plan_change(const json_t *object, struct backup_plan *plan,
+                                    struct ppn_failure *failure) PPN_CHECK;
+/* False: there is none, or it is damaged or of a newer version. Then nothing is made or forgotten. */
+bool schedule_setting_read(const json_t *object, struct schedule_setting *setting);
+
+struct schedule_request {
+    const char *by;  /* a name, if it is not known to be the owner; else NULL */
+    bool names_rule; /* it has "keep" or "every", and so replaces what waits */
+    bool new_place;  /* it names a place that no schedule names now */
+    bool untouched;  /* such a place has backups, of which none would go without this request */
+    int64_t now_ms;
+};
+
+/* `setting` is what is asked for, and becomes what is stored. `last` is all zeros if there never was
+ * a schedule. Unless the owner asks, the result keeps all that `last` keeps, and the rest waits. */
+void schedule_setting_change(const struct schedule_setting *last,
+                             const struct schedule_request *request,
+                             struct schedule_setting *setting);

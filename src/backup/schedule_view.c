@@ -1,0 +1,328 @@
+// SPDX-License-Identifier: ISC
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "backup/schedule.h"
+#include "backup/schedule_state.h"
+#include "node/membership/time.h"
+#include "node/pool/shared_settings.h"
+#include "node/vms/directory.h"
+#include "os/os_clock.h"
+
+struct backup_clock schedule_clock(const struct node_schedule *schedule)
+{
+    int64_t unix_ms = node_time_now(schedule->flows->time).unix_ms;
+    unix_ms = unix_ms < 1 ? 1 : unix_ms > BACKUP_TIME_MAX_MS ? BACKUP_TIME_MAX_MS : unix_ms;
+    return (struct backup_clock){unix_ms, os_clock_utc_offset_s};
+}
+
+bool schedule_covers(const struct ppn_vm_info *vm)
+{
+    return !vm->config.protection.no_backup && vm->status.state != PPN_VM_TRASHED &&
+           vm->status.state != PPN_VM_PREPARED;
+}
+
+bool schedule_runner(const struct node_schedule *schedule, struct ppn_node_id *runner)
+{
+    const struct node_pool *pool = schedule->flows->pool;
+    struct backup_machine pair[2] = {{.alive = false}, {.alive = true}};
+    struct node_member member;
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
+        pair[1].id = member.id;
+        if ((ppn_node_id_equal(&member.id, &pool->identity.id) ||
+             node_member_alive(pool, &member.id)) &&
+            node_place_check_runner(pool, &schedule->place, &member.id, NULL) == PPN_OK)
+            pair[0] = pair[backup_choose_runner(pair, 2)];
+    }
+    *runner = pair[0].id;
+    return pair[0].alive;
+}
+
+static const struct report_event *later(const struct report_event *a, const struct report_event *b)
+{
+    return a->order >= b->order ? a : b;
+}
+
+const struct report_event *schedule_verdict(const struct node_schedule *schedule,
+                                            const struct ppn_request_id *vm, const char *place)
+{
+    return later(node_report_find(schedule->report, vm, REPORT_PROVEN, place),
+                 node_report_find(schedule->report, vm, REPORT_DISPROVEN, place));
+}
+
+/* When the waiting change comes into force for the VM, or with NULL for the schedule. 0: none waits. */
+static int64_t change_due_ms(const struct node_schedule *schedule, const struct ppn_vm_info *vm)
+{
+    const struct report_event *waited =
+        node_report_find(schedule->report, vm != NULL ? &vm->id : NULL, REPORT_WAITED, NULL);
+    int64_t asked_ms = vm != NULL ? waited->first_ms : schedule->setting.waiting.asked_ms;
+    if (!schedule->on || asked_ms == 0 ||
+        (vm != NULL && !(schedule_covers(vm) && retention_waits(waited))))
+        return 0;
+    return (waited->first_ms == asked_ms ? waited->at_ms - waited->data_ms : asked_ms) +
+           SCHEDULE_WAIT_MS;
+}
+
+/* ---- one VM ---- */
+
+static void explain_overdue(const struct node_schedule *schedule, const struct ppn_node_id *node,
+                            char note[static PPN_PROTECTION_NOTE_MAX + 1])
+{
+    const struct node_pool *pool = schedule->flows->pool;
+    struct ppn_node_id runner;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    if (!schedule_runner(schedule, &runner))
+        report_note(note, "overdue: no machine that opens %s is on", schedule->setting.place);
+    else if (!ppn_node_id_equal(node, &pool->identity.id) && !node_member_alive(pool, node))
+        report_note(note, "overdue: its machine %s is off", node_member_name(pool, node, scratch));
+    /* A pool that was off is about to catch up, and that is no fault. */
+    else if (ppn_due(ppn_after(pool->started, ppn_seconds(schedule->setting.plan.every_s / 4)),
+                     os_now(pool->loop)))
+        report_note(note, "overdue: %s has not made it yet; see ppn tasks",
+                    node_member_name(pool, &runner, scratch));
+}
+
+static void explain_backup(const struct node_schedule *schedule, const struct ppn_node_id *node,
+                           struct ppn_vm_info *info)
+{
+    const struct report_event *made = schedule_disks_find(schedule, &info->id, REPORT_MADE);
+    const struct report_event *failed = schedule_disks_find(schedule, &info->id, REPORT_FAILED);
+    const struct report_event *away = schedule_disks_find(schedule, NULL, REPORT_FAILED);
+    char *note = info->status.protection.backup_note;
+    int64_t since_ms = made->at_ms != 0 ? made->at_ms : info->status.created_unix_ms;
+    if (since_ms < schedule->setting.since_ms || since_ms > BACKUP_TIME_MAX_MS)
+        since_ms = schedule->setting.since_ms;
+    if (away->order > failed->order && away->order > schedule_disks_last_made(schedule))
+        failed = away;
+    if (failed->order > made->order)
+        report_note(note, "%s", failed->note);
+    else if (node_settled(schedule->flows->pool) &&
+             backup_overdue(&schedule->setting.plan, schedule_clock(schedule), since_ms))
+        explain_overdue(schedule, node, note);
+}
+
+static void describe(const struct node_schedule *schedule, const struct ppn_node_id *node,
+                     struct ppn_vm_info *info)
+{
+    const struct node_pool *pool = schedule->flows->pool;
+    struct ppn_protection_status *status = &info->status.protection;
+    struct node_member member;
+    if (!node_shared_trusted(pool, &pool->identity.id))
+        return;
+    const struct report_event *made =
+        node_report_find(schedule->report, &info->id, REPORT_MADE, NULL);
+    const struct report_event *proven =
+        node_report_find(schedule->report, &info->id, REPORT_PROVEN, NULL);
+    const struct report_event *untried =
+        node_report_find(schedule->report, &info->id, REPORT_UNTRIED,
+                         schedule->disks.count > 1 ? schedule->key : NULL);
+    const struct report_event *verdict = schedule_verdict(schedule, &info->id, NULL);
+    status->backup_unix_ms = made->data_ms;
+    status->backup_node[0] = status->backup_note[0] = '\0';
+    for (uint32_t i = 0; i < schedule->folder_count; i++)
+        if (strcmp(schedule->folders[i].key, made->place) == 0 &&
+            node_member_now(pool, &schedule->folders[i].node, &member))
+            (void)ppn_text_copy(status->backup_node, sizeof(status->backup_node), member.name);
+    status->proof_unix_ms = proven->at_ms;
+    status->proof_boot_s = proven->boot_s;
+    bool covered = schedule->on && schedule_covers(info);
+    if (verdict->kind != REPORT_DISPROVEN && covered && schedule->setting.plan.prove_s != 0)
+        verdict = later(verdict, untried);
+    report_note(status->proof_note, "%s", verdict->note);
+    if (covered)
+        explain_backup(schedule, node, info);
+}
+
+void schedule_describe(void *context, struct node_vm *vm)
+{
+    describe(context, &vm->node, &vm->info);
+}
+
+void schedule_describe_own(void *context, struct ppn_vm_info *info)
+{
+    const struct node_schedule *schedule = context;
+    describe(schedule, &schedule->flows->pool->identity.id, info);
+}
+
+/* ---- all VMs ---- */
+
+struct view {
+    const struct node_schedule *schedule;
+    json_t *vms;
+    bool proofs;
+    uint32_t count; /* of VMs with a note */
+    char name[PPN_NAME_MAX + 1], note[PPN_PROTECTION_NOTE_MAX + 1];
+};
+
+static bool add_vm(void *context, const struct node_vm *vm)
+{
+    const struct view *view = context;
+    const struct ppn_protection_status *status = &vm->info.status.protection;
+    enum vm_proof_sign sign =
+        node_report_find(view->schedule->report, &vm->info.id, REPORT_PROVEN, NULL)->sign;
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&vm->info.id, id);
+    if (vm->info.status.state != PPN_VM_TRASHED)
+        (void)json_array_append_new(
+            view->vms,
+            json_pack("{s:s, s:s, s:b, s:I, s:s, s:I, s:I, s:s, s:s, s:I}", "id", id, "name",
+                      vm->info.config.name, "no_backup", vm->info.config.protection.no_backup,
+                      "backup_unix_ms", (json_int_t)status->backup_unix_ms, "backup_note",
+                      status->backup_note, "proof_unix_ms", (json_int_t)status->proof_unix_ms,
+                      "proof_boot_s", (json_int_t)status->proof_boot_s, "proof_sign",
+                      vm_proof_sign_words[sign], "proof_note", status->proof_note,
+                      "thinning_unix_ms", (json_int_t)change_due_ms(view->schedule, &vm->info)));
+    return true;
+}
+
+/* Why old backups are not removed; "": they are. */
+static const char *retention_note(const struct node_schedule *schedule)
+{
+    const char *note =
+        node_report_find(schedule->report, NULL, REPORT_THINNED, schedule->key)->note;
+    return note[0] != '\0'
+               ? note
+               : node_report_find(schedule->report, NULL, REPORT_PRUNED, schedule->key)->note;
+}
+
+/* Of the nodes that make backups, only those of 0.3 delete a recent one. */
+static bool is_outdated(const struct node_pool *pool, const struct ppn_node_id *runner)
+{
+    struct ppn_profile profile;
+    return node_profile_by_id(pool, runner, &profile) &&
+           strncmp(profile.version, "0.3.", strlen("0.3.")) == 0;
+}
+
+static json_t *unnamed_json(const struct node_schedule *schedule)
+{
+    json_t *list = json_array();
+    struct restic_place place;
+    for (uint32_t i = schedule->disks.named; i < schedule->disks.count; i++)
+        if (node_place_find(schedule->backups, schedule->disks.keys[i], &place, NULL) == PPN_OK)
+            (void)json_array_append_new(list, json_string(place.location.text));
+    return list;
+}
+
+static json_t *setting_json(const struct node_schedule *schedule)
+{
+    json_t *object = schedule_setting_json(&schedule->setting);
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct ppn_node_id runner;
+    const char *name = schedule_runner(schedule, &runner)
+                           ? node_member_name(schedule->flows->pool, &runner, scratch)
+                           : "";
+    int64_t next_ms = backup_next_slot_ms(&schedule->setting.plan, schedule_clock(schedule));
+    (void)json_object_del(object, "version");
+    (void)json_object_update_new(object, json_pack("{s:s, s:I, s:s}", "runner", name,
+                                                   "next_unix_ms", (json_int_t)next_ms,
+                                                   "retention_note", retention_note(schedule)));
+    (void)json_object_update_new(
+        object, json_pack("{s:s, s:o, s:b}", "present_place", schedule->place.location.text,
+                          "spare_places", unnamed_json(schedule), "runner_outdated",
+                          name[0] != '\0' && is_outdated(schedule->flows->pool, &runner)));
+    (void)json_object_set_new(json_object_get(object, "waiting"), "due_unix_ms",
+                              json_integer(change_due_ms(schedule, NULL)));
+    return object;
+}
+
+json_t *node_schedule_json(const struct node_schedule *schedule)
+{
+    struct view view = {.schedule = schedule, .vms = json_array()};
+    node_vm_each(schedule->flows->directory, add_vm, &view);
+    return json_pack("{s:o, s:o}", "schedule", schedule->on ? setting_json(schedule) : json_null(),
+                     "vms", view.vms);
+}
+
+static bool count_note(void *context, const struct node_vm *vm)
+{
+    struct view *view = context;
+    const struct ppn_protection_status *status = &vm->info.status.protection;
+    const char *note = view->proofs ? status->proof_note : status->backup_note;
+    if (note[0] != '\0' && vm->info.status.state != PPN_VM_TRASHED && view->count++ == 0) {
+        memcpy(view->name, vm->info.config.name, sizeof(view->name));
+        memcpy(view->note, note, sizeof(view->note));
+    }
+    return true;
+}
+
+bool node_schedule_problem(const struct node_schedule *schedule, bool proofs, char *text,
+                           size_t capacity)
+{
+    struct view view = {.proofs = proofs};
+    char others[32] = "";
+    if (schedule == NULL || (!schedule->on && node_report_empty(schedule->report)))
+        return false;
+    node_vm_each(schedule->flows->directory, count_note, &view);
+    if (view.count > 1)
+        (void)snprintf(others, sizeof(others), " and %u more", view.count - 1);
+    if (view.count > 0)
+        (void)snprintf(text, capacity, "the %s of %s%s failed: %s", proofs ? "proof" : "backup",
+                       view.name, others, view.note);
+    else if (!proofs && schedule->on && retention_note(schedule)[0] != '\0')
+        (void)snprintf(text, capacity, "old backups cannot be removed: %s",
+                       retention_note(schedule));
+    else
+        return false;
+    return true;
+}
+
+/* ---- changes that wait ---- */
+
+bool node_schedule_notice(const struct node_schedule *schedule, const struct ppn_vm_info *vm,
+                          struct schedule_notice *notice)
+{
+    int64_t due_ms = schedule != NULL ? change_due_ms(schedule, vm) : 0;
+    char day[sizeof("10000-01-01")] = "", now[BACKUP_KEEP_TEXT], then[BACKUP_KEEP_TEXT],
+         every[BACKUP_WORD_TEXT];
+    struct tm local;
+    if (due_ms == 0)
+        return false;
+    const struct schedule_waiting *waiting = &schedule->setting.waiting;
+    time_t seconds = backup_local_s(os_clock_utc_offset_s, due_ms);
+    if (gmtime_r(&seconds, &local) != NULL)
+        (void)strftime(day, sizeof(day), "%Y-%m-%d", &local);
+    backup_keep_text(&schedule->setting.plan.keep, now);
+    if (vm != NULL) {
+        notice->asked_ms =
+            node_report_find(schedule->report, &vm->id, REPORT_WAITED, NULL)->first_ms;
+        (void)snprintf(notice->text, sizeof(notice->text),
+                       "old backups of %s will be deleted from %s on: it is in the schedule again, "
+                       "which keeps %s",
+                       vm->config.name, day, now);
+        (void)snprintf(notice->fix, sizeof(notice->fix), "leave it out again: ppn backup %s --off",
+                       vm->config.name);
+        return true;
+    }
+    backup_keep_text(&waiting->keep, then);
+    backup_every_text(waiting->every_s, every);
+    notice->asked_ms = waiting->asked_ms;
+    (void)snprintf(
+        notice->text, sizeof(notice->text),
+        "old backups will be deleted from %s on: %s asked to back up every %s and keep only %s",
+        day, waiting->by, every, then);
+    (void)snprintf(notice->fix, sizeof(notice->fix),
+                   "cancel it in the page, under Backups, or with: ppn backup --keep %s", now);
+    return true;
+}
+
+struct notice_search {
+    const struct node_schedule *schedule;
+    struct schedule_notice *notice;
+    bool found;
+};
+
+static bool find_notice(void *context, const struct node_vm *vm)
+{
+    struct notice_search *search = context;
+    search->found = node_schedule_notice(search->schedule, &vm->info, search->notice);
+    return !search->found;
+}
+
+bool node_schedule_any_notice(const struct node_schedule *schedule, struct schedule_notice *notice)
+{
+    struct notice_search search = {schedule, notice, node_schedule_notice(schedule, NULL, notice)};
+    if (!search.found && schedule != NULL && schedule->on)
+        node_vm_each(schedule->flows->directory, find_notice, &search);
+    return search.found;
+}

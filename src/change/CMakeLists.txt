@@ -1,0 +1,1 @@
+ppn_subject(change LINK ppn_failover)

@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: ISC
+#include "change/encrypt_task.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "os/os_loop.h"
+#include "replica/replicas.h"
+#include "vm/host/vm_conversion.h"
+#include "vm/host/vm_host.h"
+
+enum { START_S = 30 }; /* it waits this long for its guest to run again */
+
+struct work {
+    struct node_task *task;
+    struct vm_host *host;
+    struct node_replicas *replicas;
+    struct vm_hold *hold;
+    struct vm_conversion *conversion;
+    struct os_timer start; /* armed while it waits for the guest to run again */
+    bool resumed, wiped;
+};
+
+struct node_task_step node_encrypt_first_step(const struct ppn_vm_info *vm, const char *node,
+                                              const char *holder, uint32_t grace_seconds,
+                                              char text[static NODE_ENCRYPT_TEXT])
+{
+    const struct ppn_demand *demand = &vm->config.demand;
+    bool ran = vm->status.state == PPN_VM_RUNNING || vm->status.state == PPN_VM_STARTING;
+    (void)snprintf(text, NODE_ENCRYPT_TEXT, "Encrypting %s", vm->config.name);
+    return (struct node_task_step){
+        .name = "begun",
+        .text = text,
+        .state = json_pack("{s:I, s:b, s:s, s:s, s:s}", "grace_seconds", (json_int_t)grace_seconds,
+                           "ran", ran, "node", node, "holder", holder, "image",
+                           ppn_hash_is_zero(&demand->image_hash) ? "" : demand->image)};
+}
+
+static const char *stored_text(const struct node_task *task, const char *key)
+{
+    const char *text = json_string_value(json_object_get(node_task_state(task), key));
+    return text != NULL ? text : "";
+}
+
+void node_encrypt_task_close(void *context, struct node_task *task)
+{
+    struct work *work = node_task_work(task);
+    (void)context;
+    if (work == NULL)
+        return;
+    if (work->start.loop != NULL)
+        os_timer_stop(&work->start);
+    vm_conversion_abandon(work->conversion);
+    vm_hold_release(work->hold);
+    node_task_set_work(task, NULL);
+    free(work);
+}
+
+static void end(struct node_task *task, const struct ppn_failure *failure, json_t *result)
+{
+    node_encrypt_task_close(NULL, task);
+    node_task_end(task, failure, result);
+}
+
+/* ---- what it says at the end ---- */
+
+static void add(json_t *list, json_t *text)
+{
+    (void)json_array_append_new(list, text);
+}
+
+static json_t *list_remains(const struct work *work)
+{
+    const char *vm = node_task_subject(work->task), *node = stored_text(work->task, "node");
+    const char *holder = stored_text(work->task, "holder"),
+               *image = stored_text(work->task, "image");
+    json_t *list = json_array();
+    add(list,
+        json_sprintf("Freed blocks on %s: those of files that were deleted earlier, and on an "
+                     "SSD or a copy-on-write file system also those that were overwritten now. "
+                     "Run there: sudo fstrim --all",
+                     node));
+    if (!work->wiped)
+        add(list,
+            json_string("Some old files, which could only be deleted: they have a second name, "
+                        "were in use, or could not be overwritten."));
+    if (holder[0] != '\0')
+        add(list, json_sprintf("Its copy on %s, until that is replaced, and then the freed blocks "
+                               "there. See: ppn show %s",
+                               holder, vm));
+    if (image[0] != '\0')
+        add(list,
+            json_sprintf("Its image %s, which it needs no more. If you made that from a disk of "
+                         "your own, see: ppn image rm",
+                         image));
+    add(list,
+        json_string("Machines that had it or its copy before, with their trash (ppn trash)."));
+    add(list, json_string("Earlier backups, exports and clones."));
+    add(list,
+        json_string("The user-data, password hash and SSH keys of its `ppn run`, in the stores of "
+                    "the node where that was typed and of its first node."));
+    add(list, json_string("Swap that was not encrypted while it ran."));
+    return list;
+}
+
+/* What the VM does now, as the end of a sentence. */
+static const char *guest_text(const struct work *work)
+{
+    const struct vm_record *record = vm_hold_record(work->hold);
+    if (vm_hold_guest(work->hold) == VM_HOLD_RUNS)
+        return ", and runs again";
+    return record != NULL && record->want_running ? ", and waits to start" : "";
+}
+
+static void succeed(void *context)
+{
+    const struct work *work = context;
+    json_t *remains = list_remains(work);
+    json_t *message = json_sprintf("%s is encrypted%s. Its old data may remain in clear here:",
+                                   node_task_subject(work->task), guest_text(work));
+    for (size_t i = 0; message != NULL && i <= json_array_size(remains); i++) {
+        const char *item = json_string_value(json_array_get(remains, i));
+        json_t *longer = json_sprintf(
+            "%s\n%s%s", json_string_value(message), item != NULL ? "- " : "",
+            item != NULL ? item : "So change the passwords and keys in it that matter most.");
+        json_decref(message);
+        message = longer;
+    }
+    end(work->task, NULL, json_pack("{s:o, s:o}", "message", message, "remains", remains));
+}
+
+/* ---- the steps ---- */
+
+static void on_guest(void *context)
+{
+    struct work *work = context;
+    if (os_timer_armed(&work->start) && vm_hold_guest(work->hold) == VM_HOLD_RUNS)
+        succeed(work);
+}
+
+/* A daemon that starts in the middle does not know why the guest is off, and may leave it so. It gives
+ * a reason then, which a person's `ppn kill` does not. */
+static void let_run(const struct work *work)
+{
+    const struct vm_record *record = vm_hold_record(work->hold);
+    bool ran = json_is_true(json_object_get(node_task_state(work->task), "ran"));
+    vm_hold_allow_start(work->hold, true);
+    if (record != NULL && work->resumed && ran && record->status.state == PPN_VM_STOPPED &&
+        record->status.reason[0])
+        (void)!vm_host_want(work->host, node_task_vm(work->task));
+}
+
+static void on_step(void *context, const char *step, uint32_t state, uint32_t states)
+{
+    const struct work *work = context;
+    struct node_task *task = work->task;
+    node_task_log_step(NODE_ENCRYPT_KIND, step, node_task_id(task));
+    if (strcmp(step, "stopping") == 0 && vm_hold_guest(work->hold) != VM_HOLD_OFF)
+        node_task_note(task, "%s shuts down first.", node_task_subject(task));
+    if (strcmp(step, "copying") == 0 && state + 1 < states)
+        node_task_note(task, "Copying and comparing snapshot %u of %u.", state + 1, states - 1);
+    else if (strcmp(step, "copying") == 0)
+        node_task_note(task, "Copying and comparing the disk.");
+    if (strcmp(step, "wiping") == 0) {
+        let_run(work);
+        node_replicas_touch(work->replicas);
+    }
+}
+
+static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    const struct work *work = context;
+    node_task_progress(work->task, done_bytes, total_bytes);
+}
+
+static void on_no_return(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    const struct work *work = node_task_work(task);
+    (void)context;
+    if (failure != NULL)
+        vm_conversion_cancel(work->conversion, failure);
+    else
+        vm_conversion_decide(work->conversion);
+}
+
+static void on_ready(void *context)
+{
+    const struct work *work = context;
+    node_task_step(work->task,
+                   &(struct node_task_step){.name = "deciding",
+                                            .text = "Replacing and overwriting the plain files",
+                                            .no_return = true,
+                                            .done = on_no_return});
+}
+
+static void on_done(void *context, bool wiped, const struct ppn_failure *failure)
+{
+    struct work *work = context;
+    const struct vm_record *record = vm_hold_record(work->hold);
+    struct ppn_failure told;
+    work->conversion = NULL;
+    work->wiped = wiped;
+    if (failure != NULL) {
+        (void)ppn_fail(&told, failure->code, "%s stays as it was, not encrypted: %s",
+                       node_task_subject(work->task), failure->text);
+        let_run(work);
+        end(work->task, &told, NULL);
+    } else if (record != NULL && record->want_running &&
+               vm_hold_guest(work->hold) != VM_HOLD_RUNS) {
+        os_timer_after(&work->start, ppn_seconds(START_S));
+    } else {
+        succeed(work);
+    }
+}
+
+void node_encrypt_task_run(struct vm_host *host, struct node_replicas *replicas,
+                           struct node_task *task, bool resumed)
+{
+    static const struct vm_conversion_hooks hooks = {
+        .on_step = on_step, .on_progress = on_progress, .on_ready = on_ready, .done = on_done};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
+    const struct ppn_request_id *vm = node_task_vm(task);
+    json_int_t grace_s =
+        json_integer_value(json_object_get(node_task_state(task), "grace_seconds"));
+    struct work *work = malloc(sizeof(*work));
+    if (work == NULL) {
+        node_task_end(task, &failure, NULL);
+        return;
+    }
+    *work = (struct work){.task = task, .host = host, .replicas = replicas, .resumed = resumed};
+    node_task_set_work(task, work);
+    if (vm_hold_take(host, vm, "it is being encrypted", on_guest, work, &work->hold, &failure) ==
+        PPN_OK) {
+        os_timer_init(&work->start, vm_hold_loop(work->hold), succeed, work);
+        work->conversion =
+            vm_conversion_begin(host, vm, work->hold, ppn_seconds(grace_s), &hooks, work);
+    }
+    if (work->conversion == NULL)
+        end(task, &failure, NULL);
+}
+
+void node_encrypt_task_cancel(void *context, struct node_task *task)
+{
+    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the task was cancelled"};
+    const struct work *work = node_task_work(task);
+    (void)context;
+    if (work != NULL && work->conversion != NULL)
+        vm_conversion_cancel(work->conversion, &cancelled);
+}

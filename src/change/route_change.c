@@ -1,0 +1,355 @@
+// SPDX-License-Identifier: ISC
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/rights.h"
+#include "base/vm_fields.h"
+#include "node/api/action.h"
+#include "node/images/vm_files.h"
+#include "node/vms/own_vms.h"
+#include "node/vms/ownership.h"
+#include "node/vms/spawn/name_claims.h"
+#include "node/vms/spawn/spawn_origin.h"
+#include "node/vms/spawn/spawn_room.h"
+#include "replica/reply.h"
+#include "vm/core/vm.h"
+#include "vm/host/vm_growth.h"
+#include "vm/json/vm_json.h"
+
+/* POST /v1/vms/VM/change: new values for fields of a VM's config. The node that is asked claims a
+ * new name, and signs a new name or group. The VM's node checks all, and stores all or nothing. */
+
+enum { GROWTH_POLL_MS = 10, GROWTH_PATIENCE_S = 10 };
+
+struct arguments {
+    struct ppn_vm_change change;
+    struct ppn_vm_assignment naming; /* zero: nobody signed */
+};
+
+#define NAMING(member, type)                                                                       \
+    PPN_FIELD(struct ppn_vm_assignment, member, #member, type), .flags = PPN_FIELD_STORED
+
+static const struct ppn_field naming_rows[] = {
+    {NAMING(owner, BYTES)},
+    {NAMING(attempt, NUMBER), .max = PPN_ATTEMPT_MAX},
+    {NAMING(signature, BYTES)},
+};
+static const struct ppn_fields naming_fields = {naming_rows,
+                                                sizeof(naming_rows) / sizeof(naming_rows[0])};
+
+static void read_change(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    json_t *naming = api_field_take(fields, "naming");
+    if (naming != NULL && vm_json_load(&naming_fields, naming, &arguments->naming) != NULL)
+        api_fields_fail(fields, "field \"naming\" is for members only; leave it out");
+    json_decref(naming);
+    api_field_vm_change(fields, &arguments->change);
+    if (arguments->change.fields == 0 && json_object_size(fields->object) == 0)
+        api_fields_fail(fields, "name a field to change, such as \"memory_bytes\"");
+}
+
+static bool gives(const struct ppn_vm_change *change, const char *key)
+{
+    return (change->fields & ppn_vm_field_bit(key)) != 0;
+}
+
+/* ---- at the node that is asked ---- */
+
+static void sign_and_proceed(struct node_call *call)
+{
+    static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct arguments *arguments = call->arguments;
+    const struct ppn_vm_change *change = &arguments->change;
+    const struct ppn_vm_config *known = &call->vm.info.config;
+    node_ownership_sign_naming(
+        call->flows->pool, &call->vm, gives(change, "name") ? change->to.name : known->name,
+        gives(change, "group") ? change->to.group : known->group, &arguments->naming);
+    json_t *naming = json_object();
+    if (json_object_set_new(call->body, "naming", naming) == 0 &&
+        vm_json_store(&naming_fields, &arguments->naming, naming))
+        node_call_proceed(call);
+    else
+        node_call_fail(call, &no_memory);
+}
+
+static enum ppn_error name_taken(const char *name, struct ppn_failure *failure)
+{
+    return ppn_fail(failure, PPN_ERROR_EXISTS,
+                    "another VM is named %s, or is about to be; choose another name", name);
+}
+
+struct renaming {
+    struct node_call *call;
+    struct ppn_vm_spec spec; /* only its id and name */
+};
+
+static void on_name(void *context, const struct ppn_failure *failure)
+{
+    struct renaming *renaming = context;
+    struct node_call *call = renaming->call;
+    struct ppn_failure taken;
+    if (failure == NULL) {
+        node_name_keep(node_spawn_origin_names(call->flows->spawn_origin), &call->vm.info,
+                       renaming->spec.config.name);
+        sign_and_proceed(call);
+    } else if (failure->code == PPN_ERROR_EXISTS) {
+        (void)name_taken(renaming->spec.config.name, &taken);
+        node_call_fail(call, &taken);
+    } else {
+        node_call_fail(call, failure);
+    }
+    free(renaming);
+}
+
+static void prepare(struct node_call *call)
+{
+    const struct ppn_vm_change *change = &((struct arguments *)call->arguments)->change;
+    if (!gives(change, "name")) {
+        if (gives(change, "group"))
+            sign_and_proceed(call);
+        else
+            node_call_proceed(call);
+        return;
+    }
+    struct renaming *renaming = malloc(sizeof(*renaming));
+    if (renaming == NULL) {
+        node_call_fail(call, &(struct ppn_failure){PPN_ERROR_NO_MEMORY, "out of memory"});
+        return;
+    }
+    *renaming =
+        (struct renaming){.call = call, .spec = {.id = call->vm.info.id, .config = change->to}};
+    node_name_claim(node_spawn_origin_names(call->flows->spawn_origin), &renaming->spec,
+                    strcmp(change->to.name, call->vm.info.config.name) != 0, on_name, renaming);
+}
+
+/* ---- at the VM's node ---- */
+
+/* A required node or label only says where it may move. These rules also hold where it is. */
+static enum ppn_error check_place(const struct node_pool *pool, const struct ppn_vm_info *info,
+                                  const struct ppn_demand *next, struct ppn_failure *failure)
+{
+    const struct ppn_demand *old = &info->config.demand;
+    struct node_member member;
+    if (next->private_only && !old->private_only && (node_rights(pool) & PPN_RIGHT_RENTED) != 0)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "it is on %s, which is rented; first move it: ppn move %s", pool->name,
+                        info->config.name);
+    if (next->isolation_min > old->isolation_min && next->isolation_min > info->status.isolation)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "it has the isolation %s on %s, which is less than %s; first move it: ppn "
+                        "move %s",
+                        ppn_isolation_name(info->status.isolation), pool->name,
+                        ppn_isolation_name(next->isolation_min), info->config.name);
+    if (next->node[0] != '\0' && strcmp(next->node, old->node) != 0 &&
+        !node_member_by_name(pool, next->node, &member))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "there is no node %s; see ppn nodes",
+                        next->node);
+    return PPN_OK;
+}
+
+static enum ppn_error check_room(const struct node_flows *flows, const struct ppn_vm_info *info,
+                                 const struct ppn_demand *next, struct ppn_failure *failure)
+{
+    char why[PPN_REASON_MAX + 1];
+    if (next->memory_bytes < VM_MEMORY_MIN || next->memory_bytes > VM_MEMORY_MAX ||
+        next->vcpus > VM_VCPUS_MAX || next->disk_bytes > VM_DISK_MAX)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "a VM has from %" PRIu64 " MiB to %" PRIu64 " TiB of memory, at most %d "
+                        "CPUs, and a disk of at most %" PRIu64 " TiB",
+                        VM_MEMORY_MIN >> 20, VM_MEMORY_MAX >> 40, VM_VCPUS_MAX, VM_DISK_MAX >> 40);
+    if (!node_spawn_target_may_resize(flows->spawn_target, info, next, why))
+        return ppn_fail(failure, PPN_ERROR_REFUSED, "%s has no room for that: %s",
+                        flows->pool->name, why);
+    return PPN_OK;
+}
+
+static enum ppn_error check_naming(const struct node_call *call, const struct ppn_vm_config *next,
+                                   struct ppn_vm_ownership *ownership, struct ppn_failure *failure)
+{
+    const struct arguments *arguments = call->arguments;
+    const struct ppn_vm_info *info = &call->vm.info;
+    struct ppn_vm_spec named = {.id = info->id, .config = *next};
+    struct node_vm other;
+    bool renamed = strcmp(next->name, info->config.name) != 0;
+    /* An operator may sign the same name anew, in the place of a signer that was revoked. */
+    if (!renamed && strcmp(next->group, info->config.group) == 0 &&
+        !node_member_operates(call->flows->pool, &arguments->naming.owner))
+        return PPN_OK;
+    if (renamed && node_name_check_listed(node_spawn_origin_names(call->flows->spawn_origin),
+                                          &named, &other, NULL) != PPN_OK)
+        return name_taken(next->name, failure);
+    return node_ownership_check_naming(call->flows->pool, info, next->name, next->group,
+                                       &arguments->naming, ownership, failure);
+}
+
+/* The answer waits for a disk that grows. */
+struct waiting {
+    const struct node_flows *flows;
+    struct api_request *request;
+    struct node_vm vm;
+    struct ppn_instant until;
+    struct os_timer timer;
+};
+
+static void end_waiting(void *context, struct api_request *request)
+{
+    struct waiting *waiting = context;
+    (void)request;
+    os_timer_stop(&waiting->timer);
+    free(waiting);
+}
+
+static void look_at_disk(void *context)
+{
+    struct waiting *waiting = context;
+    const struct node_flows *flows = waiting->flows;
+    struct ppn_failure failure;
+    enum ppn_error error = vm_growth_outcome(flows->growth, &waiting->vm.info.id, &failure);
+    if (error == PPN_ERROR_BUSY && !ppn_due(waiting->until, os_now(flows->pool->loop))) {
+        os_timer_after(&waiting->timer, ppn_ms(GROWTH_POLL_MS));
+        return;
+    }
+    api_request_watch(waiting->request, &(struct api_watch){.context = NULL});
+    if (error == PPN_ERROR_IO)
+        api_reply_error(waiting->request, error,
+                        "VM %s is changed, but its disk grows only at its next start: %s",
+                        waiting->vm.info.config.name, failure.text);
+    else
+        node_serve_outcome(flows, waiting->request, &waiting->vm, PPN_OK, NULL);
+    end_waiting(waiting, NULL);
+}
+
+static void answer(const struct node_call *call, enum ppn_error error)
+{
+    const struct ppn_vm_change *change = &((struct arguments *)call->arguments)->change;
+    struct os_loop *loop = call->flows->pool->loop;
+    bool grows = error == PPN_OK && gives(change, "disk_bytes");
+    struct waiting *waiting = grows ? malloc(sizeof(*waiting)) : NULL;
+    if (waiting == NULL) {
+        node_serve_outcome(call->flows, call->request, &call->vm, error, NULL);
+        return;
+    }
+    *waiting = (struct waiting){.flows = call->flows,
+                                .request = call->request,
+                                .vm = call->vm,
+                                .until = ppn_after(os_now(loop), ppn_seconds(GROWTH_PATIENCE_S))};
+    os_timer_init(&waiting->timer, loop, look_at_disk, waiting);
+    api_request_watch(call->request, &(struct api_watch){.context = waiting, .gone = end_waiting});
+    look_at_disk(waiting);
+}
+
+static void store(const struct node_call *call)
+{
+    const struct node_flows *flows = call->flows;
+    const struct arguments *arguments = call->arguments;
+    const struct ppn_vm_info *info = &call->vm.info;
+    struct ppn_vm_config next = info->config;
+    struct ppn_vm_ownership ownership = info->ownership;
+    struct ppn_failure failure;
+    if (info->status.state == PPN_VM_DAMAGED) {
+        answer(call, PPN_ERROR_CONFLICT);
+        return;
+    }
+    if (ppn_vm_config_change(&next, &arguments->change, &failure) != PPN_OK ||
+        check_place(flows->pool, info, &next.demand, &failure) != PPN_OK ||
+        check_room(flows, info, &next.demand, &failure) != PPN_OK ||
+        check_naming(call, &next, &ownership, &failure) != PPN_OK) {
+        api_reply_error(call->request, failure.code, "VM %s stays as it is: %s", info->config.name,
+                        failure.text);
+        return;
+    }
+    /* The asker waits until its list has this revision. */
+    if (!ppn_node_id_equal(&ownership.assignment.owner, &info->ownership.assignment.owner))
+        next.revision = info->config.revision + 1;
+    answer(call, vm_host_change(node_own_vms_host(flows->own_vms), &info->id, &next, &ownership));
+}
+
+/* A new CD is first brought to this node, which may take minutes. */
+struct loading {
+    struct node_call call; /* its request is NULL if the asker has gone */
+    struct arguments arguments;
+};
+
+static void on_loading_gone(void *context, struct api_request *request)
+{
+    struct loading *loading = context;
+    (void)request;
+    loading->call.request = NULL;
+}
+
+static void on_loaded(void *context, const struct ppn_failure *cause)
+{
+    struct loading *loading = context;
+    struct node_call *call = &loading->call;
+    struct ppn_request_id id = call->vm.info.id;
+    struct ppn_failure failure;
+    if (call->request == NULL) {
+        free(loading);
+        return;
+    }
+    api_request_watch(call->request, &(struct api_watch){.context = NULL});
+    if (cause != NULL)
+        api_reply_failure(call->request, cause);
+    else if (node_files_lacking(call->flows->images, &loading->arguments.change.to.demand))
+        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
+                        "no node has that ISO any more; see ppn image ls");
+    else if (!vm_host_find(node_own_vms_host(call->flows->own_vms), &id, &call->vm.info))
+        api_reply_error(call->request, PPN_ERROR_CONFLICT, "the VM has moved meanwhile; try again");
+    else if (node_tasks_check_free(call->flows->tasks, &id, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        store(call);
+    free(loading);
+}
+
+static void on_cds(void *context, const struct node_image_found *first,
+                   const struct ppn_failure *failure)
+{
+    struct loading *loading = context;
+    const struct node_call *call = &loading->call;
+    const struct ppn_demand *wanted = &loading->arguments.change.to.demand;
+    struct node_fetch_caller caller = {.context = loading, .done = on_loaded};
+    (void)first;
+    if (failure == NULL && call->request != NULL && node_files_lacking(call->flows->images, wanted))
+        node_files_fetch(call->flows->images, wanted, &call->asker, &caller);
+    else
+        on_loaded(loading, failure);
+}
+
+static void run(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    const struct ppn_vm_config *config = &call->vm.info.config;
+    if (!gives(&arguments->change, "iso") && !gives(&arguments->change, "iso2")) {
+        store(call);
+        return;
+    }
+    if (!ppn_demand_by_hand(&config->demand)) {
+        api_reply_error(call->request, PPN_ERROR_CONFLICT,
+                        "VM %s has no CD drive; only a VM from ppn run --iso or --windows has one",
+                        config->name);
+        return;
+    }
+    struct loading *loading = malloc(sizeof(*loading));
+    if (loading == NULL) {
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *loading = (struct loading){.call = *call, .arguments = *arguments};
+    loading->call.arguments = &loading->arguments;
+    loading->call.body = NULL;
+    api_request_watch(call->request,
+                      &(struct api_watch){.context = loading, .gone = on_loading_gone});
+    node_cds_resolve(call->flows->images, &loading->arguments.change.to.demand, on_cds, loading);
+}
+
+const struct node_action node_action_change = {
+    .route = {.method = API_POST, .path = "vms/*/change"},
+    .feature = PPN_FEATURE_VM_CHANGES,
+    .arguments_size = sizeof(struct arguments),
+    .read = read_change,
+    .prepare = prepare,
+    .run = run,
+};

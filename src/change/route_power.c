@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: ISC
+#include "failover/leases.h"
+#include "node/api/action.h"
+#include "node/vms/moved.h"
+#include "node/vms/own_vms.h"
+#include "node/vms/ownership.h"
+#include "node/vms/returning.h"
+#include "replica/reply.h"
+
+/* Starting, stopping and removing a VM. Each answers when the VM's record is on the disk. */
+
+static struct vm_host *host_of(const struct node_call *call)
+{
+    return node_own_vms_host(call->flows->own_vms);
+}
+
+static void answer(const struct node_call *call, enum ppn_error error)
+{
+    node_serve_outcome(call->flows, call->request, &call->vm, error, NULL);
+}
+
+/* A frozen guest can neither shut down nor go on. */
+static bool refuse_frozen(const struct node_call *call)
+{
+    char why[PPN_REASON_MAX + 1];
+    bool frozen = call->vm.info.status.state == PPN_VM_PAUSED &&
+                  node_leases_stalled(call->flows->leases, &call->vm.info.id, why);
+    if (frozen)
+        api_reply_error(call->request, PPN_ERROR_CONFLICT, "VM %s is %s", call->vm.info.config.name,
+                        why);
+    return frozen;
+}
+
+static void read_grace(struct api_fields *fields, void *seconds)
+{
+    api_field_u32(fields, "grace_seconds", 0, API_GRACE_SECONDS_MAX, seconds);
+}
+
+static void run_stop(const struct node_call *call)
+{
+    const uint32_t *seconds = call->arguments;
+    if (!refuse_frozen(call))
+        answer(call, vm_host_stop(host_of(call), &call->vm.info.id, ppn_seconds(*seconds)));
+}
+
+const struct node_action node_action_stop = {.route = {.method = API_POST, .path = "vms/*/stop"},
+                                             .arguments_size = sizeof(uint32_t),
+                                             .read = read_grace,
+                                             .run = run_stop};
+
+static void run_kill(const struct node_call *call)
+{
+    const struct ppn_vm_info *info = &call->vm.info;
+    enum ownership_verdict verdict =
+        node_ownership_judge(call->flows->ownership, &info->id, &info->config, &info->ownership);
+    /* A guest that is being handed over would go on at the target. */
+    bool leaves = verdict == OWNERSHIP_WRITING || verdict == OWNERSHIP_MOVED;
+    answer(call, leaves ? PPN_ERROR_BUSY : vm_host_kill(host_of(call), &info->id));
+}
+
+/* A task must survive a power cut anyway, so it need not stand in the way of this one. */
+const struct node_action node_action_kill = {
+    .route = {.method = API_POST, .path = "vms/*/kill"}, .while_held = true, .run = run_kill};
+
+static void run_start(const struct node_call *call)
+{
+    char why[PPN_REASON_MAX + 1] = "";
+    node_returning_vouch(call->flows->returning, &call->vm.info.id);
+    if (refuse_frozen(call))
+        return;
+    enum node_moved_start copy = node_moved_start(call->flows->moved, &call->vm.info, why);
+    if (copy == NODE_MOVED_WAITS)
+        answer(call, vm_host_want(host_of(call), &call->vm.info.id));
+    else if (copy == NODE_MOVED_NO_COPY && vm_host_room(host_of(call), &call->vm.info.id, why))
+        answer(call, vm_host_start(host_of(call), &call->vm.info.id));
+    else
+        api_reply_error(call->request, PPN_ERROR_REFUSED, "VM %s cannot start: %s",
+                        call->vm.info.config.name, why);
+}
+
+const struct node_action node_action_start = {.route = {.method = API_POST, .path = "vms/*/start"},
+                                              .run = run_start};
+
+static void run_remove(const struct node_call *call)
+{
+    node_serve_outcome(call->flows, call->request, &call->vm,
+                       vm_host_remove(host_of(call), &call->vm.info.id), node_serve_removed);
+}
+
+const struct node_action node_action_remove = {.route = {.method = API_DELETE, .path = "vms/*"},
+                                               .run = run_remove};

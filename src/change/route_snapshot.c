@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: ISC
+/* The snapshots of a VM: the list, and the tasks that take one, remove one and revert to one. */
+
+#include "change/snapshot_task.h"
+#include "node/api/action.h"
+#include "node/vms/own_vms.h"
+#include "node/vms/spawn/share.h"
+#include "node/vms/spawn/spawn.h"
+
+struct arguments {
+    char name[PPN_NAME_MAX + 1];
+    uint32_t grace_seconds;
+};
+
+static struct vm_host *host_of(const struct node_flows *flows)
+{
+    return node_own_vms_host(flows->own_vms);
+}
+
+static void run_list(const struct node_call *call)
+{
+    static struct vm_snapshots list;
+    struct ppn_failure failure;
+    if (vm_host_snapshots(host_of(call->flows), &call->vm.info.id, &list, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    json_t *shown = json_array();
+    bool whole = true;
+    for (uint32_t i = 0; i < list.count; i++)
+        if (list.all[i].name[0] && list.all[i].state != VM_SNAPSHOT_TAKING)
+            whole &= json_array_append_new(shown, node_snapshot_json(&list.all[i])) == 0;
+    api_reply_json(call->request, whole ? json_pack("{s:O, s:i}", "snapshots", shown, "limit",
+                                                    VM_SNAPSHOTS_TAKEN_MAX)
+                                        : NULL);
+    json_decref(shown);
+}
+
+const struct node_action node_action_snapshots = {
+    .route = {.method = API_GET, .path = "vms/*/snapshots"},
+    .feature = PPN_FEATURE_VM_CHANGES,
+    .while_held = true,
+    .run = run_list};
+
+static void start(void *flows, struct node_task *task)
+{
+    node_snapshot_task_run(host_of(flows), task, false);
+}
+
+static void resume(void *flows, struct node_task *task)
+{
+    node_snapshot_task_run(host_of(flows), task, true);
+}
+
+#define KIND(word, reverts)                                                                        \
+    {.name = (word),                                                                               \
+     .version = 1,                                                                                 \
+     .replicated = (reverts),                                                                      \
+     .start = start,                                                                               \
+     .resume = resume,                                                                             \
+     .cancel = node_snapshot_task_cancel,                                                          \
+     .close = node_snapshot_task_close}
+static const struct node_task_kind kinds[] = {
+    [VM_SNAPSHOT_TAKE] = KIND(NODE_SNAPSHOT_TAKE, false),
+    [VM_SNAPSHOT_REMOVE] = KIND(NODE_SNAPSHOT_REMOVE, false),
+    [VM_SNAPSHOT_REVERT] = KIND(NODE_SNAPSHOT_REVERT, true)};
+
+/* After a snapshot the guest can fill its whole disk once more. */
+static bool fits_share(const struct node_call *call, char why[static PPN_REASON_MAX + 1])
+{
+    const struct node_flows *flows = call->flows;
+    struct node_share_ask ask = {.member = &call->asker,
+                                 .vm = &call->vm.info.id,
+                                 .wanted.disk_bytes = 2 * call->vm.info.config.demand.disk_bytes,
+                                 .starts = true};
+    return node_share_fits(flows->pool, host_of(flows), node_spawn_core(flows->spawn), &ask, why);
+}
+
+static void begin(const struct node_call *call, enum vm_snapshot_verb verb, const char *name)
+{
+    const struct arguments *arguments = call->arguments;
+    struct vm_host *host = host_of(call->flows);
+    struct ppn_failure failure;
+    char text[NODE_SNAPSHOT_TEXT], why[PPN_REASON_MAX + 1];
+    if (!ppn_name_valid(name)) {
+        api_reply_error(call->request, PPN_ERROR_INVALID,
+                        "a snapshot's name is 1 to 63 of a-z, 0-9 and '-'");
+    } else if (vm_host_snapshot_check(host, &call->vm.info.id, verb, name, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+    } else if (verb != VM_SNAPSHOT_REMOVE && !fits_share(call, why)) {
+        api_reply_error(call->request, PPN_ERROR_REFUSED, "no room for another snapshot: %s", why);
+    } else {
+        struct node_task_step first =
+            node_snapshot_first_step(verb, &call->vm.info, name, arguments->grace_seconds, text);
+        node_call_begin_task(call, &kinds[verb], &first);
+    }
+}
+
+static void read_name(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    if (!api_fields_has(fields, "name"))
+        api_fields_fail(fields, "field \"name\" is missing");
+    api_field_name(fields, "name", false, arguments->name, sizeof(arguments->name));
+}
+
+static void run_take(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    begin(call, VM_SNAPSHOT_TAKE, arguments->name);
+}
+
+const struct node_action node_action_snapshot = {
+    .route = {.method = API_POST, .path = "vms/*/snapshots"},
+    .feature = PPN_FEATURE_VM_CHANGES,
+    .task = true,
+    .kind = &kinds[VM_SNAPSHOT_TAKE],
+    .arguments_size = sizeof(struct arguments),
+    .read = read_name,
+    .run = run_take};
+
+static void run_remove(const struct node_call *call)
+{
+    begin(call, VM_SNAPSHOT_REMOVE, api_request_segment(call->request, 1));
+}
+
+const struct node_action node_action_snapshot_remove = {
+    .route = {.method = API_POST, .path = "vms/*/snapshots/*/remove"},
+    .feature = PPN_FEATURE_VM_CHANGES,
+    .task = true,
+    .kind = &kinds[VM_SNAPSHOT_REMOVE],
+    .arguments_size = sizeof(struct arguments),
+    .run = run_remove};
+
+static void read_grace(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    api_field_u32(fields, "grace_seconds", 0, API_GRACE_SECONDS_MAX, &arguments->grace_seconds);
+}
+
+static void run_revert(const struct node_call *call)
+{
+    begin(call, VM_SNAPSHOT_REVERT, api_request_segment(call->request, 1));
+}
+
+const struct node_action node_action_revert = {
+    .route = {.method = API_POST, .path = "vms/*/snapshots/*/revert"},
+    .feature = PPN_FEATURE_VM_CHANGES,
+    .task = true,
+    .kind = &kinds[VM_SNAPSHOT_REVERT],
+    .arguments_size = sizeof(struct arguments),
+    .read = read_grace,
+    .run = run_revert};

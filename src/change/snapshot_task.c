@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: ISC
+#include "change/snapshot_task.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "os/os_loop.h"
+#include "vm/host/vm_host.h"
+
+enum { START_S = 30 }; /* a revert waits this long for its guest to run again */
+#define FAILED_STEP "failed"
+
+struct work {
+    struct node_task *task;
+    struct vm_host *host;
+    struct vm_hold *hold;
+    struct vm_snapshot_op *op;
+    struct os_timer start; /* armed while it waits for the guest to run again */
+    enum vm_snapshot_verb verb;
+    char name[PPN_NAME_MAX + 1];
+    bool resumed, ran;
+    const char *step; /* the last one that was logged */
+    struct vm_snapshot made;
+};
+
+json_t *node_snapshot_json(const struct vm_snapshot *snapshot)
+{
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&snapshot->id, id);
+    json_t *shown = json_pack("{s:s, s:s, s:I, s:s}", "name", snapshot->name, "id", id,
+                              "created_unix_ms", (json_int_t)snapshot->created_unix_ms, "guest",
+                              vm_snapshot_guest_name(snapshot->guest));
+    if (snapshot->vm_name[0])
+        (void)json_object_set_new(shown, "vm",
+                                  json_pack("{s:s, s:I, s:I, s:I}", "name", snapshot->vm_name,
+                                            "memory_bytes", (json_int_t)snapshot->memory_bytes,
+                                            "disk_bytes", (json_int_t)snapshot->disk_bytes, "vcpus",
+                                            (json_int_t)snapshot->vcpus));
+    return shown;
+}
+
+struct node_task_step node_snapshot_first_step(enum vm_snapshot_verb verb,
+                                               const struct ppn_vm_info *vm, const char *name,
+                                               uint32_t grace_seconds,
+                                               char text[static NODE_SNAPSHOT_TEXT])
+{
+    bool ran = vm->status.state == PPN_VM_RUNNING || vm->status.state == PPN_VM_STARTING;
+    if (verb == VM_SNAPSHOT_REVERT)
+        (void)snprintf(text, NODE_SNAPSHOT_TEXT, "Reverting %s to %s", vm->config.name, name);
+    else
+        (void)snprintf(text, NODE_SNAPSHOT_TEXT, "%s the snapshot %s of %s",
+                       verb == VM_SNAPSHOT_TAKE ? "Taking" : "Removing", name, vm->config.name);
+    return (struct node_task_step){.name = "begun",
+                                   .text = text,
+                                   .state =
+                                       json_pack("{s:s, s:I, s:b}", "name", name, "grace_seconds",
+                                                 (json_int_t)grace_seconds, "ran", ran)};
+}
+
+void node_snapshot_task_close(void *context, struct node_task *task)
+{
+    struct work *work = node_task_work(task);
+    (void)context;
+    if (work == NULL)
+        return;
+    if (work->start.loop != NULL)
+        os_timer_stop(&work->start);
+    vm_snapshot_abandon(work->op);
+    vm_hold_release(work->hold);
+    node_task_set_work(task, NULL);
+    free(work);
+}
+
+static void end(struct node_task *task, const struct ppn_failure *failure, json_t *result)
+{
+    node_snapshot_task_close(NULL, task);
+    node_task_end(task, failure, result);
+}
+
+/* What a reverted VM does now, as the end of a sentence. */
+static void describe_guest(const struct work *work, char *text, size_t capacity)
+{
+    const struct vm_record *record = vm_hold_record(work->hold);
+    if (vm_hold_guest(work->hold) == VM_HOLD_RUNS)
+        (void)snprintf(text, capacity, ", and runs again");
+    else if (record != NULL && record->want_running)
+        (void)snprintf(text, capacity, ", and waits to start");
+}
+
+static void succeed(void *context)
+{
+    static const char *const guests[] = {
+        [VM_SNAPSHOT_RUNNING] =
+            (". Its file systems are as after a power cut; with qemu-guest-agent "
+             "in the guest they are frozen first"),
+        [VM_SNAPSHOT_FROZEN] = ", with frozen file systems",
+        [VM_SNAPSHOT_STOPPED] = ""};
+    struct work *work = context;
+    const char *vm = node_task_subject(work->task);
+    char guest[32] = "";
+    json_t *message = NULL;
+    describe_guest(work, guest, sizeof(guest));
+    if (work->verb == VM_SNAPSHOT_TAKE)
+        message =
+            json_sprintf("%s has the snapshot %s%s.", vm, work->name, guests[work->made.guest]);
+    else if (work->verb == VM_SNAPSHOT_REMOVE)
+        message = json_sprintf("The snapshot %s of %s is removed.", work->name, vm);
+    else
+        message = json_sprintf("%s is back at %s%s. Its state before is the snapshot %s.", vm,
+                               work->name, guest, work->made.name);
+    end(work->task, NULL,
+        json_pack("{s:o, s:o*}", "message", message, "snapshot",
+                  work->made.name[0] ? node_snapshot_json(&work->made) : NULL));
+}
+
+static void on_guest(void *context)
+{
+    struct work *work = context;
+    if (os_timer_armed(&work->start) && vm_hold_guest(work->hold) == VM_HOLD_RUNS)
+        succeed(work);
+}
+
+/* A daemon that starts in the middle of a revert does not know why the guest is off, and may leave
+ * it so. It gives a reason then, which a person's `ppn kill` does not. */
+static void let_run(struct work *work)
+{
+    const struct vm_record *record = vm_hold_record(work->hold);
+    const struct ppn_request_id *vm = node_task_vm(work->task);
+    char why[PPN_REASON_MAX + 1];
+    vm_hold_allow_start(work->hold, true);
+    if (record != NULL && work->resumed && work->ran && record->status.state == PPN_VM_STOPPED &&
+        record->status.reason[0] && vm_host_room(work->host, vm, why))
+        (void)!vm_host_start(work->host, vm);
+}
+
+static void end_failed_revert(struct vm_host *host, struct node_task *task)
+{
+    const json_t *state = node_task_state(task);
+    const char *text = json_string_value(json_object_get(state, "text"));
+    const char *name = json_string_value(json_object_get(state, "error"));
+    struct ppn_failure stored;
+    (void)ppn_fail(&stored, PPN_ERROR_IO, "%s", text ? text : "the revert failed");
+    for (enum ppn_error code = PPN_OK + 1; name != NULL && code < PPN_ERROR_COUNT; code++)
+        if (strcmp(name, ppn_error_name(code)) == 0)
+            stored.code = code;
+    if (stored.code == PPN_ERROR_CORRUPT) /* its writes could damage the snapshots, too */
+        (void)!vm_host_kill(host, node_task_vm(task));
+    else if (node_task_work(task) != NULL)
+        let_run(node_task_work(task));
+    end(task, &stored, NULL);
+}
+
+static void on_failure_stored(void *context, struct node_task *task,
+                              const struct ppn_failure *failure)
+{
+    const struct work *work = node_task_work(task);
+    (void)context;
+    (void)failure;
+    end_failed_revert(work->host, task);
+}
+
+static void on_done(void *context, const struct vm_snapshot *made,
+                    const struct ppn_failure *failure)
+{
+    struct work *work = context;
+    work->op = NULL;
+    if (made != NULL)
+        work->made = *made;
+    if (failure != NULL && work->verb == VM_SNAPSHOT_REVERT && made != NULL) {
+        node_task_step(work->task,
+                       &(struct node_task_step){.name = FAILED_STEP,
+                                                .state = json_pack("{s:s, s:s}", "error",
+                                                                   ppn_error_name(failure->code),
+                                                                   "text", failure->text),
+                                                .retry = true,
+                                                .done = on_failure_stored});
+        return;
+    }
+    if (work->verb == VM_SNAPSHOT_REVERT)
+        let_run(work);
+    const struct vm_record *record = vm_hold_record(work->hold);
+    if (failure != NULL)
+        end(work->task, failure, NULL);
+    else if (work->verb == VM_SNAPSHOT_REVERT && record != NULL && record->want_running &&
+             vm_hold_guest(work->hold) != VM_HOLD_RUNS)
+        os_timer_after(&work->start, ppn_seconds(START_S));
+    else
+        succeed(work);
+}
+
+static void on_step(void *context, const char *step)
+{
+    struct work *work = context;
+    if (work->step != NULL && strcmp(work->step, step) == 0)
+        return;
+    work->step = step;
+    if (strcmp(step, "stopping") == 0)
+        node_task_note(work->task, "%s shuts down first.", node_task_subject(work->task));
+    if (strcmp(step, "waiting-for-room") == 0)
+        node_task_note(work->task,
+                       "The disk of its node is full. This goes on when there is room.");
+    node_task_log_step(node_task_kind_name(work->task), step, node_task_id(work->task));
+}
+
+static enum ppn_error begin(struct work *work, struct ppn_failure *failure)
+{
+    static const char *const reasons[] = {
+        [VM_SNAPSHOT_TAKE] = "a snapshot of it is being taken",
+        [VM_SNAPSHOT_REMOVE] = "a snapshot of it is being removed",
+        [VM_SNAPSHOT_REVERT] = "it is being reverted to a snapshot"};
+    const json_t *state = node_task_state(work->task);
+    const char *kind = node_task_kind_name(work->task);
+    const char *name = json_string_value(json_object_get(state, "name"));
+    work->verb = strcmp(kind, NODE_SNAPSHOT_TAKE) == 0     ? VM_SNAPSHOT_TAKE
+                 : strcmp(kind, NODE_SNAPSHOT_REMOVE) == 0 ? VM_SNAPSHOT_REMOVE
+                                                           : VM_SNAPSHOT_REVERT;
+    work->ran = json_is_true(json_object_get(state, "ran"));
+    (void)ppn_text_copy(work->name, sizeof(work->name), name ? name : "");
+    enum ppn_error error = vm_hold_take(work->host, node_task_vm(work->task), reasons[work->verb],
+                                        on_guest, work, &work->hold, failure);
+    if (error != PPN_OK)
+        return error;
+    os_timer_init(&work->start, vm_hold_loop(work->hold), succeed, work);
+    uint32_t grace_seconds = (uint32_t)json_integer_value(json_object_get(state, "grace_seconds"));
+    struct vm_snapshot_request request = {.verb = work->verb,
+                                          .id = *node_task_id(work->task),
+                                          .name = work->name,
+                                          .stop_timeout = ppn_seconds(grace_seconds),
+                                          .on_step = on_step,
+                                          .done = on_done,
+                                          .context = work};
+    return vm_snapshot_begin(work->hold, &request, &work->op, failure);
+}
+
+void node_snapshot_task_run(struct vm_host *host, struct node_task *task, bool resumed)
+{
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
+    if (strcmp(node_task_step_name(task), FAILED_STEP) == 0) {
+        end_failed_revert(host, task);
+        return;
+    }
+    struct work *work = calloc(1, sizeof(*work));
+    if (work != NULL) {
+        *work = (struct work){.task = task, .host = host, .resumed = resumed};
+        node_task_set_work(task, work);
+    }
+    if (work == NULL || begin(work, &failure) != PPN_OK)
+        end(task, &failure, NULL);
+}
+
+void node_snapshot_task_cancel(void *context, struct node_task *task)
+{
+    const struct work *work = node_task_work(task);
+    (void)context;
+    if (work != NULL && work->op != NULL)
+        vm_snapshot_cancel(work->op);
+}

@@ -1,0 +1,1 @@
+ppn_subject(clone LINK ppn_node_api)

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The tasks that copy a VM. Each lives on one node: that of the source, or for an import or
+ * a restore that of the new VM. A new VM has the id of its task, and grows as an arrival (vm/move/vm_arrival.h).
+ *
+ *   clone    snapshot -> copy -> tidy -> take -> accept -> start
+ *   export   snapshot -> copy -> tidy -> sum; the files then wait (copy_exports.h)
+ *   import   receive -> check -> take -> accept -> start
+ *   restore  fetch -> take -> accept -> start
+ *   any      a failure or a cancellation before `accept` -> undo
+ *
+ * Invariants: the source is only read, and may run all the time. Each step can be repeated, and
+ * what it made is durable before the next one is. A new VM is in no list before `accept`, and whole
+ * from then on. A task that ends leaves no snapshot, and no file but those of a finished export.
+ *
+ *   what fails                       then
+ *   the daemon or the power          the step is repeated; `receive` goes on near where it was
+ *   the link to the asker            `receive` waits, and fails after NODE_SPOOL_IDLE_S
+ *   the disk is nearly full          undo: the copy is deleted first, so that the guests have room
+ *   a file is damaged or unsafe      undo, before any QEMU has seen it
+ *   nobody releases the VM's key     undo, before a byte is copied (copy_key.h)
+ *   another VM got the name          undo
+ *   the new VM cannot start          it stays, and the task says why it does not run */
+
+#include "clone/copy_exports.h"
+#include "clone/copy_order.h"
+#include "node/tasks/tasks.h"
+
+struct node_copies;
+struct node_name_claims;
+
+/* Registers the kinds. NULL: out of memory. */
+struct node_copies *node_copies_open(const struct node_flows *flows,
+                                     struct node_name_claims *names);
+/* After node_tasks_close. NULL is allowed. */
+void node_copies_close(struct node_copies *copies);
+
+/* The step `fetch`, which belongs to node/backup. `done` comes once, from the loop. */
+struct node_copy_fetch {
+    const struct node_copy_order *order;
+    const char *folder;
+    void *context;
+    void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
+    void (*done)(void *context, const struct ppn_failure *failure);
+};
+struct node_copy_fetcher {
+    void *context;
+    /* Returns what `cancel` takes until `done`, or NULL after a failure. */
+    void *(*begin)(void *context, const struct node_copy_fetch *fetch, struct ppn_failure *failure);
+    void (*cancel)(void *job);
+};
+/* Before node_tasks_resume. */
+void node_copies_fetch_by(struct node_copies *copies, const struct node_copy_fetcher *fetcher);
+
+struct node_exports *node_copies_exports(struct node_copies *copies);
+
+/* Fills in the kind and the first step of a task. */
+void node_copy_describe(enum node_copy_kind kind, const struct node_copy_order *order,
+                        struct node_task_request *request);
+/* Whether this member has a copy under way here, or an export that waits. */
+bool node_copies_busy_for(const struct node_copies *copies, const struct ppn_node_id *member);
+/* The files that this task offers or waits for; NULL: none. *soon: it is about to wait for some. */
+struct node_spool *node_copies_spool(const struct node_copies *copies,
+                                     const struct ppn_request_id *task, bool *soon);

@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: ISC
+
+/* /v1/encryption and POST /v1/nodes/NODE/unlock. No member may ask for any of it: a stolen one would
+ * unlock itself. The pool's secret comes as 32 raw bytes, because a JSON body is copied several times
+ * into memory that nobody wipes, and the history reads it. */
+
+#include <sodium.h>
+#include <string.h>
+
+#include "daemon/api/encryption_view.h"
+#include "daemon/api/serve_internal.h"
+#include "node/api/action.h"
+#include "node/keys/keys.h"
+
+/* False: the request was answered. */
+static bool allows(const struct node_call *call, bool with_paper)
+{
+    const struct node_pool *pool = call->flows->pool;
+    struct api_asker asker = api_request_asker(call->request);
+    bool by_page = strcmp(asker.actor.via, "web") == 0;
+    const char *why = NULL;
+    if (strcmp(asker.actor.via, "cli") != 0 && !by_page)
+        why = "a phone or laptop without PPN may not do that; run the command on a machine";
+    else if (with_paper && by_page)
+        why = "the paper is never typed into a browser; run the command in a terminal";
+    else if (with_paper && (node_rights(pool) & PPN_RIGHT_RENTED) != 0)
+        why = "this machine is rented, and its provider could read the key; use one of your own";
+    else if (!with_paper && (node_rights(pool) & PPN_RIGHT_RENTED) != 0)
+        why = "this machine is rented, and decides nothing about keys; use one of your own";
+    if (why != NULL)
+        api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED, "%s", why);
+    return why == NULL;
+}
+
+/* ---- requests that wait ---- */
+
+/* In locked memory. */
+struct pending {
+    const struct node_flows *flows;
+    struct api_request *request;
+    bool by_default;
+    size_t size;
+    struct keys_pool_secret secret;
+    void (*use)(struct pending *pending);
+};
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct pending *pending = context;
+    (void)request;
+    node_keys_forget(pending->flows->keys, pending);
+    sodium_free(pending);
+}
+
+/* `more` is added to the answer; it may be NULL. */
+static void finish(struct pending *pending, const struct ppn_failure *failure, json_t *more)
+{
+    struct api_request *request = pending->request;
+    const struct node_flows *flows = pending->flows;
+    api_request_watch(request, &(struct api_watch){.context = NULL});
+    sodium_free(pending);
+    if (failure != NULL) {
+        api_reply_failure(request, failure);
+        return;
+    }
+    json_t *answer = node_encryption_json(flows);
+    (void)json_object_update_new(answer, more);
+    api_reply_json(request, answer);
+}
+
+static void on_done(void *context, const struct ppn_failure *failure)
+{
+    finish(context, failure, NULL);
+}
+
+static size_t on_body(void *context, struct api_request *request, struct ppn_slice bytes)
+{
+    struct pending *pending = context;
+    (void)request;
+    if (pending->size <= KEYS_SIZE && bytes.size <= KEYS_SIZE - pending->size)
+        memcpy(pending->secret.bytes + pending->size, bytes.data, bytes.size);
+    pending->size += bytes.size;
+    /* It is the HTTP server's buffer, which would keep the bytes after the connection ends. */
+    sodium_memzero((void *)bytes.data, bytes.size);
+    return bytes.size;
+}
+
+static void on_body_end(void *context, struct api_request *request)
+{
+    struct pending *pending = context;
+    struct ppn_failure failure;
+    (void)request;
+    if (pending->size == KEYS_SIZE) {
+        pending->use(pending);
+        return;
+    }
+    (void)ppn_fail(&failure, PPN_ERROR_INVALID,
+                   "the body must be the %d bytes that ppn derives from the paper", KEYS_SIZE);
+    finish(pending, &failure, NULL);
+}
+
+/* `use` gets the secret in the body; NULL: there is none. NULL: the request was answered. */
+static struct pending *begin(const struct node_call *call, void (*use)(struct pending *pending))
+{
+    if (!allows(call, use != NULL))
+        return NULL;
+    struct pending *pending = sodium_malloc(sizeof(*pending));
+    if (pending == NULL) {
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return NULL;
+    }
+    *pending = (struct pending){.flows = call->flows, .request = call->request, .use = use};
+    api_request_watch(call->request,
+                      &(struct api_watch){.context = pending,
+                                          .body = use != NULL ? on_body : NULL,
+                                          .body_end = use != NULL ? on_body_end : NULL,
+                                          .gone = on_gone});
+    return pending;
+}
+
+/* ---- the paper ---- */
+
+static void switch_on(struct pending *pending)
+{
+    struct ppn_failure failure;
+    enum ppn_error error = node_keys_switch_on(pending->flows->keys, &pending->secret,
+                                               pending->by_default, on_done, pending, &failure);
+    sodium_memzero(&pending->secret, sizeof(pending->secret));
+    if (error != PPN_OK)
+        finish(pending, &failure, NULL);
+}
+
+static void run_key(const struct node_call *call)
+{
+    const char *wish = api_request_parameter(call->request, "default");
+    if (wish == NULL || (strcmp(wish, "0") != 0 && strcmp(wish, "1") != 0)) {
+        api_reply_error(call->request, PPN_ERROR_INVALID,
+                        "say whether new VMs are encrypted: ?default=1 or ?default=0");
+        return;
+    }
+    struct pending *pending = begin(call, switch_on);
+    if (pending != NULL)
+        pending->by_default = wish[0] == '1';
+}
+
+static void hold(struct pending *pending)
+{
+    struct ppn_failure failure;
+    bool own = false;
+    if (node_keys_hold(pending->flows->keys, &pending->secret, &own, &failure) == PPN_OK)
+        finish(pending, NULL, json_pack("{sb}", "own_paper", own));
+    else
+        finish(pending, &failure, NULL);
+}
+
+static void run_paper(const struct node_call *call)
+{
+    (void)begin(call, hold);
+}
+
+/* ---- the terms ---- */
+
+struct terms {
+    struct node_keys_change change;
+    struct api_who named[KEYS_NAMED_MAX];
+};
+
+static void read_terms(struct api_fields *fields, void *arguments)
+{
+    struct terms *terms = arguments;
+    struct node_keys_change *change = &terms->change;
+    change->sets_default = api_fields_has(fields, "default");
+    api_field_bool(fields, "default", &change->by_default);
+    json_t *names = api_field_take(fields, "helpers");
+    change->sets_helpers = names != NULL;
+    bool valid =
+        names == NULL || (json_is_array(names) && json_array_size(names) <= KEYS_NAMED_MAX);
+    for (size_t i = 0; valid && i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        struct ppn_failure unused;
+        valid = name != NULL &&
+                api_who_parse(name, &terms->named[change->named_count++], &unused) == PPN_OK;
+    }
+    json_decref(names);
+    if (!valid)
+        api_fields_fail(fields, "field \"helpers\" must list at most %d nodes; see ppn nodes",
+                        KEYS_NAMED_MAX);
+    else if (!change->sets_default && !change->sets_helpers)
+        api_fields_fail(fields, "give the field \"default\", \"helpers\", or both");
+}
+
+static void run_terms(const struct node_call *call)
+{
+    const struct terms *terms = call->arguments;
+    struct node_keys_change change = terms->change;
+    struct ppn_failure failure;
+    change.named_count = 0;
+    for (uint32_t i = 0; i < terms->change.named_count; i++) {
+        struct node_member member;
+        bool repeated = false;
+        if (!node_serve_member(call->flows, call->request, &terms->named[i], &member))
+            return;
+        for (uint32_t k = 0; k < change.named_count; k++)
+            repeated = repeated || ppn_node_id_equal(&change.named[k], &member.id);
+        if (!repeated)
+            change.named[change.named_count++] = member.id;
+    }
+    struct pending *pending = begin(call, NULL);
+    if (pending != NULL &&
+        node_keys_change(call->flows->keys, &change, on_done, pending, &failure) != PPN_OK)
+        finish(pending, &failure, NULL);
+}
+
+static void run_unlock(const struct node_call *call)
+{
+    struct ppn_failure failure;
+    struct node_member member;
+    struct api_who who;
+    if (api_who_parse(api_request_segment(call->request, 0), &who, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    if (!node_serve_member(call->flows, call->request, &who, &member))
+        return;
+    struct pending *pending = begin(call, NULL);
+    if (pending != NULL &&
+        node_keys_unlock(call->flows->keys, &member.id, on_done, pending, &failure) != PPN_OK)
+        finish(pending, &failure, NULL);
+}
+
+static void run_state(const struct node_call *call)
+{
+    api_reply_json(call->request, node_encryption_json(call->flows));
+}
+
+const struct node_action node_action_encryption = {
+    .route = {.method = API_GET, .path = "encryption", .local = true},
+    .no_vm = true,
+    .run = run_state};
+const struct node_action node_action_encryption_terms = {
+    .route = {.method = API_POST, .path = "encryption", .local = true},
+    .no_vm = true,
+    .arguments_size = sizeof(struct terms),
+    .read = read_terms,
+    .run = run_terms};
+const struct node_action node_action_encryption_key = {.route = {.method = API_PUT,
+                                                                 .path = "encryption/key",
+                                                                 .query = "default",
+                                                                 .shape = API_SHAPE_UPLOAD,
+                                                                 .local = true},
+                                                       .no_vm = true,
+                                                       .run = run_key};
+const struct node_action node_action_encryption_paper = {.route = {.method = API_PUT,
+                                                                   .path = "encryption/paper",
+                                                                   .shape = API_SHAPE_UPLOAD,
+                                                                   .local = true},
+                                                         .no_vm = true,
+                                                         .run = run_paper};
+const struct node_action node_action_unlock = {
+    .route = {.method = API_POST, .path = "nodes/*/unlock", .local = true},
+    .no_vm = true,
+    .run = run_unlock};

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: ISC
+/* GET /v1/vms/VM/screen: the connection becomes one to the VNC server of the VM's QEMU. */
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/api/serve_internal.h"
+#include "node/api/action.h"
+#include "node/vms/own_vms.h"
+#include "vm/host/vm_screen.h"
+
+struct viewer {
+    struct os_loop *loop;
+    struct api_request *request;
+    struct vm_screen_opening *opening;
+    char name[PPN_NAME_MAX + 1];
+};
+
+static void on_screen(void *context, int fd, const struct ppn_failure *failure)
+{
+    struct viewer viewer = *(struct viewer *)context;
+    free(context);
+    api_request_watch(viewer.request, &(struct api_watch){.context = NULL});
+    if (failure != NULL)
+        api_reply_error(viewer.request, failure->code, "VM %s %s", viewer.name, failure->text);
+    else
+        node_serve_socket(viewer.loop, viewer.request, fd);
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct viewer *viewer = context;
+    (void)request;
+    vm_screen_cancel(viewer->opening);
+    free(viewer);
+}
+
+static void run(const struct node_call *call)
+{
+    struct ppn_failure failure;
+    struct viewer *viewer = malloc(sizeof(*viewer));
+    if (viewer == NULL) {
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *viewer = (struct viewer){.loop = call->flows->pool->loop, .request = call->request};
+    memcpy(viewer->name, call->vm.info.config.name, sizeof(viewer->name));
+    if (vm_screen_open(node_own_vms_host(call->flows->own_vms), &call->vm.info.id, on_screen,
+                       viewer, &viewer->opening, &failure) == PPN_OK)
+        api_request_watch(call->request, &(struct api_watch){.context = viewer, .gone = on_gone});
+    else
+        on_screen(viewer, -1, &failure);
+}
+
+const struct node_action node_action_screen = {
+    .route = {.method = API_GET, .path = "vms/*/screen", .shape = API_SHAPE_CONSOLE},
+    .feature = PPN_FEATURE_SCREEN,
+    .while_held = true,
+    .run = run,
+};

@@ -1,0 +1,339 @@
+// SPDX-License-Identifier: ISC
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/api/serve_internal.h"
+#include "node/api/action.h"
+#include "node/api/remote.h"
+#include "node/api/survey.h"
+#include "node/vms/directory.h"
+
+/* Listing, following and cancelling tasks. A node knows only its own, so it asks the others when a
+ * person wants to know. A member is answered only about the tasks of this node. */
+
+enum {
+    FOLLOW_MS = 100,
+    LISTED_MAX = 20000 /* of the whole pool */
+};
+
+static bool may_see(const struct node_call *call, const struct node_task *task)
+{
+    const struct node_pool *pool = call->flows->pool;
+    struct node_vm vm;
+    return api_request_asker(call->request).local ||
+           ppn_node_id_equal(node_task_asker(task), &call->asker) ||
+           node_member_operates(pool, &call->asker) ||
+           (node_vm_by_id(call->flows->directory, node_task_vm(task), &vm) == PPN_OK &&
+            node_vm_allows(pool, &vm.info, &call->asker));
+}
+
+static bool is_set(const struct node_call *call, const char *parameter)
+{
+    const char *value = api_request_parameter(call->request, parameter);
+    return value != NULL && strcmp(value, "0") != 0 && strcmp(value, "false") != 0;
+}
+
+enum place { ANSWERED, HERE, ANYWHERE };
+
+/* Forwards the request if its parameter "node" names another member. */
+static enum place find_place(const struct node_call *call)
+{
+    const struct node_flows *flows = call->flows;
+    const char *named = api_request_parameter(call->request, "node");
+    struct ppn_failure failure;
+    struct node_member member;
+    struct api_who who;
+    if (!api_request_asker(call->request).local)
+        return HERE;
+    if (named == NULL)
+        return ANYWHERE;
+    if (api_who_parse(named, &who, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return ANSWERED;
+    }
+    if (who.kind == API_WHO_ID && ppn_node_id_equal(&who.id, &flows->pool->identity.id))
+        return HERE;
+    if (!node_serve_member(flows, call->request, &who, &member))
+        return ANSWERED;
+    if (ppn_node_id_equal(&member.id, &flows->pool->identity.id))
+        return HERE;
+    if (node_check_features(flows->pool, &member.id, PPN_FEATURE_VM_CHANGES, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        node_remote_forward(flows->remote, call->request, &member.id);
+    return ANSWERED;
+}
+
+/* ---- asking all members ---- */
+
+struct gathering {
+    const struct node_flows *flows;
+    struct api_request *request;
+    struct node_survey *survey;
+    json_t *tasks, *silent;
+    struct ppn_node_id found; /* the member that has the one task */
+};
+
+static void free_gathering(struct gathering *gathering)
+{
+    json_decref(gathering->tasks);
+    json_decref(gathering->silent);
+    free(gathering);
+}
+
+static void on_gathering_gone(void *context, struct api_request *request)
+{
+    struct gathering *gathering = context;
+    (void)request;
+    node_survey_cancel(gathering->survey);
+    free_gathering(gathering);
+}
+
+/* `tasks` is taken over. */
+static void gather(const struct node_call *call, struct node_survey_config config, json_t *tasks)
+{
+    struct gathering *gathering = calloc(1, sizeof(*gathering));
+    if (gathering != NULL) {
+        *gathering = (struct gathering){
+            .flows = call->flows, .request = call->request, .tasks = tasks, .silent = json_array()};
+        config.flows = call->flows;
+        config.features = PPN_FEATURE_VM_CHANGES;
+        config.context = gathering;
+        gathering->survey = node_survey_begin(&config);
+    }
+    if (gathering != NULL && gathering->survey != NULL) {
+        api_request_watch(call->request,
+                          &(struct api_watch){.context = gathering, .gone = on_gathering_gone});
+        return;
+    }
+    if (gathering != NULL)
+        free_gathering(gathering);
+    else
+        json_decref(tasks);
+    api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+static void add_silent(struct gathering *gathering, const struct ppn_node_id *member)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const char *name = node_member_name(gathering->flows->pool, member, scratch);
+    (void)json_array_append_new(gathering->silent, json_string(name));
+}
+
+/* ---- the list ---- */
+
+static bool on_list(void *context, const struct ppn_node_id *member, json_t *answer)
+{
+    struct gathering *gathering = context;
+    json_t *tasks = json_object_get(answer, "tasks");
+    char scratch[PPN_FINGERPRINT_TEXT], id[PPN_HEX_MAX];
+    const char *name = node_member_name(gathering->flows->pool, member, scratch);
+    size_t count = json_array_size(tasks);
+    if (!json_is_array(tasks) || count > NODE_TASKS_UNFINISHED_MAX + NODE_TASKS_HISTORY_MAX ||
+        json_array_size(gathering->tasks) + count > LISTED_MAX) {
+        add_silent(gathering, member);
+        return true;
+    }
+    ppn_hex(member->bytes, sizeof(member->bytes), id);
+    for (size_t i = 0; i < count; i++) {
+        json_t *task = json_array_get(tasks, i); /* a member speaks only for itself */
+        if (json_object_set_new(task, "node", json_string(name)) == 0 &&
+            json_object_set_new(task, "node_id", json_string(id)) == 0)
+            (void)json_array_append(gathering->tasks, task);
+    }
+    return true;
+}
+
+static void on_listed(void *context)
+{
+    struct gathering *gathering = context;
+    api_reply_json(gathering->request,
+                   json_pack("{s:O, s:O}", "tasks", gathering->tasks, "silent", gathering->silent));
+    free_gathering(gathering);
+}
+
+static void run_list(const struct node_call *call)
+{
+    const struct node_tasks *own = call->flows->tasks;
+    bool unfinished = is_set(call, "unfinished");
+    enum place place = find_place(call);
+    if (place == ANSWERED)
+        return;
+    json_t *tasks = json_array();
+    for (const struct node_task *task = NULL; (task = node_tasks_next(own, task)) != NULL;) {
+        if (may_see(call, task) && !(unfinished && node_task_finished(task)))
+            (void)json_array_append_new(tasks, node_task_json(task));
+    }
+    if (place == HERE)
+        api_reply_json(call->request, json_pack("{s:o, s:[]}", "tasks", tasks, "silent"));
+    else
+        gather(call,
+               (struct node_survey_config){.path = "/v1/tasks",
+                                           .query = unfinished ? "unfinished=1" : "",
+                                           .answered = on_list,
+                                           .done = on_listed},
+               tasks);
+}
+
+const struct node_action node_action_tasks = {
+    .route = {.method = API_GET, .path = "tasks", .query = "node unfinished"},
+    .no_vm = true,
+    .run = run_list};
+
+/* ---- finding one ---- */
+
+static bool on_search(void *context, const struct ppn_node_id *member, json_t *answer)
+{
+    struct gathering *gathering = context;
+    if (json_object_get(answer, "task") != NULL) {
+        gathering->found = *member;
+        return false;
+    }
+    if (answer == NULL)
+        add_silent(gathering, member);
+    return true;
+}
+
+static void on_searched(void *context)
+{
+    struct gathering *gathering = context;
+    struct api_request *request = gathering->request;
+    size_t silent = json_array_size(gathering->silent);
+    api_request_watch(request, &(struct api_watch){.context = NULL});
+    if (!ppn_node_id_is_zero(&gathering->found))
+        node_remote_forward(gathering->flows->remote, request, &gathering->found);
+    else if (silent > 0)
+        api_reply_error(request, PPN_ERROR_UNREACHABLE,
+                        "no node that answers has this task, and %s%s did not answer",
+                        json_string_value(json_array_get(gathering->silent, 0)),
+                        silent > 1 ? " and others" : "");
+    else
+        api_reply_error(request, PPN_ERROR_NOT_FOUND, "there is no such task; see ppn tasks");
+    free_gathering(gathering);
+}
+
+/* NULL: the request was answered, or goes to the task's node. */
+static struct node_task *find_task(const struct node_call *call)
+{
+    const char *text = api_request_segment(call->request, 0);
+    char path[sizeof("/v1/tasks/") + PPN_UUID_TEXT];
+    struct ppn_request_id id;
+    if (ppn_request_id_parse(text, &id) != PPN_OK) {
+        api_reply_error(call->request, PPN_ERROR_INVALID, "the id of a task is a UUID");
+        return NULL;
+    }
+    enum place place = find_place(call);
+    if (place == ANSWERED)
+        return NULL;
+    struct node_task *task = node_tasks_find(call->flows->tasks, &id);
+    if (task != NULL && may_see(call, task))
+        return task;
+    (void)snprintf(path, sizeof(path), "/v1/tasks/%s", text);
+    if (place == HERE)
+        api_reply_error(call->request, PPN_ERROR_NOT_FOUND, "%s has no such task; see ppn tasks",
+                        call->flows->pool->name);
+    else
+        gather(call,
+               (struct node_survey_config){
+                   .path = path, .query = "", .answered = on_search, .done = on_searched},
+               NULL);
+    return NULL;
+}
+
+/* ---- following ---- */
+
+/* It looks at the task now and then, so a slow reader costs no memory and skips old progress. */
+struct follower {
+    const struct node_flows *flows;
+    struct api_request *request;
+    struct ppn_request_id id;
+    bool sent;
+    uint64_t revision;
+    struct os_timer timer;
+};
+
+static void free_follower(void *context, struct api_request *request)
+{
+    struct follower *follower = context;
+    (void)request;
+    os_timer_stop(&follower->timer);
+    free(follower);
+}
+
+static void send_news(void *context)
+{
+    struct follower *follower = context;
+    struct api_request *request = follower->request;
+    const struct node_task *task = node_tasks_find(follower->flows->tasks, &follower->id);
+    if (task == NULL) {
+        free_follower(follower, request);
+        api_reply_error(request, PPN_ERROR_NOT_FOUND, "the task has ended and was forgotten");
+        return;
+    }
+    if (!follower->sent || follower->revision != node_task_revision(task)) {
+        follower->revision = node_task_revision(task);
+        follower->sent =
+            api_stream_json(request, json_pack("{s:o}", "task", node_task_json(task))) == PPN_OK;
+    }
+    if (follower->sent && node_task_finished(task)) {
+        free_follower(follower, request);
+        api_stream_end(request);
+        return;
+    }
+    os_timer_after(&follower->timer, ppn_ms(FOLLOW_MS));
+}
+
+static void follow(const struct node_call *call, const struct node_task *task)
+{
+    struct follower *follower = calloc(1, sizeof(*follower));
+    if (follower == NULL) {
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *follower = (struct follower){
+        .flows = call->flows, .request = call->request, .id = *node_task_id(task)};
+    os_timer_init(&follower->timer, call->flows->pool->loop, send_news, follower);
+    api_request_watch(call->request,
+                      &(struct api_watch){.context = follower, .gone = free_follower});
+    send_news(follower);
+}
+
+static void run_show(const struct node_call *call)
+{
+    const struct node_task *task = find_task(call);
+    if (task != NULL && is_set(call, "follow"))
+        follow(call, task);
+    else if (task != NULL)
+        node_serve_task(call->request, task);
+}
+
+const struct node_action node_action_task = {
+    .route = {.method = API_GET, .path = "tasks/*", .query = "node follow"},
+    .no_vm = true,
+    .run = run_show};
+
+/* ---- cancelling ---- */
+
+static void run_cancel(const struct node_call *call)
+{
+    struct node_task *task = find_task(call);
+    struct ppn_failure failure;
+    if (task == NULL)
+        return;
+    if (!api_request_asker(call->request).local &&
+        !ppn_node_id_equal(node_task_asker(task), &call->asker) &&
+        !node_member_operates(call->flows->pool, &call->asker))
+        api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
+                        "only the machine that asked for a task, or one with the right `operate`, "
+                        "may cancel it");
+    else if (node_task_cancel(task, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        node_serve_task(call->request, task);
+}
+
+const struct node_action node_action_task_cancel = {
+    .route = {.method = API_POST, .path = "tasks/*/cancel", .query = "node"},
+    .no_vm = true,
+    .run = run_cancel};

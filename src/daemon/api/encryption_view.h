@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What people are told about the pool's key: who helps whom, and who waits. */
+
+#include <jansson.h>
+
+#include "node/pool/flows.h"
+
+struct node_vm;
+
+/* The answer of GET /v1/encryption. The caller releases it. */
+json_t *node_encryption_json(const struct node_flows *flows);
+
+/* Fills in the first VMs that should run, and whose machine lacks their key. capacity: at least 1. */
+uint32_t node_vms_waiting_for_keys(const struct node_flows *flows, struct node_vm *vms,
+                                   uint32_t capacity);

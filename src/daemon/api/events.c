@@ -1,0 +1,410 @@
+// SPDX-License-Identifier: ISC
+#include "daemon/api/events.h"
+#include "node/pool/flows.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/api_json.h"
+#include "daemon/api/views.h"
+#include "node/membership/gossip.h"
+#include "node/membership/joins.h"
+#include "node/membership/log.h"
+#include "node/tasks/tasks.h"
+#include "node/vms/directory.h"
+#include "os/os_clock.h"
+#include "node/api/vm_view.h"
+
+enum {
+    WATCHERS_MAX = 32,      /* of each: people on this machine, devices, members */
+    BEHIND_MAX = 384 * 1024 /* bytes that a page or a member has not read */
+};
+
+struct node_watcher {
+    struct node_events *events;
+    struct node_watcher *next;
+    struct api_request *request; /* NULL: it could not keep up */
+    struct api_asker asker;
+    enum node_watch what;
+    struct node_vm_cursor cursor; /* of the present state */
+    bool synced;
+};
+
+struct node_events {
+    const struct node_flows *flows;
+    struct node_events_hooks hooks;
+    uint32_t count; /* of the watchers that are not OWN */
+    struct node_watcher *watchers;
+    struct node_view_buffer buffer;
+    struct node_alarms alarms; /* already sent to watchers; empty without watchers */
+};
+
+static void drop(struct node_watcher *watcher)
+{
+    struct node_watcher **at = &watcher->events->watchers;
+    while (*at != watcher)
+        at = &(*at)->next;
+    *at = watcher->next;
+    watcher->events->count -= watcher->what != NODE_WATCH_OWN;
+    free(watcher);
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    (void)request;
+    drop(context);
+}
+
+/* NULL: out of memory. */
+static json_t *stamped(struct api_event *event)
+{
+    event->time_monotonic_ns = os_clock_monotonic().ns;
+    event->time_unix_ms = os_clock_wall().unix_ms;
+    return api_json_event(event);
+}
+
+static bool may_see(const struct node_watcher *watcher, const struct ppn_node_id *asker)
+{
+    const struct ppn_node_id *member = &watcher->asker.member;
+    return watcher->what != NODE_WATCH_OWN ||
+           (asker != NULL && (watcher->asker.local || ppn_node_id_equal(asker, member) ||
+                              node_member_operates(watcher->events->flows->pool, member)));
+}
+
+static void put(struct node_watcher *watcher, const json_t *event)
+{
+    if (watcher->request != NULL && api_stream_event_json(watcher->request, event) != PPN_OK)
+        watcher->request = NULL;
+}
+
+enum audience { EVERY_WATCHER, NOT_PLAIN };
+
+/* Takes the event over. asker: see node_events_send. */
+static void spread(struct node_events *events, json_t *event, enum audience audience,
+                   const struct ppn_node_id *asker)
+{
+    struct node_watcher *next = events->watchers;
+    for (struct node_watcher *watcher = next; watcher != NULL; watcher = next) {
+        next = watcher->next;
+        if ((audience == EVERY_WATCHER || watcher->what != NODE_WATCH_PLAIN) &&
+            may_see(watcher, asker))
+            put(watcher, event);
+        if (watcher->request == NULL)
+            drop(watcher);
+    }
+    json_decref(event);
+}
+
+static void note_change(const struct node_events *events)
+{
+    if (events->hooks.changed != NULL && node_events_watched(events, NODE_WATCH_ALL))
+        events->hooks.changed(events->hooks.context);
+}
+
+static void tell_all(struct node_events *events, struct api_event *event)
+{
+    spread(events, stamped(event), EVERY_WATCHER, NULL);
+    note_change(events);
+}
+
+json_t *node_events_make(const struct node_flows *flows, const char *type, const char *key,
+                         json_t *value)
+{
+    char id[PPN_HEX_MAX];
+    ppn_hex(flows->pool->identity.id.bytes, PPN_ID_SIZE, id);
+    json_t *event =
+        json_pack("{ss sI sI ss ss}", "type", type, "time_monotonic_ns",
+                  (json_int_t)os_clock_monotonic().ns, "time_unix_ms",
+                  (json_int_t)os_clock_wall().unix_ms, "node", flows->pool->name, "node_id", id);
+    if (key == NULL || json_object_set_new(event, key, value) == 0)
+        return event;
+    json_decref(event);
+    return NULL;
+}
+
+void node_events_send(struct node_events *events, json_t *event, const struct ppn_node_id *asker)
+{
+    spread(events, event, NOT_PLAIN, asker);
+}
+
+void node_events_greet(struct node_watcher *watcher, json_t *event, const struct ppn_node_id *asker)
+{
+    if (may_see(watcher, asker))
+        put(watcher, event);
+    json_decref(event);
+}
+
+void node_events_heartbeat(struct node_events *events)
+{
+    struct node_watcher *next = events->watchers;
+    json_t *event = node_events_make(events->flows, "heartbeat", NULL, NULL);
+    for (struct node_watcher *watcher = next; watcher != NULL; watcher = next) {
+        next = watcher->next;
+        if (watcher->what != NODE_WATCH_PLAIN)
+            put(watcher, event);
+        if (watcher->request == NULL)
+            drop(watcher);
+    }
+    json_decref(event);
+}
+
+void node_events_member(struct node_events *events, const struct ppn_node_id *id)
+{
+    struct api_node_view view;
+    char text[PPN_HEX_MAX];
+    if (events == NULL || !node_events_watched(events, NODE_WATCH_ALL))
+        return;
+    note_change(events);
+    if (node_view_node(events->flows, id, &events->buffer, &view)) {
+        struct api_event event = {.type = API_EVENT_NODE_UPDATED, .node = &view};
+        spread(events, stamped(&event), NOT_PLAIN, NULL);
+        return;
+    }
+    json_t *event = node_events_make(events->flows, "node-removed", NULL, NULL);
+    ppn_hex(id->bytes, sizeof(id->bytes), text);
+    ppn_fingerprint(id, events->buffer.fingerprint);
+    (void)json_object_update_new(
+        event, json_pack("{ss ss}", "node", events->buffer.fingerprint, "node_id", text));
+    spread(events, event, NOT_PLAIN, NULL);
+}
+
+static enum api_event_type state_event(enum api_node_state state)
+{
+    switch (state) {
+    case API_NODE_ALIVE:
+        return API_EVENT_NODE_ALIVE;
+    case API_NODE_SUSPECT:
+        return API_EVENT_NODE_SUSPECT;
+    case API_NODE_DEAD:
+        return API_EVENT_NODE_DEAD;
+    case API_NODE_LEFT:
+        return API_EVENT_NODE_LEFT;
+    }
+    return API_EVENT_NODE_UPDATED;
+}
+
+void node_events_gossip(struct node_events *events, const struct node_change *change)
+{
+    struct api_node_view view;
+    struct api_event event = {.node = &view};
+    if (events->count == 0 || !node_view_node(events->flows, &change->node, &events->buffer, &view))
+        return;
+    bool state = (change->what & GOSSIP_CHANGED_STATE) != 0;
+    event.type = state ? state_event(view.state) : API_EVENT_NODE_UPDATED;
+    tell_all(events, &event);
+}
+
+void node_events_vm(struct node_events *events, const struct node_vm *vm, bool removed)
+{
+    struct api_vm_view view;
+    struct api_event event = {.vm = &view};
+    if (events == NULL || events->count == 0)
+        return;
+    event.type = removed ? API_EVENT_VM_REMOVED : API_EVENT_VM_UPDATED;
+    node_view_vm(events->flows, vm, &events->buffer.vm, &view);
+    tell_all(events, &event);
+}
+
+struct repeating {
+    struct node_events *events;
+    const struct ppn_node_id *node;
+};
+
+static bool repeat_vm(void *context, const struct node_vm *vm)
+{
+    const struct repeating *repeating = context;
+    if (ppn_node_id_equal(&vm->node, repeating->node) && vm->info.status.state != PPN_VM_TRASHED)
+        node_events_vm(repeating->events, vm, false);
+    return true;
+}
+
+void node_events_vms_of(struct node_events *events, const struct ppn_node_id *node)
+{
+    if (events != NULL && events->count > 0)
+        node_vm_each(events->flows->directory, repeat_vm, &(struct repeating){events, node});
+}
+
+void node_events_task(struct node_events *events, const struct node_task *task)
+{
+    if (events == NULL || events->watchers == NULL)
+        return;
+    struct api_event event = {.type = API_EVENT_TASK_UPDATED, .task = node_task_json(task)};
+    if (event.task != NULL)
+        spread(events, stamped(&event), EVERY_WATCHER, node_task_asker(task));
+    json_decref(event.task);
+}
+
+void node_events_join(struct node_events *events, const struct node_join *join, bool ended)
+{
+    struct api_join_view view;
+    struct api_event event = {.join = &view};
+    if (events->count == 0)
+        return;
+    event.type = ended ? API_EVENT_JOIN_ENDED : API_EVENT_JOIN_REQUESTED;
+    node_view_join(events->flows, join, &events->buffer, &view);
+    tell_all(events, &event);
+}
+
+void node_events_alarms(struct node_events *events)
+{
+    static struct node_alarms now;
+    if (events == NULL || events->count == 0)
+        return;
+    node_alarms_read(events->flows, &now);
+    for (uint32_t i = 0; i < now.count; i++) {
+        struct api_event event = {.type = API_EVENT_ALARM, .alarm = &now.list[i]};
+        if (!node_alarms_has(&events->alarms, &now.list[i]))
+            tell_all(events, &event);
+    }
+    node_alarms_read(events->flows, &events->alarms);
+    note_change(events);
+}
+
+void node_events_log_entry(struct node_events *events, uint32_t index)
+{
+    struct api_log_entry_view view;
+    struct api_event event = {.type = API_EVENT_LOG_ENTRY, .entry = &view};
+    if (events == NULL || events->count == 0)
+        return;
+    node_view_entry(events->flows, index, &events->buffer, &view);
+    tell_all(events, &event);
+    node_events_alarms(events);
+}
+
+/* ---- the present state, for one new watcher ---- */
+
+static void tell_one(struct node_watcher *watcher, struct api_event *event)
+{
+    json_t *json = stamped(event);
+    put(watcher, json);
+    json_decref(json);
+}
+
+static bool tell_vm(void *context, const struct node_vm *vm)
+{
+    struct node_watcher *watcher = context;
+    struct api_vm_view view;
+    struct api_event event = {.type = API_EVENT_VM_UPDATED, .vm = &view};
+    node_view_vm(watcher->events->flows, vm, &watcher->events->buffer.vm, &view);
+    tell_one(watcher, &event);
+    return watcher->request != NULL;
+}
+
+static void tell_nodes(struct node_watcher *watcher)
+{
+    struct node_events *events = watcher->events;
+    const struct node_flows *flows = events->flows;
+    struct node_member member;
+    const struct node_join *join;
+    uint32_t cursor = 0;
+    while (node_member_next(flows->pool, &cursor, &member)) {
+        struct api_node_view view;
+        struct api_event event = {.node = &view};
+        if (node_view_node(flows, &member.id, &events->buffer, &view)) {
+            event.type = state_event(view.state);
+            tell_one(watcher, &event);
+        }
+    }
+    for (uint32_t i = 0; (join = node_joins_at(flows->joins, i)) != NULL; i++) {
+        struct api_join_view view;
+        struct api_event event = {.type = API_EVENT_JOIN_REQUESTED, .join = &view};
+        node_view_join(events->flows, join, &events->buffer, &view);
+        tell_one(watcher, &event);
+    }
+}
+
+static void tell_rest(struct node_watcher *watcher)
+{
+    struct node_events *events = watcher->events;
+    struct node_alarms *alarms = &events->buffer.alarms;
+    alarms->count = 0;
+    if (watcher->what != NODE_WATCH_OWN)
+        node_alarms_read(events->flows, alarms);
+    for (uint32_t i = 0; i < alarms->count; i++)
+        tell_one(watcher, &(struct api_event){.type = API_EVENT_ALARM, .alarm = &alarms->list[i]});
+    if (watcher->what != NODE_WATCH_PLAIN && events->hooks.greet != NULL)
+        events->hooks.greet(events->hooks.context, watcher, watcher->what);
+    tell_one(watcher, &(struct api_event){.type = API_EVENT_SYNCED});
+    watcher->synced = true;
+}
+
+static void tell_more(void *context, struct api_request *request)
+{
+    struct node_watcher *watcher = context;
+    const struct node_directory *directory = watcher->events->flows->directory;
+    if (watcher->synced)
+        return;
+    api_stream_set_room(request, API_EVENT_QUEUE_MAX);
+    while (watcher->request != NULL && !watcher->synced && !api_stream_pause(request)) {
+        if (watcher->what == NODE_WATCH_OWN ||
+            !node_vm_each_part(directory, &watcher->cursor, tell_vm, watcher))
+            tell_rest(watcher);
+    }
+    if (watcher->request == NULL)
+        drop(watcher);
+    else if (watcher->what != NODE_WATCH_PLAIN)
+        api_stream_set_room(request, BEHIND_MAX);
+}
+
+static bool is_device(const struct api_asker *asker)
+{
+    return strcmp(asker->actor.via, "device") == 0;
+}
+
+void node_events_subscribe(struct node_events *events, struct api_request *request,
+                           enum node_watch what)
+{
+    const struct api_asker asker = api_request_asker(request);
+    uint32_t alike = 0;
+    for (const struct node_watcher *other = events->watchers; other != NULL; other = other->next)
+        alike += other->asker.local == asker.local && is_device(&other->asker) == is_device(&asker);
+    struct node_watcher *watcher = alike < WATCHERS_MAX ? malloc(sizeof(*watcher)) : NULL;
+    if (watcher == NULL) {
+        api_reply_error(request, PPN_ERROR_FULL,
+                        "%d programs watch events already; end one of them", WATCHERS_MAX);
+        return;
+    }
+    *watcher = (struct node_watcher){.events = events,
+                                     .next = events->watchers,
+                                     .request = request,
+                                     .asker = asker,
+                                     .what = what};
+    events->watchers = watcher;
+    api_request_watch(
+        request, &(struct api_watch){.context = watcher, .writable = tell_more, .gone = on_gone});
+    if (what != NODE_WATCH_OWN) {
+        if (events->count++ == 0)
+            node_alarms_read(events->flows, &events->alarms);
+        tell_nodes(watcher);
+    }
+    if (watcher->request != NULL)
+        tell_more(watcher, request);
+    else
+        drop(watcher);
+}
+
+void node_events_hook(struct node_events *events, const struct node_events_hooks *hooks)
+{
+    events->hooks = *hooks;
+}
+
+bool node_events_watched(const struct node_events *events, enum node_watch what)
+{
+    const struct node_watcher *watcher = events->watchers;
+    while (watcher != NULL && watcher->what != what)
+        watcher = watcher->next;
+    return watcher != NULL;
+}
+
+struct node_events *node_events_open(const struct node_flows *flows)
+{
+    struct node_events *events = calloc(1, sizeof(*events));
+    if (events != NULL)
+        events->flows = flows;
+    return events;
+}
+
+void node_events_close(struct node_events *events)
+{
+    free(events);
+}

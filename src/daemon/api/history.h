@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Keeps the latest entries of this node's history in the store's table "meta", under "history/"
+ * and a rising number. Release 0.2.0 never looks at those keys. An entry is written when its work
+ * begins or ends, and nobody waits for the write.
+ *
+ *   what fails                what follows
+ *   a write                   the entry is missing, or stays as it was; the work is not affected
+ *   the daemon                a running entry becomes "unknown" at the next start; that of a task
+ *                             follows its task
+ *   a newer or damaged entry  it is not shown, and is erased in its turn */
+
+#include "daemon/api/history_entry.h"
+
+struct node_flows;
+struct node_history;
+struct node_task;
+
+enum { NODE_HISTORY_MAX = 4096 };
+
+/* After the tasks are loaded, and before the loop runs. NULL: out of memory. */
+struct node_history *node_history_open(const struct node_flows *flows);
+/* NULL is allowed here, and does nothing in the next three. */
+void node_history_close(struct node_history *history);
+
+/* Writes it, and tells those who watch. An entry without a number gets one, and its time.
+ * `asker` may see it, as may members with `operate`. */
+void node_history_write(struct node_history *history, struct history_entry *entry,
+                        const struct ppn_node_id *asker);
+/* The task began or changed. */
+void node_history_task(struct node_history *history, const struct node_task *task);
+/* Names the person who asked for the task, unless it has one. */
+void node_history_task_actor(struct node_history *history, const struct ppn_request_id *id,
+                             const struct api_actor *actor);
+
+struct node_history_filter {
+    int64_t before_unix_ms;
+    const char *subject, *node; /* NULL: any */
+    uint32_t limit;
+};
+
+/* The stored entries that fit, newest first, as a JSON list. */
+json_t *node_history_list(const struct node_history *history,
+                          const struct node_history_filter *filter);

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: ISC
+#include "daemon/api/history_entry.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { KEEPER_BYTES = 4 /* of its id, in that of an entry */ };
+
+/* A member may say any time, and a browser throws an error for one that it cannot show. */
+#define YEAR_10000_MS INT64_C(253402300800000)
+
+static const char *const results[] = {[HISTORY_RUNNING] = "running",
+                                      [HISTORY_DONE] = "done",
+                                      [HISTORY_FAILED] = "failed",
+                                      [HISTORY_CANCELLED] = "cancelled",
+                                      [HISTORY_UNKNOWN] = "unknown"};
+
+void history_text(char *to, size_t capacity, const char *from)
+{
+    size_t size = 0;
+    for (; from != NULL && from[size] != '\0' && size + 1 < capacity; size++)
+        to[size] = (char)(from[size] >= ' ' && from[size] <= '~' ? from[size] : '?');
+    to[size] = '\0';
+}
+
+static const char *or_null(const char *text)
+{
+    return text[0] != '\0' ? text : NULL;
+}
+
+json_t *history_entry_json(const struct history_entry *entry, const struct ppn_node_id *keeper,
+                           const char *keeper_name)
+{
+    char prefix[PPN_HEX_MAX];
+    ppn_hex(keeper->bytes, KEEPER_BYTES, prefix);
+    json_t *error = entry->code[0] != '\0' ? json_pack("{ss ss*}", "code", entry->code, "message",
+                                                       or_null(entry->message))
+                                           : NULL;
+    return json_pack("{so sI ss ss ss ss ss ss so* ss* ss* ss*}", "id",
+                     json_sprintf("%s-%llu", prefix, (unsigned long long)entry->number),
+                     "time_unix_ms", (json_int_t)entry->unix_ms, "who", entry->actor.who, "via",
+                     entry->actor.via[0] != '\0' ? entry->actor.via : "pool", "node", entry->node,
+                     "action", entry->action, "subject", entry->subject, "result",
+                     results[entry->result], "error", error, "task", or_null(entry->task), "on",
+                     strcmp(keeper_name, entry->node) != 0 ? keeper_name : NULL, "note",
+                     or_null(entry->note));
+}
+
+static const char *text_of(const json_t *json, const char *key)
+{
+    const char *text = json_string_value(json_object_get(json, key));
+    return text != NULL ? text : "";
+}
+
+bool history_entry_read(const json_t *json, struct history_entry *entry)
+{
+    const json_t *error = json_object_get(json, "error");
+    const char *dash = strchr(text_of(json, "id"), '-');
+    struct ppn_request_id task;
+    *entry =
+        (struct history_entry){.number = dash != NULL ? strtoull(dash + 1, NULL, 10) : 0,
+                               .unix_ms = json_integer_value(json_object_get(json, "time_unix_ms")),
+                               .result = HISTORY_UNKNOWN};
+    if (!api_actor_read(text_of(json, "via"), text_of(json, "who"), &entry->actor) &&
+        strcmp(text_of(json, "via"), "pool") != 0)
+        entry->actor = (struct api_actor){.via = "cli"};
+    for (size_t i = 0; i < sizeof(results) / sizeof(*results); i++) {
+        if (strcmp(text_of(json, "result"), results[i]) == 0)
+            entry->result = (enum history_result)i;
+    }
+    history_text(entry->node, sizeof(entry->node), text_of(json, "node"));
+    history_text(entry->action, sizeof(entry->action), text_of(json, "action"));
+    history_text(entry->subject, sizeof(entry->subject), text_of(json, "subject"));
+    history_text(entry->note, sizeof(entry->note), text_of(json, "note"));
+    history_text(entry->code, sizeof(entry->code), text_of(error, "code"));
+    if (entry->code[0] != '\0')
+        history_text(entry->message, sizeof(entry->message), text_of(error, "message"));
+    if (ppn_request_id_parse(text_of(json, "task"), &task) == PPN_OK)
+        ppn_request_id_text(&task, entry->task);
+    return entry->number > 0 && entry->unix_ms > 0 && entry->unix_ms < YEAR_10000_MS &&
+           entry->action[0] != '\0';
+}
+
+static bool are_alike(const struct history_entry *a, const struct history_entry *b)
+{
+    return strcmp(a->action, b->action) == 0 && strcmp(a->subject, b->subject) == 0 &&
+           strcmp(a->node, b->node) == 0 && strcmp(a->actor.who, b->actor.who) == 0 &&
+           strcmp(a->actor.via, b->actor.via) == 0 && a->result == b->result &&
+           strcmp(a->code, b->code) == 0;
+}
+
+bool history_visit_repeats(struct history_visits *visits, const struct history_entry *entry,
+                           struct ppn_instant now)
+{
+    const struct ppn_instant until = ppn_after(now, ppn_seconds(HISTORY_SAME_VISIT_S));
+    struct history_visit *oldest = visits->all;
+    for (struct history_visit *at = visits->all; at < visits->all + HISTORY_VISITS_MAX; at++) {
+        if (are_alike(&at->entry, entry) && !ppn_due(at->until, now)) {
+            if (entry->result != HISTORY_DONE)
+                at->until = until;
+            return true;
+        }
+        if (ppn_before(at->until, oldest->until))
+            oldest = at;
+    }
+    *oldest = (struct history_visit){*entry, until};
+    return false;
+}

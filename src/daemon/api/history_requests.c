@@ -1,0 +1,401 @@
+// SPDX-License-Identifier: ISC
+#include "daemon/api/history_requests.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admission/admission.h"
+#include "api/api_action.h"
+#include "base/features.h"
+#include "daemon/api/history.h"
+#include "daemon/api/views.h"
+#include "node/api/survey.h"
+#include "node/pool/flows.h"
+#include "node/vms/directory.h"
+
+enum {
+    SLOW_MS = 1000,     /* a request that lasts longer is written as running */
+    TELLINGS_MAX = 512, /* the tasks of one takeover, twice */
+    HTTP_UPGRADE = 101,
+    HTTP_OK = 200
+};
+
+struct words {
+    enum api_method method;
+    const char *pattern;
+    const char *action; /* NULL: it is not noted */
+};
+
+/* Any other route is called by the last word of its path. Tasks are called by their kind. */
+static const struct words words[] = {
+    {API_POST, "vms", "run"},
+    {API_DELETE, "vms/*", "remove"},
+    {API_POST, "vms/*/lost", "give up"},
+    {API_POST, "vms/*/login", "ssh"},
+    {API_POST, "vms/*/ports", "publish"},
+    {API_DELETE, "vms/*/ports", "unpublish"},
+    {API_POST, "vms/*/snapshots", "snapshot"},
+    {API_POST, "vms/*/snapshots/*/remove", "remove snapshot"},
+    {API_DELETE, "copies/*", "discard copy"},
+    {API_POST, "trash/*/restore", "restore from trash"},
+    {API_DELETE, "trash/*", "delete from trash"},
+    {API_POST, "host/vms-off", "shut down all VMs"},
+    {API_POST, "nodes/*/rights", "set rights"},
+    {API_POST, "nodes/*/takeover", "take over"},
+    {API_POST, "invites", "invite"},
+    {API_PATCH, "labels", "set labels"},
+    {API_POST, "log/entries", "sign"},
+    {API_PUT, "images/*", "add image"},
+    {API_DELETE, "images/*", "remove image"},
+    {API_POST, "images/*/fetch", "fetch image"},
+    {API_PUT, "alerts/*", "add alert"},
+    {API_DELETE, "alerts/*", "remove alert"},
+    {API_POST, "alerts/*/test", "test alert"},
+    {API_POST, "imports", "import"},
+    {API_POST, "backups", "backup"},
+    {API_POST, "restores", "restore"},
+    {API_POST, "proofs", "prove"},
+    {API_POST, "backup-schedule", "schedule backups"},
+    {API_DELETE, "backup-schedule", "end backup schedule"},
+    {API_POST, "backup-places", "add backup place"},
+    {API_DELETE, "backup-places/*", "forget backup place"},
+    {API_POST, "backup-places/*/page", "show backup key"},
+    {API_POST, "encryption", "change encryption"},
+    {API_PUT, "encryption/key", "switch encryption on"},
+    {API_PUT, "encryption/paper", "unlock with paper"},
+    {API_POST, "devices/*/unlock", "unlock device"},
+    {API_POST, "tasks/*/cancel", "cancel task"},
+    /* Questions, and parts of a command that is noted by another request. */
+    {API_POST, "placement", NULL},
+    {API_POST, "log/latest", NULL},
+    {API_POST, "vms/*/increment", NULL},
+    {API_POST, "backup-errands", NULL},
+    {API_POST, "tasks/*/asker", NULL},
+    {API_PUT, "tasks/*/files/*", NULL},
+    {API_DELETE, "tasks/*/files", NULL},
+};
+
+struct note {
+    struct node_requests *requests; /* NULL: they have closed */
+    struct note *next;
+    struct history_entry entry;
+    struct ppn_node_id asker;
+    const char *pattern;
+    bool is_visit;      /* a console or a login */
+    uint32_t log_count; /* when it began */
+    struct os_timer slow;
+    /* Set once the request has ended in a task of another node. */
+    struct node_survey *telling;
+    bool told;
+};
+
+struct node_requests {
+    const struct node_flows *flows;
+    struct note *notes;
+    uint32_t tellings;
+    struct history_visits visits;
+};
+
+static bool starts(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
+static const char *text_of(const json_t *json, const char *key)
+{
+    const char *text = json_string_value(json_object_get(json, key));
+    return text != NULL ? text : "";
+}
+
+static struct note *add_note(struct node_requests *requests, const struct note *model)
+{
+    struct note *note = malloc(sizeof(*note));
+    if (note == NULL)
+        return NULL;
+    *note = (struct note){.requests = requests,
+                          .next = requests->notes,
+                          .entry = model->entry,
+                          .asker = model->asker,
+                          .pattern = model->pattern};
+    requests->notes = note;
+    return note;
+}
+
+static void detach(struct note *note)
+{
+    struct note **at = &note->requests->notes;
+    while (*at != note)
+        at = &(*at)->next;
+    *at = note->next;
+    os_timer_stop(&note->slow);
+    note->requests = NULL;
+}
+
+static void write_note(struct note *note, enum history_result result)
+{
+    struct node_requests *requests = note->requests;
+    note->entry.result = result;
+    if (!note->is_visit || !history_visit_repeats(&requests->visits, &note->entry,
+                                                  os_now(requests->flows->pool->loop)))
+        node_history_write(requests->flows->history, &note->entry, &note->asker);
+}
+
+/* ---- the beginning ---- */
+
+static const char *action_of(const struct api_request *request)
+{
+    const char *pattern = api_request_pattern(request), *slash = strrchr(pattern, '/');
+    enum api_method method = api_request_method(request);
+    if (method == API_GET && !api_request_is_stream(request))
+        return NULL;
+    for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
+        if (words[i].method == method && strcmp(words[i].pattern, pattern) == 0)
+            return words[i].action;
+    }
+    return slash != NULL && slash[1] != '*' ? slash + 1 : pattern;
+}
+
+static bool keeps_history(const struct node_pool *pool, const struct ppn_node_id *member)
+{
+    struct ppn_profile profile;
+    return !node_profile_by_id(pool, member, &profile) ||
+           (profile.features & PPN_FEATURE_FIGURES) != 0;
+}
+
+static void name_subject(const struct node_flows *flows, const struct api_request *request,
+                         const json_t *body, struct history_entry *entry)
+{
+    const char *pattern = api_request_pattern(request), *name = api_request_segment(request, 0);
+    struct api_vm_ref ref = {.is_id = true};
+    struct node_vm vm;
+    struct node_device device;
+    if (starts(pattern, "backup-places"))
+        return;
+    if (starts(pattern, "devices/") && node_device_by_id(flows->pool, name, &device))
+        name = device.name;
+    else if (strcmp(pattern, "vms") == 0 && ppn_name_valid(text_of(body, "name")))
+        name = text_of(body, "name");
+    else if (ppn_request_id_parse(name, &ref.id) == PPN_OK &&
+             (node_vm_by_id(flows->directory, &ref.id, &vm) == PPN_OK ||
+              node_vm_trashed(flows->directory, &ref, NULL, NULL, &vm) == PPN_OK))
+        name = vm.info.config.name;
+    history_text(entry->subject, sizeof(entry->subject), name);
+}
+
+static void on_slow(void *context)
+{
+    write_note(context, HISTORY_RUNNING);
+}
+
+void *node_requests_began(void *context, const struct api_request *request)
+{
+    const struct node_flows *flows = context;
+    const struct api_asker asker = api_request_asker(request);
+    const struct ppn_slice bytes = api_request_body_bytes(request);
+    const char *action = action_of(request);
+    char scratch[PPN_FINGERPRINT_TEXT];
+    if (flows->requests == NULL || action == NULL ||
+        (!asker.local && keeps_history(flows->pool, &asker.member)))
+        return NULL;
+    json_t *body =
+        bytes.size > 0 ? json_loadb((const char *)bytes.data, bytes.size, 0, NULL) : NULL;
+    struct note model = {.asker = asker.local ? flows->pool->identity.id : asker.member,
+                         .entry.actor =
+                             asker.local ? asker.actor : (struct api_actor){.via = "cli"},
+                         .pattern = api_request_pattern(request)};
+    history_text(model.entry.action, sizeof(model.entry.action), action);
+    history_text(model.entry.node, sizeof(model.entry.node),
+                 asker.local ? flows->pool->name
+                             : node_member_name(flows->pool, &asker.member, scratch));
+    name_subject(flows, request, body, &model.entry);
+    struct note *note =
+        json_is_true(json_object_get(body, "dry_run")) ? NULL : add_note(flows->requests, &model);
+    json_decref(body);
+    if (note == NULL)
+        return NULL;
+    note->is_visit = api_request_is_stream(request) || strcmp(action, "ssh") == 0;
+    note->log_count = admission_entry_count(flows->pool->log);
+    os_timer_init(&note->slow, flows->pool->loop, on_slow, note);
+    /* The id of a task is not known before the answer, and its entry must not stand twice. */
+    if (starts(note->pattern, "images") || strcmp(note->pattern, "vms") == 0 ||
+        api_request_method(request) == API_DELETE)
+        os_timer_after(&note->slow, ppn_ms(SLOW_MS));
+    return note;
+}
+
+/* ---- tasks ---- */
+
+static bool on_told(void *context, const struct ppn_node_id *member, json_t *answer)
+{
+    struct note *note = context;
+    (void)member;
+    note->told = json_is_true(json_object_get(answer, "ok"));
+    return true;
+}
+
+static void end_telling(void *context)
+{
+    struct note *note = context;
+    if (!note->told)
+        write_note(note, HISTORY_UNKNOWN);
+    note->requests->tellings--;
+    detach(note);
+    free(note);
+}
+
+/* False: the task's node will not learn the person. */
+static bool tell_task(const struct note *note, const json_t *task)
+{
+    struct node_requests *requests = note->requests;
+    const struct node_flows *flows = requests->flows;
+    const struct api_actor *actor = &note->entry.actor;
+    char path[sizeof("/v1/tasks//asker") + PPN_UUID_TEXT];
+    struct ppn_request_id id;
+    struct ppn_node_id node;
+    if (ppn_request_id_parse(text_of(task, "id"), &id) != PPN_OK ||
+        ppn_unhex(text_of(task, "node_id"), node.bytes, sizeof(node.bytes)) != PPN_OK ||
+        ppn_node_id_is_zero(&node))
+        return false;
+    if (ppn_node_id_equal(&node, &flows->pool->identity.id)) {
+        node_history_task_actor(flows->history, &id, actor);
+        return true;
+    }
+    struct note *copy = requests->tellings < TELLINGS_MAX ? add_note(requests, note) : NULL;
+    if (copy == NULL)
+        return false;
+    requests->tellings++;
+    ppn_request_id_text(&id, copy->entry.task);
+    (void)snprintf(path, sizeof(path), "/v1/tasks/%s/asker", copy->entry.task);
+    json_t *body = json_pack("{ss ss}", "via", actor->via, "who", actor->who);
+    copy->telling = node_survey_begin(&(struct node_survey_config){.flows = flows,
+                                                                   .path = path,
+                                                                   .query = "",
+                                                                   .post = true,
+                                                                   .body = body,
+                                                                   .only = node,
+                                                                   .context = copy,
+                                                                   .answered = on_told,
+                                                                   .done = end_telling});
+    json_decref(body);
+    if (copy->telling == NULL)
+        end_telling(copy);
+    return true;
+}
+
+/* True: the entry of a task stands for the request. */
+static bool tell_tasks(const struct note *note, const json_t *answer)
+{
+    const json_t *rows = json_object_get(answer, "vms");
+    if (starts(note->pattern, "tasks"))
+        return false;
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        (void)tell_task(note, json_object_get(json_array_get(rows, i), "task"));
+    return tell_task(note, json_object_get(answer, "task")) && note->entry.number == 0;
+}
+
+/* ---- the end ---- */
+
+/* `ppn` signed an entry itself, and the log tells what it is. */
+static void describe_signed(struct note *note)
+{
+    static struct node_view_buffer buffer;
+    const struct node_flows *flows = note->requests->flows;
+    struct history_entry *entry = &note->entry;
+    struct admission_device_state device;
+    struct api_log_entry_view view;
+    if (admission_entry_count(flows->pool->log) <= note->log_count)
+        return;
+    node_view_entry(flows, note->log_count, &buffer, &view);
+    const char *action = strcmp(view.kind, "device") == 0   ? "add device"
+                         : strcmp(view.kind, "rights") == 0 ? "set rights"
+                                                            : view.kind;
+    history_text(entry->action, sizeof(entry->action), action);
+    history_text(entry->subject, sizeof(entry->subject), view.subject);
+    for (uint32_t i = 0; admission_device_at(flows->pool->log, i, &device); i++) {
+        if (memcmp(device.id.bytes, view.subject_id.bytes, sizeof(device.id.bytes)) == 0)
+            history_text(entry->subject, sizeof(entry->subject), device.device.name);
+    }
+}
+
+/* The text of an error may quote the body: that of bad input always, and any about a place for
+ * backups or a channel for alerts, whose addresses hold passwords. */
+static void describe_error(struct note *note, const json_t *error)
+{
+    static const char *const plain[] = {"vms", "trash", "nodes", "joins", "images", "tasks"};
+    struct history_entry *entry = &note->entry;
+    history_text(entry->code, sizeof(entry->code), text_of(error, "code"));
+    if (strcmp(entry->code, ppn_error_name(PPN_ERROR_INVALID)) == 0)
+        return;
+    for (size_t i = 0; i < sizeof(plain) / sizeof(*plain); i++) {
+        if (starts(note->pattern, plain[i]))
+            history_text(entry->message, sizeof(entry->message), text_of(error, "message"));
+    }
+}
+
+static void describe_success(struct note *note, const json_t *answer)
+{
+    const char *vm = text_of(json_object_get(answer, "vm"), "name");
+    const char *node = text_of(json_object_get(answer, "node"), "name");
+    if (strcmp(note->pattern, "log/entries") == 0)
+        describe_signed(note);
+    else if (vm[0] != '\0' && note->entry.subject[0] == '\0')
+        history_text(note->entry.subject, sizeof(note->entry.subject), vm);
+    else if (node[0] != '\0')
+        history_text(note->entry.subject, sizeof(note->entry.subject), node);
+}
+
+static void conclude(struct note *note, const struct api_outcome *outcome)
+{
+    const struct ppn_slice line = outcome->last_line;
+    json_t *answer = line.size > 0 ? json_loadb((const char *)line.data, line.size, 0, NULL) : NULL;
+    const json_t *error = json_object_get(answer, "error");
+    if (outcome->status == HTTP_UPGRADE || (outcome->status == HTTP_OK && note->is_visit)) {
+        write_note(note, HISTORY_DONE);
+    } else if (error != NULL) {
+        describe_error(note, error);
+        write_note(note, HISTORY_FAILED);
+    } else if (outcome->status == 0 || outcome->cut) {
+        write_note(note, HISTORY_UNKNOWN);
+    } else if (outcome->status != HTTP_OK) {
+        write_note(note, HISTORY_FAILED);
+    } else if (!tell_tasks(note, answer)) {
+        describe_success(note, answer);
+        write_note(note, HISTORY_DONE);
+    }
+    json_decref(answer);
+}
+
+void node_requests_ended(void *context, const struct api_outcome *outcome)
+{
+    struct note *note = context;
+    if (note->requests != NULL) {
+        conclude(note, outcome);
+        detach(note);
+    }
+    free(note);
+}
+
+struct node_requests *node_requests_open(const struct node_flows *flows)
+{
+    struct node_requests *requests = calloc(1, sizeof(*requests));
+    if (requests != NULL)
+        requests->flows = flows;
+    return requests;
+}
+
+void node_requests_close(struct node_requests *requests)
+{
+    struct note *next = requests != NULL ? requests->notes : NULL;
+    for (struct note *note = next; note != NULL; note = next) {
+        next = note->next;
+        if (note->telling != NULL) {
+            node_survey_cancel(note->telling);
+            end_telling(note);
+        } else {
+            write_note(note, HISTORY_UNKNOWN);
+            detach(note); /* its request frees it */
+        }
+    }
+    free(requests);
+}

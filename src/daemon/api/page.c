@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: ISC
+#include "daemon/api/page.h"
+
+#include <fcntl.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "admission/admission.h"
+#include "api/api_server.h"
+#include "base/endpoint.h"
+#include "base/log.h"
+#include "daemon/api/device_locks.h"
+#include "node/mesh/mesh.h"
+#include "node/pool/flows.h"
+#include "os/os_address.h"
+#include "os/os_process.h"
+#include "os/os_supervisor.h"
+#include "vm/host/vm_host.h"
+#include "vm/net/vm_nic.h"
+
+enum {
+    PAGE_UID = VM_UID_BASE - 4, /* only ppn-web has it, as user and as group */
+    LISTEN_FD = 3,
+    TABLE_FD = 4,
+    TABLES_MAX = 256 * 1024, /* bytes that it has not read yet */
+    RESTART_FIRST_MS = 200,
+    RESTART_MAX_S = 30,
+    SETTLED_MS = 1000
+};
+
+struct node_page {
+    const struct node_flows *flows;
+    struct api_backend backend;
+    struct api_server *server;
+    char socket[NODE_PATH_MAX + 8];
+    struct os_supervisor web;
+    json_t *devices;     /* the table; empty: nothing runs */
+    uint8_t address[16]; /* where it listens */
+    char problem[PPN_FAILURE_TEXT_MAX];
+};
+
+static json_t *read_devices(const struct node_flows *flows, uint8_t address[static 16])
+{
+    const struct node_pool *pool = flows->pool;
+    json_t *devices = json_array();
+    struct node_device device;
+    if (pool->phase != NODE_MEMBER || pool->options.mesh == NODE_MESH_PLAIN ||
+        !node_mesh_started(flows->mesh) || node_mesh_backend(flows->mesh) == WG_BACKEND_NONE)
+        return devices;
+    for (uint32_t cursor = 0; node_device_next(pool, &cursor, &device);) {
+        char id[PPN_HEX_MAX], ipv4[OS_ENDPOINT_TEXT];
+        if (!node_device_sees_page(pool, &device))
+            continue;
+        if (node_device_locked(flows, &device))
+            device.may = ADMISSION_MAY_LOOK;
+        ppn_hex(device.id.bytes, sizeof(device.id.bytes), id);
+        os_address_text(device.guests4, ipv4);
+        (void)json_array_append_new(devices, json_pack("{ss ss ss s[s]}", "name", device.name, "id",
+                                                       id, "right", admission_may_name(device.may),
+                                                       "addresses", ipv4));
+        memcpy(address, device.guests4, sizeof(device.guests4));
+        address[15] = 1;
+    }
+    return devices;
+}
+
+/* A ppn-web that does not take the new table would serve a device whose right has ended. */
+static void send_table(struct node_page *page)
+{
+    json_t *table = json_pack("{ss sO}", "node", page->flows->pool->name, "devices", page->devices);
+    char *text = json_dumps(table, JSON_COMPACT);
+    size_t size = text != NULL ? strlen(text) : 0;
+    json_decref(table);
+    if (text != NULL)
+        text[size++] = '\n';
+    if (text == NULL || page->web.stream == NULL ||
+        os_stream_write(page->web.stream, ppn_slice(text, size)) != PPN_OK)
+        os_supervisor_restart(&page->web, "it does not read the list of devices");
+    free(text);
+}
+
+static enum ppn_error open_sockets(struct node_page *page, int *listener,
+                                   struct ppn_failure *failure)
+{
+    const struct node_pool *pool = page->flows->pool;
+    const struct api_server_config api = {
+        .path = page->socket, .backend = &page->backend, .devices_group = PAGE_UID};
+    struct ppn_endpoint bind = {.port = VM_NIC_PAGE_PORT};
+    memcpy(bind.address, page->address, sizeof(bind.address));
+    if (page->server == NULL && api_server_open(pool->loop, &api, &page->server, failure) != PPN_OK)
+        return failure->code;
+    return os_listen_tcp(&bind, pool->options.interface, true, listener, failure);
+}
+
+static void start(void *context)
+{
+    static const char *const environment[] = {"PATH=/usr/local/bin:/usr/bin:/bin", "LANG=C.UTF-8",
+                                              "HOME=/", "TMPDIR=/var/tmp", NULL};
+    struct node_page *page = context;
+    struct ppn_failure failure = {PPN_ERROR_NOT_FOUND, "ppn-web is missing; install PPN again"};
+    char program[OS_PROGRAM_MAX], above[OS_PROGRAM_MAX], text[OS_ENDPOINT_TEXT];
+    uint8_t address[16];
+    int listener = -1;
+    os_process_helper("ppn-web", PPN_HELPERS_FROM_SBIN, program);
+    page->web.since = os_now(page->flows->pool->loop);
+    if (access(program, X_OK) != 0 || open_sockets(page, &listener, &failure) != PPN_OK) {
+        os_supervisor_restart(&page->web, failure.text);
+        return;
+    }
+    int prefix = os_process_own_file("..", above) ? open(above, O_PATH | O_CLOEXEC) : -1;
+    node_page_address(page->flows->pool, address);
+    os_address_text(address, text);
+    const char *const argv[] = {program,     "--devices", "--socket", page->socket,
+                                "--address", text,        NULL};
+    const struct os_child_config config = {.argv = argv,
+                                           .environment = environment,
+                                           .output_max = 4096,
+                                           .fds = {{listener, LISTEN_FD}, {prefix, OS_PREFIX_FD}},
+                                           .fd_count = prefix >= 0 ? 2 : 1,
+                                           .set_user = true,
+                                           .uid = PAGE_UID,
+                                           .gid = PAGE_UID,
+                                           .no_new_privileges = true,
+                                           .drop_bounding_set = true,
+                                           .ends_with_us = true};
+    bool runs = os_supervisor_run(&page->web, &config);
+    (void)close(listener);
+    if (prefix >= 0)
+        (void)close(prefix);
+    if (runs)
+        send_table(page);
+}
+
+static void on_end(void *context, const char *cause, struct ppn_duration wait)
+{
+    struct node_page *page = context;
+    if (strcmp(cause, page->problem) == 0)
+        return;
+    ppn_log(PPN_LOG_WARN, "page-ended", "again_ms=%d cause=\"%s\"", (int)ppn_to_ms(wait), cause);
+    (void)ppn_text_copy(page->problem, sizeof(page->problem), cause);
+}
+
+const char *node_page_problem(const struct node_page *page)
+{
+    if (page == NULL || page->problem[0] == '\0')
+        return NULL;
+    struct ppn_duration ran = ppn_between(page->web.since, os_now(page->flows->pool->loop));
+    return page->web.child != NULL && ppn_to_ms(ran) >= SETTLED_MS ? NULL : page->problem;
+}
+
+static void stop(struct node_page *page)
+{
+    os_supervisor_stop(&page->web);
+    api_server_close(page->server);
+    page->server = NULL;
+    page->problem[0] = '\0';
+    json_decref(page->devices);
+    page->devices = NULL;
+}
+
+void node_page_devices(struct node_page *page)
+{
+    uint8_t address[16] = {0};
+    if (page == NULL)
+        return;
+    json_t *devices = read_devices(page->flows, address);
+    bool same = json_equal(devices, page->devices);
+    if (memcmp(address, page->address, sizeof(address)) != 0)
+        stop(page);
+    memcpy(page->address, address, sizeof(address));
+    json_decref(page->devices);
+    page->devices = devices;
+    if (json_array_size(devices) > 0 && !os_supervisor_active(&page->web))
+        start(page);
+    else if (!same && page->web.child != NULL)
+        send_table(page);
+}
+
+void node_page_mesh(struct node_page *page)
+{
+    if (page != NULL)
+        stop(page);
+    node_page_devices(page);
+}
+
+/* ppn-web decides what each device may do. This limits what ppn-web itself may. */
+static void restrict_backend(struct api_backend *backend)
+{
+    backend->closed = "a device cannot do that; use ppn or ppn web on a machine of the pool";
+    backend->join_admit = NULL;
+    backend->join_deny = NULL;
+    backend->node_revoke = NULL;
+    backend->node_rights = NULL;
+    backend->invite = NULL;
+    backend->log_latest = NULL;
+    backend->log_submit = NULL;
+    backend->rekey = NULL;
+    backend->leave = NULL;
+    backend->vms_off = NULL;
+    backend->vm_login = NULL;
+    backend->vm_ssh = NULL;
+    backend->vm_channel = NULL;
+}
+
+struct node_page *node_page_open(const struct node_flows *flows)
+{
+    struct node_page *page = calloc(1, sizeof(*page));
+    if (page == NULL)
+        return NULL;
+    const struct os_supervisor_config web = {.context = page,
+                                             .first = ppn_ms(RESTART_FIRST_MS),
+                                             .most = ppn_seconds(RESTART_MAX_S),
+                                             .start = start,
+                                             .ended = on_end,
+                                             .control_fd = TABLE_FD,
+                                             .write_max = TABLES_MAX};
+    page->flows = flows;
+    page->backend = *flows->backend;
+    restrict_backend(&page->backend);
+    (void)snprintf(page->socket, sizeof(page->socket), "%s.web", flows->pool->options.socket);
+    os_supervisor_init(&page->web, flows->pool->loop, &web);
+    return page;
+}
+
+void node_page_close(struct node_page *page)
+{
+    if (page != NULL)
+        stop(page);
+    free(page);
+}

@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: ISC
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "api/api_request.h"
+#include "base/endpoint.h"
+#include "node/pool/flows.h"
+#include "daemon/api/serve_internal.h"
+#include "node/vms/own_vms.h"
+#include "os/os_clock.h"
+#include "os/os_stream.h"
+#include "vm/guest/vm_legacy.h"
+#include "vm/guest/vm_login.h"
+#include "vm/host/vm_host.h"
+
+/* People log in to VMs of this node: a certificate for the key that they made, and a connection to
+ * the guest's SSH server. node_serve_find checks that the asker may handle the VM. */
+
+enum {
+    SSH_PORT = 22,
+    CONNECT_S = 3,
+    /* The guest's clock may be ahead, even by a time zone. A shorter time would protect nothing:
+     * who logs in once can leave a key of their own. Expiry ends no session. */
+    CERTIFICATE_S = 24 * 3600
+};
+
+/* Whether it runs soon without anybody's help. */
+static bool comes(enum ppn_vm_state state)
+{
+    return state == PPN_VM_STARTING || state == PPN_VM_WAITING;
+}
+
+/* Finds the login data of the guest, or answers why a login is not possible. */
+static bool find_guest(const struct node_flows *flows, struct api_request *request,
+                       const struct api_vm_ref *ref, struct node_vm *vm, struct vm_guest *guest)
+{
+    if (!node_serve_find(flows, request, ref, vm))
+        return false;
+    const char *name = vm->info.config.name;
+    struct ppn_failure why = {0};
+    enum ppn_error error =
+        vm_host_guest(node_own_vms_host(flows->own_vms), &vm->info.id, guest, &why);
+    if (error == PPN_ERROR_NOT_FOUND)
+        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is damaged; see ppn ps", name);
+    else if (error != PPN_OK)
+        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s allows no login: %s", name, why.text);
+    else if (vm_is_legacy(guest->login_secret))
+        api_reply_error(request, PPN_ERROR_CONFLICT,
+                        "VM %s was made by PPN 0.1.0 and knows only the keys that you gave it; "
+                        "use: ssh USER@%s.ppn, or ppn console %s",
+                        name, name, name);
+    else if (!vm_address_set(&guest->address))
+        api_reply_error(request, PPN_ERROR_CONFLICT,
+                        "VM %s has no network card; use: ppn console %s", name, name);
+    else if (vm->info.status.state == PPN_VM_STOPPED || vm->info.status.state == PPN_VM_FAILED)
+        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is %s; start it: ppn start %s", name,
+                        ppn_vm_state_name(vm->info.status.state), name);
+    else if (vm->info.status.state != PPN_VM_RUNNING && !comes(vm->info.status.state))
+        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is %s; see ppn ps", name,
+                        ppn_vm_state_name(vm->info.status.state));
+    else
+        return true;
+    return false;
+}
+
+void node_serve_vm_login(void *context, struct api_request *request, const struct api_login *login)
+{
+    const struct node_flows *flows = context;
+    struct api_asker asker = api_request_asker(request);
+    char certificate[VM_LOGIN_LINE_MAX], host_key[VM_LOGIN_LINE_MAX], id[PPN_UUID_TEXT];
+    char key_id[PPN_NAME_MAX + 16], scratch[PPN_FINGERPRINT_TEXT];
+    uint8_t nonce[VM_LOGIN_SECRET];
+    struct vm_guest guest;
+    struct node_vm vm;
+    if (!find_guest(flows, request, &login->vm, &vm, &guest))
+        return;
+    const struct ppn_node_id *from = asker.local ? &flows->pool->identity.id : &asker.member;
+    (void)snprintf(key_id, sizeof(key_id), "ppn ssh from %s",
+                   node_member_name(flows->pool, from, scratch));
+    randombytes_buf(nonce, sizeof(nonce));
+    struct vm_login_ask ask = {
+        .public_key = login->public_key,
+        .user = guest.user,
+        .key_id = key_id,
+        .until_unix_s = (uint64_t)(os_clock_wall().unix_ms / 1000 + CERTIFICATE_S),
+        .nonce = nonce,
+    };
+    if (vm_login_certify(guest.login_secret, &ask, certificate) != PPN_OK) {
+        api_reply_error(request, PPN_ERROR_INVALID, "field \"public_key\": a line ssh-ed25519 ...");
+        return;
+    }
+    vm_login_public(guest.login_secret, VM_LOGIN_HOST, host_key);
+    ppn_request_id_text(&vm.info.id, id);
+    struct api_login_view view = {.id = id,
+                                  .user = guest.user,
+                                  .host_key = host_key,
+                                  .certificate = certificate,
+                                  .no_cloud_init = vm.info.status.no_cloud_init};
+    api_reply_login(request, &view);
+}
+
+/* ---- the connection ---- */
+
+struct session {
+    struct api_request *request;
+    struct os_stream *stream;
+    bool connected, ready;
+    char name[PPN_NAME_MAX + 1];
+};
+
+static size_t from_person(void *context, struct api_request *request, struct ppn_slice bytes)
+{
+    struct session *session = context;
+    (void)request;
+    if (os_stream_congested(session->stream) || os_stream_write(session->stream, bytes) != PPN_OK)
+        return 0;
+    return bytes.size;
+}
+
+static void person_finished(void *context, struct api_request *request)
+{
+    struct session *session = context;
+    (void)request;
+    os_stream_finish(session->stream);
+}
+
+static void person_reads(void *context, struct api_request *request)
+{
+    struct session *session = context;
+    (void)request;
+    os_stream_read_resume(session->stream);
+}
+
+static void person_gone(void *context, struct api_request *request)
+{
+    struct session *session = context;
+    (void)request;
+    os_stream_close(session->stream);
+    free(session);
+}
+
+static void on_connect(void *context)
+{
+    struct session *session = context;
+    session->connected = true;
+    api_upgrade(session->request);
+}
+
+static size_t from_guest(void *context, struct ppn_slice bytes)
+{
+    struct session *session = context;
+    size_t room = api_stream_room(session->request);
+    size_t size = bytes.size < room ? bytes.size : room;
+    if (size > 0 && api_stream_bytes(session->request, ppn_slice(bytes.data, size)) != PPN_OK)
+        size = 0;
+    if (size < bytes.size)
+        os_stream_read_pause(session->stream);
+    return size;
+}
+
+static void guest_reads(void *context)
+{
+    struct session *session = context;
+    if (session->connected)
+        api_request_resume(session->request);
+}
+
+static void on_close(void *context, enum ppn_error reason, const char *text)
+{
+    struct session session = *(struct session *)context;
+    free(context);
+    (void)reason;
+    if (session.connected)
+        api_stream_end(session.request);
+    else if (!session.ready)
+        api_reply_error(session.request, PPN_ERROR_BUSY, "VM %s is still setting itself up",
+                        session.name);
+    else
+        api_reply_error(session.request, PPN_ERROR_UNREACHABLE,
+                        "the SSH server of VM %s does not answer (%s); use: ppn console %s",
+                        session.name, text, session.name);
+}
+
+static const struct os_stream_handler handler = {
+    .on_connect = on_connect, .on_read = from_guest, .on_drain = guest_reads, .on_close = on_close};
+
+static void watch_person(struct session *session)
+{
+    struct api_watch watch = {.context = session,
+                              .body = from_person,
+                              .body_end = person_finished,
+                              .writable = person_reads,
+                              .gone = person_gone};
+    api_request_watch(session->request, &watch);
+}
+
+void node_serve_socket(struct os_loop *loop, struct api_request *request, int fd)
+{
+    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct session *session = calloc(1, sizeof(*session));
+    struct os_stream_config config = {.handler = &handler, .context = session};
+    if (session == NULL)
+        close(fd);
+    if (session == NULL ||
+        os_stream_adopt(loop, fd, &config, &session->stream, &failure) != PPN_OK) {
+        free(session);
+        api_reply_failure(request, &failure);
+        return;
+    }
+    session->request = request;
+    watch_person(session);
+    on_connect(session);
+}
+
+void node_serve_vm_ssh(void *context, struct api_request *request, const struct api_vm_ref *ref)
+{
+    const struct node_flows *flows = context;
+    struct ppn_failure failure = {0};
+    struct vm_guest guest;
+    struct node_vm vm;
+    if (!find_guest(flows, request, ref, &vm, &guest))
+        return;
+    if (comes(vm.info.status.state)) {
+        api_reply_error(request, PPN_ERROR_UNREACHABLE, "VM %s is %s; see ppn ps",
+                        vm.info.config.name, ppn_vm_state_name(vm.info.status.state));
+        return;
+    }
+    struct session *session = calloc(1, sizeof(*session));
+    if (session == NULL) {
+        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *session = (struct session){.request = request, .ready = vm.info.status.ready};
+    memcpy(session->name, vm.info.config.name, sizeof(session->name));
+    struct os_stream_target target = {.to.port = SSH_PORT};
+    memcpy(target.to.address,
+           ppn_address_is_ipv4(guest.address.ipv4) ? guest.address.ipv4 : guest.address.ipv6,
+           sizeof(target.to.address));
+    struct os_stream_config config = {
+        .handler = &handler, .context = session, .connect_timeout = ppn_seconds(CONNECT_S)};
+    if (os_stream_connect(flows->pool->loop, &target, &config, &session->stream, &failure) !=
+        PPN_OK) {
+        free(session);
+        api_reply_failure(request, &failure);
+        return;
+    }
+    watch_person(session);
+}

@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: ISC
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/api_json.h"
+#include "api/api_request.h"
+#include "base/endpoint.h"
+#include "node/pool/flows.h"
+#include "daemon/api/serve_internal.h"
+#include "node/reach/answering.h"
+#include "node/reach/publish.h"
+#include "node/vms/directory.h"
+#include "node/vms/own_vms.h"
+#include "node/vms/publication.h"
+#include "os/os_clock.h"
+#include "vm/host/vm_host.h"
+
+/* A port that is being published. The answering node is asked first, then the VM's node. */
+struct publishing {
+    const struct node_flows *flows;
+    struct api_request *request;
+    struct node_vm vm;
+    struct ppn_publication publication;
+    struct node_publish_ask ask;
+    bool is_signed;
+};
+
+/* ---- views ---- */
+
+static void add_address(struct api_port_view *view, const uint8_t address[static 16])
+{
+    for (uint32_t i = 0; i < view->address_count; i++) {
+        if (memcmp(view->addresses[i], address, 16) == 0)
+            return;
+    }
+    if (view->address_count < PPN_ENDPOINTS_MAX)
+        memcpy(view->addresses[view->address_count++], address, 16);
+}
+
+/* Public addresses come first. A domain shows only public addresses if there are any, because they
+ * go into the public DNS. */
+static void add_addresses(const struct node_pool *pool, const struct ppn_node_id *id,
+                          struct api_port_view *view)
+{
+    struct ppn_profile profile;
+    if (!node_profile_by_id(pool, id, &profile))
+        return;
+    for (uint32_t near = 0; near < 2; near++) {
+        if (near == 1 && view->domain[0] != '\0' && view->address_count > 0)
+            return;
+        for (uint32_t i = 0; i < profile.candidate_count; i++) {
+            if ((profile.candidates[i].kind == PPN_ENDPOINT_LAN) == (near == 1))
+                add_address(view, profile.candidates[i].endpoint.address);
+        }
+    }
+}
+
+struct rival {
+    const struct node_pool *pool;
+    const struct ppn_publication *publication;
+    const struct ppn_node_id *answering;
+    bool found;
+};
+
+/* Two VMs can get the same port during a network partition. The newer publication wins, as in
+ * node/reach/publish.c. */
+static void look_for_rival(void *context, const struct ppn_publication *other,
+                           const struct ppn_node_id *host)
+{
+    struct rival *rival = context;
+    (void)host;
+    if (ppn_publication_contradicts(other, rival->publication) &&
+        ppn_publication_older(rival->publication, other) &&
+        node_publication_counts(rival->pool, other, rival->answering))
+        rival->found = true;
+}
+
+static void view_port(const struct node_flows *flows, const struct ppn_publication *publication,
+                      const struct ppn_node_id *host, struct node_member *answering,
+                      struct node_vm *vm, struct api_port_view *view)
+{
+    const struct node_pool *pool = flows->pool;
+    *view = (struct api_port_view){.vm_id = publication->vm,
+                                   .port = publication->port,
+                                   .vm_port = publication->vm_port,
+                                   .domain = publication->domain,
+                                   .udp = publication->udp,
+                                   .signer = publication->signer};
+    bool known = node_vm_by_id(flows->directory, &publication->vm, vm) == PPN_OK;
+    view->vm = known ? vm->info.config.name : "";
+    view->lan_only = ppn_node_id_is_zero(&publication->node);
+    if (view->lan_only)
+        add_address(view, publication->address);
+    if (!node_publication_answering(pool, publication, host, answering)) {
+        view->problem =
+            view->lan_only
+                ? "that network has no machine of yours that may answer: publish it again"
+                : "the machine that answered, or the one that published it, may not do "
+                  "that any more: unpublish it, then publish it again";
+        return;
+    }
+    view->node = answering->name;
+    if (!view->lan_only)
+        add_addresses(pool, &answering->id, view);
+    if (!ppn_node_id_equal(&answering->id, &pool->identity.id) &&
+        !node_member_alive(pool, &answering->id))
+        view->problem = "the machine that answers cannot be reached";
+    else if (node_publish_is_taken(flows->publish, publication))
+        view->problem = "another device has this address: give that one another address, or "
+                        "unpublish all ports of the VM, then publish them again";
+    else if (known && vm->info.status.state != PPN_VM_RUNNING)
+        view->problem = "the VM does not run: see ppn ps";
+    struct rival rival = {pool, publication, &answering->id, false};
+    node_publication_each(flows->directory, look_for_rival, &rival);
+    if (rival.found)
+        view->problem = "something else was published there later: unpublish one of the two";
+}
+
+struct listing {
+    const struct node_flows *flows;
+    struct api_request *request;
+};
+
+static void list_port(void *context, const struct ppn_publication *publication,
+                      const struct ppn_node_id *host)
+{
+    const struct listing *listing = context;
+    struct api_port_view view;
+    struct node_member member;
+    struct node_vm vm;
+    view_port(listing->flows, publication, host, &member, &vm, &view);
+    api_list_add_port(listing->request, &view);
+}
+
+void node_serve_ports(void *context, struct api_request *request)
+{
+    struct listing listing = {context, request};
+    api_list_begin(request, API_LIST_PORTS);
+    node_publication_each(listing.flows->directory, list_port, &listing);
+    api_list_end(request);
+}
+
+/* ---- publishing ---- */
+
+static void end_publishing(struct publishing *publishing)
+{
+    node_publish_forget(publishing->flows->publish, &publishing->ask);
+    free(publishing);
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    (void)request;
+    end_publishing(context);
+}
+
+static void on_answer(void *context, const struct ppn_publication *answer,
+                      const struct ppn_failure *failure)
+{
+    struct publishing *publishing = context;
+    const struct node_flows *flows = publishing->flows;
+    const struct node_pool *pool = flows->pool;
+    struct api_request *request = publishing->request;
+    struct node_member member;
+    struct node_vm vm;
+    struct api_port_view view;
+    if (failure != NULL) {
+        struct ppn_failure why = *failure;
+        end_publishing(publishing);
+        api_reply_failure(request, &why);
+        return;
+    }
+    if (publishing->is_signed) {
+        view_port(flows, &publishing->publication, &publishing->vm.node, &member, &vm, &view);
+        json_t *port = json_pack("{so}", "port", api_json_port(&view));
+        vm = publishing->vm;
+        end_publishing(publishing);
+        node_serve_replicated(flows, request, &vm, port);
+        return;
+    }
+    /* Take the address only for a LAN publication. A named machine must not choose an address at
+     * which other machines would answer. */
+    if (ppn_node_id_is_zero(&publishing->publication.node)) {
+        memcpy(publishing->publication.address, answer->address, sizeof(answer->address));
+        publishing->publication.address_bits = answer->address_bits;
+    }
+    publishing->publication.signed_unix_ms = (uint64_t)os_clock_wall().unix_ms;
+    node_publication_sign(&pool->network, &pool->identity.id, pool->identity.secret_key,
+                          &publishing->publication);
+    publishing->is_signed = true;
+    node_publish_ask(flows->publish, &publishing->vm.node, &publishing->publication,
+                     &publishing->ask);
+}
+
+/* The only member with a public address. */
+static bool find_public(const struct node_pool *pool, struct node_member *found,
+                        struct ppn_failure *failure)
+{
+    struct node_member member;
+    uint32_t cursor = 0, count = 0;
+    while (node_member_next(pool, &cursor, &member)) {
+        struct ppn_profile profile;
+        bool is_public = false;
+        if (!node_profile_by_id(pool, &member.id, &profile))
+            continue;
+        for (uint32_t i = 0; i < profile.candidate_count; i++)
+            is_public |= profile.candidates[i].kind == PPN_ENDPOINT_PUBLIC;
+        if (is_public && count++ == 0)
+            *found = member;
+    }
+    if (count == 1)
+        return true;
+    (void)ppn_fail(failure, PPN_ERROR_INVALID,
+                   count > 1 ? "several machines have a public address; say which one: --on NODE"
+                             : "no machine has a public address in its settings (advertise); name "
+                               "one that the internet reaches: --on NODE");
+    return false;
+}
+
+void node_serve_vm_publish(void *context, struct api_request *request,
+                           const struct api_publish *asked)
+{
+    const struct node_flows *flows = context;
+    struct node_member member = {.name = NULL};
+    struct node_vm vm;
+    if (!node_serve_which(flows, request, &asked->vm, &vm))
+        return;
+    if (ppn_address_is_zero(vm.info.status.address.ipv6)) {
+        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s has no network", vm.info.config.name);
+        return;
+    }
+    if (asked->node[0] != '\0' && !node_member_by_name(flows->pool, asked->node, &member)) {
+        api_reply_error(request, PPN_ERROR_NOT_FOUND, "no node %s; see ppn nodes", asked->node);
+        return;
+    }
+    struct ppn_failure failure = {0};
+    if (asked->domain[0] != '\0' && member.name == NULL &&
+        !find_public(flows->pool, &member, &failure)) {
+        api_reply_failure(request, &failure);
+        return;
+    }
+    struct publishing *publishing = calloc(1, sizeof(*publishing));
+    if (publishing == NULL) {
+        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *publishing = (struct publishing){.flows = flows, .request = request, .vm = vm};
+    struct ppn_publication *publication = &publishing->publication;
+    publication->vm = vm.info.id;
+    publication->port = asked->port;
+    publication->vm_port = asked->vm_port;
+    publication->udp = asked->udp;
+    memcpy(publication->domain, asked->domain, sizeof(asked->domain));
+    publication->node = member.id;
+    memcpy(publication->ipv4, vm.info.status.address.ipv4, sizeof(publication->ipv4));
+    memcpy(publication->ipv6, vm.info.status.address.ipv6, sizeof(publication->ipv6));
+    publishing->ask.context = publishing;
+    publishing->ask.done = on_answer;
+    struct api_watch watch = {.context = publishing, .gone = on_gone};
+    api_request_watch(request, &watch);
+    node_publish_ask(flows->publish, member.name != NULL ? &member.id : &vm.node, publication,
+                     &publishing->ask);
+}
+
+void node_serve_vm_unpublish(void *context, struct api_request *request,
+                             const struct api_publish *asked)
+{
+    const struct node_flows *flows = context;
+    struct ppn_publication publication = {.port = asked->port, .udp = asked->udp};
+    struct node_vm vm;
+    if (!node_serve_find(flows, request, &asked->vm, &vm))
+        return;
+    publication.vm = vm.info.id;
+    memcpy(publication.domain, asked->domain, sizeof(asked->domain));
+    enum ppn_error error = vm_host_unpublish(node_own_vms_host(flows->own_vms), &publication);
+    if (error == PPN_ERROR_NOT_FOUND && asked->domain[0] != '\0')
+        api_reply_error(request, error, "%s is not published for %s; see ppn publish",
+                        asked->domain, vm.info.config.name);
+    else if (error == PPN_ERROR_NOT_FOUND)
+        api_reply_error(request, error, "%s port %u is not published for %s; see ppn publish",
+                        asked->udp ? "UDP" : "TCP", asked->port, vm.info.config.name);
+    else
+        node_serve_outcome(flows, request, &vm, error, "closed");
+}

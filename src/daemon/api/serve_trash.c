@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/api_request.h"
+#include "daemon/api/serve_internal.h"
+#include "node/pool/flows.h"
+#include "node/vms/directory.h"
+#include "node/vms/moved.h"
+#include "node/vms/own_vms.h"
+#include "node/vms/spawn/name_claims.h"
+#include "node/vms/spawn/spawn_origin.h"
+#include "vm/host/vm_aside.h"
+#include "vm/host/vm_host.h"
+
+/* Two nodes may have the same VM in their trash if its first attempt failed. Then the person must
+ * name a node. After a takeover the `newest` disk may be meant, but never for a deletion.
+ * A forwarded request always means this node. */
+static bool find_trashed(const struct node_flows *flows, struct api_request *request,
+                         const struct api_trash_ref *ref, bool newest, struct node_vm *vm)
+{
+    struct node_member member = {.id = flows->pool->identity.id};
+    struct api_asker asker = api_request_asker(request);
+    bool local = asker.local;
+    const struct ppn_node_id *on = local && ref->node[0] == '\0' ? NULL : &member.id;
+    if (local && ref->node[0] != '\0' && !node_member_by_name(flows->pool, ref->node, &member)) {
+        api_reply_error(request, PPN_ERROR_NOT_FOUND, "no node %s; see ppn nodes", ref->node);
+        return false;
+    }
+    enum ppn_error error =
+        newest && on == NULL
+            ? node_vm_trashed_newest(flows->directory, &ref->vm, vm)
+            : node_vm_trashed(flows->directory, &ref->vm, on, local ? NULL : &asker.member, vm);
+    if (error == PPN_ERROR_CONFLICT && ref->vm.is_id)
+        api_reply_error(request, error,
+                        "several machines have a disk of %s in the trash; name one with --node",
+                        ref->vm.text);
+    else if (error == PPN_ERROR_CONFLICT)
+        api_reply_error(request, error,
+                        "several VMs named %s are in the trash; name the machine with --node, or "
+                        "use the id that ppn trash shows",
+                        ref->vm.text);
+    else if (error != PPN_OK)
+        api_reply_error(request, error, "no VM %s in the trash; see ppn trash", ref->vm.text);
+    return error == PPN_OK && node_serve_is_here(flows, request, ref->vm.text, vm);
+}
+
+/* With a new name, a superseded disk comes back beside the VM that has taken its place. */
+static bool goes_aside(const struct node_flows *flows, const struct node_vm *vm, const char *name)
+{
+    struct node_vm other;
+    return vm->info.ownership.standing == PPN_STANDING_SUPERSEDED &&
+           strcmp(name, vm->info.config.name) != 0 &&
+           ((node_vm_by_id(flows->directory, &vm->info.id, &other) != PPN_ERROR_NOT_FOUND &&
+             node_vm_trusted(flows->pool, &other)) ||
+            node_moved_holder(flows->moved, &vm->info, &other.node));
+}
+
+/* False: the request got an error. */
+static bool may_restore(const struct node_flows *flows, struct api_request *request,
+                        const struct node_vm *vm, const char *name)
+{
+    struct node_vm other;
+    struct api_asker asker = api_request_asker(request);
+    /* A VM that is renamed, or that is not this node's, has no valid assignment. It would belong to
+     * this node and no longer count for its old owner. So this needs `operate`. */
+    bool disowned = node_moved_needs_claim(flows->moved, &vm->info);
+    if ((disowned || strcmp(name, vm->info.config.name) != 0) && !asker.local &&
+        !node_member_operates(flows->pool, &asker.member)) {
+        api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
+                        disowned
+                            ? "the VM %s has no owner any more: only a machine with the right "
+                              "`operate` restores it"
+                            : "only a machine with the right `operate` gives a VM another name; "
+                              "restore it as %s",
+                        vm->info.config.name);
+        return false;
+    }
+    if (goes_aside(flows, vm, name))
+        return true;
+    const char *beside = vm->info.ownership.standing == PPN_STANDING_SUPERSEDED
+                             ? ". With --name NAME this disk becomes a separate VM"
+                             : "";
+    if (node_vm_by_id(flows->directory, &vm->info.id, &other) != PPN_ERROR_NOT_FOUND &&
+        node_vm_trusted(flows->pool, &other)) {
+        char scratch[PPN_FINGERPRINT_TEXT];
+        api_reply_error(request, PPN_ERROR_CONFLICT,
+                        "%s has this VM now, as %s; to go on with the copy here, remove that one "
+                        "first: ppn rm %s%s",
+                        node_member_name(flows->pool, &other.node, scratch), other.info.config.name,
+                        other.info.config.name, beside);
+        return false;
+    }
+    if (node_moved_holder(flows->moved, &vm->info, &other.node)) {
+        char scratch[PPN_FINGERPRINT_TEXT];
+        api_reply_error(request, PPN_ERROR_CONFLICT,
+                        "%s has this VM now; to go on with the copy here, delete that one first: "
+                        "ppn rm, and ppn trash empty%s",
+                        node_member_name(flows->pool, &other.node, scratch), beside);
+        return false;
+    }
+    return true;
+}
+
+/* A restored VM takes a name, so it claims that name as a new VM does. */
+struct restoring {
+    const struct node_flows *flows;
+    struct api_request *request; /* NULL: the asker has gone */
+    struct node_vm vm;
+    struct ppn_vm_spec spec; /* only its id and name */
+};
+
+static void on_restored(void *context, enum ppn_error error, const struct ppn_failure *failure)
+{
+    struct restoring *restoring = context;
+    struct api_request *request = restoring->request;
+    if (request != NULL)
+        api_request_watch(request, &(struct api_watch){0});
+    if (request != NULL && failure != NULL)
+        api_reply_failure(request, failure);
+    else if (request != NULL)
+        node_serve_outcome(restoring->flows, request, &restoring->vm, error, NULL);
+    free(restoring);
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct restoring *restoring = context;
+    (void)request;
+    restoring->request = NULL;
+}
+
+/* False: the request got an error. */
+static bool set_aside(struct restoring *restoring, struct vm_host *host)
+{
+    struct ppn_vm_info *info = &restoring->vm.info;
+    struct ppn_request_id aside = vm_aside_id(&info->id, &info->ownership);
+    enum ppn_error error = vm_host_set_aside(host, &info->id);
+    if (error == PPN_OK && vm_host_find(host, &aside, info))
+        return true;
+    api_reply_error(restoring->request, error != PPN_OK ? error : PPN_ERROR_NOT_FOUND,
+                    "%s cannot leave the trash now (%s); try again", info->config.name,
+                    ppn_error_text(error));
+    return false;
+}
+
+/* False: the request got an error. */
+static bool restore(struct restoring *restoring)
+{
+    const struct node_flows *flows = restoring->flows;
+    struct node_vm *vm = &restoring->vm;
+    struct vm_host *host = node_own_vms_host(flows->own_vms);
+    /* It may have been deleted or restored while the members were asked. */
+    if (!vm_host_find(host, &vm->info.id, &vm->info) || vm->info.status.state != PPN_VM_TRASHED) {
+        api_reply_error(restoring->request, PPN_ERROR_NOT_FOUND,
+                        "no VM %s in the trash; see ppn trash", vm->info.config.name);
+        return false;
+    }
+    if (!may_restore(flows, restoring->request, vm, restoring->spec.config.name))
+        return false;
+    if (goes_aside(flows, vm, restoring->spec.config.name) && !set_aside(restoring, host))
+        return false;
+    api_request_watch(restoring->request,
+                      &(struct api_watch){.context = restoring, .gone = on_gone});
+    node_moved_restore(flows->moved, &vm->info, restoring->spec.config.name, on_restored,
+                       restoring);
+    return true;
+}
+
+static void on_name(void *context, const struct ppn_failure *failure)
+{
+    struct restoring *restoring = context;
+    struct api_request *request = restoring->request;
+    if (request != NULL) {
+        api_request_watch(request, &(struct api_watch){0});
+        if (failure == NULL && restore(restoring))
+            return;
+        if (failure != NULL && failure->code == PPN_ERROR_EXISTS)
+            api_reply_error(request, PPN_ERROR_EXISTS,
+                            "another VM is named %s; give this one a new name: --name NAME",
+                            restoring->spec.config.name);
+        else if (failure != NULL)
+            api_reply_failure(request, failure);
+    }
+    free(restoring);
+}
+
+void node_serve_trash_restore(void *context, struct api_request *request,
+                              const struct api_trash_ref *ref)
+{
+    const struct node_flows *flows = context;
+    struct node_vm vm;
+    if (!find_trashed(flows, request, ref, true, &vm))
+        return;
+    const char *name = ref->name[0] != '\0' ? ref->name : vm.info.config.name;
+    if (!may_restore(flows, request, &vm, name))
+        return;
+    struct restoring *restoring = malloc(sizeof(*restoring));
+    if (restoring == NULL) {
+        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *restoring =
+        (struct restoring){.flows = flows, .request = request, .vm = vm, .spec.id = vm.info.id};
+    if (goes_aside(flows, &vm, name))
+        restoring->spec.id = vm_aside_id(&vm.info.id, &vm.info.ownership);
+    (void)ppn_text_copy(restoring->spec.config.name, sizeof(restoring->spec.config.name), name);
+    api_request_watch(request, &(struct api_watch){.context = restoring, .gone = on_gone});
+    node_name_claim(node_spawn_origin_names(flows->spawn_origin), &restoring->spec,
+                    strcmp(name, vm.info.config.name) != 0, on_name, restoring);
+}
+
+void node_serve_trash_purge(void *context, struct api_request *request,
+                            const struct api_trash_ref *ref)
+{
+    const struct node_flows *flows = context;
+    struct node_vm vm;
+    if (find_trashed(flows, request, ref, false, &vm))
+        node_serve_outcome(flows, request, &vm,
+                           vm_host_purge(node_own_vms_host(flows->own_vms), &vm.info.id),
+                           "deleted");
+}

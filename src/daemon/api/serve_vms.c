@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/api_json.h"
+#include "api/api_request.h"
+#include "daemon/api/serve_internal.h"
+#include "daemon/api/views.h"
+#include "node/api/remote.h"
+#include "node/keys/keys.h"
+#include "node/pool/flows.h"
+#include "node/vms/directory.h"
+#include "node/vms/own_vms.h"
+#include "vm/host/vm_host.h"
+#include "vm/host/vm_log_jobs.h"
+
+enum { LOG_POLL_MS = 200, KEYS_RETRY_MS = 50, OFF_POLL_MS = 100, TAIL_SCAN_MAX = 1024 * 1024 };
+
+/* ---- the machine shuts down ---- */
+
+struct going_off {
+    const struct node_flows *flows;
+    struct api_request *request;
+    struct os_timer timer;
+};
+
+static void end_going_off(struct going_off *off)
+{
+    os_timer_stop(&off->timer);
+    free(off);
+}
+
+static void look_whether_off(void *context)
+{
+    struct going_off *off = context;
+    struct api_request *request = off->request;
+    if (vm_host_running(node_own_vms_host(off->flows->own_vms)) > 0) {
+        os_timer_after(&off->timer, ppn_ms(OFF_POLL_MS));
+        return;
+    }
+    end_going_off(off);
+    api_reply_done(request, "all VMs of this machine are off");
+}
+
+static void on_off_gone(void *context, struct api_request *request)
+{
+    (void)request;
+    end_going_off(context);
+}
+
+void node_serve_vms_off(void *context, struct api_request *request)
+{
+    const struct node_flows *flows = context;
+    struct going_off *off = calloc(1, sizeof(*off));
+    if (off == NULL) {
+        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    struct api_watch watch = {.context = off, .gone = on_off_gone};
+    *off = (struct going_off){.flows = flows, .request = request};
+    os_timer_init(&off->timer, flows->pool->loop, look_whether_off, off);
+    api_request_watch(request, &watch);
+    vm_host_off(node_own_vms_host(flows->own_vms));
+    look_whether_off(off);
+}
+
+/* ---- the serial log ---- */
+
+struct reading {
+    struct vm_host *host;
+    struct api_request *request;
+    struct vm_log_read read;
+    struct vm_log_job *job;
+    bool follow;
+    struct os_timer timer;
+};
+
+static void end_reading(struct reading *reading)
+{
+    vm_log_job_forget(reading->job);
+    os_timer_stop(&reading->timer);
+    free(reading);
+}
+
+static void on_log(void *context, enum ppn_error error, struct ppn_slice bytes, uint64_t next)
+{
+    struct reading *reading = context;
+    struct api_request *request = reading->request;
+    reading->job = NULL;
+    if (error == PPN_ERROR_BUSY) {
+        os_timer_after(&reading->timer, ppn_ms(LOG_POLL_MS));
+        return;
+    }
+    if (error != PPN_OK || (bytes.size == 0 && !reading->follow)) {
+        end_reading(reading);
+        api_stream_end(request);
+        return;
+    }
+    reading->read.offset = next;
+    reading->read.tail_lines = 0;
+    os_timer_after(&reading->timer, ppn_ms(bytes.size > 0 ? 0 : LOG_POLL_MS));
+    /* The room was there when the read began. */
+    if (bytes.size > 0)
+        (void)!api_stream_bytes(request, bytes);
+}
+
+static void read_on(void *context)
+{
+    struct reading *reading = context;
+    size_t room = api_stream_room(reading->request);
+    if (room == 0 || reading->job != NULL)
+        return;
+    reading->read.capacity = room < VM_LOG_READ_MAX ? room : VM_LOG_READ_MAX;
+    enum ppn_error error = vm_log_job_read(reading->host, &reading->read, &reading->job);
+    if (error != PPN_OK)
+        on_log(reading, error, ppn_slice(NULL, 0), 0);
+}
+
+static void on_writable(void *context, struct api_request *request)
+{
+    struct reading *reading = context;
+    (void)request;
+    os_timer_after(&reading->timer, ppn_ms(0));
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    (void)request;
+    end_reading(context);
+}
+
+void node_serve_vm_logs(void *context, struct api_request *request, const struct api_logs *logs)
+{
+    const struct node_flows *flows = context;
+    struct vm_host *host = node_own_vms_host(flows->own_vms);
+    struct node_vm vm;
+    if (!node_serve_find(flows, request, &logs->vm, &vm))
+        return;
+    struct reading *reading = calloc(1, sizeof(*reading));
+    if (reading == NULL) {
+        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    struct api_watch watch = {.context = reading, .writable = on_writable, .gone = on_gone};
+    *reading = (struct reading){.host = host, .request = request, .follow = logs->follow};
+    reading->read = (struct vm_log_read){.vm = vm.info.id,
+                                         .tail_lines = logs->tail_lines,
+                                         .tail_bytes = TAIL_SCAN_MAX,
+                                         .context = reading,
+                                         .done = on_log};
+    os_timer_init(&reading->timer, flows->pool->loop, read_on, reading);
+    api_request_watch(request, &watch);
+    api_stream_begin(request, API_STREAM_BYTES);
+    read_on(reading);
+}
+
+/* ---- the console ---- */
+
+struct console {
+    struct api_request *request;
+    struct vm_viewer *viewer;
+    struct os_timer retry; /* the guest did not read: offer the keys again */
+};
+
+static void end_console(struct console *console)
+{
+    os_timer_stop(&console->retry);
+    free(console);
+}
+
+static void offer_again(void *context)
+{
+    struct console *console = context;
+    api_request_resume(console->request);
+}
+
+static void on_output(void *context, struct ppn_slice bytes)
+{
+    struct console *console = context;
+    /* A viewer that does not keep up misses output: the log has all of it. */
+    (void)(api_stream_bytes(console->request, bytes) == PPN_OK);
+}
+
+static void on_console_end(void *context)
+{
+    struct console *console = context;
+    struct api_request *request = console->request;
+    end_console(console);
+    api_stream_end(request);
+}
+
+static const struct vm_viewer_handler viewer_handler = {.on_output = on_output,
+                                                        .on_end = on_console_end};
+
+static size_t on_keys(void *context, struct api_request *request, struct ppn_slice bytes)
+{
+    struct console *console = context;
+    (void)request;
+    if (vm_viewer_write(console->viewer, bytes) == PPN_OK)
+        return bytes.size;
+    os_timer_after(&console->retry, ppn_ms(KEYS_RETRY_MS));
+    return 0;
+}
+
+static void on_keys_end(void *context, struct api_request *request)
+{
+    struct console *console = context;
+    vm_viewer_detach(console->viewer);
+    end_console(console);
+    api_stream_end(request);
+}
+
+static void on_console_gone(void *context, struct api_request *request)
+{
+    struct console *console = context;
+    (void)request;
+    vm_viewer_detach(console->viewer);
+    end_console(console);
+}
+
+typedef enum ppn_error attach_fn(struct vm_host *host, const struct ppn_request_id *id,
+                                 const struct vm_viewer_handler *handler, void *context,
+                                 struct vm_viewer **viewer, struct ppn_failure *failure);
+
+static void attach(const struct node_flows *flows, struct api_request *request,
+                   const struct api_vm_ref *ref, attach_fn *to)
+{
+    struct ppn_failure failure = {0};
+    struct node_vm vm;
+    if (!node_serve_find(flows, request, ref, &vm))
+        return;
+    struct console *console = calloc(1, sizeof(*console));
+    if (console == NULL) {
+        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    console->request = request;
+    os_timer_init(&console->retry, flows->pool->loop, offer_again, console);
+    if (to(node_own_vms_host(flows->own_vms), &vm.info.id, &viewer_handler, console,
+           &console->viewer, &failure) != PPN_OK) {
+        free(console);
+        api_reply_failure(request, &failure);
+        return;
+    }
+    struct api_watch watch = {
+        .context = console, .body = on_keys, .body_end = on_keys_end, .gone = on_console_gone};
+    api_request_watch(request, &watch);
+    api_upgrade(request);
+}
+
+void node_serve_vm_console(void *context, struct api_request *request, const struct api_vm_ref *ref)
+{
+    attach(context, request, ref, vm_host_console_attach);
+}
+
+void node_serve_vm_channel(void *context, struct api_request *request, const struct api_vm_ref *ref)
+{
+    attach(context, request, ref, vm_host_channel_attach);
+}

@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: ISC
+#include "daemon/founded.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "admission/admission.h"
+#include "admission/paper.h"
+#include "base/log.h"
+#include "input/setting.h"
+#include "input/text.h"
+#include "node/pool/guest_range.h"
+#include "os/os_file.h"
+#include "os/os_random.h"
+
+enum { MARK_PATH_MAX = NODE_PATH_MAX + 16 };
+
+static void mark_path(const struct node_options *options, char path[static MARK_PATH_MAX])
+{
+    (void)snprintf(path, MARK_PATH_MAX, "%s.founded", options->config);
+}
+
+enum ppn_error node_founded_check(const struct node_options *options, struct ppn_failure *failure)
+{
+    char path[MARK_PATH_MAX], network[PPN_NAME_MAX + 1];
+    mark_path(options, path);
+    if (!options->found_in_file || !os_file_exists(path))
+        return PPN_OK;
+    if (os_file_read_text(path, network, sizeof(network)) != PPN_OK)
+        (void)ppn_text_copy(network, sizeof(network), options->found);
+    return ppn_fail(
+        failure, PPN_ERROR_CONFLICT,
+        "%s was founded here before, and %.60s is empty: is its disk mounted? If it is lost: "
+        "ppn-node --rejoin, with --seed HOST to join others or --found NAME to begin again",
+        network, options->state_dir);
+}
+
+enum ppn_error node_founded_range(struct node_options *options, struct ppn_failure *failure)
+{
+    static struct os_net_networks networks;
+    struct ppn_failure why = {0};
+    char example[NODE_RANGE_TEXT] = "172.30.0.0/15";
+    os_net_ipv4_networks(&networks);
+    const struct admission_range chosen =
+        node_guest_range_choose(&networks, options->interface, os_random_u64());
+    if (options->guests.bits == 0)
+        options->guests = chosen;
+    if (chosen.address >> 24 == 10)
+        node_guest_range_text(&chosen, example);
+    if (node_guest_range_fits(&options->guests, &networks, options->interface, &why) == PPN_OK)
+        return PPN_OK;
+    return ppn_fail(failure, why.code,
+                    "%s. Choose a range that none of your machines uses, for example: sudo "
+                    "ppn setup guest-range=%s",
+                    why.text, example);
+}
+
+enum ppn_error node_founded_paper(struct node_options *options, struct ppn_failure *failure)
+{
+    uint8_t bits[ADMISSION_PAPER_BITS / 8];
+    char words[ADMISSION_PAPER_TEXT];
+    struct admission_keypair pair;
+    bool seen = isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1;
+    if (!seen || options->recovery_count > 0 || options->admin_elsewhere)
+        return PPN_OK;
+    os_random_bytes(bits, sizeof(bits));
+    admission_paper_text(bits, words);
+    enum ppn_error error = admission_paper_key(words, &pair, failure);
+    if (error == PPN_OK) {
+        memcpy(options->recovery[options->recovery_count++], pair.key.bytes, NODE_PUBLIC_KEY_SIZE);
+        (void)fprintf(stderr, ADMISSION_PAPER_NOTE, words);
+    }
+    sodium_memzero(bits, sizeof(bits));
+    sodium_memzero(words, sizeof(words));
+    admission_keypair_wipe(&pair);
+    return error;
+}
+
+void node_founded_remember(const struct node_options *options)
+{
+    char path[MARK_PATH_MAX], text[PPN_NAME_MAX + 2];
+    struct ppn_failure failure = {0};
+    mark_path(options, path);
+    if (!options->found_in_file || os_file_exists(path))
+        return;
+    int size = snprintf(text, sizeof(text), "%s\n", options->found);
+    if (os_file_replace(path, ppn_slice(text, (size_t)size), 0644, &failure) != PPN_OK)
+        ppn_log(
+            PPN_LOG_WARN, "founded",
+            "text=\"%s; take the line 'found' out of %s, or an empty state directory will found "
+            "a second network\"",
+            failure.text, options->config);
+}
+
+enum ppn_error node_founded_key(const struct node_options *options, const struct admission *log,
+                                struct ppn_failure *failure)
+{
+    struct admission_key key;
+    memcpy(key.bytes, options->admin_key, sizeof(key.bytes));
+    if (!options->admin_elsewhere || admission_admin_by_key(log, &key) != NULL)
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                    "%s was founded already, with a key that is on this machine. To found it "
+                    "again: sudo ppn-node --rejoin --found %s, then run this again; to keep it: "
+                    "take out the setting admin-key",
+                    options->found, options->found);
+}
+
+static bool is_first_start(const char *line)
+{
+    static const char *const keys[] = {"found", "seed", "token"};
+    struct input_setting setting;
+    if (input_setting(ppn_slice(line, strcspn(line, "\n")), &setting, NULL) != PPN_OK)
+        return false;
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        if (ppn_slice_equal(setting.key, input_string(keys[i])))
+            return true;
+    }
+    return false;
+}
+
+/* Copies all lines except `found`, `seed` and `token`. Each copy ends with a newline. */
+static void copy_rest(FILE *out, const char *text)
+{
+    while (*text != '\0') {
+        size_t size = strcspn(text, "\n");
+        if (!is_first_start(text))
+            (void)fprintf(out, "%.*s\n", (int)size, text);
+        text += size + (text[size] == '\n');
+    }
+}
+
+static void print_seed(FILE *out, const struct node_host *seed)
+{
+    bool v6 = strchr(seed->host, ':') != NULL;
+    if (seed->port == 0)
+        (void)fprintf(out, "seed = %s\n", seed->host);
+    else
+        (void)fprintf(out, "seed = %s%s%s:%u\n", v6 ? "[" : "", seed->host, v6 ? "]" : "",
+                      seed->port);
+}
+
+enum ppn_error node_founded_rewrite(const struct node_options *options, struct ppn_failure *failure)
+{
+    char path[MARK_PATH_MAX];
+    uint8_t *old;
+    char *text = NULL;
+    size_t size;
+    if (options->config[0] == '\0')
+        return PPN_OK;
+    enum ppn_error error =
+        os_file_read(options->config, INPUT_SETTINGS_FILE_MAX, &old, &size, failure);
+    if (error != PPN_OK)
+        return error;
+    FILE *out = open_memstream(&text, &size);
+    if (out == NULL) {
+        free(old);
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    copy_rest(out, (const char *)old);
+    free(old);
+    if (options->found[0] != '\0')
+        (void)fprintf(out, "found = %s\n", options->found);
+    for (uint32_t i = 0; i < options->seed_count; i++)
+        print_seed(out, &options->seeds[i]);
+    if (options->token[0] != '\0')
+        (void)fprintf(out, "token = %s\n", options->token);
+    if (fclose(out) != 0)
+        error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    mark_path(options, path);
+    if (error == PPN_OK && options->found[0] != '\0')
+        error = os_file_remove(path, failure);
+    /* A symbolic link is kept. Only the owner may read the file, because it may hold an invite. */
+    char *target = realpath(options->config, NULL);
+    if (error == PPN_OK)
+        error = os_file_replace(target != NULL ? target : options->config, ppn_slice(text, size),
+                                0600, failure);
+    free(target);
+    free(text);
+    return error;
+}

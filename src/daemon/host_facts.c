@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: ISC
+#include "daemon/host_facts.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admission/admission.h"
+#include "base/assert.h"
+#include "host/facts.h"
+#include "daemon/advertised.h"
+#include "daemon/kvm.h"
+#include "daemon/offer.h"
+#include "node/pool/labels.h"
+#include "node/pool/pool.h"
+#include "os/os_file.h"
+#include "os/os_net.h"
+#include "vm/core/vm_start.h"
+#include "wire/facts.h"
+
+enum { COLLECT_PERIOD_S = 10 };
+
+struct node_host_facts {
+    struct node_pool *pool;
+    struct node_host_facts_hooks hooks;
+    struct node_advertised *advertised;
+    struct ppn_load said; /* the load that was last published */
+    struct node_kvm kvm;
+    struct os_timer timer;
+    struct os_closure collect;
+    bool publishing;
+    uint8_t said_profile[WIRE_PROFILE_MAX], said_load[WIRE_LOAD_MAX];
+    size_t said_profile_size, said_load_size;
+};
+
+static void collect_candidates(struct node_host_facts *facts)
+{
+    struct node_pool *pool = facts->pool;
+    struct ppn_endpoint advertised[PPN_ENDPOINTS_MAX], observed;
+    struct os_net_addresses own;
+    struct node_offer_endpoints known = {
+        .advertised = advertised,
+        .advertised_count = node_advertised_list(facts->advertised, advertised),
+        .own = &own,
+        .mesh = pool->options.interface,
+        .port = pool->options.listen.port,
+    };
+    if (os_net_addresses(&own, NULL) != PPN_OK)
+        own.count = 0;
+    if (pool->options.advertise_count == 0 &&
+        facts->hooks.observed_endpoint(facts->hooks.context, &observed))
+        known.observed = &observed;
+    node_offer_endpoints(&known, &pool->profile);
+    host_cloud("", node_offer_has_public_address(&known), pool->profile.cloud);
+}
+
+/* Labels from `ppn set` override those of the configuration file. */
+static void collect_labels(struct node_pool *pool)
+{
+    pool->profile.label_count = 0;
+    node_offer_labels(pool->settings.labels, pool->settings.label_count, &pool->profile);
+    node_offer_labels(pool->options.labels, pool->options.label_count, &pool->profile);
+}
+
+static bool holds_admin_key(const struct node_pool *pool)
+{
+    struct admission_key key;
+    if (!pool->identity.has_admin || pool->log == NULL)
+        return false;
+    memcpy(key.bytes, pool->identity.admin_id.bytes, sizeof(key.bytes));
+    const struct admission_admin *admin = admission_admin_by_key(pool->log, &key);
+    return admin != NULL && admin->live;
+}
+
+static void collect_load(struct node_host_facts *facts)
+{
+    struct ppn_load *load = &facts->pool->load;
+    host_fill_load("", facts->pool->options.state_dir, load);
+    load->memory_reserved_bytes = facts->pool->options.memory_reserve_bytes;
+    load->vcpus_reserved = 0;
+    facts->hooks.add_vms(facts->hooks.context, load);
+    load->disk_failed = store_disk_error(facts->pool->store) != PPN_OK;
+}
+
+static bool lacks_room(const char *directory)
+{
+    struct os_space space;
+    return os_file_space(directory, &space, NULL) == PPN_OK &&
+           space.free_bytes < vm_room_bytes(space.total_bytes);
+}
+
+/* The load cannot show this, because it counts the possible growth of VM disks as used. The VMs may
+ * be on a separate disk. */
+static void collect_disk_low(struct node_pool *pool)
+{
+    char vms[OS_PATH_MAX];
+    const char *state = pool->options.state_dir;
+    bool low = lacks_room(state) ||
+               (os_path_join(vms, sizeof(vms), state, "vms") == PPN_OK && lacks_room(vms));
+    if (low == pool->disk_low)
+        return;
+    pool->disk_low = low;
+    node_tell_alarms(pool);
+}
+
+static void publish(struct node_host_facts *facts)
+{
+    uint8_t bytes[WIRE_PROFILE_MAX];
+    if (!facts->publishing || facts->pool->gossip == NULL)
+        return;
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    enum ppn_error error = wire_profile_encode(&facts->pool->profile, &writer);
+    PPN_ASSERT(error == PPN_OK);
+    if (writer.size != facts->said_profile_size ||
+        memcmp(bytes, facts->said_profile, writer.size) != 0) {
+        memcpy(facts->said_profile, bytes, writer.size);
+        facts->said_profile_size = writer.size;
+        facts->hooks.publish(facts->hooks.context, GOSSIP_PLANE_PROFILE, ppn_written(&writer));
+    }
+    facts->said =
+        node_steady_load(&facts->said, &facts->pool->load, facts->pool->profile.memory_total_bytes);
+    writer = ppn_writer(bytes, WIRE_LOAD_MAX);
+    error = wire_load_encode(&facts->said, &writer);
+    PPN_ASSERT(error == PPN_OK);
+    if (writer.size != facts->said_load_size || memcmp(bytes, facts->said_load, writer.size) != 0) {
+        memcpy(facts->said_load, bytes, writer.size);
+        facts->said_load_size = writer.size;
+        facts->hooks.publish(facts->hooks.context, GOSSIP_PLANE_LOAD, ppn_written(&writer));
+    }
+}
+
+static void collect(void *context)
+{
+    struct node_host_facts *facts = context;
+    collect_candidates(facts);
+    collect_labels(facts->pool);
+    facts->pool->profile.cordoned = facts->pool->settings.cordoned;
+    facts->pool->profile.link = host_link("");
+    facts->hooks.add_services(facts->hooks.context, &facts->pool->profile);
+    collect_load(facts);
+    facts->pool->load.admin_key = holds_admin_key(facts->pool);
+    publish(facts);
+}
+
+static void on_timer(void *context)
+{
+    struct node_host_facts *facts = context;
+    collect(facts);
+    os_timer_after(&facts->timer, ppn_seconds(COLLECT_PERIOD_S));
+    collect_disk_low(facts->pool);
+}
+
+void node_host_facts_touch(struct node_host_facts *facts)
+{
+    os_defer(facts->pool->loop, &facts->collect);
+}
+
+enum ppn_error node_host_facts_open(const struct node_host_facts_config *config,
+                                    struct node_host_facts **out, struct ppn_failure *failure)
+{
+    struct node_host_facts *facts = calloc(1, sizeof(*facts));
+    if (facts == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    facts->pool = config->pool;
+    facts->hooks = config->hooks;
+    facts->advertised = node_advertised_open(config->pool);
+    if (facts->advertised == NULL) {
+        free(facts);
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    host_fill_profile("", config->pool->options.state_dir, &facts->pool->profile);
+    facts->pool->profile.log_version = ADMISSION_VERSION;
+    facts->pool->profile.features = PPN_FEATURES_ALL;
+    facts->pool->profile.vcpus_per_cpu = config->pool->options.vcpus_per_cpu;
+    os_timer_init(&facts->timer, config->pool->loop, on_timer, facts);
+    os_closure_init(&facts->collect, collect, facts);
+    os_timer_after(&facts->timer, ppn_seconds(COLLECT_PERIOD_S));
+    collect_candidates(facts);    /* an invite needs the endpoints, even right after the start */
+    node_host_facts_touch(facts); /* the first request may come before the mesh is up */
+    facts->kvm = (struct node_kvm){
+        .pool = facts->pool, .context = facts->hooks.context, .probed = facts->hooks.kvm_probed};
+    node_kvm_start(&facts->kvm);
+    *out = facts;
+    return PPN_OK;
+}
+
+void node_host_facts_publish(struct node_host_facts *facts)
+{
+    facts->publishing = true;
+    facts->said_profile_size = facts->said_load_size = 0; /* a new gossip core knows nothing yet */
+    collect(facts);
+}
+
+void node_host_facts_close(struct node_host_facts *facts)
+{
+    if (facts == NULL)
+        return;
+    node_kvm_stop(&facts->kvm);
+    node_advertised_close(facts->advertised);
+    os_timer_stop(&facts->timer);
+    os_defer_cancel(facts->pool->loop, &facts->collect);
+    free(facts);
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: ISC
+#include <stdio.h>
+
+#include "backup/schedule.h"
+#include "daemon/api/action_table.h"
+#include "daemon/api/events.h"
+#include "daemon/api/history.h"
+#include "daemon/api/history_requests.h"
+#include "daemon/api/page.h"
+#include "daemon/api/pulse.h"
+#include "daemon/api/serve.h"
+#include "daemon/node.h"
+#include "monitor/alerts.h"
+#include "monitor/observe.h"
+#include "node/api/remote.h"
+
+static bool describe_notice(const void *context, const struct ppn_vm_info *vm,
+                            struct alert_trouble *trouble)
+{
+    struct schedule_notice notice;
+    if (!node_schedule_notice(context, vm, &notice))
+        return false;
+    trouble->level = (uint64_t)notice.asked_ms;
+    (void)snprintf(trouble->text, sizeof(trouble->text), "Some %.210s. To keep them, %.150s",
+                   notice.text, notice.fix);
+    return true;
+}
+
+enum ppn_error node_open_api(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    node_alerts_observe_retention(
+        flows->alerts, &(struct node_retention_source){describe_notice, flows->schedule});
+    flows->events = node_events_open(flows);
+    flows->remote = node_remote_open(flows);
+    if (flows->events == NULL || flows->remote == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    flows->history = node_history_open(flows);
+    flows->requests = node_requests_open(flows);
+    flows->pulse = node_pulse_open(flows);
+    if (flows->history == NULL || flows->requests == NULL || flows->pulse == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    enum ppn_error error = node_serve_open(flows, &node_actions, &node->serve, failure);
+    if (error != PPN_OK)
+        return error;
+    flows->page = node_page_open(flows);
+    return flows->page != NULL ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+void node_close_api(struct node *node)
+{
+    struct node_flows *flows = &node->flows;
+    node_requests_close(flows->requests);
+    flows->requests = NULL;
+    node_page_close(flows->page);
+    flows->page = NULL;
+    node_serve_close(node->serve);
+    node_remote_close(flows->remote);
+    node_pulse_close(flows->pulse);
+    flows->pulse = NULL;
+    node_history_close(flows->history);
+    flows->history = NULL;
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: ISC
+#include "daemon/host_facts.h"
+#include "node/images/images.h"
+#include "node/membership/gossip.h"
+#include "node/mesh/mesh.h"
+#include "node/mesh/relay.h"
+#include "daemon/node.h"
+#include "daemon/offer.h"
+#include "failover/takeover.h"
+#include "failover/takeover_orphans.h"
+#include "node/vms/autostart.h"
+#include "node/vms/own_vms.h"
+#include "node/vms/spawn/spawn_room.h"
+
+static bool observed_endpoint(void *context, struct ppn_endpoint *endpoint)
+{
+    const struct node *node = context;
+    return node_mesh_seen(node->flows.mesh, endpoint);
+}
+
+static void add_services(void *context, struct ppn_profile *profile)
+{
+    const struct node *node = context;
+    profile->relay_port = node_relay_port(node->flows.relay);
+    profile->relay_tcp_port = node_relay_tcp_port(node->flows.relay);
+    profile->image_count =
+        node_images_tags(node->flows.images, profile->images, PPN_IMAGE_TAGS_MAX);
+}
+
+static void add_vms(void *context, struct ppn_load *load)
+{
+    const struct node *node = context;
+    struct vm_host_usage usage = vm_host_usage(node_own_vms_host(node->flows.own_vms));
+    struct fleet_reserve promised = node_spawn_target_reserved(node->flows.spawn_target);
+    node_offer_reserve(usage.memory_bytes, usage.vcpus, usage.disk_bytes, load);
+    node_offer_reserve(promised.memory_bytes, promised.vcpus, promised.disk_bytes, load);
+    struct node_orphans orphan;
+    load->orphans =
+        node->flows.takeovers != NULL &&
+        node_takeover_holds_orphan(&node->flows, &orphan);
+    load->vm_count = usage.vm_count;
+    load->vm_digest = node_own_vms_digest(node->flows.own_vms);
+}
+
+static void publish(void *context, enum gossip_plane plane, struct ppn_slice body)
+{
+    const struct node *node = context;
+    node_gossip_publish(node->flows.gossip, plane, body);
+}
+
+static void on_kvm_probed(void *context, const char *cpu)
+{
+    const struct node *node = context;
+    node_autostart_kvm_probed(node->autostart, cpu);
+}
+
+enum ppn_error node_open_host_facts(struct node *node, struct ppn_failure *failure)
+{
+    struct node_host_facts_config config = {
+        .pool = &node->pool,
+        .hooks = {node, observed_endpoint, add_services, add_vms, publish, on_kvm_probed},
+    };
+    return node_host_facts_open(&config, &node->host_facts, failure);
+}

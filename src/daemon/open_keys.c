@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "daemon/api/page.h"
+#include "daemon/node.h"
+#include "keys/keys_core.h"
+#include "node/keys/keys.h"
+#include "node/mesh/mesh.h"
+
+/* False for the address of a router that the member is behind: its neighbours are not ours. */
+static bool is_own_address(const struct node *node, const struct ppn_node_id *member,
+                           const uint8_t address[static 16])
+{
+    static struct ppn_profile profile;
+    if (!node_profile_by_id(&node->pool, member, &profile))
+        return false;
+    for (uint32_t i = 0; i < profile.candidate_count; i++) {
+        const struct ppn_candidate *candidate = &profile.candidates[i];
+        if (candidate->kind != PPN_ENDPOINT_OBSERVED &&
+            memcmp(candidate->endpoint.address, address, sizeof(candidate->endpoint.address)) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void sight_of(void *context, const struct ppn_node_id *member, struct keys_sight *sight)
+{
+    const struct node *node = context;
+    const struct path_candidate *path = node_mesh_proven_path(node->flows.mesh, member);
+    if (path == NULL ||
+        (path->class != PATH_LAN && path->class != PATH_PUBLIC && path->class != PATH_PUNCHED))
+        return;
+    memcpy(sight->address, path->endpoint.address, sizeof(sight->address));
+    sight->on_link = node_mesh_on_link(node->flows.mesh, sight->address) &&
+                     is_own_address(node, member, sight->address);
+    sight->at = path->proven_at;
+}
+
+static void on_changed(void *context)
+{
+    const struct node *node = context;
+    node_page_devices(node->flows.page);
+    node_tell_alarms(&node->pool);
+}
+
+enum ppn_error node_open_keys(struct node *node, struct ppn_failure *failure)
+{
+    struct node_keys_config config = {.pool = &node->pool,
+                                      .peers = node->flows.peers,
+                                      .context = node,
+                                      .sight = sight_of,
+                                      .changed = on_changed};
+    return node_keys_open(&config, &node->flows.keys, failure);
+}

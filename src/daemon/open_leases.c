@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "daemon/node.h"
+#include "failover/leases.h"
+#include "failover/takeover.h"
+#include "host/kvm.h"
+#include "move/move_link.h"
+#include "node/tasks/tasks.h"
+#include "node/vms/own_vms.h"
+#include "replica/replicas.h"
+
+static bool find_holder(void *context, const struct ppn_request_id *vm, struct ppn_node_id *holder)
+{
+    const struct node *node = context;
+    struct ppn_vm_info info;
+    if (!vm_host_find(node_own_vms_host(node->flows.own_vms), vm, &info))
+        return false;
+    node_replicas_mark(node->flows.replicas, &info);
+    return info.status.protection.copy_state == PPN_COPY_CURRENT &&
+           node_replicas_holder(node->flows.replicas, vm, holder);
+}
+
+static bool is_moving(void *context, const struct ppn_request_id *vm)
+{
+    const struct node *node = context;
+    const struct node_task *task = node_tasks_holder(node->flows.tasks, vm);
+    return task != NULL && strcmp(node_task_kind_name(task), NODE_MOVE_KIND) == 0;
+}
+
+static enum ppn_error can_take(void *context, const struct ppn_request_id *vm,
+                               const struct ppn_node_id *owner, uint64_t epoch,
+                               struct ppn_failure *failure)
+{
+    const struct node *node = context;
+    struct node_replica replica;
+    if (!node_replicas_find(node->flows.replicas, vm, &replica) || replica.epoch != epoch ||
+        !ppn_node_id_equal(&replica.source, owner))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "this node has no copy from the VM's node");
+    return node_takeover_check(node->flows.takeovers, vm, failure);
+}
+
+static void on_taken(void *context, const struct ppn_request_id *vm,
+                     const struct ppn_failure *failure)
+{
+    const struct node *node = context;
+    if (failure != NULL)
+        node_leases_not_taken(node->flows.leases, vm, failure);
+}
+
+static enum ppn_error take(void *context, const struct ppn_request_id *vm, uint64_t epoch,
+                           struct ppn_failure *failure)
+{
+    const struct node *node = context;
+    return node_takeover_start(node->flows.takeovers, vm, epoch, on_taken, context, failure);
+}
+
+enum ppn_error node_open_leases(struct node *node, struct ppn_failure *failure)
+{
+    struct node_leases_config config = {.pool = &node->pool,
+                                        .peers = node->flows.peers,
+                                        .own_vms = node->flows.own_vms,
+                                        .ownership = node->flows.ownership,
+                                        .virtual_machine = host_is_virtual(""),
+                                        .hooks = {node, find_holder, is_moving, can_take, take}};
+    return node_leases_open(&config, &node->flows.leases, failure);
+}
+
+void node_close_leases(struct node *node)
+{
+    node_leases_close(node->flows.leases);
+    node->flows.leases = NULL;
+}
+
+static void stop_loop(void *context)
+{
+    const struct node *node = context;
+    os_loop_stop(node->pool.loop);
+}
+
+void node_leave(struct node *node)
+{
+    if (!node_leases_leave(node->flows.leases, stop_loop, node))
+        stop_loop(node);
+}

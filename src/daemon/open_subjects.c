@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: ISC
+#include "clone/copy.h"
+#include "daemon/api/action_table.h"
+#include "daemon/api/events.h"
+#include "daemon/api/history.h"
+#include "daemon/node.h"
+#include "failover/takeover.h"
+#include "monitor/alerts.h"
+#include "monitor/reports.h"
+#include "move/moves.h"
+#include "node/tasks/tasks.h"
+#include "node/vms/own_vms.h"
+#include "node/vms/spawn/spawn_origin.h"
+#include "replica/replica_link.h"
+#include "replica/replicas.h"
+#include "vm/host/vm_conversion.h"
+#include "vm/host/vm_growth.h"
+
+static void on_task(void *context, const struct node_task *task)
+{
+    const struct node *node = context;
+    node_history_task(node->flows.history, task);
+    node_events_task(node->flows.events, task);
+    node_own_vms_task_changed(node->flows.own_vms, node_task_vm(task));
+}
+
+static bool is_replicated(void *context, struct node_task *task, bool first, json_t *result)
+{
+    const struct node *node = context;
+    char warning[NODE_REPLICAS_WARNING_MAX + 1];
+    if (first && node->flows.replicas != NULL)
+        (void)node_replicas_hurry(node->flows.replicas, node_task_vm(task));
+    if (!node_replicas_await(node->flows.replicas, node_task_vm(task), warning))
+        return false;
+    if (warning[0] != '\0') {
+        node_task_note(task, "%s", warning);
+        (void)json_object_set_new(result, "copy_warning", json_string(warning));
+    }
+    return true;
+}
+
+enum ppn_error node_open_tasks(struct node *node, struct ppn_failure *failure)
+{
+    struct node_tasks_config config = {
+        .pool = &node->pool, .context = node, .changed = on_task, .may_end = is_replicated};
+    return node_tasks_open(&config, &node->flows.tasks, failure);
+}
+
+static enum ppn_error open_growth(struct node *node, struct ppn_failure *failure)
+{
+    vm_conversions_open(node->flows.host);
+    node->flows.growth = vm_growth_open(node->flows.host);
+    return node->flows.growth ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+static enum ppn_error open_moves_and_copies(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    flows->copies = node_copies_open(flows, node_spawn_origin_names(flows->spawn_origin));
+    if (flows->copies == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    return node_moves_open(flows, &flows->moves, failure);
+}
+
+static enum ppn_error open_replicas(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    return node_replicas_open(flows, &flows->replicas, failure);
+}
+
+static enum ppn_error open_alerts(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    struct node_alerts_config config = {&node->pool, flows->peers, flows->shared, flows->directory,
+                                        flows->keys};
+    flows->alerts = node_alerts_open(&config);
+    return flows->alerts ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+static enum ppn_error open_figures(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    struct node_reports_config config = {&node->pool, flows->peers, flows->own_vms, flows->alerts};
+    flows->reports = node_reports_open(&config);
+    return flows->reports ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+static enum ppn_error open_takeovers(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    flows->takeovers = node_takeovers_open(flows);
+    return flows->takeovers ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
+
+/* The subjects, in the order of opening. Each registers its kinds of tasks. */
+static open_fn *const openers[] = {
+    open_growth,       open_replicas, open_moves_and_copies, open_takeovers,
+    node_open_backups, open_alerts,   open_figures,          NULL,
+};
+
+enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
+{
+    node->flows.host = node_own_vms_host(node->flows.own_vms);
+    for (size_t i = 0; openers[i] != NULL; i++) {
+        enum ppn_error error = openers[i](node, failure);
+        if (error != PPN_OK)
+            return error;
+    }
+    node_actions_register(&node->flows);
+    node_tasks_resume(node->flows.tasks);
+    return PPN_OK;
+}
+
+/* A flow that was never opened is NULL. */
+void node_close_subjects(struct node *node)
+{
+    node_reports_close(node->flows.reports);
+    node->flows.reports = NULL;
+    node_alerts_close(node->flows.alerts);
+    node->flows.alerts = NULL;
+    vm_growth_close(node->flows.growth);
+    node->flows.growth = NULL;
+    node_tasks_close(node->flows.tasks);
+    node->flows.tasks = NULL;
+    node_close_backups(node);
+    node_copies_close(node->flows.copies);
+    node->flows.copies = NULL;
+    node_moves_close(node->flows.moves);
+    node->flows.moves = NULL;
+    node_takeovers_close(node->flows.takeovers);
+    node->flows.takeovers = NULL;
+    node_replicas_close(node->flows.replicas);
+    node->flows.replicas = NULL;
+}

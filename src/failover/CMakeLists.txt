@@ -1,0 +1,1 @@
+ppn_subject(failover LINK ppn_replica)

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: ISC
+#include "failover/core/lease.h"
+
+#include "base/assert.h"
+
+bool lease_same_term(const struct lease_term *a, const struct lease_term *b)
+{
+    return a->id == b->id && a->epoch == b->epoch && ppn_request_id_equal(&a->vm, &b->vm) &&
+           ppn_node_id_equal(&a->owner, &b->owner) && ppn_node_id_equal(&a->holder, &b->holder) &&
+           ppn_node_id_equal(&a->witness, &b->witness);
+}
+
+void lease_send(struct lease_updates *updates, const struct ppn_node_id *to,
+                const struct lease_message *message)
+{
+    PPN_ASSERT(updates->count < LEASE_MESSAGES_MAX);
+    updates->sends[updates->count].to = *to;
+    updates->sends[updates->count++].message = *message;
+}
+
+bool lease_written(const struct lease_disk *disk)
+{
+    return !disk->dirty && !disk->writing;
+}
+
+bool lease_must_write(struct lease_disk *disk, struct ppn_instant now)
+{
+    if (!disk->dirty || disk->writing || !ppn_due(disk->again, now))
+        return false;
+    disk->dirty = false;
+    disk->writing = true;
+    return true;
+}
+
+void lease_stored(struct lease_disk *disk, struct ppn_instant now, bool ok)
+{
+    PPN_ASSERT(disk->writing);
+    disk->writing = false;
+    disk->failed = !ok;
+    if (ok)
+        return;
+    disk->dirty = true;
+    disk->again = ppn_after(now, ppn_seconds(LEASE_WRITE_AGAIN_S));
+}

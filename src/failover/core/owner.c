@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: ISC
+#include "failover/core/owner.h"
+
+#include <stddef.h>
+
+static const struct lease_term *term_of(const struct lease_owner *owner)
+{
+    return owner->state == LEASE_ASKING ? &owner->asking : &owner->row.term;
+}
+
+static const struct ppn_node_id *keeper(const struct lease_owner *owner, size_t index)
+{
+    return index == 0 ? &term_of(owner)->holder : &term_of(owner)->witness;
+}
+
+static bool has_passed(struct ppn_instant since, int64_t seconds, struct ppn_instant now)
+{
+    return ppn_due(ppn_after(since, ppn_seconds(seconds)), now);
+}
+
+static void enter(struct lease_owner *owner, enum lease_state state, struct ppn_instant now)
+{
+    owner->state = state;
+    owner->since = owner->ask_at = now;
+}
+
+void lease_owner_init(struct lease_owner *owner, const struct lease_row *stored, uint64_t run,
+                      struct ppn_instant now)
+{
+    *owner = (struct lease_owner){.run = run};
+    if (stored == NULL)
+        return;
+    owner->row = *stored;
+    owner->told = true;
+    enter(owner, LEASE_ENDING, now);
+}
+
+static void become_free(struct lease_owner *owner, struct ppn_instant now)
+{
+    owner->disk.dirty |= owner->row.term.id != 0;
+    owner->row = (struct lease_row){0};
+    owner->told = false;
+    enter(owner, LEASE_FREE, now);
+}
+
+static void end_term(struct lease_owner *owner, struct ppn_instant now)
+{
+    if (!owner->told)
+        become_free(owner, now);
+    else if (owner->state != LEASE_ENDING)
+        enter(owner, LEASE_ENDING, now);
+}
+
+static void blame(struct lease_owner *owner, size_t index, struct ppn_instant now)
+{
+    if (owner->state == LEASE_ENDING)
+        return;
+    owner->troubled = true;
+    owner->trouble = *keeper(owner, index);
+    end_term(owner, now);
+}
+
+static void extend(struct lease_owner *owner, struct ppn_instant asked)
+{
+    struct ppn_instant until = ppn_after(asked, ppn_seconds(LEASE_HOLD_S));
+    if (ppn_before(owner->until, until))
+        owner->until = until;
+}
+
+static void begin_asking(struct lease_owner *owner, const struct lease_term *term,
+                         struct ppn_instant now)
+{
+    if (term->id == 0 || (owner->troubled && !has_passed(owner->since, LEASE_PAUSE_S, now)))
+        return;
+    owner->asking = *term;
+    owner->heard[0] = owner->heard[1] = (struct lease_heard){.promised = now};
+    enter(owner, LEASE_ASKING, now);
+}
+
+/* A keeper counts from the ARM, which is sent after this moment: so the first lease needs no answer. */
+static void begin_arming(struct lease_owner *owner, struct ppn_instant now)
+{
+    owner->row.term = owner->asking;
+    owner->disk.dirty = true;
+    extend(owner, now);
+    enter(owner, LEASE_ARMING, now);
+}
+
+static void watch_keepers(struct lease_owner *owner, struct ppn_instant now)
+{
+    const struct lease_heard *heard = owner->heard;
+    if (owner->state == LEASE_ASKING && heard[0].answered && heard[1].answered) {
+        begin_arming(owner, now);
+    } else if (owner->state == LEASE_ARMING && heard[0].kept && heard[1].kept) {
+        owner->troubled = false;
+        enter(owner, LEASE_ARMED, now);
+    } else if (owner->state == LEASE_ARMED) {
+        size_t quieter = ppn_before(heard[1].promised, heard[0].promised);
+        if (has_passed(heard[quieter].promised, LEASE_SILENT_S, now))
+            blame(owner, quieter, now);
+    } else if (has_passed(owner->since, LEASE_ARM_S, now)) {
+        blame(owner, owner->state == LEASE_ASKING ? heard[0].answered : heard[0].kept, now);
+    }
+}
+
+static bool is_wanted(const struct lease_term *term, const struct lease_term *wanted)
+{
+    return wanted->id != 0 && wanted->epoch == term->epoch &&
+           ppn_node_id_equal(&wanted->holder, &term->holder);
+}
+
+static void ask(struct lease_owner *owner, struct ppn_instant now, bool fenced,
+                struct lease_updates *updates)
+{
+    struct lease_message message = {.term = *term_of(owner), .run = owner->run, .asked = now};
+    bool hurries = owner->state != LEASE_ARMED && !has_passed(owner->since, LEASE_RENEW_S, now);
+    owner->ask_at = ppn_after(now, hurries ? ppn_ms(LEASE_HURRY_MS) : ppn_seconds(LEASE_RENEW_S));
+    if (owner->state == LEASE_ARMING) {
+        if (!lease_written(&owner->disk) || !fenced)
+            return;
+        owner->told = true;
+        message.kind = LEASE_ARM;
+    } else {
+        message.kind = owner->state == LEASE_ENDING ? LEASE_RETIRE : LEASE_RENEW;
+    }
+    for (size_t i = 0; i < 2; i++) {
+        message.ticket = owner->heard[i].ticket;
+        lease_send(updates, keeper(owner, i), &message);
+    }
+}
+
+void lease_owner_step(struct lease_owner *owner, struct ppn_instant now,
+                      const struct lease_owner_facts *facts, struct lease_updates *updates)
+{
+    *updates = (struct lease_updates){0};
+    if (owner->state == LEASE_FREE)
+        begin_asking(owner, &facts->wanted, now);
+    else if (facts->later == LEASE_LATER_STORED || (owner->row.forced && facts->holder_removed))
+        become_free(owner, now);
+    else if (!is_wanted(term_of(owner), &facts->wanted))
+        end_term(owner, now);
+    else if (owner->state != LEASE_ENDING)
+        watch_keepers(owner, now);
+    updates->store = lease_must_write(&owner->disk, now);
+    if (owner->state != LEASE_FREE && ppn_due(owner->ask_at, now))
+        ask(owner, now, facts->fenced, updates);
+}
+
+struct ppn_instant lease_owner_due(const struct lease_owner *owner)
+{
+    return owner->state == LEASE_FREE ? PPN_NEVER : owner->ask_at;
+}
+
+static void on_ended(struct lease_owner *owner, struct ppn_instant now,
+                     struct lease_updates *updates)
+{
+    const struct lease_message forget = {.kind = LEASE_FORGET, .term = owner->row.term};
+    lease_send(updates, &forget.term.witness, &forget);
+    become_free(owner, now);
+}
+
+void lease_owner_hear(struct lease_owner *owner, struct ppn_instant now,
+                      const struct ppn_node_id *from, const struct lease_message *message,
+                      struct lease_updates *updates)
+{
+    size_t index = ppn_node_id_equal(from, keeper(owner, 1));
+    struct lease_heard *heard = &owner->heard[index];
+    enum lease_kind kind = message->kind;
+    *updates = (struct lease_updates){0};
+    if (owner->state == LEASE_FREE || !lease_same_term(&message->term, term_of(owner)) ||
+        !ppn_node_id_equal(from, keeper(owner, index)))
+        return;
+    if (kind == LEASE_ENDED && owner->state == LEASE_ENDING) {
+        on_ended(owner, now, updates);
+        return;
+    }
+    bool ours = message->run == owner->run && ppn_due(message->asked, now);
+    if (ours && (kind == LEASE_PROMISED || kind == LEASE_KEPT)) {
+        extend(owner, message->asked);
+        heard->promised = now;
+        heard->kept |= kind == LEASE_KEPT;
+    }
+    heard->answered = true;
+    heard->ticket = message->ticket;
+    /* An answer from before ARMED may still say UNKNOWN. */
+    bool lost = kind == LEASE_UNKNOWN && owner->state == LEASE_ARMED &&
+                ppn_before(owner->since, message->asked);
+    if (!message->willing || kind == LEASE_REFUSED || lost)
+        blame(owner, index, now);
+}
+
+bool lease_owner_bound(const struct lease_owner *owner)
+{
+    return owner->row.term.id != 0 && !owner->row.forced;
+}
+
+bool lease_owner_in_force(const struct lease_owner *owner)
+{
+    return owner->state == LEASE_ARMED;
+}
+
+void lease_owner_force(struct lease_owner *owner, struct ppn_instant now)
+{
+    if (!lease_owner_bound(owner))
+        return;
+    owner->row.forced = true;
+    owner->disk.dirty = true;
+    end_term(owner, now);
+}

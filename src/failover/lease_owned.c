@@ -1,0 +1,317 @@
+// SPDX-License-Identifier: ISC
+#include "failover/lease_owned.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/name.h"
+#include "failover/core/owner.h"
+#include "failover/lease_choice.h"
+#include "node/peers/peers.h"
+#include "node/pool/pool.h"
+#include "node/vms/own_vms.h"
+#include "node/vms/ownership.h"
+#include "os/os_clock.h"
+#include "vm/host/vm_fence.h"
+
+enum { LOOK_MS = 1000, DOUBT_S = 8, DOUBT_AGAIN_S = 10 };
+
+/* What people see. */
+struct shown {
+    bool in_force, frozen;
+    char note[PPN_PROTECTION_NOTE_MAX + 1];
+    char stall[PPN_REASON_MAX + 1];
+};
+
+struct node_owned_vm {
+    struct node_lease_entry entry;
+    struct node_owned_vm *next;
+    struct node_owned *owned;
+    struct lease_owner core;
+    struct vm_fence fence;
+    struct shown shown;
+    struct lease_term logged; /* the term that is in the log as begun */
+};
+
+static struct vm_host *host_of(const struct node_owned *owned)
+{
+    return node_own_vms_host(owned->side->config.own_vms);
+}
+
+static struct node_owned_vm *find(const struct node_owned *owned, const struct ppn_request_id *id)
+{
+    struct node_owned_vm *vm = owned->first;
+    while (vm != NULL && !ppn_request_id_equal(&vm->entry.vm, id))
+        vm = vm->next;
+    return vm;
+}
+
+static void on_fence(void *context)
+{
+    const struct node_owned_vm *vm = context;
+    node_lease_wake(vm->owned->side);
+}
+
+static struct node_owned_vm *add(struct node_owned *owned, const struct ppn_request_id *id,
+                                 const struct lease_row *row)
+{
+    struct node_owned_vm *vm = calloc(1, sizeof(*vm));
+    if (vm == NULL)
+        return NULL;
+    *vm = (struct node_owned_vm){.entry.vm = *id, .next = owned->first, .owned = owned};
+    owned->first = vm;
+    lease_owner_init(&vm->core, row, owned->side->config.pool->boot, os_clock_boottime());
+    vm->logged = vm->core.row.term;
+    vm_fence_open(&vm->fence, host_of(owned), id, on_fence, vm);
+    return vm;
+}
+
+/* A row that cannot be read becomes a term whose keepers nobody is: a person must end it. */
+bool node_owned_load(struct node_owned *owned, const struct ppn_request_id *vm,
+                     const struct lease_row *row)
+{
+    struct lease_row unknown = {.term = {*vm, 1, 1, owned->side->config.pool->identity.id,
+                                         .holder.bytes = {1}, .witness.bytes = {2}}};
+    struct ppn_vm_info info;
+    if (vm_host_find(host_of(owned), vm, &info))
+        unknown.term.epoch = ppn_vm_epoch(&info.ownership);
+    return add(owned, vm, row != NULL ? row : &unknown) != NULL;
+}
+
+void node_owned_touch(struct node_owned *owned, const struct ppn_vm_info *info)
+{
+    if (find(owned, &info->id) != NULL ||
+        (node_lease_asked_for(info) && add(owned, &info->id, NULL) != NULL))
+        node_lease_wake(owned->side);
+}
+
+/* A guest that another node has taken is killed, and must not run before that. */
+static void set_fence(struct node_owned_vm *vm, const struct ppn_vm_info *info)
+{
+    char why[PPN_REASON_MAX + 1];
+    if (info != NULL && lease_owner_bound(&vm->core) &&
+        vm->core.row.term.epoch >= ppn_vm_epoch(&info->ownership))
+        vm_fence_hold(&vm->fence, vm->core.until);
+    else if (info == NULL || !vm_fence_guards(&vm->fence) ||
+             node_ownership_may_run(vm->owned->side->config.ownership, &info->id, &info->config,
+                                    &info->ownership, why))
+        vm_fence_lift(&vm->fence);
+}
+
+static void describe(void *context, struct ppn_vm_info *info)
+{
+    const struct node_owned_vm *vm = find(context, &info->id);
+    struct ppn_vm_status *status = &info->status;
+    if (vm == NULL || status->state == PPN_VM_TRASHED)
+        return;
+    status->protection.automatic = vm->shown.in_force;
+    memcpy(status->protection.keeper_note, vm->shown.note, sizeof(vm->shown.note));
+    if (vm->shown.frozen && status->state != PPN_VM_STOPPING)
+        status->state = PPN_VM_PAUSED;
+    if (vm->shown.stall[0] != '\0')
+        memcpy(status->reason, vm->shown.stall, sizeof(vm->shown.stall));
+}
+
+void node_owned_open(struct node_owned *owned)
+{
+    static struct ppn_vm_info infos[PPN_VMS_MAX];
+    uint32_t count = vm_host_list(host_of(owned), infos, PPN_VMS_MAX);
+    for (const struct ppn_vm_info *info = infos; info < infos + count; info++) {
+        struct node_owned_vm *vm = find(owned, &info->id);
+        if (vm != NULL && lease_owner_bound(&vm->core))
+            set_fence(vm, info);
+        if (vm == NULL &&
+            (node_lease_asked_for(info) || vm_fence_exists(host_of(owned), &info->id)))
+            (void)add(owned, &info->id, NULL);
+    }
+    node_own_vms_add_describer(owned->side->config.own_vms, describe, owned);
+}
+
+void node_owned_close(struct node_owned *owned)
+{
+    node_own_vms_remove_describer(owned->side->config.own_vms, owned);
+    while (owned->first != NULL) {
+        struct node_owned_vm *vm = owned->first;
+        owned->first = vm->next;
+        vm_fence_close(&vm->fence);
+        free(vm);
+    }
+}
+
+/* ---- what people see ---- */
+
+static void explain_stall(const struct node_owned_vm *vm, const struct ppn_vm_info *info,
+                          struct ppn_instant now, struct shown *shown)
+{
+    const struct node_pool *pool = vm->owned->side->config.pool;
+    const struct lease_term *term = &vm->core.row.term;
+    char scratch[2][PPN_FINGERPRINT_TEXT];
+    bool waits = (info->status.state == PPN_VM_WAITING || info->status.state == PPN_VM_STARTING) &&
+                 !vm_fence_guards(&vm->fence) &&
+                 ppn_due(ppn_after(vm->core.since, ppn_seconds(LEASE_RENEW_S)), now);
+    if (!lease_owner_bound(&vm->core))
+        return;
+    shown->frozen = vm_fence_frozen(&vm->fence, now);
+    if (shown->frozen || waits)
+        (void)snprintf(shown->stall, sizeof(shown->stall),
+                       "%s until %.32s or %.32s confirms that it was not started elsewhere; if "
+                       "they are off, use ppn thaw",
+                       shown->frozen ? "frozen" : "waits",
+                       node_member_name(pool, &term->holder, scratch[0]),
+                       node_member_name(pool, &term->witness, scratch[1]));
+}
+
+static void explain_keepers(const struct node_owned_vm *vm, bool encrypted, char *note, size_t size)
+{
+    const struct node_leases_config *config = &vm->owned->side->config;
+    char scratch[2][PPN_FINGERPRINT_TEXT];
+    if (vm->core.row.forced)
+        (void)snprintf(note, size,
+                       "it was thawed by force, and gets keepers when %.24s or %.24s is back",
+                       node_member_name(config->pool, &vm->core.row.term.holder, scratch[0]),
+                       node_member_name(config->pool, &vm->core.row.term.witness, scratch[1]));
+    else if (note[0] != '\0')
+        return;
+    else if (lease_owner_in_force(&vm->core))
+        (void)ppn_text_copy(note, size, config->virtual_machine ? NODE_LEASE_NESTED_TEXT : "");
+    else if (vm->fence.failure.code != PPN_OK)
+        (void)ppn_text_copy(note, size, vm->fence.failure.text);
+    else if (vm->core.troubled)
+        (void)snprintf(note, size,
+                       "%.24s cannot be its keeper now: it is silent, shuts down, or lacks room%s",
+                       node_member_name(config->pool, &vm->core.trouble, scratch[0]),
+                       encrypted ? " or a way to its key" : "");
+    else
+        (void)ppn_text_copy(note, size, "it is getting its keepers");
+}
+
+static void log_changes(struct node_owned_vm *vm, const struct shown *shown)
+{
+    const struct node_lease_side *side = vm->owned->side;
+    const struct lease_term *term = &vm->core.row.term;
+    if (shown->frozen != vm->shown.frozen)
+        node_lease_log(side, &vm->logged, shown->frozen ? "frozen" : "not-frozen");
+    if (vm->logged.id != term->id && vm->logged.id != 0)
+        node_lease_log(side, &vm->logged, "ended");
+    if (vm->logged.id != term->id && term->id != 0)
+        node_lease_log(side, term, "arming");
+    if (shown->in_force && !vm->shown.in_force)
+        node_lease_log(side, term, "armed");
+    vm->logged = *term;
+}
+
+static void show(struct node_owned_vm *vm, const struct ppn_vm_info *info, struct ppn_instant now,
+                 struct shown *shown)
+{
+    shown->in_force = lease_owner_in_force(&vm->core);
+    if (info != NULL)
+        explain_stall(vm, info, now, shown);
+    if (info != NULL && node_lease_asked_for(info))
+        explain_keepers(vm, info->config.demand.encrypted, shown->note, sizeof(shown->note));
+    log_changes(vm, shown);
+    if (shown->in_force == vm->shown.in_force && shown->frozen == vm->shown.frozen &&
+        strcmp(shown->note, vm->shown.note) == 0 && strcmp(shown->stall, vm->shown.stall) == 0)
+        return;
+    vm->shown = *shown;
+    node_own_vms_described(vm->owned->side->config.own_vms, false);
+}
+
+/* ---- the steps ---- */
+
+static void doubt_links(struct node_owned_vm *vm, struct ppn_instant now)
+{
+    const struct lease_owner *core = &vm->core;
+    struct node_peers *peers = vm->owned->side->config.peers;
+    if (!lease_owner_bound(core) || !ppn_due(vm->entry.doubt_at, now) || core->until.ns == 0 ||
+        ppn_before(now, ppn_after(core->until, ppn_seconds(DOUBT_S - LEASE_HOLD_S))))
+        return;
+    vm->entry.doubt_at = ppn_after(now, ppn_seconds(DOUBT_AGAIN_S));
+    node_peers_doubt(peers, &core->row.term.holder);
+    node_peers_doubt(peers, &core->row.term.witness);
+}
+
+/* False: nothing is left to do for this VM. */
+static bool step(struct node_owned_vm *vm, struct ppn_instant now)
+{
+    struct node_lease_side *side = vm->owned->side;
+    struct lease_owner *core = &vm->core;
+    struct ppn_vm_info found;
+    const struct ppn_vm_info *info =
+        vm_host_find(host_of(vm->owned), &vm->entry.vm, &found) ? &found : NULL;
+    struct node_member holder;
+    struct shown shown = {0};
+    struct lease_updates updates;
+    struct lease_owner_facts facts = {
+        .fenced = vm->fence.holds,
+        .later = node_lease_later(side, &core->row.term),
+        .holder_removed = !node_member_now(side->config.pool, &core->row.term.holder, &holder)};
+    bool unfenced = lease_owner_in_force(core) && vm->fence.failure.code != PPN_OK;
+    if (info != NULL && node_lease_asked_for(info) && !unfenced)
+        facts.wanted = node_lease_choose(side, info, core, shown.note);
+    lease_owner_step(core, now, &facts, &updates);
+    set_fence(vm, info);
+    node_lease_carry(side, &vm->entry, &core->row, &core->disk, &updates);
+    doubt_links(vm, now);
+    show(vm, info, now, &shown);
+    return (info != NULL && node_lease_asked_for(info)) || core->state != LEASE_FREE ||
+           !lease_written(&core->disk) || vm->fence.needed || vm->fence.fd >= 0;
+}
+
+struct ppn_instant node_owned_step(struct node_owned *owned, struct ppn_instant now)
+{
+    struct ppn_instant due = PPN_NEVER;
+    for (struct node_owned_vm **at = &owned->first; *at != NULL;) {
+        struct node_owned_vm *vm = *at;
+        if (step(vm, now)) {
+            due = ppn_earlier(due, lease_owner_due(&vm->core));
+            due = ppn_earlier(due, ppn_after(now, ppn_ms(LOOK_MS)));
+            at = &vm->next;
+        } else {
+            *at = vm->next;
+            free(vm);
+        }
+    }
+    return due;
+}
+
+void node_owned_hear(struct node_owned *owned, const struct ppn_node_id *from,
+                     const struct lease_message *message)
+{
+    struct node_owned_vm *vm = find(owned, &message->term.vm);
+    struct ppn_instant now = os_clock_boottime();
+    struct lease_updates updates;
+    if (vm == NULL)
+        return;
+    bool was_armed = lease_owner_in_force(&vm->core);
+    lease_owner_hear(&vm->core, now, from, message, &updates);
+    node_lease_carry(owned->side, &vm->entry, &vm->core.row, &vm->core.disk, &updates);
+    (void)step(vm, now);
+    if (!was_armed || !lease_owner_in_force(&vm->core))
+        node_lease_wake(owned->side);
+}
+
+bool node_owned_any(const struct node_owned *owned)
+{
+    for (const struct node_owned_vm *vm = owned->first; vm != NULL; vm = vm->next) {
+        if (lease_owner_bound(&vm->core))
+            return true;
+    }
+    return false;
+}
+
+const char *node_owned_stall(const struct node_owned *owned, const struct ppn_request_id *id)
+{
+    const struct node_owned_vm *vm = find(owned, id);
+    return vm != NULL && vm->shown.stall[0] != '\0' ? vm->shown.stall : NULL;
+}
+
+void node_owned_force(struct node_owned *owned, const struct ppn_request_id *id)
+{
+    struct node_owned_vm *vm = find(owned, id);
+    struct ppn_instant now = os_clock_boottime();
+    node_lease_log(owned->side, &vm->core.row.term, "forced");
+    lease_owner_force(&vm->core, now);
+    (void)step(vm, now);
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the owner's side (owned.c) and the keeper's side (kept.c) share: their rows in the store,
+ * their messages, and what they ask about the pool. */
+
+#include "base/vm.h"
+#include "failover/core/lease.h"
+#include "failover/lease_config.h"
+#include "os/os_loop.h"
+
+struct node_lease_side {
+    struct node_leases_config config;
+    struct node_lease_write *writes;
+    struct os_timer *timer; /* steps both sides */
+    bool leaving;
+};
+
+/* The first member of each side's object. */
+struct node_lease_entry {
+    struct ppn_request_id vm;
+    struct ppn_node_id owner; /* zero at the owner itself */
+    struct ppn_instant doubt_at;
+};
+
+/* Steps both sides in the loop's next turn. */
+void node_lease_wake(const struct node_lease_side *side);
+
+/* Sends the messages, and begins the write. The entry must live until its disk is written. */
+void node_lease_carry(struct node_lease_side *side, const struct node_lease_entry *entry,
+                      const struct lease_row *row, struct lease_disk *disk,
+                      const struct lease_updates *updates);
+/* Writes that have begun go on. */
+void node_lease_forget_writes(struct node_lease_side *side);
+
+/* `row` is NULL for one that cannot be read. False: out of memory. */
+typedef bool node_lease_row_fn(void *context, const struct node_lease_entry *entry,
+                               const struct lease_row *row);
+enum ppn_error node_lease_load(const struct node_lease_side *side, node_lease_row_fn *fn,
+                               void *context, struct ppn_failure *failure) PPN_CHECK;
+
+enum lease_later node_lease_later(const struct node_lease_side *side,
+                                  const struct lease_term *term);
+/* Whether this daemon or its machine is about to stop. */
+bool node_lease_leaves(const struct node_lease_side *side);
+/* Logs "lease vm=ID WHAT" with the term's keepers. */
+void node_lease_log(const struct node_lease_side *side, const struct lease_term *term,
+                    const char *what);

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: ISC
+#include "failover/leases.h"
+
+#include <stdlib.h>
+
+#include "base/name.h"
+#include "failover/core/lease_codec.h"
+#include "failover/lease_kept.h"
+#include "failover/lease_owned.h"
+#include "node/pool/pool.h"
+#include "os/os_clock.h"
+#include "wire/peer.h"
+
+/* An owner learns that its term has ended only by asking once more. */
+enum { LINGER_MS = 5 * LEASE_HURRY_MS };
+
+struct node_leases {
+    struct node_lease_side side;
+    struct node_owned owned;
+    struct node_kept kept;
+    struct os_timer timer, leave;
+    bool lingers;
+};
+
+static bool has_terms(const struct node_leases *leases)
+{
+    return node_owned_any(&leases->owned) || node_kept_any(&leases->kept);
+}
+
+static void step(void *context)
+{
+    struct node_leases *leases = context;
+    struct ppn_instant now = os_clock_boottime();
+    struct ppn_instant due = node_owned_step(&leases->owned, now);
+    due = ppn_earlier(due, node_kept_step(&leases->kept, now));
+    if (due.ns != PPN_NEVER.ns && !os_timer_armed(&leases->timer))
+        os_timer_after(&leases->timer, ppn_ns(ppn_before(now, due) ? due.ns - now.ns : 0));
+    if (leases->side.leaving && !leases->lingers && !has_terms(leases)) {
+        leases->lingers = true;
+        os_timer_after(&leases->leave, ppn_ms(LINGER_MS));
+    }
+}
+
+static bool load(void *context, const struct node_lease_entry *entry, const struct lease_row *row)
+{
+    struct node_leases *leases = context;
+    return ppn_node_id_is_zero(&entry->owner) ? node_owned_load(&leases->owned, &entry->vm, row)
+                                              : node_kept_load(&leases->kept, entry, row);
+}
+
+enum ppn_error node_leases_open(const struct node_leases_config *config, struct node_leases **out,
+                                struct ppn_failure *failure)
+{
+    struct node_leases *leases = calloc(1, sizeof(*leases));
+    if (leases == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    *out = leases;
+    leases->side = (struct node_lease_side){.config = *config, .timer = &leases->timer};
+    leases->owned.side = leases->kept.side = &leases->side;
+    os_timer_init(&leases->timer, config->pool->loop, step, leases);
+    enum ppn_error error = node_lease_load(&leases->side, load, leases, failure);
+    if (error != PPN_OK)
+        return error;
+    node_owned_open(&leases->owned);
+    node_lease_wake(&leases->side);
+    return PPN_OK;
+}
+
+void node_leases_close(struct node_leases *leases)
+{
+    if (leases == NULL)
+        return;
+    os_timer_stop(&leases->timer);
+    if (leases->side.leaving)
+        os_timer_stop(&leases->leave);
+    node_lease_forget_writes(&leases->side);
+    node_owned_close(&leases->owned);
+    node_kept_close(&leases->kept);
+    free(leases);
+}
+
+void node_leases_touch(struct node_leases *leases, const struct ppn_vm_info *info)
+{
+    if (leases != NULL)
+        node_owned_touch(&leases->owned, info);
+}
+
+void node_leases_not_taken(struct node_leases *leases, const struct ppn_request_id *vm,
+                           const struct ppn_failure *failure)
+{
+    if (leases != NULL)
+        node_kept_not_taken(&leases->kept, vm, failure);
+}
+
+bool node_leases_leave(struct node_leases *leases, os_fn *done, void *context)
+{
+    if (leases == NULL || leases->side.leaving || !has_terms(leases))
+        return false;
+    leases->side.leaving = true;
+    os_timer_init(&leases->leave, leases->side.config.pool->loop, done, context);
+    os_timer_after(&leases->leave, ppn_seconds(NODE_LEAVE_S));
+    node_lease_wake(&leases->side);
+    return true;
+}
+
+enum ppn_error node_leases_frame(struct node_leases *leases, const struct ppn_node_id *from,
+                                 const struct wire_peer_frame *frame)
+{
+    const struct node_pool *pool = leases->side.config.pool;
+    struct lease_message message;
+    enum ppn_error error = wire_lease_decode(frame->lease, &message);
+    if (error != PPN_OK)
+        return error == PPN_ERROR_VERSION ? PPN_ERROR_UNSUPPORTED : error;
+    if (node_member_was(pool, &pool->identity.id, &message.term.owner))
+        node_owned_hear(&leases->owned, from, &message);
+    else
+        node_kept_hear(&leases->kept, from, &message);
+    return PPN_OK;
+}
+
+bool node_leases_stalled(const struct node_leases *leases, const struct ppn_request_id *vm,
+                         char why[static PPN_REASON_MAX + 1])
+{
+    const char *stall = node_owned_stall(&leases->owned, vm);
+    (void)ppn_text_copy(why, PPN_REASON_MAX + 1, stall != NULL ? stall : "");
+    return stall != NULL;
+}
+
+enum ppn_error node_leases_thaw(struct node_leases *leases, const struct ppn_vm_info *info,
+                                struct ppn_failure *failure)
+{
+    if (node_owned_stall(&leases->owned, &info->id) == NULL)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "VM %s does not wait for its keepers; ppn ps shows its state",
+                        info->config.name);
+    node_owned_force(&leases->owned, &info->id);
+    return PPN_OK;
+}

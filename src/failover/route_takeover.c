@@ -1,0 +1,402 @@
+// SPDX-License-Identifier: ISC
+/* ppn takeover. The node that is asked gathers the reports of all members and makes the plan. It
+ * then signs an order for each VM, and the holder of the copy begins a task. */
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admission/admission.h"
+#include "failover/takeover.h"
+#include "failover/takeover_plan.h"
+#include "node/api/action.h"
+#include "node/api/survey.h"
+
+enum { WORD_MAX = 2 * PPN_NAME_MAX + 1, PATH_SIZE = 2 * PPN_ID_SIZE + 32 };
+
+static enum ppn_error find_dead(const struct node_call *call, struct ppn_node_id *dead,
+                                struct ppn_failure *failure)
+{
+    const struct node_pool *pool = call->flows->pool;
+    const char *text = api_request_segment(call->request, 0);
+    struct node_member member;
+    if (pool->phase != NODE_MEMBER)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "this node is not a member of a network; see ppn status");
+    if (node_member_by_name(pool, text, &member))
+        *dead = member.id;
+    else if (!admission_node_find(pool->log, text, dead))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no node %s; see ppn nodes", text);
+    return PPN_OK;
+}
+
+/* ---- at each member ---- */
+
+struct reporting {
+    const struct node_flows *flows;
+    struct api_request *request;
+    struct ppn_node_id dead;
+    struct node_knock *knock;
+};
+
+static void on_reporting_gone(void *context, struct api_request *request)
+{
+    struct reporting *reporting = context;
+    (void)request;
+    node_knock_cancel(reporting->knock);
+    free(reporting);
+}
+
+static void on_report_knocked(void *context, enum node_life life)
+{
+    struct reporting *reporting = context;
+    const struct node_flows *flows = reporting->flows;
+    api_reply_json(reporting->request, node_takeover_report(flows, &reporting->dead, life));
+    free(reporting);
+}
+
+static void run_report(const struct node_call *call)
+{
+    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct reporting *reporting = calloc(1, sizeof(*reporting));
+    if (reporting != NULL && find_dead(call, &reporting->dead, &failure) == PPN_OK)
+        reporting->knock =
+            node_knock(call->flows->pool, &reporting->dead, on_report_knocked, reporting);
+    if (reporting == NULL || reporting->knock == NULL) {
+        free(reporting);
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    reporting->flows = call->flows;
+    reporting->request = call->request;
+    api_request_watch(call->request,
+                      &(struct api_watch){.context = reporting, .gone = on_reporting_gone});
+}
+
+const struct node_action node_action_takeover_report = {
+    .route = {.method = API_GET, .path = "nodes/*/takeover"},
+    .no_vm = true,
+    .operators = true,
+    .run = run_report};
+
+/* ---- at the holder ---- */
+
+static void read_order(struct api_fields *fields, void *order)
+{
+    json_t *object = api_field_take(fields, "order");
+    if (!node_takeover_order_read(object, order))
+        api_fields_fail(fields, "field \"order\" must be signed by a member; see ppn takeover");
+    json_decref(object);
+}
+
+static void on_order_begun(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    if (failure != NULL)
+        api_reply_failure(context, failure);
+    else
+        node_serve_task(context, task);
+}
+
+static void run_order(const struct node_call *call)
+{
+    const struct node_takeover_order *order = call->arguments;
+    struct ppn_failure failure = {PPN_ERROR_UNAUTHORIZED, "this order is not the asker's"};
+    /* Without a watch the request lives until it is answered. */
+    api_request_watch(call->request, &(struct api_watch){.context = NULL});
+    if (order->grant.record.kind != PPN_OWNERSHIP_TAKEOVER ||
+        !ppn_node_id_equal(&order->grant.record.issuer, &call->asker) ||
+        node_takeover_begin(call->flows->takeovers, order, on_order_begun, call->request,
+                            &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+}
+
+const struct node_action node_action_takeover_order = {
+    .route = {.method = API_POST, .path = "takeovers"},
+    .no_vm = true,
+    .operators = true,
+    .arguments_size = sizeof(struct node_takeover_order),
+    .read = read_order,
+    .run = run_order};
+
+/* ---- at the node that is asked ---- */
+
+struct arguments {
+    bool dry_run, stopped;
+};
+
+struct asking {
+    const struct node_flows *flows;
+    struct api_request *request; /* NULL: the asker has gone, and `beginning` has yet to end */
+    struct node_takeover_wish wish;
+    char dead_name[PPN_NAME_MAX + 1];
+    bool dry_run, beginning;
+    struct node_takeover_survey heard;
+    struct node_survey *survey;
+    struct node_knock *knock;
+    json_t *vms, *rows;
+    size_t next; /* the row whose order is sent */
+    char task[PPN_UUID_TEXT];
+};
+
+static void free_asking(struct asking *asking)
+{
+    if (asking->survey != NULL)
+        node_survey_cancel(asking->survey);
+    node_knock_cancel(asking->knock);
+    json_decref(asking->heard.offers);
+    json_decref(asking->heard.silent);
+    json_decref(asking->vms);
+    json_decref(asking->rows);
+    free(asking);
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct asking *asking = context;
+    (void)request;
+    asking->request = NULL;
+    if (!asking->beginning)
+        free_asking(asking);
+}
+
+static void answer(struct asking *asking)
+{
+    for (size_t i = 0; i < json_array_size(asking->rows); i++)
+        (void)json_object_del(json_array_get(asking->rows, i), "offer");
+    api_reply_json(asking->request,
+                   json_pack("{ss so sb sO sO}", "node", asking->dead_name, "node_id",
+                             node_takeover_hex(asking->wish.dead.bytes, PPN_ID_SIZE), "dry_run",
+                             asking->dry_run, "vms", asking->rows, "silent", asking->heard.silent));
+    free_asking(asking);
+}
+
+/* `task` is taken over. NULL: the holder has refused, for this reason. */
+static void note_outcome(struct asking *asking, json_t *task, const char *problem)
+{
+    json_t *row = json_array_get(asking->rows, asking->next++);
+    if (task == NULL) {
+        (void)json_object_set_new(row, "problem", json_string(problem));
+        return;
+    }
+    (void)json_object_set(task, "node", json_object_get(row, "node"));
+    (void)json_object_set(task, "node_id", json_object_get(row, "node_id"));
+    (void)json_object_set_new(row, "task", task);
+}
+
+static void order_next(struct asking *asking);
+
+static void on_begun_here(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct asking *asking = context;
+    asking->beginning = false;
+    if (asking->request == NULL) {
+        free_asking(asking);
+        return;
+    }
+    note_outcome(asking, failure == NULL ? node_task_json(task) : NULL,
+                 failure == NULL ? "out of memory" : failure->text);
+    if (asking->flows->pool->stopping)
+        answer(asking);
+    else
+        order_next(asking);
+}
+
+static bool on_begun_there(void *context, const struct ppn_node_id *member, json_t *reply)
+{
+    struct asking *asking = context;
+    json_t *task = json_object_get(reply, "task");
+    const char *text =
+        json_string_value(json_object_get(json_object_get(reply, "error"), "message"));
+    (void)member;
+    if (reply == NULL) /* the task may have begun all the same */
+        (void)json_object_set_new(json_array_get(asking->rows, asking->next), "unconfirmed_task",
+                                  json_string(asking->task));
+    note_outcome(asking, json_is_object(task) ? json_incref(task) : NULL,
+                 text != NULL ? text : "its holder did not answer; see ppn tasks");
+    return false;
+}
+
+static void on_ordered(void *context)
+{
+    struct asking *asking = context;
+    asking->survey = NULL;
+    order_next(asking);
+}
+
+static enum ppn_error send_order(struct asking *asking, const json_t *row,
+                                 struct ppn_failure *failure)
+{
+    struct node_takeover_order order;
+    enum ppn_error error =
+        node_takeover_sign(asking->flows, &asking->wish.dead, row, &order, failure);
+    const struct ppn_node_id *holder = &order.grant.record.node;
+    if (error != PPN_OK)
+        return error;
+    if (ppn_node_id_equal(holder, &asking->flows->pool->identity.id)) {
+        error =
+            node_takeover_begin(asking->flows->takeovers, &order, on_begun_here, asking, failure);
+        asking->beginning = error == PPN_OK;
+        return error;
+    }
+    ppn_request_id_text(&order.grant.record.task, asking->task);
+    json_t *body = json_pack("{so}", "order", node_takeover_order_json(&order));
+    if (body != NULL)
+        asking->survey = node_survey_begin(&(struct node_survey_config){.flows = asking->flows,
+                                                                        .path = "/v1/takeovers",
+                                                                        .query = "",
+                                                                        .post = true,
+                                                                        .body = body,
+                                                                        .only = *holder,
+                                                                        .context = asking,
+                                                                        .answered = on_begun_there,
+                                                                        .done = on_ordered});
+    json_decref(body);
+    return asking->survey != NULL ? PPN_OK
+                                  : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+static void order_next(struct asking *asking)
+{
+    struct ppn_failure failure;
+    while (!asking->dry_run && asking->next < json_array_size(asking->rows)) {
+        const json_t *row = json_array_get(asking->rows, asking->next);
+        if (json_string_length(json_object_get(row, "problem")) > 0)
+            asking->next++;
+        else if (send_order(asking, row, &failure) == PPN_OK)
+            return;
+        else
+            note_outcome(asking, NULL, failure.text);
+    }
+    answer(asking);
+}
+
+static void plan_when_heard(struct asking *asking)
+{
+    struct ppn_failure failure;
+    if (asking->survey != NULL || asking->knock != NULL)
+        return;
+    if (node_life_check(asking->heard.life, asking->dead_name, asking->heard.witness, &failure) ==
+            PPN_OK &&
+        node_takeover_plan(asking->flows, &asking->wish, &asking->heard, &asking->rows, &failure) ==
+            PPN_OK) {
+        order_next(asking);
+        return;
+    }
+    api_reply_failure(asking->request, &failure);
+    free_asking(asking);
+}
+
+static bool on_report(void *context, const struct ppn_node_id *member, json_t *report)
+{
+    struct asking *asking = context;
+    if (!ppn_node_id_equal(member, &asking->wish.dead))
+        node_takeover_hear(asking->flows->pool, &asking->heard, member, report);
+    return true;
+}
+
+static void on_surveyed(void *context)
+{
+    struct asking *asking = context;
+    asking->survey = NULL;
+    plan_when_heard(asking);
+}
+
+static void on_knocked(void *context, enum node_life life)
+{
+    struct asking *asking = context;
+    json_t *report = node_takeover_report(asking->flows, &asking->wish.dead, life);
+    asking->knock = NULL;
+    (void)on_report(asking, &asking->flows->pool->identity.id, report);
+    json_decref(report);
+    plan_when_heard(asking);
+}
+
+static void read_takeover(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    json_t *vms = api_field_take(fields, "vms");
+    bool valid = vms == NULL || (json_is_array(vms) && json_array_size(vms) > 0 &&
+                                 json_array_size(vms) <= PPN_VMS_MAX);
+    for (size_t i = 0; valid && i < json_array_size(vms); i++) {
+        size_t size = json_string_length(json_array_get(vms, i));
+        valid = size > 0 && size <= WORD_MAX;
+    }
+    if (!valid)
+        api_fields_fail(fields, "\"vms\" must be a list of 1 to %d names or ids of VMs",
+                        PPN_VMS_MAX);
+    json_decref(vms);
+    api_field_bool(fields, "dry_run", &arguments->dry_run);
+    api_field_bool(fields, "stopped", &arguments->stopped);
+}
+
+static enum ppn_error check_asker(const struct node_call *call, struct ppn_node_id *dead,
+                                  struct ppn_failure *failure)
+{
+    const struct node_pool *pool = call->flows->pool;
+    enum ppn_error error = find_dead(call, dead, failure);
+    if (error != PPN_OK)
+        return error;
+    if (node_member_was(pool, &pool->identity.id, dead))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "%s is this machine. To bring its VMs to others: ppn drain %s", pool->name,
+                        pool->name);
+    if ((node_rights(pool) & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) != PPN_RIGHT_OPERATE)
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "give this command on a machine that has the right `operate` and is not "
+                        "rented; see ppn rights");
+    return PPN_OK;
+}
+
+static void ask_all(struct asking *asking)
+{
+    char path[PATH_SIZE], id[2 * PPN_ID_SIZE + 1];
+    ppn_hex(asking->wish.dead.bytes, PPN_ID_SIZE, id);
+    (void)snprintf(path, sizeof(path), "/v1/nodes/%s/takeover", id);
+    asking->knock = node_knock(asking->flows->pool, &asking->wish.dead, on_knocked, asking);
+    asking->survey = node_survey_begin(&(struct node_survey_config){.flows = asking->flows,
+                                                                    .path = path,
+                                                                    .query = "",
+                                                                    .features = PPN_FEATURE_COPIES,
+                                                                    .context = asking,
+                                                                    .answered = on_report,
+                                                                    .done = on_surveyed});
+    if (asking->knock != NULL && asking->survey != NULL) {
+        api_request_watch(asking->request, &(struct api_watch){.context = asking, .gone = on_gone});
+        return;
+    }
+    api_reply_error(asking->request, PPN_ERROR_NO_MEMORY, "out of memory");
+    free_asking(asking);
+}
+
+static void run_takeover(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_node_id dead;
+    struct node_member member;
+    struct asking *asking =
+        check_asker(call, &dead, &failure) == PPN_OK ? malloc(sizeof(*asking)) : NULL;
+    if (asking == NULL) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    json_t *vms = json_incref(json_object_get(call->body, "vms"));
+    *asking = (struct asking){.flows = call->flows,
+                              .request = call->request,
+                              .wish = {dead, asking->dead_name, vms, arguments->stopped},
+                              .dry_run = arguments->dry_run,
+                              .heard = {.offers = json_array(), .silent = json_array()},
+                              .vms = vms};
+    (void)snprintf(asking->dead_name, sizeof(asking->dead_name), "%.*s", PPN_NAME_MAX,
+                   node_member_by_id(call->flows->pool, &dead, &member)
+                       ? member.name
+                       : api_request_segment(call->request, 0));
+    ask_all(asking);
+}
+
+const struct node_action node_action_takeover = {
+    .route = {.method = API_POST, .path = "nodes/*/takeover", .local = true},
+    .no_vm = true,
+    .arguments_size = sizeof(struct arguments),
+    .read = read_takeover,
+    .run = run_takeover};

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: ISC
+#include "failover/leases.h"
+#include "node/api/action.h"
+#include "replica/reply.h"
+
+static void run_thaw(const struct node_call *call)
+{
+    struct ppn_failure failure = {0};
+    if (node_leases_thaw(call->flows->leases, &call->vm.info, &failure) == PPN_OK)
+        node_serve_outcome(call->flows, call->request, &call->vm, PPN_OK, NULL);
+    else
+        api_reply_error(call->request, failure.code, "%s", failure.text);
+}
+
+/* A task that holds a frozen VM cannot end before this. */
+const struct node_action node_action_thaw = {.route = {.method = API_POST, .path = "vms/*/thaw"},
+                                             .feature = PPN_FEATURE_LEASES,
+                                             .while_held = true,
+                                             .run = run_thaw};

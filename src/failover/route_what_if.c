@@ -1,0 +1,404 @@
+// SPDX-License-Identifier: ISC
+
+/* GET /v1/what-if and /v1/what-if/NODE. They ask nobody: all comes from this node's view. */
+
+#include "failover/route_what_if.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "failover/takeover.h"
+#include "failover/takeover_orphans.h"
+#include "node/api/action.h"
+#include "node/api/find.h"
+#include "node/keys/keys.h"
+#include "node/membership/time.h"
+#include "node/vms/directory.h"
+#include "node/vms/own_vms.h"
+#include "node/vms/spawn/placement_view.h"
+#include "os/os_clock.h"
+#include "placement/what_if.h"
+
+enum { EFFECTS_MAX = PPN_VMS_MAX + WHAT_IF_KINDS };
+
+struct survey {
+    const struct node_flows *flows;
+    struct what_if_pool pool;
+    struct placement_node *nodes;
+    struct what_if_duties *duties;
+    struct ppn_vm_info **copies; /* of VMs that the directory does not hold as they are shown */
+    uint32_t copy_count;
+    struct ppn_vm_info *own; /* PPN_VMS_MAX */
+    bool failed;
+    struct what_if_vm *vms;
+    uint32_t vm_capacity;
+    struct what_if_effect *effects; /* EFFECTS_MAX */
+    struct node_orphans orphan;
+    char revoked[PPN_FINGERPRINT_TEXT];
+};
+
+static uint32_t index_of(const struct survey *s, const struct ppn_node_id *id)
+{
+    for (uint32_t i = 0; i < s->pool.node_count; i++)
+        if (ppn_node_id_equal(&s->nodes[i].id, id))
+            return i;
+    return WHAT_IF_NOWHERE;
+}
+
+static uint32_t index_by_name(const struct survey *s, const char *name)
+{
+    for (uint32_t i = 0; name[0] != '\0' && i < s->pool.node_count; i++)
+        if (strcmp(s->nodes[i].name, name) == 0)
+            return i;
+    return WHAT_IF_NOWHERE;
+}
+
+static bool count_vm(void *context, const struct node_vm *vm)
+{
+    (void)vm;
+    ((struct survey *)context)->vm_capacity++;
+    return true;
+}
+
+/* A VM is some kilobytes, so it is copied only if it has to be. */
+static const struct ppn_vm_info *keep(struct survey *s, const struct node_vm *vm)
+{
+    const struct ppn_vm_info *stored = node_directory_stored(s->flows->directory, vm);
+    const struct ppn_vm_status *status = &vm->info.status;
+    /* Padding that differs only costs a copy. */
+    const void *known = stored != NULL ? &stored->status.protection : NULL;
+    if (known != NULL && stored->status.state == status->state &&
+        memcmp(known, (const uint8_t *)&status->protection, sizeof(status->protection)) == 0)
+        return stored;
+    struct ppn_vm_info *copy = malloc(sizeof(*copy));
+    if (copy != NULL) {
+        *copy = vm->info;
+        s->copies[s->copy_count++] = copy;
+    }
+    return copy;
+}
+
+/* `info` is the VM at a place that lasts, or NULL. */
+static bool add_vm(struct survey *s, const struct node_vm *vm, const struct ppn_vm_info *info)
+{
+    struct node_member requester = {0};
+    const struct ppn_vm_status *status = &vm->info.status;
+    if (status->state == PPN_VM_TRASHED || status->state == PPN_VM_PREPARED ||
+        s->pool.vm_count == s->vm_capacity)
+        return true;
+    if (info == NULL)
+        info = keep(s, vm);
+    s->failed = info == NULL;
+    if (s->failed)
+        return false;
+    int64_t copied_ms = status->protection.copy_unix_ms;
+    int64_t lead_ms = copied_ms - node_time_local_ms(s->flows->time, &vm->node, copied_ms);
+    (void)node_member_now(s->flows->pool, ppn_vm_requester(&info->ownership), &requester);
+    s->vms[s->pool.vm_count++] =
+        (struct what_if_vm){.info = info,
+                            .node = index_of(s, &vm->node),
+                            .copy_node = index_by_name(s, status->protection.copy_node),
+                            .backup_node = index_by_name(s, status->protection.backup_node),
+                            .requester_rights = requester.rights,
+                            .clock_lead_ms = lead_ms};
+    return true;
+}
+
+static bool take_vm(void *context, const struct node_vm *vm)
+{
+    return add_vm(context, vm, NULL);
+}
+
+static void take_vms(struct survey *s)
+{
+    const struct node_flows *flows = s->flows;
+    struct node_vm_cursor cursor = {.part = NODE_VMS_OF_MEMBERS};
+    for (uint32_t i = 0, count = node_own_vms_list(flows->own_vms, s->own); i < count; i++)
+        (void)add_vm(s, &(struct node_vm){s->own[i], flows->pool->identity.id}, &s->own[i]);
+    while (!s->failed && node_vm_each_part(flows->directory, &cursor, take_vm, s))
+        ;
+}
+
+static void take_port(void *context, const struct ppn_publication *publication,
+                      const struct ppn_node_id *host)
+{
+    struct survey *s = context;
+    uint32_t node = index_of(s, &publication->node);
+    (void)host;
+    if (node != WHAT_IF_NOWHERE)
+        s->duties[node].ports++;
+}
+
+/* The own load is a few seconds old. */
+static void take_orphan(struct survey *s)
+{
+    const struct node_flows *flows = s->flows;
+    uint32_t self = index_of(s, &flows->pool->identity.id);
+    if (self == WHAT_IF_NOWHERE || flows->takeovers == NULL)
+        return;
+    struct ppn_load *load = (struct ppn_load *)s->nodes[self].load; /* the view's own copy */
+    load->orphans = node_takeover_holds_orphan(flows, &s->orphan);
+    if (!load->orphans)
+        return;
+    s->duties[self].orphan = s->orphan.first;
+    s->duties[self].revoked = node_member_name(flows->pool, &s->orphan.node, s->revoked);
+}
+
+static void take_keys(struct survey *s)
+{
+    struct keys_view view;
+    node_keys_view(s->flows->keys, &view);
+    for (uint32_t i = 0; i < view.member_count; i++) {
+        uint32_t node = index_of(s, &view.members[i].id);
+        if (node == WHAT_IF_NOWHERE)
+            continue;
+        s->duties[node].as_helper = UINT64_C(1) << i;
+        s->duties[node].helpers = view.members[i].away ? 0 : view.members[i].shares;
+    }
+}
+
+static void survey_free(struct survey *s)
+{
+    free(s->nodes);
+    free(s->duties);
+    for (uint32_t i = 0; i < s->copy_count; i++)
+        free(s->copies[i]);
+    free((void *)s->copies);
+    free(s->own);
+    free(s->vms);
+    free(s->effects);
+}
+
+/* False: out of memory. */
+static bool survey(const struct node_flows *flows, struct survey *s)
+{
+    size_t count = 0;
+    struct node_device device;
+    *s = (struct survey){.flows = flows};
+    node_vm_each(flows->directory, count_vm, s);
+    s->nodes = node_placement_view(flows->pool, flows->peers, &count);
+    s->own = malloc(PPN_VMS_MAX * sizeof(*s->own));
+    s->duties = calloc(count + 1, sizeof(*s->duties));
+    s->copies = (struct ppn_vm_info **)calloc(s->vm_capacity + 1, sizeof(*s->copies));
+    s->vms = calloc(s->vm_capacity + 1, sizeof(*s->vms));
+    s->effects = malloc(EFFECTS_MAX * sizeof(*s->effects));
+    if (!s->nodes || !s->duties || !s->own || !s->copies || !s->vms || !s->effects)
+        return false;
+    s->pool =
+        (struct what_if_pool){.nodes = s->nodes,
+                              .duties = s->duties,
+                              .node_count = (uint32_t)count,
+                              .vms = s->vms,
+                              .no_recovery = count > 0 && node_lacks_recovery_key(flows->pool->log),
+                              .now_unix_ms = os_clock_wall().unix_ms};
+    take_vms(s);
+    qsort(s->vms, s->pool.vm_count, sizeof(*s->vms), what_if_order);
+    take_orphan(s);
+    take_keys(s);
+    node_publication_each(flows->directory, take_port, s);
+    for (uint32_t cursor = 0; node_device_next(flows->pool, &cursor, &device);)
+        if (index_of(s, &device.node) != WHAT_IF_NOWHERE)
+            s->duties[index_of(s, &device.node)].tunnels++;
+    return !s->failed;
+}
+
+static uint32_t lose(struct survey *s, uint32_t node)
+{
+    uint32_t count = what_if(&s->pool, node, s->effects, EFFECTS_MAX);
+    return count < EFFECTS_MAX ? count : EFFECTS_MAX;
+}
+
+static bool is_down(const struct placement_node *node)
+{
+    return node->state > PLACEMENT_STATE_SUSPECT;
+}
+
+/* A list whose digest is the announced one is never asked for, and is as good as an answer. */
+static bool has_list(const struct survey *s, const struct ppn_node_id *id)
+{
+    static const struct ppn_request_id no_vm;
+    return node_directory_confirm(s->flows->directory, id) ||
+           node_directory_lacks(s->flows->directory, id, &no_vm);
+}
+
+/* Why this node cannot know the answer, or NULL. */
+static const char *blindness(const struct survey *s)
+{
+    const struct node_pool *pool = s->flows->pool;
+    if (pool->phase != NODE_MEMBER)
+        return "this machine is in no pool";
+    if (!node_member_operates(pool, &pool->identity.id))
+        return "this machine sees only its own VMs; ask on one with the right `operate`";
+    for (uint32_t i = 0; i < s->pool.node_count; i++) {
+        const struct ppn_node_id *id = &s->nodes[i].id;
+        if (is_down(&s->nodes[i]) && !node_settled(pool) &&
+            (pool->gossip == NULL || node_member_may_hear(pool, id)))
+            return "this machine has just started";
+        if (node_directory_newer(s->flows->directory, id))
+            return "a machine runs a newer version; upgrade this one";
+        if (!ppn_node_id_equal(id, &pool->identity.id) && !is_down(&s->nodes[i]) &&
+            !has_list(s, id))
+            return "a machine has not listed its VMs yet";
+    }
+    return NULL;
+}
+
+/* ---- one machine ---- */
+
+static json_t *effect_json(const struct what_if_effect *e)
+{
+    char id[PPN_UUID_TEXT];
+    json_t *json =
+        json_pack("{ss sb ss ss}", e->vm != NULL ? "fate" : "kind", what_if_kind_name(e->kind),
+                  "blocks", e->blocks, "text", e->text, "fix", e->fix);
+    if (e->needs_paper)
+        (void)json_object_set_new(json, "needs_paper", json_true());
+    if (e->vm == NULL)
+        return json;
+    ppn_request_id_text(&e->vm->id, id);
+    (void)json_object_update_new(
+        json, json_pack("{ss ss ss}", "id", id, "name", e->vm->config.name, "node", e->node));
+    if (e->data_age_ms >= 0)
+        (void)json_object_set_new(json, "data_age_ms", json_integer(e->data_age_ms));
+    return json;
+}
+
+static json_t *node_json(struct survey *s, uint32_t node)
+{
+    json_t *vms = json_array(), *others = json_array();
+    bool safe = true;
+    for (uint32_t i = 0, count = lose(s, node); i < count; i++) {
+        const struct what_if_effect *effect = &s->effects[i];
+        safe &= !effect->blocks;
+        (void)json_array_append_new(effect->vm != NULL ? vms : others, effect_json(effect));
+    }
+    return json_pack("{ss sb so so}", "node", s->nodes[node].name, "safe", safe, "vms", vms,
+                     "effects", others);
+}
+
+static void run_node(const struct node_call *call)
+{
+    struct ppn_failure failure;
+    struct node_member member;
+    struct api_who who;
+    struct survey s;
+    if (api_who_parse(api_request_segment(call->request, 0), &who, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    if (!node_serve_member(call->flows, call->request, &who, &member))
+        return;
+    json_t *answer = survey(call->flows, &s) ? node_json(&s, index_of(&s, &member.id)) : NULL;
+    const char *blind = answer != NULL ? blindness(&s) : NULL;
+    if (blind != NULL)
+        (void)json_object_update_new(answer, json_pack("{sb ss}", "safe", false, "unknown", blind));
+    api_reply_json(call->request, answer);
+    survey_free(&s);
+}
+
+/* ---- the sentence ---- */
+
+/* What the owner should hear first: a machine that is down with VMs, then lost data. */
+static int weight(const struct placement_node *node, const struct what_if_effect *effect)
+{
+    if (effect->vm != NULL && is_down(node))
+        return 4;
+    if (!effect->blocks)
+        return 0;
+    return effect->kind == WHAT_IF_LOST || effect->kind == WHAT_IF_ORPHANS ? 3
+           : effect->vm != NULL                                            ? 2
+                                                                           : 1;
+}
+
+/* Silence proves nothing: the machine may run behind a broken network, or this one is cut off. */
+static json_t *silence_json(const struct survey *s, const char *name)
+{
+    uint32_t heard = 0;
+    for (uint32_t i = 0; i < s->pool.node_count; i++)
+        heard += !is_down(&s->nodes[i]);
+    return json_pack(
+        "{so so}", "sentence", json_sprintf("%s does not answer, and neither do its VMs.", name),
+        "fix",
+        json_sprintf("%sswitch %s on, or see what comes back: ppn takeover %s",
+                     heard == 1 ? "check this machine's network: it reaches no other. Then " : "",
+                     name, name));
+}
+
+/* Returns the weight of the machine's worst effect, and its row in *row. */
+static int judge(struct survey *s, uint32_t index, json_t **row)
+{
+    const struct placement_node *node = &s->nodes[index];
+    const struct what_if_effect *worst = NULL;
+    uint32_t count = lose(s, index);
+    char sentence[WHAT_IF_SENTENCE];
+    bool needs_paper = false;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct what_if_effect *effect = &s->effects[i];
+        needs_paper |= effect->needs_paper;
+        if (weight(node, effect) > (worst != NULL ? weight(node, worst) : 0))
+            worst = effect;
+    }
+    *row = json_pack("{ss sb}", "node", node->name, "safe", worst == NULL);
+    if (needs_paper)
+        (void)json_object_set_new(*row, "needs_paper", json_true());
+    if (worst == NULL)
+        return 0;
+    what_if_sentence(node->name, s->effects, count, worst, sentence);
+    (void)json_object_update_new(*row, worst->vm != NULL && is_down(node)
+                                           ? silence_json(s, node->name)
+                                           : json_pack("{ss ss so}", "sentence", sentence, "fix",
+                                                       worst->fix, "effect", effect_json(worst)));
+    return weight(node, worst);
+}
+
+static json_t *pool_json(struct survey *s)
+{
+    const char *blind = blindness(s);
+    json_t *rows = json_array(), *worst = NULL;
+    const char *paper_without = NULL;
+    int most = 0;
+    for (uint32_t i = 0; blind == NULL && i < s->pool.node_count; i++) {
+        json_t *row;
+        int weighs = judge(s, i, &row);
+        if (paper_without == NULL && json_object_get(row, "needs_paper") != NULL)
+            paper_without = s->nodes[i].name;
+        worst = weighs > most ? row : worst;
+        most = weighs > most ? weighs : most;
+        (void)json_array_append_new(rows, row);
+    }
+    json_t *answer = json_pack("{sb ss ss so}", "safe", blind == NULL && worst == NULL, "sentence",
+                               "You can lose any one machine.", "fix", "", "nodes", rows);
+    if (paper_without != NULL)
+        (void)json_object_set_new(
+            answer, "sentence",
+            json_sprintf("You can lose any one machine. Without %s, encrypted VMs need the paper.",
+                         paper_without));
+    if (worst != NULL)
+        (void)json_object_update(answer, worst);
+    if (blind != NULL)
+        (void)json_object_update_new(
+            answer,
+            json_pack("{ss so}", "unknown", blind, "sentence",
+                      json_sprintf("Whether you can lose a machine is not known: %s.", blind)));
+    return answer;
+}
+
+json_t *node_what_if_pool(const struct node_flows *flows)
+{
+    struct survey s;
+    json_t *answer = survey(flows, &s) ? pool_json(&s) : NULL;
+    survey_free(&s);
+    return answer;
+}
+
+static void run_pool(const struct node_call *call)
+{
+    api_reply_json(call->request, node_what_if_pool(call->flows));
+}
+
+const struct node_action node_action_what_if = {
+    .route = {.method = API_GET, .path = "what-if", .local = true}, .no_vm = true, .run = run_pool};
+const struct node_action node_action_what_if_node = {
+    .route = {.method = API_GET, .path = "what-if/*", .local = true},
+    .no_vm = true,
+    .run = run_node};

@@ -1,0 +1,586 @@
+// SPDX-License-Identifier: ISC
+#include "failover/takeover.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "failover/takeover_life.h"
+#include "failover/takeover_offer.h"
+#include "failover/takeover_order.h"
+#include "failover/takeover_ports.h"
+#include "failover/takeover_secret.h"
+#include "node/pool/owners.h"
+#include "node/vms/own_vms.h"
+#include "node/vms/ownership.h"
+#include "os/os_clock.h"
+#include "os/os_random.h"
+#include "vm/move/vm_arrival.h"
+#include "vm/replica/vm_replica.h"
+
+enum {
+    AGAIN_MS = 1000,
+    POLL_MS = 100,
+    LAUNCH_PATIENCE_S = 20, /* then the task ends, and the VM says itself what it waits for */
+    KEY_PATIENCE_S = 5
+};
+
+static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+
+/* Somebody who waits for the record of a failover. */
+struct caller {
+    struct node_takeovers *takeovers;
+    struct caller *next;
+    struct ppn_request_id vm;
+    node_takeover_fn *done;
+    void *context;
+};
+
+struct node_takeovers {
+    const struct node_flows *flows;
+    struct caller *callers;
+};
+
+struct takeover {
+    struct node_takeovers *takeovers;
+    const struct node_flows *flows;
+    struct node_task *task;
+    struct node_takeover_order order;
+    struct node_knock *knock;
+    struct os_timer timer;
+    struct ppn_instant accepted_at;
+    bool seized, accepting;
+};
+
+static const struct ppn_request_id *vm_of(const struct takeover *takeover)
+{
+    return &takeover->order.grant.record.vm;
+}
+
+static bool by_person(const struct node_takeover_order *order)
+{
+    return order->grant.record.kind == PPN_OWNERSHIP_TAKEOVER;
+}
+
+static bool is_rented(const struct node_pool *pool)
+{
+    return (node_rights(pool) & PPN_RIGHT_RENTED) != 0;
+}
+
+static struct vm_replica *replica_of(const struct takeover *takeover)
+{
+    return vm_replica_find(node_replicas_store(takeover->flows->replicas), vm_of(takeover));
+}
+
+static void tell_caller(struct node_takeovers *takeovers, const struct ppn_request_id *vm,
+                        const struct ppn_failure *failure)
+{
+    struct caller **at = &takeovers->callers;
+    while (*at != NULL && !ppn_request_id_equal(&(*at)->vm, vm))
+        at = &(*at)->next;
+    struct caller *caller = *at;
+    if (caller == NULL)
+        return;
+    *at = caller->next;
+    if (!takeovers->flows->pool->stopping)
+        caller->done(caller->context, &caller->vm, failure);
+    free(caller);
+}
+
+static void close_task(void *context, struct node_task *task)
+{
+    struct takeover *takeover = node_task_work(task);
+    (void)context;
+    if (takeover == NULL)
+        return;
+    struct vm_replica *replica = replica_of(takeover);
+    struct vm_arrival *arrival = vm_arrival_find(takeover->flows->host, vm_of(takeover));
+    if (replica != NULL)
+        vm_replica_detach(replica, takeover);
+    if (arrival != NULL && takeover->accepting)
+        vm_arrival_detach(arrival);
+    if (takeover->seized)
+        node_replicas_release(takeover->flows->replicas, vm_of(takeover));
+    node_ownership_forget(takeover->flows->ownership, takeover);
+    node_knock_cancel(takeover->knock);
+    os_timer_stop(&takeover->timer);
+    node_task_set_work(task, NULL);
+    free(takeover);
+}
+
+static void end(struct node_takeovers *takeovers, struct node_task *task,
+                const struct ppn_failure *failure, json_t *result)
+{
+    struct ppn_request_id vm = *node_task_vm(task);
+    struct ppn_failure cause = failure != NULL ? *failure : (struct ppn_failure){PPN_OK, ""};
+    close_task(NULL, task);
+    node_task_end(task, failure != NULL ? &cause : NULL, result);
+    tell_caller(takeovers, &vm, failure != NULL ? &cause : NULL);
+}
+
+static void fail(struct takeover *takeover, const struct ppn_failure *failure)
+{
+    end(takeover->takeovers, takeover->task, failure, NULL);
+}
+
+/* ---- what must hold before the record ---- */
+
+static enum ppn_error find_offer(const struct node_flows *flows, const struct ppn_request_id *vm,
+                                 bool start, struct node_takeover_offer *offer,
+                                 struct ppn_failure *failure)
+{
+    const char *self = flows->pool->name;
+    if (!node_takeover_offer(flows, vm, offer))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no copy of this VM", self);
+    const char *name = offer->replica.record->config.name;
+    if (offer->problem[0] != '\0')
+        return ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot take %s: %s", self, name,
+                        offer->problem);
+    if (start && offer->no_room[0] != '\0')
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "%s cannot start %s: %s. Make room there, or add --stopped",
+                        offer->onward[0] != '\0' ? offer->onward : self, name, offer->no_room);
+    return PPN_OK;
+}
+
+static enum ppn_error check_order(const struct node_flows *flows,
+                                  const struct node_takeover_order *order,
+                                  struct node_takeover_offer *offer, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = flows->pool;
+    const struct ppn_ownership_record *record = &order->grant.record;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    enum ppn_error error = find_offer(flows, &record->vm, order->start, offer, failure);
+    if (error != PPN_OK)
+        return error;
+    const struct ppn_vm_config *config = &offer->replica.record->config;
+    if (!node_member_was(pool, &order->dead, &offer->owner) ||
+        record->epoch <= offer->replica.epoch)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s has %s now; see ppn ps",
+                        node_member_name(pool, &offer->owner, scratch), config->name);
+    error =
+        node_ownership_check_takeover(pool, &order->grant, config->name, config->group, failure);
+    if (error == PPN_OK)
+        error = node_takeover_check_terms(pool, &offer->replica, record, failure);
+    if (error != PPN_OK || !by_person(order))
+        return error;
+    return node_life_check(node_life_heard(pool, &order->dead),
+                           node_member_name(pool, &order->dead, scratch), pool->name, failure);
+}
+
+/* ---- after the record ---- */
+
+static void go_on(void *context);
+
+static void on_step(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    (void)context;
+    (void)failure; /* with `retry` and past the point of no return there is none */
+    go_on(node_task_work(task));
+}
+
+static void step(struct takeover *takeover, const char *name, const char *text)
+{
+    node_task_step(takeover->task, &(struct node_task_step){
+                                       .name = name, .text = text, .retry = true, .done = on_step});
+}
+
+static void wait_and_repeat(struct takeover *takeover, const struct ppn_failure *failure)
+{
+    node_task_note(takeover->task, "%s waits on %s, and goes on by itself: %s.",
+                   node_task_subject(takeover->task), takeover->flows->pool->name, failure->text);
+    os_timer_after(&takeover->timer, ppn_ms(AGAIN_MS));
+}
+
+static void on_accepted(void *context, const struct ppn_failure *failure)
+{
+    struct takeover *takeover = context;
+    takeover->accepting = false;
+    if (failure != NULL) {
+        wait_and_repeat(takeover, failure);
+        return;
+    }
+    node_own_vms_obey(takeover->flows->own_vms); /* it may have been taken meanwhile */
+    go_on(takeover);
+}
+
+static void accept_arrival(struct takeover *takeover, struct vm_arrival *arrival)
+{
+    struct ppn_vm_ownership ownership = ownership_of_record(&takeover->order.grant.record);
+    struct ppn_vm_config config = vm_arrival_record(arrival)->config;
+    ownership.assignment = takeover->order.grant.assignment;
+    const struct node_pool *pool = takeover->flows->pool;
+    if (config.demand.encrypted && is_rented(pool)) {
+        node_takeover_ports_wait(takeover->flows, &takeover->order.dead, &config, takeover->task);
+        memset(config.demand.cds, 0, sizeof(config.demand.cds)); /* see vm_terms.h */
+    } else {
+        node_takeover_ports(takeover->flows, &takeover->order.dead, &config, takeover->task);
+    }
+    vm_arrival_amend(arrival, &config, takeover->order.start);
+    vm_arrival_pin(arrival, pool->name);
+    takeover->accepting = true;
+    vm_arrival_accept(arrival, &ownership, on_accepted, takeover);
+}
+
+static void on_promoted(void *context, const struct ppn_failure *failure)
+{
+    struct takeover *takeover = context;
+    struct vm_arrival *arrival = vm_arrival_find(takeover->flows->host, vm_of(takeover));
+    struct ppn_failure damaged;
+    if (failure != NULL && failure->code == PPN_ERROR_CORRUPT) {
+        (void)ppn_fail(&damaged, failure->code, "its copy is damaged: %.200s. See ppn backups",
+                       failure->text);
+        fail(takeover, &damaged);
+    } else if (failure != NULL) {
+        wait_and_repeat(takeover, failure);
+    } else if (arrival == NULL) {
+        os_timer_after(&takeover->timer, ppn_ms(AGAIN_MS));
+    } else if (strcmp(node_task_step_name(takeover->task), "promote") == 0) {
+        bool waits =
+            vm_arrival_record(arrival)->config.demand.encrypted && is_rented(takeover->flows->pool);
+        step(takeover, "start", waits ? "Making it ready for its move" : "Starting it");
+    } else {
+        accept_arrival(takeover, arrival);
+    }
+}
+
+static void promote(struct takeover *takeover)
+{
+    struct node_takeover_offer offer;
+    struct vm_replica *replica = replica_of(takeover);
+    if (replica == NULL || !node_takeover_offer(takeover->flows, vm_of(takeover), &offer)) {
+        fail(takeover, &(struct ppn_failure){PPN_ERROR_NOT_FOUND,
+                                             "its copy is gone or unreadable; see ppn backups"});
+        return;
+    }
+    struct vm_promotion promotion = {.kvm = offer.kvm, .isolation = offer.isolation};
+    vm_replica_promote(replica, &promotion, on_promoted, takeover);
+}
+
+static void wait_for_launch(struct takeover *takeover, const struct ppn_vm_info *info)
+{
+    const struct node_pool *pool = takeover->flows->pool;
+    enum ppn_vm_state state = info->status.state;
+    struct vm_replica *replica = replica_of(takeover);
+    struct ppn_failure kept;
+    char message[2 * PPN_NAME_MAX + PPN_REASON_MAX + 32];
+    if (replica != NULL)
+        (void)!vm_replica_remove(replica, &kept); /* else it removes itself later */
+    if (takeover->accepted_at.ns == 0)
+        takeover->accepted_at = os_now(pool->loop);
+    int64_t patience_s = info->status.locked ? KEY_PATIENCE_S : LAUNCH_PATIENCE_S;
+    if (info->config.demand.encrypted && (is_rented(pool) || pool->load.clear_swap))
+        patience_s = 0;
+    if ((state == PPN_VM_WAITING || state == PPN_VM_STARTING) &&
+        !ppn_due(ppn_after(takeover->accepted_at, ppn_seconds(patience_s)), os_now(pool->loop))) {
+        os_timer_after(&takeover->timer, ppn_ms(POLL_MS));
+        return;
+    }
+    (void)snprintf(message, sizeof(message), "%s is %s on %s%s%s", info->config.name,
+                   ppn_vm_state_name(state), pool->name, info->status.reason[0] != '\0' ? ": " : "",
+                   info->status.reason);
+    end(takeover->takeovers, takeover->task, NULL,
+        json_pack("{s:s, s:s, s:s}", "message", message, "node", pool->name, "state",
+                  ppn_vm_state_name(state)));
+}
+
+static void give_way(struct takeover *takeover)
+{
+    struct vm_replica *replica = replica_of(takeover);
+    /* The replica shares its disk with the arrival, so nothing is lost. */
+    if (replica != NULL && vm_replica_status(replica).promoted)
+        vm_arrival_discard(vm_arrival_find(takeover->flows->host, vm_of(takeover)));
+    fail(takeover, &(struct ppn_failure){
+                       PPN_ERROR_CONFLICT,
+                       "another command has taken or removed the VM meanwhile; see ppn ps"});
+}
+
+static void go_on(void *context)
+{
+    struct takeover *takeover = context;
+    const struct ppn_vm_grant *grant = &takeover->order.grant;
+    struct ppn_vm_info info;
+    if (node_ownership_grant_state(takeover->flows->pool, grant) != NODE_GRANT_RELEASED)
+        give_way(takeover);
+    else if (vm_host_find(takeover->flows->host, vm_of(takeover), &info) &&
+             info.ownership.epoch == grant->record.epoch &&
+             info.ownership.standing == PPN_STANDING_HELD)
+        wait_for_launch(takeover, &info);
+    else if (strcmp(node_task_step_name(takeover->task), "own") == 0)
+        step(takeover, "promote", "Making the copy a VM");
+    else
+        promote(takeover);
+}
+
+/* ---- up to the record ---- */
+
+static void on_recorded(void *context, const struct ppn_ownership_record *record,
+                        const struct ppn_failure *failure)
+{
+    struct takeover *takeover = context;
+    if (failure != NULL) {
+        fail(takeover, failure);
+        return;
+    }
+    tell_caller(takeover->takeovers, &record->vm, NULL);
+    go_on(takeover);
+}
+
+static void write_record(struct takeover *takeover)
+{
+    struct node_takeover_offer offer;
+    struct ppn_failure failure;
+    if (check_order(takeover->flows, &takeover->order, &offer, &failure) != PPN_OK ||
+        node_ownership_take(takeover->flows->ownership, &takeover->order.grant, on_recorded,
+                            takeover, &failure) != PPN_OK)
+        fail(takeover, &failure);
+}
+
+static void on_knocked(void *context, enum node_life life)
+{
+    struct takeover *takeover = context;
+    const struct node_pool *pool = takeover->flows->pool;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct ppn_failure failure;
+    takeover->knock = NULL;
+    if (node_life_check(life, node_member_name(pool, &takeover->order.dead, scratch), pool->name,
+                        &failure) != PPN_OK)
+        fail(takeover, &failure);
+    else
+        write_record(takeover);
+}
+
+/* The knock comes last, because the check and the write of the step may take long. */
+static void on_own_step(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct takeover *takeover = node_task_work(task);
+    (void)context;
+    if (failure == NULL && !by_person(&takeover->order)) {
+        write_record(takeover);
+        return;
+    }
+    if (failure == NULL)
+        takeover->knock =
+            node_knock(takeover->flows->pool, &takeover->order.dead, on_knocked, takeover);
+    if (takeover->knock == NULL)
+        fail(takeover, failure != NULL ? failure : &no_memory);
+}
+
+static void on_checked(void *context, const struct ppn_failure *failure)
+{
+    struct takeover *takeover = context;
+    struct ppn_failure damaged;
+    if (failure == NULL) {
+        node_task_step(takeover->task,
+                       &(struct node_task_step){.name = "own",
+                                                .text = "Telling the other machines",
+                                                .no_return = true,
+                                                .done = on_own_step});
+        return;
+    }
+    (void)ppn_fail(&damaged, failure->code, "the copy of %s cannot be used: %.200s. %s",
+                   node_task_subject(takeover->task), failure->text,
+                   failure->code == PPN_ERROR_CORRUPT ? "See ppn backups" : "Try again");
+    fail(takeover, &damaged);
+}
+
+static void on_seized(void *context)
+{
+    struct takeover *takeover = context;
+    struct vm_replica *replica = replica_of(takeover);
+    if (strcmp(node_task_step_name(takeover->task), "check") != 0)
+        go_on(takeover);
+    else if (replica != NULL)
+        vm_replica_check(replica, on_checked, takeover);
+    else
+        fail(takeover, &(struct ppn_failure){PPN_ERROR_NOT_FOUND, "its copy is gone"});
+}
+
+/* NULL: the task has ended. */
+static struct takeover *take_up(struct node_takeovers *takeovers, struct node_task *task)
+{
+    struct takeover *takeover = calloc(1, sizeof(*takeover));
+    if (takeover == NULL) {
+        end(takeovers, task, &no_memory, NULL);
+        return NULL;
+    }
+    takeover->takeovers = takeovers;
+    takeover->flows = takeovers->flows;
+    takeover->task = task;
+    os_timer_init(&takeover->timer, takeovers->flows->pool->loop, go_on, takeover);
+    node_task_set_work(task, takeover);
+    if (node_takeover_order_read(node_task_state(task), &takeover->order))
+        return takeover;
+    fail(takeover, &(struct ppn_failure){PPN_ERROR_CORRUPT, "the stored task is damaged"});
+    return NULL;
+}
+
+static bool seize(struct takeover *takeover, struct ppn_failure *failure)
+{
+    takeover->seized = node_replicas_seize(takeover->flows->replicas, vm_of(takeover), on_seized,
+                                           takeover, failure) == PPN_OK;
+    return takeover->seized;
+}
+
+static void start_task(void *context, struct node_task *task)
+{
+    struct ppn_failure failure;
+    struct takeover *takeover = take_up(context, task);
+    if (takeover != NULL && !seize(takeover, &failure))
+        fail(takeover, &failure);
+}
+
+static void resume_task(void *context, struct node_task *task)
+{
+    struct ppn_failure failure;
+    struct takeover *takeover = take_up(context, task);
+    if (takeover == NULL)
+        return;
+    if (strcmp(node_task_step_name(task), "check") == 0 ||
+        node_ownership_grant_state(takeover->flows->pool, &takeover->order.grant) ==
+            NODE_GRANT_OPEN) {
+        (void)ppn_fail(&failure, PPN_ERROR_CLOSED,
+                       "%s restarted before it had taken %s, so nothing has changed; give the "
+                       "command again",
+                       takeover->flows->pool->name, node_task_subject(task));
+        fail(takeover, &failure);
+    } else if (!seize(takeover, &failure)) {
+        os_timer_after(&takeover->timer, ppn_ms(0)); /* the VM may have arrived */
+    }
+}
+
+static void cancel_task(void *context, struct node_task *task)
+{
+    end(context, task,
+        &(struct ppn_failure){PPN_ERROR_CANCELLED,
+                              "the takeover was cancelled; nothing has changed"},
+        NULL);
+}
+
+static const struct node_task_kind kind = {.name = NODE_TAKEOVER_KIND,
+                                           .version = 1,
+                                           .start = start_task,
+                                           .resume = resume_task,
+                                           .cancel = cancel_task,
+                                           .close = close_task};
+
+/* ---- beginning ---- */
+
+struct ppn_request_id node_takeover_new_id(void)
+{
+    uint8_t random[10];
+    os_random_bytes(random, sizeof(random));
+    return ppn_request_id_make(os_clock_wall().unix_ms, random);
+}
+
+enum ppn_error node_takeover_begin(struct node_takeovers *takeovers,
+                                   const struct node_takeover_order *order, node_task_fn *done,
+                                   void *context, struct ppn_failure *failure)
+{
+    const struct node_flows *flows = takeovers->flows;
+    const struct ppn_ownership_record *record = &order->grant.record;
+    struct node_takeover_offer offer;
+    enum ppn_error error = node_tasks_check_free(flows->tasks, &record->vm, failure);
+    if (error == PPN_OK)
+        error = check_order(flows, order, &offer, failure);
+    if (error != PPN_OK)
+        return error;
+    struct node_task_request request = {.id = record->task,
+                                        .kind = &kind,
+                                        .vm = record->vm,
+                                        .subject = offer.replica.record->config.name,
+                                        .asker = record->issuer,
+                                        .step = {.name = "check",
+                                                 .text = "Checking the copy",
+                                                 .state = node_takeover_order_json(order)}};
+    return node_task_begin(flows->tasks, &request, done, context, failure);
+}
+
+static enum ppn_error find_own_offer(const struct node_flows *flows,
+                                     const struct ppn_request_id *vm,
+                                     struct node_takeover_offer *offer, struct ppn_failure *failure)
+{
+    if ((node_rights(flows->pool) & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) != PPN_RIGHT_OPERATE)
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "%s is rented or lacks the right operate, so it takes no VM by itself",
+                        flows->pool->name);
+    enum ppn_error error = find_offer(flows, vm, true, offer, failure);
+    return error != PPN_OK ? error : node_takeover_check_unattended(flows, offer, failure);
+}
+
+enum ppn_error node_takeover_check(const struct node_takeovers *takeovers,
+                                   const struct ppn_request_id *vm, struct ppn_failure *failure)
+{
+    struct node_takeover_offer offer;
+    return find_own_offer(takeovers->flows, vm, &offer, failure);
+}
+
+static void on_begun(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    const struct caller *caller = context;
+    (void)task;
+    if (failure != NULL)
+        tell_caller(caller->takeovers, &caller->vm, failure);
+}
+
+static enum ppn_error sign_failover(const struct node_flows *flows, const struct ppn_request_id *vm,
+                                    uint64_t epoch, struct node_takeover_order *order,
+                                    struct ppn_failure *failure)
+{
+    struct node_takeover_offer offer;
+    struct ppn_request_id task = node_takeover_new_id();
+    enum ppn_error error = find_own_offer(flows, vm, &offer, failure);
+    if (error != PPN_OK)
+        return error;
+    struct ppn_vm_info info = node_takeover_info(&offer.replica);
+    *order = (struct node_takeover_order){.dead = offer.owner, .start = true};
+    error = node_takeover_believe(flows, &offer.replica.source, &info, failure);
+    if (error == PPN_OK)
+        error =
+            node_ownership_grant_takeover(flows->pool, &info, PPN_OWNERSHIP_FAILOVER,
+                                          &flows->pool->identity.id, &task, &order->grant, failure);
+    if (error == PPN_OK && order->grant.record.epoch != epoch + 1)
+        return ppn_fail(failure, PPN_ERROR_STALE, "%s has changed hands", info.config.name);
+    return error;
+}
+
+enum ppn_error node_takeover_start(struct node_takeovers *takeovers,
+                                   const struct ppn_request_id *vm, uint64_t epoch,
+                                   node_takeover_fn *done, void *context,
+                                   struct ppn_failure *failure)
+{
+    struct node_takeover_order order;
+    if (node_tasks_holder(takeovers->flows->tasks, vm) != NULL)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "a takeover of this VM is under way");
+    enum ppn_error error = sign_failover(takeovers->flows, vm, epoch, &order, failure);
+    struct caller *caller = error == PPN_OK ? malloc(sizeof(*caller)) : NULL;
+    if (caller == NULL)
+        return error != PPN_OK ? error : ppn_fail(failure, no_memory.code, "%s", no_memory.text);
+    *caller = (struct caller){takeovers, takeovers->callers, *vm, done, context};
+    error = node_takeover_begin(takeovers, &order, on_begun, caller, failure);
+    if (error == PPN_OK)
+        takeovers->callers = caller;
+    else
+        free(caller);
+    return error;
+}
+
+struct node_takeovers *node_takeovers_open(const struct node_flows *flows)
+{
+    struct node_takeovers *takeovers = calloc(1, sizeof(*takeovers));
+    if (takeovers == NULL)
+        return NULL;
+    takeovers->flows = flows;
+    node_tasks_register(flows->tasks, &kind, takeovers);
+    return takeovers;
+}
+
+void node_takeovers_close(struct node_takeovers *takeovers)
+{
+    while (takeovers != NULL && takeovers->callers != NULL) {
+        struct caller *caller = takeovers->callers;
+        takeovers->callers = caller->next;
+        free(caller);
+    }
+    free(takeovers);
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Starts a VM from the replica that this node holds. It is a task on this node, for each VM.
+ *
+ *   check --> own --------------------> promote --> start --> DONE
+ *     |        |   the record is written
+ *     '--------'--> FAILED or CANCELLED: nothing has changed
+ *
+ * INVARIANTS
+ *   1. No record is written for a replica that failed its check, or has no room here.
+ *   2. The record is on this disk before the replica is touched. From then on the task only goes
+ *      forward: it repeats what fails.
+ *   3. A task that ended without its record never writes it.
+ *   4. A person's takeover is recorded only while the old machine does not answer here.
+ *   5. An encrypted VM never starts on a rented machine. It waits there, with empty CD drives, for
+ *      the move that the plan names.
+ *
+ * WHAT CAN FAIL
+ *   the replica is damaged            the task fails; `ppn restore` is the way out
+ *   the disk is full before `own`     the task fails, and can be asked for again
+ *   ... after it                      the task waits, says so, and goes on when there is room
+ *   this daemon dies before `own`     the task fails at its next start, because the old machine may
+ *     has written the record          have run the VM meanwhile
+ *   ... after it                      the task goes on at its next start
+ *   the asker dies                    nothing
+ *   two takeovers at one holder       the second is refused: the task holds the VM
+ *   ... at two holders                ownership_compare picks one; the other disk goes to the trash
+ *   the old machine returns           before `own`: the task fails. Later: its disk is superseded */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/vm.h"
+#include "node/tasks/tasks.h"
+
+struct node_takeover_order;
+struct node_flows;
+struct node_takeovers;
+
+#define NODE_TAKEOVER_KIND "takeover"
+
+/* Registers the kind of task. NULL: out of memory. */
+struct node_takeovers *node_takeovers_open(const struct node_flows *flows);
+/* After node_tasks_close. NULL is allowed. */
+void node_takeovers_close(struct node_takeovers *takeovers);
+
+/* Checks the order against the replica and the room here, and begins its task, whose id the grant
+ * names. `done` and the errors are as for node_task_begin. */
+enum ppn_error node_takeover_begin(struct node_takeovers *takeovers,
+                                   const struct node_takeover_order *order, node_task_fn *done,
+                                   void *context, struct ppn_failure *failure) PPN_CHECK;
+/* A new id for such a task. */
+struct ppn_request_id node_takeover_new_id(void);
+
+/* ---- by lease: neither function asks whether the VM's machine is alive ---- */
+
+/* Whether this node could start its replica by itself now: a whole copy, the right, room, and a
+ * way to the key of an encrypted VM. It reads no file. */
+enum ppn_error node_takeover_check(const struct node_takeovers *takeovers,
+                                   const struct ppn_request_id *vm,
+                                   struct ppn_failure *failure) PPN_CHECK;
+
+/* failure NULL: the record of the next epoch is on this disk, and the task starts the VM, also if
+ * the replica says that it was stopped. Otherwise that record will never be written. It is called
+ * once, from the loop, and not after node_tasks_close. */
+typedef void node_takeover_fn(void *context, const struct ppn_request_id *vm,
+                              const struct ppn_failure *failure);
+/* `epoch` is that of the node which was fenced; a later record fails the takeover. BUSY: one is
+ * under way. After an error `done` is not called. */
+enum ppn_error node_takeover_start(struct node_takeovers *takeovers,
+                                   const struct ppn_request_id *vm, uint64_t epoch,
+                                   node_takeover_fn *done, void *context,
+                                   struct ppn_failure *failure) PPN_CHECK;

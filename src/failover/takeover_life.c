@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: ISC
+#include "failover/takeover_life.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "os/os_stream.h"
+
+const char *const node_life_words[NODE_LIFE_KINDS] = {"none", "unsure", "machine", "daemon"};
+
+struct node_knock {
+    const struct node_pool *pool;
+    struct ppn_node_id node;
+    struct os_stream *stream;
+    struct os_timer timer;
+    node_knock_fn *done;
+    void *context;
+};
+
+enum node_life node_life_heard(const struct node_pool *pool, const struct ppn_node_id *node)
+{
+    struct gossip_member seen = {.state = GOSSIP_UNKNOWN};
+    struct node_member member;
+    if (!node_member_now(pool, node, &member))
+        return NODE_LIFE_NONE;
+    (void)!node_gossip_member(pool, &member.id, &seen);
+    if (seen.state == GOSSIP_ALIVE || ppn_node_id_equal(&member.id, &pool->identity.id))
+        return NODE_LIFE_DAEMON;
+    if (seen.state == GOSSIP_SUSPECT || (seen.state == GOSSIP_UNKNOWN && !node_settled(pool)))
+        return NODE_LIFE_UNSURE;
+    return NODE_LIFE_NONE;
+}
+
+void node_knock_cancel(struct node_knock *knock)
+{
+    if (knock == NULL)
+        return;
+    if (knock->stream != NULL)
+        os_stream_close(knock->stream);
+    os_timer_stop(&knock->timer);
+    free(knock);
+}
+
+static void finish(struct node_knock *knock, enum node_life life)
+{
+    node_knock_fn *done = knock->done;
+    void *context = knock->context;
+    node_knock_cancel(knock);
+    done(context, life);
+}
+
+static void on_silence(void *context)
+{
+    struct node_knock *knock = context;
+    finish(knock, node_life_heard(knock->pool, &knock->node) == NODE_LIFE_NONE ? NODE_LIFE_NONE
+                                                                               : NODE_LIFE_UNSURE);
+}
+
+static void on_connect(void *context)
+{
+    finish(context, NODE_LIFE_DAEMON);
+}
+
+static size_t on_read(void *context, struct ppn_slice bytes)
+{
+    (void)context;
+    return bytes.size;
+}
+
+static void on_close(void *context, enum ppn_error reason, const char *text)
+{
+    struct node_knock *knock = context;
+    (void)text;
+    knock->stream = NULL;
+    if (reason == PPN_ERROR_REFUSED)
+        finish(knock, NODE_LIFE_MACHINE);
+    else
+        on_silence(knock);
+}
+
+struct node_knock *node_knock(const struct node_pool *pool, const struct ppn_node_id *node,
+                              node_knock_fn *done, void *context)
+{
+    static const struct os_stream_handler handler = {
+        .on_connect = on_connect, .on_read = on_read, .on_close = on_close};
+    struct os_stream_target target = {.to.port = PPN_PORT_PEER};
+    struct ppn_failure failure;
+    struct node_member member;
+    struct node_knock *knock = malloc(sizeof(*knock));
+    if (knock == NULL)
+        return NULL;
+    *knock = (struct node_knock){.pool = pool, .node = *node, .done = done, .context = context};
+    struct os_stream_config config = {.handler = &handler, .context = knock};
+    memcpy(target.from.address, pool->mesh_address, sizeof(target.from.address));
+    bool asked =
+        node_member_now(pool, node, &member) &&
+        node_member_address(pool, &member.id, target.to.address) &&
+        os_stream_connect(pool->loop, &target, &config, &knock->stream, &failure) == PPN_OK;
+    os_timer_init(&knock->timer, pool->loop, on_silence, knock);
+    os_timer_after(&knock->timer, ppn_ms(asked ? NODE_KNOCK_MS : 0));
+    return knock;
+}
+
+enum ppn_error node_life_check(enum node_life life, const char *node, const char *witness,
+                               struct ppn_failure *failure)
+{
+    if (life == NODE_LIFE_DAEMON)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "%s is alive: %s reaches it. To bring its VMs to other machines: ppn drain "
+                        "%s",
+                        node, witness, node);
+    if (life == NODE_LIFE_MACHINE)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "ppn-node does not run on %s, but the machine is on and answers %s, so its "
+                        "VMs may still run. Start ppn-node there, or switch the machine off",
+                        node, witness);
+    if (life == NODE_LIFE_UNSURE)
+        return ppn_fail(failure, PPN_ERROR_BUSY,
+                        "%s does not know yet whether %s is gone; try again in a minute", witness,
+                        node);
+    return PPN_OK;
+}

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: ISC
+#include "failover/takeover_offer.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "admission/admission.h"
+#include "base/endpoint.h"
+#include "failover/takeover_onward.h"
+#include "node/pool/loans.h"
+#include "node/pool/owners.h"
+#include "node/vms/directory.h"
+#include "node/vms/spawn/spawn_room.h"
+#include "ownership/record.h"
+#include "placement/placement.h"
+#include "vm/move/vm_arrival.h"
+#include "vm/move/vm_terms.h"
+
+struct ppn_vm_info node_takeover_info(const struct node_replica *replica)
+{
+    const struct vm_record *record = replica->record;
+    struct ppn_vm_info info = {.id = replica->vm,
+                               .config = record->config,
+                               .ownership = record->ownership,
+                               .status.address = record->status.address};
+    info.ownership.epoch = replica->epoch;
+    return info;
+}
+
+/* False: nobody has the VM. */
+static bool find_owner(const struct node_pool *pool, const struct node_replica *replica,
+                       struct ppn_node_id *owner)
+{
+    const struct ppn_ownership_record *record = node_owner_of(pool, &replica->vm);
+    struct node_vm vm = {node_takeover_info(replica), replica->source};
+    if (record != NULL && record->epoch >= replica->epoch) {
+        *owner = record->node;
+        return record->ended_unix_ms == 0;
+    }
+    *owner = replica->source;
+    return !node_vm_disowned(pool, &vm);
+}
+
+static void measure(const struct node_flows *flows, struct node_takeover_offer *offer)
+{
+    static struct ppn_profile profile;
+    struct vm_record record = *offer->replica.record;
+    struct placement_node self;
+    struct ppn_load load;
+    struct placement_verdict verdict;
+    struct placement_request request = {.demand = &record.config.demand, .arch = ""};
+    struct node_member requester;
+    if (node_member_now(flows->pool, ppn_vm_requester(&record.ownership), &requester))
+        request.asker_rights = requester.rights;
+    node_spawn_target_describe(flows->spawn_target, &self, &profile, &load);
+    offer->kvm = record.kvm = !placement_emulated(&profile, &record.config.demand);
+    offer->isolation = offer->kvm ? profile.isolation_max : PPN_ISOLATION_TCG;
+    if (placement_start(&self, &request, &verdict) != PLACEMENT_FITS)
+        placement_verdict_text(&self, &request, &verdict, offer->no_room, sizeof(offer->no_room));
+    else if (flows->pool->battery_low)
+        (void)ppn_text_copy(offer->no_room, sizeof(offer->no_room), NODE_BATTERY_LOW_TEXT);
+    else if (node_spawn_target_room(flows->spawn_target, &record, offer->no_room))
+        offer->no_room[0] = '\0';
+    offer->need_bytes = verdict.memory_need_bytes;
+    offer->free_bytes = verdict.memory_free_bytes < load.memory_available_bytes
+                            ? verdict.memory_free_bytes
+                            : load.memory_available_bytes;
+}
+
+/* False: it cannot be taken over here. With clear swap it may stay, as long as it is not started. */
+static bool find_runner(const struct node_flows *flows, struct node_takeover_offer *offer,
+                        char why[static PPN_REASON_MAX + 1])
+{
+    const struct ppn_demand *demand = &offer->replica.record->config.demand;
+    bool rented = (node_rights(flows->pool) & PPN_RIGHT_RENTED) != 0;
+    struct node_onward onward;
+    if (!demand->encrypted || (!rented && !flows->pool->load.clear_swap))
+        return true;
+    if (!node_takeover_find_onward(flows, demand, &offer->owner, &onward, why))
+        return !rented;
+    memcpy(offer->onward, onward.node, sizeof(offer->onward));
+    memcpy(offer->no_room, onward.no_room, sizeof(offer->no_room));
+    offer->need_bytes = onward.need_bytes;
+    offer->free_bytes = onward.free_bytes;
+    return true;
+}
+
+static void find_problem(const struct node_flows *flows, struct node_takeover_offer *offer)
+{
+    struct ppn_failure cause;
+    char nowhere[PPN_REASON_MAX + 1];
+    const char *why = "";
+    if (!find_runner(flows, offer, nowhere))
+        why = nowhere;
+    if (offer->replica.state == PPN_COPY_FIRST)
+        why = "its first copy was not finished";
+    else if (offer->replica.state == PPN_COPY_DAMAGED)
+        why = "its copy is damaged";
+    else if (vm_host_is_off(flows->host))
+        why = VM_HOST_OFF_TEXT;
+    else if (vm_arrival_check(flows->host, offer->replica.record, &cause) != PPN_OK)
+        why = cause.text;
+    (void)snprintf(offer->problem, sizeof(offer->problem), "%.*s", PPN_REASON_MAX, why);
+}
+
+bool node_takeover_offer(const struct node_flows *flows, const struct ppn_request_id *vm,
+                         struct node_takeover_offer *offer)
+{
+    struct ppn_vm_info listed;
+    *offer = (struct node_takeover_offer){0};
+    if (!node_replicas_find(flows->replicas, vm, &offer->replica) ||
+        offer->replica.record == NULL || !find_owner(flows->pool, &offer->replica, &offer->owner))
+        return false;
+    offer->wanted = offer->replica.record->want_running;
+    /* The list is newer than the replica. Its other states do not tell what the owner wants. */
+    if (node_directory_listed(flows->directory, &offer->owner, vm, &listed)) {
+        enum ppn_vm_state state = listed.status.state;
+        if (state == PPN_VM_TRASHED && listed.ownership.standing == PPN_STANDING_HELD)
+            return false;
+        if (state == PPN_VM_STOPPED || state == PPN_VM_RUNNING)
+            offer->wanted = state == PPN_VM_RUNNING;
+    }
+    measure(flows, offer);
+    find_problem(flows, offer);
+    return true;
+}
+
+/* ---- trust ---- */
+
+static bool was_rented(const struct node_pool *pool, const struct ppn_node_id *node)
+{
+    return (admission_rights_last(pool->log, node) & PPN_RIGHT_RENTED) != 0;
+}
+
+struct rivalry {
+    const struct ppn_vm_info *info;
+    bool taken;
+};
+
+static bool look_for_rival(void *context, const struct node_vm *vm)
+{
+    struct rivalry *rivalry = context;
+    rivalry->taken = !ppn_request_id_equal(&vm->info.id, &rivalry->info->id) &&
+                     memcmp(vm->info.status.address.ipv6, rivalry->info->status.address.ipv6,
+                            sizeof(vm->info.status.address.ipv6)) == 0;
+    return !rivalry->taken;
+}
+
+static bool has_its_address(const struct node_flows *flows, const struct ppn_node_id *source,
+                            const struct ppn_vm_info *info)
+{
+    const struct node_pool *pool = flows->pool;
+    const uint8_t *ipv6 = info->status.address.ipv6;
+    const struct ppn_ownership_record *record = node_owner_of(pool, &info->id);
+    const struct admission_loan *loan = node_loan_at(pool, ipv6);
+    struct rivalry rivalry = {.info = info};
+    struct ppn_node_id home;
+    if (loan != NULL)
+        return ppn_request_id_equal(&loan->vm, &info->id);
+    /* A revocation ends the loan, and the VM's home may have used the number again. */
+    node_vm_each(flows->directory, look_for_rival, &rivalry);
+    if (rivalry.taken || !admission_guest_home(pool->log, ipv6, &home))
+        return false;
+    if (record != NULL && record->number == ipv6[15] && ppn_node_id_equal(&record->home, &home))
+        return true;
+    return node_member_was(pool, source, &home) || node_member_was(pool, &home, source);
+}
+
+enum ppn_error node_takeover_believe(const struct node_flows *flows,
+                                     const struct ppn_node_id *source, struct ppn_vm_info *info,
+                                     struct ppn_failure *failure)
+{
+    const struct node_pool *pool = flows->pool;
+    const struct ppn_ownership_record *record = node_owner_of(pool, &info->id);
+    const struct ppn_node_id *signer = &info->ownership.assignment.owner;
+    struct node_vm vm = {*info, *source};
+    uint32_t rights = admission_rights_last(pool->log, signer);
+    if (record != NULL)
+        info->ownership.requester = record->requester;
+    if (!has_its_address(flows, source, info))
+        info->status.address = (struct vm_address){0};
+    bool may_name = admission_membership(pool->log, signer) != ADMISSION_STRANGER &&
+                    ((rights & PPN_RIGHT_OPERATE) != 0 ||
+                     node_member_was(pool, signer, ppn_vm_requester(&info->ownership)));
+    if (!may_name || !node_vm_assigned(pool, &vm))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "nobody with the right has signed the name and the group in its copy");
+    return PPN_OK;
+}
+
+enum ppn_error node_takeover_check_terms(const struct node_pool *pool,
+                                         const struct node_replica *replica,
+                                         const struct ppn_ownership_record *grant,
+                                         struct ppn_failure *failure)
+{
+    struct admission_vm numbered = {.home = grant->home, .number = grant->number};
+    struct vm_terms terms = {.address.ipv4_range = (uint8_t)admission_guest_range(pool->log).bits,
+                             .from_rented = true};
+    if (!was_rented(pool, &replica->source))
+        return PPN_OK;
+    ownership_key_id(grant, terms.key_id);
+    (void)admission_vm_addresses(pool->log, &numbered, terms.address.ipv4, terms.address.ipv6);
+    return vm_terms_check(&terms, replica->record, failure);
+}

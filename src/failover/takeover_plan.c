@@ -1,0 +1,473 @@
+// SPDX-License-Identifier: ISC
+#include "failover/takeover_plan.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/endpoint.h"
+#include "failover/takeover.h"
+#include "failover/takeover_losses.h"
+#include "failover/takeover_offer.h"
+#include "failover/takeover_secret.h"
+#include "node/vms/directory.h"
+#include "node/vms/ownership.h"
+#include "vm/replica/vm_replica.h"
+
+enum { OFFERS_MAX = 4 * VM_REPLICAS_MAX, TEXT_MAX = 2 * PPN_FAILURE_TEXT_MAX };
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+static int64_t number_of(const json_t *object, const char *key)
+{
+    int64_t number = json_integer_value(json_object_get(object, key));
+    return number > 0 ? number : 0;
+}
+
+static bool has(const json_t *object, const char *key)
+{
+    return text_of(object, key)[0] != '\0';
+}
+
+/* ---- reports ---- */
+
+static json_t *assignment_json(const struct ppn_vm_assignment *assignment)
+{
+    return json_pack("{so sI so}", "signer",
+                     node_takeover_hex(assignment->owner.bytes, PPN_ID_SIZE), "attempt",
+                     (json_int_t)assignment->attempt, "signature",
+                     node_takeover_hex(assignment->signature, PPN_ASSIGNMENT_SIGNATURE));
+}
+
+static json_t *offer_json(const struct node_takeover_offer *offer)
+{
+    struct ppn_vm_info info = node_takeover_info(&offer->replica);
+    const struct ppn_vm_lock *lock = &info.config.lock;
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&info.id, id);
+    return json_pack("{ss ss ss sI so so so so sI sb sI sI sI ss ss ss so so so}", "id", id, "name",
+                     info.config.name, "group", info.config.group, "epoch",
+                     (json_int_t)info.ownership.epoch, "source",
+                     node_takeover_hex(offer->replica.source.bytes, PPN_ID_SIZE), "requester",
+                     node_takeover_hex(ppn_vm_requester(&info.ownership)->bytes, PPN_ID_SIZE),
+                     "assignment", assignment_json(&info.ownership.assignment), "ipv6",
+                     node_takeover_hex(info.status.address.ipv6, sizeof(info.status.address.ipv6)),
+                     "age_ms", (json_int_t)offer->replica.age_ms, "wanted", offer->wanted,
+                     "memory_bytes", (json_int_t)info.config.demand.memory_bytes, "need_bytes",
+                     (json_int_t)offer->need_bytes, "free_bytes", (json_int_t)offer->free_bytes,
+                     "problem", offer->problem, "no_room", offer->no_room, "onward", offer->onward,
+                     "key_id", node_takeover_hex(lock->key_id, PPN_KEY_ID_SIZE), "pool_key_id",
+                     node_takeover_hex(lock->pool_key_id, PPN_POOL_KEY_ID_SIZE), "settings",
+                     node_takeover_settings(&info.config));
+}
+
+json_t *node_takeover_report(const struct node_flows *flows, const struct ppn_node_id *dead,
+                             enum node_life life)
+{
+    json_t *offers = json_array();
+    struct node_replica replica;
+    struct node_takeover_offer offer;
+    for (uint32_t cursor = 0; node_replicas_next(flows->replicas, &cursor, &replica);) {
+        if (node_takeover_offer(flows, &replica.vm, &offer) &&
+            node_member_was(flows->pool, dead, &offer.owner))
+            (void)json_array_append_new(offers, offer_json(&offer));
+    }
+    return json_pack("{s:s, s:o}", "life", node_life_words[life], "offers", offers);
+}
+
+void node_takeover_hear(const struct node_pool *pool, struct node_takeover_survey *survey,
+                        const struct ppn_node_id *member, json_t *report)
+{
+    json_t *offers = json_object_get(report, "offers");
+    struct ppn_vm_info info;
+    struct ppn_node_id source;
+    struct node_member holder;
+    if (!node_member_by_id(pool, member, &holder))
+        return;
+    if (!json_is_array(offers) || json_array_size(offers) > VM_REPLICAS_MAX ||
+        json_array_size(survey->offers) + json_array_size(offers) > OFFERS_MAX) {
+        (void)json_array_append_new(survey->silent, json_string(holder.name));
+        return;
+    }
+    for (enum node_life life = NODE_LIFE_NONE; life < NODE_LIFE_KINDS; life++) {
+        if (life > survey->life && strcmp(text_of(report, "life"), node_life_words[life]) == 0) {
+            survey->life = life;
+            (void)ppn_text_copy(survey->witness, sizeof(survey->witness), holder.name);
+        }
+    }
+    for (size_t i = 0; i < json_array_size(offers); i++) {
+        json_t *offer = json_array_get(offers, i);
+        if (node_takeover_offer_read(offer, &info, &source) &&
+            json_object_update_new(offer, json_pack("{ss so sb}", "node", holder.name, "node_id",
+                                                    node_takeover_hex(member->bytes, PPN_ID_SIZE),
+                                                    "rented",
+                                                    (holder.rights & PPN_RIGHT_RENTED) != 0)) == 0)
+            (void)json_array_append(survey->offers, offer);
+    }
+}
+
+/* ---- the plan ---- */
+
+struct planning {
+    const struct node_flows *flows;
+    const struct node_takeover_wish *wish;
+    json_t *rows;  /* by the VM's id */
+    json_t *words; /* of the wish, with ids for the names that the dead machine has listed */
+};
+
+/* Whether the word is "VM" or "VM@NODE" for this VM. *node is "" or NODE. */
+static bool names(const json_t *word, const char *id, const char *name, const char **node)
+{
+    const char *text = json_string_value(word);
+    size_t size = strcspn(text, "@");
+    *node = text + size + (text[size] == '@');
+    return (strlen(id) == size && strncmp(text, id, size) == 0) ||
+           (strlen(name) == size && strncmp(text, name, size) == 0);
+}
+
+/* A copy may still have an earlier name of its VM, which is another VM's by now. */
+static bool resolve_names(void *context, const struct node_vm *vm)
+{
+    const struct planning *planning = context;
+    char id[PPN_UUID_TEXT];
+    const char *node;
+    if (vm->info.status.state == PPN_VM_TRASHED ||
+        !ppn_node_id_equal(&vm->node, &planning->wish->dead))
+        return true;
+    ppn_request_id_text(&vm->info.id, id);
+    for (size_t i = 0; i < json_array_size(planning->words); i++) {
+        if (names(json_array_get(planning->words, i), id, vm->info.config.name, &node))
+            (void)json_array_set_new(planning->words, i, json_sprintf("%s@%s", id, node));
+    }
+    return true;
+}
+
+/* NULL: the wish leaves the VM out. */
+static json_t *row_for(struct planning *planning, const char *id, const char *name,
+                       const char **node)
+{
+    const json_t *vms = planning->words;
+    bool wished = json_array_size(vms) == 0;
+    *node = "";
+    for (size_t i = 0; !wished && i < json_array_size(vms); i++)
+        wished = names(json_array_get(vms, i), id, name, node);
+    if (wished && json_object_get(planning->rows, id) == NULL)
+        (void)json_object_set_new(planning->rows, id, json_pack("{ss ss}", "id", id, "name", name));
+    return wished ? json_object_get(planning->rows, id) : NULL;
+}
+
+static void refuse(json_t *row, const char *problem, const char *fix)
+{
+    (void)json_object_update_new(row, json_pack("{ss ss}", "problem", problem, "fix", fix));
+}
+
+static void explain_lack(json_t *row, const struct ppn_vm_info *info)
+{
+    const struct ppn_protection_status *status = &info->status.protection;
+    char problem[TEXT_MAX] = "it has no copy", fix[TEXT_MAX];
+    (void)snprintf(fix, sizeof(fix),
+                   status->backup_unix_ms != 0
+                       ? "it has a backup: ppn restore %s"
+                       : "%s runs again when its machine, or that machine's disk, is back",
+                   info->config.name);
+    if (status->copy_state == PPN_COPY_CURRENT || status->copy_state == PPN_COPY_BEHIND) {
+        (void)snprintf(problem, sizeof(problem),
+                       "its copy was on %s, which is away or cannot read it", status->copy_node);
+        (void)snprintf(fix, sizeof(fix), "try again when %s is on, or see ppn copies there",
+                       status->copy_node);
+    }
+    refuse(row, problem, fix);
+}
+
+static bool add_listed(void *context, const struct node_vm *vm)
+{
+    struct planning *planning = context;
+    char id[PPN_UUID_TEXT];
+    const char *node;
+    if (vm->info.status.state == PPN_VM_TRASHED ||
+        !ppn_node_id_equal(&vm->node, &planning->wish->dead))
+        return true;
+    ppn_request_id_text(&vm->info.id, id);
+    json_t *row = row_for(planning, id, vm->info.config.name, &node);
+    if (row != NULL && json_object_get(row, "offer") == NULL && !has(row, "problem"))
+        explain_lack(row, &vm->info);
+    return true;
+}
+
+/* A usable copy, then the later epoch, then the newer data. A rented machine could make up all
+ * three, so it comes after the owner's own. */
+static bool is_better(const json_t *offer, const json_t *other)
+{
+    bool rented = json_is_true(json_object_get(offer, "rented"));
+    if (has(offer, "problem") != has(other, "problem"))
+        return has(other, "problem");
+    if (rented != json_is_true(json_object_get(other, "rented")))
+        return !rented;
+    if (number_of(offer, "epoch") != number_of(other, "epoch"))
+        return number_of(offer, "epoch") > number_of(other, "epoch");
+    return number_of(offer, "age_ms") < number_of(other, "age_ms");
+}
+
+/* A member may offer a VM that a living machine has, from an old copy or as a lie. */
+static bool is_elsewhere(const struct planning *planning, const json_t *offer)
+{
+    struct ppn_request_id id;
+    struct node_vm vm;
+    return ppn_request_id_parse(text_of(offer, "id"), &id) != PPN_OK ||
+           (node_vm_by_id(planning->flows->directory, &id, &vm) == PPN_OK &&
+            !ppn_node_id_equal(&vm.node, &planning->wish->dead) &&
+            node_vm_trusted(planning->flows->pool, &vm));
+}
+
+static void add_offer(struct planning *planning, json_t *offer)
+{
+    const char *node;
+    json_t *row = is_elsewhere(planning, offer)
+                      ? NULL
+                      : row_for(planning, text_of(offer, "id"), text_of(offer, "name"), &node);
+    if (row == NULL)
+        return;
+    const json_t *other = json_object_get(row, "offer");
+    if (node[0] != '\0' && strcmp(node, text_of(offer, "node")) != 0)
+        refuse(row, "the machine that you named has no copy of it", "leave out @NODE");
+    else if (other == NULL || is_better(offer, other))
+        (void)json_object_set(row, "offer", offer);
+}
+
+static const char *warning_for(const struct node_flows *flows, const struct ppn_vm_info *offered,
+                               const struct ppn_vm_info *believed)
+{
+    struct node_vm other;
+    if (!ppn_address_is_zero(offered->status.address.ipv6) &&
+        ppn_address_is_zero(believed->status.address.ipv6))
+        return "other machines will not reach it, because its addresses are not its own any more; "
+               "a clone gets new ones";
+    if (node_vm_by_name(flows->directory, offered->config.name, &other) == PPN_OK &&
+        !ppn_request_id_equal(&other.info.id, &offered->id))
+        return "another VM has its name by now; afterwards, give one of them a new one: ppn rename";
+    return "";
+}
+
+static void add_warning(json_t *row, const char *text)
+{
+    (void)json_object_set_new(
+        row, "warning",
+        json_sprintf("%s%s%s", text_of(row, "warning"), has(row, "warning") ? "; and " : "", text));
+}
+
+static void warn_of_key(json_t *row, enum node_key_outlook outlook, const char *runner)
+{
+    char text[TEXT_MAX];
+    if (outlook == NODE_KEY_PAPER)
+        (void)snprintf(text, sizeof(text),
+                       "it is encrypted, and starts only with the paper. On %s: ppn unlock --paper",
+                       runner);
+    else if (outlook == NODE_KEY_AWAY)
+        (void)snprintf(text, sizeof(text),
+                       "it is encrypted, and %s is away from home, so it waits for: ppn unlock %s",
+                       runner, runner);
+    else
+        (void)snprintf(text, sizeof(text),
+                       "it is encrypted, and waits until a helper of %s is on; see ppn encryption",
+                       runner);
+    (void)json_object_set_new(row, "needs_paper", json_boolean(outlook == NODE_KEY_PAPER));
+    if (outlook != NODE_KEY_COMES)
+        add_warning(row, text);
+}
+
+/* False: the row has got a problem. */
+static bool judge_encryption(const struct planning *planning, json_t *row,
+                             const struct ppn_vm_info *info)
+{
+    const struct node_flows *flows = planning->flows;
+    const json_t *offer = json_object_get(row, "offer");
+    bool rented = json_is_true(json_object_get(offer, "rented"));
+    bool moves = info->config.demand.encrypted && (rented || has(offer, "onward"));
+    enum vm_copy_verdict verdict =
+        node_takeover_judge_copy(flows, &planning->wish->dead, info, rented);
+    struct node_member runner;
+    (void)json_object_set_new(row, "encrypted", json_boolean(info->config.demand.encrypted));
+    if (verdict == VM_COPY_REFUSED) {
+        refuse(row,
+               "its copy is not encrypted as the VM was, and a rented machine may have changed it",
+               "see ppn backups");
+        return false;
+    }
+    if (verdict == VM_COPY_PLAIN)
+        add_warning(row, "its copy is from before it was encrypted: repeat ppn encrypt afterwards");
+    if (!info->config.demand.encrypted)
+        return true;
+    if (!node_member_by_name(flows->pool, text_of(offer, moves ? "onward" : "node"), &runner) ||
+        (runner.rights & PPN_RIGHT_RENTED) != 0) {
+        refuse(row, has(offer, "problem") ? text_of(offer, "problem") : "no machine can run it",
+               "its copy stays. Try again when a machine of your own can take it");
+        return false;
+    }
+    if (moves)
+        (void)json_object_set_new(row, "onward", json_string(runner.name));
+    warn_of_key(row,
+                node_takeover_outlook(flows, &info->config.lock, &runner.id, &planning->wish->dead),
+                runner.name);
+    return true;
+}
+
+static void add_publication(void *context, const struct ppn_publication *publication,
+                            const struct ppn_node_id *host)
+{
+    struct node_vm *vm = context;
+    struct ppn_vm_config *config = &vm->info.config;
+    if (ppn_request_id_equal(&publication->vm, &vm->info.id) &&
+        ppn_node_id_equal(host, &vm->node) &&
+        config->publication_count < PPN_PUBLICATIONS_OF_VM_MAX)
+        config->publications[config->publication_count++] = *publication;
+}
+
+static json_t *losses(const struct planning *planning, const struct ppn_request_id *id,
+                      const json_t *offer)
+{
+    const struct node_directory *directory = planning->flows->directory;
+    struct node_vm vm = {.node = planning->wish->dead};
+    if (!node_directory_listed(directory, &vm.node, id, &vm.info))
+        return json_array();
+    vm.info.config.publication_count = 0;
+    node_publication_each(directory, add_publication, &vm);
+    return node_takeover_losses(&vm.info, offer);
+}
+
+/* used: the memory that earlier rows take, by node. */
+static void judge(const struct planning *planning, json_t *row, json_t *used)
+{
+    const json_t *offer = json_object_get(row, "offer");
+    const char *node = text_of(offer, "node"), *no_room = text_of(offer, "no_room");
+    bool start = json_is_true(json_object_get(offer, "wanted")) && !planning->wish->stopped;
+    int64_t need = number_of(offer, "need_bytes");
+    char problem[TEXT_MAX], fix[TEXT_MAX];
+    struct ppn_vm_info offered, info;
+    struct ppn_node_id source;
+    struct ppn_failure failure;
+    if (offer == NULL || !node_takeover_offer_read(offer, &offered, &source))
+        return;
+    info = offered;
+    enum ppn_error error = node_takeover_believe(planning->flows, &source, &info, &failure);
+    (void)json_object_update_new(
+        row,
+        json_pack("{ss sO sO sI sb ss ss ss}", "node", node, "node_id",
+                  json_object_get(offer, "node_id"), "rented", json_object_get(offer, "rented"),
+                  "data_age_ms", (json_int_t)number_of(offer, "age_ms"), "start", start, "warning",
+                  warning_for(planning->flows, &offered, &info), "problem", "", "fix", ""));
+    (void)json_object_set_new(row, "lost", losses(planning, &info.id, offer));
+    if (!judge_encryption(planning, row, &info))
+        return;
+    const char *runner = has(row, "onward") ? text_of(row, "onward") : node;
+    int64_t taken = number_of(used, runner);
+    if (no_room[0] == '\0' && need > number_of(offer, "free_bytes") - taken)
+        no_room = "the other VMs take its memory";
+    if (has(offer, "problem") || error != PPN_OK) {
+        (void)snprintf(problem, sizeof(problem), "on %s: %s", node,
+                       has(offer, "problem") ? text_of(offer, "problem") : failure.text);
+        refuse(row, problem, "if that cannot be mended, see ppn backups");
+    } else if (start && no_room[0] != '\0') {
+        (void)snprintf(problem, sizeof(problem), "%s cannot start it: %s", runner, no_room);
+        (void)snprintf(fix, sizeof(fix),
+                       "stop other VMs on %s. Or take it without a start, and then resize or move "
+                       "it: ppn takeover %s %s --stopped",
+                       runner, planning->wish->dead_name, info.config.name);
+        refuse(row, problem, fix);
+    } else if (start) {
+        (void)json_object_set_new(used, runner, json_integer(taken + need));
+    }
+}
+
+static int compare(const void *one, const void *two)
+{
+    const json_t *a = *(json_t *const *)one, *b = *(json_t *const *)two;
+    int64_t x = number_of(json_object_get(a, "offer"), "memory_bytes"),
+            y = number_of(json_object_get(b, "offer"), "memory_bytes");
+    return x != y ? (x > y) - (x < y) : strcmp(text_of(a, "id"), text_of(b, "id"));
+}
+
+/* In the order of what_if_order, so that `ppn what-if` has said the same. */
+static json_t *judge_all(const struct planning *planning)
+{
+    json_t **sorted = (json_t **)calloc(json_object_size(planning->rows) + 1, sizeof(*sorted));
+    size_t count = 0;
+    if (sorted == NULL)
+        return NULL;
+    json_t *rows = json_array(), *used = json_object();
+    for (void *at = json_object_iter(planning->rows); at != NULL;
+         at = json_object_iter_next(planning->rows, at))
+        sorted[count++] = json_object_iter_value(at);
+    qsort((void *)sorted, count, sizeof(*sorted), compare);
+    for (size_t i = 0; i < count; i++) {
+        judge(planning, sorted[i], used);
+        (void)json_array_append(rows, sorted[i]);
+    }
+    json_decref(used);
+    free((void *)sorted);
+    return rows;
+}
+
+static enum ppn_error check_wish(const struct planning *planning, const json_t *rows,
+                                 struct ppn_failure *failure)
+{
+    for (size_t i = 0; i < json_array_size(planning->words); i++) {
+        const json_t *word = json_array_get(planning->words, i);
+        const char *node;
+        bool found = false;
+        for (size_t k = 0; !found && k < json_array_size(rows); k++)
+            found = names(word, text_of(json_array_get(rows, k), "id"),
+                          text_of(json_array_get(rows, k), "name"), &node);
+        if (!found)
+            return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
+                            "%s has no VM %.*s, or it was taken over already; see ppn ps",
+                            planning->wish->dead_name, (int)strcspn(json_string_value(word), "@"),
+                            json_string_value(word));
+    }
+    return PPN_OK;
+}
+
+enum ppn_error node_takeover_plan(const struct node_flows *flows,
+                                  const struct node_takeover_wish *wish,
+                                  const struct node_takeover_survey *survey, json_t **rows,
+                                  struct ppn_failure *failure)
+{
+    struct planning planning = {flows, wish, json_object(), json_deep_copy(wish->vms)};
+    if (wish->vms != NULL && planning.words == NULL) {
+        json_decref(planning.rows);
+        *rows = NULL;
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    node_vm_each(flows->directory, resolve_names, &planning);
+    for (size_t i = 0; i < json_array_size(survey->offers); i++)
+        add_offer(&planning, json_array_get(survey->offers, i));
+    node_vm_each(flows->directory, add_listed, &planning);
+    *rows = planning.rows != NULL ? judge_all(&planning) : NULL;
+    json_decref(planning.rows);
+    enum ppn_error error = *rows != NULL ? check_wish(&planning, *rows, failure)
+                                         : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    json_decref(planning.words);
+    return error;
+}
+
+enum ppn_error node_takeover_sign(const struct node_flows *flows, const struct ppn_node_id *dead,
+                                  const json_t *row, struct node_takeover_order *order,
+                                  struct ppn_failure *failure)
+{
+    struct ppn_request_id task = node_takeover_new_id();
+    struct ppn_node_id source, holder;
+    struct ppn_vm_info info;
+    *order = (struct node_takeover_order){.dead = *dead,
+                                          .start = json_is_true(json_object_get(row, "start"))};
+    if (!node_takeover_offer_read(json_object_get(row, "offer"), &info, &source) ||
+        !node_takeover_unhex(row, "node_id", holder.bytes, PPN_ID_SIZE))
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    enum ppn_error error = node_takeover_believe(flows, &source, &info, failure);
+    return error != PPN_OK
+               ? error
+               : node_ownership_grant_takeover(flows->pool, &info, PPN_OWNERSHIP_TAKEOVER, &holder,
+                                               &task, &order->grant, failure);
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What a takeover of an encrypted VM needs beside room: a copy that is the VM's, and its key. The
+ * holder of a copy has no key, and asks for none. */
+
+#include "failover/takeover_offer.h"
+#include "keys/keys_view.h"
+#include "vm/move/vm_terms.h"
+
+/* Compares a copy with what this node has heard of the VM from machines of the owner. `info` needs
+ * the id, the key's id and the requester. */
+enum vm_copy_verdict node_takeover_judge_copy(const struct node_flows *flows,
+                                              const struct ppn_node_id *dead,
+                                              const struct ppn_vm_info *info, bool on_rented);
+
+enum node_key_outlook {
+    NODE_KEY_COMES,
+    NODE_KEY_HELPER_OFF, /* it comes when a helper is on */
+    NODE_KEY_AWAY,       /* it comes after `ppn unlock NODE` */
+    NODE_KEY_PAPER
+};
+
+/* How the member `runner` would get a VM's key without the member `dead`. `alive` is a set of the
+ * view's members. Pure. */
+enum node_key_outlook node_key_outlook(const struct keys_view *view, const struct ppn_vm_lock *lock,
+                                       const struct ppn_node_id *runner,
+                                       const struct ppn_node_id *dead, uint64_t alive);
+/* The same, as this node knows the pool. */
+enum node_key_outlook node_takeover_outlook(const struct node_flows *flows,
+                                            const struct ppn_vm_lock *lock,
+                                            const struct ppn_node_id *runner,
+                                            const struct ppn_node_id *dead);
+
+/* For a start without a person. REFUSED: the VM would not run here, or would run in clear. */
+enum ppn_error node_takeover_check_unattended(const struct node_flows *flows,
+                                              const struct node_takeover_offer *offer,
+                                              struct ppn_failure *failure) PPN_CHECK;

@@ -1,2 +1,0 @@
-file(GLOB sources CONFIGURE_DEPENDS *.c)
-ppn_core(lease SOURCES ${sources} LINK ppn_base)

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: ISC
+#include "monitor/alerts.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "monitor/health.h"
+#include "monitor/observe.h"
+#include "node/pool/pool.h"
+#include "wire/peer.h"
+
+enum { SLOW_MS = 5000, QUICK_MS = 1000, IMPATIENT_S = 60 };
+
+struct node_alerts {
+    struct node_alerts_config config;
+    struct node_shared_watch watch;
+    struct os_timer timer;
+    struct node_senders senders;
+    struct node_health health;
+    struct node_observer observer;
+    uint32_t channel_count; /* also those that are withheld */
+    uint64_t revisions;     /* their sum */
+    bool news;              /* the channels have changed since the last step */
+    struct node_outlet *outlets[NODE_ALERT_CHANNELS_MAX];
+};
+
+static struct node_outlet *take_outlet(struct node_outlet **outlets,
+                                       const struct node_shared_entry *entry)
+{
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && entry->value != NULL; i++) {
+        struct node_outlet *outlet = outlets[i];
+        if (outlet != NULL && outlet->revision == entry->revision &&
+            strcmp(outlet->name, entry->name + strlen(NODE_ALERTS_PREFIX)) == 0) {
+            outlets[i] = NULL;
+            return outlet;
+        }
+    }
+    return NULL;
+}
+
+static void read_channels(void *context)
+{
+    struct node_alerts *alerts = context;
+    struct node_outlet *before[NODE_ALERT_CHANNELS_MAX];
+    struct node_shared_entry entry;
+    uint32_t cursor = 0, count = 0;
+    uint64_t revisions = 0;
+    memcpy((void *)before, (const void *)alerts->outlets, sizeof(before));
+    memset((void *)alerts->outlets, 0, sizeof(before));
+    alerts->channel_count = 0;
+    while (count < NODE_ALERT_CHANNELS_MAX &&
+           node_shared_next(alerts->config.shared, NODE_ALERTS_PREFIX, &cursor, &entry)) {
+        struct node_outlet *outlet = take_outlet(before, &entry);
+        alerts->outlets[count] =
+            outlet != NULL ? outlet : node_outlet_open(&alerts->senders, &entry);
+        count += alerts->outlets[count] != NULL;
+        alerts->channel_count++;
+        revisions += entry.revision;
+    }
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX; i++) {
+        if (before[i] != NULL)
+            node_outlet_close(before[i], true);
+    }
+    if (revisions != alerts->revisions)
+        os_timer_after(&alerts->timer, ppn_ms(0));
+    alerts->news = alerts->news || revisions != alerts->revisions;
+    alerts->revisions = revisions;
+}
+
+static void set_finding(const struct node_alerts *alerts)
+{
+    struct node_pool *pool = alerts->config.pool;
+    struct ppn_finding *finding = &pool->findings[NODE_FINDING_ALERTS];
+    *finding = (struct ppn_finding){0};
+    if (alerts->channel_count == 0 && node_shared_trusted(pool, &pool->identity.id))
+        *finding =
+            (struct ppn_finding){"no-alerts", "hint", "ppn alerts --help shows how to add one",
+                                 "the pool has no channel to tell you when something fails"};
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->outlets[i] != NULL; i++) {
+        const struct node_outlet *outlet = alerts->outlets[i];
+        const struct alert_attempt *attempt = &outlet->teller.ledger.attempt;
+        *finding = (struct ppn_finding){"alerts", "ok", "", "no channel for alerts has failed"};
+        if (attempt->error[0] == '\0')
+            continue;
+        *finding = (struct ppn_finding){"alerts-failing", "problem",
+                                        "mend the cause, then run: ppn alerts test", ""};
+        (void)snprintf(finding->text, sizeof(finding->text),
+                       "%s could not send alerts through %s: %s", attempt->by, outlet->name,
+                       attempt->error);
+        return;
+    }
+}
+
+/* True: the next step is needed soon. */
+static bool step_outlets(struct node_alerts *alerts)
+{
+    struct alert_view view = node_observe(&alerts->observer);
+    bool soon = false;
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->outlets[i] != NULL; i++) {
+        const struct alert_teller *teller = &alerts->outlets[i]->teller;
+        node_outlet_step(alerts->outlets[i], view);
+        soon = soon || teller->phase != ALERT_IDLE || teller->silent_s < IMPATIENT_S;
+    }
+    return soon;
+}
+
+static void step(void *context)
+{
+    struct node_alerts *alerts = context;
+    const struct node_pool *pool = alerts->config.pool;
+    bool soon = false;
+    node_health_measure(&alerts->health);
+    if (alerts->channel_count > 0 && pool->phase == NODE_MEMBER && pool->gossip != NULL) {
+        node_senders_update(&alerts->senders);
+        node_health_spread(&alerts->health, &alerts->senders, alerts->news);
+        alerts->news = false;
+        soon = alerts->outlets[0] != NULL && step_outlets(alerts);
+    }
+    set_finding(alerts);
+    os_timer_after(&alerts->timer, ppn_ms(soon ? QUICK_MS : SLOW_MS));
+}
+
+struct node_outlet *node_alerts_outlet(struct node_alerts *alerts, const char *name)
+{
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->outlets[i] != NULL; i++) {
+        if (strcmp(alerts->outlets[i]->name, name) == 0)
+            return alerts->outlets[i];
+    }
+    return NULL;
+}
+
+const struct alert_health *node_alerts_health(const struct node_alerts *alerts)
+{
+    return &alerts->health.own;
+}
+
+enum ppn_error node_alerts_frame(struct node_alerts *alerts, const struct ppn_node_id *from,
+                                 const struct wire_peer_frame *frame)
+{
+    static struct alert_ledger ledger;
+    struct wire_alert alert;
+    enum ppn_error error = wire_alert_decode(frame->alerts, &alert, &ledger);
+    if (error != PPN_OK)
+        return error == PPN_ERROR_VERSION ? PPN_ERROR_UNSUPPORTED : error;
+    if (alert.type == WIRE_ALERT_HEALTH)
+        node_health_hear(&alerts->health, from, &alert.health);
+    struct node_outlet *outlet =
+        alert.type == WIRE_ALERT_TELLER ? node_alerts_outlet(alerts, alert.channel) : NULL;
+    if (outlet != NULL && outlet->revision == alert.revision)
+        node_outlet_hear(outlet, from, &alert, &ledger);
+    return PPN_OK;
+}
+
+struct node_alerts *node_alerts_open(const struct node_alerts_config *config)
+{
+    struct node_alerts *alerts = calloc(1, sizeof(*alerts));
+    if (alerts == NULL)
+        return NULL;
+    *alerts = (struct node_alerts){.config = *config,
+                                   .watch = {read_channels, alerts, NULL},
+                                   .senders = {.pool = config->pool, .peers = config->peers},
+                                   .health = {.pool = config->pool},
+                                   .observer = {.pool = config->pool,
+                                                .directory = config->directory,
+                                                .health = &alerts->health,
+                                                .keys = config->keys}};
+    os_timer_init(&alerts->timer, config->pool->loop, step, alerts);
+    os_timer_after(&alerts->timer, ppn_ms(QUICK_MS));
+    node_shared_watch(config->shared, &alerts->watch);
+    read_channels(alerts);
+    return alerts;
+}
+
+void node_alerts_close(struct node_alerts *alerts)
+{
+    if (alerts == NULL)
+        return;
+    node_shared_unwatch(alerts->config.shared, &alerts->watch);
+    os_timer_stop(&alerts->timer);
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->outlets[i] != NULL; i++)
+        node_outlet_close(alerts->outlets[i], false);
+    node_observer_free(&alerts->observer);
+    node_health_free(&alerts->health);
+    free(alerts);
+}
+
+void node_alerts_observe_retention(struct node_alerts *alerts,
+                                   const struct node_retention_source *source)
+{
+    alerts->observer.retention = *source;
+}

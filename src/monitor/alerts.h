@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Tells the owner about troubles (docs/internals/alerts.md). The rules are in monitor/core/teller.h. Each
+ * shared setting "alerts/NAME" is a channel, and this node runs an outlet for each that it has. */
+
+#include "monitor/outlet.h"
+
+struct node_alerts;
+struct node_directory;
+struct node_keys;
+struct node_retention_source;
+struct wire_peer_frame;
+
+enum { NODE_ALERT_CHANNELS_MAX = 8 };
+
+struct node_alerts_config {
+    struct node_pool *pool;
+    struct node_peers *peers;
+    struct node_shared *shared;
+    const struct node_directory *directory;
+    const struct node_keys *keys;
+};
+
+/* NULL: out of memory. */
+struct node_alerts *node_alerts_open(const struct node_alerts_config *config);
+/* NULL is allowed. */
+void node_alerts_close(struct node_alerts *alerts);
+/* From now on these are told too. The source must outlive the alerts. */
+void node_alerts_observe_retention(struct node_alerts *alerts,
+                                   const struct node_retention_source *source);
+
+/* NULL: this node cannot send through a channel of that name. Valid until the caller returns to
+ * the loop. */
+struct node_outlet *node_alerts_outlet(struct node_alerts *alerts, const char *name);
+
+/* The state of this machine's disks. */
+const struct alert_health *node_alerts_health(const struct node_alerts *alerts);
+
+enum ppn_error node_alerts_frame(struct node_alerts *alerts, const struct ppn_node_id *from,
+                                 const struct wire_peer_frame *frame) PPN_CHECK;

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The payload of the frame ALERTS, and the stored form of a ledger (docs/internals/alerts.md). */
+
+#include "base/slice.h"
+#include "monitor/core/teller.h"
+
+enum { WIRE_ALERT_MAX = 1024 + ALERT_LEDGER_MAX * 136 };
+
+enum wire_alert_type { WIRE_ALERT_HEALTH, WIRE_ALERT_TELLER, WIRE_ALERT_LATER /* never sent */ };
+
+struct wire_alert {
+    enum wire_alert_type type;
+    bool answer; /* it causes no further answer */
+    struct alert_health health;
+
+    char channel[PPN_NAME_MAX + 1];
+    uint64_t revision; /* of the channel's setting */
+    enum alert_phase phase;
+    uint64_t digest;
+    bool has_ledger;
+};
+
+/* With has_ledger, it has the ledger's attempt and its first `count` entries. */
+enum ppn_error wire_alert_encode(const struct wire_alert *alert, const struct alert_ledger *ledger,
+                                 uint32_t count, struct ppn_writer *writer) PPN_CHECK;
+/* The entries are in the order of the bytes, so this ledger serves only for a merge. */
+enum ppn_error wire_alert_decode(struct ppn_slice bytes, struct wire_alert *alert,
+                                 struct alert_ledger *ledger) PPN_CHECK;

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: ISC
+#include "monitor/core/message.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+
+enum { FOOTER_MAX = 256 };
+
+struct wording {
+    const char *before, *now, *past; /* around the name */
+};
+
+static const struct {
+    const char *name;
+    struct wording wording;
+} kinds[ALERT_KINDS] = {
+    [ALERT_SILENT] = {"silent", {"", " is silent", " was silent"}},
+    [ALERT_DISK_FAILING] = {"disk-failing", {"a disk of ", " is failing", " was failing"}},
+    [ALERT_DISK_FULL] = {"disk-full", {"the disk of ", " is nearly full", " was nearly full"}},
+    [ALERT_RESTARTED] = {"restarted", {"", " was restarted on another machine", ""}},
+    [ALERT_COPY] = {"copy", {"the copy of ", " is too old", " was too old"}},
+    [ALERT_BACKUP] = {"backup",
+                      {"the backup of ", " failed or is overdue", " had failed or was overdue"}},
+    [ALERT_PROOF] = {"proof", {"the backup of ", " is not proven", " was not proven"}},
+    [ALERT_LOCKED] = {"locked", {"", " waits for its key", " waited for its key"}},
+    [ALERT_AWAY] = {"away", {"", " is on another network", " was on another network"}},
+    [ALERT_RETENTION] = {"retention",
+                         {"old backups of ", " will be deleted", " were to be deleted"}}};
+
+const char *alert_kind_name(const struct alert_key *key)
+{
+    return key->kind < ALERT_KINDS ? kinds[key->kind].name : NULL;
+}
+
+void alert_headline(const struct alert_key *key, uint64_t level, const char *name, bool over,
+                    char text[static ALERT_HEADLINE_MAX + 1])
+{
+    static const struct wording missing = {"", " has no copy", " had no copy"};
+    static const struct wording damaged = {"the copy of ", " is damaged", " was damaged"};
+    PPN_ASSERT(key->kind < ALERT_KINDS);
+    const struct wording *wording = &kinds[key->kind].wording;
+    if (key->kind == ALERT_COPY && level > ALERT_COPY_OLD)
+        wording = level == ALERT_COPY_MISSING ? &missing : &damaged;
+    (void)snprintf(text, ALERT_HEADLINE_MAX + 1, "%s%s%.*s%s", over ? "over: " : "",
+                   wording->before, PPN_NAME_MAX, name, over ? wording->past : wording->now);
+    alert_clean(text);
+}
+
+static void add_line(struct alert_message *message, const char *line)
+{
+    size_t size = strlen(message->body);
+    PPN_ASSERT(size + strlen(line) + 1 <= ALERT_BODY_MAX);
+    (void)ppn_text_copy(message->body + size, sizeof(message->body) - size, line);
+    alert_clean(message->body + size);
+    memcpy(message->body + size + strlen(line), "\n", 2);
+}
+
+static void finish(struct alert_message *message, const char *headline, uint32_t further,
+                   const char *pool, const char *sender)
+{
+    char more[32] = "", line[FOOTER_MAX];
+    if (further > 0)
+        (void)snprintf(more, sizeof(more), " (and %u more)", further);
+    (void)snprintf(message->subject, sizeof(message->subject), "PPN %.*s: %.*s%s", PPN_NAME_MAX,
+                   pool, ALERT_HEADLINE_MAX, headline, more);
+    alert_clean(message->subject);
+    (void)snprintf(line, sizeof(line), "Sent by %.*s of the pool %.*s.", PPN_NAME_MAX, sender,
+                   PPN_NAME_MAX, pool);
+    add_line(message, line);
+}
+
+/* False: it does not fit. */
+static bool add_news(struct alert_message *message, const struct alert_news *news,
+                     const char *headline)
+{
+    if (strlen(message->body) + strlen(headline) + strlen(news->text) + FOOTER_MAX > ALERT_BODY_MAX)
+        return false;
+    add_line(message, headline);
+    if (news->text[0] != '\0')
+        add_line(message, news->text);
+    add_line(message, "");
+    return true;
+}
+
+void alert_message_of(const struct alert_teller *teller, const char *pool, const char *sender,
+                      struct alert_message *message)
+{
+    char first[ALERT_HEADLINE_MAX + 1] = "", line[ALERT_HEADLINE_MAX + 1];
+    uint32_t count = 0, left_out = 0;
+    *message = (struct alert_message){0};
+    for (int over = 0; over < 2; over++) {
+        for (uint32_t i = 0; i < teller->news_count; i++) {
+            const struct alert_news *news = &teller->news[i];
+            if (!news->chosen || news->over != (over == 1))
+                continue;
+            alert_headline(&news->key, news->level, news->name, news->over, line);
+            if (count++ == 0)
+                memcpy(first, line, sizeof(first));
+            message->urgent = message->urgent || !news->over;
+            left_out += !add_news(message, news, line);
+        }
+    }
+    PPN_ASSERT(count > 0);
+    if (left_out > 0) {
+        (void)snprintf(line, sizeof(line), "And %u more; \"ppn alerts\" lists what is wrong.",
+                       left_out);
+        add_line(message, line);
+    }
+    finish(message, first, count - 1, pool, sender);
+}
+
+void alert_test_message(const char *pool, const char *sender, struct alert_message *message)
+{
+    *message = (struct alert_message){0};
+    add_line(message, "This is a test. Alerts of this pool will reach you like this message.");
+    add_line(message, "");
+    finish(message, "a test", 0, pool, sender);
+}

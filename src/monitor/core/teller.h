@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides when this node sends a message through one channel (docs/internals/alerts.md). Every
+ * member that has the channel runs a teller. There is no leader: a teller waits longer the more
+ * senders rank before it, announces a claim, and sends what its ledger still lacks.
+ *
+ *   IDLE      -> CLAIMING   news has lasted long enough, and no other teller is busy
+ *   CLAIMING  -> IDLE       the ledger has the news now, or a teller sends, or one with a lower id
+ *                           claims
+ *   CLAIMING  -> SENDING    after ALERT_CLAIM_S
+ *   SENDING   -> IDLE       alert_teller_sent; after a success the ledger has the news
+ *
+ * Invariants:
+ *   1. The ledger has only what a server has accepted.
+ *   2. While the senders reach each other, nothing is told twice.
+ *   3. A trouble is told only after it has lasted, and "over" only for what is known to be well.
+ *   4. Each return of a trouble within a day makes its "over" wait four times as long, up to a day.
+ *
+ *   failure                              result
+ *   the first sender is dead             the next one sends, also about that death
+ *   it dies while it sends               the next one sends after ALERT_BUSY_S, maybe a second time
+ *   it cannot reach the server           the next one tries; each retries, at last once an hour
+ *   a daemon starts again                its ledger is stored, and a claim brings it the others'
+ *   the senders are cut in two           each side tells what it sees; the ledgers merge later
+ *   two senders disagree for ever        that is flapping: at last two messages a day
+ *   more troubles than the ledger holds  the others are told when there is room */
+
+#include "monitor/core/ledger.h"
+
+enum {
+    ALERT_SILENT_DEFAULT_S = 600,
+    ALERT_SILENT_MIN_S = 5,
+    ALERT_SILENT_MAX_S = 7 * 24 * 3600,
+    ALERT_CLAIM_S = 2,
+    ALERT_SEND_S = 45,               /* the longest try */
+    ALERT_BUSY_S = ALERT_SEND_S + 10 /* how long the claim of another teller counts */
+};
+
+/* The numbers are sent. */
+enum alert_phase { ALERT_IDLE, ALERT_CLAIMING, ALERT_SENDING };
+
+/* A difference between the world and the ledger. */
+struct alert_news {
+    struct alert_key key;
+    bool over;
+    bool chosen; /* for the message that is being sent */
+    uint64_t level;
+    char name[PPN_NAME_MAX + 1];
+    const char *text; /* borrowed from the view of the last step; "" if it is over */
+    struct ppn_instant since;
+};
+
+struct alert_teller {
+    struct ppn_node_id self;
+    uint32_t silent_s; /* all other waits follow from it */
+    enum alert_phase phase;
+    struct ppn_instant claim_until, rest_until, other_until;
+    struct ppn_node_id other;
+    uint32_t failures;
+    uint32_t news_count;
+    struct alert_ledger ledger;
+    struct alert_news news[2 * ALERT_LEDGER_MAX]; /* by key; the second half is for a step */
+};
+
+struct alert_view {
+    struct ppn_instant now;
+    struct ppn_wall wall;
+    uint32_t rank; /* the number of live senders before this one */
+    const struct alert_trouble *troubles;
+    uint32_t trouble_count;
+    const void *context;
+    /* False also if this node cannot know. */
+    bool (*is_well)(const void *context, const struct alert_key *key);
+};
+
+/* The memory must be zero. */
+void alert_teller_init(struct alert_teller *teller, const struct ppn_node_id *self,
+                       uint32_t silent_s, struct ppn_instant now);
+
+/* Call it every few seconds. True: the phase has changed, and the other senders must hear it. If it
+ * is ALERT_SENDING now, send the chosen news, and call alert_teller_sent within ALERT_SEND_S. */
+bool alert_teller_step(struct alert_teller *teller, const struct alert_view *view);
+/* `error` is "" after a success. The other senders must then get the phase and the ledger. */
+void alert_teller_sent(struct alert_teller *teller, const char *by, const char *error,
+                       struct ppn_instant now, struct ppn_wall wall);
+/* The phase of another sender. True: the other senders must hear ours. */
+bool alert_teller_hear(struct alert_teller *teller, const struct ppn_node_id *from,
+                       enum alert_phase phase, struct ppn_instant now);

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: ISC
+#include "monitor/counters.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/hash.h"
+#include "host/facts.h"
+#include "host/host_read.h"
+#include "os/os_file.h"
+
+enum {
+    TABLE_MAX = 4 * 1024 * 1024, /* of /proc: some ten thousand devices */
+    SENSORS_MAX = 4              /* of one chip; the first is usually that of the whole package */
+};
+
+/* NULL: it cannot be read. The caller frees it. */
+static char *read_table(const char *root, const char *name)
+{
+    char path[HOST_PATH_MAX];
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    (void)snprintf(path, sizeof(path), "%s/proc/%s", root, name);
+    return os_file_read(path, TABLE_MAX, &bytes, &size, NULL) == PPN_OK ? (char *)bytes : NULL;
+}
+
+static uint64_t ticks_to_ms(uint64_t ticks)
+{
+    return ticks * 1000 / (uint64_t)sysconf(_SC_CLK_TCK);
+}
+
+/* ---- disks and network cards ---- */
+
+struct sum {
+    uint32_t count;
+    uint64_t in_bytes, out_bytes;
+    uint64_t names; /* changes when a device comes or goes */
+};
+
+static void add(struct sum *sum, const struct figures_device *device)
+{
+    sum->count++;
+    sum->in_bytes += device->in_bytes;
+    sum->out_bytes += device->out_bytes;
+    sum->names +=
+        ppn_hash64((struct ppn_hash_key){0, 0}, ppn_slice(device->name, strlen(device->name)));
+}
+
+static void set_pair(struct figures_reading *reading, enum figure in, enum figure out,
+                     const struct sum *sum)
+{
+    if (sum->count == 0)
+        return;
+    reading->value[in] = sum->in_bytes;
+    reading->value[out] = sum->out_bytes;
+    reading->source[in] = reading->source[out] = sum->names;
+}
+
+/* Partitions, RAID, bridges and tunnels would count the same bytes again. */
+static bool is_hardware(const char *root, const char *class, const char *name)
+{
+    char path[HOST_PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/sys/%s/%s/device", root, class, name);
+    return os_file_exists(path);
+}
+
+/* One of the paths to an NVMe disk, which is listed itself. */
+static bool is_hidden(const char *root, const char *disk)
+{
+    char path[HOST_PATH_MAX];
+    uint64_t hidden = 0;
+    (void)snprintf(path, sizeof(path), "/sys/block/%s/hidden", disk);
+    return host_read_number(root, path, &hidden) && hidden != 0;
+}
+
+static void count_disks(const char *root, struct figures_reading *reading)
+{
+    char *table = read_table(root, "diskstats");
+    struct figures_device disk;
+    struct sum sum = {0};
+    for (const char *at = table; at != NULL && figures_next_disk(&at, &disk);)
+        if (is_hardware(root, "block", disk.name) && !is_hidden(root, disk.name))
+            add(&sum, &disk);
+    set_pair(reading, FIGURE_DISK_READ, FIGURE_DISK_WRITE, &sum);
+    free(table);
+}
+
+void host_count_network(const char *root, struct figures_reading *reading, host_interface_fn *each,
+                        void *context)
+{
+    char *table = read_table(root, "net/dev");
+    struct figures_device interface;
+    struct sum cards = {0}, others = {0};
+    for (const char *at = table; at != NULL && figures_next_interface(&at, &interface);) {
+        each(context, &interface);
+        if (strcmp(interface.name, "lo") != 0 && strncmp(interface.name, "ppn", 3) != 0)
+            add(is_hardware(root, "class/net", interface.name) ? &cards : &others, &interface);
+    }
+    /* A container has no card. */
+    set_pair(reading, FIGURE_RECEIVE, FIGURE_TRANSMIT, cards.count > 0 ? &cards : &others);
+    free(table);
+}
+
+/* ---- temperature ---- */
+
+struct sensors {
+    const char *folder, *label; /* each entry of the folder says in this file what it is */
+    const char *kinds;          /* each with a space on both sides */
+    bool numbered;
+};
+
+/* The best first. The sensors of disks are left alone, because a question may wake the disk. */
+static const struct sensors sensors[] = {
+    {"/sys/class/hwmon", "name", " coretemp k10temp k8temp zenpower via_cputemp cpu_thermal ",
+     true},
+    {"/sys/class/thermal", "type", " x86_pkg_temp cpu-thermal acpitz ", false}};
+
+static bool is_wanted(const char *root, const struct sensors *class, const char *entry)
+{
+    char path[HOST_PATH_MAX], text[HOST_TEXT_MAX], word[64];
+    (void)snprintf(path, sizeof(path), "%s/%s/%s", class->folder, entry, class->label);
+    if (!host_read(root, path, text))
+        return false;
+    (void)snprintf(word, sizeof(word), " %.32s ", text);
+    return strstr(class->kinds, word) != NULL;
+}
+
+/* In tenths of a degree; 0: none. Broken sensors say 0 or 255 degrees. */
+static uint64_t hottest(const char *root, const struct sensors *class)
+{
+    struct host_names names;
+    uint64_t most = 0;
+    host_list(root, class->folder, &names);
+    for (uint32_t i = 0; i < names.count; i++) {
+        if (!is_wanted(root, class, names.names[i]))
+            continue;
+        for (uint32_t n = 1; n <= (class->numbered ? SENSORS_MAX : 1); n++) {
+            char path[HOST_PATH_MAX], file[32] = "temp";
+            uint64_t milli = 0;
+            if (class->numbered)
+                (void)snprintf(file, sizeof(file), "temp%u_input", n);
+            (void)snprintf(path, sizeof(path), "%s/%s/%s", class->folder, names.names[i], file);
+            if (host_read_number(root, path, &milli) && milli / 100 > most &&
+                milli / 100 <= figure_max(FIGURE_TEMPERATURE))
+                most = milli / 100;
+        }
+    }
+    return most;
+}
+
+void host_count_machine(const char *root, struct figures_reading *reading)
+{
+    char *table = read_table(root, "stat");
+    uint64_t ticks = 0, tenths = 0;
+    if (table != NULL && figures_read_cpu(table, &ticks, &reading->cpus))
+        reading->value[FIGURE_CPU] = ticks_to_ms(ticks);
+    free(table);
+    count_disks(root, reading);
+    for (size_t i = 0; tenths == 0 && i < sizeof(sensors) / sizeof(sensors[0]); i++)
+        tenths = hottest(root, &sensors[i]);
+    if (tenths != 0)
+        reading->value[FIGURE_TEMPERATURE] = tenths;
+}
+
+void host_count_process(const char *root, pid_t pid, struct figures_reading *reading)
+{
+    char path[64], text[HOST_TEXT_MAX];
+    struct figures_process process;
+    (void)snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
+    if (!host_read(root, path, text) || !figures_read_process(text, &process))
+        return;
+    reading->value[FIGURE_CPU] = ticks_to_ms(process.busy_ticks);
+    reading->source[FIGURE_CPU] = process.start_ticks;
+    reading->value[FIGURE_MEMORY] = process.resident_pages * (uint64_t)sysconf(_SC_PAGESIZE);
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The latest figures of all machines and VMs, for one answer. Names come from the log and the
+ * directory, so a member can add numbers only to its own machine and to its own VMs. */
+
+#include "base/vm.h"
+#include "monitor/core/figures.h"
+#include "monitor/reports.h"
+#include "node/pool/flows.h"
+
+struct api_request;
+
+struct node_figures_machine {
+    struct ppn_node_id id;
+    const char *name;
+    struct node_report report;
+    bool hidden; /* this node lacks the right to see its figures */
+    bool alive;
+    struct figures_machine machine; /* without a report, the little that gossip tells */
+    enum ppn_power power;
+    bool lid_closed, throttled;
+};
+
+struct node_figures_vm {
+    struct ppn_request_id id;
+    char name[PPN_NAME_MAX + 1];
+    const struct node_figures_machine *on;
+    enum ppn_vm_state state;
+    struct ppn_vm_sizes sizes;
+    const struct figures *figures;      /* or NULL */
+    int64_t copy_age_ms, backup_age_ms; /* -1: it has none */
+};
+
+/* Both lists are in the order of names. */
+struct node_figures_view {
+    const struct node_flows *flows;
+    uint32_t machine_count, vm_count;
+    struct node_figures_machine *machines;
+    struct node_figures_vm *vms;
+};
+
+/* Gathers the reports, then calls `answer` unless the asker has gone. */
+typedef void node_figures_answer_fn(const struct node_figures_view *view,
+                                    struct api_request *request);
+void node_figures_serve(const struct node_flows *flows, struct api_request *request,
+                        node_figures_answer_fn *answer);

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: ISC
+#include "monitor/health.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "monitor/send/smart.h"
+#include "node/pool/pool.h"
+#include "os/os_file.h"
+
+enum { REPEAT_S = 300 };
+
+/* The service of the daemon may not open disks, so ppn-disks.service asks smartctl. */
+static struct alert_disks read_report(const struct node_pool *pool)
+{
+    char path[OS_PATH_MAX];
+    const char *socket = pool->options.socket, *slash = strrchr(socket, '/');
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    json_t *report = NULL;
+    (void)snprintf(path, sizeof(path), "%.*s" ALERT_DISKS_FILE,
+                   slash != NULL ? (int)(slash + 1 - socket) : 0, socket);
+    if (os_file_read(path, ALERT_DISKS_FILE_MAX, &bytes, &size, NULL) == PPN_OK)
+        report = json_loadb((const char *)bytes, size, 0, NULL);
+    struct alert_disks disks = alert_disks_of(report);
+    json_decref(report);
+    free(bytes);
+    return disks;
+}
+
+static void set_finding(struct ppn_finding *finding, const struct alert_disks *disks)
+{
+    *finding = (struct ppn_finding){0};
+    if (disks->verdict == ALERT_TROUBLE) {
+        *finding = (struct ppn_finding){
+            "disk-failing", "problem", "move the VMs away (ppn drain), then replace that disk", ""};
+        (void)snprintf(finding->text, sizeof(finding->text), "a disk is failing: %s", disks->note);
+    } else if (disks->count > 0 && !disks->smartctl) {
+        *finding = (struct ppn_finding){"no-smartctl", "hint", "sudo apt install smartmontools",
+                                        "a disk that begins to fail here would not be noticed"};
+    } else if (disks->good > 0) {
+        *finding = (struct ppn_finding){"disks", "ok", "", "no disk reports a fault"};
+    }
+}
+
+/* The VMs may be on a disk of their own. */
+static void measure_room(const struct node_pool *pool, bool was, struct alert_health *own)
+{
+    static const char *const folders[] = {"", "/vms"};
+    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {
+        char path[OS_PATH_MAX];
+        struct os_space space;
+        (void)snprintf(path, sizeof(path), "%s%s", pool->options.state_dir, folders[i]);
+        if (own->full == ALERT_TROUBLE || os_file_space(path, &space, NULL) != PPN_OK)
+            continue;
+        own->full = ALERT_WELL;
+        if (!alert_is_nearly_full(space.total_bytes, space.free_bytes, was))
+            continue;
+        own->full = ALERT_TROUBLE;
+        (void)snprintf(own->full_note, sizeof(own->full_note), "%llu MiB are free for %.100s",
+                       (unsigned long long)(space.free_bytes >> 20), path);
+    }
+}
+
+void node_health_measure(struct node_health *health)
+{
+    struct node_pool *pool = health->pool;
+    struct alert_disks disks = read_report(pool);
+    struct alert_health own = {.failing = disks.verdict};
+    memcpy(own.failing_note, disks.note, sizeof(own.failing_note));
+    if (store_disk_error(pool->store) != PPN_OK) {
+        own.failing = ALERT_TROUBLE;
+        (void)ppn_text_copy(own.failing_note, sizeof(own.failing_note),
+                            "its disk cannot be written");
+    }
+    measure_room(pool, health->own.full == ALERT_TROUBLE, &own);
+    set_finding(&pool->findings[NODE_FINDING_DISKS], &disks);
+    health->changed =
+        health->changed || own.full != health->own.full || own.failing != health->own.failing;
+    health->own = own;
+}
+
+void node_health_spread(struct node_health *health, const struct node_senders *senders, bool all)
+{
+    struct ppn_instant now = os_now(health->pool->loop);
+    struct wire_alert alert = {.type = WIRE_ALERT_HEALTH, .health = health->own};
+    all = all || health->changed || ppn_due(health->repeat_at, now);
+    for (uint32_t i = 0; i < senders->count; i++) {
+        if (all || senders->list[i].fresh)
+            node_senders_send(senders, &senders->list[i].id, &alert, NULL);
+    }
+    health->changed = false;
+    if (all)
+        health->repeat_at = ppn_after(now, ppn_seconds(REPEAT_S));
+}
+
+static struct node_health_row *find(const struct node_health *health,
+                                    const struct ppn_node_id *node)
+{
+    for (uint32_t i = 0; i < health->count; i++) {
+        if (ppn_node_id_equal(&health->rows[i].node, node))
+            return &health->rows[i];
+    }
+    return NULL;
+}
+
+void node_health_hear(struct node_health *health, const struct ppn_node_id *from,
+                      const struct alert_health *theirs)
+{
+    struct node_member member;
+    struct node_health_row *row = find(health, from);
+    for (uint32_t i = 0; row == NULL && i < health->count; i++) {
+        if (!node_member_by_id(health->pool, &health->rows[i].node, &member))
+            row = &health->rows[i];
+    }
+    if (row == NULL) {
+        struct node_health_row *rows = reallocarray(health->rows, health->count + 1, sizeof(*rows));
+        if (rows == NULL)
+            return;
+        health->rows = rows;
+        row = &rows[health->count++];
+    }
+    *row = (struct node_health_row){*from, *theirs};
+}
+
+const struct alert_health *node_health_of(const struct node_health *health,
+                                          const struct ppn_node_id *node)
+{
+    static const struct alert_health unknown;
+    if (ppn_node_id_equal(node, &health->pool->identity.id))
+        return &health->own;
+    const struct node_health_row *row = find(health, node);
+    return row != NULL ? &row->health : &unknown;
+}
+
+void node_health_free(struct node_health *health)
+{
+    free(health->rows);
+}

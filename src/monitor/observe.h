@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Finds the troubles in what this node knows: gossip, the members' disks, the lists of VMs and the
+ * ownership records. Without `operate` it sees too little of the VMs, and leaves them to others. */
+
+#include "monitor/core/teller.h"
+
+struct node_directory;
+struct node_health;
+struct node_keys;
+struct node_pool;
+struct ppn_vm_info;
+
+enum { NODE_TROUBLES_MAX = 2 * ALERT_LEDGER_MAX };
+
+/* Whether a change waits to delete backups of this VM, or with NULL of all. It fills in the level and
+ * the text. */
+struct node_retention_source {
+    bool (*waits)(const void *context, const struct ppn_vm_info *vm, struct alert_trouble *trouble);
+    const void *context;
+};
+
+/* Zero but for the first four at first. */
+struct node_observer {
+    const struct node_pool *pool;
+    const struct node_directory *directory;
+    const struct node_health *health;
+    const struct node_keys *keys;
+    struct node_retention_source retention; /* may be zeros */
+    struct alert_trouble *troubles;
+    uint32_t count, capacity;
+};
+
+/* The view lacks its rank, and is valid until the next call. */
+struct alert_view node_observe(struct node_observer *observer);
+void node_observer_free(struct node_observer *observer);

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The latest figures of all members (docs/internals/figures.md). Members are asked only when a
+ * person asks here, and their reports are forgotten a few minutes after the last question. */
+
+#include "base/error.h"
+#include "monitor/core/figures.h"
+#include "os/os_loop.h"
+
+struct node_alerts;
+struct node_link;
+struct node_own_vms;
+struct node_peers;
+struct node_pool;
+struct node_reports;
+struct node_sampler;
+struct wire_peer_frame;
+
+enum {
+    NODE_REPORTS_WAIT_MS = 500, /* a member that once took longer is not waited for */
+    NODE_REPORTS_MAX = 256      /* members that are asked */
+};
+
+struct node_reports_config {
+    const struct node_pool *pool;
+    struct node_peers *peers;
+    const struct node_own_vms *own_vms;
+    const struct node_alerts *alerts;
+};
+
+/* Opens the sampler, too. NULL: out of memory. */
+struct node_reports *node_reports_open(const struct node_reports_config *config);
+/* After all waits have ended. NULL is allowed. */
+void node_reports_close(struct node_reports *reports);
+
+const struct node_sampler *node_reports_sampler(const struct node_reports *reports);
+
+/* The caller embeds it, and sets the first two fields. */
+struct node_reports_wait {
+    void *context;
+    void (*done)(void *context);
+    struct node_reports *reports;
+    struct os_timer timer;
+    struct node_reports_wait *next;
+};
+
+/* Asks for new reports. `done` comes once, from the loop, within NODE_REPORTS_WAIT_MS. */
+void node_reports_gather(struct node_reports *reports, struct node_reports_wait *wait);
+void node_reports_cancel(struct node_reports_wait *wait);
+
+enum node_report_status {
+    NODE_REPORT_OK,
+    NODE_REPORT_WAITING, /* for its first answer */
+    NODE_REPORT_SILENT,  /* it may have an earlier report */
+    NODE_REPORT_OLD      /* it needs an upgrade */
+};
+
+struct node_report {
+    enum node_report_status status;
+    const struct figures_report *report; /* or NULL; valid until the caller returns to the loop */
+    int64_t age_ms;
+};
+
+/* For `done` to call, once for each member and for this node. A report may name any VM: look in it
+ * only for those that the member is known to have. */
+struct node_report node_report_of(struct node_reports *reports, const struct ppn_node_id *member);
+
+/* FIGURES_WANT of a member. */
+void node_reports_frame(struct node_reports *reports, struct node_link *link,
+                        const struct wire_peer_frame *frame);

@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: ISC
+#include <stdio.h>
+#include <string.h>
+
+#include "monitor/alerts.h"
+#include "monitor/core/message.h"
+#include "node/api/action.h"
+#include "node/api/find.h"
+#include "node/api/remote.h"
+
+enum { SETTING_TEXT = sizeof(NODE_ALERTS_PREFIX) + PPN_NAME_MAX };
+
+/* ---- the list ---- */
+
+static json_t *open_troubles(const struct alert_ledger *ledger)
+{
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < ledger->count; i++) {
+        const struct alert_entry *entry = &ledger->entries[i];
+        char text[ALERT_HEADLINE_MAX + 1];
+        if (!entry->open || alert_kind_name(&entry->key) == NULL)
+            continue;
+        alert_headline(&entry->key, entry->level, entry->name, false, text);
+        (void)json_array_append_new(
+            list, json_pack("{s:s,s:s,s:s,s:I}", "kind", alert_kind_name(&entry->key), "name",
+                            entry->name, "text", text, "told_unix_ms", (json_int_t)entry->unix_ms));
+    }
+    return list;
+}
+
+static json_t *channel_json(const struct node_flows *flows, const struct node_shared_entry *entry)
+{
+    const char *name = entry->name + strlen(NODE_ALERTS_PREFIX);
+    const struct node_outlet *outlet = node_alerts_outlet(flows->alerts, name);
+    bool private = entry->audience == NODE_SHARED_PRIVATE;
+    char where[ALERT_WHERE_MAX + 1];
+    if (outlet == NULL)
+        return json_pack("{s:s,s:b}", "name", name, "private", private);
+    const struct alert_attempt *last = &outlet->teller.ledger.attempt;
+    json_t *attempt = last->sequence == 0
+                          ? NULL
+                          : json_pack("{s:I,s:s,s:s}", "unix_ms", (json_int_t)last->unix_ms, "node",
+                                      last->by, "error", last->error);
+    alert_channel_where(&outlet->channel, where);
+    return json_pack("{s:s,s:b,s:s,s:s,s:i,s:o*,s:o}", "name", name, "private", private, "type",
+                     outlet->channel.type_name, "where", where, "silent_after_s",
+                     (int)outlet->channel.silent_s, "last_try", attempt, "open",
+                     open_troubles(&outlet->teller.ledger));
+}
+
+static void list(const struct node_call *call)
+{
+    json_t *channels = json_array(), *rented = json_array();
+    struct node_shared_entry entry;
+    struct node_member member;
+    uint32_t cursor = 0, own = 0;
+    while (node_shared_next(call->flows->shared, NODE_ALERTS_PREFIX, &cursor, &entry))
+        (void)json_array_append_new(channels, channel_json(call->flows, &entry));
+    cursor = 0;
+    while (node_member_next(call->flows->pool, &cursor, &member)) {
+        if (node_shared_trusted(call->flows->pool, &member.id))
+            own++;
+        else
+            (void)json_array_append_new(rented, json_string(member.name));
+    }
+    api_reply_json(call->request, json_pack("{s:o,s:i,s:o}", "alerts", channels, "trusted_count",
+                                            (int)own, "untrusted", rented));
+}
+
+const struct node_action node_action_alerts = {
+    .route = {.method = API_GET, .path = "alerts", .local = true}, .no_vm = true, .run = list};
+
+/* ---- adding and removing ---- */
+
+/* False: the request got an error. `count` is that of all channels. */
+static bool find(const struct node_call *call, char setting[static SETTING_TEXT], bool *exists,
+                 uint32_t *count)
+{
+    const char *name = api_request_segment(call->request, 0);
+    struct node_shared_entry entry;
+    uint32_t cursor = 0;
+    if (!ppn_name_valid(name)) {
+        api_reply_error(call->request, PPN_ERROR_INVALID,
+                        "the name of a channel has up to 63 small letters, digits and dashes");
+        return false;
+    }
+    (void)snprintf(setting, SETTING_TEXT, NODE_ALERTS_PREFIX "%s", name);
+    *exists = false;
+    for (*count = 0; node_shared_next(call->flows->shared, NODE_ALERTS_PREFIX, &cursor, &entry);
+         ++*count)
+        *exists = *exists || strcmp(entry.name, setting) == 0;
+    return true;
+}
+
+static void answer(void *context, const struct ppn_failure *failure)
+{
+    if (failure != NULL)
+        api_reply_failure(context, failure);
+    else
+        api_reply_done(context, NULL);
+}
+
+static void set(const struct node_call *call, const char *setting, const json_t *value,
+                enum node_shared_audience audience)
+{
+    struct ppn_failure failure;
+    /* Without a watch the request lives until it is answered. */
+    api_request_watch(call->request, &(struct api_watch){.context = NULL});
+    if (node_shared_set(call->flows->shared, setting, value, audience, answer, call->request,
+                        &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+}
+
+static void read_add(struct api_fields *fields, void *arguments)
+{
+    struct ppn_failure failure;
+    struct alert_channel channel;
+    json_t *object = api_field_take(fields, "channel");
+    api_field_bool(fields, "private", arguments);
+    if (alert_channel_read(object, true, &channel, &failure) != PPN_OK)
+        api_fields_fail(fields, "%s", failure.text);
+    json_decref(object);
+}
+
+static void add(const struct node_call *call)
+{
+    const bool *private = call->arguments;
+    char setting[SETTING_TEXT];
+    bool exists = false;
+    uint32_t count = 0;
+    if (!find(call, setting, &exists, &count))
+        return;
+    if (exists)
+        api_reply_error(call->request, PPN_ERROR_EXISTS,
+                        "there is a channel %s; choose another name with --name, or remove that "
+                        "one first",
+                        api_request_segment(call->request, 0));
+    else if (count >= NODE_ALERT_CHANNELS_MAX)
+        api_reply_error(call->request, PPN_ERROR_FULL,
+                        "a pool has at most %d channels; remove one first",
+                        NODE_ALERT_CHANNELS_MAX);
+    else
+        set(call, setting, json_object_get(call->body, "channel"),
+            *private ? NODE_SHARED_PRIVATE : NODE_SHARED_ALL);
+}
+
+const struct node_action node_action_alert_add = {
+    .route = {.method = API_PUT, .path = "alerts/*", .local = true},
+    .no_vm = true,
+    .arguments_size = sizeof(bool),
+    .read = read_add,
+    .run = add};
+
+static bool find_existing(const struct node_call *call, char setting[static SETTING_TEXT])
+{
+    bool exists = false;
+    uint32_t count = 0;
+    if (find(call, setting, &exists, &count) && !exists)
+        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
+                        "there is no channel %s; see ppn alerts",
+                        api_request_segment(call->request, 0));
+    return exists;
+}
+
+static void remove_channel(const struct node_call *call)
+{
+    char setting[SETTING_TEXT];
+    if (find_existing(call, setting))
+        set(call, setting, NULL, NODE_SHARED_ALL);
+}
+
+const struct node_action node_action_alert_remove = {
+    .route = {.method = API_DELETE, .path = "alerts/*", .local = true},
+    .no_vm = true,
+    .run = remove_channel};
+
+/* ---- the test ---- */
+
+/* True: this node sends it. Otherwise the request got an error, or was forwarded. */
+static bool is_for_this_node(const struct node_call *call)
+{
+    const struct node_pool *pool = call->flows->pool;
+    const char *node = api_request_parameter(call->request, "node");
+    struct ppn_failure failure;
+    struct node_member member;
+    struct api_who who;
+    if (node == NULL || !api_request_asker(call->request).local)
+        return true;
+    if (api_who_parse(node, &who, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return false;
+    }
+    if (!node_serve_member(call->flows, call->request, &who, &member))
+        return false;
+    if (ppn_node_id_equal(&member.id, &pool->identity.id))
+        return true;
+    if (node_check_features(pool, &member.id, PPN_FEATURE_ALERTS, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        node_remote_forward(call->flows->remote, call->request, &member.id);
+    return false;
+}
+
+static void test(const struct node_call *call)
+{
+    const char *name = api_request_segment(call->request, 0);
+    char setting[SETTING_TEXT];
+    struct ppn_failure failure;
+    if (!find_existing(call, setting) || !is_for_this_node(call))
+        return;
+    struct node_outlet *outlet = node_alerts_outlet(call->flows->alerts, name);
+    api_request_watch(call->request, &(struct api_watch){.context = NULL});
+    if (outlet == NULL)
+        api_reply_error(call->request, PPN_ERROR_REFUSED,
+                        "%s does not send through %s: that channel is private, or of a later "
+                        "version",
+                        call->flows->pool->name, name);
+    else if (node_outlet_test(outlet, answer, call->request, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+}
+
+const struct node_action node_action_alert_test = {
+    .route = {.method = API_POST, .path = "alerts/*/test", .query = "node"},
+    .no_vm = true,
+    .operators = true,
+    .run = test};

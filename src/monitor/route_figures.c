@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: ISC
+
+/* GET /v1/figures, and the day of one machine or VM. */
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/api_text.h"
+#include "base/vm_fields.h"
+#include "monitor/figures_view.h"
+#include "monitor/sampler.h"
+#include "node/api/action.h"
+#include "node/api/find.h"
+#include "node/api/remote.h"
+#include "node/membership/time.h"
+#include "os/os_clock.h"
+
+static const char *const keys[FIGURES_OF_MACHINE] = {"cpu_percent",
+                                                     "memory_used_bytes",
+                                                     "disk_used_bytes",
+                                                     "disk_read_bytes_per_s",
+                                                     "disk_write_bytes_per_s",
+                                                     "network_receive_bytes_per_s",
+                                                     "network_transmit_bytes_per_s",
+                                                     "temperature_celsius",
+                                                     "battery_percent"};
+
+static void add_value(struct api_request *request, uint32_t figure, uint64_t value)
+{
+    if (value == FIGURE_UNKNOWN)
+        api_text_add(request, "null");
+    else if (figure == FIGURE_CPU || figure == FIGURE_TEMPERATURE)
+        api_text_add(request, "%" PRIu64 ".%" PRIu64, value / 10, value % 10);
+    else
+        api_text_add(request, "%" PRIu64, value);
+}
+
+/* A member chooses these numbers, and readers of JSON refuse one that is too large. */
+static void add_sizes(struct api_request *request, uint32_t cpus, uint64_t memory, uint64_t disk)
+{
+    api_text_add(
+        request,
+        ",\"cpus\":%" PRIu32 ",\"memory_total_bytes\":%" PRIu64 ",\"disk_total_bytes\":%" PRIu64,
+        cpus, memory < FIGURE_MAX ? memory : FIGURE_MAX, disk < FIGURE_MAX ? disk : FIGURE_MAX);
+}
+
+static void add_text(struct api_request *request, const char *key, const char *text)
+{
+    api_text_add(request, ",\"%s\":", key);
+    api_text_add_quoted(request, text);
+}
+
+static void add_flag(struct api_request *request, const char *key, bool flag)
+{
+    api_text_add(request, ",\"%s\":%s", key, flag ? "true" : "false");
+}
+
+/* ---- the latest ---- */
+
+static void add_figures(struct api_request *request, const struct figures *figures)
+{
+    if (figures->window_ms != 0)
+        api_text_add(request, ",\"window_ms\":%" PRIu32, figures->window_ms);
+    for (uint32_t i = 0; i < FIGURES_OF_MACHINE; i++) {
+        if (figures->now[i] == FIGURE_UNKNOWN)
+            continue;
+        api_text_add(request, ",\"%s\":", keys[i]);
+        add_value(request, i, figures->now[i] < FIGURE_MAX ? figures->now[i] : FIGURE_MAX);
+    }
+}
+
+static void add_status(struct api_request *request, const struct node_report *report, bool hidden)
+{
+    static const char *const words[] = {"ok", "waiting", "silent", "old"};
+    add_text(request, "status", hidden ? "hidden" : words[report->status]);
+    if (!hidden && report->report != NULL)
+        api_text_add(request, ",\"age_ms\":%" PRId64, report->age_ms);
+}
+
+static void add_machine(struct api_request *request, const struct node_figures_machine *row)
+{
+    static const char *const powers[] = {"unknown", "mains", "battery"};
+    static const char *const healths[] = {"unknown", "good", "failing"};
+    const struct figures_machine *machine = &row->machine;
+    char id[PPN_HEX_MAX];
+    ppn_hex(row->id.bytes, sizeof(row->id.bytes), id);
+    api_text_add(request, "{\"id\":\"%s\"", id);
+    add_text(request, "name", row->name);
+    add_status(request, &row->report, row->hidden);
+    add_sizes(request, machine->cpus, machine->memory_bytes, machine->disk_bytes);
+    add_figures(request, &machine->figures);
+    add_text(request, "power", powers[row->power <= PPN_POWER_BATTERY ? row->power : 0]);
+    add_flag(request, "lid_closed", row->lid_closed);
+    add_flag(request, "throttled", row->throttled);
+    add_text(request, "disk_health", healths[machine->disk_health]);
+    if (machine->disk_health == FIGURES_HEALTH_FAILING && machine->disk_note[0] != '\0')
+        add_text(request, "disk_note", machine->disk_note);
+    add_flag(request, "disk_nearly_full", machine->disk_nearly_full);
+    api_text_add(request, "}");
+}
+
+static void add_vm(struct api_request *request, const struct node_figures_vm *row)
+{
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&row->id, id);
+    api_text_add(request, "{\"id\":\"%s\"", id);
+    add_text(request, "name", row->name);
+    add_text(request, "node", row->on->name);
+    add_text(request, "state", ppn_vm_state_name(row->state));
+    add_status(request, &row->on->report, false);
+    add_sizes(request, row->sizes.vcpus, row->sizes.memory_bytes, row->sizes.disk_bytes);
+    if (row->figures != NULL)
+        add_figures(request, row->figures);
+    api_text_add(request, "}");
+}
+
+static void answer_latest(const struct node_figures_view *view, struct api_request *request)
+{
+    api_text_add(request, "{\"schema\":%d,\"time_unix_ms\":%" PRId64, API_SCHEMA,
+                 os_clock_wall().unix_ms);
+    add_text(request, "seen_from", view->flows->pool->name);
+    api_text_add(request, ",\"nodes\":[");
+    for (uint32_t i = 0; i < view->machine_count; i++) {
+        api_text_add(request, "%s", i > 0 ? "," : "");
+        add_machine(request, &view->machines[i]);
+    }
+    api_text_add(request, "],\"vms\":[");
+    for (uint32_t i = 0; i < view->vm_count; i++) {
+        api_text_add(request, "%s", i > 0 ? "," : "");
+        add_vm(request, &view->vms[i]);
+    }
+    api_text_add(request, "]}\n");
+    api_text_end(request, NULL);
+}
+
+static void run_latest(const struct node_call *call)
+{
+    node_figures_serve(call->flows, call->request, answer_latest);
+}
+
+/* ---- a day ---- */
+
+/* 0: the request got an error. */
+static uint32_t read_minutes(struct api_request *request)
+{
+    const char *text = api_request_parameter(request, "minutes");
+    if (text == NULL)
+        return FIGURES_DAY_MINUTES;
+    unsigned long minutes = text[strspn(text, "0123456789")] == '\0' ? strtoul(text, NULL, 10) : 0;
+    if (minutes >= 1 && minutes <= FIGURES_DAY_MINUTES)
+        return (uint32_t)minutes;
+    api_reply_error(request, PPN_ERROR_INVALID,
+                    "parameter \"minutes\" must be a number from 1 to %d; only a day is kept",
+                    FIGURES_DAY_MINUTES);
+    return 0;
+}
+
+/* `meter` is NULL for a VM that was never sampled. */
+static void answer_day(const struct node_call *call, const char *name, struct ppn_vm_sizes sizes,
+                       const struct figures_meter *meter)
+{
+    struct api_request *request = call->request;
+    const struct figures_book *book = node_sampler_book(node_reports_sampler(call->flows->reports));
+    struct ppn_instant now = os_now(call->flows->pool->loop);
+    int64_t present = figures_book_minute(book, now);
+    int64_t unix_minute = figures_book_unix_minute(book, now, node_time_now(call->flows->time));
+    int64_t minutes = read_minutes(request);
+    if (minutes == 0)
+        return;
+    api_text_add(request, "{\"schema\":%d,\"step_s\":60", API_SCHEMA);
+    add_text(request, "name", name);
+    add_sizes(request, sizes.vcpus, sizes.memory_bytes, sizes.disk_bytes);
+    api_text_add(request, ",\"time\":[");
+    for (int64_t age = minutes - 1; age >= 0; age--)
+        api_text_add(request, "%" PRId64 "%s", (unix_minute - age) * 60, age > 0 ? "," : "]");
+    for (uint32_t i = 0; i < (meter != NULL ? meter->columns : FIGURES_OF_VM); i++) {
+        api_text_add(request, ",%s\"%s\":[", i == 0 ? "\"columns\":{" : "", keys[i]);
+        for (int64_t age = minutes - 1; age >= 0; age--) {
+            uint16_t cell =
+                meter != NULL ? figures_meter_get(meter, present - age, i) : FIGURES_NO_CELL;
+            add_value(request, i, figures_cell_value(cell));
+            api_text_add(request, "%s", age > 0 ? "," : "]");
+        }
+    }
+    api_text_add(request, "}}\n");
+    api_text_end(request, NULL);
+}
+
+static void run_vm_day(const struct node_call *call)
+{
+    const struct ppn_vm_info *info = &call->vm.info;
+    const struct figures_book *book = node_sampler_book(node_reports_sampler(call->flows->reports));
+    answer_day(call, info->config.name, ppn_vm_sizes_now(&info->config, &info->status),
+               figures_book_vm(book, &info->id));
+}
+
+static enum ppn_error check_forward(const struct node_call *call, const struct node_member *member,
+                                    struct ppn_failure *failure)
+{
+    const struct node_pool *pool = call->flows->pool;
+    if (!api_request_asker(call->request).local)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has only its own figures", pool->name);
+    if (!node_member_may_hear(pool, &member->id))
+        return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
+                        "%s keeps its figures itself, and cannot be reached; try again when it is "
+                        "back",
+                        member->name);
+    return node_check_features(pool, &member->id, PPN_FEATURE_FIGURES, failure);
+}
+
+static void answer_own_day(const struct node_call *call)
+{
+    const struct node_sampler *sampler = node_reports_sampler(call->flows->reports);
+    struct figures_machine machine;
+    (void)node_sampler_machine(sampler, &machine);
+    struct ppn_vm_sizes sizes = {machine.memory_bytes, machine.disk_bytes, machine.cpus};
+    answer_day(call, call->flows->pool->name, sizes, node_sampler_book(sampler)->machine);
+}
+
+static void run_node_day(const struct node_call *call)
+{
+    const struct node_pool *pool = call->flows->pool;
+    struct node_member member = {.id = pool->identity.id};
+    struct ppn_failure failure;
+    struct api_who who;
+    if (api_who_parse(api_request_segment(call->request, 0), &who, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    /* By its name also while this machine is no member. */
+    if ((pool->phase == NODE_MEMBER || strcmp(who.text, pool->name) != 0) &&
+        !node_serve_member(call->flows, call->request, &who, &member))
+        return;
+    bool here = ppn_node_id_equal(&member.id, &pool->identity.id);
+    if (here && !api_request_asker(call->request).local &&
+        !node_member_operates(pool, &call->asker))
+        api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
+                        "only machines with the right `operate` see the figures of others; see "
+                        "ppn rights");
+    else if (here)
+        answer_own_day(call);
+    else if (check_forward(call, &member, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        node_remote_forward(call->flows->remote, call->request, &member.id);
+}
+
+const struct node_action node_action_figures = {
+    .route = {.method = API_GET, .path = "figures", .local = true},
+    .no_vm = true,
+    .run = run_latest};
+const struct node_action node_action_node_figures = {
+    .route = {.method = API_GET, .path = "nodes/*/figures", .query = "minutes"},
+    .no_vm = true,
+    .run = run_node_day};
+const struct node_action node_action_vm_figures = {
+    .route = {.method = API_GET, .path = "vms/*/figures", .query = "minutes"},
+    .feature = PPN_FEATURE_FIGURES,
+    .while_held = true,
+    .run = run_vm_day};

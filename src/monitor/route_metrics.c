@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: ISC
+
+/* GET /v1/metrics, in the text format of Prometheus. People's dashboards and alerts rely on these
+ * names: add, and never rename. */
+
+#include <inttypes.h>
+
+#include "api/api_text.h"
+#include "failover/route_what_if.h"
+#include "monitor/figures_view.h"
+#include "node/api/action.h"
+
+/* What has a metric beside the figures. */
+enum fact {
+    CPUS = FIGURES_OF_MACHINE,
+    MEMORY_SIZE,
+    DISK_SIZE,
+    UP,
+    REPORTING,
+    ON_BATTERY,
+    LID_CLOSED,
+    THROTTLED,
+    DISK_FAILING,
+    DISK_NEARLY_FULL,
+    COPY_AGE,
+    BACKUP_AGE
+};
+
+struct metric {
+    uint32_t fact; /* or a figure */
+    int decimals;  /* of the integer that holds the value */
+    const char *name, *help;
+};
+
+static const struct metric of_machines[] = {
+    {UP, 0, "up", "Whether the machine answers."},
+    {REPORTING, 0, "reporting", "Whether the machine sends its figures."},
+    {CPUS, 0, "cpus", "Logical processors."},
+    {FIGURE_CPU, 3, "cpu_seconds_total", "Time that all processors together were busy."},
+    {MEMORY_SIZE, 0, "memory_size_bytes", "Memory."},
+    {FIGURE_MEMORY, 0, "memory_used_bytes", "Memory that is not available."},
+    {DISK_SIZE, 0, "disk_size_bytes", "Size of the file system that holds the VMs."},
+    {FIGURE_DISK, 0, "disk_used_bytes", "Space of that file system that is not available."},
+    {FIGURE_DISK_READ, 0, "disk_read_bytes_total", "Bytes read from all disks."},
+    {FIGURE_DISK_WRITE, 0, "disk_written_bytes_total", "Bytes written to all disks."},
+    {FIGURE_RECEIVE, 0, "network_receive_bytes_total", "Bytes received by all network cards."},
+    {FIGURE_TRANSMIT, 0, "network_transmit_bytes_total", "Bytes sent by all network cards."},
+    {FIGURE_TEMPERATURE, 1, "temperature_celsius", "Temperature of the processor."},
+    {FIGURE_BATTERY, 2, "battery_ratio", "Charge of the battery, from 0 to 1."},
+    {ON_BATTERY, 0, "on_battery", "Whether it runs on its battery."},
+    {LID_CLOSED, 0, "lid_closed", "Whether its lid is closed."},
+    {THROTTLED, 0, "throttled", "Whether heat slows its processors down."},
+    {DISK_FAILING, 0, "disk_failing", "Whether a disk reports a fault or cannot be written."},
+    {DISK_NEARLY_FULL, 0, "disk_nearly_full", "Whether its disk is nearly full."}};
+
+static const struct metric of_vms[] = {
+    {UP, 0, "running", "Whether the VM runs."},
+    {CPUS, 0, "cpus", "Virtual processors."},
+    {FIGURE_CPU, 3, "cpu_seconds_total", "Processor time that it took of its machine."},
+    {MEMORY_SIZE, 0, "memory_size_bytes", "Memory that the guest sees."},
+    {FIGURE_MEMORY, 0, "memory_used_bytes", "Memory that it takes of its machine."},
+    {DISK_SIZE, 0, "disk_size_bytes", "Size of the disk that the guest sees."},
+    {FIGURE_DISK, 0, "disk_used_bytes", "Space that its disk takes of its machine."},
+    {FIGURE_DISK_READ, 0, "disk_read_bytes_total", "Bytes that the guest read."},
+    {FIGURE_DISK_WRITE, 0, "disk_written_bytes_total", "Bytes that the guest wrote."},
+    {FIGURE_RECEIVE, 0, "network_receive_bytes_total", "Bytes that the guest received."},
+    {FIGURE_TRANSMIT, 0, "network_transmit_bytes_total", "Bytes that the guest sent."},
+    {COPY_AGE, 3, "copy_age_seconds", "Age of its copy on a second machine."},
+    {BACKUP_AGE, 3, "backup_age_seconds", "Age of the data in its newest backup."}};
+
+static uint64_t figure_of(const struct figures *figures, uint32_t figure)
+{
+    return figure_is_counter(figure) ? figures->total[figure] : figures->now[figure];
+}
+
+static uint64_t when(bool known, uint64_t value)
+{
+    return known ? value : FIGURE_UNKNOWN;
+}
+
+/* The last values of a silent machine would look like present ones. */
+static uint64_t machine_value(const struct node_figures_machine *row, uint32_t fact)
+{
+    const struct figures_machine *machine = &row->machine;
+    bool silent = row->report.status == NODE_REPORT_SILENT;
+    bool reporting = row->report.status == NODE_REPORT_OK && !row->hidden;
+    switch (fact) {
+    case UP:
+        return row->alive;
+    case REPORTING:
+        return reporting;
+    case CPUS:
+        return when(machine->cpus != 0, machine->cpus);
+    case MEMORY_SIZE:
+        return when(machine->memory_bytes != 0, machine->memory_bytes);
+    case DISK_SIZE:
+        return when(machine->disk_bytes != 0, machine->disk_bytes);
+    case ON_BATTERY:
+        return when(row->power != PPN_POWER_UNKNOWN, row->power == PPN_POWER_BATTERY);
+    case LID_CLOSED:
+        return when(row->alive, row->lid_closed);
+    case THROTTLED:
+        return when(row->alive, row->throttled);
+    case DISK_FAILING:
+        return when(!silent && machine->disk_health != FIGURES_HEALTH_UNKNOWN,
+                    machine->disk_health == FIGURES_HEALTH_FAILING);
+    case DISK_NEARLY_FULL:
+        return when(reporting, machine->disk_nearly_full);
+    default:
+        return when(!silent, figure_of(&machine->figures, fact));
+    }
+}
+
+static uint64_t vm_value(const struct node_figures_vm *row, uint32_t fact)
+{
+    switch (fact) {
+    case UP:
+        return row->state == PPN_VM_RUNNING;
+    case CPUS:
+        return row->sizes.vcpus;
+    case MEMORY_SIZE:
+        return row->sizes.memory_bytes;
+    case DISK_SIZE:
+        return row->sizes.disk_bytes;
+    case COPY_AGE:
+        return when(row->copy_age_ms >= 0, (uint64_t)row->copy_age_ms);
+    case BACKUP_AGE:
+        return when(row->backup_age_ms >= 0, (uint64_t)row->backup_age_ms);
+    default:
+        return row->figures != NULL && row->on->report.status == NODE_REPORT_OK
+                   ? figure_of(row->figures, fact)
+                   : FIGURE_UNKNOWN;
+    }
+}
+
+static void add_head(struct api_request *request, const char *kind, const struct metric *metric)
+{
+    api_text_add(request, "# HELP ppn_%s_%s %s\n# TYPE ppn_%s_%s %s\n", kind, metric->name,
+                 metric->help, kind, metric->name,
+                 figure_is_counter(metric->fact) ? "counter" : "gauge");
+}
+
+/* `vm` is NULL for a machine. */
+static void add_sample(struct api_request *request, const struct metric *metric, const char *node,
+                       const struct node_figures_vm *vm, uint64_t value)
+{
+    static const uint64_t scales[] = {1, 10, 100, 1000};
+    uint64_t scale = scales[metric->decimals];
+    char id[PPN_UUID_TEXT];
+    if (value == FIGURE_UNKNOWN)
+        return;
+    api_text_add(request, "ppn_%s_%s{node=", vm != NULL ? "vm" : "node", metric->name);
+    api_text_add_quoted(request, node);
+    if (vm != NULL) {
+        ppn_request_id_text(&vm->id, id);
+        api_text_add(request, ",id=\"%s\",vm=", id);
+        api_text_add_quoted(request, vm->name);
+    }
+    if (scale == 1)
+        api_text_add(request, "} %" PRIu64 "\n", value);
+    else
+        api_text_add(request, "} %" PRIu64 ".%0*" PRIu64 "\n", value / scale, metric->decimals,
+                     value % scale);
+}
+
+/* There is no value while this node cannot know it. */
+static void add_safety(struct api_request *request, const struct node_flows *flows)
+{
+    static const struct metric of_pool = {UP, 0, "can_lose_any_node",
+                                          "Whether the pool can lose any one machine."};
+    static const struct metric of_node = {UP, 0, "can_be_lost",
+                                          "Whether the pool can lose this machine."};
+    json_t *answer = node_what_if_pool(flows), *nodes = json_object_get(answer, "nodes");
+    add_head(request, "pool", &of_pool);
+    if (answer != NULL && json_object_get(answer, "unknown") == NULL)
+        api_text_add(request, "ppn_pool_%s %d\n", of_pool.name,
+                     json_is_true(json_object_get(answer, "safe")));
+    add_head(request, "node", &of_node);
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const char *name = NULL;
+        int safe = 0;
+        if (json_unpack(json_array_get(nodes, i), "{ss sb}", "node", &name, "safe", &safe) == 0)
+            add_sample(request, &of_node, name, NULL, safe != 0);
+    }
+    json_decref(answer);
+}
+
+static void answer(const struct node_figures_view *view, struct api_request *request)
+{
+    add_safety(request, view->flows);
+    for (size_t m = 0; m < sizeof(of_machines) / sizeof(of_machines[0]); m++) {
+        add_head(request, "node", &of_machines[m]);
+        for (uint32_t i = 0; i < view->machine_count; i++)
+            add_sample(request, &of_machines[m], view->machines[i].name, NULL,
+                       machine_value(&view->machines[i], of_machines[m].fact));
+    }
+    for (size_t m = 0; m < sizeof(of_vms) / sizeof(of_vms[0]); m++) {
+        add_head(request, "vm", &of_vms[m]);
+        for (uint32_t i = 0; i < view->vm_count; i++)
+            add_sample(request, &of_vms[m], view->vms[i].on->name, &view->vms[i],
+                       vm_value(&view->vms[i], of_vms[m].fact));
+    }
+    api_text_end(request, "text/plain; version=0.0.4; charset=utf-8");
+}
+
+static void run(const struct node_call *call)
+{
+    node_figures_serve(call->flows, call->request, answer);
+}
+
+const struct node_action node_action_metrics = {
+    .route = {.method = API_GET, .path = "metrics", .local = true}, .no_vm = true, .run = run};

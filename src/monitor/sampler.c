@@ -1,0 +1,415 @@
+// SPDX-License-Identifier: ISC
+#include "monitor/sampler.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "host/facts.h"
+#include "host/host_read.h"
+#include "monitor/counters.h"
+#include "node/pool/pool.h"
+#include "os/os_clock.h"
+#include "os/os_file.h"
+#include "vm/host/vm_footprint.h"
+#include "vm/net/vm_lan.h"
+#include "vm/net/vm_tap.h"
+#include "vm/qemu/vm_qmp_call.h"
+
+enum {
+    THREADS = 2, /* so that a slow write delays no sample */
+    QEMU_AGAIN_S = 3600,
+    QEMU_MS = 5000,       /* for its counters */
+    QEMU_HURRIED_MS = 200 /* the same while somebody waits */
+};
+
+struct guest {
+    struct sample *sample;
+    uint32_t slot;
+    pid_t pid;
+    uint64_t read_bytes, written_bytes;
+};
+
+/* The question to the QEMU in a slot. It outlives its sample, so that a QEMU that is frozen or hangs
+ * gets no second one, and is not waited for again. */
+struct question {
+    struct vm_qmp_call call;
+    bool open;
+    struct guest *guest; /* NULL: its sample is over */
+};
+
+/* Until `counted`, the readings and sizes belong to the worker, and the guests to the loop. */
+struct sample {
+    struct node_sampler *sampler;
+    bool counted, late;
+    uint32_t unanswered;
+    struct ppn_instant begun, at;
+    struct figures_reading machine;
+    uint64_t memory_bytes, disk_bytes;
+    uint32_t count;
+    struct figures_reading *readings;
+    struct guest guests[];
+};
+
+struct node_sampler {
+    struct node_sampler_config config;
+    struct os_worker *worker;
+    struct figures_book book;
+    struct os_timer minute, patience;
+    struct sample *sample; /* NULL: none is on its way */
+    struct ppn_instant sampled_at;
+    bool sampled, closing;
+    uint32_t cpus;
+    uint64_t memory_bytes, disk_bytes;
+
+    char path[NODE_PATH_MAX + 16];
+    bool newer_file; /* it is left as it is */
+    int64_t saved_minute;
+    struct ppn_writer saving; /* without data: no write is on its way */
+    enum ppn_error save_error, last_save_error;
+
+    struct question questions[PPN_VMS_MAX];
+};
+
+/* ---- the file ---- */
+
+static void load(struct node_sampler *sampler)
+{
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    enum ppn_error error = os_file_read(sampler->path, FIGURES_FILE_MAX, &bytes, &size, NULL);
+    if (error == PPN_OK)
+        error = figures_book_load(&sampler->book, ppn_slice(bytes, size),
+                                  os_now(sampler->config.pool->loop), os_clock_wall());
+    free(bytes);
+    sampler->newer_file = error == PPN_ERROR_VERSION;
+    if (sampler->newer_file)
+        ppn_log(PPN_LOG_WARN, "figures",
+                "text=\"a newer version of PPN wrote %s; until you upgrade or delete it, the "
+                "figures do not outlast a restart\"",
+                sampler->path);
+    else if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)
+        ppn_log(PPN_LOG_WARN, "figures",
+                "text=\"%s cannot be read, so the figures begin anew\" cause=\"%s\"", sampler->path,
+                ppn_error_text(error));
+}
+
+/* False: nothing is to be written. On a full disk the VMs need the room more. */
+static bool prepare_save(struct node_sampler *sampler)
+{
+    const struct node_pool *pool = sampler->config.pool;
+    size_t size = figures_file_size(&sampler->book);
+    if (sampler->newer_file || pool->disk_low || sampler->saving.data != NULL)
+        return false;
+    sampler->saving = ppn_writer(malloc(size), size);
+    if (sampler->saving.data == NULL)
+        return false;
+    figures_book_write(&sampler->book, os_now(pool->loop), os_clock_wall(), &sampler->saving);
+    return true;
+}
+
+static void write_file(void *context)
+{
+    struct node_sampler *sampler = context;
+    char other[sizeof(sampler->path) + 8];
+    /* A second file with a fixed name, so that no crash leaves a temporary one behind. */
+    (void)snprintf(other, sizeof(other), "%s.old", sampler->path);
+    figures_file_seal(&sampler->saving);
+    sampler->save_error =
+        os_file_exchange(sampler->path, other, ppn_written(&sampler->saving), 0600, NULL);
+}
+
+static void on_saved(void *context, bool cancelled)
+{
+    struct node_sampler *sampler = context;
+    if (!cancelled && sampler->save_error != PPN_OK && sampler->last_save_error == PPN_OK)
+        ppn_log(PPN_LOG_WARN, "figures", "text=\"%s cannot be written\" cause=\"%s\"",
+                sampler->path, ppn_error_text(sampler->save_error));
+    sampler->last_save_error = sampler->save_error;
+    free(sampler->saving.data);
+    sampler->saving.data = NULL;
+}
+
+static void save_if_due(struct node_sampler *sampler)
+{
+    int64_t minute = figures_book_minute(&sampler->book, sampler->sampled_at);
+    if (minute - sampler->saved_minute < NODE_FIGURES_SAVE_MINUTES)
+        return;
+    sampler->saved_minute = minute;
+    if (prepare_save(sampler) &&
+        os_worker_submit(sampler->worker, write_file, on_saved, sampler) != PPN_OK)
+        on_saved(sampler, true);
+}
+
+/* ---- in the worker ---- */
+
+static bool is_card(const char *name, const char *prefix, uint64_t *slot)
+{
+    return strncmp(name, prefix, strlen(prefix)) == 0 && host_number(name + strlen(prefix), slot);
+}
+
+static void add_to(uint64_t *value, uint64_t more)
+{
+    *value = (*value != FIGURE_UNKNOWN ? *value : 0) + more;
+}
+
+/* What the machine receives from a tap, the guest has sent. */
+static void count_tap(void *context, const struct figures_device *interface)
+{
+    struct sample *sample = context;
+    uint64_t slot = 0;
+    if (!is_card(interface->name, VM_TAP_PREFIX, &slot) &&
+        !is_card(interface->name, VM_LAN_TAP_PREFIX, &slot))
+        return;
+    for (uint32_t i = 0; i < sample->count; i++) {
+        if (sample->guests[i].slot != slot || sample->guests[i].pid == 0)
+            continue;
+        add_to(&sample->readings[i].value[FIGURE_RECEIVE], interface->out_bytes);
+        add_to(&sample->readings[i].value[FIGURE_TRANSMIT], interface->in_bytes);
+    }
+}
+
+static void count(void *context)
+{
+    struct sample *sample = context;
+    char vms[NODE_PATH_MAX + 8];
+    struct host_memory memory;
+    struct host_disk disk;
+    (void)snprintf(vms, sizeof(vms), "%s/vms", sample->sampler->config.pool->options.state_dir);
+    if (host_disk(vms, &disk) == PPN_OK && disk.free_bytes <= disk.total_bytes) {
+        sample->disk_bytes = disk.total_bytes;
+        sample->machine.value[FIGURE_DISK] = disk.total_bytes - disk.free_bytes;
+    }
+    if (host_memory("", &memory) == PPN_OK) {
+        sample->memory_bytes = memory.total_bytes;
+        sample->machine.value[FIGURE_MEMORY] = memory.total_bytes - memory.available_bytes;
+    }
+    sample->at = os_clock_boottime();
+    host_count_network("", &sample->machine, count_tap, sample);
+    for (uint32_t i = 0; i < sample->count; i++)
+        if (sample->guests[i].pid != 0)
+            host_count_process("", sample->guests[i].pid, &sample->readings[i]);
+    host_count_machine("", &sample->machine);
+}
+
+/* ---- a sample ---- */
+
+static void drop_sample(struct node_sampler *sampler)
+{
+    struct sample *sample = sampler->sample;
+    for (uint32_t i = 0; i < sample->count; i++)
+        sampler->questions[sample->guests[i].slot].guest = NULL;
+    os_timer_stop(&sampler->patience);
+    free(sample->readings);
+    free(sample);
+    sampler->sample = NULL;
+}
+
+static void finish_if_whole(struct node_sampler *sampler)
+{
+    struct sample *sample = sampler->sample;
+    if (!sample->counted || (sample->unanswered > 0 && !sample->late))
+        return;
+    for (uint32_t i = 0; i < sample->count; i++) {
+        sample->readings[i].value[FIGURE_DISK_READ] = sample->guests[i].read_bytes;
+        sample->readings[i].value[FIGURE_DISK_WRITE] = sample->guests[i].written_bytes;
+    }
+    figures_book_take(&sampler->book, &sample->machine, sample->readings, sample->count, sample->at,
+                      os_clock_wall());
+    sampler->sampled = true;
+    sampler->sampled_at = sample->at;
+    sampler->cpus = sample->machine.cpus;
+    sampler->memory_bytes = sample->memory_bytes;
+    sampler->disk_bytes = sample->disk_bytes;
+    drop_sample(sampler);
+    save_if_due(sampler);
+    sampler->config.sampled(sampler->config.context);
+}
+
+static void on_counted(void *context, bool cancelled)
+{
+    struct sample *sample = context;
+    sample->counted = true;
+    if (cancelled || sample->sampler->closing)
+        drop_sample(sample->sampler);
+    else
+        finish_if_whole(sample->sampler);
+}
+
+static void on_patience(void *context)
+{
+    struct node_sampler *sampler = context;
+    sampler->sample->late = true;
+    finish_if_whole(sampler);
+}
+
+/* QEMU is asked, because /proc/PID/io needs the right to trace it, and misses what the cache had. */
+static void on_blockstats(void *context, json_t *disks, const struct ppn_failure *failure)
+{
+    struct question *question = context;
+    struct guest *guest = question->guest;
+    (void)failure;
+    question->open = false;
+    if (guest == NULL)
+        return;
+    for (size_t i = 0; i < json_array_size(disks); i++) {
+        json_int_t read = 0, written = 0;
+        if (json_unpack(json_array_get(disks, i), "{s:{s:I, s:I}}", "stats", "rd_bytes", &read,
+                        "wr_bytes", &written) != 0)
+            continue;
+        add_to(&guest->read_bytes, (uint64_t)read);
+        add_to(&guest->written_bytes, (uint64_t)written);
+    }
+    guest->sample->unanswered--;
+    finish_if_whole(guest->sample->sampler);
+}
+
+static void add_guest(struct sample *sample, const struct vm_footprint *vm)
+{
+    struct guest *guest = &sample->guests[sample->count];
+    struct figures_reading *reading = &sample->readings[sample->count++];
+    PPN_ASSERT(vm->slot < PPN_VMS_MAX);
+    struct question *question = &sample->sampler->questions[vm->slot];
+    struct vm_qmp_command command = {.name = "query-blockstats",
+                                     .timeout = ppn_seconds(QEMU_AGAIN_S),
+                                     .done = on_blockstats,
+                                     .context = question};
+    *guest = (struct guest){.sample = sample,
+                            .slot = vm->slot,
+                            .pid = vm->pid,
+                            .read_bytes = FIGURE_UNKNOWN,
+                            .written_bytes = FIGURE_UNKNOWN};
+    *reading = figures_reading_unknown();
+    reading->id = vm->id;
+    reading->cpus = vm->vcpus;
+    if (vm->disk_used_bytes != 0)
+        reading->value[FIGURE_DISK] = vm->disk_used_bytes;
+    for (uint32_t i = 0; i < FIGURES_OF_VM; i++)
+        reading->source[i] = (uint64_t)vm->pid;
+    if (vm->pid == 0 || vm->qmp == NULL || question->open)
+        return;
+    question->open = true;
+    question->guest = guest;
+    sample->unanswered++;
+    vm_qmp_execute(&question->call, sample->sampler->config.pool->loop, vm->qmp, &command);
+}
+
+static void begin_sample(struct node_sampler *sampler)
+{
+    const struct node_pool *pool = sampler->config.pool;
+    struct vm_footprint vm;
+    size_t room = 0;
+    for (uint32_t cursor = 0; vm_footprint_next(sampler->config.host, &cursor, &vm);)
+        room++;
+    struct sample *sample = calloc(1, sizeof(*sample) + room * sizeof(sample->guests[0]));
+    if (sample == NULL)
+        return;
+    sampler->sample = sample;
+    sample->sampler = sampler;
+    sample->begun = os_now(pool->loop);
+    sample->machine = figures_reading_unknown();
+    /* host_facts.c reads the battery, which is slow hardware. */
+    if (pool->load.power != PPN_POWER_UNKNOWN && pool->load.battery_percent <= 100)
+        sample->machine.value[FIGURE_BATTERY] = pool->load.battery_percent;
+    sample->readings = calloc(room + 1, sizeof(*sample->readings));
+    for (uint32_t cursor = 0;
+         sample->readings != NULL && vm_footprint_next(sampler->config.host, &cursor, &vm);)
+        add_guest(sample, &vm);
+    os_timer_after(&sampler->patience, ppn_ms(QEMU_MS));
+    if (sample->readings == NULL ||
+        os_worker_submit(sampler->worker, count, on_counted, sample) != PPN_OK)
+        drop_sample(sampler);
+}
+
+static void sample_unless_fresh(struct node_sampler *sampler)
+{
+    struct ppn_instant stale = ppn_after(sampler->sampled_at, ppn_ms(NODE_SAMPLE_FRESH_MS));
+    if (sampler->sample == NULL &&
+        (!sampler->sampled || ppn_due(stale, os_now(sampler->config.pool->loop))))
+        begin_sample(sampler);
+}
+
+static void on_minute(void *context)
+{
+    struct node_sampler *sampler = context;
+    struct ppn_instant now = os_now(sampler->config.pool->loop);
+    sample_unless_fresh(sampler);
+    os_timer_at(&sampler->minute, figures_book_minute_end(&sampler->book, now));
+}
+
+bool node_sampler_refresh(struct node_sampler *sampler)
+{
+    sample_unless_fresh(sampler);
+    if (sampler->sample == NULL)
+        return false;
+    /* Late already: the worker hangs, and nobody should wait for it again. */
+    if (sampler->sample->late)
+        return false;
+    os_timer_at(&sampler->patience, ppn_after(sampler->sample->begun, ppn_ms(QEMU_HURRIED_MS)));
+    return true;
+}
+
+const struct figures_book *node_sampler_book(const struct node_sampler *sampler)
+{
+    return &sampler->book;
+}
+
+uint32_t node_sampler_machine(const struct node_sampler *sampler, struct figures_machine *machine)
+{
+    const struct node_pool *pool = sampler->config.pool;
+    struct ppn_instant since = sampler->sampled ? sampler->sampled_at : pool->started;
+    int64_t age_ms = ppn_to_ms(ppn_between(since, os_now(pool->loop)));
+    *machine = (struct figures_machine){.figures = sampler->book.machine->figures,
+                                        .cpus = sampler->cpus,
+                                        .memory_bytes = sampler->memory_bytes,
+                                        .disk_bytes = sampler->disk_bytes};
+    return age_ms < 0 ? 0 : age_ms < UINT32_MAX ? (uint32_t)age_ms : UINT32_MAX;
+}
+
+struct node_sampler *node_sampler_open(const struct node_sampler_config *config)
+{
+    struct os_loop *loop = config->pool->loop;
+    struct node_sampler *sampler = calloc(1, sizeof(*sampler));
+    if (sampler == NULL)
+        return NULL;
+    if (figures_book_init(&sampler->book, os_now(loop), os_clock_wall()) != PPN_OK ||
+        os_worker_open(loop, THREADS, &sampler->worker, NULL) != PPN_OK) {
+        figures_book_free(&sampler->book);
+        free(sampler);
+        return NULL;
+    }
+    sampler->config = *config;
+    sampler->saved_minute = figures_book_minute(&sampler->book, os_now(loop));
+    (void)snprintf(sampler->path, sizeof(sampler->path), "%s/figures",
+                   config->pool->options.state_dir);
+    load(sampler);
+    os_timer_init(&sampler->patience, loop, on_patience, sampler);
+    os_timer_init(&sampler->minute, loop, on_minute, sampler);
+    /* tools/bench compares with a node that takes no sample. */
+    if (getenv("PPN_LAB") == NULL || getenv("PPN_LAB_FIGURES") == NULL)
+        os_timer_after(&sampler->minute, ppn_ms(0));
+    return sampler;
+}
+
+void node_sampler_close(struct node_sampler *sampler)
+{
+    if (sampler == NULL)
+        return;
+    sampler->closing = true;
+    os_timer_stop(&sampler->minute);
+    os_worker_close(sampler->worker);
+    if (sampler->sample != NULL)
+        drop_sample(sampler);
+    for (uint32_t i = 0; i < PPN_VMS_MAX; i++)
+        if (sampler->questions[i].open)
+            vm_qmp_cancel(&sampler->questions[i].call);
+    /* A start that failed has nothing to add. */
+    if (sampler->sampled && prepare_save(sampler)) {
+        write_file(sampler);
+        on_saved(sampler, false);
+    }
+    figures_book_free(&sampler->book);
+    free(sampler);
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A server's refusal in its own words. Every member and every viewer sees them, so what the server
+ * repeats of the channel's secrets is hidden. Pure. */
+
+#include "base/slice.h"
+#include "monitor/send/channel.h"
+
+enum { ALERT_REPLY_MAX = 4095 }; /* what follows is dropped */
+
+/* Zero at the start. */
+struct alert_reply {
+    char text[ALERT_REPLY_MAX + 1];
+    size_t size;
+    /* Of SMTP, where `text` is the reply to the last command before QUIT: */
+    const char *step; /* what that command asked for, such as "the sender"; NULL: none was sent */
+    bool heard, tried_login, quit;
+    char mechanisms[128];           /* of AUTH, as the server offers them */
+    char sent[ALERT_REPLY_MAX + 1]; /* the last word of the login, which is a secret in base64 */
+};
+
+/* A piece of the body of an HTTP response. */
+void alert_reply_add(struct alert_reply *reply, struct ppn_slice bytes);
+/* One command of ours, and whole lines of the server's. */
+void alert_reply_smtp_sent(struct alert_reply *reply, struct ppn_slice command);
+void alert_reply_smtp_heard(struct alert_reply *reply, struct ppn_slice lines);
+bool alert_reply_smtp_refuses(const struct alert_reply *reply);
+
+/* One line of printable ASCII: the message of JSON, the title of HTML, or else all text. */
+void alert_reply_words(const struct alert_reply *reply, const struct alert_channel *channel,
+                       char words[static ALERT_REPLY_MAX + 1]);

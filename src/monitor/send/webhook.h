@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The JSON that a webhook gets. A chat service that needs a form of its own is known by its URL, so
+ * a stored channel has no field for it. Pure. */
+
+#include <jansson.h>
+
+#include "monitor/core/message.h"
+
+/* `fields` is the message of the order (jobs.h). The caller releases the result; NULL: no memory. */
+json_t *alert_webhook_body(const char *url, const struct alert_message *message,
+                           const json_t *fields);

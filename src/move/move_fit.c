@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: ISC
+#include "move/move_fit.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/vm_fields.h"
+#include "node/images/images.h"
+#include "node/keys/keys.h"
+#include "node/pool/loans.h"
+#include "node/vms/spawn/placement_view.h"
+#include "node/vms/spawn/share.h"
+#include "node/vms/spawn/spawn.h"
+#include "node/vms/spawn/spawn_room.h"
+#include "ownership/record.h"
+#include "replica/replicas.h"
+#include "vm/host/vm_file.h"
+#include "vm/move/vm_arrival.h"
+#include "vm/move/vm_terms.h"
+
+void node_move_measure(const struct node_flows *flows, const struct vm_departure *departure,
+                       const struct ppn_demand *demand, struct wire_move_vm *vm)
+{
+    const struct image *image =
+        image_store_by_hash(node_images_store(flows->images), &demand->image_hash);
+    vm->image_bytes = image != NULL ? image->facts.file_bytes : demand->image_bytes;
+    vm->disk_bytes = 0;
+    for (uint32_t layer = 0; layer <= vm_departure_status(departure).overlays; layer++) {
+        char path[VM_PATH_MAX + 1];
+        struct stat file;
+        vm_departure_path(departure, layer, path);
+        if (stat(path, &file) == 0)
+            vm->disk_bytes += (uint64_t)file.st_blocks * S_BLKSIZE;
+    }
+}
+
+/* node: the target's name if the user gave it, else "". It replaces a pin. */
+static void describe(const struct node_pool *pool, const struct vm_record *record,
+                     const struct wire_move_vm *vm, const char *node, struct ppn_demand *demand,
+                     struct placement_request *request)
+{
+    struct node_member requester;
+    *demand = record->config.demand;
+    (void)ppn_text_copy(demand->node, sizeof(demand->node), node);
+    struct ppn_vm_sizes held = ppn_vm_sizes_held(&record->config, &record->status);
+    demand->memory_bytes = held.memory_bytes;
+    demand->vcpus = held.vcpus;
+    demand->disk_default = false;
+    demand->image_bytes = vm->image_bytes;
+    if (vm->disk_bytes > demand->disk_bytes) /* snapshots */
+        demand->disk_bytes = vm->disk_bytes;
+    *request = (struct placement_request){
+        .demand = demand, .arch = "", .features_required = PPN_FEATURE_MOVE};
+    memcpy(&request->seed, &record->id.bytes[PPN_REQUEST_ID_SIZE - sizeof(request->seed)],
+           sizeof(request->seed));
+    if (node_member_now(pool, ppn_vm_requester(&record->ownership), &requester))
+        request->asker_rights = requester.rights;
+}
+
+/* A VM that stays off needs only a machine that is large enough, and room on its disk. */
+static void as_if_idle(struct ppn_load *load)
+{
+    load->memory_reserved_bytes = load->vcpus_reserved = 0;
+    load->memory_available_bytes = UINT64_MAX;
+}
+
+/* The VM's copy on the target goes when the VM is there, so the room by which it could grow is the
+ * VM's. */
+static void credit_copy(struct ppn_demand *demand, const struct wire_move_vm *vm)
+{
+    if (vm->disk_bytes < demand->disk_bytes)
+        demand->disk_bytes = vm->disk_bytes > 0 ? vm->disk_bytes : 1;
+}
+
+static size_t keep_targets(const struct node_pool *pool, const struct vm_record *record,
+                           const struct ppn_node_id *target, struct placement_node *nodes,
+                           size_t count)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (ppn_node_id_equal(&nodes[i].id, &pool->identity.id) ||
+            (!ppn_node_id_is_zero(target) && !ppn_node_id_equal(&nodes[i].id, target)))
+            continue;
+        if (!record->want_running && nodes[i].load != NULL)
+            as_if_idle((struct ppn_load *)nodes[i].load); /* the view's own copy */
+        nodes[kept++] = nodes[i];
+    }
+    return kept;
+}
+
+static enum ppn_error explain(const struct vm_record *record, const struct placement_row *rows,
+                              size_t count, const struct placement_request *request,
+                              struct ppn_failure *failure)
+{
+    const char *name = record->config.name;
+    char why[PPN_FAILURE_TEXT_MAX - 64];
+    if (count == 0)
+        return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE,
+                        "the pool has no other node for %s: see ppn nodes", name);
+    if (count > 1) {
+        placement_none_text(rows, count, request, why, sizeof(why));
+        return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s cannot move: %s", name, why);
+    }
+    placement_verdict_text(rows->node, request, &rows->verdict, why, sizeof(why));
+    return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s cannot take %s: %s", rows->node->name,
+                    name, why);
+}
+
+/* A node that would be a better target than all that fit, and that gossip may wrongly take for dead. */
+static const struct placement_node *find_unheard(const struct node_pool *pool,
+                                                 const struct ppn_node_id *asker,
+                                                 const struct placement_row *rows, size_t fitting,
+                                                 size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct placement_node *node = rows[i].node;
+        bool own = (node->rights & PPN_RIGHT_RENTED) == 0;
+        if (i < fitting && own)
+            return NULL;
+        if (i >= fitting && (own || fitting == 0) && node->state != PLACEMENT_STATE_ALIVE &&
+            (!node_settled(pool) || ppn_node_id_equal(&node->id, asker)))
+            return node;
+    }
+    return NULL;
+}
+
+enum ppn_error
+node_move_rank(const struct node_flows *flows, const struct vm_record *record,
+               const struct wire_move_vm *vm, const struct ppn_node_id *target,
+               const struct ppn_node_id *asker,
+               struct node_move_candidate candidates[static NODE_MOVE_CANDIDATES_MAX],
+               uint32_t *count, struct ppn_failure *failure)
+{
+    struct ppn_demand demand;
+    struct placement_request request;
+    size_t members = 0;
+    struct placement_node *nodes = node_placement_view(flows->pool, flows->peers, &members);
+    struct placement_row *rows = nodes != NULL ? calloc(members + 1, sizeof(*rows)) : NULL;
+    if (rows == NULL) {
+        free(nodes);
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    members = keep_targets(flows->pool, record, target, nodes, members);
+    describe(flows->pool, record, vm, vm->named && members == 1 ? nodes->name : "", &demand,
+             &request);
+    struct ppn_node_id holder;
+    if (members == 1 && node_replicas_holder(flows->replicas, &record->id, &holder) &&
+        ppn_node_id_equal(&holder, &nodes->id))
+        credit_copy(&demand, vm);
+    size_t fitting = placement_rank(nodes, members, &request, rows);
+    for (*count = 0; *count < fitting && *count < NODE_MOVE_CANDIDATES_MAX; ++*count)
+        candidates[*count] = (struct node_move_candidate){
+            rows[*count].node->id, (rows[*count].node->rights & PPN_RIGHT_RENTED) != 0};
+    enum ppn_error error = fitting > 0 ? PPN_OK : explain(record, rows, members, &request, failure);
+    const struct placement_node *unheard = find_unheard(flows->pool, asker, rows, fitting, members);
+    if (unheard != NULL)
+        error = ppn_fail(failure, PPN_ERROR_BUSY,
+                         "%s has not heard yet whether %s is back. Try again in a minute, or see "
+                         "`ppn why %s`",
+                         flows->pool->name, unheard->name, unheard->name);
+    free(rows);
+    free(nodes);
+    return error;
+}
+
+static bool has_room(const struct node_flows *flows, const struct wire_move_vm *vm,
+                     const struct vm_record *record, char why[static PPN_REASON_MAX + 1])
+{
+    struct ppn_profile profile;
+    struct ppn_load load;
+    struct ppn_demand demand;
+    struct placement_node self;
+    struct placement_request request;
+    struct placement_verdict verdict;
+    describe(flows->pool, record, vm, vm->named ? flows->pool->name : "", &demand, &request);
+    struct node_replica copy;
+    if (node_replicas_find(flows->replicas, &record->id, &copy) &&
+        copy.disk_bytes >= record->config.demand.disk_bytes)
+        credit_copy(&demand, vm);
+    node_spawn_target_describe(flows->spawn_target, &self, &profile, &load);
+    /* The load is a moment old, and may lack an arrival that has just begun. */
+    uint64_t unused = vm_host_disk_free(flows->host);
+    if (unused < load.disk_free_bytes)
+        load.disk_free_bytes = unused;
+    if (!record->want_running)
+        as_if_idle(&load);
+    if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
+        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        return false;
+    }
+    struct node_share_ask ask = {.member = ppn_vm_requester(&record->ownership),
+                                 .vm = &record->id,
+                                 .wanted.disk_bytes = verdict.disk_need_bytes};
+    if (record->want_running) {
+        ask.wanted.memory_bytes = verdict.memory_need_bytes;
+        ask.wanted.vcpus = demand.vcpus;
+    }
+    return node_share_fits(flows->pool, flows->host, node_spawn_core(flows->spawn), &ask, why);
+}
+
+enum ppn_error node_move_fit(const struct node_flows *flows, const struct wire_move_vm *vm,
+                             struct vm_record *record, struct ppn_failure *failure)
+{
+    struct ppn_failure cause;
+    struct ppn_vm_info here;
+    char room[PPN_REASON_MAX + 1];
+    const char *why = room;
+    if (vm_file_parse(vm->record, record, &cause) != PPN_OK)
+        return ppn_fail(failure, cause.code, "%s cannot read the VM's record: %s",
+                        flows->pool->name, cause.text);
+    if (vm_host_is_off(flows->host))
+        why = VM_HOST_OFF_TEXT;
+    else if (flows->pool->battery_low)
+        why = NODE_BATTERY_LOW_TEXT;
+    else if (vm_host_find(flows->host, &record->id, &here) && here.status.state != PPN_VM_TRASHED)
+        why = "it has another copy of this VM: see ppn ps there";
+    else if (vm_arrival_check(flows->host, record, &cause) != PPN_OK)
+        why = cause.text;
+    else if (vm_arrival_find(flows->host, &record->id) != NULL ||
+             has_room(flows, vm, record, room)) /* an earlier try holds the room, and gives it up */
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot take %s: %s", flows->pool->name,
+                    record->config.name, why);
+}
+
+enum ppn_error node_move_check_home(const struct node_flows *flows,
+                                    const struct ppn_vm_config *config,
+                                    const struct ppn_node_id *member, struct ppn_failure *failure)
+{
+    struct node_member other = {0};
+    (void)node_member_by_id(flows->pool, member, &other);
+    if (!config->demand.encrypted ||
+        ((other.rights | node_rights(flows->pool)) & PPN_RIGHT_RENTED) != 0)
+        return PPN_OK;
+    return node_keys_allows(flows->keys, member, failure);
+}
+
+enum ppn_error node_move_check_terms(const struct node_flows *flows,
+                                     const struct ppn_ownership_record *grant,
+                                     const struct vm_record *record, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = flows->pool;
+    struct admission_vm numbered = {.home = grant->home, .number = grant->number};
+    struct vm_terms terms = {.address.ipv4_range = (uint8_t)admission_guest_range(pool->log).bits};
+    struct node_member source;
+    terms.from_rented =
+        !node_member_by_id(pool, &grant->from, &source) || (source.rights & PPN_RIGHT_RENTED) != 0;
+    ownership_key_id(grant, terms.key_id);
+    if (admission_vm_addresses(pool->log, &numbered, terms.address.ipv4, terms.address.ipv6)) {
+        const struct admission_loan *loan = node_loan_at(pool, terms.address.ipv6);
+        if (loan != NULL && !ppn_request_id_equal(&loan->vm, &grant->vm))
+            terms.address = (struct vm_address){0};
+    }
+    enum ppn_error error = vm_terms_check(&terms, record, failure);
+    if (error == PPN_OK)
+        error = node_move_check_home(flows, &record->config, &grant->from, failure);
+    return error != PPN_OK ? error
+                           : node_move_check_home(flows, &record->config, &grant->issuer, failure);
+}
+
+bool node_move_lacks_image(const struct node_flows *flows, const struct vm_record *record)
+{
+    const struct ppn_hash *hash = &record->config.demand.image_hash;
+    return !ppn_hash_is_zero(hash) &&
+           image_store_by_hash(node_images_store(flows->images), hash) == NULL;
+}

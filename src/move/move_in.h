@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The VMs that move to this node: carries out what move/core/move_target.h asks for. */
+
+#include "move/core/move_codec.h"
+#include "node/pool/flows.h"
+
+struct node_move_ins;
+
+/* Goes on with the stored ones. */
+enum ppn_error node_move_ins_open(const struct node_flows *flows, struct node_move_ins **ins,
+                                  struct ppn_failure *failure) PPN_CHECK;
+/* Leaves their files and their QEMU. NULL is allowed. */
+void node_move_ins_close(struct node_move_ins *ins);
+
+void node_move_ins_order(struct node_move_ins *ins, const struct ppn_node_id *from,
+                         const struct wire_move *message);
+void node_move_ins_owners_changed(struct node_move_ins *ins);

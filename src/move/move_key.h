@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The key of an encrypted VM that moves. It is never sent: the target asks the pool for it.
+ *
+ * A live move carries the guest's memory, which holds the key and the data in clear, and the target
+ * runs what that memory holds. So each end first proves that it has the key already. */
+
+#include "base/ownership.h"
+#include "base/vm.h"
+#include "move/core/move_codec.h"
+#include "os/os_loop.h"
+#include "vm/move/vm_departure.h"
+
+/* Asks for a key until it is here. The owner embeds it, and it starts as zeros. */
+struct node_move_wait {
+    struct os_timer timer;
+    struct vm_host *host;
+    struct ppn_vm_lock lock;
+    struct ppn_instant until, refused_until;
+    vm_done_fn *done;
+    void *context;
+};
+
+/* `done` comes once, from the loop, within NODE_MOVE_KEY_S. A refusal counts after `refusal_s`,
+ * because a helper may just be starting. */
+enum { NODE_MOVE_KEY_S = 20 };
+void node_move_wait_begin(struct node_move_wait *wait, struct os_loop *loop, struct vm_host *host,
+                          const struct ppn_vm_lock *lock, uint32_t refusal_s, vm_done_fn *done,
+                          void *context);
+/* Returns whether it was waiting. `done` does not come. */
+bool node_move_wait_cancel(struct node_move_wait *wait);
+
+enum node_move_end { NODE_MOVE_SOURCE, NODE_MOVE_TARGET };
+enum { NODE_MOVE_PROOF_SIZE = 1 + PPN_ASSIGNMENT_SIGNATURE + PPN_SEAL_OVERHEAD };
+
+/* The result is in `proof`. Empty: the VM is not encrypted, or this node lacks its key. */
+struct ppn_slice node_move_prove(struct vm_host *host, const struct ppn_ownership_record *move,
+                                 enum node_move_end end,
+                                 uint8_t proof[static NODE_MOVE_PROOF_SIZE]);
+/* True also for a VM that is not encrypted. */
+bool node_move_proven(struct vm_host *host, const struct ppn_ownership_record *move,
+                      enum node_move_end end, struct ppn_slice proof);
+/* At the source: the status in the message. A target that listens without a proof cannot listen. */
+struct move_status node_move_believe(struct vm_host *host, const struct ppn_ownership_record *move,
+                                     const struct wire_move *message);

@@ -1,0 +1,599 @@
+// SPDX-License-Identifier: ISC
+#include "move/move_out.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "move/move_fit.h"
+#include "move/move_key.h"
+#include "move/move_link.h"
+#include "move/move_report.h"
+#include "move/move_state.h"
+#include "node/pool/owners.h"
+#include "node/transfer/tunnel.h"
+#include "node/vms/directory.h"
+#include "node/vms/ownership.h"
+#include "vm/host/vm_fence.h"
+
+enum {
+    PROGRESS_MS = 100,
+    SEND_BASE_S = 120, /* a live switch may take this long, and as long as its memory needs at: */
+    KEEPER_WAIT_MS = 20,
+    KEEPER_WAITS_MAX = 250,
+    SEND_BYTES_PER_S = 1 << 20
+};
+
+_Static_assert(MOVE_OVERLAYS_MAX + 0 <= VM_OVERLAYS_MAX, "each round has its overlay");
+
+struct move {
+    const struct node_flows *flows;
+    struct node_task *task;
+    struct node_move_state stored;
+    struct move_source core;
+    struct vm_departure *departure; /* NULL: the VM is not here any more */
+    struct node_move_tunnels tunnels;
+    struct vm_machine machine;
+    struct os_timer timer, keepers;
+    uint32_t keeper_waits;
+    char target[PPN_NAME_MAX + 1];
+    uint32_t paused_ms;
+    bool pumping, awaits_tunnels, sending;
+};
+
+static const struct ppn_ownership_record *granted(const struct move *move)
+{
+    return &move->stored.grant.record;
+}
+
+static struct ppn_instant now(const struct move *move)
+{
+    return os_now(move->flows->pool->loop);
+}
+
+static void pump(void *context);
+
+static void done(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    move_source_done(&move->core, failure, now(move));
+    pump(move);
+}
+
+static void fail(struct move *move, enum ppn_error code, const char *text)
+{
+    struct ppn_failure failure;
+    (void)ppn_fail(&failure, code, "%s", text);
+    done(move, &failure);
+}
+
+/* ---- steps of the task ---- */
+
+static void on_saved(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct move *move = node_task_work(task);
+    (void)context;
+    if (failure == NULL)
+        (void)node_move_state_read(node_task_state(task), &move->stored);
+    done(move, failure);
+}
+
+static void save(struct move *move)
+{
+    const struct move_source_record *record = &move->core.record;
+    struct node_move_state state = move->stored;
+    char text[PPN_REASON_MAX + 1];
+    node_move_step_text(record, move->target, text);
+    if (state.record.live && !record->live)
+        node_task_note(move->task, "The live move failed, so the VM is restarted.");
+    node_move_tunnels_close(&move->tunnels);
+    state.record = *record;
+    if (move->departure != NULL) {
+        struct vm_departure_status status = vm_departure_status(move->departure);
+        state.wanted = status.wanted;
+        state.revision = status.revision;
+    }
+    struct node_task_step step = {.name = move_step_name(record->step),
+                                  .text = text,
+                                  .state = node_move_state_json(&state),
+                                  .done = on_saved};
+    if (step.state == NULL)
+        fail(move, PPN_ERROR_NO_MEMORY, "out of memory");
+    else
+        node_task_step(move->task, &step);
+}
+
+/* ---- layers ---- */
+
+static enum ppn_error offer(struct move *move, enum node_move_key what, struct ppn_failure *failure)
+{
+    uint32_t layer = move->core.record.layer;
+    struct ppn_hash key = node_move_key(what, &granted(move)->task, layer);
+    char path[VM_PATH_MAX + 1];
+    vm_departure_path(move->departure, what == NODE_MOVE_PACK ? VM_LAYER_PACK : layer, path);
+    return node_transfer_offer(move->flows->transfers, &key, &granted(move)->node, path, failure);
+}
+
+static void withdraw(struct move *move)
+{
+    for (uint32_t layer = 0; layer <= MOVE_OVERLAYS_MAX; layer++) {
+        for (enum node_move_key what = NODE_MOVE_LAYER; what <= NODE_MOVE_PACK; what++) {
+            struct ppn_hash key = node_move_key(what, &granted(move)->task, layer);
+            node_transfer_withdraw(move->flows->transfers, &key);
+        }
+    }
+}
+
+static void on_frozen(void *context, const struct ppn_failure *failure)
+{
+    struct ppn_failure own;
+    done(context,
+         failure == NULL && offer(context, NODE_MOVE_LAYER, &own) != PPN_OK ? &own : failure);
+}
+
+static void freeze(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure != NULL)
+        done(move, failure);
+    else
+        vm_departure_freeze(move->departure, move->core.record.layer, on_frozen, move);
+}
+
+static void on_packed(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    struct ppn_failure own;
+    if (failure == NULL && offer(move, NODE_MOVE_PACK, &own) != PPN_OK)
+        failure = &own;
+    if (move->core.record.step == MOVE_STEP_LAST) {
+        on_frozen(move, failure);
+        return;
+    }
+    if (failure == NULL && node_move_tunnels_open(move->flows, &move->tunnels, granted(move),
+                                                  move->core.record.layer, &own) != PPN_OK)
+        failure = &own;
+    done(move, failure);
+}
+
+static void pack(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure != NULL)
+        done(move, failure);
+    else
+        vm_departure_pack(move->departure, on_packed, move);
+}
+
+static void seal(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure != NULL)
+        done(move, failure);
+    else
+        vm_departure_seal(move->departure, done, move);
+}
+
+static void halt(struct move *move, bool may_stop)
+{
+    struct vm_departure_status status = vm_departure_status(move->departure);
+    if (move->core.record.step == MOVE_STEP_LAST && status.sealed)
+        vm_departure_pack(move->departure, on_packed, move);
+    else if (move->core.record.step == MOVE_STEP_LAST || (status.running && !may_stop))
+        fail(move, PPN_ERROR_CONFLICT, "the VM was started meanwhile; ask for the move again");
+    else if (status.running && status.sealed) /* a paused guest cannot shut down */
+        vm_departure_resume(move->departure, seal, move);
+    else
+        seal(move, NULL);
+}
+
+/* ---- the live switch ---- */
+
+static void on_sent(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    move->sending = false;
+    move->paused_ms = vm_departure_status(move->departure).paused_ms;
+    if (failure != NULL && move->core.ending.code == PPN_OK)
+        node_task_note(move->task, "A live switch failed: %s", failure->text);
+    done(move, failure);
+}
+
+static void send_guest(void *context)
+{
+    struct move *move = context;
+    struct ppn_failure failure;
+    struct ppn_vm_info info = {0};
+    int mirror_fd = -1, memory_fd = -1;
+    if (!move->awaits_tunnels || !move->tunnels.settled)
+        return;
+    move->awaits_tunnels = false;
+    if (node_move_tunnels_take(&move->tunnels, &mirror_fd, &memory_fd, &failure) != PPN_OK) {
+        on_sent(move, &failure);
+        return;
+    }
+    (void)vm_host_find(move->flows->host, &granted(move)->vm, &info);
+    int64_t limit_s = SEND_BASE_S + (int64_t)(info.config.demand.memory_bytes / SEND_BYTES_PER_S);
+    move->sending = true;
+    node_task_log_step(NODE_MOVE_KIND, "send", &granted(move)->task);
+    vm_departure_send(move->departure, mirror_fd, memory_fd, ppn_seconds(limit_s), on_sent, move);
+    os_timer_after(&move->timer, ppn_ms(PROGRESS_MS));
+}
+
+static void interrupt(struct move *move)
+{
+    node_move_tunnels_close(&move->tunnels);
+    if (move->awaits_tunnels) {
+        move->awaits_tunnels = false;
+        fail(move, PPN_ERROR_CANCELLED, "cancelled");
+    }
+}
+
+static void watch_sending(struct move *move)
+{
+    struct vm_departure_status status = vm_departure_status(move->departure);
+    node_task_progress(move->task, status.sent_bytes, status.total_bytes);
+    if (move->tunnels.settled && status.total_bytes > 0 &&
+        status.sent_bytes + MOVE_SMALL_BYTES >= status.total_bytes) {
+        node_tunnel_hurry(move->tunnels.mirror.tunnel);
+        node_tunnel_hurry(move->tunnels.memory.tunnel);
+    }
+}
+
+/* ---- the release, and the two ends ---- */
+
+static void on_released(void *context, const struct ppn_ownership_record *record,
+                        const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    (void)record;
+    if (failure == NULL)
+        node_task_log_step(NODE_MOVE_KIND, "released", &granted(move)->task);
+    done(move, failure);
+}
+
+/* Its keepers could start a VM that has been given away, so their term must have ended. */
+static void release(void *context)
+{
+    struct move *move = context;
+    bool kept = vm_host_fenced(move->flows->host, &granted(move)->vm);
+    struct ppn_vm_info info;
+    struct ppn_failure failure;
+    if (kept && move->keeper_waits++ < KEEPER_WAITS_MAX) {
+        os_timer_after(&move->keepers, ppn_ms(KEEPER_WAIT_MS));
+        return;
+    }
+    node_task_log_step(NODE_MOVE_KIND, "release", &granted(move)->task);
+    if (!vm_host_find(move->flows->host, &granted(move)->vm, &info) || move->departure == NULL)
+        fail(move, PPN_ERROR_NOT_FOUND, "the VM is not here any more");
+    else if (kept)
+        fail(move, PPN_ERROR_CONFLICT, "none of its other keepers answers; see ppn ps");
+    else if (vm_departure_status(move->departure).wanted != move->stored.wanted ||
+             info.config.revision != move->stored.revision)
+        fail(move, PPN_ERROR_CONFLICT,
+             "it was killed, or its ports changed, in the last step; ask for the move again");
+    else if (node_ownership_release(move->flows->ownership, &move->stored.grant, &info, on_released,
+                                    move, &failure) != PPN_OK)
+        done(move, &failure);
+}
+
+/* The step only tells people: the ownership record decides after a restart. */
+static void on_handed_over(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    (void)context;
+    (void)failure;
+    done(node_task_work(task), NULL);
+}
+
+static void on_left(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    char text[PPN_REASON_MAX + 1];
+    if (failure != NULL) {
+        node_task_note(move->task, "The old copy cannot be put aside yet: %s", failure->text);
+        done(move, failure);
+        return;
+    }
+    vm_departure_close(move->departure);
+    move->departure = NULL;
+    node_move_tunnels_close(&move->tunnels);
+    struct node_vm vm = {.node = move->flows->pool->identity.id};
+    if (vm_host_left(move->flows->host, &granted(move)->vm, &vm.info))
+        node_directory_left(move->flows->directory, &vm);
+    (void)snprintf(text, sizeof(text), "Waiting for %s, which has the VM now", move->target);
+    struct node_task_step step = {.name = "left",
+                                  .text = text,
+                                  .no_return = !node_task_cancelling(move->task),
+                                  .done = on_handed_over};
+    node_task_step(move->task, &step);
+}
+
+static void on_merged(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure != NULL && !vm_departure_status(move->departure).sealed) {
+        node_task_note(move->task, "The VM's disk is joined into one file later: %s",
+                       failure->text);
+        failure = NULL;
+    }
+    done(move, failure);
+}
+
+static void stay(struct move *move)
+{
+    withdraw(move);
+    /* A copy that is no longer the VM must not go on; it is put into the trash. */
+    if (move->departure == NULL ||
+        node_ownership_grant_state(move->flows->pool, &move->stored.grant) != NODE_GRANT_OPEN)
+        done(move, NULL);
+    else
+        vm_departure_merge(move->departure, on_merged, move);
+}
+
+static void free_move(struct move *move)
+{
+    node_ownership_forget(move->flows->ownership, move);
+    os_timer_stop(&move->keepers);
+    os_timer_stop(&move->timer);
+    withdraw(move);
+    vm_departure_close(move->departure);
+    node_move_tunnels_close(&move->tunnels);
+    node_task_set_work(move->task, NULL);
+    free(move);
+}
+
+/* NULL: nobody has the VM, or this node was away and may not have heard of a takeover yet. */
+static const char *owner_name(const struct move *move, char scratch[static PPN_FINGERPRINT_TEXT])
+{
+    const struct node_pool *pool = move->flows->pool;
+    const struct ppn_ownership_record *record = node_owner_of(pool, &granted(move)->vm);
+    if (record != NULL && record->ended_unix_ms != 0)
+        return NULL;
+    if (record != NULL && !node_member_was(pool, &pool->identity.id, &record->node))
+        return node_member_name(pool, &record->node, scratch);
+    return node_ownership_synced(move->flows->ownership) ? pool->name : NULL;
+}
+
+static void finish(struct move *move)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct node_task *task = move->task;
+    struct ppn_failure failure = move->core.record.failure, kept;
+    json_t *result = failure.code == PPN_OK
+                         ? node_move_result(&move->stored, move->core.status.arrival,
+                                            node_task_subject(task), move->target, move->paused_ms)
+                         : NULL;
+    if (failure.code == PPN_OK &&
+        vm_host_forget(move->flows->host, &granted(move)->vm, &kept) != PPN_OK)
+        node_task_note(task, "The old copy is not deleted: %s", kept.text);
+    if (failure.code != PPN_OK)
+        failure = node_move_failure(&move->core.record, node_task_subject(task),
+                                    move->flows->pool->name, owner_name(move, scratch));
+    free_move(move);
+    node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
+}
+
+/* ---- driving the core ---- */
+
+static void send_order(struct move *move, const struct move_order *order)
+{
+    const struct ppn_ownership_record *record =
+        node_owner_of(move->flows->pool, &granted(move)->vm);
+    struct wire_move message = {.kind = WIRE_MOVE_ORDER,
+                                .id = granted(move)->task,
+                                .order = *order,
+                                .grant = node_ownership_offer(&move->stored.grant)};
+    uint8_t machine[VM_MACHINE_BYTES_MAX], proof[NODE_MOVE_PROOF_SIZE];
+    struct ppn_vm_info info;
+    char *text = NULL;
+    if (order->kind == MOVE_ORDER_RELEASE && record != NULL)
+        message.grant.record = *record;
+    if (order->kind == MOVE_ORDER_LISTEN) {
+        message.machine = ppn_slice(machine, vm_machine_encode(&move->machine, machine));
+        message.proof = node_move_prove(move->flows->host, granted(move), NODE_MOVE_SOURCE, proof);
+    }
+    if (order->kind == MOVE_ORDER_OFFER) {
+        text = vm_departure_record(move->departure);
+        if (text == NULL || !vm_host_find(move->flows->host, &granted(move)->vm, &info)) {
+            free(text);
+            return;
+        }
+        message.vm.record = ppn_slice(text, strlen(text));
+        message.vm.named = move->stored.named;
+        node_move_measure(move->flows, move->departure, &info.config.demand, &message.vm);
+    }
+    node_move_send(move->flows, &granted(move)->node, &message);
+    free(text);
+}
+
+static void act(struct move *move, const struct move_source_action *action)
+{
+    switch (action->kind) {
+    case MOVE_SOURCE_SAVE:
+        save(move);
+        break;
+    case MOVE_SOURCE_FREEZE:
+        if (vm_departure_status(move->departure).sealed)
+            vm_departure_resume(move->departure, freeze, move);
+        else
+            freeze(move, NULL);
+        break;
+    case MOVE_SOURCE_HALT:
+        halt(move, action->may_stop);
+        break;
+    case MOVE_SOURCE_PACK:
+        vm_departure_describe(move->departure, &move->machine, pack, move);
+        break;
+    case MOVE_SOURCE_MIGRATE:
+        move->awaits_tunnels = true;
+        send_guest(move);
+        break;
+    case MOVE_SOURCE_RELEASE:
+        release(move);
+        break;
+    case MOVE_SOURCE_RETIRE:
+        if (move->departure != NULL)
+            vm_departure_leave(move->departure, on_left, move);
+        else
+            on_left(move, NULL);
+        break;
+    case MOVE_SOURCE_STAY:
+        stay(move);
+        break;
+    case MOVE_SOURCE_INTERRUPT:
+        interrupt(move);
+        break;
+    case MOVE_SOURCE_SEND:
+        send_order(move, &action->order);
+        break;
+    case MOVE_SOURCE_FINISH:
+        break;
+    }
+}
+
+static void look_at_pool(struct move *move)
+{
+    static const struct ppn_failure taken = {PPN_ERROR_CONFLICT,
+                                             "the VM was declared lost, or taken by another node"};
+    static const struct move_status arrived = {.state = MOVE_STATE_ARRIVED};
+    const struct node_pool *pool = move->flows->pool;
+    struct node_member member;
+    if (node_move_went_on(pool, granted(move)))
+        move_source_status(&move->core, &arrived, now(move));
+    if (node_ownership_grant_state(pool, &move->stored.grant) == NODE_GRANT_OVERTAKEN) {
+        if (!move_source_cancel(&move->core, &taken) && !move->core.heard)
+            move_source_target_gone(&move->core);
+    } else if (pool->phase == NODE_MEMBER &&
+               !node_member_now(pool, &granted(move)->node, &member)) {
+        move_source_target_gone(&move->core);
+    }
+}
+
+static struct move_guest guest_of(struct move *move)
+{
+    if (move->departure == NULL)
+        return (struct move_guest){0};
+    struct vm_departure_status status = vm_departure_status(move->departure);
+
+    return (struct move_guest){.runs = status.running,
+                               .wanted = move->stored.wanted,
+                               .diverged = status.mirror_lost ||
+                                           (status.merging && move->core.record.layer > 0),
+                               .overlay_bytes = status.top_bytes};
+}
+
+static void pump(void *context)
+{
+    struct move *move = context;
+    const struct node_pool *pool = move->flows->pool;
+    struct move_source_action action;
+    if (move->pumping)
+        return;
+    move->pumping = true;
+    look_at_pool(move);
+    if (node_settled(pool) && !node_member_alive(pool, &granted(move)->node))
+        node_move_note_silence(move->task, move->core.record.step, pool->name, move->target);
+    for (struct move_guest guest = guest_of(move);
+         move_source_next(&move->core, &guest, now(move), &action); guest = guest_of(move))
+        act(move, &action);
+    move->pumping = false;
+    if (move->core.finished) {
+        finish(move);
+    } else if (move->sending) {
+        watch_sending(move);
+        os_timer_after(&move->timer, ppn_ms(PROGRESS_MS));
+    } else {
+        os_timer_at(&move->timer, move_source_deadline(&move->core));
+    }
+}
+
+/* ---- the kind of task ---- */
+
+static void start(void *context, struct node_task *task)
+{
+    const struct node_flows *flows = context;
+    struct ppn_failure failure = {PPN_ERROR_CORRUPT, "the state of the move is damaged"};
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct move *move = calloc(1, sizeof(*move));
+    if (move == NULL || !node_move_state_read(node_task_state(task), &move->stored)) {
+        if (move == NULL)
+            node_fatal(flows->pool, "move", "out of memory");
+        else
+            node_task_end(task, &failure, NULL);
+        free(move);
+        return;
+    }
+    move->flows = flows;
+    move->task = task;
+    move->tunnels = (struct node_move_tunnels){.ready = send_guest, .context = move};
+    node_task_set_work(task, move);
+    os_timer_init(&move->timer, flows->pool->loop, pump, move);
+    os_timer_init(&move->keepers, flows->pool->loop, release, move);
+    (void)ppn_text_copy(move->target, sizeof(move->target),
+                        node_member_name(flows->pool, &granted(move)->node, scratch));
+    bool released =
+        node_ownership_grant_state(flows->pool, &move->stored.grant) == NODE_GRANT_RELEASED ||
+        strcmp(node_task_step_name(task), "left") == 0;
+    enum ppn_error error =
+        vm_departure_open(flows->host, &granted(move)->vm, &move->departure, &failure);
+    released |= error == PPN_ERROR_NOT_FOUND && node_move_went_on(flows->pool, granted(move));
+    move_source_init(&move->core, &move->stored.record, released, now(move));
+    if (error != PPN_OK)
+        (void)move_source_cancel(&move->core, &failure);
+    os_timer_at(&move->timer, now(move));
+}
+
+static void cancel(void *context, struct node_task *task)
+{
+    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the move was cancelled"};
+    struct move *move = node_task_work(task);
+    (void)context;
+    if (move == NULL)
+        return;
+    if (!move_source_cancel(&move->core, &cancelled))
+        node_task_note(task, "It is too late to cancel: the VM is being handed over.");
+    os_timer_at(&move->timer, now(move));
+}
+
+static void close_task(void *context, struct node_task *task)
+{
+    (void)context;
+    if (node_task_work(task) != NULL)
+        free_move(node_task_work(task));
+}
+
+const struct node_task_kind node_move_kind = {.name = NODE_MOVE_KIND,
+                                              .version = 1,
+                                              .start = start,
+                                              .resume = start,
+                                              .cancel = cancel,
+                                              .close = close_task};
+
+void node_move_out_status(const struct node_flows *flows, const struct ppn_node_id *from,
+                          const struct wire_move *message)
+{
+    const struct move_status *status = &message->status;
+    struct node_task *task = node_tasks_find(flows->tasks, &message->id);
+    bool open = task != NULL && !node_task_finished(task) &&
+                strcmp(node_task_kind_name(task), NODE_MOVE_KIND) == 0;
+    struct move *move = open ? node_task_work(task) : NULL;
+    if (move != NULL && ppn_node_id_equal(from, &granted(move)->node)) {
+        struct move_status believed = node_move_believe(flows->host, granted(move), message);
+        move_source_status(&move->core, &believed, now(move));
+        if (!move->sending && status->layers == move->core.record.layer && status->total_bytes > 0)
+            node_task_progress(task, status->done_bytes, status->total_bytes);
+        pump(move);
+        return;
+    }
+    if (open || status->state == MOVE_STATE_ARRIVED || status->state == MOVE_STATE_LOST)
+        return;
+    /* The task is over or forgotten. The ownership record tells how it ended. */
+    struct wire_move verdict = {
+        .kind = WIRE_MOVE_ORDER, .id = message->id, .order.kind = MOVE_ORDER_ABORT};
+    const struct ppn_ownership_record *record = NULL;
+    for (uint32_t cursor = 0; (record = node_owner_next(flows->pool, &cursor)) != NULL;)
+        if (ppn_request_id_equal(&record->task, &message->id))
+            return;
+    if (status->state != MOVE_STATE_FAILED || status->promised)
+        node_move_send(flows, from, &verdict);
+}

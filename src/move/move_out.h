@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The task of a move at its source: carries out what move/core/move_source.h asks for. */
+
+#include "move/core/move_codec.h"
+#include "node/pool/flows.h"
+#include "node/tasks/tasks.h"
+
+/* Its context is the struct node_flows. */
+extern const struct node_task_kind node_move_kind;
+
+void node_move_out_status(const struct node_flows *flows, const struct ppn_node_id *from,
+                          const struct wire_move *message);

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Answers questions about moves: the source plans and begins them, and a target says whether and how
+ * it could take a VM. */
+
+#include "move/move_link.h"
+
+struct node_move_question;
+
+/* The caller embeds it, zeroed, and sets `flows`. */
+struct node_move_planner {
+    const struct node_flows *flows;
+    struct node_move_question *questions;
+};
+
+/* PLAN, START, FIND or PROBE of this member, or of this node. `done` comes once, perhaps from inside
+ * the call. */
+void node_move_planner_ask(struct node_move_planner *planner, const struct ppn_node_id *asker,
+                           const struct wire_move *message, node_move_answer_fn *done,
+                           void *context);
+/* After node_tasks_close. Open questions fail. */
+void node_move_planner_close(struct node_move_planner *planner);

@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: ISC
+#include "move/move_pull.h"
+
+#include "base/vm_fields.h"
+#include "move/move_fit.h"
+#include "node/images/images.h"
+#include "node/images/vm_files.h"
+#include "node/tasks/tasks.h"
+#include "node/transfer/transfer.h"
+
+enum { PACK_BYTES_MAX = 256 << 20, TABLES_SHARE = 8, TABLES_MIN_BYTES = 16 << 20 };
+
+static void proceed(void *context, const struct ppn_failure *failure)
+{
+    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the move was called off"};
+    struct node_move_pull *pull = context;
+    struct ppn_failure named;
+    pull->file = NULL;
+    pull->fetching = pull->awaits_tunnels = false;
+    if (failure == NULL && pull->interrupted)
+        failure = &cancelled;
+    if (failure != NULL) {
+        (void)ppn_fail(&named, failure->code, "on %s, %s", pull->flows->pool->name, failure->text);
+        node_move_tunnels_close(&pull->tunnels);
+        pull->done(pull->context, &named);
+    } else if (*pull->next == NULL) {
+        pull->done(pull->context, NULL);
+    } else {
+        (*pull->next++)(pull);
+    }
+}
+
+static void hang_up(struct node_move_pull *pull)
+{
+    node_move_tunnels_close(&pull->tunnels);
+    vm_arrival_hang_up(pull->arrival, proceed, pull);
+}
+
+static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    struct node_move_pull *pull = context;
+    pull->progress->done_bytes = done_bytes;
+    pull->progress->total_bytes = total_bytes;
+}
+
+static void fetch_image(struct node_move_pull *pull)
+{
+    struct ppn_demand demand = vm_arrival_record(pull->arrival)->config.demand;
+    struct node_fetch_caller caller = {
+        .context = pull, .progress = on_progress, .done = proceed, .keep = true};
+    if (!node_files_lacking(pull->flows->images, &demand)) {
+        proceed(pull, NULL);
+        return;
+    }
+    pull->fetching = true;
+    node_task_log_step(NODE_MOVE_KIND, "image", &pull->move->task);
+    demand.image_bytes = pull->image_bytes;
+    node_files_fetch(pull->flows->images, &demand, &pull->move->from, &caller);
+}
+
+/* The source may be retired after the move, and the image's name with it. */
+static void name_image(struct node_move_pull *pull)
+{
+    const struct vm_record *record = vm_arrival_record(pull->arrival);
+    node_images_take_names(pull->flows->images, &record->config.demand.image_hash);
+    proceed(pull, NULL);
+}
+
+/* A layer holds at most the whole disk and its tables. Layer 0 also has the snapshots. */
+static uint64_t layer_bytes_max(const struct node_move_pull *pull)
+{
+    const struct ppn_vm_config *config = &vm_arrival_record(pull->arrival)->config;
+    uint64_t disk_bytes = ppn_vm_file_bytes(config, config->demand.disk_bytes);
+    return disk_bytes + disk_bytes / TABLES_SHARE + TABLES_MIN_BYTES +
+           (pull->layer == 0 ? pull->disk_bytes : 0);
+}
+
+static void on_file_progress(void *context, const struct node_pull_progress *progress)
+{
+    on_progress(context, progress->done_bytes, progress->total_bytes);
+}
+
+static void pull_file(struct node_move_pull *pull, enum node_move_key what)
+{
+    char path[VM_PATH_MAX + 1];
+    struct ppn_failure failure;
+    vm_arrival_path(pull->arrival, what == NODE_MOVE_PACK ? VM_LAYER_PACK : pull->layer, path);
+    struct node_pull_config config = {.key = node_move_key(what, &pull->move->task, pull->layer),
+                                      .from = pull->move->from,
+                                      .path = path,
+                                      .max_bytes = what == NODE_MOVE_PACK ? PACK_BYTES_MAX
+                                                                          : layer_bytes_max(pull),
+                                      .context = pull,
+                                      .progress = what == NODE_MOVE_LAYER ? on_file_progress : NULL,
+                                      .done = proceed};
+    if (node_pull_start(pull->flows->transfers, &config, &pull->file, &failure) != PPN_OK)
+        proceed(pull, &failure);
+}
+
+static void pull_layer(struct node_move_pull *pull)
+{
+    if (vm_arrival_layers(pull->arrival) > pull->layer)
+        proceed(pull, NULL);
+    else
+        pull_file(pull, NODE_MOVE_LAYER);
+}
+
+static void take_layer(struct node_move_pull *pull)
+{
+    node_task_log_step(NODE_MOVE_KIND, "commit", &pull->move->task);
+    vm_arrival_take(pull->arrival, pull->layer, proceed, pull);
+}
+
+static void pull_pack(struct node_move_pull *pull)
+{
+    pull_file(pull, NODE_MOVE_PACK);
+}
+
+static void unpack(struct node_move_pull *pull)
+{
+    vm_arrival_unpack(pull->arrival, proceed, pull);
+}
+
+/* The plan has got it, but this machine may have lost its power since. */
+static void await_key(struct node_move_pull *pull)
+{
+    const struct ppn_vm_config *config = &vm_arrival_record(pull->arrival)->config;
+    if (config->demand.encrypted)
+        node_move_wait_begin(&pull->key, pull->flows->pool->loop, pull->flows->host, &config->lock,
+                             NODE_MOVE_KEY_S, proceed, pull);
+    else
+        proceed(pull, NULL);
+}
+
+static void check_source(struct node_move_pull *pull)
+{
+    static const struct ppn_failure unproven = {
+        PPN_ERROR_UNAUTHORIZED, "no guest is taken from a machine that lacks the VM's key"};
+    bool proven = node_move_proven(pull->flows->host, pull->move, NODE_MOVE_SOURCE,
+                                   ppn_slice(pull->proof, sizeof(pull->proof)));
+    proceed(pull, proven ? NULL : &unproven);
+}
+
+static void on_tunnels(void *context)
+{
+    proceed(context, NULL);
+}
+
+static void expect_tunnels(struct node_move_pull *pull)
+{
+    struct ppn_failure failure;
+    pull->tunnels.ready = on_tunnels;
+    pull->tunnels.context = pull;
+    pull->awaits_tunnels = true;
+    if (node_move_tunnels_open(pull->flows, &pull->tunnels, pull->move, pull->layer, &failure) !=
+        PPN_OK)
+        proceed(pull, &failure);
+}
+
+static void start_qemu(struct node_move_pull *pull)
+{
+    struct ppn_failure failure;
+    int mirror_fd = -1, memory_fd = -1;
+    if (node_move_tunnels_take(&pull->tunnels, &mirror_fd, &memory_fd, &failure) != PPN_OK)
+        proceed(pull, &failure);
+    else
+        vm_arrival_listen(pull->arrival, &pull->machine, mirror_fd, memory_fd, proceed, pull);
+}
+
+static void begin(struct node_move_pull *pull, uint32_t layer, node_move_stage *const *stages)
+{
+    pull->layer = layer;
+    pull->next = stages;
+    pull->interrupted = false;
+    proceed(pull, NULL);
+}
+
+void node_move_pull_layer(struct node_move_pull *pull, uint32_t layer, bool last)
+{
+    static node_move_stage *const one[] = {hang_up,    fetch_image, name_image,
+                                           pull_layer, take_layer,  NULL};
+    static node_move_stage *const all[] = {hang_up,    fetch_image, name_image, pull_layer,
+                                           take_layer, pull_pack,   unpack,     NULL};
+    begin(pull, layer, last ? all : one);
+}
+
+void node_move_pull_listen(struct node_move_pull *pull, uint32_t layer)
+{
+    static node_move_stage *const stages[] = {hang_up, await_key,      check_source, pull_pack,
+                                              unpack,  expect_tunnels, start_qemu,   NULL};
+    begin(pull, layer, stages);
+}
+
+void node_move_pull_interrupt(struct node_move_pull *pull)
+{
+    pull->interrupted = true;
+    if (pull->file != NULL)
+        node_pull_cancel(pull->file);
+    if (pull->fetching)
+        node_files_cancel(pull->flows->images, pull);
+    if (node_move_wait_cancel(&pull->key) || pull->fetching || pull->awaits_tunnels)
+        proceed(pull, NULL);
+}
+
+void node_move_pull_close(struct node_move_pull *pull)
+{
+    (void)node_move_wait_cancel(&pull->key);
+    node_pull_forget(pull->file);
+    if (pull->fetching)
+        node_files_cancel(pull->flows->images, pull);
+    if (pull->arrival != NULL)
+        vm_arrival_detach(pull->arrival);
+    node_move_tunnels_close(&pull->tunnels);
+}

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The target's two long pieces of work: to bring a layer into the arriving VM, and to make it ready
+ * for a live switch. */
+
+#include "move/move_key.h"
+#include "move/move_link.h"
+#include "vm/move/vm_arrival.h"
+
+struct node_move_pull;
+typedef void node_move_stage(struct node_move_pull *pull);
+
+/* The caller embeds it, and sets the fields of the first group. */
+struct node_move_pull {
+    const struct node_flows *flows;
+    const struct ppn_ownership_record *move;
+    struct vm_arrival *arrival;
+    uint64_t image_bytes, disk_bytes;    /* as offered */
+    struct vm_machine machine;           /* for `listen` */
+    uint8_t proof[NODE_MOVE_PROOF_SIZE]; /* likewise; the source's */
+    struct move_target *progress;
+    vm_done_fn *done; /* once for each piece of work; perhaps from inside the call */
+    void *context;
+
+    node_move_stage *const *next;
+    uint32_t layer;
+    struct node_pull *file;
+    struct node_move_tunnels tunnels;
+    struct node_move_wait key;
+    bool fetching, awaits_tunnels, interrupted;
+};
+
+void node_move_pull_layer(struct node_move_pull *pull, uint32_t layer, bool last);
+void node_move_pull_listen(struct node_move_pull *pull, uint32_t layer);
+/* The work fails soon. */
+void node_move_pull_interrupt(struct node_move_pull *pull);
+/* `done` does not come any more. */
+void node_move_pull_close(struct node_move_pull *pull);

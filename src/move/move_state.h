@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the task of a move stores. */
+
+#include <jansson.h>
+
+#include "base/ownership.h"
+#include "move/core/move_source.h"
+
+struct node_move_state {
+    struct ppn_vm_grant grant;
+    struct move_source_record record;
+    bool named; /* the user named the target */
+    /* Of the VM when the step began. Its ports and its wish to run may change during a task. */
+    bool wanted;
+    uint32_t revision;
+};
+
+/* NULL: out of memory. */
+json_t *node_move_state_json(const struct node_move_state *state);
+bool node_move_state_read(const json_t *json, struct node_move_state *state);

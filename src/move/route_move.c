@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+
+#include "move/moves.h"
+#include "node/api/action.h"
+#include "node/api/find.h"
+
+/* The node that is asked serves this route, because it signs the permission for the move. */
+
+struct arguments {
+    char node[2 * PPN_ID_SIZE + 1];
+    struct move_wish wish;
+    struct ppn_request_id id;
+    bool dry_run;
+};
+
+struct waiter {
+    const struct node_flows *flows;
+    struct api_request *request;
+    char vm[PPN_NAME_MAX + 1];
+};
+
+static void read_move(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    char id[PPN_UUID_TEXT] = "";
+    api_field_text(fields, "node", arguments->node, sizeof(arguments->node));
+    api_field_bool(fields, "dry_run", &arguments->dry_run);
+    api_field_bool(fields, "restart", &arguments->wish.restart);
+    api_field_bool(fields, "allow_restart", &arguments->wish.may_restart);
+    api_field_bool(fields, "allow_rented", &arguments->wish.may_rent);
+    api_field_text(fields, "id", id, sizeof(id));
+    arguments->wish.may_restart |= arguments->wish.restart;
+    if (!arguments->dry_run && ppn_request_id_parse(id, &arguments->id) != PPN_OK)
+        api_fields_fail(fields, "\"id\" must be a new UUID, which names the task");
+}
+
+static json_t *plan_json(const struct waiter *waiter, const struct node_move_answer *answer)
+{
+    const struct node_pool *pool = waiter->flows->pool;
+    const struct move_plan *plan = answer->plan;
+    char from[PPN_FINGERPRINT_TEXT], to[PPN_FINGERPRINT_TEXT];
+    json_t *notes = json_array();
+    for (uint32_t i = 0; i < plan->note_count; i++)
+        (void)json_array_append_new(notes, json_string(plan->notes[i]));
+    return json_pack("{ss ss ss ss ss? sI sI sI so sb}", "vm", waiter->vm, "from",
+                     node_member_name(pool, &answer->source, from), "to",
+                     node_member_name(pool, &plan->target, to), "way", move_way_name(plan->way),
+                     "why", plan->way == MOVE_WAY_RESTART ? plan->why : NULL, "disk_bytes",
+                     (json_int_t)plan->disk_bytes, "image_bytes", (json_int_t)plan->image_bytes,
+                     "memory_bytes", (json_int_t)plan->memory_bytes, "notes", notes, "to_rented",
+                     node_move_rents(pool, &answer->source, &plan->target));
+}
+
+static void on_answer(void *context, const struct node_move_answer *answer,
+                      const struct ppn_failure *failure)
+{
+    struct waiter *waiter = context;
+    if (failure != NULL)
+        api_reply_failure(waiter->request, failure);
+    else
+        api_reply_json(waiter->request,
+                       json_pack("{so* sO*}", "plan",
+                                 answer->plan != NULL ? plan_json(waiter, answer) : NULL, "task",
+                                 answer->task));
+    free(waiter);
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct waiter *waiter = context;
+    (void)request;
+    node_moves_forget(waiter->flows->moves, waiter);
+    free(waiter);
+}
+
+/* False: the request was answered. */
+static bool find(const struct node_call *call, struct node_vm *vm)
+{
+    struct arguments *arguments = call->arguments;
+    struct ppn_failure failure;
+    struct api_vm_ref ref;
+    struct api_who who;
+    struct node_member target = {0};
+    bool named = arguments->node[0] != '\0';
+    if (api_vm_ref_parse(api_request_segment(call->request, 0), &ref, &failure) != PPN_OK ||
+        (named && api_who_parse(arguments->node, &who, &failure) != PPN_OK)) {
+        api_reply_failure(call->request, &failure);
+        return false;
+    }
+    if (!node_serve_which(call->flows, call->request, &ref, vm) ||
+        (named && !node_serve_member(call->flows, call->request, &who, &target)))
+        return false;
+    arguments->wish.vm = vm->info.id;
+    arguments->wish.target = target.id;
+    return true;
+}
+
+static void run_move(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    struct node_moves *moves = call->flows->moves;
+    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct node_vm vm;
+    if (!find(call, &vm))
+        return;
+    struct waiter *waiter = malloc(sizeof(*waiter));
+    if (waiter == NULL ||
+        (arguments->dry_run ? node_move_plan(moves, &arguments->wish, on_answer, waiter, &failure)
+                            : node_move_start(moves, &arguments->wish, &arguments->id, on_answer,
+                                              waiter, &failure)) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        free(waiter);
+        return;
+    }
+    *waiter = (struct waiter){.flows = call->flows, .request = call->request};
+    (void)ppn_text_copy(waiter->vm, sizeof(waiter->vm), vm.info.config.name);
+    api_request_watch(call->request, &(struct api_watch){.context = waiter, .gone = on_gone});
+}
+
+const struct node_action node_action_move = {
+    .route = {.method = API_POST, .path = "vms/*/move", .local = true},
+    .no_vm = true,
+    .arguments_size = sizeof(struct arguments),
+    .read = read_move,
+    .run = run_move};

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: ISC
+#include "node/api/find.h"
+
+#include "admission/admission.h"
+#include "node/api/remote.h"
+#include "node/keys/keys.h"
+#include "node/vms/directory.h"
+
+/* A thief who boots a laptop at home must not use its rights on the encrypted VMs of others. */
+static bool may_handle(const struct node_flows *flows, struct api_request *request,
+                       const struct node_vm *vm)
+{
+    struct api_asker asker = api_request_asker(request);
+    struct ppn_failure failure;
+    if (asker.local || !vm->info.config.demand.encrypted ||
+        node_keys_allows(flows->keys, &asker.member, &failure) == PPN_OK)
+        return true;
+    api_reply_failure(request, &failure);
+    return false;
+}
+
+bool node_serve_is_here(const struct node_flows *flows, struct api_request *request,
+                        const char *name, const struct node_vm *vm)
+{
+    struct api_asker asker = api_request_asker(request);
+    struct gossip_member member;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    bool here = ppn_node_id_equal(&vm->node, &flows->pool->identity.id);
+    if (!asker.local && (!here || !node_vm_allows(flows->pool, &vm->info, &asker.member))) {
+        api_reply_error(request, PPN_ERROR_NOT_FOUND, "no VM %s of yours on %s; see ppn ps", name,
+                        flows->pool->name);
+        return false;
+    }
+    if (here)
+        return may_handle(flows, request, vm);
+    if (node_gossip_member(flows->pool, &vm->node, &member) != PPN_OK ||
+        member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE ||
+        member.state == GOSSIP_LEFT) {
+        const char *on = node_member_name(flows->pool, &vm->node, scratch);
+        if (node_vm_has_copy(vm))
+            api_reply_error(request, PPN_ERROR_UNREACHABLE,
+                            "VM %s is on %s, which cannot be reached. If it is dead, start the VM "
+                            "from its copy: ppn takeover %s. To give the VM up: ppn rm --lost %s",
+                            name, on, on, name);
+        else
+            api_reply_error(request, PPN_ERROR_UNREACHABLE,
+                            "VM %s is on %s, which cannot be reached; try again when it is back. "
+                            "If it is gone permanently, remove the VM: ppn rm --lost %s",
+                            name, on, name);
+        return false;
+    }
+    node_remote_forward(flows->remote, request, &vm->node);
+    return false;
+}
+
+/* A member without `operate` cannot reserve a name. A person who types that name may mean another
+ * VM, and might type a password into the wrong one. */
+static void refuse_foreign(const struct node_flows *flows, struct api_request *request,
+                           const struct node_vm *vm)
+{
+    char scratch[PPN_FINGERPRINT_TEXT], id[PPN_UUID_TEXT];
+    struct node_member requester;
+    ppn_request_id_text(&vm->info.id, id);
+    if (!node_member_now(flows->pool, ppn_vm_requester(&vm->info.ownership), &requester) ||
+        node_member_operates(flows->pool, &requester.id)) {
+        api_reply_error(
+            request, PPN_ERROR_CONFLICT,
+            "the name of the VM %s on %s was signed by a machine that was revoked, or "
+            "may not handle all VMs; if you mean that VM, sign it anew: ppn rename %s %s",
+            vm->info.config.name, node_member_name(flows->pool, &vm->node, scratch), id,
+            vm->info.config.name);
+        return;
+    }
+    api_reply_error(request, PPN_ERROR_CONFLICT,
+                    "the VM %s was asked for by %s, which may not handle all VMs; if you mean it, "
+                    "name it by its id: %s",
+                    vm->info.config.name,
+                    node_member_name(flows->pool, ppn_vm_requester(&vm->info.ownership), scratch),
+                    id);
+}
+
+bool node_serve_which(const struct node_flows *flows, struct api_request *request,
+                      const struct api_vm_ref *ref, struct node_vm *vm)
+{
+    enum ppn_error error = PPN_ERROR_NOT_FOUND;
+    if (ref->is_id)
+        error = node_vm_by_id(flows->directory, &ref->id, vm);
+    if (error == PPN_ERROR_NOT_FOUND) {
+        error = node_vm_by_name(flows->directory, ref->text, vm);
+        if (error == PPN_OK && !node_vm_trusted(flows->pool, vm)) {
+            refuse_foreign(flows, request, vm);
+            return false;
+        }
+    }
+    if (error == PPN_ERROR_CONFLICT)
+        api_reply_error(request, error,
+                        "several VMs are named %s; use the id that ppn ps --json shows", ref->text);
+    else if (error != PPN_OK)
+        api_reply_error(request, error, "no VM %s; see ppn ps", ref->text);
+    return error == PPN_OK;
+}
+
+bool node_serve_find(const struct node_flows *flows, struct api_request *request,
+                     const struct api_vm_ref *ref, struct node_vm *vm)
+{
+    struct api_asker asker = api_request_asker(request);
+    if (asker.local)
+        return node_serve_which(flows, request, ref, vm) &&
+               node_serve_is_here(flows, request, ref->text, vm);
+    if (node_vm_of(flows->directory, &asker.member, ref, vm) == PPN_OK)
+        return may_handle(flows, request, vm);
+    api_reply_error(request, PPN_ERROR_NOT_FOUND, "no VM %s of yours on %s; see ppn ps", ref->text,
+                    flows->pool->name);
+    return false;
+}
+
+bool node_serve_member(const struct node_flows *flows, struct api_request *request,
+                       const struct api_who *who, struct node_member *out)
+{
+    const struct admission *log = flows->pool->log;
+    const struct admission_member *member = NULL;
+    enum ppn_error error = PPN_OK;
+    if (who->kind == API_WHO_ID)
+        member = admission_member_by_id(log, &who->id);
+    else
+        error = admission_member_find(log, who->text, &member);
+    if (error == PPN_ERROR_CONFLICT) {
+        api_reply_error(request, error, "several nodes match %s; write more of the fingerprint",
+                        who->text);
+        return false;
+    }
+    if (member == NULL || !node_member_by_id(flows->pool, &member->id, out)) {
+        api_reply_error(request, PPN_ERROR_NOT_FOUND, "no node %s; see ppn nodes", who->text);
+        return false;
+    }
+    return true;
+}

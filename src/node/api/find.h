@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Finds the VM or the member that a request names, and checks that the caller may handle it. */
+
+#include "api/api_backend.h"
+#include "api/api_request.h"
+#include "node/pool/flows.h"
+#include "node/vms/vm_owner.h"
+
+/* Finds a VM on this node that the asker may handle. False: the request got an error, or was
+ * forwarded to the VM's node. */
+bool node_serve_find(const struct node_flows *flows, struct api_request *request,
+                     const struct api_vm_ref *ref, struct node_vm *vm);
+
+/* Answers why there is no such VM, or forwards to the VM's node. True: it is here, and whoever asks
+ * may handle it. A member without that right gets the same error as for a missing VM. */
+bool node_serve_is_here(const struct node_flows *flows, struct api_request *request,
+                        const char *name, const struct node_vm *vm);
+
+/* Finds a VM on any node, for a local request. False: the request got an error. */
+bool node_serve_which(const struct node_flows *flows, struct api_request *request,
+                      const struct api_vm_ref *ref, struct node_vm *vm);
+
+/* Finds the member that the request names. False: the request got an error. */
+bool node_serve_member(const struct node_flows *flows, struct api_request *request,
+                       const struct api_who *who, struct node_member *member);

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: ISC
+#include "node/api/vm_view.h"
+
+#include <stdio.h>
+
+#include "node/membership/time.h"
+#include "node/tasks/tasks.h"
+#include "node/vms/directory.h"
+
+void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
+                  struct node_vm_view_buffer *buffer, struct api_vm_view *view)
+{
+    struct gossip_member member;
+    struct node_member host;
+    *view = (struct api_vm_view){.info = vm->info, .node_id = vm->node};
+    view->node = node_member_name(flows->pool, &vm->node, buffer->node);
+    if (ppn_node_id_equal(&vm->node, &flows->pool->identity.id))
+        node_tasks_mark(flows->tasks, &view->info);
+    view->asked_by =
+        node_member_name(flows->pool, ppn_vm_requester(&vm->info.ownership), buffer->owner);
+    int64_t *copy_unix_ms = &view->info.status.protection.copy_unix_ms;
+    if (*copy_unix_ms != 0)
+        *copy_unix_ms = node_time_local_ms(flows->time, &vm->node, *copy_unix_ms);
+    view->clock_lead_ms = vm->info.status.protection.copy_unix_ms - *copy_unix_ms;
+    view->by_id_only = !node_vm_trusted(flows->pool, vm);
+    if (!ppn_node_id_equal(&vm->node, &flows->pool->identity.id) &&
+        node_gossip_member(flows->pool, &vm->node, &member) == PPN_OK)
+        view->node_down = member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE;
+    if (vm->info.config.demand.private_only && vm->info.status.reason[0] == '\0' &&
+        node_member_by_id(flows->pool, &vm->node, &host) && (host.rights & PPN_RIGHT_RENTED) != 0)
+        (void)snprintf(view->info.status.reason, sizeof(view->info.status.reason),
+                       "it is private, and the provider of %s can read it", view->node);
+    if (vm->info.status.state == PPN_VM_UNKNOWN)
+        (void)snprintf(view->info.status.reason, sizeof(view->info.status.reason),
+                       "%s has a newer version of PPN; upgrade this machine", view->node);
+}

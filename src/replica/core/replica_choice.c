@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: ISC
+#include "replica/core/replica_choice.h"
+
+enum {
+    FIRST_GRACE_SHARE = 8, /* of the grace, for a holder whose copy is not whole yet */
+    STEP_MAX_MS = 10000,   /* a longer time between two choices was sleep */
+    THIN_SAMPLE_BYTES = 8 << 20,
+    THIN_BYTES_PER_MS = 250, /* 2 Mbit/s */
+    BEHIND_ROUNDS = 3,
+    BEHIND_EXTRA_MS = 30 * 1000
+};
+
+struct view {
+    const struct replica_candidate *candidates;
+    uint32_t count;
+};
+
+static const struct replica_candidate *find(struct view view, const struct ppn_node_id *node)
+{
+    for (uint32_t i = 0; i < view.count; i++)
+        if (ppn_node_id_equal(&view.candidates[i].node, node))
+            return &view.candidates[i];
+    return NULL;
+}
+
+static void judge_places(struct replica_source *source, struct view view, int64_t now_ms)
+{
+    static const struct ppn_node_id nobody;
+    for (uint32_t i = 0; i < source->place_count; i++) {
+        struct replica_place *place = &source->places[i];
+        const struct replica_candidate *member = find(view, &place->node);
+        bool forbidden = member == NULL || member->fit == REPLICA_FORBIDDEN;
+        if (forbidden && !place->forbidden) {
+            place->probe_ms = now_ms;
+            place->probe_count = 0;
+        }
+        place->forbidden = forbidden;
+        if (!forbidden)
+            continue;
+        if (ppn_node_id_equal(&source->holder, &place->node))
+            replica_source_switch(source, &nobody, now_ms);
+        if (ppn_node_id_equal(&source->good, &place->node)) {
+            source->good = nobody;
+            source->dirty = true;
+        }
+        source->dirty |= member == NULL && place->used;
+        place->used &= member != NULL;
+    }
+}
+
+/* A whole copy that is there already needs only differences, so it comes first. */
+static const struct replica_candidate *find_spare(struct replica_source *source, struct view view,
+                                                  int64_t now_ms, bool *whole)
+{
+    const struct replica_candidate *best = NULL;
+    for (uint32_t i = 0; i < view.count; i++) {
+        const struct replica_candidate *member = &view.candidates[i];
+        const struct replica_place *place = replica_source_place(source, &member->node, false);
+        bool has_one = place != NULL && place->used && place->whole;
+        if (!member->alive || member->fit < (has_one ? REPLICA_KEEPS : REPLICA_FITS) ||
+            ppn_node_id_equal(&member->node, &source->holder) ||
+            (place != NULL && now_ms < place->avoided_until_ms))
+            continue;
+        *whole = has_one && !place->refused && !place->away;
+        if (*whole)
+            return member;
+        if (best == NULL)
+            best = member;
+    }
+    return best;
+}
+
+static bool has_waited(const struct replica_source *source, bool whole, int64_t now_ms)
+{
+    int64_t grace_ms = whole ? source->grace_ms : source->grace_ms / FIRST_GRACE_SHARE;
+    int64_t spare_ms = (int64_t)REPLICA_SPARE_S * 1000;
+    return now_ms - source->trouble_ms >= grace_ms &&
+           source->spare_ms >= (spare_ms < grace_ms ? spare_ms : grace_ms);
+}
+
+static void leave_holder(struct replica_source *source, const struct replica_candidate *spare,
+                         int64_t now_ms)
+{
+    struct replica_place *place = replica_source_place(source, &source->holder, true);
+    place->away = source->trouble == REPLICA_SILENT;
+    place->refused |= source->trouble == REPLICA_REFUSING;
+    if (source->trouble == REPLICA_REFUSING)
+        place->avoided_until_ms = now_ms + (int64_t)REPLICA_AVOID_S * 1000;
+    replica_source_switch(source, &spare->node, now_ms);
+}
+
+void replica_choose(struct replica_source *source, const struct replica_candidate *candidates,
+                    uint32_t count, int64_t now_ms)
+{
+    struct view view = {candidates, count};
+    int64_t step_ms = now_ms - source->chosen_ms;
+    bool spare_is_whole = false;
+    source->chosen_ms = now_ms;
+    judge_places(source, view, now_ms);
+    const struct replica_candidate *spare = find_spare(source, view, now_ms, &spare_is_whole);
+    const struct replica_candidate *holder = find(view, &source->holder);
+    if (holder == NULL) {
+        if (spare != NULL)
+            replica_source_switch(source, &spare->node, now_ms);
+        return;
+    }
+    if (!holder->alive && source->trouble == REPLICA_FINE) {
+        source->trouble = REPLICA_SILENT;
+        source->trouble_ms = now_ms;
+    }
+    /* Only an answer ends that trouble, and the next round may be a day away. */
+    source->hurry |=
+        holder->alive && source->trouble == REPLICA_SILENT && source->phase == REPLICA_RESTING;
+    bool troubled = source->trouble != REPLICA_FINE;
+    bool counts = spare != NULL && troubled && step_ms <= STEP_MAX_MS;
+    source->spare_ms = counts ? source->spare_ms + step_ms : 0;
+    if (spare == NULL)
+        return;
+    bool whole = replica_source_place(source, &source->holder, true)->whole;
+    if (holder->fit == REPLICA_UNSUITED || (troubled && has_waited(source, whole, now_ms)) ||
+        (!whole && !source->damaged && (spare_is_whole || source->trouble == REPLICA_REFUSING)))
+        leave_holder(source, spare, now_ms);
+}
+
+bool replica_line_is_thin(bool was_thin, uint64_t bytes, int64_t lasted_ms)
+{
+    /* The time of a small increment says little about the line. */
+    if (bytes < THIN_SAMPLE_BYTES)
+        return was_thin;
+    return (uint64_t)lasted_ms > bytes / THIN_BYTES_PER_MS;
+}
+
+int64_t replica_every_ms(uint32_t asked_s, bool battery, bool thin)
+{
+    int64_t usual_s = battery ? REPLICA_EVERY_BATTERY_S
+                      : thin  ? REPLICA_EVERY_THIN_S
+                              : REPLICA_EVERY_S;
+    return (asked_s != 0 ? asked_s : usual_s) * 1000;
+}
+
+enum ppn_copy_state replica_shown(const struct replica_source *source, int64_t now_ms)
+{
+    if (!ppn_node_id_is_zero(&source->good))
+        return now_ms - source->data_ms > BEHIND_ROUNDS * source->every_ms + BEHIND_EXTRA_MS
+                   ? PPN_COPY_BEHIND
+                   : PPN_COPY_CURRENT;
+    if (source->damaged)
+        return PPN_COPY_DAMAGED;
+    return source->accepted && source->trouble != REPLICA_REFUSING ? PPN_COPY_FIRST : PPN_COPY_NONE;
+}

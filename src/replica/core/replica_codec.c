@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: ISC
+#include "replica/core/replica_codec.h"
+
+#include <string.h>
+
+#include "wire/codec.h"
+
+enum { REPLICA_MAJOR = 1, SMALL_FIELDS_MAX = 256 };
+#define TIME_MAX_MS (INT64_C(1) << 48)
+
+_Static_assert(WIRE_REPLICA_VM_MAX + SMALL_FIELDS_MAX <= WIRE_REPLICA_MAX, "an order always fits");
+_Static_assert(PPN_FAILURE_TEXT_MAX + SMALL_FIELDS_MAX <= WIRE_REPLICA_MAX, "a state always fits");
+_Static_assert(REPLICA_PLACES_MAX *WIRE_SIZE_BIN32 + SMALL_FIELDS_MAX <= WIRE_REPLICA_ROW_MAX,
+               "a row always fits");
+
+static const struct wire_scan_limits limits = {
+    .bytes_max = WIRE_REPLICA_MAX, .items_max = 128, .depth_max = WIRE_DEPTH_MAX, .minimal = true};
+
+static void known(struct wire_codec *c, uint32_t *value, uint32_t last)
+{
+    wire_u32(c, value);
+    if (*value <= last)
+        return;
+    wire_fail(c, PPN_ERROR_UNSUPPORTED);
+    *value = 0;
+}
+
+/* Within these bounds no sum of times overflows. */
+static void time_ms(struct wire_codec *c, int64_t *ms)
+{
+    wire_i64(c, ms);
+    if (*ms < 0 || *ms > TIME_MAX_MS)
+        wire_fail(c, PPN_ERROR_INVALID);
+}
+
+static void order_fields(struct wire_codec *c, struct wire_replica *message)
+{
+    struct replica_order *order = &message->order;
+    wire_array(c, 11);
+    known(c, &order->kind, REPLICA_PROBE);
+    wire_u64(c, &order->epoch);
+    wire_u64(c, &order->round);
+    wire_u64(c, &order->ticket);
+    wire_bytes(c, order->base.bytes, REPLICA_POINT_SIZE);
+    wire_bytes(c, order->point.bytes, REPLICA_POINT_SIZE);
+    time_ms(c, &order->before_ms);
+    wire_bool(c, &message->resync);
+    wire_bool(c, &message->has_pack);
+    wire_bin(c, &message->listed, 0, WIRE_REPLICA_VM_MAX);
+    wire_u64(c, &message->image_bytes);
+    wire_end(c);
+    if (order->epoch == 0 || order->round == 0)
+        wire_fail(c, PPN_ERROR_INVALID);
+}
+
+static void state_fields(struct wire_codec *c, struct replica_state *state)
+{
+    wire_array(c, 7);
+    known(c, &state->answer, REPLICA_ABSENT);
+    wire_u64(c, &state->round);
+    wire_u64(c, &state->ticket);
+    wire_bytes(c, state->point.bytes, REPLICA_POINT_SIZE);
+    wire_bool(c, &state->whole);
+    wire_enum(c, &state->failure.code, PPN_ERROR_COUNT - 1, PPN_ERROR_REFUSED);
+    wire_text(c, state->failure.text, PPN_FAILURE_TEXT_MAX - 1);
+    wire_end(c);
+}
+
+static enum ppn_error message_fields(struct wire_codec *c, struct wire_replica *message)
+{
+    wire_message(c, REPLICA_MAJOR, 4);
+    wire_bytes(c, message->vm.bytes, PPN_REQUEST_ID_SIZE);
+    wire_bool(c, &message->is_order);
+    if (message->is_order)
+        order_fields(c, message);
+    else
+        state_fields(c, &message->state);
+    wire_end(c);
+    return wire_finish(c);
+}
+
+enum ppn_error wire_replica_encode(const struct wire_replica *message, struct ppn_writer *writer)
+{
+    struct wire_codec c = wire_writing(writer);
+    return message_fields(&c, (struct wire_replica *)message);
+}
+
+enum ppn_error wire_replica_decode(struct ppn_slice bytes, struct wire_replica *message)
+{
+    struct wire_codec c = wire_reading(bytes, &limits);
+    memset(message, 0, sizeof(*message));
+    return message_fields(&c, message);
+}
+
+static enum ppn_error row_fields(struct wire_codec *c, struct wire_replica_row *row)
+{
+    wire_message(c, REPLICA_MAJOR, 7);
+    wire_u64(c, &row->epoch);
+    wire_list(c, &row->place_count, REPLICA_PLACES_MAX);
+    for (uint32_t i = 0; i < row->place_count; i++)
+        wire_bytes(c, row->places[i].bytes, PPN_ID_SIZE);
+    wire_end(c);
+    wire_bytes(c, row->holder.bytes, PPN_ID_SIZE);
+    wire_bytes(c, row->good.bytes, PPN_ID_SIZE);
+    time_ms(c, &row->data_unix_ms);
+    wire_bool(c, &row->removed);
+    wire_end(c);
+    return wire_finish(c);
+}
+
+enum ppn_error wire_replica_row_encode(const struct wire_replica_row *row,
+                                       struct ppn_writer *writer)
+{
+    struct wire_codec c = wire_writing(writer);
+    return row_fields(&c, (struct wire_replica_row *)row);
+}
+
+enum ppn_error wire_replica_row_decode(struct ppn_slice bytes, struct wire_replica_row *row)
+{
+    struct wire_codec c = wire_reading(bytes, &limits);
+    memset(row, 0, sizeof(*row));
+    return row_fields(&c, row);
+}

@@ -1,0 +1,464 @@
+// SPDX-License-Identifier: ISC
+#include "replica/core/replica_source.h"
+
+#include "base/assert.h"
+#include "base/retry.h"
+
+enum {
+    PROBE_AGAIN_FIRST_MS = 500,
+    PROBE_AGAIN_MAX_MS = 20 * 1000,
+    LONG_ROUND_MS = 60 * 1000,
+    SAVE_AGAIN_MS = 5 * 1000,
+    SAVE_TIME_MS =
+        3600 * 1000, /* a stored time only serves until the first round after a restart */
+    BUSY_MS = 1000
+};
+
+void replica_source_init(struct replica_source *source, uint64_t epoch, uint64_t seed,
+                         int64_t now_ms)
+{
+    /* Rounds count up and probes down, so that the two never meet. */
+    uint64_t first = (seed >> 2) + (UINT64_C(1) << 61);
+    *source = (struct replica_source){.epoch = epoch,
+                                      .grace_ms = (int64_t)REPLICA_GRACE_S * 1000,
+                                      .round = first,
+                                      .probes = first,
+                                      .hurry = true,
+                                      .saved_ms = now_ms,
+                                      .save_again_ms = now_ms,
+                                      .rest_until_ms = now_ms,
+                                      .chosen_ms = now_ms};
+}
+
+static bool is_holder(const struct replica_source *source, const struct ppn_node_id *node)
+{
+    return ppn_node_id_equal(&source->holder, node);
+}
+
+static bool is_good(const struct replica_source *source, const struct ppn_node_id *node)
+{
+    return ppn_node_id_equal(&source->good, node);
+}
+
+struct replica_place *replica_source_place(struct replica_source *source,
+                                           const struct ppn_node_id *node, bool add)
+{
+    struct replica_place *spare = NULL;
+    for (uint32_t i = 0; i < source->place_count; i++) {
+        struct replica_place *place = &source->places[i];
+        if (ppn_node_id_equal(&place->node, node))
+            return place;
+        if (!is_holder(source, &place->node) && !is_good(source, &place->node) &&
+            (spare == NULL || (spare->used && !place->used)))
+            spare = place;
+    }
+    if (!add)
+        return NULL;
+    if (source->place_count < REPLICA_PLACES_MAX)
+        spare = &source->places[source->place_count++];
+    PPN_ASSERT(spare != NULL);
+    *spare = (struct replica_place){.node = *node};
+    return spare;
+}
+
+static void forget_good(struct replica_source *source)
+{
+    source->good = (struct ppn_node_id){{0}};
+    source->dirty = true;
+}
+
+static void end_increment(struct replica_source *source, enum replica_source_work how)
+{
+    if (source->has_increment)
+        source->owed = how;
+    source->has_increment = false;
+}
+
+static void end_round(struct replica_source *source)
+{
+    source->phase = REPLICA_RESTING;
+    if (source->work != REPLICA_SOURCE_NOTHING && !source->unwanted) {
+        source->unwanted = true;
+        source->owed = REPLICA_SOURCE_CANCEL;
+    }
+}
+
+void replica_source_restart(struct replica_source *source, int64_t now_ms)
+{
+    end_increment(source, REPLICA_SOURCE_ABANDON);
+    end_round(source);
+    source->hurry = true;
+    source->rest_until_ms = now_ms;
+}
+
+void replica_source_switch(struct replica_source *source, const struct ppn_node_id *holder,
+                           int64_t now_ms)
+{
+    replica_source_restart(source, now_ms);
+    source->holder = *holder;
+    source->dirty = true;
+    source->confirmed = source->accepted = source->damaged = false;
+    source->trouble = REPLICA_FINE;
+    source->failures = 0;
+    source->spare_ms = 0;
+    if (ppn_node_id_is_zero(holder))
+        return;
+    struct replica_place *place = replica_source_place(source, holder, true);
+    place->used = true;
+    place->round = place->ticket = 0;
+}
+
+static void rest_after(struct replica_source *source, const struct ppn_failure *failure,
+                       int64_t now_ms)
+{
+    int64_t rest_ms = BUSY_MS;
+    if (failure->code != PPN_ERROR_BUSY) {
+        rest_ms = ppn_to_ms(ppn_doubled(ppn_ms(REPLICA_REPEAT_MS), source->failures++,
+                                        ppn_seconds(REPLICA_RETRY_MAX_S)));
+        source->failure = *failure;
+    }
+    source->rest_until_ms = now_ms + rest_ms;
+    source->confirmed = false;
+    source->hurry = true;
+    end_round(source);
+}
+
+/* ---- what the shell reports ---- */
+
+void replica_source_saved(struct replica_source *source, bool stored, int64_t now_ms)
+{
+    source->saving = false;
+    source->dirty |= !stored;
+    source->saved_ms = now_ms;
+    source->save_again_ms = stored ? now_ms : now_ms + SAVE_AGAIN_MS;
+}
+
+/* False: its result is not wanted any more. */
+static bool end_work(struct replica_source *source)
+{
+    bool wanted = !source->unwanted;
+    source->work = REPLICA_SOURCE_NOTHING;
+    source->unwanted = false;
+    if (source->owed == REPLICA_SOURCE_CANCEL)
+        source->owed = REPLICA_SOURCE_NOTHING;
+    return wanted;
+}
+
+static void enter(struct replica_source *source, enum replica_phase phase, int64_t now_ms)
+{
+    source->phase = phase;
+    source->repeat_ms = source->heard_ms = now_ms;
+}
+
+void replica_source_taken(struct replica_source *source, const struct replica_point *base,
+                          const struct replica_point *point, int64_t now_ms)
+{
+    source->has_increment = true;
+    source->base = *base;
+    source->point = *point;
+    if (end_work(source))
+        enter(source, REPLICA_SENDING, now_ms);
+    else
+        end_increment(source, REPLICA_SOURCE_ABANDON);
+}
+
+void replica_source_needs_sums(struct replica_source *source, int64_t now_ms)
+{
+    if (end_work(source))
+        enter(source, REPLICA_SUMMING, now_ms);
+}
+
+void replica_source_fetched(struct replica_source *source)
+{
+    if (!end_work(source))
+        return;
+    source->has_sums = true;
+    source->phase = REPLICA_TAKING;
+}
+
+void replica_source_failed(struct replica_source *source, const struct ppn_failure *failure,
+                           int64_t now_ms)
+{
+    end_increment(source, REPLICA_SOURCE_ABANDON);
+    if (end_work(source))
+        rest_after(source, failure, now_ms);
+}
+
+/* ---- what members say ---- */
+
+static void note_trouble(struct replica_source *source, enum replica_trouble trouble,
+                         int64_t since_ms)
+{
+    if (source->trouble == REPLICA_FINE)
+        source->trouble_ms = since_ms;
+    if (trouble > source->trouble)
+        source->trouble = trouble;
+}
+
+static void on_refusal(struct replica_source *source, const struct replica_state *state,
+                       int64_t now_ms)
+{
+    enum ppn_error code = state->failure.code;
+    /* After any other failure the file itself may be bad. */
+    bool sound = state->answer == REPLICA_REFUSED || code == PPN_ERROR_NO_SPACE ||
+                 code == PPN_ERROR_TIMEOUT || code == PPN_ERROR_BUSY;
+    if (!sound)
+        end_increment(source, REPLICA_SOURCE_ABANDON);
+    if (code != PPN_ERROR_BUSY)
+        note_trouble(source, REPLICA_REFUSING, now_ms);
+    rest_after(source, &state->failure, now_ms);
+}
+
+static void on_ticket(struct replica_source *source, const struct replica_state *state,
+                      int64_t now_ms)
+{
+    source->accepted = true;
+    source->ticket = state->ticket;
+    source->ticket_ms = now_ms;
+    source->held = state->point;
+    source->has_sums = false;
+    bool fits = replica_point_equal(&source->base, &state->point) ||
+                replica_point_equal(&source->point, &state->point) ||
+                (replica_point_is_zero(&source->base) && !state->whole);
+    if (!fits)
+        end_increment(source, REPLICA_SOURCE_ABANDON);
+    enter(source, source->has_increment ? REPLICA_SENDING : REPLICA_TAKING, now_ms);
+}
+
+static void on_updated(struct replica_source *source, int64_t now_ms)
+{
+    source->dirty |= !is_good(source, &source->holder) || now_ms - source->saved_ms > SAVE_TIME_MS;
+    source->good = source->holder;
+    source->data_ms = source->round_ms = source->taken_ms;
+    source->lasted_ms = now_ms - source->taken_ms;
+    source->confirmed = true;
+    source->trouble = REPLICA_FINE;
+    source->failures = 0;
+    source->failure.code = PPN_OK;
+    end_increment(source, REPLICA_SOURCE_CONFIRM);
+    end_round(source);
+    for (uint32_t i = 0; i < source->place_count; i++)
+        source->places[i].probe_ms = now_ms;
+    replica_source_place(source, &source->holder, true)->refused = false;
+}
+
+static void on_holder(struct replica_source *source, const struct replica_state *state,
+                      int64_t now_ms)
+{
+    source->heard_ms = now_ms;
+    if (source->trouble == REPLICA_SILENT)
+        source->trouble = REPLICA_FINE;
+    bool failed = state->answer == REPLICA_FAILED && source->phase != REPLICA_ASKING &&
+                  state->ticket == source->ticket;
+    if (state->answer == REPLICA_REFUSED || failed) {
+        on_refusal(source, state, now_ms);
+    } else if (source->phase == REPLICA_ASKING) {
+        if (state->ticket != 0)
+            on_ticket(source, state, now_ms);
+    } else if (state->ticket != source->ticket) {
+        source->hurry = true;
+        end_round(source);
+    } else if (source->phase == REPLICA_SUMMING && state->answer == REPLICA_NO_SUMS) {
+        source->held = (struct replica_point){{0}};
+        source->phase = REPLICA_TAKING;
+    } else if (source->phase == REPLICA_SUMMING && state->answer == REPLICA_SUMMED) {
+        source->phase = REPLICA_FETCHING;
+    } else if (source->phase == REPLICA_SENDING && state->answer == REPLICA_UPDATED) {
+        on_updated(source, now_ms);
+    }
+}
+
+static void note_copy(struct replica_source *source, struct replica_place *place,
+                      const struct replica_state *state)
+{
+    place->whole = state->whole;
+    if (is_holder(source, &place->node))
+        source->damaged = !state->whole && !replica_point_is_zero(&state->point);
+    if (!state->whole && is_good(source, &place->node)) {
+        forget_good(source);
+        source->confirmed = false;
+        source->hurry = true;
+    }
+}
+
+void replica_source_state(struct replica_source *source, const struct ppn_node_id *from,
+                          const struct replica_state *state, int64_t now_ms)
+{
+    bool told = state->round == 0, absent = state->answer == REPLICA_ABSENT;
+    struct replica_place *place = replica_source_place(source, from, told);
+    if (place == NULL)
+        return;
+    if (is_holder(source, from)) {
+        /* A copy that speaks unasked has started again, or has found damage. */
+        if (told && (!state->whole || source->failures > 0)) {
+            source->hurry = true;
+            source->rest_until_ms = now_ms;
+        }
+        if (state->round != source->round || source->phase == REPLICA_RESTING)
+            return;
+        on_holder(source, state, now_ms);
+        note_copy(source, place, state);
+        return;
+    }
+    if (!told && state->round != place->round)
+        return;
+    source->dirty |= place->used == absent;
+    place->used = !absent;
+    place->away = false;
+    place->ticket = state->ticket;
+    note_copy(source, place, state);
+}
+
+/* ---- what to do ---- */
+
+static struct replica_action send(const struct replica_source *source, const struct ppn_node_id *to,
+                                  enum replica_order_kind kind, uint64_t round, uint64_t ticket)
+{
+    return (struct replica_action){
+        .work = REPLICA_SOURCE_SEND,
+        .to = *to,
+        .order = {.kind = kind, .epoch = source->epoch, .round = round, .ticket = ticket}};
+}
+
+static bool may_drop(const struct replica_source *source, const struct replica_place *place)
+{
+    bool stored = !source->dirty && !source->saving;
+    bool replaced = source->confirmed && source->trouble == REPLICA_FINE;
+    return stored && !is_good(source, &place->node) && (replaced || place->forbidden);
+}
+
+/* A holder at work drops nothing: it only cancels that work, or ends it first. A person may wait. */
+static int64_t probe_pause_ms(struct replica_place *place)
+{
+    return ppn_to_ms(ppn_doubled(ppn_ms(PROBE_AGAIN_FIRST_MS), place->probe_count++,
+                                 ppn_ms(PROBE_AGAIN_MAX_MS)));
+}
+
+static struct replica_action next_for_strays(struct replica_source *source, int64_t now_ms)
+{
+    for (uint32_t i = 0; i < source->place_count; i++) {
+        struct replica_place *place = &source->places[i];
+        uint64_t ticket = place->ticket;
+        if (!place->used || is_holder(source, &place->node))
+            continue;
+        place->ticket = 0;
+        if (!may_drop(source, place))
+            continue;
+        if (ticket != 0 && !place->dropping) {
+            place->dropping = true;
+            return send(source, &place->node, REPLICA_DROP, place->round, ticket);
+        }
+        if (now_ms < place->probe_ms)
+            continue;
+        place->dropping = false;
+        place->probe_ms = place->forbidden ? now_ms + probe_pause_ms(place) : INT64_MAX;
+        place->round = --source->probes;
+        return send(source, &place->node, REPLICA_PROBE, place->round, 0);
+    }
+    return (struct replica_action){.work = REPLICA_SOURCE_NOTHING};
+}
+
+/* A round begins so early that the copy is not older than `every_ms` when it ends. */
+static bool is_due(const struct replica_source *source, int64_t now_ms)
+{
+    int64_t lead_ms =
+        source->lasted_ms < source->every_ms / 4 ? source->lasted_ms : source->every_ms / 4;
+    return now_ms >= source->rest_until_ms &&
+           (source->hurry || now_ms >= source->round_ms + source->every_ms - lead_ms);
+}
+
+static struct replica_action repeat(struct replica_source *source, int64_t now_ms)
+{
+    if (now_ms - source->heard_ms >= (int64_t)REPLICA_SILENCE_S * 1000)
+        note_trouble(source, REPLICA_SILENT, source->heard_ms);
+    if (now_ms < source->repeat_ms)
+        return (struct replica_action){.work = REPLICA_SOURCE_NOTHING};
+    source->repeat_ms = now_ms + REPLICA_REPEAT_MS;
+    if (source->phase == REPLICA_ASKING)
+        return send(source, &source->holder, REPLICA_ASK, source->round, 0);
+    if (source->phase != REPLICA_SENDING)
+        return send(source, &source->holder, REPLICA_SUMS, source->round, source->ticket);
+    struct replica_action update =
+        send(source, &source->holder, REPLICA_UPDATE, source->round, source->ticket);
+    update.order.base = source->base;
+    update.order.point = source->point;
+    if (source->taken_ms < source->ticket_ms)
+        update.order.before_ms = replica_padded(source->ticket_ms - source->taken_ms);
+    return update;
+}
+
+static struct replica_action next_for_holder(struct replica_source *source, int64_t now_ms)
+{
+    /* A holder that starts again offers its table no more, and only its answer tells. */
+    if (source->work == REPLICA_SOURCE_FETCH && !source->unwanted)
+        return repeat(source, now_ms);
+    if (source->work != REPLICA_SOURCE_NOTHING || ppn_node_id_is_zero(&source->holder))
+        return (struct replica_action){.work = REPLICA_SOURCE_NOTHING};
+    if (source->phase == REPLICA_RESTING) {
+        if (!is_due(source, now_ms))
+            return (struct replica_action){.work = REPLICA_SOURCE_NOTHING};
+        source->round++;
+        source->hurry = false;
+        enter(source, REPLICA_ASKING, now_ms);
+    }
+    if (source->phase == REPLICA_TAKING) {
+        source->taken_ms = now_ms;
+        source->work = REPLICA_SOURCE_TAKE;
+    } else if (source->phase == REPLICA_FETCHING) {
+        source->work = REPLICA_SOURCE_FETCH;
+    } else {
+        return repeat(source, now_ms);
+    }
+    return (struct replica_action){.work = source->work, .to = source->holder};
+}
+
+struct replica_action replica_source_next(struct replica_source *source, int64_t now_ms)
+{
+    struct replica_action action = {.work = source->owed};
+    source->owed = REPLICA_SOURCE_NOTHING;
+    if (action.work != REPLICA_SOURCE_NOTHING)
+        return action;
+    if (source->dirty && !source->saving && now_ms >= source->save_again_ms) {
+        source->dirty = false;
+        source->saving = true;
+        return (struct replica_action){.work = REPLICA_SOURCE_SAVE};
+    }
+    action = next_for_holder(source, now_ms);
+    return action.work != REPLICA_SOURCE_NOTHING ? action : next_for_strays(source, now_ms);
+}
+
+bool replica_source_is_empty(const struct replica_source *source)
+{
+    for (uint32_t i = 0; i < source->place_count; i++)
+        if (source->places[i].used)
+            return false;
+    return !source->dirty && !source->saving && source->work == REPLICA_SOURCE_NOTHING &&
+           source->owed == REPLICA_SOURCE_NOTHING;
+}
+
+const struct ppn_node_id *replica_source_outdated(const struct replica_source *source,
+                                                  int64_t changed_ms)
+{
+    /* A takeover prefers the newest copy, so older ones do not count beside it. */
+    if (!ppn_node_id_is_zero(&source->good))
+        return source->data_ms > changed_ms ? NULL : &source->good;
+    for (uint32_t i = 0; i < source->place_count; i++) {
+        const struct replica_place *place = &source->places[i];
+        if (place->used && (place->whole || place->forbidden))
+            return &place->node;
+    }
+    bool taken =
+        source->has_increment || (source->work == REPLICA_SOURCE_TAKE && !source->unwanted);
+    return taken && source->taken_ms <= changed_ms ? &source->holder : NULL;
+}
+
+bool replica_source_round_is_long(const struct replica_source *source, int64_t now_ms)
+{
+    return source->phase != REPLICA_RESTING && source->phase != REPLICA_ASKING &&
+           now_ms - source->ticket_ms > LONG_ROUND_MS;
+}
+
+int64_t replica_source_age_ms(const struct replica_source *source, int64_t now_ms)
+{
+    return replica_padded(now_ms - source->data_ms);
+}

@@ -1,0 +1,524 @@
+// SPDX-License-Identifier: ISC
+#include "replica/feed.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "node/keys/keys.h"
+#include "node/membership/time.h"
+#include "node/tasks/tasks.h"
+#include "node/transfer/transfer.h"
+#include "node/vms/own_vms.h"
+#include "os/os_file.h"
+#include "replica/replica_fit.h"
+#include "vm/core/vm.h"
+#include "vm/increment/vm_track.h"
+#include "wire/vm.h"
+
+#define SINK      "replica"
+#define SUMS_FILE "replica-sums"
+
+enum {
+    CHOOSE_MS = 5000,
+    /* After a change of hands, members with an old copy get this long to say so. */
+    TELL_PATIENCE_MS = 3000,
+    SUMS_PATIENCE_S = 60,
+    SUMS_SHARE = 512, /* a table is smaller than this part of the disk */
+    SUMS_MIN_BYTES = 1 << 20,
+    KEY_SIZE = sizeof(NODE_FEED_KEY) - 1 + PPN_REQUEST_ID_SIZE
+};
+
+/* A write outlives a feed that is freed. */
+struct feed_write {
+    struct node_feed *feed;
+};
+
+void node_feed_wake(struct node_feed *feed)
+{
+    os_defer(feed->flows->pool->loop, &feed->pump);
+}
+
+static void fail(struct node_feed *feed, const struct ppn_failure *failure)
+{
+    replica_source_failed(&feed->core, failure, node_replica_now_ms());
+    node_feed_wake(feed);
+}
+
+/* ---- changes of the VM ---- */
+
+void node_feed_hurry(struct node_feed *feed)
+{
+    feed->awaited_unix_ms = node_time_now(feed->flows->time).unix_ms;
+    feed->core.hurry = true;
+    feed->core.rest_until_ms = feed->changed_ms = node_replica_now_ms();
+    node_feed_wake(feed);
+}
+
+/* A task such as a restart stops the guest only for a while, and a takeover should start it. */
+static bool has_task(const struct node_feed *feed)
+{
+    return node_tasks_holder(feed->flows->tasks, &feed->vm) != NULL;
+}
+
+void node_feed_notice(struct node_feed *feed, const struct vm_record *record)
+{
+    bool want_running = record->want_running || (feed->want_running && has_task(feed));
+    if (record->config.revision == feed->revision && want_running == feed->want_running)
+        return;
+    /* The holder judges sums and increments by the key that the round's ASK has named. */
+    if (memcmp(feed->key_id, record->config.lock.key_id, PPN_KEY_ID_SIZE) != 0)
+        replica_source_restart(&feed->core, node_replica_now_ms());
+    memcpy(feed->key_id, record->config.lock.key_id, PPN_KEY_ID_SIZE);
+    feed->revision = record->config.revision;
+    feed->want_running = want_running;
+    node_feed_hurry(feed);
+}
+
+/* ---- the stored row ---- */
+
+static struct ppn_slice key_of(const struct node_feed *feed, uint8_t key[static KEY_SIZE])
+{
+    memcpy(key, NODE_FEED_KEY, KEY_SIZE - PPN_REQUEST_ID_SIZE);
+    memcpy(key + KEY_SIZE - PPN_REQUEST_ID_SIZE, feed->vm.bytes, PPN_REQUEST_ID_SIZE);
+    return ppn_slice(key, KEY_SIZE);
+}
+
+static void stamp(struct node_feed *feed)
+{
+    if (feed->stamped_ms == feed->core.data_ms)
+        return;
+    feed->stamped_ms = feed->core.data_ms;
+    feed->data_unix_ms = node_time_now(feed->flows->time).unix_ms -
+                         replica_source_age_ms(&feed->core, node_replica_now_ms());
+}
+
+static void on_saved(void *context, enum ppn_error error)
+{
+    struct feed_write *write = context;
+    struct node_feed *feed = write->feed;
+    free(write);
+    if (feed == NULL)
+        return;
+    feed->write = NULL;
+    replica_source_saved(&feed->core, error == PPN_OK, node_replica_now_ms());
+    node_feed_wake(feed);
+}
+
+static void save(struct node_feed *feed)
+{
+    const struct replica_source *core = &feed->core;
+    uint8_t key[KEY_SIZE], bytes[WIRE_REPLICA_ROW_MAX];
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    struct store_batch batch;
+    stamp(feed);
+    struct wire_replica_row row = {.epoch = core->epoch,
+                                   .holder = core->holder,
+                                   .good = core->good,
+                                   .data_unix_ms = feed->data_unix_ms,
+                                   .removed = feed->removed};
+    for (uint32_t i = 0; i < core->place_count; i++)
+        if (core->places[i].used)
+            row.places[row.place_count++] = core->places[i].node;
+    if (wire_replica_row_encode(&row, &writer) == PPN_OK)
+        feed->write = malloc(sizeof(*feed->write));
+    if (feed->write == NULL) {
+        replica_source_saved(&feed->core, false, node_replica_now_ms());
+        return;
+    }
+    feed->write->feed = feed;
+    store_batch_init(&batch);
+    store_batch_put(&batch, STORE_META, key_of(feed, key), ppn_written(&writer));
+    store_commit(feed->flows->pool->store, &batch, on_saved, feed->write);
+}
+
+/* ---- increments ---- */
+
+static void sums_path(const struct node_feed *feed, char path[static VM_PATH_MAX + 1])
+{
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&feed->vm, id);
+    (void)!snprintf(path, VM_PATH_MAX + 1, "%s/vms/%s/" SUMS_FILE,
+                    feed->flows->pool->options.state_dir, id);
+}
+
+static void remove_sums(const struct node_feed *feed)
+{
+    char path[VM_PATH_MAX + 1];
+    sums_path(feed, path);
+    (void)!os_file_remove(path, NULL);
+}
+
+static void withdraw(struct node_feed *feed)
+{
+    if (replica_point_is_zero(&feed->offered))
+        return;
+    for (enum node_replica_file file = NODE_REPLICA_INCREMENT; file <= NODE_REPLICA_PACK; file++) {
+        struct ppn_hash key = node_replica_key(file, &feed->vm, &feed->offered);
+        node_transfer_withdraw(feed->flows->transfers, &key);
+    }
+    feed->offered = (struct replica_point){{0}};
+    vm_track_discard(feed->flows->host, &feed->vm, SINK);
+}
+
+static enum ppn_error offer(struct node_feed *feed, const struct vm_increment *increment,
+                            struct ppn_failure *failure)
+{
+    const char *const paths[] = {increment->path, increment->pack_path};
+    enum ppn_error error = PPN_OK;
+    feed->offered = node_replica_point(&increment->point);
+    feed->offered_bytes = increment->file_bytes;
+    feed->offered_ms = node_replica_now_ms();
+    feed->has_pack = increment->pack_path[0] != '\0';
+    for (enum node_replica_file file = NODE_REPLICA_INCREMENT;
+         file <= NODE_REPLICA_PACK && error == PPN_OK && paths[file][0] != '\0'; file++) {
+        struct ppn_hash key = node_replica_key(file, &feed->vm, &feed->offered);
+        error = node_transfer_offer(feed->flows->transfers, &key, &feed->core.holder, paths[file],
+                                    failure);
+    }
+    if (error != PPN_OK)
+        withdraw(feed);
+    return error;
+}
+
+static bool is_usual(const struct node_feed *feed)
+{
+    return !feed->resync && !replica_point_is_zero(&feed->base);
+}
+
+static void on_taken(void *context, const struct vm_increment *increment,
+                     const struct ppn_failure *failure)
+{
+    struct node_feed *feed = context;
+    struct ppn_failure cause;
+    int64_t now_ms = node_replica_now_ms();
+    feed->round = NULL;
+    if (feed->resync)
+        remove_sums(feed);
+    if (failure != NULL) {
+        fail(feed, failure);
+    } else if (increment->outcome == VM_TRACK_UNKNOWN_POINT) {
+        replica_source_needs_sums(&feed->core, now_ms);
+    } else if (increment->outcome == VM_TRACK_UNCHANGED) {
+        replica_source_taken(&feed->core, &feed->base, &feed->base, now_ms);
+    } else if (offer(feed, increment, &cause) != PPN_OK) {
+        fail(feed, &cause);
+    } else {
+        node_replica_log_step(feed->name, "send", is_usual(feed));
+        replica_source_taken(&feed->core, &feed->base, &feed->offered, now_ms);
+    }
+    node_feed_wake(feed);
+}
+
+static void take(struct node_feed *feed)
+{
+    char sums[VM_PATH_MAX + 1];
+    struct ppn_failure failure;
+    feed->base = feed->core.held;
+    feed->resync = feed->core.has_sums;
+    sums_path(feed, sums);
+    struct vm_track_request request = {.vm = feed->vm,
+                                       .sink = SINK,
+                                       .kind = feed->resync     ? VM_TRACK_DIFFERENCES
+                                               : is_usual(feed) ? VM_TRACK_CHANGES
+                                                                : VM_TRACK_OVERLAY,
+                                       .point = node_replica_point_id(&feed->base),
+                                       .sums_path = feed->resync ? sums : NULL,
+                                       .while_stopping = is_usual(feed) && !has_task(feed),
+                                       .done = on_taken,
+                                       .context = feed};
+    node_replica_log_step(feed->name, "take", is_usual(feed));
+    if (vm_track_take(feed->flows->host, &request, &feed->round, &failure) != PPN_OK)
+        on_taken(feed, NULL, &failure);
+}
+
+static void on_fetched(void *context, const struct ppn_failure *failure)
+{
+    struct node_feed *feed = context;
+    feed->pull = NULL;
+    if (failure != NULL) {
+        remove_sums(feed);
+        fail(feed, failure);
+        return;
+    }
+    replica_source_fetched(&feed->core);
+    node_feed_wake(feed);
+}
+
+static void fetch(struct node_feed *feed, const struct ppn_vm_info *info)
+{
+    char path[VM_PATH_MAX + 1];
+    struct ppn_failure failure;
+    sums_path(feed, path);
+    struct node_pull_config config = {.key = node_replica_key(NODE_REPLICA_SUMS, &feed->vm, NULL),
+                                      .from = feed->core.holder,
+                                      .path = path,
+                                      .patience = ppn_seconds(SUMS_PATIENCE_S),
+                                      .max_bytes = info->config.demand.disk_bytes / SUMS_SHARE +
+                                                   SUMS_MIN_BYTES,
+                                      .context = feed,
+                                      .done = on_fetched};
+    node_replica_log_step(feed->name, "fetch", false);
+    if (node_pull_start(feed->flows->transfers, &config, &feed->pull, &failure) != PPN_OK)
+        on_fetched(feed, &failure);
+}
+
+static void cancel(struct node_feed *feed)
+{
+    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the round was given up"};
+    if (feed->pull != NULL) {
+        node_pull_cancel(feed->pull);
+    } else if (feed->round != NULL) {
+        vm_track_cancel(feed->round);
+        on_taken(feed, NULL, &cancelled);
+    }
+}
+
+static void confirm(struct node_feed *feed)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    int64_t lasted_ms = node_replica_now_ms() - feed->offered_ms;
+    if (replica_point_is_zero(&feed->offered))
+        return;
+    feed->thin = replica_line_is_thin(feed->thin, feed->offered_bytes, lasted_ms);
+    ppn_log(is_usual(feed) ? PPN_LOG_DEBUG : PPN_LOG_INFO, "copy-updated",
+            "vm=%s on=%s kind=%s bytes=%" PRIu64 " ms=%" PRId64, feed->name,
+            node_member_name(feed->flows->pool, &feed->core.good, scratch),
+            feed->resync     ? "differences"
+            : is_usual(feed) ? "changes"
+                             : "full",
+            feed->offered_bytes, lasted_ms);
+    withdraw(feed);
+}
+
+static void send_order(struct node_feed *feed, const struct replica_action *action,
+                       const struct ppn_vm_info *info)
+{
+    static const struct ppn_publications none;
+    uint8_t listed[WIRE_REPLICA_VM_MAX];
+    struct ppn_writer writer = ppn_writer(listed, sizeof(listed));
+    struct wire_replica message = {.vm = feed->vm,
+                                   .is_order = true,
+                                   .order = action->order,
+                                   .resync = feed->resync,
+                                   .has_pack = feed->has_pack};
+    if (!node_member_may_hear(feed->flows->pool, &action->to))
+        return;
+    if (action->order.kind == REPLICA_ASK) {
+        if (wire_vm_list_encode(0, info, 1, &none, &writer) != PPN_OK)
+            return;
+        message.listed = ppn_written(&writer);
+        message.image_bytes = node_replica_image_bytes(feed->flows, &info->config.demand);
+    }
+    node_replica_send(feed->flows, &action->to, &message);
+}
+
+static void act(struct node_feed *feed, const struct replica_action *action,
+                const struct ppn_vm_info *info)
+{
+    switch (action->work) {
+    case REPLICA_SOURCE_NOTHING:
+        break;
+    case REPLICA_SOURCE_SEND:
+        send_order(feed, action, info);
+        break;
+    case REPLICA_SOURCE_SAVE:
+        save(feed);
+        break;
+    case REPLICA_SOURCE_TAKE:
+        take(feed);
+        break;
+    case REPLICA_SOURCE_FETCH:
+        fetch(feed, info);
+        break;
+    case REPLICA_SOURCE_CANCEL:
+        cancel(feed);
+        break;
+    case REPLICA_SOURCE_CONFIRM:
+        confirm(feed);
+        break;
+    case REPLICA_SOURCE_ABANDON:
+        withdraw(feed);
+        break;
+    }
+}
+
+/* ---- the holder, and what people see ---- */
+
+static void choose(struct node_feed *feed, const struct ppn_vm_info *info, int64_t now_ms)
+{
+    const struct node_pool *pool = feed->flows->pool;
+    struct replica_source *core = &feed->core;
+    struct ppn_node_id before = core->holder;
+    struct node_replica_survey survey;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    if (now_ms < feed->choose_ms || now_ms < feed->first_choice_ms ||
+        !node_replica_survey(feed->flows, info, &before, &survey))
+        return;
+    core->grace_ms = (int64_t)pool->options.copy_grace_s * 1000;
+    core->every_ms = replica_every_ms(info->config.protection.copy_every_s,
+                                      survey.battery || pool->load.power == PPN_POWER_BATTERY,
+                                      survey.degraded || feed->thin);
+    replica_choose(core, survey.candidates, survey.count, now_ms);
+    free(survey.candidates);
+    memcpy(feed->why_none, survey.why_none, sizeof(feed->why_none));
+    memcpy(feed->cannot_run, survey.cannot_run, sizeof(feed->cannot_run));
+    feed->choose_ms = now_ms + CHOOSE_MS;
+    if (ppn_node_id_equal(&before, &core->holder))
+        return;
+    feed->thin = false;
+    feed->choose_ms = now_ms;
+    ppn_log(PPN_LOG_INFO, "copy-holder", "vm=%s on=%s", feed->name,
+            ppn_node_id_is_zero(&core->holder) ? "-"
+                                               : node_member_name(pool, &core->holder, scratch));
+}
+
+/* Its holder answers BUSY meanwhile, which the core does not keep. */
+static bool waits_for_unlock(const struct node_feed *feed)
+{
+    const struct node_flows *flows = feed->flows;
+    struct ppn_vm_info info;
+    return !feed->core.confirmed && node_keys_away(flows->keys, &flows->pool->identity.id) &&
+           vm_host_find(flows->host, &feed->vm, &info) && info.config.demand.encrypted;
+}
+
+static void note(const struct node_feed *feed, char text[static PPN_PROTECTION_NOTE_MAX + 1])
+{
+    const struct replica_source *core = &feed->core;
+    char scratch[PPN_FINGERPRINT_TEXT], whole[PPN_FAILURE_TEXT_MAX] = "";
+    const char *holder = node_member_name(feed->flows->pool, &core->holder, scratch);
+    if (ppn_node_id_is_zero(&core->holder))
+        (void)ppn_text_copy(whole, sizeof(whole), feed->why_none);
+    else if (core->trouble == REPLICA_SILENT)
+        (void)snprintf(whole, sizeof(whole), "%s does not answer", holder);
+    else if (waits_for_unlock(feed))
+        (void)snprintf(whole, sizeof(whole), "its machine is on another network; see ppn unlock %s",
+                       feed->flows->pool->name);
+    else if (core->failures > 0)
+        (void)ppn_text_copy(whole, sizeof(whole), core->failure.text);
+    else if (feed->cannot_run[0] != '\0' && core->confirmed)
+        (void)snprintf(whole, sizeof(whole), "%s could not start it: %s", holder, feed->cannot_run);
+    (void)ppn_text_copy(text, PPN_PROTECTION_NOTE_MAX + 1, whole);
+    for (; *text != '\0'; text++)
+        if (*text < ' ' || *text > '~')
+            *text = '?';
+}
+
+void node_feed_describe(const struct node_feed *feed, struct ppn_protection_status *status)
+{
+    status->copy_state = feed->shown.copy_state;
+    status->copy_unix_ms = feed->shown.copy_unix_ms;
+    memcpy(status->copy_node, feed->shown.copy_node, sizeof(status->copy_node));
+    memcpy(status->copy_note, feed->shown.copy_note, sizeof(status->copy_note));
+}
+
+/* The clock may have been set back since the stamp. Whole seconds keep the result steady. */
+static int64_t shown_unix_ms(const struct node_feed *feed)
+{
+    int64_t age_ms = node_replica_now_ms() - feed->core.data_ms;
+    int64_t late_s =
+        (feed->data_unix_ms + age_ms - node_time_now(feed->flows->time).unix_ms) / 1000;
+    int64_t unix_ms = feed->data_unix_ms - (late_s > 0 ? late_s + 1 : 0) * 1000;
+    return unix_ms > 0 ? unix_ms : 1;
+}
+
+static void show(struct node_feed *feed, bool wanted, int64_t now_ms)
+{
+    const struct replica_source *core = &feed->core;
+    struct ppn_protection_status next = {.copy_state = replica_shown(core, now_ms)};
+    bool whole = !ppn_node_id_is_zero(&core->good);
+    struct node_member member;
+    stamp(feed);
+    next.copy_unix_ms = whole ? shown_unix_ms(feed) : 0;
+    if (next.copy_state != PPN_COPY_NONE &&
+        node_member_by_id(feed->flows->pool, whole ? &core->good : &core->holder, &member))
+        (void)ppn_text_copy(next.copy_node, sizeof(next.copy_node), member.name);
+    if (wanted)
+        note(feed, next.copy_note);
+    bool noted = strcmp(next.copy_note, feed->shown.copy_note) != 0;
+    bool only_time = next.copy_state == feed->shown.copy_state && !noted &&
+                     strcmp(next.copy_node, feed->shown.copy_node) == 0;
+    if (only_time && next.copy_unix_ms == feed->shown.copy_unix_ms)
+        return;
+    if (noted && next.copy_note[0] != '\0')
+        ppn_log(PPN_LOG_INFO, "copy-note", "vm=%s text=\"%s\"", feed->name, next.copy_note);
+    feed->shown = next;
+    node_own_vms_described(feed->flows->own_vms, only_time && feed->awaited_unix_ms == 0);
+    if (next.copy_unix_ms >= feed->awaited_unix_ms)
+        feed->awaited_unix_ms = 0;
+    else if (core->phase == REPLICA_RESTING)
+        feed->core.hurry = true;
+}
+
+static void pump(void *context)
+{
+    struct node_feed *feed = context;
+    struct ppn_vm_info info = {.id = feed->vm};
+    int64_t now_ms = node_replica_now_ms();
+    if (feed->active && (feed->removed || vm_host_find(feed->flows->host, &feed->vm, &info))) {
+        if (!feed->removed)
+            memcpy(feed->name, info.config.name, sizeof(feed->name));
+        choose(feed, &info, now_ms);
+        struct replica_action action;
+        while ((action = replica_source_next(&feed->core, now_ms)).work != REPLICA_SOURCE_NOTHING)
+            act(feed, &action, &info);
+    }
+    show(feed, info.config.protection.copy != PPN_COPY_OFF, now_ms);
+}
+
+/* ---- begin and end ---- */
+
+struct node_feed *node_feed_new(const struct node_flows *flows, const struct ppn_request_id *vm,
+                                const struct wire_replica_row *row)
+{
+    struct node_feed *feed = calloc(1, sizeof(*feed));
+    int64_t now_ms = node_replica_now_ms();
+    int64_t age_ms = node_time_now(flows->time).unix_ms - row->data_unix_ms;
+    if (feed == NULL)
+        return NULL;
+    struct replica_source *core = &feed->core;
+    feed->flows = flows;
+    feed->vm = *vm;
+    feed->name[0] = '-';
+    feed->removed = row->removed;
+    feed->changed_ms = now_ms;
+    if (row->epoch > 1 && ppn_node_id_is_zero(&row->holder))
+        feed->first_choice_ms = now_ms + TELL_PATIENCE_MS;
+    os_closure_init(&feed->pump, pump, feed);
+    replica_source_init(core, row->epoch, node_replica_seed(), now_ms);
+    core->every_ms = replica_every_ms(0, false, false);
+    feed->earlier[0] = core->good = row->good;
+    feed->earlier[1] = core->holder = row->holder;
+    feed->stamped_ms = core->data_ms = now_ms - (age_ms > 0 ? age_ms : 0);
+    feed->data_unix_ms = row->data_unix_ms;
+    for (uint32_t i = 0; i < row->place_count; i++) {
+        struct replica_place *place = replica_source_place(core, &row->places[i], true);
+        place->used = true;
+        place->whole = ppn_node_id_equal(&place->node, &row->good);
+    }
+    return feed;
+}
+
+void node_feed_free(struct node_feed *feed, bool forget)
+{
+    uint8_t key[KEY_SIZE];
+    struct store_batch batch;
+    vm_track_cancel(feed->round);
+    node_pull_forget(feed->pull);
+    withdraw(feed);
+    os_defer_cancel(feed->flows->pool->loop, &feed->pump);
+    if (!forget && feed->write == NULL && !ppn_node_id_is_zero(&feed->core.good))
+        save(feed); /* its time, for the next start */
+    if (feed->write != NULL)
+        feed->write->feed = NULL;
+    if (forget) {
+        remove_sums(feed);
+        vm_track_forget(feed->flows->host, &feed->vm, SINK);
+        store_batch_init(&batch);
+        store_batch_delete(&batch, STORE_META, key_of(feed, key));
+        store_commit(feed->flows->pool->store, &batch, NULL, NULL);
+    }
+    free(feed);
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The shell of replica/core/replica_source.h for one VM of this node: it takes increments, offers them,
+ * and stores who has a copy. */
+
+#include "base/vm.h"
+#include "replica/replica_link.h"
+
+struct vm_record;
+
+struct node_feed {
+    const struct node_flows *flows;
+    struct node_feed *next;
+    struct ppn_request_id vm;
+    char name[PPN_NAME_MAX + 1];
+    struct replica_source core;
+    bool removed; /* a person removed the VM, so all its copies go */
+    bool active;  /* false: this node cannot speak for the VM now, and sends nothing */
+    /* `good` and `holder` as they were stored; zero: nobody. They may have taken the VM since. */
+    struct ppn_node_id earlier[2];
+    struct os_closure pump;
+    struct feed_write *write;
+
+    /* The VM as it was last seen, and when that or `removed` last changed. */
+    uint32_t revision;
+    bool want_running;
+    uint8_t key_id[PPN_KEY_ID_SIZE];
+    int64_t changed_ms;
+
+    int64_t choose_ms, first_choice_ms;
+    bool thin;
+    int64_t awaited_unix_ms; /* somebody waits for data from this time; 0: nobody */
+    char why_none[PPN_PROTECTION_NOTE_MAX + 1], cannot_run[PPN_PROTECTION_NOTE_MAX + 1];
+    int64_t stamped_ms, data_unix_ms; /* core.data_ms, and the same by the wall clock */
+    struct ppn_protection_status shown;
+
+    struct vm_track_round *round;
+    struct node_pull *pull;
+    struct replica_point base, offered; /* of the round; zero: no file is offered */
+    bool resync, has_pack;
+    uint64_t offered_bytes;
+    int64_t offered_ms;
+};
+
+#define NODE_FEED_KEY "replica/" /* and the VM's id, in the table `meta` */
+
+/* `row` is what was stored, or has only the epoch. NULL: out of memory. */
+struct node_feed *node_feed_new(const struct node_flows *flows, const struct ppn_request_id *vm,
+                                const struct wire_replica_row *row);
+/* With `forget` its row and the VM's bitmaps go too. */
+void node_feed_free(struct node_feed *feed, bool forget);
+
+/* Carries out what the core wants, before the loop sleeps. */
+void node_feed_wake(struct node_feed *feed);
+/* The VM has changed: begins a round now, and publishes its time when it ends. */
+void node_feed_hurry(struct node_feed *feed);
+/* Calls node_feed_hurry if a person has changed the record since the last call. */
+void node_feed_notice(struct node_feed *feed, const struct vm_record *record);
+/* Sets the fields `copy_*`. */
+void node_feed_describe(const struct node_feed *feed, struct ppn_protection_status *status);

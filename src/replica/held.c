@@ -1,0 +1,386 @@
+// SPDX-License-Identifier: ISC
+#include "replica/held.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "node/images/images.h"
+#include "node/images/vm_files.h"
+#include "node/transfer/transfer.h"
+#include "node/vms/directory.h"
+#include "os/os_clock.h"
+#include "vm/replica/vm_replica.h"
+#include "vm/replica/vm_replica_pack.h"
+
+/* The source offers the same file again afterwards, and the pull resumes. */
+enum { PULL_PATIENCE_S = 600 };
+
+typedef void step_fn(struct node_held *held);
+
+static void begin(struct node_held *held, enum replica_holder_work work);
+
+static struct vm_replica *replica_of(const struct node_held *held)
+{
+    return vm_replica_find(held->store, &held->vm);
+}
+
+void node_held_refresh(struct node_held *held)
+{
+    const struct vm_replica *replica = replica_of(held);
+    struct vm_replica_status status = {.state = VM_REPLICA_EMPTY};
+    if (replica != NULL)
+        status = vm_replica_status(replica);
+    held->gone = replica == NULL;
+    held->core.point = node_replica_point(&status.origin.point);
+    held->core.whole = status.state == VM_REPLICA_GOOD;
+}
+
+static void answer(struct node_held *held, const struct ppn_node_id *to, uint64_t round)
+{
+    node_held_refresh(held);
+    struct wire_replica message = {.vm = held->vm,
+                                   .state = replica_holder_state(&held->core, round)};
+    node_replica_send(held->flows, to, &message);
+}
+
+static void end_work(struct node_held *held, const struct ppn_failure *failure)
+{
+    struct ppn_failure named;
+    if (failure != NULL && !held->core.cancelled) {
+        (void)ppn_fail(&named, failure->code, "on %s, %s", held->flows->pool->name, failure->text);
+        ppn_log(failure->code == PPN_ERROR_BUSY ? PPN_LOG_DEBUG : PPN_LOG_WARN, "copy-failed",
+                "vm=%s text=\"%s\"", held->name, failure->text);
+        failure = &named;
+    }
+    node_held_refresh(held);
+    enum replica_holder_work next = replica_holder_done(&held->core, failure);
+    if (next != REPLICA_HOLDER_NOTHING) {
+        begin(held, next);
+        return;
+    }
+    if (!ppn_node_id_is_zero(&held->core.asker))
+        answer(held, &held->core.asker, held->core.round);
+    os_defer(held->flows->pool->loop, &held->settled);
+}
+
+/* ---- the steps of a piece of work; each ends with `proceed` ---- */
+
+static void proceed(void *context, const struct ppn_failure *failure)
+{
+    static const struct ppn_failure gone = {PPN_ERROR_CONFLICT, "the copy was removed"};
+    struct node_held *held = context;
+    held->pull = NULL;
+    held->fetching = false;
+    if (failure != NULL || held->core.cancelled || *held->steps == NULL)
+        end_work(held, failure);
+    else if (replica_of(held) == NULL)
+        end_work(held, &gone);
+    else
+        (*held->steps++)(held);
+}
+
+static bool is_usual(const struct node_held *held)
+{
+    return !held->resync && !replica_point_is_zero(&held->core.order.base);
+}
+
+static bool has_point(const struct node_held *held)
+{
+    return replica_point_equal(&held->core.point, &held->core.order.point);
+}
+
+static void on_image(void *context, const struct ppn_failure *failure)
+{
+    struct node_held *held = context;
+    struct ppn_failure missing;
+    if (failure == NULL) {
+        /* The source may die, and the image's name with it. */
+        node_images_take_names(held->flows->images, &held->image_hash);
+        proceed(held, NULL);
+        return;
+    }
+    (void)ppn_fail(&missing,
+                   failure->code == PPN_ERROR_NO_SPACE ? failure->code : PPN_ERROR_TIMEOUT, "%s",
+                   failure->text);
+    proceed(held, &missing);
+}
+
+/* An image whose file is gone is taken off the list, so that it can be fetched. */
+static void forget_lost_image(const struct node_held *held)
+{
+    struct image_store *store = node_images_store(held->flows->images);
+    const struct image *image = image_store_by_hash(store, &held->image_hash);
+    char path[IMAGE_PATH_MAX + 1];
+    if (image == NULL)
+        return;
+    image_store_path(store, image, path);
+    if (access(path, F_OK) != 0 && errno == ENOENT)
+        (void)!image_store_remove(store, &held->image_hash, false, NULL);
+}
+
+static void fetch_image(struct node_held *held)
+{
+    struct node_fetch_caller caller = {.context = held,
+                                       .done = on_image,
+                                       .keep =
+                                           node_member_operates(held->flows->pool, &held->source)};
+    struct ppn_demand files = {.image_hash = held->image_hash, .image_bytes = held->image_bytes};
+    memcpy(files.cds, held->cds, sizeof(files.cds));
+    forget_lost_image(held);
+    if (!node_files_lacking(held->flows->images, &files)) {
+        proceed(held, NULL);
+        return;
+    }
+    held->fetching = true;
+    node_replica_log_step(held->name, "image", false);
+    node_files_fetch(held->flows->images, &files, &held->source, &caller);
+}
+
+static void pull(struct node_held *held, enum node_replica_file file)
+{
+    char path[VM_PATH_MAX + 1];
+    struct ppn_failure failure;
+    bool pack = file == NODE_REPLICA_PACK;
+    vm_replica_path(replica_of(held), pack ? VM_REPLICA_PACK : VM_REPLICA_INCREMENT, path);
+    struct node_pull_config config = {
+        .key = node_replica_key(file, &held->vm, &held->core.order.point),
+        .from = held->source,
+        .path = path,
+        .patience = ppn_seconds(PULL_PATIENCE_S),
+        .max_bytes = pack ? VM_REPLICA_PACK_MAX
+                          : node_replica_increment_max(held->file_bytes > held->disk_bytes
+                                                           ? held->file_bytes
+                                                           : held->disk_bytes),
+        .context = held,
+        .done = proceed};
+    if (node_pull_start(held->flows->transfers, &config, &held->pull, &failure) != PPN_OK)
+        proceed(held, &failure);
+}
+
+static void pull_increment(struct node_held *held)
+{
+    if (has_point(held)) {
+        proceed(held, NULL);
+        return;
+    }
+    node_replica_log_step(held->name, "receive", is_usual(held));
+    pull(held, NODE_REPLICA_INCREMENT);
+}
+
+static void pull_pack(struct node_held *held)
+{
+    if (has_point(held) || !held->has_pack)
+        proceed(held, NULL);
+    else
+        pull(held, NODE_REPLICA_PACK);
+}
+
+static bool has_key_id(const struct node_held *held, const struct vm_record *record)
+{
+    return memcmp(record->config.lock.key_id, held->key_id, PPN_KEY_ID_SIZE) == 0;
+}
+
+/* Room was promised by the last ASK. BUSY makes the source ask again, with the sizes of today. */
+static enum ppn_error admit(void *context, const struct vm_record *record,
+                            struct ppn_failure *failure)
+{
+    const struct node_held *held = context;
+    const struct ppn_demand *demand = &record->config.demand;
+    if (demand->disk_bytes > held->disk_bytes)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "the VM's disk has grown meanwhile");
+    if (!has_key_id(held, record))
+        return ppn_fail(failure, PPN_ERROR_BUSY, "the VM was encrypted meanwhile");
+    if (!ppn_hash_equal(&demand->image_hash, &held->image_hash))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "the VM's record names another image");
+    return PPN_OK;
+}
+
+static void apply(struct node_held *held)
+{
+    const struct replica_order *order = &held->core.order;
+    struct ppn_failure failure;
+    int64_t age_ms = replica_padded(node_replica_now_ms() - held->core.order_data_ms);
+    struct vm_replica_increment increment = {
+        .kind = is_usual(held) ? VM_INCREMENT_CHANGES
+                : held->resync ? VM_INCREMENT_RESYNC
+                               : VM_INCREMENT_FULL,
+        .from = node_replica_point_id(&order->base),
+        .origin = {.source = held->source,
+                   .epoch = order->epoch,
+                   .point = node_replica_point_id(&order->point),
+                   .data_unix_ms = os_clock_wall().unix_ms - age_ms},
+        .has_disk = true,
+        .has_pack = held->has_pack,
+        .admit = admit};
+    if (!has_point(held)) {
+        node_replica_log_step(held->name, "apply", is_usual(held));
+        vm_replica_apply(replica_of(held), &increment, proceed, held);
+        return;
+    }
+    enum ppn_error error = vm_replica_confirm(replica_of(held), &increment.origin);
+    (void)ppn_fail(&failure, error != PPN_OK ? error : PPN_ERROR_CONFLICT,
+                   "the copy changed meanwhile");
+    proceed(held, error != PPN_OK ? &failure : NULL);
+}
+
+static void sum(struct node_held *held)
+{
+    static const struct ppn_failure other = {PPN_ERROR_NOT_FOUND, "the VM has been encrypted"};
+    struct vm_replica_status status = vm_replica_status(replica_of(held));
+    /* Without sums the source sends all. A copy whose record is lost may be a plain one. */
+    if (status.record != NULL ? !has_key_id(held, status.record)
+                              : !ppn_all_zero(held->key_id, PPN_KEY_ID_SIZE)) {
+        proceed(held, &other);
+        return;
+    }
+    node_replica_log_step(held->name, "sums", false);
+    vm_replica_offer_sums(replica_of(held), proceed, held);
+}
+
+static void offer_sums(struct node_held *held)
+{
+    char path[VM_PATH_MAX + 1];
+    struct ppn_failure failure;
+    struct ppn_hash key = node_replica_key(NODE_REPLICA_SUMS, &held->vm, NULL);
+    vm_replica_path(replica_of(held), VM_REPLICA_SUMS, path);
+    enum ppn_error error =
+        node_transfer_offer(held->flows->transfers, &key, &held->source, path, &failure);
+    proceed(held, error != PPN_OK ? &failure : NULL);
+}
+
+static void withdraw_sums(const struct node_held *held)
+{
+    struct ppn_hash key = node_replica_key(NODE_REPLICA_SUMS, &held->vm, NULL);
+    node_transfer_withdraw(held->flows->transfers, &key);
+}
+
+static bool is_encrypted(const struct node_held *held)
+{
+    struct node_vm listed;
+    return !ppn_all_zero(held->key_id, PPN_KEY_ID_SIZE) ||
+           (node_vm_by_id(held->flows->directory, &held->vm, &listed) == PPN_OK &&
+            listed.info.config.demand.encrypted);
+}
+
+enum ppn_error node_held_drop(struct node_held *held, const char *why, struct ppn_failure *failure)
+{
+    struct vm_replica *replica = replica_of(held);
+    withdraw_sums(held);
+    enum ppn_error error = PPN_OK;
+    if (replica != NULL)
+        error = is_encrypted(held) ? vm_replica_remove_plain(replica, failure)
+                                   : vm_replica_remove(replica, failure);
+    if (error != PPN_OK)
+        return error;
+    ppn_log(PPN_LOG_INFO, "copy-dropped", "vm=%s text=\"%s\"", held->name, why);
+    held->gone = true;
+    node_tell_self(held->flows->pool);
+    return PPN_OK;
+}
+
+static void drop(struct node_held *held)
+{
+    struct ppn_failure failure;
+    enum ppn_error error = node_held_drop(held, "its owner needs it no more", &failure);
+    proceed(held, error != PPN_OK ? &failure : NULL);
+}
+
+static void cancel(struct node_held *held)
+{
+    if (held->pull != NULL)
+        node_pull_cancel(held->pull);
+    if (!held->fetching)
+        return;
+    node_files_cancel(held->flows->images, held);
+    proceed(held, NULL);
+}
+
+static void begin(struct node_held *held, enum replica_holder_work work)
+{
+    static step_fn *const summing[] = {fetch_image, sum, offer_sums, NULL};
+    static step_fn *const receiving[] = {fetch_image, pull_increment, pull_pack, NULL};
+    static step_fn *const applying[] = {apply, NULL};
+    static step_fn *const dropping[] = {drop, NULL};
+    static step_fn *const *const steps[] = {[REPLICA_HOLDER_SUM] = summing,
+                                            [REPLICA_HOLDER_RECEIVE] = receiving,
+                                            [REPLICA_HOLDER_APPLY] = applying,
+                                            [REPLICA_HOLDER_DROP] = dropping};
+    if (work == REPLICA_HOLDER_CANCEL) {
+        cancel(held);
+    } else if (work != REPLICA_HOLDER_NOTHING) {
+        withdraw_sums(held);
+        held->steps = steps[work];
+        proceed(held, NULL);
+    }
+}
+
+void node_held_order(struct node_held *held, const struct ppn_node_id *from,
+                     const struct wire_replica *message)
+{
+    node_held_refresh(held);
+    enum replica_holder_work work =
+        replica_holder_order(&held->core, from, &message->order, node_replica_now_ms());
+    if (work == REPLICA_HOLDER_RECEIVE) {
+        held->resync = message->resync;
+        held->has_pack = message->has_pack;
+    }
+    begin(held, work);
+    if (work == REPLICA_HOLDER_NOTHING || held->core.work != REPLICA_HOLDER_NOTHING)
+        answer(held, from, message->order.round);
+}
+
+void node_held_void(struct node_held *held)
+{
+    withdraw_sums(held);
+    begin(held, replica_holder_void(&held->core));
+    os_defer(held->flows->pool->loop, &held->settled);
+}
+
+/* ---- begin and end ---- */
+
+static void on_settled(void *context)
+{
+    struct node_held *held = context;
+    void (*seized)(void *) = held->seized;
+    if (seized == NULL || held->core.work != REPLICA_HOLDER_NOTHING)
+        return;
+    held->seized = NULL;
+    seized(held->seized_context);
+}
+
+struct node_held *node_held_new(const struct node_flows *flows, struct vm_replicas *store,
+                                const struct ppn_request_id *vm)
+{
+    struct node_held *held = calloc(1, sizeof(*held));
+    int64_t now_ms = node_replica_now_ms();
+    if (held == NULL)
+        return NULL;
+    struct vm_replica_status status = vm_replica_status(vm_replica_find(store, vm));
+    int64_t age_ms = os_clock_wall().unix_ms - status.origin.data_unix_ms;
+    held->flows = flows;
+    held->store = store;
+    held->vm = *vm;
+    held->source = status.origin.source;
+    held->epoch = status.origin.epoch;
+    held->disk_bytes = status.disk_bytes;
+    (void)ppn_text_copy(held->name, sizeof(held->name), status.name);
+    os_closure_init(&held->settled, on_settled, held);
+    replica_holder_init(&held->core, node_replica_seed(), now_ms);
+    held->core.data_ms = now_ms - (age_ms > 0 ? age_ms : 0);
+    node_held_refresh(held);
+    return held;
+}
+
+void node_held_free(struct node_held *held)
+{
+    node_pull_forget(held->pull);
+    if (held->fetching)
+        node_files_cancel(held->flows->images, held);
+    vm_replicas_detach(held->store, held);
+    withdraw_sums(held);
+    os_defer_cancel(held->flows->pool->loop, &held->settled);
+    free(held);
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The shell of replica/core/replica_holder.h for one copy on this node: it pulls increments, and has
+ * vm/replica/vm_replica.h apply them. */
+
+#include "base/vm.h"
+#include "replica/core/replica_holder.h"
+#include "replica/replica_link.h"
+
+struct vm_replicas;
+
+struct node_held {
+    const struct node_flows *flows;
+    struct vm_replicas *store;
+    struct node_held *next;
+    struct ppn_request_id vm;
+    struct replica_holder core;
+    bool gone; /* its files are; its owner frees it */
+
+    /* From the last ASK that was admitted, or else from the files. */
+    struct ppn_node_id source;
+    uint64_t epoch, round;
+    char name[PPN_NAME_MAX + 1];
+    struct ppn_hash image_hash;
+    struct ppn_cd cds[PPN_CDS];
+    uint64_t image_bytes, disk_bytes;
+    uint64_t file_bytes;             /* ppn_vm_file_bytes */
+    uint8_t key_id[PPN_KEY_ID_SIZE]; /* zeros: it is not encrypted, or there was no ASK */
+    uint64_t owner_epoch;            /* of the VM's record, when the copy last told its owner */
+
+    bool resync, has_pack; /* of core.order */
+    void (*const *steps)(struct node_held *held);
+    struct node_pull *pull;
+    bool fetching;
+
+    struct os_closure settled;
+    void (*seized)(void *context);
+    void *seized_context;
+};
+
+/* For a replica that is in the store. NULL: out of memory. */
+struct node_held *node_held_new(const struct node_flows *flows, struct vm_replicas *store,
+                                const struct ppn_request_id *vm);
+void node_held_free(struct node_held *held);
+
+/* Reads the point from the store again. */
+void node_held_refresh(struct node_held *held);
+/* Carries out an order of the VM's owner, and answers it. */
+void node_held_order(struct node_held *held, const struct ppn_node_id *from,
+                     const struct wire_replica *message);
+/* See replica_holder_void. */
+void node_held_void(struct node_held *held);
+/* Deletes its files. It must have no work. */
+enum ppn_error node_held_drop(struct node_held *held, const char *why,
+                              struct ppn_failure *failure) PPN_CHECK;

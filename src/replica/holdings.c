@@ -1,0 +1,333 @@
+// SPDX-License-Identifier: ISC
+#include "replica/holdings.h"
+
+#include <string.h>
+
+#include "base/vm_fields.h"
+#include "node/images/images.h"
+#include "node/keys/keys.h"
+#include "node/pool/owners.h"
+#include "node/vms/directory.h"
+#include "replica/replica_fit.h"
+#include "vm/host/vm_host.h"
+#include "vm/replica/vm_replica.h"
+#include "wire/vm.h"
+
+enum { LOOK_S = 5 };
+
+struct node_held *node_holdings_find(const struct node_holdings *holdings,
+                                     const struct ppn_request_id *vm)
+{
+    struct node_held *held = holdings->first;
+    while (held != NULL && (held->gone || !ppn_request_id_equal(&held->vm, vm)))
+        held = held->next;
+    return held;
+}
+
+void node_holdings_touch(struct node_holdings *holdings)
+{
+    if (holdings->first != NULL)
+        os_timer_after(&holdings->tick, ppn_ms(0));
+}
+
+static struct node_held *add(struct node_holdings *holdings, const struct ppn_request_id *vm)
+{
+    struct node_held *held = node_held_new(holdings->flows, holdings->store, vm);
+    if (held == NULL)
+        return NULL;
+    held->next = holdings->first;
+    holdings->first = held;
+    node_holdings_touch(holdings);
+    return held;
+}
+
+/* ---- orders ---- */
+
+/* `shown`: the VM as the member describes it, or NULL. */
+static enum replica_right judge(const struct node_flows *flows, const struct node_held *held,
+                                const struct ppn_node_id *member, const struct ppn_request_id *vm,
+                                uint64_t epoch, const struct node_vm *shown)
+{
+    const struct node_pool *pool = flows->pool;
+    const struct ppn_ownership_record *record = node_owner_of(pool, vm);
+    struct replica_claim claim = {.epoch = epoch};
+    struct node_vm listed;
+    if (record != NULL) {
+        claim.record_epoch = record->epoch;
+        claim.recorded = node_member_was(pool, member, &record->node);
+    } else if (node_vm_by_id(flows->directory, vm, &listed) == PPN_OK &&
+               node_vm_trusted(pool, &listed)) {
+        claim.listed = ppn_node_id_equal(&listed.node, member);
+        claim.listed_elsewhere = !claim.listed;
+    }
+    if (held != NULL) {
+        claim.copy_epoch = held->epoch;
+        claim.is_source = node_member_was(pool, member, &held->source);
+    }
+    if (shown != NULL && record == NULL) {
+        if (node_vm_disowned(pool, shown))
+            return REPLICA_NOT_OWNER;
+        claim.assigned = claim.is_source || node_vm_assigned(pool, shown);
+    }
+    return replica_judge(&claim);
+}
+
+static uint64_t limited_bytes(const struct node_holdings *holdings, const struct node_held *except)
+{
+    uint64_t sum = 0;
+    for (const struct node_held *held = holdings->first; held != NULL; held = held->next)
+        if (held != except && !held->gone &&
+            !node_member_operates(holdings->flows->pool, &held->source))
+            sum += held->disk_bytes;
+    return sum;
+}
+
+static bool is_encrypted(const struct node_held *held)
+{
+    const struct vm_replica *replica = vm_replica_find(held->store, &held->vm);
+    const struct vm_record *record = replica != NULL ? vm_replica_status(replica).record : NULL;
+    return record != NULL && record->config.demand.encrypted;
+}
+
+static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm *shown,
+                            const struct wire_replica *message, struct ppn_failure *failure)
+{
+    const struct ppn_vm_config *config = &shown->info.config;
+    const struct node_pool *pool = holdings->flows->pool;
+    struct node_held *held = node_holdings_find(holdings, &message->vm);
+    struct vm_replica *replica;
+    struct ppn_failure cause;
+    struct node_replica_offer offer = {.source = &shown->node,
+                                       .info = &shown->info,
+                                       .image_bytes = message->image_bytes,
+                                       .held_bytes = held != NULL ? held->disk_bytes : 0,
+                                       .limited_bytes = limited_bytes(holdings, held)};
+    if (held != NULL && !config->demand.encrypted && is_encrypted(held))
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "%s has an encrypted copy of it, and takes no plain one; see ppn copies",
+                        pool->name);
+    if (node_replica_admit(holdings->flows, &offer, failure) != PPN_OK)
+        return failure->code;
+    if (vm_replica_open(holdings->store, &message->vm, config, &replica, &cause) != PPN_OK)
+        return ppn_fail(failure, cause.code, "%s takes no copy: %s", pool->name, cause.text);
+    if (held == NULL)
+        held = add(holdings, &message->vm);
+    if (held == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "%s is out of memory", pool->name);
+    if (!ppn_node_id_equal(&held->source, &shown->node))
+        node_held_void(held);
+    if (config->demand.disk_bytes > offer.held_bytes) {
+        held->disk_bytes = config->demand.disk_bytes;
+        node_tell_self(pool);
+    }
+    held->source = shown->node;
+    held->epoch = message->order.epoch;
+    held->round = message->order.round;
+    held->image_hash = config->demand.image_hash;
+    memcpy(held->cds, config->demand.cds, sizeof(held->cds));
+    if (config->demand.encrypted && (node_rights(pool) & PPN_RIGHT_RENTED) != 0)
+        memset(held->cds, 0, sizeof(held->cds)); /* the VM never gets a CD from here */
+    held->file_bytes = ppn_vm_file_bytes(config, config->demand.disk_bytes);
+    memcpy(held->key_id, config->lock.key_id, sizeof(held->key_id));
+    held->image_bytes = message->image_bytes;
+    memcpy(held->name, config->name, sizeof(held->name));
+    return PPN_OK;
+}
+
+static bool read_listed(const struct wire_replica *message, struct ppn_vm_info *info)
+{
+    static struct ppn_publications publications;
+    uint64_t digest;
+    uint32_t count = 0;
+    return wire_vm_list_decode(message->listed, &digest, info, 1, &count, &publications) ==
+               PPN_OK &&
+           count == 1 && ppn_request_id_equal(&info->id, &message->vm) &&
+           ppn_vm_epoch(&info->ownership) == message->order.epoch;
+}
+
+static enum ppn_error check_right(const struct node_pool *pool, enum replica_right right,
+                                  struct ppn_failure *failure)
+{
+    if (right == REPLICA_TOO_EARLY)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "%s has not yet heard who has the VM", pool->name);
+    if (right == REPLICA_NOT_OWNER)
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "%s takes no copy: it knows the VM as another machine's", pool->name);
+    return PPN_OK;
+}
+
+/* A takeover opens the disk for whatever the copy's record boots, so a thief must not write that.
+ * BUSY: the source keeps this holder, and asks again. */
+static enum ppn_error check_home(const struct node_flows *flows, const struct ppn_node_id *source,
+                                 bool encrypted, struct ppn_failure *failure)
+{
+    if (!encrypted || node_keys_allows(flows->keys, source, failure) == PPN_OK)
+        return PPN_OK;
+    failure->code = PPN_ERROR_BUSY;
+    return PPN_ERROR_BUSY;
+}
+
+void node_holdings_order(struct node_holdings *holdings, const struct ppn_node_id *from,
+                         const struct wire_replica *message)
+{
+    const struct node_flows *flows = holdings->flows;
+    const struct replica_order *order = &message->order;
+    struct node_held *held = node_holdings_find(holdings, &message->vm);
+    struct node_vm shown = {.node = *from};
+    struct wire_replica refusal = {.vm = message->vm,
+                                   .state = {.answer = REPLICA_REFUSED, .round = order->round}};
+    struct ppn_failure *failure = &refusal.state.failure;
+    bool asks = order->kind == REPLICA_ASK;
+    bool brings_data = order->kind == REPLICA_SUMS || order->kind == REPLICA_UPDATE;
+    if (asks && !read_listed(message, &shown.info))
+        return;
+    enum replica_right right =
+        judge(flows, held, from, &message->vm, order->epoch, asks ? &shown : NULL);
+    bool encrypted =
+        asks ? shown.info.config.demand.encrypted
+             : brings_data && held != NULL && !ppn_all_zero(held->key_id, sizeof(held->key_id));
+    if (held == NULL && !asks) {
+        refusal.state.answer = REPLICA_ABSENT;
+    } else if (check_right(flows->pool, right, failure) == PPN_OK &&
+               check_home(flows, from, encrypted, failure) == PPN_OK) {
+        if (held != NULL) {
+            node_held_refresh(held);
+            refusal.state.point = held->core.point;
+            refusal.state.whole = held->core.whole;
+        }
+        /* The ticket of a PROBE is only good for DROP: nobody has checked the room. */
+        if (brings_data && order->round != held->round) {
+            refusal.state.answer = REPLICA_IDLE;
+        } else if (!asks || (held != NULL && held->core.seized) ||
+                   admit(holdings, &shown, message, failure) == PPN_OK) {
+            node_held_order(node_holdings_find(holdings, &message->vm), from, message);
+            return;
+        }
+    }
+    node_replica_send(flows, from, &refusal);
+}
+
+/* ---- what happens by itself ---- */
+
+bool node_holdings_owner(const struct node_held *held, struct node_member *owner)
+{
+    const struct node_pool *pool = held->flows->pool;
+    const struct ppn_ownership_record *record = node_owner_of(pool, &held->vm);
+    struct node_vm listed;
+    if (record != NULL)
+        return record->kind != PPN_OWNERSHIP_LOST && node_member_now(pool, &record->node, owner);
+    if (node_vm_by_id(held->flows->directory, &held->vm, &listed) == PPN_OK &&
+        node_vm_trusted(pool, &listed))
+        return node_member_by_id(pool, &listed.node, owner);
+    return node_member_now(pool, &held->source, owner);
+}
+
+/* NULL: it stays. After a claim the copy may be newer than the VM. And a node also ends the record
+ * of a VM whose folder it has lost, so only its DROP says that a person removed the VM. */
+static const char *why_needless(const struct node_held *held, bool has_owner)
+{
+    const struct node_flows *flows = held->flows;
+    const struct ppn_ownership_record *record = node_owner_of(flows->pool, &held->vm);
+    struct vm_replica_status status = vm_replica_status(vm_replica_find(held->store, &held->vm));
+    struct ppn_vm_info here;
+    bool ended = record != NULL && record->ended_unix_ms != 0;
+    if (status.state == VM_REPLICA_EMPTY && (!has_owner || ended))
+        return "it was never finished";
+    if (record == NULL || ended)
+        return NULL;
+    if (record->kind != PPN_OWNERSHIP_CLAIM && vm_host_find(flows->host, &held->vm, &here) &&
+        ppn_vm_epoch(&here.ownership) == record->epoch && here.status.state != PPN_VM_DAMAGED &&
+        node_member_was(flows->pool, &flows->pool->identity.id, &record->node))
+        return "its VM is on this machine now";
+    return NULL;
+}
+
+static void look_after(struct node_held *held, int64_t now_ms)
+{
+    const struct node_pool *pool = held->flows->pool;
+    const struct ppn_ownership_record *record = node_owner_of(pool, &held->vm);
+    struct replica_holder *core = &held->core;
+    struct wire_replica message = {.vm = held->vm};
+    struct node_member owner;
+    struct ppn_failure failure;
+    bool has_owner = node_holdings_owner(held, &owner);
+    if (!ppn_node_id_is_zero(&core->asker) &&
+        (!has_owner || !ppn_node_id_equal(&owner.id, &core->asker)))
+        node_held_void(held);
+    const char *why = why_needless(held, has_owner);
+    if (why != NULL && !core->seized && core->work == REPLICA_HOLDER_NOTHING &&
+        node_held_drop(held, why, &failure) == PPN_OK)
+        return;
+    if (record != NULL && record->epoch != held->owner_epoch) {
+        held->owner_epoch = record->epoch;
+        core->tell_ms = now_ms;
+    }
+    if (has_owner && !ppn_node_id_equal(&owner.id, &pool->identity.id) &&
+        node_member_alive(pool, &owner.id) && replica_holder_tell(core, now_ms, &message.state))
+        node_replica_send(held->flows, &owner.id, &message);
+}
+
+static void on_tick(void *context)
+{
+    struct node_holdings *holdings = context;
+    int64_t now_ms = node_replica_now_ms();
+    for (struct node_held **at = &holdings->first, *held; (held = *at) != NULL;) {
+        if (!held->gone)
+            node_held_refresh(held);
+        if (!held->gone && holdings->flows->pool->phase == NODE_MEMBER)
+            look_after(held, now_ms);
+        if (held->gone && held->seized == NULL) {
+            *at = held->next;
+            node_held_free(held);
+        } else {
+            at = &held->next;
+        }
+    }
+    if (holdings->first != NULL)
+        os_timer_after(&holdings->tick, ppn_seconds(LOOK_S));
+}
+
+static void on_changed(void *context, const struct ppn_request_id *id)
+{
+    struct node_holdings *holdings = context;
+    struct node_held *held = node_holdings_find(holdings, id);
+    if (held != NULL)
+        held->core.tell_ms = node_replica_now_ms();
+    node_holdings_touch(holdings);
+}
+
+/* The next round fetches it again. */
+static void on_image_ruined(void *context, const struct ppn_hash *image)
+{
+    const struct node_holdings *holdings = context;
+    (void)!image_store_remove(node_images_store(holdings->flows->images), image, false, NULL);
+}
+
+enum ppn_error node_holdings_open(struct node_holdings *holdings, const struct node_flows *flows,
+                                  struct ppn_failure *failure)
+{
+    struct vm_replicas_config config = {.host = flows->host,
+                                        .changed = on_changed,
+                                        .image_ruined = on_image_ruined,
+                                        .context = holdings};
+    const struct vm_replica *replica;
+    holdings->flows = flows;
+    os_timer_init(&holdings->tick, flows->pool->loop, on_tick, holdings);
+    enum ppn_error error = vm_replicas_open(&config, &holdings->store, failure);
+    for (uint32_t i = 0; error == PPN_OK && (replica = vm_replicas_at(holdings->store, i)); i++) {
+        struct ppn_request_id id = vm_replica_status(replica).id;
+        if (add(holdings, &id) == NULL)
+            error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    return error;
+}
+
+void node_holdings_close(struct node_holdings *holdings)
+{
+    for (struct node_held *held; (held = holdings->first) != NULL;) {
+        holdings->first = held->next;
+        node_held_free(held);
+    }
+    vm_replicas_close(holdings->store);
+    os_timer_stop(&holdings->tick);
+}

@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: ISC
+#include "replica/replica_fit.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/disk.h"
+#include "node/images/images.h"
+#include "node/pool/owners.h"
+#include "node/vms/spawn/placement_view.h"
+#include "node/vms/spawn/share.h"
+#include "node/vms/spawn/spawn_room.h"
+#include "placement/placement.h"
+#include "vm/core/vm.h"
+
+/* Own machines come first. Among them, one that could start the VM now, and then one that could if
+ * other VMs made room. Any other still keeps the data safe. */
+enum tier { RUNS_NOW, RUNS_IF_IDLE, ONLY_STORES, TIERS };
+
+struct wish {
+    struct ppn_demand runs, stores;
+    struct placement_request to_run, to_store;
+};
+
+uint64_t node_replica_image_bytes(const struct node_flows *flows, const struct ppn_demand *demand)
+{
+    const struct image *image =
+        image_store_by_hash(node_images_store(flows->images), &demand->image_hash);
+    return image != NULL ? image->facts.file_bytes : demand->image_bytes;
+}
+
+static void describe(const struct ppn_vm_info *info, uint64_t image_bytes, uint32_t asker_rights,
+                     struct wish *wish)
+{
+    struct ppn_demand *runs = &wish->runs, *stores = &wish->stores;
+    *runs = info->config.demand;
+    runs->node[0] = '\0';
+    runs->disk_default = false;
+    runs->image_bytes = image_bytes;
+    *stores = *runs;
+    /* The room for the disk is a question of storing, and is taken once the copy is there. */
+    runs->disk_bytes = runs->image_bytes = 0;
+    stores->memory_bytes = 0;
+    stores->vcpus = 0;
+    stores->private_only |= stores->lan;
+    stores->kvm_required = stores->lan = false;
+    stores->encrypted = false; /* a holder has no key, so it may be rented or have clear swap */
+    stores->allow_emulation = true;
+    stores->isolation_min = PPN_ISOLATION_TCG;
+    stores->firmware = PPN_FIRMWARE_BIOS;
+    wish->to_run = (struct placement_request){.demand = runs,
+                                              .arch = "",
+                                              .asker_rights = asker_rights,
+                                              .features_required = PPN_FEATURE_COPIES};
+    memcpy(&wish->to_run.seed, &info->id.bytes[PPN_REQUEST_ID_SIZE - sizeof(uint64_t)],
+           sizeof(uint64_t));
+    wish->to_store = wish->to_run;
+    wish->to_store.demand = stores;
+    if (runs->encrypted)
+        wish->to_store.features_required |= PPN_FEATURE_ENCRYPTION;
+}
+
+static void as_if_idle(struct ppn_load *load)
+{
+    load->memory_reserved_bytes = load->vcpus_reserved = 0;
+    load->memory_available_bytes = UINT64_MAX;
+    load->power = PPN_POWER_MAINS;
+}
+
+static bool is_rented(const struct placement_node *node)
+{
+    return (node->rights & PPN_RIGHT_RENTED) != 0;
+}
+
+/* All that it can have is a plain copy from before. */
+static bool is_too_old(const struct ppn_vm_config *config, const struct placement_node *node)
+{
+    return config->demand.encrypted && node->profile != NULL &&
+           (node->profile->features & PPN_FEATURE_ENCRYPTION) == 0;
+}
+
+static bool is_forbidden(const struct ppn_vm_config *config, const struct placement_node *node)
+{
+    return config->protection.copy == PPN_COPY_OFF ||
+           (is_rented(node) && (config->protection.copy != PPN_COPY_ANY ||
+                                config->demand.private_only || config->demand.lan));
+}
+
+static bool is_other_than_named(const struct ppn_vm_config *config,
+                                const struct placement_node *node)
+{
+    const char *named = config->protection.copy_on;
+    return named[0] != '\0' && strcmp(named, node->name) != 0;
+}
+
+static enum ppn_error refuse(const char *node, const char *why, struct ppn_failure *failure)
+{
+    return ppn_fail(failure, PPN_ERROR_REFUSED, "%s takes no copy: %s", node, why);
+}
+
+/* ---- at the source ---- */
+
+struct rating {
+    bool alive;
+    enum tier tier;
+};
+
+/* It changes the node, which is the view's own copy, into an idle one that lives. */
+static struct rating rate(struct placement_node *node, const struct wish *wish, bool is_holder,
+                          struct node_replica_survey *survey)
+{
+    struct placement_verdict verdict;
+    struct rating rating = {.alive = node->state == PLACEMENT_STATE_ALIVE, .tier = RUNS_NOW};
+    node->state = PLACEMENT_STATE_ALIVE;
+    if (node->load == NULL || node->profile == NULL)
+        return rating;
+    if (is_holder) {
+        survey->battery = node->load->power == PPN_POWER_BATTERY;
+        survey->degraded = node->path_degraded;
+    }
+    bool now = placement_fit(node, &wish->to_run, &verdict) == PLACEMENT_FITS;
+    as_if_idle((struct ppn_load *)node->load);
+    enum placement_reason reason = placement_fit(node, &wish->to_run, &verdict);
+    bool if_idle = reason == PLACEMENT_FITS || reason == PLACEMENT_CORDONED;
+    rating.tier = now ? RUNS_NOW : if_idle ? RUNS_IF_IDLE : ONLY_STORES;
+    /* That is no fault: a takeover brings an encrypted VM on to a machine of the owner. */
+    bool only_stores = wish->runs.encrypted && is_rented(node);
+    if (is_holder && !if_idle && !only_stores)
+        placement_verdict_text(node, &wish->to_run, &verdict, survey->cannot_run,
+                               sizeof(survey->cannot_run));
+    return rating;
+}
+
+static enum replica_fit fit_of(const struct ppn_vm_config *config, const struct placement_row *row)
+{
+    enum placement_reason reason = row->verdict.reason;
+    if (is_forbidden(config, row->node) || is_too_old(config, row->node))
+        return REPLICA_FORBIDDEN;
+    if (is_other_than_named(config, row->node) || reason == PLACEMENT_LABEL ||
+        reason == PLACEMENT_NO_HOST || reason == PLACEMENT_OWN || reason == PLACEMENT_FEATURE)
+        return REPLICA_UNSUITED;
+    return reason == PLACEMENT_FITS ? REPLICA_FITS : REPLICA_KEEPS;
+}
+
+static void explain(const struct ppn_vm_config *config, const struct wish *wish,
+                    const struct placement_row *row, struct node_replica_survey *survey)
+{
+    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure whole;
+    if (is_forbidden(config, row->node) && config->demand.private_only)
+        (void)snprintf(why, sizeof(why), "it is rented, and the VM is private");
+    else if (is_forbidden(config, row->node))
+        (void)snprintf(why, sizeof(why),
+                       "it is rented; to allow that: ppn protect %s --allow-rented", config->name);
+    else if (row->verdict.reason == PLACEMENT_FITS)
+        (void)snprintf(why, sizeof(why), "it does not answer");
+    else
+        placement_verdict_text(row->node, &wish->to_store, &row->verdict, why, sizeof(why));
+    (void)refuse(row->node->name, why, &whole);
+    (void)ppn_text_copy(survey->why_none, sizeof(survey->why_none), whole.text);
+}
+
+static void list(const struct ppn_vm_config *config, const struct wish *wish,
+                 const struct placement_node *nodes, const struct placement_row *rows,
+                 const struct rating *ratings, struct node_replica_survey *survey)
+{
+    uint32_t listed = 0;
+    for (unsigned pass = 0; pass < 2 * TIERS; pass++) {
+        for (const struct placement_row *row = rows; row < rows + survey->count; row++) {
+            struct rating rating = ratings[row->node - nodes];
+            if ((is_rented(row->node) ? TIERS : 0u) + rating.tier != pass)
+                continue;
+            enum replica_fit fit = fit_of(config, row);
+            survey->candidates[listed++] =
+                (struct replica_candidate){row->node->id, fit, rating.alive};
+            if (survey->why_none[0] == '\0' && !is_other_than_named(config, row->node))
+                explain(config, wish, row, survey);
+        }
+    }
+    if (survey->why_none[0] != '\0')
+        return;
+    if (config->protection.copy_on[0] == '\0')
+        (void)snprintf(survey->why_none, sizeof(survey->why_none),
+                       "the pool has no second machine; see ppn help invite");
+    else
+        (void)snprintf(survey->why_none, sizeof(survey->why_none),
+                       "no other machine is named %s; see ppn help protect",
+                       config->protection.copy_on);
+}
+
+bool node_replica_survey(const struct node_flows *flows, const struct ppn_vm_info *info,
+                         const struct ppn_node_id *holder, struct node_replica_survey *survey)
+{
+    struct wish wish;
+    struct node_member requester = {0};
+    struct ppn_vm_config config = info->config;
+    size_t members = 0;
+    /* The VM has moved to the machine that was named for its copy. */
+    if (strcmp(config.protection.copy_on, flows->pool->name) == 0)
+        config.protection.copy_on[0] = '\0';
+    struct placement_node *nodes = node_placement_view(flows->pool, flows->peers, &members);
+    struct placement_row *rows = calloc(members + 1, sizeof(*rows));
+    struct rating *ratings = calloc(members + 1, sizeof(*ratings));
+    *survey = (struct node_replica_survey){.candidates =
+                                               calloc(members + 1, sizeof(*survey->candidates))};
+    bool made = nodes != NULL && rows != NULL && ratings != NULL && survey->candidates != NULL;
+    if (!node_member_now(flows->pool, ppn_vm_requester(&info->ownership), &requester))
+        requester.rights = node_rights(flows->pool);
+    describe(info, node_replica_image_bytes(flows, &info->config.demand), requester.rights, &wish);
+    for (size_t i = 0; made && i < members; i++) {
+        if (ppn_node_id_equal(&nodes[i].id, &flows->pool->identity.id))
+            continue;
+        struct placement_node *node = &nodes[survey->count];
+        *node = nodes[i];
+        ratings[survey->count++] = rate(node, &wish, ppn_node_id_equal(&node->id, holder), survey);
+    }
+    if (made) {
+        (void)placement_rank(nodes, survey->count, &wish.to_store, rows);
+        list(&config, &wish, nodes, rows, ratings, survey);
+    } else {
+        free(survey->candidates);
+    }
+    free(ratings);
+    free(rows);
+    free(nodes);
+    return made;
+}
+
+/* ---- at the holder ---- */
+
+/* Only a signed word says who asked for the VM, and anybody can make a key that is no member's. */
+static uint32_t requester_rights(const struct node_pool *pool,
+                                 const struct node_replica_offer *offer)
+{
+    const struct ppn_ownership_record *record = node_owner_of(pool, &offer->info->id);
+    const struct ppn_node_id *signer =
+        record != NULL ? &record->requester : &offer->info->ownership.assignment.owner;
+    struct node_member member;
+    if (node_member_now(pool, signer, &member) || node_member_by_id(pool, offer->source, &member))
+        return member.rights;
+    return PPN_RIGHT_RENTED;
+}
+
+static bool is_within_share(const struct node_pool *pool, const struct node_replica_offer *offer,
+                            uint64_t more_bytes)
+{
+    uint64_t total = pool->profile.disk_total_bytes;
+    return node_member_operates(pool, offer->source) ||
+           offer->limited_bytes + offer->held_bytes + more_bytes <=
+               ppn_disk_spare(total, total) / NODE_SHARE_DIVISOR;
+}
+
+enum ppn_error node_replica_admit(const struct node_flows *flows,
+                                  const struct node_replica_offer *offer,
+                                  struct ppn_failure *failure)
+{
+    const struct node_pool *pool = flows->pool;
+    const struct ppn_demand *demand = &offer->info->config.demand;
+    struct ppn_profile profile;
+    struct ppn_load load;
+    struct placement_node self;
+    struct placement_verdict verdict;
+    struct wish wish;
+    char why[PPN_REASON_MAX + 1];
+    if (!pool->options.copies)
+        return refuse(pool->name, "it has the setting copies = no", failure);
+    if (demand->disk_bytes == 0 || demand->disk_bytes > VM_DISK_MAX ||
+        offer->image_bytes > VM_DISK_MAX)
+        return refuse(pool->name, "no disk has such a size", failure);
+    node_spawn_target_describe(flows->spawn_target, &self, &profile, &load);
+    if (is_forbidden(&offer->info->config, &self))
+        return refuse(pool->name, "it is rented", failure);
+    bool has_image = ppn_hash_is_zero(&demand->image_hash) ||
+                     image_store_by_hash(node_images_store(flows->images), &demand->image_hash);
+    if (demand->disk_bytes <= offer->held_bytes && has_image)
+        return PPN_OK;
+    if (pool->disk_low)
+        return refuse(pool->name, "its disk is nearly full", failure);
+    describe(offer->info, has_image ? 0 : offer->image_bytes, requester_rights(pool, offer), &wish);
+    wish.stores.disk_bytes =
+        demand->disk_bytes > offer->held_bytes ? demand->disk_bytes - offer->held_bytes : 1;
+    /* The load is a moment old, and may lack a copy that has just begun. */
+    uint64_t unused = vm_host_disk_free(flows->host);
+    if (unused < load.disk_free_bytes)
+        load.disk_free_bytes = unused;
+    as_if_idle(&load);
+    profile.cordoned &= offer->held_bytes == 0;
+    if (placement_fit(&self, &wish.to_store, &verdict) != PLACEMENT_FITS) {
+        placement_verdict_text(&self, &wish.to_store, &verdict, why, sizeof(why));
+        return refuse(pool->name, why, failure);
+    }
+    if (!is_within_share(pool, offer, verdict.disk_need_bytes))
+        return refuse(pool->name,
+                      "machines without the right operate may fill only half of its disk", failure);
+    return PPN_OK;
+}

@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: ISC
+#include "replica/replicas.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/membership/time.h"
+#include "node/peers/peers.h"
+#include "node/vms/directory.h"
+#include "node/vms/own_vms.h"
+#include "os/os_clock.h"
+#include "replica/feeds.h"
+#include "replica/holdings.h"
+#include "vm/replica/vm_replica.h"
+
+struct node_replicas {
+    const struct node_flows *flows;
+    struct node_feeds feeds;
+    struct node_holdings holdings;
+};
+
+/* ---- the copies that this node holds ---- */
+
+static bool describe_held(const struct node_held *held, struct node_replica *replica)
+{
+    const struct vm_replica *files = held != NULL ? vm_replica_find(held->store, &held->vm) : NULL;
+    if (files == NULL)
+        return false;
+    struct vm_replica_status status = vm_replica_status(files);
+    bool has_data = status.state == VM_REPLICA_GOOD || status.state == VM_REPLICA_DAMAGED;
+    *replica = (struct node_replica){.vm = held->vm,
+                                     .name = held->name,
+                                     .record = status.record,
+                                     .source = has_data ? status.origin.source : held->source,
+                                     .epoch = has_data ? status.origin.epoch : held->epoch,
+                                     .state = status.state == VM_REPLICA_GOOD    ? PPN_COPY_CURRENT
+                                              : status.state == VM_REPLICA_EMPTY ? PPN_COPY_FIRST
+                                                                                 : PPN_COPY_DAMAGED,
+                                     .disk_bytes = held->disk_bytes,
+                                     .used_bytes = status.used_bytes,
+                                     .problem = status.problem,
+                                     .seized = held->core.seized};
+    if (!has_data)
+        return true;
+    /* The wall clock counts too, because it may have been wrong when the daemon started. */
+    int64_t by_wall_ms = os_clock_wall().unix_ms - status.origin.data_unix_ms;
+    int64_t age_ms = replica_holder_age_ms(&held->core, node_replica_now_ms());
+    replica->age_ms = by_wall_ms > age_ms ? by_wall_ms : age_ms;
+    replica->data_unix_ms = node_time_now(held->flows->time).unix_ms - replica->age_ms;
+    return true;
+}
+
+bool node_replicas_next(const struct node_replicas *replicas, uint32_t *cursor,
+                        struct node_replica *replica)
+{
+    const struct vm_replica *files;
+    while ((files = vm_replicas_at(replicas->holdings.store, (*cursor)++)) != NULL) {
+        struct ppn_request_id id = vm_replica_status(files).id;
+        if (node_replicas_find(replicas, &id, replica))
+            return true;
+    }
+    return false;
+}
+
+bool node_replicas_find(const struct node_replicas *replicas, const struct ppn_request_id *vm,
+                        struct node_replica *replica)
+{
+    return describe_held(node_holdings_find(&replicas->holdings, vm), replica);
+}
+
+struct vm_replicas *node_replicas_store(const struct node_replicas *replicas)
+{
+    return replicas->holdings.store;
+}
+
+static enum ppn_error no_copy(const struct node_replicas *replicas, struct ppn_failure *failure)
+{
+    return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no whole copy of that VM",
+                    replicas->flows->pool->name);
+}
+
+static enum ppn_error being_started(const struct node_held *held, struct ppn_failure *failure)
+{
+    return ppn_fail(failure, PPN_ERROR_BUSY, "%s is being started from its copy", held->name);
+}
+
+enum ppn_error node_replicas_seize(struct node_replicas *replicas, const struct ppn_request_id *vm,
+                                   node_replica_seized_fn *done, void *context,
+                                   struct ppn_failure *failure)
+{
+    struct node_held *held = node_holdings_find(&replicas->holdings, vm);
+    struct node_replica replica;
+    if (!describe_held(held, &replica) || replica.state == PPN_COPY_FIRST)
+        return no_copy(replicas, failure);
+    if (held->core.seized)
+        return being_started(held, failure);
+    held->core.seized = true;
+    held->seized = done;
+    held->seized_context = context;
+    node_held_void(held);
+    return PPN_OK;
+}
+
+void node_replicas_release(struct node_replicas *replicas, const struct ppn_request_id *vm)
+{
+    for (struct node_held *held = replicas->holdings.first; held != NULL; held = held->next) {
+        if (ppn_request_id_equal(&held->vm, vm)) {
+            held->core.seized = false;
+            held->seized = NULL;
+        }
+    }
+    node_holdings_touch(&replicas->holdings);
+}
+
+enum ppn_error node_replicas_discard(struct node_replicas *replicas,
+                                     const struct ppn_request_id *vm, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = replicas->flows->pool;
+    struct node_held *held = node_holdings_find(&replicas->holdings, vm);
+    struct node_member owner;
+    if (held == NULL)
+        return no_copy(replicas, failure);
+    if (held->core.seized)
+        return being_started(held, failure);
+    if (node_holdings_owner(held, &owner) && !ppn_node_id_equal(&owner.id, &pool->identity.id) &&
+        !node_directory_lacks(replicas->flows->directory, &owner.id, vm))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "%s is still a VM of %s; see ppn help protect, or if that machine is dead: "
+                        "ppn help takeover",
+                        held->name, owner.name);
+    if (held->core.work != REPLICA_HOLDER_NOTHING)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "the copy of %s is being updated; try again soon",
+                        held->name);
+    return node_held_drop(held, "a person removed it", failure);
+}
+
+/* ---- the copies of this node's VMs ---- */
+
+bool node_replicas_holder(const struct node_replicas *replicas, const struct ppn_request_id *vm,
+                          struct ppn_node_id *holder)
+{
+    const struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    if (feed == NULL || ppn_node_id_is_zero(&feed->core.good))
+        return false;
+    *holder = feed->core.good;
+    return true;
+}
+
+const struct ppn_node_id *node_replicas_earlier(const struct node_replicas *replicas,
+                                                const struct ppn_request_id *vm, uint32_t index)
+{
+    const struct node_feed *feed = replicas != NULL ? node_feeds_find(&replicas->feeds, vm) : NULL;
+    for (size_t i = 0; feed != NULL && i < sizeof(feed->earlier) / sizeof(feed->earlier[0]); i++)
+        if (!ppn_node_id_is_zero(&feed->earlier[i]) && index-- == 0)
+            return &feed->earlier[i];
+    return NULL;
+}
+
+void node_replicas_mark(const struct node_replicas *replicas, struct ppn_vm_info *info)
+{
+    const struct node_feed *feed = node_feeds_find(&replicas->feeds, &info->id);
+    if (feed != NULL && info->config.protection.copy != PPN_COPY_OFF &&
+        info->status.state != PPN_VM_TRASHED && feed->core.epoch == ppn_vm_epoch(&info->ownership))
+        node_feed_describe(feed, &info->status.protection);
+}
+
+int64_t node_replicas_hurry(struct node_replicas *replicas, const struct ppn_request_id *vm)
+{
+    int64_t now_unix_ms = node_time_now(replicas->flows->time).unix_ms;
+    node_feeds_look(&replicas->feeds);
+    struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    if (feed != NULL)
+        node_feed_hurry(feed);
+    return now_unix_ms;
+}
+
+/* Why the member's copy is not brought up to date. NULL: it may still be, in time. */
+static const char *obstacle(const struct node_feed *feed, const struct ppn_node_id *member)
+{
+    const struct replica_source *core = &feed->core;
+    const char *note = feed->shown.copy_note;
+    if (!node_member_may_hear(feed->flows->pool, member))
+        return "that machine does not answer";
+    if (ppn_node_id_equal(member, &core->good) && !ppn_node_id_equal(member, &core->holder))
+        return "another machine is to get the copy";
+    int64_t now_ms = node_replica_now_ms();
+    if (now_ms - feed->changed_ms < (int64_t)NODE_REPLICAS_PATIENCE_S * 1000 &&
+        !replica_source_round_is_long(core, now_ms))
+        return NULL;
+    if (core->failures > 0 && note[0] != '\0')
+        return note;
+    return ppn_node_id_is_zero(&core->holder) || core->phase == REPLICA_ASKING
+               ? "that machine does not answer"
+               : "the update is still under way";
+}
+
+bool node_replicas_await(struct node_replicas *replicas, const struct ppn_request_id *vm,
+                         char warning[static NODE_REPLICAS_WARNING_MAX + 1])
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const struct node_feed *feed =
+        replicas != NULL ? node_feeds_current(&replicas->feeds, vm) : NULL;
+    const struct ppn_node_id *member =
+        feed != NULL ? replica_source_outdated(&feed->core, feed->changed_ms) : NULL;
+    const char *why = member != NULL ? obstacle(feed, member) : NULL;
+    warning[0] = '\0';
+    if (why == NULL)
+        return member == NULL;
+    const char *on = node_member_name(replicas->flows->pool, member, scratch);
+    const struct vm_record *record = vm_host_record(replicas->flows->host, vm);
+    struct ppn_failure told;
+    if (feed->removed || record == NULL || record->config.protection.copy == PPN_COPY_OFF)
+        (void)ppn_fail(&told, PPN_ERROR_TIMEOUT,
+                       "%s still has a copy of %s, which a takeover could start (%.100s). It is "
+                       "deleted as soon as possible.",
+                       on, feed->name, why);
+    else
+        (void)ppn_fail(&told, PPN_ERROR_TIMEOUT,
+                       "The copy on %s lacks this change, so a takeover could undo it (%.100s). "
+                       "To wait for the copy: ppn protect %s",
+                       on, why, record->config.name);
+    (void)ppn_text_copy(warning, NODE_REPLICAS_WARNING_MAX + 1, told.text);
+    return true;
+}
+
+/* ---- for the top of the daemon ---- */
+
+static void describe(void *context, struct ppn_vm_info *info)
+{
+    node_replicas_mark(context, info);
+}
+
+enum ppn_error node_replicas_open(const struct node_flows *flows, struct node_replicas **replicas,
+                                  struct ppn_failure *failure)
+{
+    struct node_replicas *made = calloc(1, sizeof(*made));
+    if (made == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    made->flows = flows;
+    *replicas = made;
+    node_feeds_open(&made->feeds, made->flows);
+    node_own_vms_add_describer(flows->own_vms, describe, made);
+    return node_holdings_open(&made->holdings, made->flows, failure);
+}
+
+void node_replicas_close(struct node_replicas *replicas)
+{
+    if (replicas == NULL)
+        return;
+    node_own_vms_remove_describer(replicas->flows->own_vms, replicas);
+    node_feeds_close(&replicas->feeds);
+    node_holdings_close(&replicas->holdings);
+    free(replicas);
+}
+
+void node_replicas_touch(struct node_replicas *replicas)
+{
+    if (replicas == NULL)
+        return;
+    node_feeds_touch(&replicas->feeds);
+    node_holdings_touch(&replicas->holdings);
+}
+
+void node_replicas_removed(struct node_replicas *replicas, const struct ppn_request_id *vm)
+{
+    if (replicas != NULL)
+        node_feeds_removed(&replicas->feeds, vm);
+}
+
+enum ppn_error node_replicas_frame(struct node_replicas *replicas, struct node_link *link,
+                                   const struct wire_peer_frame *frame)
+{
+    struct wire_replica message;
+    enum ppn_error error = wire_replica_decode(frame->replica, &message);
+    if (error != PPN_OK)
+        return error == PPN_ERROR_VERSION ? PPN_ERROR_UNSUPPORTED : error;
+    if (message.is_order)
+        node_holdings_order(&replicas->holdings, node_link_peer(link), &message);
+    else
+        node_feeds_state(&replicas->feeds, node_link_peer(link), &message);
+    return PPN_OK;
+}

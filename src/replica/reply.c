@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: ISC
+#include "replica/reply.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "api/api_action.h"
+#include "api/api_json.h"
+#include "node/api/survey.h"
+#include "node/api/vm_view.h"
+#include "node/vms/directory.h"
+#include "replica/replicas.h"
+#include "vm/host/vm_host.h"
+
+enum {
+    SURVEY_PATIENCE_S = NODE_REPLICAS_PATIENCE_S + 3,
+    OFF_POLL_MS = 100,
+    WRITE_POLL_MS = 10,
+    WRITE_PATIENCE_S = 10,
+    SHUTDOWN_PATIENCE_S = 15, /* with the write, less than a client of 0.2.0 waits */
+};
+
+struct waiting {
+    const struct node_flows *flows;
+    struct api_request *request;
+    struct ppn_request_id vm;
+    json_t *answer;
+    struct os_timer timer;
+    struct node_survey *survey; /* asks the VM's node, if that is another one */
+};
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct waiting *waiting = context;
+    (void)request;
+    if (waiting->survey != NULL)
+        node_survey_cancel(waiting->survey);
+    os_timer_stop(&waiting->timer);
+    json_decref(waiting->answer);
+    free(waiting);
+}
+
+static void reply(void *context)
+{
+    struct waiting *waiting = context;
+    waiting->survey = NULL;
+    api_reply_json(waiting->request, json_incref(waiting->answer));
+    on_gone(waiting, NULL);
+}
+
+static void look(void *context)
+{
+    struct waiting *waiting = context;
+    char warning[NODE_REPLICAS_WARNING_MAX + 1];
+    if (!node_replicas_await(waiting->flows->replicas, &waiting->vm, warning)) {
+        os_timer_after(&waiting->timer, ppn_ms(NODE_REPLICAS_POLL_MS));
+        return;
+    }
+    if (warning[0] != '\0')
+        (void)json_object_set_new(waiting->answer, "copy_warning", json_string(warning));
+    reply(waiting);
+}
+
+static bool on_answered(void *context, const struct ppn_node_id *member, json_t *answer)
+{
+    struct waiting *waiting = context;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    json_t *warning = json_object_get(answer, "copy_warning");
+    if (json_is_string(warning))
+        (void)json_object_set(waiting->answer, "copy_warning", warning);
+    else if (!json_is_true(json_object_get(answer, "ok")))
+        (void)json_object_set_new(
+            waiting->answer, "copy_warning",
+            json_sprintf("%s has not confirmed that the VM's copy has this change, so a takeover "
+                         "may undo it. ppn protect waits until the copy is up to date.",
+                         node_member_name(waiting->flows->pool, member, scratch)));
+    return true;
+}
+
+static void ask(struct waiting *waiting, const struct ppn_node_id *node)
+{
+    char id[PPN_UUID_TEXT], path[sizeof("/v1/vms//copy") + PPN_UUID_TEXT];
+    ppn_request_id_text(&waiting->vm, id);
+    (void)snprintf(path, sizeof(path), "/v1/vms/%s/copy", id);
+    waiting->survey =
+        node_survey_begin(&(struct node_survey_config){.flows = waiting->flows,
+                                                       .path = path,
+                                                       .query = "wait=1",
+                                                       .post = true,
+                                                       .only = *node,
+                                                       .patience_s = SURVEY_PATIENCE_S,
+                                                       .context = waiting,
+                                                       .answered = on_answered,
+                                                       .done = reply});
+    if (waiting->survey != NULL)
+        return;
+    (void)on_answered(waiting, node, NULL);
+    reply(waiting);
+}
+
+void node_serve_replicated(const struct node_flows *flows, struct api_request *request,
+                           const struct node_vm *vm, json_t *answer)
+{
+    struct waiting *waiting = answer != NULL ? malloc(sizeof(*waiting)) : NULL;
+    if (waiting == NULL) {
+        json_decref(answer);
+        api_reply_json(request, NULL);
+        return;
+    }
+    *waiting =
+        (struct waiting){.flows = flows, .request = request, .vm = vm->info.id, .answer = answer};
+    os_timer_init(&waiting->timer, flows->pool->loop, look, waiting);
+    api_request_watch(request, &(struct api_watch){.context = waiting, .gone = on_gone});
+    if (ppn_node_id_equal(&vm->node, &flows->pool->identity.id))
+        look(waiting);
+    else if (vm->info.config.protection.copy != PPN_COPY_OFF)
+        ask(waiting, &vm->node);
+    else
+        reply(waiting);
+}
+
+const char node_serve_removed[] = "removed";
+
+/* An answer that waits until the change of the VM is on the disk. */
+struct outcome {
+    const struct node_flows *flows;
+    struct api_request *request;
+    struct node_vm vm;
+    const char *done; /* the text of the answer; NULL: answer with the VM */
+    struct ppn_instant until;
+    struct ppn_instant shutdown_until; /* a removal waits for its guest */
+    struct os_timer timer;
+};
+
+static void end_outcome(struct outcome *outcome)
+{
+    os_timer_stop(&outcome->timer);
+    free(outcome);
+}
+
+static void on_outcome_gone(void *context, struct api_request *request)
+{
+    (void)request;
+    end_outcome(context);
+}
+
+static void look_at_outcome(void *context)
+{
+    struct node_vm_view_buffer buffer;
+    struct outcome *outcome = context;
+    const struct node_flows *flows = outcome->flows;
+    struct vm_host *host = flows->host;
+    struct api_request *request = outcome->request;
+    struct node_vm vm = outcome->vm;
+    const char *done = outcome->done;
+    struct api_vm_view view;
+    struct ppn_instant now = os_now(flows->pool->loop);
+    bool shuts_down = done == node_serve_removed && vm_host_find(host, &vm.info.id, &vm.info) &&
+                      vm.info.status.state == PPN_VM_STOPPING;
+    if (shuts_down && !ppn_due(outcome->shutdown_until, now)) {
+        outcome->until = ppn_after(now, ppn_seconds(WRITE_PATIENCE_S));
+        os_timer_after(&outcome->timer, ppn_ms(OFF_POLL_MS));
+        return;
+    }
+    bool written = vm_host_written(host, &vm.info.id);
+    if (!written && !ppn_due(outcome->until, now)) {
+        os_timer_after(&outcome->timer, ppn_ms(WRITE_POLL_MS));
+        return;
+    }
+    end_outcome(outcome);
+    if (!written) {
+        api_reply_error(request, PPN_ERROR_IO, "VM %s: it cannot be recorded: %s",
+                        vm.info.config.name, vm_host_warning(host));
+        return;
+    }
+    if (done != NULL) {
+        done = shuts_down ? "removed as soon as its guest has shut down" : done;
+        node_serve_replicated(flows, request, &vm,
+                              json_pack("{sb ss}", "ok", true, "message", done));
+        return;
+    }
+    (void)vm_host_find(host, &vm.info.id, &vm.info);
+    node_view_vm(flows, &vm, &buffer, &view);
+    node_serve_replicated(flows, request, &vm, json_pack("{so}", "vm", api_json_vm(&view)));
+}
+
+void node_serve_outcome(const struct node_flows *flows, struct api_request *request,
+                        const struct node_vm *vm, enum ppn_error error, const char *done)
+{
+    bool why = vm->info.status.reason[0] != '\0';
+    if (error == PPN_ERROR_CONFLICT) {
+        api_reply_error(request, error, "VM %s is %s%s%s%s: this cannot be done to it now",
+                        vm->info.config.name, ppn_vm_state_name(vm->info.status.state),
+                        why ? " (" : "", vm->info.status.reason, why ? ")" : "");
+        return;
+    }
+    struct outcome *outcome = error == PPN_OK ? calloc(1, sizeof(*outcome)) : NULL;
+    if (outcome == NULL) {
+        error = error == PPN_OK ? PPN_ERROR_NO_MEMORY : error;
+        api_reply_error(request, error, "VM %s: %s", vm->info.config.name, ppn_error_text(error));
+        return;
+    }
+    struct api_watch watch = {.context = outcome, .gone = on_outcome_gone};
+    *outcome = (struct outcome){.flows = flows, .request = request, .vm = *vm, .done = done};
+    outcome->until = ppn_after(os_now(flows->pool->loop), ppn_seconds(WRITE_PATIENCE_S));
+    outcome->shutdown_until =
+        ppn_after(os_now(flows->pool->loop), ppn_seconds(SHUTDOWN_PATIENCE_S));
+    os_timer_init(&outcome->timer, flows->pool->loop, look_at_outcome, outcome);
+    api_request_watch(request, &watch);
+    look_at_outcome(outcome);
+}

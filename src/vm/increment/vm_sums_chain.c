@@ -1,0 +1,316 @@
+// SPDX-License-Identifier: ISC
+#include "vm/increment/vm_sums_chain.h"
+
+#include <stdlib.h>
+#include <string.h>
+#define ZLIB_CONST
+#include <zlib.h>
+
+#include "base/assert.h"
+
+/* The layout is in QEMU's docs/interop/qcow2.txt. */
+enum {
+    VERSION_AT = 4,
+    CLUSTER_BITS_AT = 20,
+    SIZE_AT = 24,
+    ENCRYPTION_AT = 32,
+    L1_COUNT_AT = 36,
+    L1_AT = 40,
+    INCOMPATIBLE_AT = 72,
+    COMPRESSION_AT = 104,
+    HEADER_BYTES = 112
+};
+enum { FEATURE_DIRTY = 1, FEATURE_COMPRESSION = 1 << 3, FEATURE_EXTENDED_L2 = 1 << 4 };
+enum {
+    BITS_MIN = 9,
+    BITS_MIN_EXTENDED = 14,
+    BITS_MAX = 21,
+    SUBCLUSTER_BITS = 5,
+    DEFLATE_BITS = 12
+};
+enum { L1_COUNT_MAX = 4 * 1024 * 1024, PAGE_BYTES = 4096 };
+
+#define OFFSET_MASK     UINT64_C(0x00fffffffffffe00)
+#define FLAG_COMPRESSED (UINT64_C(1) << 62)
+#define FLAG_ZERO       UINT64_C(1)
+
+/* The part of a table that was read last. */
+struct page {
+    uint64_t offset;
+    size_t size; /* 0: none */
+    uint8_t bytes[PAGE_BYTES];
+};
+
+struct layer {
+    struct vm_chain_file file;
+    uint64_t disk_bytes, l1_offset;
+    uint32_t cluster_bits, l2_bits; /* an L2 table has 2^l2_bits entries */
+    bool extended, zstd;
+    struct page l1, l2;
+};
+
+struct vm_chain {
+    uint32_t count;
+    struct layer layers[VM_CHAIN_LAYERS_MAX];
+    vm_chain_unzstd_fn *unzstd;
+    const struct layer *unpacked_layer; /* NULL: `unpacked` has nothing */
+    uint64_t unpacked_entry;
+    uint8_t *unpacked, *packed; /* room for one and for two of the largest clusters */
+};
+
+/* What a layer has from some address on. */
+struct run {
+    enum { BELOW, ZEROS, DATA, COMPRESSED, DAMAGED } kind;
+    uint64_t size;
+    uint64_t where; /* DATA: in the file. COMPRESSED: the L2 entry */
+};
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t low_bits(uint64_t value, uint32_t bits)
+{
+    return value & ((UINT64_C(1) << bits) - 1);
+}
+
+static uint64_t rest_of(uint64_t offset, uint32_t bits)
+{
+    return (UINT64_C(1) << bits) - low_bits(offset, bits);
+}
+
+static bool read_file(const struct layer *layer, uint64_t offset, uint8_t *bytes, size_t size)
+{
+    const struct image_reader *file = &layer->file.reader;
+    return offset < file->size_bytes && size <= file->size_bytes - offset &&
+           file->read(file->context, offset, bytes, size);
+}
+
+static bool open_qcow2(struct layer *layer)
+{
+    uint8_t header[HEADER_BYTES];
+    if (!read_file(layer, 0, header, sizeof(header)) || memcmp(header, "QFI\xfb", 4) != 0)
+        return false;
+    uint32_t version = ppn_read_u32(header + VERSION_AT);
+    uint64_t features = version == 3 ? ppn_read_u64(header + INCOMPATIBLE_AT) : 0;
+    uint64_t known = FEATURE_DIRTY | FEATURE_COMPRESSION | FEATURE_EXTENDED_L2;
+    layer->extended = (features & FEATURE_EXTENDED_L2) != 0;
+    layer->zstd = (features & FEATURE_COMPRESSION) != 0;
+    layer->cluster_bits = ppn_read_u32(header + CLUSTER_BITS_AT);
+    layer->disk_bytes = ppn_read_u64(header + SIZE_AT);
+    layer->l1_offset = ppn_read_u64(header + L1_AT);
+    if (version < 2 || version > 3 || (features & ~known) != 0 ||
+        ppn_read_u32(header + ENCRYPTION_AT) != 0 || (layer->zstd && header[COMPRESSION_AT] != 1) ||
+        layer->cluster_bits < (layer->extended ? BITS_MIN_EXTENDED : BITS_MIN) ||
+        layer->cluster_bits > BITS_MAX || low_bits(layer->l1_offset, layer->cluster_bits) != 0)
+        return false;
+    layer->l2_bits = layer->cluster_bits - (layer->extended ? 4 : 3);
+    uint64_t l1_count = ppn_read_u32(header + L1_COUNT_AT);
+    return l1_count <= L1_COUNT_MAX && layer->l1_offset <= layer->file.reader.size_bytes &&
+           layer->disk_bytes <= l1_count << (layer->cluster_bits + layer->l2_bits);
+}
+
+enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
+                             vm_chain_unzstd_fn *unzstd, struct vm_chain **out,
+                             struct ppn_failure *failure)
+{
+    PPN_ASSERT(count >= 1 && count <= VM_CHAIN_LAYERS_MAX);
+    uint32_t bits = BITS_MIN;
+    struct vm_chain *chain = calloc(1, sizeof(*chain));
+    if (!chain)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    chain->count = count;
+    chain->unzstd = unzstd;
+    for (uint32_t i = 0; i < count; i++) {
+        struct layer *layer = &chain->layers[i];
+        layer->file = files[i];
+        layer->disk_bytes = files[i].reader.size_bytes;
+        if ((files[i].format == IMAGE_QCOW2 && !open_qcow2(layer)) ||
+            layer->disk_bytes > IMAGE_VIRTUAL_MAX) {
+            free(chain);
+            return ppn_fail(failure, PPN_ERROR_INVALID,
+                            "file %u of the disk's %u has no header that can be used", i + 1,
+                            count);
+        }
+        bits = layer->cluster_bits > bits ? layer->cluster_bits : bits;
+    }
+    size_t cluster_bytes = (size_t)1 << bits;
+    struct vm_chain *grown = realloc(chain, sizeof(*chain) + (3 * cluster_bytes));
+    if (!grown) {
+        free(chain);
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    grown->unpacked = (uint8_t *)(grown + 1);
+    grown->packed = grown->unpacked + cluster_bytes;
+    *out = grown;
+    return PPN_OK;
+}
+
+uint64_t vm_chain_disk_bytes(const struct vm_chain *chain)
+{
+    return chain->layers[0].disk_bytes;
+}
+
+/* An entry is aligned to its size, so it lies in one page. NULL: it cannot be read. */
+static const uint8_t *entry_at(const struct layer *layer, struct page *page, uint64_t offset,
+                               size_t size)
+{
+    uint64_t start = offset - (offset % PAGE_BYTES), file_bytes = layer->file.reader.size_bytes;
+    if (offset >= file_bytes || size > file_bytes - offset)
+        return NULL;
+    if (page->size == 0 || page->offset != start) {
+        page->offset = start;
+        page->size = least(PAGE_BYTES, file_bytes - start);
+        if (!read_file(layer, start, page->bytes, page->size))
+            page->size = 0;
+    }
+    return page->size > 0 ? page->bytes + (offset - start) : NULL;
+}
+
+static struct run run_of_entry(const struct layer *layer, const uint8_t *bytes, uint64_t offset)
+{
+    uint64_t entry = ppn_read_u64(bytes), cluster = entry & OFFSET_MASK;
+    struct run run = {.size = rest_of(offset, layer->cluster_bits),
+                      .where = cluster + low_bits(offset, layer->cluster_bits)};
+    bool zeros = (entry & FLAG_ZERO) != 0, data = cluster != 0 && !zeros;
+    if ((entry & FLAG_COMPRESSED) != 0)
+        return (struct run){COMPRESSED, run.size, entry};
+    if (layer->extended) {
+        uint32_t bits = layer->cluster_bits - SUBCLUSTER_BITS;
+        uint64_t map = ppn_read_u64(bytes + sizeof(entry));
+        uint64_t part = low_bits(offset >> bits, SUBCLUSTER_BITS);
+        data = ((map >> part) & 1) != 0;
+        zeros = ((map >> (part + (1 << SUBCLUSTER_BITS))) & 1) != 0;
+        if (map != 0)
+            run.size = rest_of(offset, bits);
+    }
+    if (data && (zeros || cluster == 0 || low_bits(cluster, layer->cluster_bits) != 0))
+        run.kind = DAMAGED;
+    else if (data)
+        run.kind = DATA;
+    else
+        run.kind = zeros ? ZEROS : BELOW;
+    return run;
+}
+
+static struct run run_of_qcow2(struct layer *layer, uint64_t offset)
+{
+    uint32_t table_bits = layer->cluster_bits + layer->l2_bits;
+    size_t entry_bytes = (size_t)1 << (layer->cluster_bits - layer->l2_bits);
+    uint64_t l1_at = layer->l1_offset + ((offset >> table_bits) * sizeof(uint64_t));
+    const uint8_t *entry = entry_at(layer, &layer->l1, l1_at, sizeof(uint64_t));
+    uint64_t table = entry ? ppn_read_u64(entry) & OFFSET_MASK : 0;
+    if (!entry || low_bits(table, layer->cluster_bits) != 0)
+        return (struct run){DAMAGED, rest_of(offset, table_bits), 0};
+    if (table == 0)
+        return (struct run){BELOW, rest_of(offset, table_bits), 0};
+    uint64_t index = low_bits(offset >> layer->cluster_bits, layer->l2_bits);
+    entry = entry_at(layer, &layer->l2, table + (index * entry_bytes), entry_bytes);
+    if (!entry)
+        return (struct run){DAMAGED, rest_of(offset, layer->cluster_bits), 0};
+    return run_of_entry(layer, entry, offset);
+}
+
+static struct run run_at(struct layer *layer, uint64_t offset)
+{
+    if (offset >= layer->disk_bytes)
+        return (struct run){ZEROS, UINT64_MAX, 0};
+    struct run run = {DATA, UINT64_MAX, offset};
+    if (layer->file.format == IMAGE_QCOW2)
+        run = run_of_qcow2(layer, offset);
+    run.size = least(run.size, layer->disk_bytes - offset);
+    return run;
+}
+
+uint64_t vm_chain_next(struct vm_chain *chain, uint32_t number, uint64_t offset, bool zeros)
+{
+    struct layer *layer = &chain->layers[number];
+    if (layer->file.format == IMAGE_RAW && layer->file.next_data && !zeros)
+        return layer->file.next_data(layer->file.reader.context, offset);
+    while (offset < layer->disk_bytes) {
+        struct run run = run_at(layer, offset);
+        if (run.kind != BELOW && (run.kind != ZEROS || zeros))
+            return offset;
+        offset += run.size;
+    }
+    return UINT64_MAX;
+}
+
+struct vm_chain_cover vm_chain_cover(struct vm_chain *chain, uint64_t offset, size_t size)
+{
+    struct vm_chain_cover cover = {.all = true};
+    for (uint64_t done = 0; done < size;) {
+        struct run run = run_at(&chain->layers[0], offset + done);
+        cover.all &= run.kind != BELOW;
+        cover.data |= run.kind != BELOW && run.kind != ZEROS;
+        done += least(run.size, size - done);
+    }
+    return cover;
+}
+
+/* The packed length is known only in sectors, so other bytes may follow the stream. */
+static bool inflate_cluster(struct ppn_slice packed, uint8_t *bytes, size_t size)
+{
+    z_stream stream = {.next_in = packed.data, .avail_in = (uInt)packed.size};
+    stream.next_out = bytes;
+    stream.avail_out = (uInt)size;
+    if (inflateInit2(&stream, -DEFLATE_BITS) != Z_OK)
+        return false;
+    int status = inflate(&stream, Z_FINISH);
+    (void)inflateEnd(&stream);
+    return (status == Z_STREAM_END || status == Z_BUF_ERROR) && stream.avail_out == 0;
+}
+
+static bool unpack(struct vm_chain *chain, const struct layer *layer, uint64_t entry)
+{
+    if (chain->unpacked_layer == layer && chain->unpacked_entry == entry)
+        return true;
+    uint32_t count_bits = layer->cluster_bits - 8, offset_bits = 62 - count_bits;
+    uint64_t offset = low_bits(entry, offset_bits), file_bytes = layer->file.reader.size_bytes;
+    uint64_t sectors = low_bits(entry >> offset_bits, count_bits) + 1;
+    uint64_t size = least((sectors * IMAGE_SECTOR) - (offset % IMAGE_SECTOR), file_bytes - offset);
+    vm_chain_unzstd_fn *method = layer->zstd ? chain->unzstd : inflate_cluster;
+    chain->unpacked_layer = NULL;
+    if (!method || !read_file(layer, offset, chain->packed, size) ||
+        !method(ppn_slice(chain->packed, size), chain->unpacked, (size_t)1 << layer->cluster_bits))
+        return false;
+    chain->unpacked_layer = layer;
+    chain->unpacked_entry = entry;
+    return true;
+}
+
+/* Reads from the first layer that has the address. Returns how many bytes; 0: it failed. */
+static size_t read_some(struct vm_chain *chain, uint32_t number, uint64_t offset, uint8_t *bytes,
+                        size_t size)
+{
+    for (; number < chain->count; number++) {
+        struct layer *layer = &chain->layers[number];
+        struct run run = run_at(layer, offset);
+        size = least(size, run.size);
+        if (run.kind == BELOW)
+            continue;
+        if (run.kind == ZEROS)
+            break;
+        if (run.kind == DATA)
+            return read_file(layer, run.where, bytes, size) ? size : 0;
+        if (run.kind == DAMAGED || !unpack(chain, layer, run.where))
+            return 0;
+        memcpy(bytes, chain->unpacked + low_bits(offset, layer->cluster_bits), size);
+        return size;
+    }
+    memset(bytes, 0, size);
+    return size;
+}
+
+bool vm_chain_read(struct vm_chain *chain, uint32_t first_layer, uint64_t offset, uint8_t *bytes,
+                   size_t size)
+{
+    for (size_t done = 0; done < size;) {
+        size_t got = read_some(chain, first_layer, offset + done, bytes + done, size - done);
+        if (got == 0)
+            return false;
+        done += got;
+    }
+    return true;
+}

@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: ISC
+/* ppn-sums: compares a disk with a table of sums, and lists the blocks that differ. See vm_sums.h. */
+
+#include <dlfcn.h>
+#include <errno.h>
+#include <signal.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "os/os_clock.h"
+#include "os/os_sha256.h"
+#include "os/os_sparse.h"
+#include "unpack/confine.h"
+#include "vm/increment/vm_sums_chain.h"
+#include "vm/increment/vm_sums_protocol.h"
+
+_Static_assert((int)VM_CHAIN_LAYERS_MAX == (int)VM_IMG_LAYERS_MAX, "the same layers");
+enum { PAGE_SUMS = 256, NICEST = 19 };
+enum { IOPRIO_OF_PROCESS = 1, IOPRIO_LOWEST = (2 << 13) | 7 }; /* the idle class could starve */
+
+static struct vm_sums_request request;
+static struct vm_sums_answer answer;
+static struct vm_chain *chain;
+static int layer_fds[VM_IMG_LAYERS_MAX];
+static FILE *list;
+static uint8_t block_data[1 << VM_SUMS_BITS_MAX];
+
+static _Noreturn void finish(enum ppn_error error, const char *words)
+{
+    answer.error = error;
+    if (error)
+        (void)fprintf(stderr, "%s\n", words);
+    /* A sanitizer's check at exit would open files. */
+    _exit(write(STDOUT_FILENO, &answer, sizeof(answer)) != sizeof(answer));
+}
+
+/* ---- zstd ---- */
+
+/* Few images use it, and apt needs the library anyway. So PPN builds without its headers. */
+static struct {
+    size_t (*frame_size)(const void *packed, size_t size);
+    size_t (*unpack)(void *bytes, size_t capacity, const void *packed, size_t size);
+} zstd;
+
+static void load_zstd(void)
+{
+    void *library = dlopen("libzstd.so.1", RTLD_NOW);
+    void *frame_size = library ? dlsym(library, "ZSTD_findFrameCompressedSize") : NULL;
+    void *unpack = frame_size ? dlsym(library, "ZSTD_decompress") : NULL;
+    memcpy((void *)&zstd.frame_size, (const void *)&frame_size, sizeof(frame_size));
+    memcpy((void *)&zstd.unpack, (const void *)&unpack, sizeof(unpack));
+}
+
+/* Its errors are the highest numbers. */
+static bool unzstd(struct ppn_slice packed, uint8_t *bytes, size_t size)
+{
+    if (!zstd.unpack)
+        finish(PPN_ERROR_IO, "the image is compressed with zstd; install libzstd1");
+    size_t frame = zstd.frame_size(packed.data, packed.size);
+    return frame <= packed.size && zstd.unpack(bytes, size, packed.data, frame) == size;
+}
+
+/* ---- the disk ---- */
+
+static bool read_layer(void *context, uint64_t offset, uint8_t *bytes, size_t size)
+{
+    return pread(*(const int *)context, bytes, size, (off_t)offset) == (ssize_t)size;
+}
+
+static uint64_t next_data(void *context, uint64_t offset)
+{
+    return os_sparse_next_data(*(const int *)context, offset);
+}
+
+static uint64_t size_of(int fd)
+{
+    struct stat about;
+    if (fstat(fd, &about) != 0)
+        finish(PPN_ERROR_IO, strerror(errno));
+    return (uint64_t)about.st_size;
+}
+
+static void open_disk(void)
+{
+    struct vm_chain_file files[VM_IMG_LAYERS_MAX];
+    struct ppn_failure failure = {0};
+    for (uint32_t i = 0; i < request.layer_count; i++) {
+        layer_fds[i] = VM_SUMS_FD_FIRST_LAYER + (int)i;
+        files[i] = (struct vm_chain_file){
+            {read_layer, &layer_fds[i], size_of(layer_fds[i])}, request.formats[i], next_data};
+    }
+    if (vm_chain_open(files, request.layer_count, unzstd, &chain, &failure))
+        finish(failure.code, failure.text);
+    answer.disk_bytes = vm_chain_disk_bytes(chain);
+}
+
+static bool base_differs(void)
+{
+    int fd = VM_SUMS_FD_FIRST_LAYER + (int)request.layer_count - 1;
+    struct os_sha256 sha = {0};
+    struct ppn_hash hash;
+    os_sha256_begin(&sha);
+    for (ssize_t got = 1; got > 0;) {
+        got = pread(fd, block_data, sizeof(block_data), (off_t)sha.size_bytes);
+        os_sha256_add(&sha, ppn_slice(block_data, got > 0 ? (size_t)got : 0));
+    }
+    os_sha256_end(&sha, &hash);
+    return !ppn_hash_equal(&hash, &request.base_hash);
+}
+
+/* ---- the table ---- */
+
+static void check_table(void)
+{
+    uint8_t header[VM_SUMS_HEADER];
+    uint32_t bits = 0;
+    if (os_sparse_read(VM_SUMS_FD_TABLE, 0, header, sizeof(header)) != 0 ||
+        vm_sums_header_parse(ppn_slice(header, sizeof(header)), &bits) ||
+        bits != request.block_bits)
+        finish(PPN_ERROR_INVALID, "the table of checksums is damaged, or of another version");
+}
+
+static struct vm_sum table_sum(uint64_t block)
+{
+    static struct vm_sum page[PAGE_SUMS];
+    static uint64_t loaded = UINT64_MAX;
+    uint64_t first = block - (block % PAGE_SUMS);
+    if (request.has_table && loaded != first &&
+        os_sparse_read(VM_SUMS_FD_TABLE, vm_sums_offset(first), (uint8_t *)page, sizeof(page)) != 0)
+        finish(PPN_ERROR_INVALID, "the table of checksums cannot be read");
+    loaded = first;
+    return page[block - first];
+}
+
+/* The first block from this one on whose sum is not zero, or at least `blocks`. */
+static uint64_t table_next(uint64_t block, uint64_t blocks)
+{
+    for (; request.has_table && block < blocks; block++) {
+        if (block % PAGE_SUMS == 0) {
+            uint64_t data = os_sparse_next_data(VM_SUMS_FD_TABLE, vm_sums_offset(block));
+            block = (data - VM_SUMS_HEADER) / VM_SUM_BYTES;
+        }
+        if (block >= blocks)
+            break;
+        struct vm_sum sum = table_sum(block);
+        if (!vm_sum_is_zero(&sum))
+            return block;
+    }
+    return blocks;
+}
+
+/* ---- comparing ---- */
+
+/* The first block from this one on that may differ. Each source is asked again only when its last
+ * answer has been passed, so that no long gap is searched twice. */
+static uint64_t next_block(uint64_t block, uint64_t blocks)
+{
+    static uint64_t known[VM_IMG_LAYERS_MAX + 1]; /* the answer and 1; the last is the table's */
+    uint32_t sources = request.top_only ? 1 : request.layer_count + 1;
+    uint64_t next = blocks;
+    for (uint32_t i = 0; i < sources && next > block; i++) {
+        if (known[i] <= block && i == request.layer_count)
+            known[i] = table_next(block, blocks) + 1;
+        else if (known[i] <= block)
+            known[i] = (vm_chain_next(chain, i, block << request.block_bits, request.top_only) >>
+                        request.block_bits) +
+                       1;
+        if (known[i] - 1 < next)
+            next = known[i] - 1;
+    }
+    return next;
+}
+
+static struct vm_sum read_sum(uint64_t block, uint32_t first_layer)
+{
+    size_t size = (size_t)1 << request.block_bits;
+    if (!vm_chain_read(chain, first_layer, block << request.block_bits, block_data, size))
+        return vm_sum_unreadable();
+    return vm_sum_of(ppn_slice(block_data, size));
+}
+
+/* Unless the sum is zero or unreadable, block_data has the block afterwards. */
+static struct vm_sum disk_sum(uint64_t block, const struct vm_sum *old)
+{
+    size_t size = (size_t)1 << request.block_bits;
+    struct vm_chain_cover cover = vm_chain_cover(chain, block << request.block_bits, size);
+    if (request.top_only && (cover.data || !cover.all))
+        answer.top_bytes += size;
+    if (cover.all && !cover.data)
+        return (struct vm_sum){0};
+    if (request.top_only && !cover.all) {
+        /* Else the new sum would vouch for damage in the rest of the block. */
+        struct vm_sum below = read_sum(block, 1);
+        if (!vm_sum_matches(&below, old))
+            return vm_sum_unreadable();
+    }
+    return read_sum(block, 0);
+}
+
+static void write_data(uint64_t block)
+{
+    uint64_t offset = block << request.block_bits, size = UINT64_C(1) << request.block_bits;
+    if (size > answer.disk_bytes - offset)
+        size = answer.disk_bytes - offset;
+    errno = ENOSPC; /* of a short write */
+    if (pwrite(VM_SUMS_FD_DATA, block_data, size, (off_t)offset) != (ssize_t)size)
+        finish(PPN_ERROR_IO, strerror(errno));
+}
+
+static void compare(uint64_t block)
+{
+    struct vm_sum old = table_sum(block);
+    struct vm_sums_entry entry = {block, disk_sum(block, &old)};
+    uint8_t bytes[VM_SUMS_ENTRY];
+    if (vm_sum_matches(&entry.sum, &old))
+        return;
+    if (answer.listed++ == 0)
+        answer.first_block = block;
+    if (!vm_sum_matches(&entry.sum, &entry.sum))
+        answer.unreadable++;
+    else if (request.has_data && !vm_sum_is_zero(&entry.sum))
+        write_data(block);
+    vm_sums_entry_encode(&entry, bytes);
+    if (list && fwrite(bytes, sizeof(bytes), 1, list) != 1)
+        finish(PPN_ERROR_IO, strerror(errno));
+}
+
+static void compare_all(void)
+{
+    uint64_t blocks = vm_sums_blocks(answer.disk_bytes, request.block_bits);
+    struct ppn_instant end = ppn_after(os_clock_monotonic(), request.slice);
+    for (uint64_t block = request.first_block; block < blocks; block++) {
+        block = next_block(block, blocks);
+        if (block >= blocks)
+            return;
+        compare(block);
+        if (request.slice.ns > 0 && block + 1 < blocks && ppn_due(end, os_clock_monotonic())) {
+            answer.next_block = block + 1;
+            return;
+        }
+    }
+}
+
+static void confine(void)
+{
+    /* A program that was taken over could ignore SIGTERM. */
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+    if (request.background) {
+        (void)setpriority(PRIO_PROCESS, 0, NICEST);
+        (void)syscall(SYS_ioprio_set, IOPRIO_OF_PROCESS, 0, IOPRIO_LOWEST);
+    }
+    load_zstd();
+    if (request.has_list)
+        list = fdopen(VM_SUMS_FD_LIST, "w");
+    if (sodium_init() < 0 || (request.has_list && !list))
+        finish(PPN_ERROR_IO, "out of memory");
+    unpack_confine();
+}
+
+int main(int argc, char **argv)
+{
+    (void)argv;
+    if (argc != 1 || isatty(STDIN_FILENO) || fread(&request, sizeof(request), 1, stdin) != 1 ||
+        request.protocol != VM_SUMS_PROTOCOL) {
+        (void)fputs("only the ppn-node of the same version can run this; restart ppn-node\n",
+                    stderr);
+        return 2;
+    }
+    confine();
+    if (!ppn_hash_is_zero(&request.base_hash))
+        answer.base_differs = base_differs();
+    open_disk();
+    if (request.has_table)
+        check_table();
+    compare_all();
+    if (list && fflush(list) != 0)
+        finish(PPN_ERROR_IO, strerror(errno));
+    finish(PPN_OK, "");
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* How the daemon talks to ppn-sums. The request is its standard input, and the answer its standard
+ * output, both in the machine's byte order. The files are descriptors. */
+
+#include "vm/increment/vm_sums.h"
+
+enum { VM_SUMS_FD_TABLE = 3, VM_SUMS_FD_LIST, VM_SUMS_FD_DATA, VM_SUMS_FD_FIRST_LAYER };
+
+/* A package upgrade replaces the program under a running daemon. */
+enum { VM_SUMS_PROTOCOL = 1 };
+
+struct vm_sums_request {
+    uint32_t protocol, block_bits, layer_count;
+    enum image_format formats[VM_IMG_LAYERS_MAX];
+    bool has_table, has_list, has_data, top_only, background;
+    uint64_t first_block;
+    struct ppn_duration slice;
+    struct ppn_hash base_hash;
+};
+
+/* Numbers only, so that any bytes are a value. */
+struct vm_sums_answer {
+    uint64_t error; /* its words are on standard error */
+    uint64_t disk_bytes, next_block, listed, first_block, unreadable, top_bytes, base_differs;
+};
