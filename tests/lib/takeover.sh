@@ -10,7 +10,7 @@ outside() { # NODE ARGUMENT...
     PPN_SOCKET=$lab_folder/nodes/$1/ppn.sock timeout 240 "$PPN_BIN/ppn" "${@:2}" </dev/null
     note_command $? ppn "${@:2}"
 }
-asks() { outside "$@" >"$work/said" 2>&1; }
+asks() { ${guard-} outside "$@" >"$work/said" 2>&1; } # a test with patience.sh sets guard=if_stalled
 does() { asks "$@" || fail "ppn ${*:2}: $(cat "$work/said")"; }
 is_refused() { # PATTERN FROM ARGUMENT...
     asks "${@:2}" && fail "ppn ${*:3} is not refused: $(cat "$work/said")"

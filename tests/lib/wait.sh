@@ -36,10 +36,10 @@ for_at_most() { # SECONDS COMMAND...
 
 # A member that stalls for half a second is suspect, and a command that needs it is refused at once. This repeats the
 # command as a person would, but only after such a refusal.
+wait_stalled='does not answer|did not answer|is dead|cannot be reached|that can be reached|not reported its resources'
+wait_stalled+='|no other member is alive|has not yet received|may be old'
 patiently() { # COMMAND...
     local wait_end=$((SECONDS + 120)) wait_said wait_status
-    local wait_stalled='does not answer|did not answer|is dead|cannot be reached|that can be reached|not reported its resources'
-    wait_stalled+='|no other member is alive|has not yet received|may be old'
     while true; do
         { wait_said=$("$@" 2>&1 >&3 3>&-); wait_status=$?; } 3>&1
         [[ $wait_status != 0 && $wait_said =~ $wait_stalled && $SECONDS -lt $wait_end ]] || break

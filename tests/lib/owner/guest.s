@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: ISC
 # A guest of one sector, for a BIOS. It reads and writes its own disk when its serial console asks, and switches off
-# at the power button. The BIOS does not accept a write cache from QEMU, so a write that is answered is on the disk.
+# with a "~" at the power button. The BIOS does not accept a write cache from QEMU, so an answered write is on the disk.
 #
 # request  "<", a digit or "-", 8 characters, ">"    the digit names the place that gets the 8 characters
 # answer   "[", those 8 characters, the last 8 bytes of each place, "]"; "!" stands for an error of the disk
@@ -113,7 +113,9 @@ get:    mov $ACPI, %dx
         in %dx, %al
         ret
 
-off:    mov $ACPI + 4, %dx
+off:    mov $'~', %al
+        call put
+        mov $ACPI + 4, %dx
         mov $0x2000, %ax
         out %ax, %dx
         jmp idle

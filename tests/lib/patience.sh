@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: ISC
+# shellcheck shell=bash disable=SC2154 # lab.sh sets LAB and nodes
+# After lab.sh, for tests in which nearly each command needs another member. With this file, `on NODE ppn ...` is
+# `patiently`, but only while the lab has all its daemons and no fault.
+
+# These tests expect refusals whose advice speaks of a dead machine, so the words are fewer than those of wait.sh.
+# shellcheck disable=SC2034 # patiently reads it
+wait_stalled='cannot be reached|it is dead;|does not answer|it left the pool|not reported its resources|not heard yet'
+
+is_undisturbed() {
+    local number pid state
+    [ ! -s "/run/ppn-lab/$LAB/faults" ] || return 1
+    for ((number = 1; number <= nodes; number++)); do
+        read -r pid _ <"/run/ppn-lab/$LAB/nodes/n$number/pid" && read -r _ _ state _ <"/proc/$pid/stat" &&
+            [[ $state != [TZ] ]] || return 1
+    done 2>/dev/null
+}
+if_stalled() { if is_undisturbed; then patiently "$@"; else "$@"; fi; } # COMMAND...
+eval "once_$(declare -f on)" # once_on is the `on` of lab.sh
+on() { # NODE COMMAND...
+    if [[ ${*:2} =~ ^(timeout\ [0-9]+\ )?ppn\  && ! $3 =~ ^(status|nodes|ps)$ ]]; then
+        if_stalled once_on "$@"
+    else
+        once_on "$@"
+    fi
+}
+
+prints() { contains -E -- "$1" <<<"$("${@:2}" 2>&1)"; } # PATTERN COMMAND...: whatever its exit status
+all_are_alive() {
+    local node
+    for node in $(seq -f 'n%g' "$nodes"); do
+        on "$node" ppn nodes --json | jq -e 'all(.nodes[]; .state == "alive")' || return 1
+    done
+}
