@@ -1007,7 +1007,7 @@ paths:
     post:
       operationId: vm_increment
       x-from: members
-      summary: Between nodes, for a backup (docs/internals/backup-format.md); refused for people
+      summary: Between nodes, for a backup (docs/internals/backups.md); refused for people
       requestBody:
         content:
           application/json:
@@ -1023,7 +1023,7 @@ paths:
     post:
       operationId: backup_errand
       x-from: members
-      summary: Between nodes, to read a backup in a folder of this machine (docs/internals/backup-format.md); refused for people
+      summary: Between nodes, to read a backup in a folder of this machine (docs/internals/backups.md); refused for people
       requestBody:
         content:
           application/json:

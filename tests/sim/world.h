@@ -17,7 +17,7 @@
 
 enum {
     WORLD_NAME_MAX = 16,
-    /* What docs/internals/protocol-gossip.md promises: over any span of time a node sends at most so much a
+    /* What docs/internals/gossip.md promises: over any span of time a node sends at most so much a
      * second, and on top one burst of eight seconds' worth, and two seconds' worth of answers,
      * which are given at once and paid for later. */
     WORLD_BANDWIDTH_BYTES_S = 16 * 1024,

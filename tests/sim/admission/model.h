@@ -2,7 +2,7 @@
 #pragma once
 
 /* The rules of the log a second time, in the simplest way: at most 64 entries, a set of ancestors
- * is a 64-bit mask, and every question is answered from scratch, as docs/internals/PROTOCOL.md says. After
+ * is a 64-bit mask, and every question is answered from scratch, as docs/internals/admission.md says. After
  * any order of delivery the real log must give the same answers. Shares no code with src/admission
  * but the encoder. */
 
