@@ -3,7 +3,7 @@
 
 /* The addresses of guests, which are VMs. The network has a range of IPv4 addresses. Each member
  * owns a block of 256 of them, and a /96 of IPv6 addresses. The fold says which;
- * docs/internals/protocol-admission.md has the rules. All functions here are pure. */
+ * docs/internals/admission.md has the rules. All functions here are pure. */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -6,7 +6,7 @@
 #include "admission/state.h"
 #include "base/endpoint.h"
 
-/* Devices: phones and laptops that are not members. docs/internals/protocol-admission.md has the rules. */
+/* Devices: phones and laptops that are not members. docs/internals/admission.md has the rules. */
 
 static int compare_items(const void *one, const void *two)
 {

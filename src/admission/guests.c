@@ -5,7 +5,7 @@
 #include "admission/state.h"
 #include "base/endpoint.h"
 
-/* Which member owns which addresses for its guests. docs/internals/protocol-admission.md has the rules. */
+/* Which member owns which addresses for its guests. docs/internals/admission.md has the rules. */
 
 /* Whether a valid revocation of this node is an ancestor of the entry. */
 static bool knew_revoked(const struct admission *log, uint32_t identity, uint32_t index)

@@ -4,7 +4,7 @@
 #include "admission/state.h"
 
 /* Decides which member has a VM that has left the member where it was made.
- * docs/internals/protocol-admission.md has the rules. */
+ * docs/internals/admission.md has the rules. */
 
 /* The key cannot collide with a node id: nobody can make a key that ends with 16 zero bytes. */
 struct admission_key admission_vm_key(const struct ppn_request_id *id)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The pool's schedule of backups (docs/internals/backup-schedule.md). Every machine of the owner has
+/* The pool's schedule of backups (docs/internals/backups.md). Every machine of the owner has
  * the setting and the report (report.h), and decides from them what it has to do. No message says so.
  *
  *   the runner   backs up each VM that is due, the longest waiting first; then retention; then a prune

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Which node has a VM, and who says so: plain data. ownership/ownership.h has the rules, and
- * docs/internals/protocol-ownership.md the format. */
+ * docs/internals/failover.md the format. */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,7 +3,7 @@
 
 /* The table of a VM's fields, and the rules between them. A row puts its field into record.json,
  * the request, the list that members exchange, the API and the command line, as its flags say
- * (base/field.h). docs/internals/vm-model.md has the steps for a new one. */
+ * (base/field.h). docs/internals/vms.md has the steps for a new one. */
 
 #include "base/error.h"
 #include "base/field.h"

@@ -3,7 +3,7 @@
 
 /* The plan of a takeover: for each VM of a dead machine, the copy that will be started, or why there
  * is none. Each member reports what it holds and whether it still hears that machine; the node that
- * is asked chooses. Reports and plans are JSON (docs/internals/protocol-ownership.md). */
+ * is asked chooses. Reports and plans are JSON (docs/internals/failover.md). */
 
 #include <jansson.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The messages about one request between the fleet cores of two nodes. docs/internals/protocol-fleet.md
+/* The messages about one request between the fleet cores of two nodes. docs/internals/placement.md
  * explains them; wire/fleet.h has the bytes. A message does not name its sender, because the mesh
  * proves who sent it. A message can be lost, repeated or reordered. So every message may be sent
  * again, and a receiver answers a repeated one by its records. */

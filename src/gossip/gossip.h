@@ -26,7 +26,7 @@
  * The caller gives events in this order: MEMBERS, RESTORE (the persisted items), SELF_BODY of both
  * planes, START. It answers PERSIST_EPOCH with EPOCH_PERSISTED, and only then does the core send.
  * Only TICK runs timers. Give all waiting PACKETs before a TICK that is due, or an answer that has
- * arrived counts as missing. docs/internals/protocol-gossip.md has the bytes, the times and the numbers. */
+ * arrived counts as missing. docs/internals/gossip.md has the bytes, the times and the numbers. */
 
 #include <stdbool.h>
 #include <stdint.h>

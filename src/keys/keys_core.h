@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The core that decides who gets the pool's key. docs/internals/protocol-keys.md has its states,
+/* The core that decides who gets the pool's key. docs/internals/encryption.md has its states,
  * its invariants and what happens at each failure.
  *
  * Call any of the inputs, then keys_next until it is false. keys_members is also the tick: call it

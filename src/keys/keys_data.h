@@ -2,7 +2,7 @@
 #pragma once
 
 /* What members tell each other about the pool's key, and what each one stores
- * (docs/internals/protocol-keys.md). wire/keys.h encodes both. */
+ * (docs/internals/encryption.md). wire/keys.h encodes both. */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Who helps whom to open the pool's key, as one node knows it (docs/internals/protocol-keys.md).
+/* Who helps whom to open the pool's key, as one node knows it (docs/internals/encryption.md).
  * Plain data without secrets. A set of members has bit i for members[i]. */
 
 #include <stdbool.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Tells the owner about troubles (docs/internals/alerts.md). The rules are in monitor/core/teller.h. Each
+/* Tells the owner about troubles (docs/internals/monitoring.md). The rules are in monitor/core/teller.h. Each
  * shared setting "alerts/NAME" is a channel, and this node runs an outlet for each that it has. */
 
 #include "monitor/outlet.h"

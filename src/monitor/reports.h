@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The latest figures of all members (docs/internals/figures.md). Members are asked only when a
+/* The latest figures of all members (docs/internals/monitoring.md). Members are asked only when a
  * person asks here, and their reports are forgotten a few minutes after the last question. */
 
 #include "base/error.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The frames of a transfer connection (docs/internals/protocol-transfer.md). Pure.
+/* The frames of a transfer connection (docs/internals/PROTOCOL.md). Pure.
  *
  * Each has 64 bytes: the kind (4), an error (4), two numbers (8 each), a hash (32), and a checksum
  * of all that (8). Numbers are big-endian. Only DATA has a body. The receiver sends requests, and

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Encodes and decodes a node's profile and load. Gossip signs and sends them as opaque bodies
- * (docs/internals/PROTOCOL.md, "Gossip packets").
+ * (docs/internals/PROTOCOL.md, "Profile and load").
  *
  * The first field is the major version: another one is PPN_ERROR_VERSION. Fields appended by a
  * newer minor version are ignored; everything else is strict, names and labels are validated.

@@ -2,7 +2,7 @@
 #pragma once
 
 /* The payload of KEYS, and the file in which a node keeps its shares and its release key
- * (docs/internals/protocol-keys.md). The core checks points and signatures. */
+ * (docs/internals/encryption.md). The core checks points and signatures. */
 
 #include "base/slice.h"
 #include "keys/keys_data.h"

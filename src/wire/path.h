@@ -3,7 +3,7 @@
 
 /* Path packets. Nodes and relays use them to find out which paths work. They are sent outside the
  * mesh, from the same UDP port as WireGuard. The layout is fixed and big-endian, see
- * docs/internals/protocol-paths.md.
+ * docs/internals/paths.md.
  *
  * A path packet is authenticated but not secret. It proves one thing: a member with the pair's key
  * is at the address that the packet came from, or was there earlier (see the counter).

@@ -179,7 +179,7 @@ struct wire_image_none {
     enum ppn_error reason; /* NOT_FOUND, BUSY */
 };
 
-/* docs/internals/protocol-transfer.md */
+/* docs/internals/PROTOCOL.md */
 struct wire_transfer {
     struct ppn_hash key;
     bool tunnel; /* false: the dialler pulls a file */

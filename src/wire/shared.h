@@ -2,7 +2,7 @@
 #pragma once
 
 /* The records of shared settings, as they are signed, sent and stored, and the summary by which two
- * members find out what the other lacks (docs/internals/shared-settings.md). */
+ * members find out what the other lacks (docs/internals/PROTOCOL.md). */
 
 #include "base/id.h"
 #include "base/slice.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A backup is a tree of files that are named after their content (docs/internals/backup-format.md):
+/* A backup is a tree of files that are named after their content (docs/internals/backups.md):
  *
  *   disk/G/N.SUM     the Nth MiB of the guest's disk, unless it is zeros; G is N / 1024
  *   uefi-vars.SUM    and the other small files, each filled up with zeros to its largest size

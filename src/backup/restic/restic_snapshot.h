@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A restic snapshot of PPN, as its tags describe it (docs/internals/backup-format.md). No I/O. */
+/* A restic snapshot of PPN, as its tags describe it (docs/internals/backups.md). No I/O. */
 
 #include "backup/restic/restic_place.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 /* The payload of LEASE, and the row that an owner or a keeper stores
- * (docs/internals/protocol-lease.md). A decoder refuses a term that lacks an id, an epoch or three
+ * (docs/internals/failover.md). A decoder refuses a term that lacks an id, an epoch or three
  * different keepers. */
 
 #include "base/error.h"

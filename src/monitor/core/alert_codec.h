@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The payload of the frame ALERTS, and the stored form of a ledger (docs/internals/alerts.md). */
+/* The payload of the frame ALERTS, and the stored form of a ledger (docs/internals/monitoring.md). */
 
 #include "base/slice.h"
 #include "monitor/core/teller.h"

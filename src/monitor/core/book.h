@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The meters of a machine and of its VMs, and their file (docs/internals/figures.md).
+/* The meters of a machine and of its VMs, and their file (docs/internals/monitoring.md).
  *
  * Minutes are counted on the monotonic clock, so a wall clock that jumps moves no figure and
  * overwrites none. The wall clock only names the minutes, and tells how long the daemon was off. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a machine or a VM uses, as plain data (docs/internals/figures.md). */
+/* What a machine or a VM uses, as plain data (docs/internals/monitoring.md). */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Decides when this node sends a message through one channel (docs/internals/alerts.md). Every
+/* Decides when this node sends a message through one channel (docs/internals/monitoring.md). Every
  * member that has the channel runs a teller. There is no leader: a teller waits longer the more
  * senders rank before it, announces a claim, and sends what its ledger still lacks.
  *

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The messages of a move, and the target's stored row (docs/internals/protocol-move.md). Slices are
+/* The messages of a move, and the target's stored row (docs/internals/move.md). Slices are
  * borrowed. */
 
 #include "base/ownership.h"

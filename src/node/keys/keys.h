@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The pool's key on this node: the shell of keys/keys_core.h (docs/internals/protocol-keys.md). It is
+/* The pool's key on this node: the shell of keys/keys_core.h (docs/internals/encryption.md). It is
  * flows.keys. It does not check who asks: the API does. Secrets are copied; the caller wipes its own. */
 
 #include "base/error.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Shared settings: small named JSON values that the whole pool has, such as the places of backups
- * and the channels of alerts (docs/internals/shared-settings.md). A *trusted* member has `operate`
+ * and the channels of alerts (docs/internals/PROTOCOL.md). A *trusted* member has `operate`
  * and is not rented.
  *
  * Each name is absent, or has one signed record. A record is replaced only by a higher one.

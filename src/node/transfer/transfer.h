@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The one path for large files between members (docs/internals/protocol-transfer.md). One member offers a
+/* The one path for large files between members (docs/internals/PROTOCOL.md). One member offers a
  * file under a key, and another pulls it. Each pull has its own TCP connection inside the mesh and
  * a thread on each side, and both sides prove their node keys. tunnel.h gives such a connection to
  * a program. Both members need PPN_FEATURE_TRANSFER.

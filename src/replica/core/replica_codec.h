@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The messages about copies, and what a source stores (docs/internals/protocol-replica.md). */
+/* The messages about copies, and what a source stores (docs/internals/replicas.md). */
 
 #include "base/slice.h"
 #include "replica/core/replica_source.h"

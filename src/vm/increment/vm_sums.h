@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Checksums of a disk as its guest sees it, one for each block (docs/internals/replica-format.md).
+/* Checksums of a disk as its guest sees it, one for each block (docs/internals/replicas.md).
  * They do not depend on how the disk is stored, so two machines can compare them.
  *
  * A *table* is a sparse file with the sums of a disk. A *list* is a file with the blocks in which a

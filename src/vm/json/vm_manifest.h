@@ -2,7 +2,7 @@
 #pragma once
 
 /* The manifest of an exported VM: what it was, and which files belong to it
- * (docs/internals/export-format.md). It may come from anybody. No I/O. */
+ * (docs/internals/vms.md). It may come from anybody. No I/O. */
 
 #include <jansson.h>
 

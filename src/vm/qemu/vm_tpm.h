@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The TPM 2.0 of a VM: one swtpm beside each QEMU (docs/internals/tpm.md).
+/* The TPM 2.0 of a VM: one swtpm beside each QEMU (docs/internals/vms.md).
  *
  *   create --> tpm.state --start--> tpm/tpm2-00.permall, which swtpm replaces by rename
  *                  ^                          |

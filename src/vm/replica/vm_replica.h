@@ -2,7 +2,7 @@
 #pragma once
 
 /* The replicas that this machine holds of other machines' VMs, in STATE/replicas/ID
- * (docs/internals/replica-format.md). The caller talks to the source and decides who may send;
+ * (docs/internals/replicas.md). The caller talks to the source and decides who may send;
  * nothing that arrives is trusted.
  *
  *              apply: full            apply; confirm

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What is known of a replica: its file state.json (docs/internals/replica-format.md). Pure. */
+/* What is known of a replica: its file state.json (docs/internals/replicas.md). Pure. */
 
 #include "vm/replica/vm_replica.h"
 

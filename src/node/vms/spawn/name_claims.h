@@ -4,7 +4,7 @@
 /* Keeps two requests from making VMs of one name. A VM is listed only when its disk exists, which
  * may be minutes after the request. So before a node accepts a request, it claims the name: it
  * looks at its own requests, reservations and VMs, and asks the other members for theirs. Once
- * accepted, the stored request holds the name. docs/internals/protocol-fleet.md has the rules and
+ * accepted, the stored request holds the name. docs/internals/placement.md has the rules and
  * their limits. */
 
 #include "base/error.h"
