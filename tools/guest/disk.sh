@@ -84,8 +84,8 @@ fetch_kernel() {
 copy_ssh_server() {
     local cache=$1 dir=$2 from=$work/ssh name missing
     mkdir -p "$from" "$dir/lib"
-    for name in openssh-server libwrap0 libwtmpdb0; do
-        apt-cache show "$name" >/dev/null 2>&1 && fetch_package "$cache" "$from" "$name"
+    for name in $(apt-cache show openssh-server libwrap0 libwtmpdb0 2>/dev/null | sed -n 's/^Package: //p' | sort -u); do
+        fetch_package "$cache" "$from" "$name"
     done
     [ -x "$from/usr/sbin/sshd" ] || fail "openssh-server cannot be downloaded. Check apt-get update."
     find "$from/usr/sbin/sshd" "$from/usr/lib/openssh" -type f -perm -u+x -name 'sshd*' -exec cp {} "$dir" \;

@@ -16,7 +16,13 @@ need_node() {
 }
 
 # The lab's nodes in their order, one a line.
-nodes() { ls "$lab/nodes" 2>/dev/null | sort -V; }
+nodes() {
+    local path
+    for path in "$lab"/nodes/n{?,??,???}; do [ ! -e "$path" ] || echo "${path##*/}"; done
+}
+
+# The jq of Debian 12 needs 30 ms to start, gojq needs 3.
+! command -v gojq >/dev/null || jq() { gojq "$@"; }
 
 namespace() { echo "ppn-$name-$1"; }
 
@@ -60,4 +66,8 @@ wait_gone() {
     done
 }
 
-seconds() { cut -d. -f1 /proc/uptime; }
+seconds() {
+    local whole
+    IFS=. read -r whole _ </proc/uptime
+    echo "$whole"
+}

@@ -75,6 +75,7 @@ signal_all() {
 # VMs' cgroups are outside every namespace. They carry the VM's id, by which the node has a directory.
 remove_cgroups() {
     local path id
+    compgen -G "$lab/nodes/*/state/vms/*" >/dev/null || return 0
     find /sys/fs/cgroup -type d -name 'ppn-vm-*' 2>/dev/null | while read -r path; do
         id=${path##*/ppn-vm-}
         [ -z "$(find "$lab/nodes" -name "*$id*" -print -quit)" ] || rmdir "$path" 2>/dev/null

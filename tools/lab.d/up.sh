@@ -54,7 +54,7 @@ lab_up() {
 need_tools() {
     local tool missing=()
     for tool in ip nft nsenter unshare jq timeout; do
-        command -v "$tool" >/dev/null || missing+=("$tool")
+        type -P "$tool" >/dev/null || missing+=("$tool")
     done
     [ ${#missing[@]} = 0 ] ||
         die "needs ${missing[*]}; run: sudo tools/install-packages run"
@@ -219,6 +219,7 @@ admit_all() { # COUNT
         fi
         # A closed stream would return at once: then the pause is ours.
         read -r -t 1 -u "${EVENTS[0]}" _ 2>/dev/null || sleep 0.2
+        while read -r -t 0.1 -u "${EVENTS[0]}" _ 2>/dev/null && [ "$(time_left)" -gt 0 ]; do :; done # one look for a burst
     done
     kill "$reader" 2>/dev/null
     wait "$reader" 2>/dev/null
