@@ -4,7 +4,8 @@
 # shellcheck disable=SC2154 # those two set root, work and lab_folder
 # shellcheck source=tests/lib/copy.sh
 . "$root/tests/lib/copy.sh"
-command -v restic >/dev/null || { echo "skipped: needs restic"; exit 77; }
+# shellcheck source=tests/lib/restic.sh
+. "$root/tests/lib/restic.sh"
 
 # A shared mount, so that the nodes see disks come and go.
 usb=$work/media/usb

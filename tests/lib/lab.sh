@@ -33,11 +33,13 @@ lab() {
     local said
     said=$("$root/tools/lab" down --check 2>&1) || { record_failure "a crash or a hang in the lab:"$'\n'"$said"; return 1; }
 }
+# Tests run these commands thousands of times. They need none of the node's mounts, and those cost more than ppn itself.
+only_ask_the_daemon=" status nodes ls ps show log logs joins why admins invites copies backups tasks history snapshots trash \
+explain devices what-if metrics start stop restart kill rm snapshot revert protect move rename resize change "
 on() { # NODE COMMAND...
     local node=$1 status
     shift
-    # Tests run these thousands of times. They need none of the node's mounts, and those cost more than ppn itself.
-    if [[ $1\ ${2-} =~ ^ppn\ (status|nodes|ps|show|logs?|joins|why|admins)$ ]]; then
+    if [[ $1 = ppn && $only_ask_the_daemon = *" ${2-} "* ]]; then
         PPN_SOCKET=/run/ppn-lab/$PPN_LAB_NAME/nodes/$node/ppn.sock \
             nsenter --net="/run/netns/ppn-$PPN_LAB_NAME-$node" "/run/ppn-lab/$PPN_LAB_NAME/bin/ppn" "${@:2}"
     else
@@ -54,6 +56,7 @@ leave() {
         lab check || record_failure "a daemon has crashed, ended or hangs"
     fi
     lab down
+    [ -z "${restic_folder-}" ] || rm -r "$restic_folder"
     if [ -e "$failures" ]; then cat "$failures"; rm "$failures"; status=1; fi
     if ip netns list 2>/dev/null | grep -q "^ppn-$LAB-"; then echo "FAILED: namespaces left"; status=1; fi
     exit "$status"

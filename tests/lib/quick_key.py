@@ -26,9 +26,10 @@ def poly1305(data, r, s):
 
 
 folder = pathlib.Path(sys.argv[1])
-master = subprocess.check_output(["restic", "-q", "--no-cache", "--no-lock", "-r", folder, "cat", "masterkey"])
+master = subprocess.check_output(["restic", "-q", "--no-cache", "--no-lock", "-r", sys.argv[1], "cat", "masterkey"],
+                                 close_fds=False)  # PPN names the folder by a descriptor
 salt, nonce = os.urandom(64), os.urandom(16)
-key = hashlib.scrypt(os.environ["RESTIC_PASSWORD"].encode(), salt=salt, n=2, r=1, p=1, dklen=64)
+key = hashlib.scrypt(os.environb[b"RESTIC_PASSWORD"], salt=salt, n=2, r=1, p=1, dklen=64)
 sealed = aes(master, "-aes-256-ctr", "-K", key[:32].hex(), "-iv", nonce.hex())
 mac = poly1305(sealed, key[48:], aes(nonce, "-aes-128-ecb", "-nopad", "-K", key[32:48].hex()))
 (old,) = (folder / "keys").iterdir()
@@ -38,4 +39,5 @@ text = json.dumps(json.loads(old.read_text()) | {
 new = old.with_name(hashlib.sha256(text).hexdigest())
 new.write_bytes(text)
 os.chown(new, old.stat().st_uid, old.stat().st_gid)
+new.chmod(old.stat().st_mode)
 old.unlink()

@@ -2,7 +2,8 @@
 # shellcheck shell=bash
 # For the tests of the schedule and of proofs, after lab.sh and copy.sh. Each node has a clock that the test sets.
 # shellcheck disable=SC2154
-command -v restic >/dev/null || { echo "skipped: needs restic"; exit 77; }
+# shellcheck source=tests/lib/restic.sh
+. "$root/tests/lib/restic.sh"
 work=$(mktemp -d)
 chmod 755 "$work"
 trap '(code=$?; lab down; rm -rf "$work"; exit $code); leave' EXIT
