@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* One entry of the admission log: as a struct, as canonical bytes, and its id. docs/internals/PROTOCOL.md has
+/* One entry of the admission log: as a struct, as canonical bytes, and its id. docs/internals/admission.md has
  * the bytes. The id is BLAKE2b-256("ppn-log-1" || body). Each signature is over "ppn-log-sign-1" ||
  * id, so the signatures are not part of the id. Nodes send and store the envelope: [body,
  * [signature of the author, signature of each cosigner]].
