@@ -65,7 +65,7 @@ extern const struct cli_command cli_tasks;
 extern const struct cli_command cli_web;
 extern const struct cli_command cli_history;
 
-/* A command that is written out here, with its completion in cli_complete.c. */
+/* Defines a command in this table. Its completion rules are in cli_complete.c. */
 #define COMMAND(...)                                                                               \
     &(const struct cli_command)                                                                    \
     {                                                                                              \

@@ -15,15 +15,15 @@
 
 enum { PATIENCE_S = 2, KEY_MAX = 64 };
 
-/* What may stand at a place: words with spaces between them. "/v1/..." stands for the names in that
- * list of the node, "!COMMAND" for those that the command lists, and "+" for the image catalog. */
+/* A completion rule. `choices` are words separated by spaces: "/v1/..." stands for the names that
+ * this route lists, "!COMMAND" for those that the command lists, and "+" for the image catalog. */
 struct rule {
-    const char *places; /* each with a bar on both sides */
+    const char *places; /* the contexts, each between two '|' */
     const char *choices;
 };
 
-/* A place is a command and a position: "ssh 1" is the first argument, "rm *" any argument, and
- * "image rm" any argument after that first one. */
+/* A context is a command and a position: "ssh 1" is the first argument, "rm *" is any argument, and
+ * "image rm" is any argument after "rm". */
 static const struct rule arguments[] = {
     {"|show 1|ssh 1|shell 1|exec 1|logs 1|console 1|publish 1|unpublish 1|authority show|"
      "rm *|",
@@ -65,12 +65,12 @@ struct line {
     struct cli *cli;
     const struct cli_command *command;
     const char *name;   /* of the command; NULL: none yet */
-    const char *first;  /* argument; NULL: none yet */
-    size_t count;       /* of its arguments so far */
-    const char *option; /* whose value is being typed */
+    const char *first;  /* the first argument; NULL: none yet */
+    size_t count;       /* how many arguments it has so far */
+    const char *option; /* the option whose value is being typed */
     const char *typed;
     int kept;           /* bytes of `typed` before the part to complete: "USER@", "--node=" */
-    const char *ending; /* of each name */
+    const char *ending; /* is appended to each name */
 };
 
 static void offer(const struct line *line, const char *word, size_t size, const char *ending)
@@ -147,7 +147,7 @@ static void offer_choices(const struct line *line, const char *choices)
     }
 }
 
-/* False: no rule names the place "FIRST SECOND", or "FIRST" if second is "". */
+/* Offers the choices for the context "FIRST SECOND", or "FIRST" alone. False: it has no rule. */
 static bool offer_at(const struct line *line, const struct rule *rules, const char *first,
                      const char *second)
 {

@@ -93,7 +93,7 @@ static size_t least(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-/* How many letters must be added, dropped, changed or swapped with their neighbour. */
+/* The edit distance: how many letters must be added, dropped, changed or swapped. */
 static size_t slips_between(const char *a, const char *b)
 {
     size_t rows = strnlen(a, WORD_MAX), columns = strnlen(b, WORD_MAX);
@@ -113,14 +113,14 @@ static size_t slips_between(const char *a, const char *b)
     return slips[rows][columns];
 }
 
-/* The beginning of a name counts as one slip. */
+/* A prefix of three or more letters is at most one edit away from the name. */
 static size_t distance(const char *word, const char *name)
 {
     size_t size = strlen(word), slips = slips_between(word, name);
     return size >= 3 && strncmp(word, name, size) == 0 ? least(slips, 1) : slips;
 }
 
-/* Returns the number of guesses. word: in small letters. */
+/* Fills `guesses` for the lower-case `word`, and returns their number. */
 static size_t guess(const char *word, const char *guesses[static GUESSES_MAX])
 {
     char spaced[WORD_MAX + 2];

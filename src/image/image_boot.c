@@ -122,12 +122,12 @@ static void read_gpt(struct scan *scan)
     scan->is_4kn = !primary && head_has(scan, SECTOR_4KN, magic);
     if (scan->is_4kn)
         return;
-    /* Firmware falls back to the copy in the last sector. */
+    /* Firmware falls back to the backup GPT header in the last sector. */
     const uint8_t *header =
         sectors(scan, primary ? 1 : scan->disk->size_bytes / SECTOR - 1, SECTOR);
     if (header == NULL || memcmp(header, magic, strlen(magic)) != 0)
         return;
-    /* A disk boots without that copy, but Linux rejects a table whose usable area is cut. */
+    /* A disk boots without its backup GPT, but Linux rejects one whose usable area is cut. */
     uint64_t usable_end = little(header + 48, 8) + 1;
     if (usable_end > scan->end)
         scan->end = usable_end;
@@ -191,13 +191,13 @@ static void read_tables(struct scan *scan)
 
 /* ---- BIOS ---- */
 
-/* It has the instruction "int 13h", with which boot code reads the disk. */
+/* Whether the sector has the instruction "int 13h", with which boot code reads the disk. */
 static bool reads_disk(const uint8_t *sector)
 {
     return holds(sector, "\xcd\x13");
 }
 
-/* No code, or what a tool that makes file systems leaves there: it prints an excuse. */
+/* Whether the sector has no code, or only the stub of mkfs that prints "not bootable". */
 static bool is_idle(const uint8_t *sector)
 {
     return ppn_all_zero(sector, CODE_BYTES) ||
@@ -270,7 +270,7 @@ static bool fat_may_hold_loader(struct scan *scan, uint64_t first)
             memcmp(entries + at, "STARTUP NSH", 11) == 0)
             return true;
     }
-    return true; /* the directory goes on */
+    return true; /* the directory continues, so a loader may follow */
 }
 
 static bool uefi_boots(struct scan *scan)

@@ -20,7 +20,7 @@ enum image_boot_kind {
     IMAGE_BOOT_UNREAD,      /* the reader failed, so nothing is known */
     IMAGE_BOOT_BLANK,       /* it starts with zeros */
     IMAGE_BOOT_FILE_SYSTEM, /* one file system, without partitions or a loader */
-    IMAGE_BOOT_NO_LOADER,   /* partitions, but nothing starts them */
+    IMAGE_BOOT_NO_LOADER,   /* it has partitions, but no boot loader */
     IMAGE_BOOT_4KN,         /* partitioned for sectors of 4096 bytes */
     IMAGE_BOOT_NO_DISK      /* neither a boot sector nor anything else that is known */
 };

@@ -14,7 +14,7 @@ enum {
     CATALOG_AT = 71
 };
 
-/* The catalog, and a folder of FAT, are lists of entries of this size. */
+/* The boot catalog and a FAT directory both have entries of this size. */
 enum { ENTRY = 32 };
 
 enum {
@@ -27,7 +27,7 @@ enum {
     PLATFORM_EFI = 0xef
 };
 
-/* Tools make the folders of the image for UEFI before its files, so their entries come early. */
+/* Tools write the directories of an EFI boot image before its files, so they are near its start. */
 enum { LOADER_SEARCH_BYTES = 1024 * 1024, PIECE = 32 * 1024, EFI_IMAGES_MAX = 4 };
 
 static uint32_t little(const uint8_t *bytes, size_t size)
@@ -44,7 +44,7 @@ static bool has_mark(struct ppn_slice header, size_t at, const char *mark)
            memcmp(header.data + at + 1, mark, strlen(mark)) == 0;
 }
 
-/* NULL: the header has none. */
+/* Finds the volume descriptor of this type; NULL if the header has none. */
 static const uint8_t *descriptor(struct ppn_slice header, uint8_t type)
 {
     for (size_t at = FIRST_DESCRIPTOR; at + BLOCK <= header.size; at += BLOCK) {
@@ -86,7 +86,7 @@ struct reading {
     bool failed;
 };
 
-/* Less than `size` at the end of the file. */
+/* Returns fewer than `size` bytes at the end of the file, and none after a failed read. */
 static struct ppn_slice read_at(struct reading *reading, uint64_t offset, uint8_t *bytes,
                                 size_t size)
 {

@@ -59,7 +59,7 @@ static enum ppn_error run_confined(struct image_probe *probe, const char *const 
         return ppn_fail(probe->failure, PPN_ERROR_IO,
                         "the image cannot be checked: ppn-confine.so was missing when ppn-node "
                         "started; install PPN again");
-    /* Our own descriptor would let it change the image. */
+    /* qemu-img gets a read-only descriptor, because ours would let it change the image. */
     (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", probe->fd);
     int read_only = open(path, O_RDONLY | O_CLOEXEC);
     if (read_only < 0)
@@ -165,7 +165,7 @@ static bool read_file(void *context, uint64_t offset, uint8_t *bytes, size_t siz
     return !stopping(probe) && read_exactly(probe, probe->fd, offset, bytes, size);
 }
 
-/* Whole sectors of the disk inside a qcow2. QEMU's lock would collide with that of a fetch. */
+/* Reads whole sectors inside a qcow2. Locking is off, because a fetch holds a lock on the file. */
 static bool read_inside(void *context, uint64_t offset, uint8_t *bytes, size_t size)
 {
     struct image_probe *probe = context;
@@ -186,8 +186,8 @@ static bool read_inside(void *context, uint64_t offset, uint8_t *bytes, size_t s
     return ok;
 }
 
-/* QEMU fills a short last sector with zeros, and a cut stream may unpack from those without an
- * error. A whole stream unpacks to the same bytes whatever follows it. So compare with ones. */
+/* QEMU pads a short last sector with zeros, from which a truncated cluster may unpack without an
+ * error. So it is read again with ones appended: only a complete cluster gives the same bytes. */
 static enum ppn_error check_last_cluster(struct image_probe *probe,
                                          const struct image_qcow2_cluster *cluster)
 {

@@ -19,7 +19,7 @@ struct walk {
     uint64_t cluster_bytes, disk_bytes;
     size_t l2_entry_bytes;
     uint64_t budget_bytes; /* tables do not overlap, so together they fit into the file */
-    uint64_t doubt_offset; /* in the file; of the clusters in its last sector, the last counts */
+    uint64_t doubt_offset; /* file offset of the last compressed cluster that may be cut */
 };
 
 /* Handles entry number `index`. L2 entries are counted through all their tables. */

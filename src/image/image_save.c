@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* Brings the changes of the store's table to the disk, in a thread: it deletes the files of removed
- * images, and writes names.json. Changes that come meanwhile are saved together afterwards. */
+/* Saves the changes of the store's table in a thread: it deletes the files of removed images, and
+ * writes names.json. Changes that come meanwhile are saved together afterwards. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -65,7 +65,7 @@ static void on_saved(void *context, bool cancelled)
     struct image_save *save = context;
     struct image_store *store = save->store;
     if (cancelled)
-        work(save); /* the daemon stops, and nothing waits for the loop any more */
+        work(save); /* the daemon is stopping, so the loop may block */
     store->saving = NULL;
     end(save);
     image_save_start(store);

@@ -30,7 +30,7 @@ struct image_writer {
     image_written_fn *flushed;
     void *flushed_context;
 
-    /* The thread's, while `working`. */
+    /* The worker thread owns these fields while `working` is set. */
     struct piece *batch;
     struct ppn_failure batch_failure;
     struct os_sparse file;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Writes a file of the store that arrives in the loop. The bytes are copied, and a thread writes
- * them in their order, with holes. An error is reported by the next call. Call every function from
- * the loop. */
+/* Writes a file of the store whose bytes arrive in the event loop. They are copied, and a thread
+ * writes them in order, with holes for zeros. An error is reported by the next call. Call every
+ * function from the loop. */
 
 #include "base/error.h"
 #include "base/id.h"
@@ -18,8 +18,8 @@ enum { IMAGE_WRITER_QUEUE_BYTES = 1024 * 1024 /* above this it is congested */ }
 struct image_writer_config {
     struct os_worker *worker; /* with one thread */
     const char *directory;    /* of the file; it must outlive the worker */
-    int fd;                   /* the writer works on a copy */
-    bool hashes;              /* the file is new, and is written from its start to its end */
+    int fd;                   /* the writer uses a duplicate */
+    bool hashes;              /* compute the SHA-256; the file must be new, and written in order */
 };
 
 /* NULL: out of memory or descriptors. */

@@ -25,7 +25,7 @@ bool input_port(const char *text, uint16_t *port)
     return true;
 }
 
-/* The cure for an address that was copied with more around it; NULL if it was not. */
+/* Advice for an address that was pasted with more around it, such as a URL; else NULL. */
 static const char *cure_of(const char *text)
 {
     if (strstr(text, "://") != NULL)

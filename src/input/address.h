@@ -11,10 +11,10 @@
 
 enum { INPUT_HOST_MAX = 255 };
 
-/* 1 to 65535. False: *port is unchanged. */
+/* Parses a port from 1 to 65535. After false, *port is unchanged. */
 bool input_port(const char *text, uint16_t *port);
 
-/* *port is 0 if the text has none. INVALID. */
+/* Splits an address into host and port, or returns INVALID. *port is 0 if the text has none. */
 enum ppn_error input_address(const char *text, char host[static INPUT_HOST_MAX + 1], uint16_t *port,
                              struct ppn_failure *failure) PPN_CHECK;
 

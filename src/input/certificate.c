@@ -11,8 +11,8 @@
 
 enum { LINE_BYTES = 48 };
 
-/* A sequence that fills the file, and begins with a long one. Keys and PKCS #12 begin with a
- * number, and PKCS #7 with an identifier. */
+/* Whether the file is one ASN.1 SEQUENCE whose first element is a long SEQUENCE. Keys and PKCS #12
+ * begin with an INTEGER instead, and PKCS #7 with an object identifier. */
 static bool is_der(struct ppn_slice file)
 {
     return file.size > 5 && file.data[0] == 0x30 && file.data[1] == 0x82 &&

@@ -10,9 +10,9 @@ enum { INPUT_INVITE_MAX = 2047, INPUT_INVITE_FILE_MAX = 64 * 1024 };
 /* Says whether an invite is whole, and else why not. */
 typedef enum ppn_error input_invite_check(const char *invite, struct ppn_failure *failure);
 
-/* Gives the first whole invite of a text from input_text; it may be wrapped over several lines.
- * NOT_FOUND: nothing looks like one. Else the error of `check` for the first that does, which
- * begins in *line. */
+/* Finds the first complete invite, which may be wrapped over lines, in a text from input_text.
+ * NOT_FOUND: nothing looks like an invite. Any other error is that of `check` for the first
+ * candidate, and *line says where that begins. */
 enum ppn_error input_invite(struct ppn_slice text, input_invite_check *check,
                             char invite[static INPUT_INVITE_MAX + 1], uint32_t *line,
                             struct ppn_failure *failure) PPN_CHECK;

@@ -6,8 +6,8 @@
 #include "base/error.h"
 #include "base/name.h"
 
-/* A name for something new. It is never changed, because people will look for what they typed.
- * INVALID: the sentence suggests a valid one. */
+/* Checks the name of something new. It is never corrected, because people will look for what they
+ * typed. After INVALID, the failure's text suggests a valid name. */
 enum ppn_error input_new_name(const char *text, struct ppn_failure *failure) PPN_CHECK;
 
 /* A reference to a VM or node that exists: "web", "Web", "web.ppn" and "web.ppn." give "web", as

@@ -14,7 +14,7 @@ enum spelling { TRIMMED, MADE_BY_PPN, AS_GIVEN, WITH_MARK, WITH_BLANK, SPELLINGS
 
 static const char alphabet[] = "0123456789abcdefghjkmnpqrstvwxyz";
 
-/* PowerShell puts a second mark before a file that it pipes. */
+/* Skips every byte order mark, because PowerShell adds a second one to a file that it pipes. */
 static struct ppn_slice trimmed(struct ppn_slice line)
 {
     line = input_trim(line);
@@ -66,7 +66,7 @@ void input_password(const uint8_t random[static INPUT_PASSWORD_LETTERS],
     *password = '\0';
 }
 
-/* Leaves `password` as it is if the text cannot be one of input_password. */
+/* Restores the spelling of a password of input_password. Any other text leaves `password` alone. */
 static void read_password(struct ppn_slice text, char password[static 2 * INPUT_PASSWORD_LETTERS])
 {
     uint8_t values[INPUT_PASSWORD_LETTERS];

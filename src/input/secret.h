@@ -13,20 +13,20 @@ enum {
     INPUT_PASSWORD_LETTERS = 30 /* of a password that PPN makes; each has five bits */
 };
 
-/* The first line of a file that is not blank, in UTF-8. It is not trimmed yet, so that
- * input_secret_spelling can use it. INVALID and TOO_BIG complete "FILE ...". */
+/* Gives the first non-blank line of a file as UTF-8, untrimmed, for input_secret_spelling. The text
+ * of INVALID and TOO_BIG is worded to follow the file's name. */
 enum ppn_error input_secret_line(struct ppn_slice file, char line[static INPUT_SECRET_MAX + 1],
                                  struct ppn_failure *failure) PPN_CHECK;
 
-/* Leaves the secret itself in `line`. True: it removed something. */
+/* Removes byte order marks and blanks from the ends of `line`. True: it removed something. */
 bool input_secret_trim(char *line);
 
-/* What to try, in turn, on something that `line` should open. Start with *cursor = 0; false at the
- * end. The trimmed line comes first. A password of input_password is also found in capitals, with
- * other separators, and with o for 0 or l for 1. PPN 0.3.0 did not trim, so the line itself
- * follows, and then the secret with what a printed page cannot show. */
+/* Gives each spelling of `line` to try as a secret. Start with *cursor = 0; false at the end. The
+ * trimmed line comes first. A password of input_password is also found in capitals, with other
+ * separators, and with o for 0 or l for 1. PPN 0.3.0 did not trim, so the line itself follows, and
+ * then the secret with a byte order mark or a trailing blank, which a printed page cannot show. */
 bool input_secret_spelling(const char *line, unsigned *cursor, char *secret, size_t capacity);
 
-/* Groups of letters and digits that cannot be mistaken for each other on paper. */
+/* Makes a password: groups of letters and digits that are not confused in print. */
 void input_password(const uint8_t random[static INPUT_PASSWORD_LETTERS],
                     char password[static 2 * INPUT_PASSWORD_LETTERS]);

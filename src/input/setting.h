@@ -14,6 +14,6 @@ struct input_setting {
     struct ppn_slice written; /* the value with its quotes and comment, as 0.2.0 read it */
 };
 
-/* One line without its LF; a NUL ends it, too. NOT_FOUND: it is empty or a comment. INVALID. */
+/* Parses a line, which has no LF and ends at a NUL. NOT_FOUND: blank or a comment. Or INVALID. */
 enum ppn_error input_setting(struct ppn_slice line, struct input_setting *setting,
                              struct ppn_failure *failure) PPN_CHECK;

@@ -9,7 +9,7 @@
 
 #include "base/error.h"
 
-/* INVALID: *bytes is unchanged. */
+/* Parses a size. After INVALID, *bytes is unchanged. */
 enum ppn_error input_size(const char *text, uint64_t *bytes, struct ppn_failure *failure) PPN_CHECK;
 
 enum input_size_use { INPUT_SIZE_MEMORY, INPUT_SIZE_DISK };
@@ -19,5 +19,5 @@ enum input_size_use { INPUT_SIZE_MEMORY, INPUT_SIZE_DISK };
 enum ppn_error input_size_plausible(const char *text, uint64_t bytes, enum input_size_use use,
                                     struct ppn_failure *failure) PPN_CHECK;
 
-/* A time: "90", "90s", "15m", "1h", "2d". */
+/* Parses a duration: "90", "90s", "15m", "1h", "2d". */
 bool input_seconds(const char *text, uint32_t *seconds);

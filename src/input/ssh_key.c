@@ -107,12 +107,12 @@ static size_t find_key(struct ppn_slice text)
 static struct ppn_slice next_line(struct input_ssh_reader *reader)
 {
     reader->lines_read++;
-    /* A mark is also in the middle of files that were joined with cat. */
+    /* Files that were joined with cat also have byte order marks in the middle. */
     return input_unquote(input_trim(input_skip_mark(input_line(&reader->rest))));
 }
 
-/* Whether a key right after this comment is meant as one. After a blank or a '#' it may have had
- * options, or be switched off: then all of the comment is read as a line, and refused. */
+/* Whether a key right after this comment comes from joining two files. After a blank or a '#' it
+ * may have options, or be commented out. Then the whole comment is read as a line, and refused. */
 static bool is_joined(struct ppn_slice comment)
 {
     return comment.size == 0 ||
@@ -128,7 +128,7 @@ static void read_openssh(struct input_ssh_reader *reader, struct ppn_slice line,
     while (line.size == 0 && !draft->written.overflow) {
         struct input_ssh_reader further = ahead;
         struct ppn_slice next = next_line(&further), more = input_word(&next);
-        /* A wrapped key is whole before its padding. */
+        /* A wrapped key is complete before its padding, so only '=' may follow a complete one. */
         if (more.size == 0 || !input_only(more, draft->kind == NULL ? BASE64 : "="))
             break;
         add_digits(draft, more);
@@ -183,7 +183,7 @@ static void write_comment(struct ppn_slice comment, struct input_ssh_key *key)
             input_write_character(&out, byte);
     }
     key->comment_cut = out.overflow;
-    /* The next reader must not find a second key in it. */
+    /* Cut the comment before anything that a later reader would take for a second key. */
     out.size = key->key_size + find_key(input_after(ppn_written(&out), key->key_size));
     key->text[input_trim(ppn_slice(out.data, input_utf8_size(ppn_written(&out)))).size] = '\0';
 }

@@ -17,7 +17,7 @@ struct input_ssh_reader {
 
 struct input_ssh_key {
     char text[PPN_SSH_KEY_TEXT_MAX + 1]; /* "KIND BASE64 COMMENT": one line of UTF-8 */
-    size_t key_size;                     /* of "KIND BASE64": equal keys are equal that far */
+    size_t key_size;                     /* the length of "KIND BASE64", which identifies the key */
     uint32_t line;                       /* where it begins; also set after an error */
     bool comment_cut;                    /* to fit PPN_SSH_KEY_TEXT_MAX */
 };
@@ -25,7 +25,7 @@ struct input_ssh_key {
 /* Whether the text holds a private key, of OpenSSH, OpenSSL or PuTTY. Ask this first. */
 bool input_ssh_is_private(struct ppn_slice text);
 
-/* The next key. NOT_FOUND: the end. After the other errors the reader goes on behind the bad key:
- * INVALID, TOO_BIG, and UNSUPPORTED for a certificate. No sentence quotes the text. */
+/* Reads the next key; NOT_FOUND at the end. After INVALID, TOO_BIG or UNSUPPORTED (a certificate),
+ * the reader continues behind the bad key. No failure quotes the text, which may be secret. */
 enum ppn_error input_ssh_next(struct input_ssh_reader *reader, struct input_ssh_key *key,
                               struct ppn_failure *failure) PPN_CHECK;

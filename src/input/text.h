@@ -6,7 +6,7 @@
 
 #include "base/slice.h"
 
-enum { INPUT_TEXT_GROWTH = 2 }; /* input_text writes at most so many bytes for one */
+enum { INPUT_TEXT_GROWTH = 2 }; /* input_text writes at most this many bytes per input byte */
 
 /* Appends the file without a byte order mark, with UTF-16 changed into UTF-8, and with every line
  * end as LF. Other bytes stay as they are, also if they are no UTF-8. */

@@ -11,7 +11,7 @@ enum { MIME_SEARCH_SIZE = 4096 }; /* cloud-init looks this far for MIME-Version 
 
 enum form { FORM_UNKNOWN, FORM_CONFIG, FORM_BARE_CONFIG, FORM_ARCHIVE, FORM_SCRIPT, FORM_OTHER };
 
-/* The first match counts. */
+/* The first match counts, so a longer header stands before its prefix. */
 static const struct {
     const char *start;
     enum form form;
@@ -219,7 +219,7 @@ static enum ppn_error keep(const char *header, struct ppn_slice body, struct inp
                     PPN_USER_DATA_MAX / 1024);
 }
 
-/* A script whose first line ends well may hold a CR or binary data on purpose. */
+/* If the first line ends in a plain LF, the script keeps its bytes: a CR may be on purpose. */
 static struct ppn_slice script_of(struct ppn_slice file, struct ppn_slice text)
 {
     struct ppn_slice script = input_skip_mark(file);

@@ -11,16 +11,16 @@
 #include "base/limits.h"
 #include "base/slice.h"
 
-/* A file may shrink when it is mended; and a much larger one should still hear of the real limit. */
+/* Far above the limit: mending may shrink a file, and a refusal should name the real limit. */
 enum { INPUT_USER_DATA_FILE_MAX = 256 * PPN_USER_DATA_MAX };
 
 struct input_user_data {
     uint8_t bytes[PPN_USER_DATA_MAX];
     size_t size;
-    uint32_t line;           /* of the file, for the note or the error; 0: all of it */
-    struct ppn_failure note; /* to show although the result is PPN_OK; its text is "" if none */
+    uint32_t line;           /* the line that the note or error is about; 0: the whole file */
+    struct ppn_failure note; /* a warning that comes with PPN_OK; its text is "" if none */
 };
 
-/* INVALID, TOO_BIG, NO_MEMORY. */
+/* Fails with INVALID, TOO_BIG or NO_MEMORY. */
 enum ppn_error input_user_data(struct ppn_slice file, struct input_user_data *data,
                                struct ppn_failure *failure) PPN_CHECK;

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* By name, because each architecture has only some of them. */
+/* The allowed system calls. They are listed by name, because each architecture has only some. */
 static const char harmless[] =
     "read readv pread64 preadv preadv2 write writev pwrite64 pwritev pwritev2 lseek _llseek close "
     "dup fstat fstat64 fstatfs fstatfs64 ftruncate ftruncate64 fsync fdatasync "
@@ -51,8 +51,8 @@ static bool allow_some_uses(scmp_filter_ctx filter)
             !allow_if(filter, SCMP_SYS(fcntl64), SCMP_A1(SCMP_CMP_EQ, commands[i], 0)))
             return false;
     }
-    /* The C library makes fstat() from newfstatat or statx, and abort() from tgkill. Holes give
-     * the room of a removed snapshot back. */
+    /* The C library implements fstat() with newfstatat or statx, and abort() with tgkill. fallocate
+     * may punch holes, which frees the space of a removed snapshot. */
     return allow_if(filter, SCMP_SYS(newfstatat), SCMP_A3(SCMP_CMP_EQ, AT_EMPTY_PATH, 0)) &&
            allow_if(filter, SCMP_SYS(statx),
                     SCMP_A2(SCMP_CMP_MASKED_EQ, AT_EMPTY_PATH, AT_EMPTY_PATH)) &&

@@ -15,7 +15,7 @@ enum {
     GZIP_WINDOW_BITS = 16 + MAX_WBITS, /* 16 asks for the gzip format */
     TAR_BLOCK = 512,
     TAR_MAGIC_AT = 257,
-    ENTRIES_MAX = 4 * UNPACK_FILES_MAX, /* with folders */
+    ENTRIES_MAX = 4 * UNPACK_FILES_MAX, /* including folders */
     PROGRESS_BYTES = 16 * 1024 * 1024
 };
 
@@ -23,7 +23,7 @@ struct job {
     int fd;
     const char *packing;
     unpack_sink *sink;
-    struct ppn_failure failure; /* the first one, which is nearest to the cause */
+    struct ppn_failure failure; /* only the first is kept, since it is nearest to the cause */
     z_stream gzip;              /* libarchive does not check the CRC of gzip; zlib does */
     bool in_member;             /* gzip files can be joined; each is a member */
     uint8_t input[READ_BYTES];
@@ -57,7 +57,7 @@ static void broken(struct job *job, const char *why)
                        job->packing, why);
 }
 
-/* Leaves out the zeros, page by page of the file that `ppn` writes. */
+/* Sends the data without its pages of zeros, aligned to the pages of the file that `ppn` writes. */
 static void send_data(struct job *job, const uint8_t *bytes, size_t size, uint64_t offset)
 {
     size_t start = 0, at = 0;
@@ -181,7 +181,7 @@ static void read_archive(struct job *job, bool send)
     (void)archive_read_free(archive);
 }
 
-/* Not gzread(): it misses a cut that falls on the end of the caller's buffer. */
+/* gzread() is not used, because it misses a truncation at the end of the caller's buffer. */
 static ssize_t inflate_block(struct job *job)
 {
     z_stream *gzip = &job->gzip;
@@ -244,7 +244,7 @@ static void read_stream(struct job *job)
         else
             broken(job, archive_error_string(tar));
         (void)archive_read_free(tar);
-        while (!failed(job) && next_block(job) > 0) /* the checksum comes last */
+        while (!failed(job) && next_block(job) > 0) /* read to the end, where the checksum is */
             continue;
         return;
     }
@@ -304,7 +304,7 @@ enum ppn_error unpack_extract(int fd, const char *packing, unpack_sink *sink,
     job->sink = sink;
     (void)lseek(fd, 0, SEEK_SET);
     if (strcmp(packing, "tar") == 0 || strcmp(packing, "zip") == 0) {
-        read_archive(job, false); /* it takes a moment, and finds most refusals */
+        read_archive(job, false); /* a quick pass that finds most refusals */
         if (!failed(job))
             read_archive(job, true);
     } else if (strcmp(packing, "gzip") == 0) {

@@ -38,7 +38,7 @@ int main(int argc, char **argv)
         (void)fputs("ppn-unpack is a part of \"ppn image add\"; use that command\n", stderr);
         return 2;
     }
-    /* Both read files. libarchive needs them for the names and dates in a zip. */
+    /* These two read files, so they precede the filter. A zip's names and dates need them. */
     (void)setlocale(LC_CTYPE, "C.UTF-8");
     tzset();
     unpack_confine();

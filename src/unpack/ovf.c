@@ -16,7 +16,7 @@ struct ovf {
     size_t file_count;
 };
 
-/* Debian 13 deprecates this call for one that Debian 12 lacks. */
+/* Wraps a call that Debian 13 deprecates, because Debian 12 lacks its replacement. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 static unsigned long line_of(XML_Parser parser)
@@ -25,7 +25,7 @@ static unsigned long line_of(XML_Parser parser)
 }
 #pragma GCC diagnostic pop
 
-/* Exporters choose their prefixes freely, and some do not declare them. */
+/* Ignores the XML namespace prefix: exporters choose theirs freely, and some do not declare it. */
 static bool is(const char *name, const char *local)
 {
     const char *colon = strrchr(name, ':');

@@ -34,7 +34,7 @@ static int open_given(const char *path, int flags, ...)
     return -1;
 }
 
-/* Other names in C, because <fcntl.h> may define these two itself. */
+/* These replace open and open64. Their C names differ, since <fcntl.h> may define those two. */
 int unpack_open(const char *path, int flags, ...) __asm__("open")
     __attribute__((alias("open_given")));
 int unpack_open64(const char *path, int flags, ...) __asm__("open64")

@@ -45,7 +45,7 @@ enum unpack_type {
     UNPACK_OVF_WINDOWS
 };
 
-/* In the machine's byte order. `size` bytes of payload follow. */
+/* The header of a record, in the machine's byte order. `size` bytes of payload follow. */
 struct unpack_record {
     uint32_t type, size;
     uint64_t offset;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The readers of ppn-unpack. They open nothing, and give their results to a sink. */
+/* The readers of ppn-unpack. They open no file, and pass their results to a callback. */
 
 #include "base/error.h"
 #include "base/slice.h"

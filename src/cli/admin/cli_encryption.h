@@ -6,27 +6,27 @@
 
 #include "cli/common/cli.h"
 
-/* NULL if the node does not tell it. Prints nothing. The caller releases it. */
+/* Fetches the state, and prints nothing. NULL: the node gave none. The caller releases it. */
 json_t *cli_encryption_state(struct cli *cli);
 
-/* Gives the pool its key, after the paper was typed back. If it has one, this only sets the default.
- * Says what came of it, and returns an exit code. */
+/* Creates the pool key from the recovery phrase, which the user types. If the pool has a key
+ * already, this only sets the default for new VMs. Prints the result, and returns an exit code. */
 int cli_encryption_on(struct cli *cli, bool by_default, bool new_paper);
 
-/* This machine among its "nodes"; NULL while it is no member. */
+/* Returns this machine's entry in the state's "nodes"; NULL while it is no member. */
 const json_t *cli_encryption_self(const json_t *state);
 
 /* The name of a member with a pool key that this machine has not taken, or NULL. */
 const char *cli_encryption_other_key(const json_t *state);
 
-/* Waits a little until this new member is judged, and says what keeps it from running encrypted VMs
- * or from helping. */
+/* Waits briefly until the pool knows how the new member `who` gets its keys. Then warns if it
+ * cannot run encrypted VMs, or cannot help other machines to unlock theirs. */
 void cli_encryption_joined(struct cli *cli, const char *who);
 
 void cli_encryption_print(const struct cli *cli, const json_t *state);
-/* Only what the owner should do something about. */
+/* Prints only those parts of the state that the owner should act on. */
 void cli_encryption_warn(const json_t *state, FILE *out);
 void cli_encryption_warn_of(const json_t *state, const json_t *node, FILE *out);
 
-/* What the revocation of this node means for keys. `state` is from before it, and may be NULL. */
+/* Explains what revoking `who` means for keys. `state` is from before that, and may be NULL. */
 void cli_encryption_revoked(const json_t *state, const char *who, FILE *out);

@@ -13,9 +13,9 @@
 
 enum { OPTION_DEFAULT = CLI_LONG, OPTION_NO_DEFAULT, OPTION_NEW_PAPER, OPTION_ANY, OPTION_PAPER };
 enum { SECONDS_A_MINUTE = 60, POLL_NS = 250000000 };
-enum { PATIENCE_MS = 16000 /* a member is heard and judged within that */ };
+enum { PATIENCE_MS = 16000 /* the pool learns a member's key status within this */ };
 
-/* Takes `state`, and returns the one for which `settled` holds, or the last. */
+/* Polls until `settled` holds or time is up. Takes over `state`, and returns the last one. */
 static json_t *await_state(struct cli *cli, json_t *state,
                            bool (*settled)(const json_t *state, const char *who), const char *who)
 {
@@ -86,7 +86,7 @@ static uint32_t recovery_hashes(const struct admission *log,
     return recovered ? entry.as.recover.recovery_count : entry.as.genesis.recovery_count;
 }
 
-/* The pool's paper if it has one, so that the owner keeps only one. */
+/* Prefers the pool's existing recovery phrase, so that the owner has only one to keep. */
 static int take_paper(struct cli *cli, bool new_paper, struct cli_paper *paper)
 {
     struct ppn_hash hashes[ADMISSION_RECOVERY_MAX];
@@ -168,7 +168,7 @@ int cli_encryption_on(struct cli *cli, bool by_default, bool new_paper)
     return code;
 }
 
-/* body NULL: it only asks. */
+/* Posts `body` unless it is NULL, and prints the state of encryption. */
 static int show(struct cli *cli, json_t *body)
 {
     json_t *answer = NULL;
@@ -263,8 +263,8 @@ static bool has_one_key(const json_t *state, const char *who)
     return cli_encryption_other_key(state) == NULL;
 }
 
-/* After a fire only a rented machine knows the pool's key. With the right paper, this one takes it
- * from that machine's next message. */
+/* After the loss of all own machines, only a rented one knows the pool's public key. If the phrase
+ * matches it, this machine adopts that key from the rented machine's next message. */
 static bool takes_key(struct cli *cli, json_t *answer)
 {
     if (has_one_key(answer, NULL))

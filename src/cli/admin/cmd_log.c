@@ -113,8 +113,8 @@ static int audit(struct cli *cli, const char *who)
     return code;
 }
 
-/* Whether the node judges each entry as this program does from the signed bytes. Nothing to compare
- * where the log grew between the two answers. */
+/* Whether the node and this program agree on which log entries are in force. If the log grew
+ * between the two answers, they cannot be compared, and the result is true. */
 static bool same_judgement(const struct admission *log, const json_t *entries)
 {
     size_t index;

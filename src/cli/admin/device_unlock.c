@@ -7,8 +7,8 @@
 #include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_print.h"
 
-/* The device's node hears of a change within the sum of the pauses. They double, because each try is a
- * line in the history. */
+/* The pauses between tries add up to the time that a change needs to reach the device's node. They
+ * double, because each try adds a line to the history. */
 enum { FIRST_PAUSE_MS = 250, LAST_PAUSE_MS = 8000 };
 
 static bool ask(struct cli *cli, const char *id, struct api_client_failure *failure)
@@ -34,7 +34,7 @@ bool cli_device_unlock_or_warn(struct cli *cli, const char *id, const char *name
 {
     struct api_client_failure failure;
     json_t *state = cli_encryption_state(cli);
-    /* With --node no question about keys is answered. A release without them locks nothing. */
+    /* With --node the state cannot be read. Without it, no state means a release without locks. */
     bool unknown = state == NULL && cli->node != NULL;
     bool locked = cli_flag(state, "on") && !ask(cli, id, &failure);
     json_decref(state);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* The page that, with the repository, brings everything back. */
+/* Prints the recovery page, which has all that is needed to restore from a repository. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +17,7 @@ static void print_field(FILE *out, const char *name, const char *value)
         (void)fprintf(out, "  %-11s %s\n", name, text);
 }
 
-/* PPN 0.3.0 kept a byte order mark or blanks, and restic alone does not open without them. */
+/* PPN 0.3.0 kept a byte order mark or blanks in a password, and plain restic needs them too. */
 static void print_password(FILE *out, const json_t *password)
 {
     char text[RESTIC_SECRET_MAX + 1] = "";
@@ -32,7 +32,7 @@ static void print_password(FILE *out, const json_t *password)
     free(exact);
 }
 
-/* For a shell, between single quotes. */
+/* Escapes text for use between the single quotes of a shell. */
 static void escape(const char *text, char escaped[static 4 * RESTIC_LOCATION_MAX + 1])
 {
     for (*escaped = '\0'; *text != '\0'; text++)

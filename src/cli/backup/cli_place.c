@@ -15,7 +15,7 @@ enum { KNOWN_TRIES = 150, KNOWN_PAUSE_MS = 200, PASSWORD_TRIES = 3 };
 
 #define PLACES "/v1/backup-places"
 
-/* The daemon trims it, and tries its spellings. */
+/* The secret is sent untrimmed, because the daemon tries each of its spellings. */
 static bool set_secret(json_t *body, const char *key, char line[static INPUT_SECRET_MAX + 1])
 {
     bool set = line[0] != '\0' && json_object_set_new(body, key, json_string(line)) == 0;
@@ -23,7 +23,7 @@ static bool set_secret(json_t *body, const char *key, char line[static INPUT_SEC
     return set;
 }
 
-/* False without a terminal. */
+/* Asks for a secret and adds it to `body`. False also if there is no terminal. */
 static bool ask_secret(const char *question, const char *key, json_t *body)
 {
     char line[INPUT_SECRET_MAX + 1];
@@ -70,7 +70,7 @@ static int add_keys(struct cli *cli, const struct cli_place *place,
                           "run this on a terminal");
 }
 
-/* Each refusal that the person can mend is followed by another try. */
+/* Tries again after each refusal that the user can fix: an unknown SSH key, a wrong password. */
 static int add_place(struct cli *cli, const struct cli_place *place,
                      const struct restic_location *location, json_t *body, bool *created)
 {
@@ -115,7 +115,7 @@ static bool is_listed(const json_t *answer, const char *location)
     return false;
 }
 
-/* The folder's machine tells the pool, and so this node. */
+/* A folder is registered on its own machine, so this node learns of it a moment later. */
 static void wait_until_known(struct cli *cli, const char *location)
 {
     bool known = false;
@@ -129,7 +129,7 @@ static void wait_until_known(struct cli *cli, const char *location)
     }
 }
 
-/* A script cannot be asked, and keeps the folder that it always got. */
+/* Asks before it uses a path that looks absolute but is not. Scripts are not asked. */
 static int check_new(struct cli *cli, const struct cli_place *place,
                      const struct restic_location *location)
 {
@@ -207,7 +207,7 @@ static bool is_away(struct cli *cli, const char *location)
     return error != PPN_OK && failure.failure.code == PPN_ERROR_UNREACHABLE;
 }
 
-/* If none of its disks is there, the work fails at the first, and says why. */
+/* Picks the first scheduled repository that is reachable; else the first, whose error says why. */
 static bool scheduled_place(struct cli *cli, char location[static RESTIC_LOCATION_MAX + 1])
 {
     json_t *places = cli_place_scheduled(cli);
@@ -221,7 +221,7 @@ static bool scheduled_place(struct cli *cli, char location[static RESTIC_LOCATIO
     return count > 0;
 }
 
-/* A restore guesses no place, because the disk that is there may have only older backups. */
+/* A restore never guesses among repositories: the disk that is attached may have old backups. */
 static int default_place(struct cli *cli, const json_t *places, bool writes,
                          char location[static RESTIC_LOCATION_MAX + 1])
 {

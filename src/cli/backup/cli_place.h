@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Makes a place known to the pool, for the commands that name one. */
+/* Registers a backup repository with the pool, for the commands that name one. */
 
 #include "backup/restic/restic_place.h"
 #include "cli/common/cli.h"
 
 struct cli_place {
-    const char *text; /* as typed; NULL: the pool's only place, or with `create` the schedule's */
-    bool create;      /* make a repository if there is none, and print its page */
+    const char *text; /* as typed; NULL: the only repository, or with `create` the schedule's */
+    bool create;      /* create the repository if it is missing, and print its recovery page */
     bool yes;         /* --yes: trust the host key that an SFTP server shows */
     bool system_disk; /* --system-disk */
-    bool new_keys;    /* --new-keys: of a known place, for S3 or SFTP */
+    bool new_keys;    /* --new-keys: replace the S3 or SFTP keys of a known repository */
     const char *ca;   /* --ca: the file with the certificate of an S3 server */
     const char
         *password_file; /* --password-file, "-": standard input; else the terminal is asked */
@@ -22,18 +22,18 @@ struct cli_place {
     "  --password-file FILE\n"                                                                     \
     "                   has the password from the printed page, for a place of another pool\n"
 
-/* Gives the location, which routes take as "place". Returns the exit code; an error is printed. */
+/* Finds or registers the repository. Routes take `location` as "place". Returns an exit code. */
 int cli_place_resolve(struct cli *cli, const struct cli_place *place,
                       char location[static RESTIC_LOCATION_MAX + 1]);
 
-/* The places of the schedule, in the order in which it tries them. Empty without a schedule. */
+/* The schedule's repositories, in the order in which it tries them. Empty without a schedule. */
 json_t *cli_place_scheduled(struct cli *cli);
 
-/* Asks for the backups in a known place, and prints nothing. The caller frees *text. */
+/* Fetches the list of a known repository's backups, silently. The caller frees *text. */
 enum ppn_error cli_place_list(struct cli *cli, const char *location, char **text,
                               struct api_client_failure *failure);
 
-/* Prints the page of a known place. Returns the exit code. */
+/* Prints the recovery page of a known repository. Returns the exit code. */
 int cli_place_page(struct cli *cli, const char *location, FILE *out);
 
 /* How long a request that runs restic may take. */

@@ -195,7 +195,7 @@ bool cli_schedule_given(const struct cli_schedule *schedule)
     return has_words(schedule) || schedule->off || schedule->on;
 }
 
-/* Before a repository is made for a command that cannot work. */
+/* Checks the options first, so that no repository is created for a command that then fails. */
 static int check_words(struct cli *cli, const struct cli_schedule *given)
 {
     struct backup_plan plan;
@@ -219,7 +219,7 @@ static bool keeps_less(const char *before, const char *after)
            backup_keep_parse(after, &next, NULL) == PPN_OK && backup_keep_is_less(&old, &next);
 }
 
-/* One wrong letter would delete the backups of a year. */
+/* Asks before retention is shortened, because one wrong letter could delete a year of backups. */
 static int confirm_keep(struct cli *cli, const char *keep, bool yes)
 {
     int code = CLI_OK;
@@ -249,7 +249,7 @@ static int set(struct cli *cli, const struct cli_schedule *given, const struct c
     if (code == CLI_OK && names_place(place))
         code = cli_place_resolve(cli, place, location);
     if (place->text == NULL)
-        location[0] = '\0'; /* the schedule keeps its place */
+        location[0] = '\0'; /* the schedule keeps its repository */
     second.text = given->other_place;
     if (code == CLI_OK && second.text != NULL && strcmp(second.text, "none") != 0)
         code = cli_place_resolve(cli, &second, other);

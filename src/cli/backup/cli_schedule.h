@@ -6,7 +6,7 @@
 #include "cli/backup/cli_place.h"
 #include "cli/common/cli_print.h"
 
-/* Starts as all zeros. */
+/* The schedule's options as typed. Starts as all zeros. */
 struct cli_schedule {
     const char *every, *at, *keep, *prove_every, *other_place;
     bool off, on;
@@ -42,14 +42,14 @@ enum {
     "  --off            end the schedule; with a VM, leave that VM out of it\n"                    \
     "  --on             with a VM: take it in again\n"
 
-/* Other options are ignored. */
+/* Stores an option from getopt if it is one of the schedule's, and ignores any other. */
 void cli_schedule_take(struct cli_schedule *schedule, int letter);
 bool cli_schedule_given(const struct cli_schedule *schedule);
 /* Does what the options say. `vm` may be NULL. Returns the exit code. */
 int cli_schedule_run(struct cli *cli, const struct cli_schedule *schedule, const char *vm,
                      const struct cli_place *place);
 
-/* The schedule, and for each VM (or only `vm`) its last backup, its proof, and what is wrong. */
+/* Prints the schedule, and each VM's (or only `vm`'s) last backup, restore test and errors. */
 void cli_schedule_print(struct cli *cli, const char *vm);
 /* Adds the same to `object`, as "schedule" and "vms", and returns it. */
 json_t *cli_schedule_add(struct cli *cli, json_t *object);

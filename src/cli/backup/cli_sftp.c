@@ -28,7 +28,7 @@ static int run(const char *const *argv, const char *input)
                      &result);
 }
 
-/* Not in ~/.ssh, whose public keys `ppn run` puts into VMs. */
+/* The key is not in ~/.ssh, because `ppn run` puts the public keys from there into VMs. */
 #define KEY ".config/ppn/backup-ssh-key"
 
 static int add_own_key(struct cli *cli, json_t *body)
@@ -115,7 +115,7 @@ int cli_sftp_keys(struct cli *cli, const struct restic_location *location, bool 
     return trust(cli, location, yes, key);
 }
 
-/* First through the account's shell; then by SFTP alone, which is all that many servers offer. */
+/* Tries the account's shell first, and then SFTP alone, which is all that many servers offer. */
 static bool copy_key(const struct restic_location *location, const char *host_key)
 {
     char key[PATH_MAX], folder[PATH_MAX], port[PORT_TEXT], account[NAME_TEXT + PPN_NAME_MAX];

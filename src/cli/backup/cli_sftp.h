@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The two keys that an SFTP server needs, got with OpenSSH's own programs. Both functions return an
- * exit code, and have printed an error. */
+/* Gets the client key and the host key for an SFTP repository, with OpenSSH's own programs. Both
+ * functions return an exit code, and have printed any error. */
 
 #include "backup/restic/restic_place.h"
 #include "cli/common/cli.h"
@@ -10,6 +10,6 @@
 /* Adds "ssh_key" and "host_key" to `body`. The first is made once, and kept in ~/.config/ppn. The
  * second is the server's; the person confirms it unless their known_hosts has it. */
 int cli_sftp_keys(struct cli *cli, const struct restic_location *location, bool yes, json_t *body);
-/* Lets the person log in once, to add that key to the account; else says how to do it by hand. */
+/* Adds the client key to the account by one login of the user, or says how to do it by hand. */
 int cli_sftp_install(struct cli *cli, const struct restic_location *location, bool yes,
                      const char *host_key);

@@ -16,7 +16,7 @@ static const struct option options[] = {{"to", required_argument, NULL, TO},
                                         CLI_SCHEDULE_OPTIONS,
                                         CLI_TASK_OPTIONS};
 
-/* A mistyped name should make no repository. */
+/* Checks the VM first, so that a mistyped name creates no repository. */
 static int check_vm(struct cli *cli, const char *text)
 {
     struct ppn_failure failure;

@@ -18,7 +18,7 @@ static const struct option options[] = {{"from", required_argument, NULL, FROM},
                                         {"yes", no_argument, NULL, CLI_OPTION_YES},
                                         CLI_COMMON_OPTIONS};
 
-/* Disks that the schedule uses in turns. That some are away is no error while one is there. */
+/* The disks that the schedule rotates. An absent one is no error while another is attached. */
 struct turns {
     json_t *places;
     size_t away;
@@ -32,7 +32,7 @@ static bool takes_turns(const struct turns *turns, const json_t *location)
     return false;
 }
 
-/* The backups of one place, and of `vm` unless that is NULL, go into `all`. */
+/* Appends the backups of one repository to `all`; only those of `vm`, unless that is NULL. */
 static int gather(struct cli *cli, const json_t *place, const char *vm, struct turns *turns,
                   json_t *all)
 {
@@ -94,7 +94,7 @@ static void print_backups(const struct cli *cli, const json_t *all)
     cli_table_print(cli, &table, stdout);
 }
 
-/* A place that is away does not hide the others. `only` is a location, or "". */
+/* An unreachable repository does not hide the others. `only` is a location, or "" for all. */
 static int show(struct cli *cli, const char *only, const char *vm, bool pages)
 {
     int code = CLI_OK;

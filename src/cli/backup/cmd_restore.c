@@ -18,14 +18,14 @@ struct restore {
     struct cli_place place;
     char location[RESTIC_LOCATION_MAX + 1];
     bool all;
-    const char *id;   /* --at: the start of one, or "" */
+    const char *id;   /* --at: a prefix of a backup's id, or "" */
     int64_t until_ms; /* --at: a time */
     json_t *body;
     const json_t *backups; /* oldest first */
-    json_t *vms;           /* that the pool has */
+    json_t *vms;           /* the VMs that the pool has now */
 };
 
-/* A day or a minute means its end. */
+/* Parses --at: the prefix of a backup's id, or a day or minute, which stands for its end. */
 static bool read_at(struct restore *restore, const char *text)
 {
     struct tm date = {.tm_hour = 23, .tm_min = 59, .tm_sec = 59, .tm_isdst = -1};
@@ -115,7 +115,7 @@ static const json_t *newest(const struct restore *restore, const char *key, cons
     return found;
 }
 
-/* A VM that is addressed only by its id holds no name. */
+/* Finds the pool's VM whose `key` has this value. A "by_id_only" VM never matches by name. */
 static const json_t *vm_with(const struct restore *restore, const char *key, const char *value)
 {
     for (size_t i = 0; i < json_array_size(restore->vms); i++) {
@@ -127,7 +127,7 @@ static const json_t *vm_with(const struct restore *restore, const char *key, con
     return NULL;
 }
 
-/* A VM of the pool may have had another name, and its name may have been another VM's. */
+/* Looks for the backup by the VM's id first, because VMs are renamed and names are used again. */
 static const json_t *choose(const struct restore *restore, const char *text)
 {
     const json_t *vm = vm_with(restore, "name", text);
@@ -135,14 +135,14 @@ static const json_t *choose(const struct restore *restore, const char *text)
     if (backup != NULL)
         return backup;
     backup = newest(restore, "name", text);
-    /* Its later backups have a longer name, if whoever asked for it has lost `operate`. */
+    /* Its later backups have a longer name if the machine that asked for the VM lost `operate`. */
     const json_t *last = backup != NULL ? newest(restore, "vm", cli_text(backup, "vm")) : NULL;
     return last != NULL && strncmp(cli_text(last, "name"), text, strlen(text)) == 0 ? last : backup;
 }
 
 /* ---- restoring ---- */
 
-/* Ports are published again only for a VM that stands in for one that is gone. */
+/* Ports are published again only if the restored VM replaces one that is gone (`alone`). */
 static void publish_again(const struct restore *restore, const json_t *result, bool alone)
 {
     const char *name = cli_text(json_object_get(result, "vm"), "name");
@@ -162,7 +162,7 @@ static void publish_again(const struct restore *restore, const json_t *result, b
     free(ports);
 }
 
-/* A VM's earlier backups stay as they were, so the newest tells whether it was encrypted later. */
+/* Whether this backup is unencrypted, although the VM or another backup of it is encrypted. */
 static bool undoes_encryption(const struct restore *restore, const json_t *backup)
 {
     const char *id = cli_text(backup, "vm");
@@ -217,7 +217,7 @@ static int none_found(const struct restore *restore, const char *what)
     return cli_admin_failed(restore->cli, failure.code, &failure);
 }
 
-/* It can be repeated, since it skips the names that the pool has. */
+/* Restores each VM that the pool lacks, so the command can be repeated after a failure. */
 static int restore_all(const struct restore *restore)
 {
     int64_t last_ms = -1;

@@ -9,9 +9,9 @@
 enum {
     FADE_MS = 4000,    /* about how far back the rate looks */
     SETTLE_MS = 500,   /* a rate over less time than this is noise */
-    FIGURES_ROOM = 36, /* kept free for the figures, so that the bar does not jitter */
+    FIGURES_ROOM = 36, /* columns kept for the numbers, so that the bar does not jitter */
     FIGURES_SIZE = 5 * CLI_TEXT_MAX,
-    SLOW_BYTES_PER_MS = 100, /* a step may take as long as at this rate */
+    SLOW_BYTES_PER_MS = 100, /* a step is no stall while it is faster than this */
     CELLS_MIN = 10,
     CELLS_MAX = 40,
     WHAT_MIN = 12,
@@ -41,7 +41,7 @@ void cli_bar_count(struct cli_bar *bar, uint64_t done, uint64_t total, int64_t n
     }
     bar->counted_ms = now_ms;
     bar->done = done;
-    bar->total = done > total ? 0 : total; /* a total that was passed was wrong */
+    bar->total = done > total ? 0 : total; /* an exceeded total becomes unknown */
 }
 
 /* How many of `parts` are done; all of them only at the very end. */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The speed of a transfer, and the line that shows it. Pure: the caller brings the time, from a
- * clock that never goes back, and the width of the terminal. */
+/* Computes the speed of a transfer, and its progress line. Pure: the caller passes the time, from a
+ * monotonic clock, and the width of the terminal. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -20,15 +20,15 @@ struct cli_bar {
     uint64_t done, total; /* total 0: unknown */
     uint64_t step_bytes;  /* the caller may set it if `done` grows only in such steps */
     int64_t started_ms, counted_ms, moved_ms;
-    double recent_bytes, recent_ms; /* sums in which the past fades */
+    double recent_bytes, recent_ms; /* sums with exponential decay */
 };
 
-/* The first `done` only marks the start, since a resumed transfer did not move those bytes now. A
- * `done` below the one before starts anew, and so does the end of a stall. */
+/* Records progress. The first `done` only marks the start, because a resumed transfer moved those
+ * bytes earlier. The measurement starts again when `done` falls, and after a stall. */
 void cli_bar_count(struct cli_bar *bar, uint64_t done, uint64_t total, int64_t now_ms);
 
-/* "Downloading [=====>    ] 52% 181M/347M 11M/s 15s left", in at most `columns` columns. Where
- * room is short the bar goes first, then the end of `what`, then the figures from the right. */
+/* "Downloading [=====>     ] 52% 181M/347M 11M/s 15s left", in at most `columns` columns. If room
+ * is short, the bar is dropped first, then the end of `what`, then the numbers from the right. */
 void cli_bar_line(const struct cli_bar *bar, const char *what, size_t columns,
                   char line[static CLI_BAR_SIZE]);
 

@@ -4,7 +4,7 @@
 #include <qrencode.h>
 #include <string.h>
 
-/* Light modules around the code, as ISO/IEC 18004 asks. */
+/* The quiet zone: light modules around the code, as ISO/IEC 18004 asks. */
 enum { MARGIN = 4 };
 
 /* Scanners expect dark on light, so both colours are set. Themes change the first 16 colours of the

@@ -17,7 +17,7 @@ static bool own_address(const char *mesh_address, struct in_addr *own)
     uint8_t wanted[16];
     if (inet_pton(AF_INET6, mesh_address, wanted) != 1 || os_net_addresses(&all, NULL) != PPN_OK)
         return false;
-    /* A plain mesh has a shorter prefix. Its interface is that of the LAN. */
+    /* Only a tunnel has the mesh address as a /128. A plain mesh uses the LAN's interface. */
     for (uint32_t i = 0; i < all.count; i++) {
         if (all.list[i].prefix_bits == 128 &&
             memcmp(all.list[i].address, wanted, sizeof(wanted)) == 0)

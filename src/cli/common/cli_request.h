@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* One request to ppn-node, and what its failure says about the work that it asked for. */
+/* Sends one request to ppn-node, and tells after a failure whether the work may have begun. */
 
 #include "cli/common/cli.h"
 
-/* Like api_client_do. For some seconds after a daemon's start, the others refuse it the encrypted
- * VMs; that refusal has changed nothing, so the request is repeated. */
+/* Like api_client_do. For some seconds after a daemon starts, the other nodes refuse it encrypted
+ * VMs. That refusal changes nothing, so the request is repeated. */
 enum ppn_error cli_request(struct cli *cli, const struct api_client_call *call, char **text,
                            struct api_client_failure *failure);
 
@@ -16,6 +16,6 @@ bool cli_may_have_begun(const struct api_client_failure *failure);
 /* The same, but false after an I/O error, whose text says what became of the work. */
 bool cli_answer_is_lost(const struct api_client_failure *failure);
 
-/* Like cli_failed. If the answer to a change was lost, it adds that the change may be made. */
+/* Like cli_failed. If the answer to a change was lost, it adds that the change may have worked. */
 int cli_request_failed(struct cli *cli, const struct api_client_call *call,
                        const struct api_client_failure *failure);

@@ -17,8 +17,8 @@ enum {
     TARGET_MAX = 512,
     ANSWER_MAX = 16,
     PAUSE_MS = 500,
-    STREAM_S = 15,   /* a stream over a cut link is silent, so each one ends after this */
-    POST_TRIES = 60, /* a task that may not have begun is not begun much later */
+    STREAM_S = 15,   /* a stream over a dead link stays silent, so it is reopened this often */
+    POST_TRIES = 60, /* bounds the retries, so that no task starts long after its command */
     HINT_MAX = 256
 };
 
@@ -89,7 +89,7 @@ static void catch_interrupt(const char *id, struct sigaction *before)
 struct following {
     struct cli *cli;
     struct cli_progress progress;
-    json_t *task; /* as last seen */
+    json_t *task; /* the task as last seen */
     bool cut;     /* the last stream brought nothing */
 };
 
@@ -155,7 +155,7 @@ static void on_tick(void *context)
     cli_progress_tick(&following->progress);
 }
 
-/* Whether a question about a task has failed for good. Other errors come from the way to its node. */
+/* Whether a request about a task failed permanently. Other errors are those of the connection. */
 static bool is_final(const struct api_client_failure *failure)
 {
     enum ppn_error code = failure->failure.code;
@@ -278,7 +278,7 @@ static json_t *ask(struct cli *cli, enum api_method method, const char *target, 
     return answer;
 }
 
-/* After a lost answer it looks for the task first, since its VM may have a new name or node. */
+/* After a lost answer this looks the task up before it posts again: its VM may have moved. */
 static json_t *post(struct cli *cli, const char *target, json_t *body,
                     struct api_client_failure *failure)
 {

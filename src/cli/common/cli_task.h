@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What all commands share that begin a task on a node and follow it. */
+/* The shared code of all commands that start a task on a node and follow it. */
 
 #include "base/id.h"
 #include "cli/common/cli.h"
 
-/* Starts as all zeros. */
+/* How a command follows its task. Starts as all zeros. */
 struct cli_task {
     bool detach;   /* --detach: print the id and do not wait */
     bool yes;      /* --yes: do not ask */
-    bool cancels;  /* the command cancelled the task, so that end is a success */
+    bool cancels;  /* the command cancels the task, so "cancelled" counts as success */
     bool attended; /* the task ends with the command, so Ctrl-C gives no hint */
     bool quiet;    /* the command prints the outcome itself, also with --json; errors are printed */
 };
 
 enum { CLI_OPTION_DETACH = 'D', CLI_OPTION_YES = 'Y' };
 
-/* They end a command's table of options, in place of CLI_COMMON_OPTIONS. */
+/* These entries end a command's table of options, in place of CLI_COMMON_OPTIONS. */
 #define CLI_TASK_OPTIONS                                                                           \
     {"detach", no_argument, NULL, CLI_OPTION_DETACH}, {"yes", no_argument, NULL, CLI_OPTION_YES},  \
         CLI_COMMON_OPTIONS

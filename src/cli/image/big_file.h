@@ -8,12 +8,12 @@
 
 enum { CLI_DIGEST_HEX_MAX = 128 };
 
-/* What may still be written on the file's disk, beside the reserve of base/disk.h. */
+/* How many bytes may still be written to the file's disk, above the reserve of base/disk.h. */
 uint64_t cli_file_room(int fd);
 
-/* Leaves out blocks of zeros: the file must read as zeros there or end before, and its caller sets
- * its length. ENOSPC also when only the reserve is left. *allowed starts at 0, and counts the bytes
- * until the free space is read again. */
+/* Writes `bytes`, but skips blocks of zeros. So the file must read as zeros there or end before,
+ * and the caller sets its length. ENOSPC also when only the reserve is left. *allowed starts at 0,
+ * and is the number of bytes that may be written before the free space is checked again. */
 int cli_file_write(int fd, uint64_t offset, struct ppn_slice bytes, uint64_t *allowed);
 
 /* The SHA-1, SHA-256 or SHA-512 that has `digits` hexadecimal digits. */

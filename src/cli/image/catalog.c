@@ -37,7 +37,7 @@ static bool are_urls(const json_t *list)
     return json_is_array(list);
 }
 
-/* NULL: it has none. */
+/* Says what is wrong with a catalog entry; NULL if it is valid. */
 static const char *fault_of(json_t *entry, json_error_t *why)
 {
     const char *name = NULL, *url = NULL, *checksums = NULL, *sha256 = NULL, *description = NULL;
@@ -161,7 +161,7 @@ json_t *cli_catalog_load(struct ppn_failure *failure)
     return NULL;
 }
 
-/* False: it is too long for a name. */
+/* Normalizes a typed name as cli_catalog_find describes. False: it is too long for a name. */
 static bool plain_form(const char *typed, char name[static PPN_NAME_MAX + 1])
 {
     static const char latest[] = ":latest";

@@ -31,11 +31,11 @@ enum { CLI_CATALOG_FILE_MAX = 1024 * 1024 };
 enum ppn_error cli_catalog_read(json_t *catalog, struct ppn_slice file,
                                 struct ppn_failure *failure) PPN_CHECK;
 
-/* NULL: the failure names the file and its fault. */
+/* Loads the catalog. After NULL, `failure` names the file and its fault. */
 json_t *cli_catalog_load(struct ppn_failure *failure);
 
-/* By name or alias, in small or capital letters, and with ':' or '/' in place of '-'. The version
- * "latest" may follow. NULL: unknown. */
+/* Finds an entry by name or alias. Case does not matter, ':' or '/' may stand for '-', and
+ * ":latest" may follow. NULL: there is none. */
 const json_t *cli_catalog_find(const json_t *catalog, const char *typed);
 
 /* The name that looks most like a mistyped one; NULL if none does. */

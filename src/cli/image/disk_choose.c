@@ -64,7 +64,7 @@ bool disk_ovf_is_clear(struct disk_work *work, const struct disk_ovf *ovf)
     return false;
 }
 
-/* The OVF has URLs. Some exporters encode them, and some do not. */
+/* An OVF names its files by URL. Only some exporters percent-encode them, so both are tried. */
 static const struct disk_file *find_named(struct disk_work *work, const struct disk_files *files,
                                           const struct disk_file *by, const char *name)
 {
@@ -83,7 +83,7 @@ static const struct disk_file *find_named(struct disk_work *work, const struct d
 
 enum role { OTHER, DISK, EXTENT, INSTALLER };
 
-/* Hashes each file once at most, and takes it off `due`: repeats could keep it busy for days. */
+/* Hashes each file in `due` once at most, because a manifest with repeats could run for days. */
 static bool check_manifest(struct disk_work *work, const struct disk_files *files,
                            const struct disk_file *manifest, bool *due)
 {
@@ -155,7 +155,7 @@ static enum role role_of(const struct disk_file *file, const struct disk_look *l
         return OTHER;
     if (look->kind == DISK_RAW && disk_has_boot_signature(&look->sample))
         return DISK;
-    if (look->kind == DISK_RAW || disk_kind_is_packed(look->kind)) /* not changelog.gz */
+    if (look->kind == DISK_RAW || disk_kind_is_packed(look->kind)) /* skips changelog.gz */
         return disk_name_is_like_disk(file->name) ? DISK : OTHER;
     return DISK;
 }
@@ -208,7 +208,7 @@ static const struct disk_file *pick(struct disk_work *work, const struct disk_fi
         return NULL;
     }
     for (size_t i = 0; i < files->count; i++) {
-        if (files->count == 1 || roles[i] == INSTALLER) /* an ISO, or its own refusal tells more */
+        if (files->count == 1 || roles[i] == INSTALLER) /* an ISO, or the only file */
             return &files->at[i];
     }
     work->curable = all.count > 0;
@@ -217,7 +217,7 @@ static const struct disk_file *pick(struct disk_work *work, const struct disk_fi
     return NULL;
 }
 
-/* Only what the image is made of: a sparse file of terabytes costs an archive nothing. */
+/* Hashes only the files of the chosen disk: a tiny archive can hold terabytes of sparse files. */
 static bool check_manifests(struct disk_work *work, const struct disk_files *files,
                             const struct disk_file *ovf, const struct disk_file *disk)
 {

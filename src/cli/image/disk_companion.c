@@ -19,7 +19,7 @@
 enum clue {
     TEXT,
     ENDING,
-    ENDING_ALONE /* it has the format of a disk */
+    ENDING_ALONE /* the name decides, even if the content is a disk */
 };
 
 static const struct {

@@ -7,12 +7,11 @@
 
 struct disk_companion {
     const char *what; /* completes "it is ..." */
-    const char *cure; /* for when no disk is found beside it or named in it */
+    const char *cure; /* advice if no disk is found beside the file or named in it */
 };
 
-/* Text is known by its content, the others by their name. NULL: it may be a disk. */
+/* Recognizes a text file by its content, and other files by their name. NULL: it may be a disk. */
 const struct disk_companion *disk_companion_of(const char *name, const struct disk_sample *sample);
 
-/* Takes the next quoted file name that ends like a disk off the text of settings. Empty at its end.
- */
+/* Takes the next quoted name of a disk file off `text`, a VM's settings. Empty at the end. */
 struct ppn_slice disk_companion_next_disk(struct ppn_slice *text);

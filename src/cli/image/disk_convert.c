@@ -37,7 +37,7 @@ static bool start(struct conversion *c, const char *const *argv, uint64_t output
     return disk_helper_start(c->work, &c->helper);
 }
 
-/* qemu-img ends the lines of its progress with a return. A long line is cut. */
+/* Reads a line, and cuts a long one. qemu-img ends its progress lines with a carriage return. */
 static bool next_line(struct conversion *c, char line[static LINE_MAX_BYTES + 1])
 {
     size_t size = 0;
@@ -50,7 +50,7 @@ static bool next_line(struct conversion *c, char line[static LINE_MAX_BYTES + 1]
     return byte != EOF || size > 0;
 }
 
-/* Drops the name under which qemu-img knows the file. */
+/* Strips the file's name from a message of qemu-img, since that is only a descriptor's name. */
 static const char *complaint(const char *said)
 {
     const char *after;
@@ -98,8 +98,8 @@ static bool lies_outside(const struct disk_parts *parts, char *line)
     return stored && end > parts->at[part].file_bytes;
 }
 
-/* qemu-img converts the missing end of a qcow2 or VMDK to zeros, without a word. "check" finds
- * tables and clusters that begin beyond the end, and "map" the cluster in which the file ends. */
+/* qemu-img silently converts the missing end of a qcow2 or VMDK to zeros. "check" finds tables and
+ * clusters that begin beyond the end, and "map" finds the cluster in which the file ends. */
 static bool is_whole(struct conversion *c)
 {
     const char *const check[] = {"qemu-img", "check", "-q", "--image-opts", c->source, NULL};
@@ -147,7 +147,7 @@ static bool convert(struct conversion *c, struct disk_file *qcow2)
         if (percent >= 0 && percent <= 100)
             cli_progress_bytes(&c->work->progress, c->helper.input_bytes * (uint64_t)percent / 100,
                                c->helper.input_bytes, "Converting");
-        full = cli_file_room(fd) == 0; /* others write there too */
+        full = cli_file_room(fd) == 0; /* other programs fill that disk too */
     }
     int code = disk_helper_end(&c->helper, full);
     if (full)

@@ -3,7 +3,7 @@
 
 #include "cli/image/disk_work.h"
 
-enum { DISK_RAW_SMALL_BYTES = 1024 * 1024 * 1024 }; /* up to here its zeros cost little time */
+enum { DISK_RAW_SMALL_BYTES = 1024 * 1024 * 1024 }; /* a smaller raw disk is never converted */
 
 /* Converts work->file to qcow2, in a temporary file that the caller closes. */
 bool disk_convert(struct disk_work *work, enum disk_kind kind, struct disk_file *qcow2);

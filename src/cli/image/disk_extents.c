@@ -24,7 +24,7 @@ static int open_beside(const struct disk_work *work, const char *name)
     return file != NULL ? fcntl(file->fd, F_DUPFD_CLOEXEC, 0) : -1;
 }
 
-/* A stranger's descriptor in /tmp or ~/Downloads must not take a private disk that lies beside it.
+/* An untrusted descriptor in /tmp or ~/Downloads must not read a private disk that lies beside it.
  * VMware, VirtualBox and qemu-img name the extents of NAME.vmdk "NAME-...". */
 static bool belongs(struct disk_work *work, const char *name, const struct stat *extent)
 {

@@ -9,14 +9,14 @@ struct disk_parts {
     size_t count;
     struct {
         uint64_t file_bytes;
-        uint64_t end; /* of its share of the disk, in bytes */
+        uint64_t end; /* where this file's part of the disk ends, in bytes */
     } at[DISK_EXTENTS_MAX];
     int top; /* the file that qemu-img is told to open */
     size_t fd_count;
-    int fds[DISK_EXTENTS_MAX + 2]; /* owned; with room for the output */
+    int fds[DISK_EXTENTS_MAX + 2]; /* the caller closes them; one slot is for the output */
 };
 
-/* Opens the extents that the descriptor work->file names, beside it in its folder or archive.
- * qemu-img gets a new descriptor, which has none of the stranger's text. The caller closes
- * parts->fds, also after a failure. */
+/* Opens the extents that the descriptor work->file names, in its folder or archive. qemu-img gets a
+ * newly written descriptor, which has none of the untrusted text. The caller closes parts->fds,
+ * also after a failure. */
 bool disk_open_extents(struct disk_work *work, struct disk_parts *parts);

@@ -14,12 +14,12 @@
 
 struct search {
     struct disk_work *work;
-    char path[PATH_MAX]; /* of the folder at hand: empty, or with a slash at its end */
+    char path[PATH_MAX]; /* the current folder: empty, or with a slash at its end */
     bool descends;
     size_t entries, matches;
     struct disk_list disks;
     char found[PATH_MAX];       /* the last disk, or the last match of work->choice */
-    struct ppn_failure failure; /* of something that cannot be read, and so may be a disk */
+    struct ppn_failure failure; /* set if something that may be a disk is unreadable */
 };
 
 static bool is_disk(struct search *search, uint64_t size)
@@ -116,7 +116,7 @@ bool disk_is_no_companion(struct disk_work *work, const struct disk_look *look)
         return true;
     if (disk_name_is_snapshot(name)) /* the disk beside it has old data */
         return DISK_FAIL(work, "it is %s; %s", companion->what, companion->cure);
-    /* Settings know their own disks, while a folder may also have those of other VMs. */
+    /* Prefer the disks that the settings name, because a folder may hold those of other VMs. */
     list_named(look->sample.head, &search.disks);
     if (search.disks.count > 0)
         return DISK_FAIL(work, "it is %s, not a disk. Add the disk that it names: %s",

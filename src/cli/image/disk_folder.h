@@ -7,7 +7,7 @@
 
 enum { DISK_FOLDER_ENTRIES_MAX = 10000 };
 
-/* The one disk in `folder` and the folders right below it, or the one that work->choice names. It
+/* Finds the only disk in `folder` and its direct subfolders, or the one that work->choice names. It
  * never guesses among several. */
 bool disk_folder_choose(struct disk_work *work, const char *folder, char path[static PATH_MAX]);
 

@@ -26,7 +26,7 @@ struct child {
     pid_t parent;
 };
 
-/* Opened here, because the user nobody may be unable to reach the folder. */
+/* The parent opens the program, because the user nobody may be unable to reach its folder. */
 static int open_own(struct disk_work *work, const char *name)
 {
     char path[OS_PROGRAM_MAX];
@@ -50,7 +50,7 @@ static bool limit(unsigned resource, uint64_t most)
 /* A core limit of 1, unlike 0, also stops a dump into a pipe. */
 static bool set_limits(const struct disk_helper *helper)
 {
-#ifndef __SANITIZE_ADDRESS__ /* it reserves terabytes */
+#ifndef __SANITIZE_ADDRESS__ /* AddressSanitizer reserves terabytes */
     if (!limit(RLIMIT_AS, (uint64_t)MEMORY_MIB << 20))
         return false;
 #endif
@@ -61,7 +61,7 @@ static bool set_limits(const struct disk_helper *helper)
 static bool set_descriptors(const struct disk_helper *helper, const struct child *child)
 {
     int input = helper->input >= 0 ? helper->input : open("/dev/null", O_RDWR | O_CLOEXEC);
-    /* Nobody reads its complaints before its end, so writing them must not block. */
+    /* Its standard error is read only after it has ended, so a write there must not block. */
     if (input < 0 || dup2(input, STDIN_FILENO) < 0 || dup2(child->out[1], STDOUT_FILENO) < 0 ||
         dup2(child->err[1], STDERR_FILENO) < 0 || fcntl(STDERR_FILENO, F_SETFL, O_NONBLOCK) != 0)
         return false;

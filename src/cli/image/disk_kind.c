@@ -86,7 +86,7 @@ static bool has(struct ppn_slice bytes, size_t at, const char *magic, size_t siz
     return bytes.size >= at + size && memcmp(bytes.data + at, magic, size) == 0;
 }
 
-/* Both read zeros beyond the end. */
+/* `little` and `big` decode an integer, and read zeros beyond the end of `bytes`. */
 static uint64_t little(struct ppn_slice bytes, size_t at, size_t size)
 {
     uint64_t value = 0;
@@ -191,7 +191,7 @@ static enum ppn_error check_qcow2(const struct disk_sample *sample, struct ppn_f
     if (sample->size < DISK_SECTOR || big(sample->head, QCOW2_L1_TABLE, 8) >= sample->size ||
         big(sample->head, QCOW2_REFCOUNT_TABLE, 8) >= sample->size)
         return cut_off_if(true, failure);
-    /* The node's own rules, except for snapshots: the conversion leaves those behind. */
+    /* Apply the node's own checks, but allow snapshots, because the conversion drops them. */
     memcpy(header, sample->head.data, sample->head.size);
     memset(header + QCOW2_SNAPSHOTS, 0, 4);
     return image_inspect(ppn_slice(header, sample->head.size), sample->size, &facts, failure);
@@ -264,7 +264,7 @@ enum ppn_error disk_kind_check(const struct disk_sample *sample, struct ppn_fail
         return check_vhd(sample, failure);
     if (kind == DISK_VDI)
         return check_vdi(sample, failure);
-    if (kind == DISK_VHDX) /* QEMU finds each larger cut */
+    if (kind == DISK_VHDX) /* QEMU itself detects a cut at a sector's end */
         return cut_off_if(sample->size % DISK_SECTOR != 0, failure);
     return cut_off_if(kind == DISK_XZ && xz_is_cut(sample->tail), failure);
 }

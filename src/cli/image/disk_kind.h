@@ -31,7 +31,7 @@ enum disk_kind {
     DISK_ZIP,
     DISK_TAR,
     DISK_ISO,
-    DISK_FOREIGN /* known to be no disk */
+    DISK_FOREIGN /* known not to be a disk */
 };
 
 struct disk_sample {
@@ -51,7 +51,7 @@ enum ppn_error disk_kind_check_head(struct ppn_slice head, struct ppn_failure *f
 
 bool disk_kind_is_packed(enum disk_kind kind);
 
-/* The word of qemu-img or ppn-unpack for it. */
+/* The name that qemu-img or ppn-unpack has for this format. */
 const char *disk_kind_word(enum disk_kind kind);
 
 /* The sectors of the disk in a DISK_VMDK or DISK_VMDK_PART. */

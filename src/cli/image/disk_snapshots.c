@@ -11,8 +11,8 @@
 #define FLAT_ENDING       "-flat.vmdk"
 
 struct search {
-    const char *disk;   /* its name, without the folder */
-    const char *prefix; /* of the names that `visit` gets, from the disk's folder */
+    const char *disk;   /* the disk's file name, without its folder */
+    const char *prefix; /* the subfolder being searched, relative to the disk's folder */
     char found[UNPACK_NAME_MAX + 1];
 };
 

@@ -70,7 +70,7 @@ struct ppn_slice disk_text_start(struct ppn_slice head, char start[static DISK_T
 
 const char *disk_vmdk_encoding(struct ppn_slice text)
 {
-    /* VMware writes the code page of its Windows. */
+    /* VMware writes the descriptor in the code page of the Windows that it runs on. */
     static const char *const pages[][2] = {
         {"windows-1250", "CP1250"}, {"windows-1251", "CP1251"}, {"windows-1253", "CP1253"},
         {"windows-1254", "CP1254"}, {"windows-1255", "CP1255"}, {"windows-1256", "CP1256"},
@@ -125,7 +125,7 @@ static enum ppn_error read_extent(const char *line, const char *at, struct disk_
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "PPN cannot read its extent '%.100s'; export the disk again as one file",
                         line);
-    /* The ending keeps a stranger's descriptor from taking a private file of the same folder. */
+    /* Only these endings count, so that an untrusted descriptor cannot read any private file. */
     if (strpbrk(extent->name, "/\\") != NULL ||
         !(disk_name_ends(extent->name, ".vmdk") || disk_name_ends(extent->name, ".img") ||
           disk_name_ends(extent->name, ".raw")))
@@ -182,7 +182,7 @@ enum ppn_error disk_manifest_next(struct ppn_slice *text, struct disk_digest *di
     return PPN_OK;
 }
 
-/* The size of the first `size` bytes of the name without one of these endings. */
+/* Returns `size` less the length of the first of `endings` that name[0..size) ends with. */
 static size_t without(const char *name, size_t size, const char *const *endings)
 {
     for (; *endings != NULL; endings++) {

@@ -35,8 +35,7 @@ struct disk_extents {
 /* The start of a file as UTF-8, up to its first NUL. It is written into `start`. */
 struct ppn_slice disk_text_start(struct ppn_slice head, char start[static DISK_TEXT_START_MAX + 1]);
 
-/* iconv's name for the encoding of a descriptor that is no UTF-8. It is always one of a fixed list.
- */
+/* Returns iconv's name for the encoding of a descriptor that is not UTF-8, from a fixed list. */
 const char *disk_vmdk_encoding(struct ppn_slice text);
 
 /* Refuses the descriptor of a snapshot or of an encrypted disk. */
@@ -55,11 +54,11 @@ struct disk_digest {
 enum ppn_error disk_manifest_next(struct ppn_slice *text, struct disk_digest *digest,
                                   struct ppn_failure *failure) PPN_CHECK;
 
-/* Case does not matter. */
+/* Whether `name` ends with `ending`, ignoring case. */
 bool disk_name_ends(const char *name, const char *ending);
 
 /* Whether it ends like a disk or an archive, also before an ending such as ".gz". */
 bool disk_name_is_like_disk(const char *name);
 
-/* "/x/My Shop.vmdk.xz" gives "my-shop". False: nothing is left of it. */
+/* Makes an image's name: "/x/My Shop.vmdk.xz" gives "my-shop". False: no name remains. */
 bool disk_default_name(const char *path, char name[static PPN_NAME_MAX + 1]);

@@ -14,7 +14,7 @@ struct unpacking {
     struct disk_work *work;
     struct disk_files *files;
     struct disk_file *open; /* the file that is being written, or NULL */
-    bool looked;            /* at its first bytes */
+    bool looked;            /* its first bytes have been checked */
     uint64_t allowed;       /* for cli_file_write */
     struct disk_ovf ovf;
     struct unpack_record record;
@@ -78,7 +78,7 @@ static bool cannot_write(struct disk_work *work, int error)
     return false;
 }
 
-/* Spares the wait for a compressed file that is no disk. In an archive it might lie beside one. */
+/* Refuses a compressed non-disk early. Not so in an archive, where a disk may still follow. */
 static bool look_early(struct unpacking *u)
 {
     struct disk_look look;
@@ -135,7 +135,7 @@ static bool extract(struct unpacking *u, enum disk_kind packing)
         return false;
     bool good = true;
     while (good && next_record(u, helper.out)) {
-        /* The helper shares the position in the file. */
+        /* The helper shares this descriptor's file offset, which thus shows its progress. */
         cli_progress_bytes(&work->progress, (uint64_t)lseek(work->file.fd, 0, SEEK_CUR),
                            work->file.size, "Unpacking");
         good = take_record(u);

@@ -96,14 +96,14 @@ static bool recode(struct ppn_slice text, struct ppn_writer *out)
 bool disk_read_descriptor(struct disk_work *work, const struct disk_file *file,
                           struct ppn_slice *text)
 {
-    enum { GROWTH = 3 }; /* of a byte of any code page, in UTF-8 */
+    enum { GROWTH = 3 }; /* a byte of any code page takes at most this many in UTF-8 */
     struct ppn_slice stored;
     if (!disk_read_text(work, file, &stored))
         return false;
     void *bytes = malloc(GROWTH * stored.size + 1);
     if (bytes != NULL) {
         struct ppn_writer out = ppn_writer(bytes, GROWTH * stored.size + 1);
-        /* If its own name is no UTF-8, the copy has kept the old encoding of all names. */
+        /* If the descriptor's own name is not UTF-8, its extents kept their old encoding too. */
         bool copied_as_is = work->path != NULL && !is_utf8(input_string(work->path));
         if (input_is_utf16(stored) || is_utf8(stored) || copied_as_is || !recode(stored, &out))
             input_text(stored, &out);
@@ -134,9 +134,9 @@ static void choose_folder(struct disk_work *work)
     for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++) {
         struct statfs about;
         if (usual[i] == NULL || access(usual[i], W_OK) != 0 || statfs(usual[i], &about) != 0 ||
-            about.f_type == TMPFS_MAGIC) /* that is the memory of the VMs */
+            about.f_type == TMPFS_MAGIC) /* tmpfs would take memory from the VMs */
             continue;
-        if (spare(&about) / 2 > most) { /* an earlier one wins, unless this has far more */
+        if (spare(&about) / 2 > most) { /* a later folder needs twice the room to win */
             most = spare(&about);
             best = usual[i];
         }

@@ -29,19 +29,19 @@ struct disk_files {
 struct disk_work {
     struct cli_progress progress;
     const char *source;          /* what the user gave, for messages */
-    const char *path;            /* of `file`, while that is the user's own; else NULL */
-    const char *choice;          /* --disk, until an archive has it; or NULL */
-    struct disk_file file;       /* the file at hand; its descriptor is borrowed */
-    struct disk_files *archive;  /* which holds it, or NULL */
+    const char *path;            /* the path of `file`, or NULL once that is a temporary one */
+    const char *choice;          /* --disk, until it has been found; or NULL */
+    struct disk_file file;       /* the current file; its descriptor is borrowed */
+    struct disk_files *archive;  /* the archive that holds `file`, or NULL */
     bool uefi, windows;          /* an OVF said so */
     bool unchecked;              /* --no-boot-check */
     char folder[PATH_MAX];       /* for temporary files; chosen at the first need */
     char said[DISK_MESSAGE_MAX]; /* the last message */
-    bool full;                   /* that was about room */
+    bool full;                   /* the last failure was a lack of disk space */
     bool curable;                /* the same file may work with more room, or with --disk */
 };
 
-/* The sample of disk_kind.h, and its bytes. */
+/* The first and last bytes of a file, and the kind that they show (disk_kind.h). */
 struct disk_look {
     struct disk_sample sample;
     enum disk_kind kind;
@@ -55,7 +55,7 @@ void disk_say(struct disk_work *work, const char *format, ...)
 
 bool disk_look(struct disk_work *work, const struct disk_file *file, struct disk_look *look);
 
-/* A small file, whole. The caller frees text->data. */
+/* Reads a whole file of at most DISK_TEXT_MAX bytes. The caller frees text->data. */
 bool disk_read_text(struct disk_work *work, const struct disk_file *file, struct ppn_slice *text);
 
 /* The same for a VMDK descriptor, with the names in the encoding of the files beside it. */
@@ -68,11 +68,11 @@ bool disk_digest(struct disk_work *work, const struct disk_file *file, size_t di
 
 /* A new temporary file: in TMPDIR, or else in the usual folder that has the most room. */
 int disk_temporary(struct disk_work *work);
-/* `error` is the errno of making or writing one. */
+/* Explains `error`, the errno from creating or writing a temporary file. */
 void disk_say_unwritable(struct disk_work *work, int error);
 
-/* The file `name` in the folder of the archive's entry `beside`, or NULL. A zip does not tell the
- * code page of its names, so one that differs only outside ASCII counts too, if no other does. */
+/* Finds the file `name` in the folder of the archive's entry `beside`, or returns NULL. A zip does
+ * not state its code page, so a single name that differs only outside ASCII matches too. */
 const struct disk_file *disk_files_find(const struct disk_files *files, const char *beside,
                                         const char *name);
 void disk_files_free(struct disk_files *files);

@@ -23,8 +23,8 @@ enum { VALIDATOR_MAX = 256, BLOCK_BYTES = 256 * 1024, PAGE_START_BYTES = 512, KE
 /* Why we stopped a transfer. */
 enum stop { STOP_NONE, STOP_CHANGED, STOP_WEB_PAGE, STOP_NO_DISK, STOP_NO_ROOM, STOP_WRITE };
 
-/* The part holds the first `size` bytes of the file that `validator` and `total` describe. Those
- * two are stored beside the part, and change only while it is empty. */
+/* `part` is the partial download: the first `size` bytes of the file that `validator` and `total`
+ * describe. Those two are stored beside the part, and change only while it is empty. */
 struct transfer {
     struct cli *cli;
     struct cli_download *part;
@@ -43,7 +43,7 @@ struct transfer {
     enum stop stop;
     int write_errno;
     uint64_t allowed;           /* for cli_file_write */
-    struct ppn_failure refusal; /* of STOP_NO_DISK */
+    struct ppn_failure refusal; /* the reason for STOP_NO_DISK */
 };
 
 static bool write_failed(struct transfer *transfer, int number)
@@ -83,7 +83,7 @@ static bool save_source(struct transfer *transfer)
     return error == PPN_OK || write_failed(transfer, error == PPN_ERROR_NO_SPACE ? ENOSPC : EIO);
 }
 
-/* "" if the answer has none. The next call overwrites it. */
+/* Returns a header of the response, or "". The next call overwrites it. */
 static const char *header(const struct transfer *transfer, const char *name)
 {
     struct curl_header *found = NULL;
@@ -149,7 +149,7 @@ static bool may_be_disk(struct transfer *transfer)
     uint8_t head[DISK_HEAD_MAX];
     struct disk_sample sample = {ppn_slice(head, sizeof(head)), ppn_slice("", 0), sizeof(head)};
     if (pread(transfer->part->fd, head, sizeof(head), 0) != sizeof(head))
-        return true; /* whoever reads it next tells why */
+        return true; /* the next reader reports the error */
     if (disk_kind_check_head(sample.head, &transfer->refusal) != PPN_OK)
         return false;
     if (!transfer->must_boot || disk_kind_of(&sample) != DISK_RAW ||
@@ -179,7 +179,7 @@ static bool store(struct transfer *transfer, struct ppn_slice bytes)
     return transfer->stop == STOP_NONE;
 }
 
-/* A Wi-Fi login page answers in the server's place, and must not cost us the part. */
+/* A captive portal may answer in the server's place. Its page must not replace the part. */
 static bool begin_answer(struct transfer *transfer, struct ppn_slice start)
 {
     if (cli_http_status(&transfer->http) == 206)
@@ -222,7 +222,7 @@ static bool can_resume(const struct transfer *transfer)
            (transfer->validator[0] != '\0' || transfer->checksum != NULL);
 }
 
-/* It asks for the part's last byte again, so that a whole part needs no special case. */
+/* Requests the part's last byte again, so that a complete part needs no special case. */
 static CURLcode request(struct transfer *transfer)
 {
     char range[CLI_TEXT_MAX], condition[VALIDATOR_MAX + CLI_TEXT_MAX];
@@ -293,7 +293,7 @@ static int give_up(struct transfer *transfer, CURLcode result)
                    ? stopped(transfer)
                    : cli_http_failed(transfer->cli, &transfer->http, result);
     transfer->part->server_failed = transfer->stop != STOP_WRITE && transfer->stop != STOP_NO_ROOM;
-    /* A disk that stays full harms more than a lost part does: VMs may be on it. */
+    /* A disk that stays full does more harm than a lost part, because VMs may be on it. */
     if (transfer->stop == STOP_WRITE || transfer->stop == STOP_NO_DISK ||
         holds_web_page(transfer->part))
         (void)empty_part(transfer);
@@ -321,7 +321,7 @@ static int fetch(struct transfer *transfer)
             return give_up(transfer, result);
         if (transfer->stop == STOP_CHANGED && empty_part(transfer))
             continue;
-        /* In the middle of a download, a server that cannot be reached is a network that drops. */
+        /* Once bytes have come, an unreachable server means a network outage, so wait for it. */
         bool away = reached && cli_http_status(&transfer->http) == 0;
         bool waits =
             transfer->stop == STOP_NONE && (away || cli_http_is_transient(&transfer->http, result));

@@ -31,7 +31,7 @@ bool cli_is_url(const char *text)
     return scheme > 0 && strncmp(text + scheme, "://", 3) == 0;
 }
 
-/* NULL: malformed. A space is taken, because browsers show URLs that way. */
+/* Returns NULL for a malformed URL. Spaces are allowed, because browsers show URLs with them. */
 static CURLU *parse(const char *url)
 {
     CURLU *parts = curl_url();
@@ -63,7 +63,7 @@ void cli_url_file_name(const char *url, char *name, size_t capacity)
     curl_url_cleanup(parts);
 }
 
-/* A query may hold a token, which is as secret as a password. */
+/* Strips all secrets from a URL for messages. Its query may hold a token, so that goes too. */
 static void show(const char *url, char shown[static CLI_URL_SHOWN_MAX])
 {
     static const CURLUPart secrets[] = {CURLUPART_USER, CURLUPART_PASSWORD, CURLUPART_QUERY,
@@ -147,7 +147,7 @@ bool cli_http_was_redirected(const struct cli_http *http, CURLcode result)
     return count > 0 && result != CURLE_OK && result != CURLE_TOO_MANY_REDIRECTS;
 }
 
-/* The host and port of the last request. A path may hold a token. "" for a URL without a host. */
+/* The host and port of the last request, or "". The path is left out: it may hold a token. */
 static void last_server(const struct cli_http *http, char server[static CLI_URL_SHOWN_MAX])
 {
     char *url = NULL, *host = NULL, *port = NULL;

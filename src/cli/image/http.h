@@ -26,7 +26,7 @@ int cli_http_fail(const struct cli *cli, const char *format, ...)
 /* Prepares a GET. After CLI_OK the caller calls curl_easy_cleanup; else the error was printed. */
 int cli_http_open(const struct cli *cli, const char *url, struct cli_http *http);
 
-/* Of the last answer; 0 if there was none. */
+/* The HTTP status of the last response; 0 if there was none. */
 long cli_http_status(const struct cli_http *http);
 
 /* Whether the same request may well succeed a moment later. */

@@ -14,9 +14,9 @@
 #include "cli/image/image_stream.h"
 #include "image/image_format.h"
 
-enum { QUICK_BYTES = 1024 * 1024 }; /* the node's own verdict on such a file comes at once */
+enum { QUICK_BYTES = 1024 * 1024 }; /* the node itself refuses so small a file at once */
 
-/* So that nobody waits for work that no node takes. Returns the exit code. */
+/* Checks first that the node answers, so that no conversion is wasted. Returns the exit code. */
 static int node_answers(struct cli *cli)
 {
     int code = CLI_OK;
@@ -37,7 +37,7 @@ static int upload(struct cli *cli, struct disk_work *work, const struct disk_fil
                   const struct cli_image_request *request)
 {
     char target[CLI_IMAGE_TARGET_MAX], query[CLI_IMAGE_TARGET_MAX / 2] = "";
-    /* Only what was asked for, because a node of 0.2.0 refuses the last two. */
+    /* Send only the parameters that were given, because a node of 0.2.0 refuses the last two. */
     add_parameter(query, sizeof(query), "sha256", request->sha256);
     add_parameter(query, sizeof(query), "firmware", request->firmware);
     add_parameter(query, sizeof(query), "boot", request->unchecked ? "unchecked" : NULL);
@@ -59,7 +59,7 @@ static bool examine(struct disk_work *work, enum disk_kind *kind)
     *kind = look.kind;
     if (!(work->unchecked && look.kind != DISK_FOREIGN) && !disk_is_no_companion(work, &look))
         return false;
-    /* Such a file is a raw disk, so no conversion will ask this. */
+    /* A flat extent is uploaded as a raw disk, so the check before a conversion would miss it. */
     if (look.kind == DISK_RAW &&
         disk_name_ends(work->path != NULL ? work->path : work->file.name, "-flat.vmdk") &&
         !disk_has_present_state(work))
@@ -165,8 +165,8 @@ static bool is_large_and_sparse(const struct disk_work *work)
            (uint64_t)about.st_blocks * 512 < work->file.size / 2;
 }
 
-/* Programs know a raw image by the SHA-256 of their file, and to compute that, each node must read
- * all its holes. A person is better served by a small qcow2. No node takes a longer raw file. */
+/* A raw file keeps its bytes, because scripts know the image by its SHA-256. It is converted only
+ * if it is too long for a node, or sparse and added by hand: each node would read all its holes. */
 static bool stays_as_it_is(const struct cli *cli, const struct disk_work *work, enum disk_kind kind,
                            const struct cli_image_request *request)
 {

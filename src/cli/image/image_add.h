@@ -15,7 +15,7 @@ struct cli_image_request {
     const char *name;
     const char *source;   /* the file's name in messages */
     const char *path;     /* NULL, or where it lies: the extents of a VMDK may be beside it */
-    const char *sha256;   /* NULL, or the sum of the file as it is; for a URL also a SHA-512 */
+    const char *sha256;   /* NULL, or the checksum of the file as given; for a URL also SHA-512 */
     const char *disk;     /* NULL, or which disk of an archive */
     const char *firmware; /* NULL, "bios" or "uefi" */
     bool unchecked;       /* take it even if it seems unable to boot */

@@ -14,8 +14,8 @@ struct upload {
     uint64_t size;
     json_t *image;
     struct ppn_failure failure;
-    bool error_line; /* the node sent one */
-    bool begun;      /* it sent progress */
+    bool error_line; /* the node sent an error line */
+    bool begun;      /* the node sent a progress line */
 };
 
 static void on_upload(void *context, uint64_t sent)

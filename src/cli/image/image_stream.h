@@ -8,7 +8,7 @@
 
 enum { CLI_IMAGE_TARGET_MAX = 512 };
 
-/* With --json, ends the lines with this error, as the node does. */
+/* With --json, prints the error as the last line of the stream, as the node would. */
 void cli_image_error_line(const struct cli *cli, enum ppn_error code, const char *message);
 
 /* POST or PUT; with fd >= 0 its next `size` bytes are the body. Prints the result. Returns the exit

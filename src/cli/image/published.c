@@ -32,7 +32,7 @@ static bool names_file(struct ppn_slice name, const char *file)
     return ppn_slice_equal(name, input_string(file));
 }
 
-/* What stands in the place of the file's sum; empty if the line is about something else. */
+/* Returns the word that a line gives as the file's checksum; empty if it is about another file. */
 static struct ppn_slice sum_in_line(struct ppn_slice line, const char *file)
 {
     struct ppn_slice none = input_string(""), rest = input_trim(line);

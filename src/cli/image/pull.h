@@ -11,10 +11,10 @@
  * the image and the publisher's checksum. */
 int cli_image_pull(struct cli *cli, const char *name, const char *as, const char *sha256);
 
-/* Whether the catalog has this full name. It asks nobody and prints nothing. */
+/* Whether the catalog has this full name. It sends no request and prints nothing. */
 bool cli_image_can_pull(const char *name);
 
-/* Whether the catalog has this full name, and no node of the pool has. */
+/* Whether the catalog has this full name, and no node of the pool has the image. */
 bool cli_image_needs_pull(struct cli *cli, const char *name);
 
 /* Pulls such an image. It prints nothing on standard output, which has the caller's own result. */

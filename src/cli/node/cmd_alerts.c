@@ -160,7 +160,7 @@ static int put_channel(struct cli *cli, json_t *channel, const char *type, const
     return code == CLI_OK ? put_secret(cli, channel, "secret", said[TOKEN]) : code;
 }
 
-/* Before the secret is typed or sent, so that the person can still stop. */
+/* Says who will get the secret before it is typed or sent, so that the user can still stop. */
 static void tell_who_gets_it(const json_t *pool, bool private)
 {
     const json_t *others = json_object_get(pool, "untrusted");

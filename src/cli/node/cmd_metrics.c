@@ -6,7 +6,7 @@
 #include "cli/common/cli.h"
 #include "os/os_file.h"
 
-/* A file outlives the daemon, so it must say when there was no answer. */
+/* A file of metrics outlives the daemon, so it must also show when the daemon did not answer. */
 #define UP_HEAD                                                                                    \
     "# HELP ppn_up Whether ppn-node answered on the machine that wrote these metrics.\n"           \
     "# TYPE ppn_up gauge\n"

@@ -31,7 +31,7 @@ static void progress_text(const json_t *task, char text[static PROGRESS_MAX])
     (void)snprintf(text, PROGRESS_MAX, "%s%s%s", done, total[0] != '\0' ? " of " : "", total);
 }
 
-/* What it does now, or how it ended. */
+/* The task's current step, or the message with which it ended. */
 static const char *latest_text(const json_t *task)
 {
     const json_t *error = json_object_get(task, "error");
@@ -138,7 +138,7 @@ static json_t *pick(const json_t *tasks, const char *word)
     return named;
 }
 
-/* NULL: the error was printed. */
+/* Finds the task that `word` names. After NULL the error has been printed. */
 static json_t *find(struct cli *cli, const char *word, int *code)
 {
     struct api_client_failure missing = {0};

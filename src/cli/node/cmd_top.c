@@ -31,7 +31,7 @@ static struct winsize screen_size(void)
 
 /* ---- once ---- */
 
-/* A node that nobody asked lately answers with the means of up to a minute. */
+/* Whether all rows are fresh. A node that was not asked lately gives means of up to a minute. */
 static bool are_recent(const json_t *rows)
 {
     for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -134,7 +134,7 @@ static void wait_for_key(const struct termios *quiet)
         ended = 1;
 }
 
-/* After the first answer it outlasts a restart of the daemon. */
+/* Refreshes the screen until the user quits. Once it has had an answer, it survives errors. */
 static int show_live(struct cli *cli)
 {
     static const int signals[] = {SIGINT, SIGTERM, SIGQUIT, SIGWINCH};
@@ -176,7 +176,7 @@ static bool speaks_unicode(void)
     return false;
 }
 
-/* A VM goes first if a machine has the same name. */
+/* Shows the time series of a VM or machine. The VM wins if both have this name. */
 static int show_day(struct cli *cli, const char *name, bool machine, uint32_t seconds)
 {
     char rest[64], target[API_TARGET_MAX], *text = NULL;

@@ -10,7 +10,7 @@ enum unit { PERCENT, BYTES, CELSIUS };
 
 enum { BUSY_PERCENT = 90, HOT_CELSIUS = 85, SPARKS_MIN = 12, SPARKS_MAX = 60, LEVELS = 8 };
 
-/* -1: it is not known. A member wrote it, so it may be anything. */
+/* Returns -1 for an unknown or absurd value. Another member wrote it, so it is not trusted. */
 static double number_of(const json_t *value)
 {
     double number = json_is_number(value) ? json_number_value(value) : -1;
@@ -68,7 +68,7 @@ static void add_usage(struct cli_table *table, const json_t *row)
              field(row, "network_transmit_bytes_per_s"));
 }
 
-/* The worst first, or "". */
+/* Describes the node's worst problem, or returns "". */
 static const char *trouble_of(const json_t *node)
 {
     if (is(node, "status", "silent"))
@@ -165,8 +165,8 @@ void cli_top_latest(const struct cli *cli, const json_t *answer, FILE *out)
 static const struct line {
     const char *name, *key;
     enum unit unit;
-    const char *full_key; /* of the value that fills the line */
-    double full;          /* without a key; the line grows to its highest value */
+    const char *full_key; /* names the value at the top of the scale */
+    double full;          /* the top without such a key; a higher value raises it */
 } lines[] = {{"cpu", "cpu_percent", PERCENT, NULL, 100},
              {"memory", "memory_used_bytes", BYTES, "memory_total_bytes", 0},
              {"disk", "disk_used_bytes", BYTES, "disk_total_bytes", 0},
@@ -178,7 +178,7 @@ static const struct line {
              {"battery", "battery_percent", PERCENT, NULL, 100}};
 
 struct summary {
-    double mean, most, last; /* -1: all are gaps */
+    double mean, most, last; /* -1: there is no sample */
 };
 
 static struct summary summarize(const json_t *column, size_t from, size_t to)

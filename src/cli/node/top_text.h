@@ -8,7 +8,7 @@
 /* The answer of GET /v1/figures, as two tables. The busiest VMs come first. */
 void cli_top_latest(const struct cli *cli, const json_t *answer, FILE *out);
 
-/* The day of a machine or VM, with one sparkline for each figure, in `width` columns. Without
- * `unicode` the lines are ASCII. */
+/* Prints the day of a machine or VM, with one sparkline for each metric, in `width` columns.
+ * Without `unicode` the lines are ASCII. */
 void cli_top_day(const struct cli *cli, const json_t *answer, size_t width, bool unicode,
                  FILE *out);

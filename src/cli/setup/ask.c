@@ -114,7 +114,7 @@ static bool ask_member(struct setup_settings *settings)
     return false;
 }
 
-/* usual: what Enter means; NULL: no setting. */
+/* `usual` is the answer that Enter gives. If it is NULL, Enter adds no setting. */
 static bool ask_name(struct setup_settings *settings, const char *question, const char *key,
                      const char *usual)
 {

@@ -14,6 +14,6 @@ bool setup_ask_yes(const char *question);
 /* 1 to count, which is at most 9; Enter means 1. 0: the input ended. */
 int setup_ask_number(int count);
 
-/* Reads an invite that is pasted, maybe in several lines. Errors as of node_options_invite. */
+/* Reads a pasted invite, which may span lines. Its errors are those of node_options_invite. */
 enum ppn_error setup_ask_invite(char invite[static INPUT_INVITE_MAX + 1],
                                 struct ppn_failure *failure) PPN_CHECK;

@@ -23,7 +23,7 @@ enum { INSTALL_S = 2 * 3600, SHA256_TEXT = 2 * crypto_hash_sha256_BYTES + 1 };
 
 struct plan {
     bool invites, installs;
-    char version[ENROLL_FACT_MAX + 1]; /* what it had; "": no PPN */
+    char version[ENROLL_FACT_MAX + 1]; /* the version that it had; "": no PPN */
     char system[ENROLL_FACT_MAX + 1];
 };
 
@@ -48,7 +48,7 @@ static int add_ssh_option(struct enroll *enroll, int letter)
     return CLI_OK;
 }
 
-/* ssh hands both parts to a shell if its configuration has a ProxyCommand. */
+/* Allows only safe characters, because ssh hands user and host to a shell in a ProxyCommand. */
 static int take_destination(struct enroll *enroll, const char *text)
 {
     const char *at = strrchr(text, '@');
@@ -80,7 +80,7 @@ static int take_setting(struct enroll *enroll, const char *pair)
     return CLI_OK;
 }
 
-/* A typing error must not show only after the installation. */
+/* Checks the settings here, so that a typing error shows before the installation. */
 static int check_settings(struct enroll *enroll)
 {
     static uint8_t text[SETUP_SETTINGS_MAX * (sizeof(struct setup_setting) + 8)];
@@ -143,7 +143,7 @@ static bool was_invited_here(const struct enroll *enroll)
     return strcmp(network, cli_text(enroll->here, "network_id")) == 0;
 }
 
-/* A machine that was off does not know that it was revoked. */
+/* Asks our own log, because a machine that was off does not know that it was revoked. */
 static bool is_revoked(struct enroll *enroll)
 {
     const char *text = cli_text(enroll->there, "id");
@@ -214,7 +214,7 @@ static int plan_package(struct enroll *enroll, struct plan *plan)
     return CLI_OK;
 }
 
-/* Behind its provider's NAT a server does not know its address. */
+/* Behind its provider's NAT a server does not know its public address, so this passes it on. */
 static void plan_advertise(struct enroll *enroll)
 {
     char address[OS_ENDPOINT_TEXT];
@@ -331,7 +331,7 @@ static int wake(struct enroll *enroll, struct plan *plan)
     return code == CLI_OK && plan->invites ? check_invite(enroll) : code;
 }
 
-/* A member that keeps control of the pool against --rented is no success. */
+/* Prints the result. It fails if --rented was given, but the member keeps its full rights. */
 static int report(struct enroll *enroll, const struct plan *plan, const json_t *node, bool json)
 {
     const char *name = cli_text(node, "name");
@@ -409,7 +409,7 @@ int cmd_enroll(struct cli *cli, int argc, char **argv)
     if (code != CLI_OK || cli->exit >= 0)
         return code;
     bool json = cli->json;
-    cli->json = false; /* the calls on the way would print their answers, and so the invite */
+    cli->json = false; /* the calls below would print their answers, including the invite */
     enroll.here = cli_call(cli, API_GET, "/v1/status", NULL, NULL, &code);
     if (code == CLI_OK && strcmp(cli_text(enroll.here, "phase"), "member") != 0)
         code = enroll_fail(&enroll, CLI_REFUSED,

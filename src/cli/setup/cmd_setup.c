@@ -30,7 +30,7 @@
 enum { OPTION_CHECK = CLI_LONG, OPTION_ENCRYPT, OPTION_NO_ENCRYPT, OPTION_SWAP, OPTION_KEYED };
 enum { LOCK_WAIT_MS = 180000 };
 
-/* These are also options, as for ppn-node. */
+/* Settings that can also be given as options (--KEY VALUE), as for ppn-node. */
 static const char *const keys[] = {
     "found",     "admin-key",     "recovery-key",  "guest-range", "seed",       "token",
     "name",      "state-dir",     "listen",        "advertise",   "interface",  "mesh",
@@ -67,7 +67,7 @@ static enum ppn_error read_invite(const char *value, char *invite, struct ppn_fa
                                      : node_options_invite_piped(invite, failure);
 }
 
-/* The invite itself is kept, in a file that only root can read: its own file may go. */
+/* Stores the invite itself and not the name of its file, which may be deleted later. */
 static int take_setting(struct setup *setup, struct ppn_slice key, const char *value)
 {
     char invite[INPUT_INVITE_MAX + 1];
@@ -87,7 +87,7 @@ static int take_setting(struct setup *setup, struct ppn_slice key, const char *v
 static int take_pair(struct setup *setup, const char *pair)
 {
     size_t size = strcspn(pair, "=");
-    if (pair[size] == '\0') /* it is not repeated, because it may be an invite */
+    if (pair[size] == '\0') /* do not print it: it may be an invite */
         return cli_usage(setup->cli, "write each setting as KEY=VALUE: found=NAME starts a pool, "
                                      "seed=HOST or token=@FILE joins one");
     return take_setting(setup, ppn_slice(pair, size), pair + size + 1);
@@ -171,7 +171,7 @@ static int read_present(struct setup *setup)
     use_socket(setup, setup->old);
     json_decref(setup->status);
     setup->status = setup_status(setup->cli);
-    /* A purge deletes the settings and keeps the pool. Opening the store is no mere check. */
+    /* A purge deletes the settings but keeps the pool. --check must not open the store. */
     const char *given = setup_given(&setup->given, "state-dir");
     read_path(setup->old, "state-dir", SETUP_STATE_DIR, folder);
     if (setup->status == NULL && !setup->check)
@@ -216,14 +216,14 @@ static bool on_name(void *context, const char *name)
     return *(bool *)context;
 }
 
-/* ppn-node closes its folder to all others, and the service may write anything in it. */
+/* The state folder must be empty: ppn-node closes it to others, and may overwrite anything. */
 static bool is_free(const char *folder)
 {
     bool empty = true;
     return os_directory_each(folder, on_name, &empty, NULL) != PPN_OK || empty;
 }
 
-/* The machine's keys stay with its VMs. */
+/* Refuses a new state folder that lacks this machine's keys, which must stay with its VMs. */
 static int check_state_dir(const struct setup *setup)
 {
     const char *wanted = setup_given(&setup->given, "state-dir");
@@ -312,7 +312,7 @@ static int check(struct setup *setup)
 
 /* ---- changes ---- */
 
-/* The way back when the admin key is lost: words that the person writes on paper. */
+/* Shows a new recovery phrase, with which the owner regains control if the admin key is lost. */
 static int add_recovery_key(struct setup *setup)
 {
     struct input_setting key;
@@ -369,7 +369,7 @@ static int apply(struct setup *setup)
     return CLI_OK;
 }
 
-/* It is held until this process ends. */
+/* Takes the lock against a second ppn setup, and holds it until this process ends. */
 static int lock(void)
 {
     struct ppn_failure failure;

@@ -23,8 +23,8 @@ struct enroll {
     struct enroll_package package;
     struct enroll_ssh ssh;
     struct cli_progress progress;
-    json_t *here;  /* the status of our node */
-    json_t *there; /* the last one of the other machine's; NULL: none answered */
+    json_t *here;  /* the status of this machine's node */
+    json_t *there; /* the other machine's last status; NULL: no node answered */
 };
 
 /* Prints the text after "ppn enroll: ", without control characters. Returns `code`. */
@@ -34,7 +34,7 @@ int enroll_fail(struct enroll *enroll, int code, const char *format, ...)
 /* Runs a step of remote.sh, and explains a failure. Returns an exit code. */
 int enroll_step(struct enroll *enroll, const char *what, const char *words, struct ppn_slice data);
 
-/* Takes `there` from the last step's report. */
+/* Sets enroll->there from the report of the last step. */
 void enroll_take_status(struct enroll *enroll);
 
 /* Whether the other machine's node says that it is a member. */

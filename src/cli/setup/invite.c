@@ -12,9 +12,9 @@
 #include "input/text.h"
 #include "os/os_file.h"
 
-enum { NAME_BYTES = 16, USABLE_MS = 60000 }; /* an invite that ends sooner is not used again */
+enum { NAME_BYTES = 16, USABLE_MS = 60000 }; /* an invite that expires sooner is not reused */
 
-/* Both folders are in memory, and only their owner can write there. */
+/* Where the invite is saved. Both folders are in memory, and only their owner can write there. */
 static bool kept_path(const char *machine, char path[static OS_PATH_MAX])
 {
     const char *folder = geteuid() == 0 ? "/run" : getenv("XDG_RUNTIME_DIR");
@@ -27,7 +27,7 @@ static bool kept_path(const char *machine, char path[static OS_PATH_MAX])
            snprintf(path, OS_PATH_MAX, "%s/ppn-enroll-%s", folder, hex) < OS_PATH_MAX;
 }
 
-/* False: there is none, or it lets nobody in. */
+/* Reads the saved invite for `machine`. False: there is none, or it is no longer open. */
 static bool find_kept(const struct admission *log, const char *machine,
                       struct admission_token *token, struct admission_invite *invite)
 {
@@ -65,7 +65,7 @@ static int make_invite(struct cli *cli, const struct cli_keys *keys, const char 
         return code;
     json_t *body = json_pack("{s:i, s:i, s:s}", "uses", 1, "ttl_seconds", ENROLL_INVITE_TTL_S,
                              "rights", ppn_rights_text(rights, words));
-    /* Ctrl-C must not come between making and keeping it, but must work at a passphrase. */
+    /* Ctrl-C is blocked until the invite is saved, except where a passphrase may be asked for. */
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_BLOCK, here ? NULL : &all, &before);
     code = here ? cli_sign_invite(cli, keys, body, &answer)
@@ -75,7 +75,7 @@ static int make_invite(struct cli *cli, const struct cli_keys *keys, const char 
         (void)fputs("ppn enroll: the node's answer holds no invite\n", stderr);
         code = CLI_FAILED;
     }
-    /* If it cannot be kept, it only stays open until it expires. */
+    /* If saving fails, the only harm is that the invite stays open until it expires. */
     if (code == CLI_OK && kept_path(machine, path))
         (void)!os_file_replace(path, input_string(text), 0600, NULL);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
@@ -83,7 +83,7 @@ static int make_invite(struct cli *cli, const struct cli_keys *keys, const char 
     return code;
 }
 
-/* What this prints is progress here, so it goes to standard error. */
+/* Closes the saved invite. Its message is only progress here, so it goes to standard error. */
 static int close_kept(struct cli *cli, const struct cli_keys *keys,
                       const struct admission_invite *kept)
 {

@@ -73,7 +73,7 @@ static int find_way(struct enroll *enroll, struct ppn_endpoint *way)
     return enroll_ssh_forward(&enroll->ssh, target, &way->port) ? CLI_OK : CLI_FAILED;
 }
 
-/* The endpoints of a token are only hints: the log knows its key. */
+/* Replaces the token's endpoints. They are only hints: the log knows an invite by its key. */
 static int invite(struct enroll *enroll, char text[static ADMISSION_TOKEN_TEXT_MAX])
 {
     struct admission_token token;
@@ -197,11 +197,11 @@ int enroll_meet(struct enroll *enroll, json_t **node)
     for (; setup_clock_ms() < end_ms; setup_pause_ms(POLL_MS)) {
         json_decref(*node);
         *node = find_node(enroll);
-        /* The version comes with its profile, which also holds its addresses. */
+        /* The version arrives in the member's profile, so its addresses are known then, too. */
         if (strcmp(cli_text(*node, "state"), "alive") == 0 &&
             strcmp(cli_text(*node, "version"), cli_text(enroll->there, "version")) == 0)
             return CLI_OK;
-        /* The machine may give the id of another member: one that is heard is left alone. */
+        /* The machine could claim another member's id, so a live member is never redirected. */
         if (*node != NULL && strcmp(cli_text(*node, "state"), "alive") != 0 &&
             setup_clock_ms() > call_ms) {
             set_peer_endpoint(enroll, cli_text(*node, "id"));

@@ -13,7 +13,7 @@ json_t *setup_status(struct cli *cli);
  * file: the text of its settings. */
 void setup_next_steps(struct cli *cli, struct ppn_slice file);
 
-/* The same for a machine that has no pool yet. */
+/* Says what to do next on a machine that has no pool yet. */
 void setup_first_steps(const struct cli *cli);
 
 /* Where text for people goes: with --json, standard output has only the status. */

@@ -15,7 +15,7 @@ struct setup_encryption {
 /* The value of --swap. */
 bool setup_swap_wish_parse(const char *word, enum setup_swap_wish *wish);
 
-/* Before anything changes: refuses --encrypt if the paper would have to be typed, and cannot. */
+/* Refuses --encrypt, before any change, if it needs the recovery phrase but has no terminal. */
 int setup_encryption_check(struct cli *cli, const struct setup_encryption *wish, bool founds);
 
 /* Carries out the options. With `asks`, it offers on the terminal what they leave open. */

@@ -14,7 +14,7 @@ struct enroll_package {
     size_t size;
 };
 
-/* path NULL: the installed package, if there is one; it gets its bytes from enroll_package_load. */
+/* With `path` NULL this means the installed package, if any; enroll_package_load repacks it. */
 bool enroll_package_open(const char *path, struct enroll_package *package);
 bool enroll_package_load(struct enroll_package *package);
 

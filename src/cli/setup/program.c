@@ -51,7 +51,7 @@ static _Noreturn void start(const struct setup_program *program, int input, int 
     _exit(SETUP_NOT_STARTED);
 }
 
-/* A file in memory, so that nobody waits for the program to read it. */
+/* Puts the input into a memory file, so that writing it never waits for the program. */
 static int open_input(const struct setup_program *program)
 {
     int fd = memfd_create("input", MFD_CLOEXEC);
@@ -79,7 +79,7 @@ static void take(struct pollfd *from, struct setup_output *output)
     output->text[output->size] = '\0';
 }
 
-/* A child of the program may keep the pipes open, so their end is not waited for. */
+/* Collects output until the program exits. Its children may hold the pipes open for longer. */
 static int collect(const struct setup_program *program, pid_t pid, int out, int err,
                    struct setup_result *result)
 {

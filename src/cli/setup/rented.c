@@ -12,7 +12,7 @@
 
 enum { LIST_MAX = 1024 * 1024 };
 
-/* Others than root keep a list of their own, and read root's too. */
+/* Users other than root keep a list of their own, and read root's too. */
 static void own_path(char path[static OS_PATH_MAX])
 {
     const char *home = getenv("HOME");

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The list of machines that were enrolled with --rented. A machine can claim that it is new, so only
- * this side can know that it must not be invited as an own one. */
+/* The list of machines that were enrolled with --rented. A machine can claim to be new, so only
+ * this list keeps it from being invited later with the rights of an own machine. */
 
 #include <stdbool.h>
 
@@ -10,7 +10,7 @@
 
 #define ENROLL_RENTED_FILE "/etc/ppn/rented-hosts"
 
-/* A machine is known by each of its names: words without blanks, ended by NULL. */
+/* `names` are all names of one machine: words without blanks, followed by NULL. */
 bool enroll_was_rented(const char *const *names);
 enum ppn_error enroll_remember(const char *const *names, bool rented,
                                struct ppn_failure *failure) PPN_CHECK;

@@ -48,7 +48,7 @@ static bool is_active(const char *unit)
     return setup_try(SETUP_ARGV("systemctl", "is-active", "-q", unit));
 }
 
-/* The unit of ConnMan gets an argument that names PPN's interfaces. */
+/* Whether ConnMan runs with the argument that makes it ignore PPN's interfaces. */
 static bool connman_knows(void)
 {
     char path[64];
@@ -66,7 +66,7 @@ static bool connman_knows(void)
     return knows;
 }
 
-/* Only lines before the first block count for all interfaces. */
+/* The line goes at the top, because only lines before the first block apply to all interfaces. */
 static void tell_dhcpcd(void)
 {
     static const char first_line[] = "1i " DHCPCD_LINE;
@@ -85,8 +85,8 @@ static void tell_dhcpcd(void)
                     stderr);
 }
 
-/* All but dhcpcd have a file of the package, and only need to read it. ppn doctor reports one that
- * did not. */
+/* Makes network managers leave PPN's interfaces alone. The package has a file for each but dhcpcd,
+ * so they only need to reload. ppn doctor reports one that did not. */
 static void tell_network_managers(void)
 {
     if (is_active("NetworkManager"))

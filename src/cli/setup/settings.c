@@ -155,7 +155,7 @@ static void write_setting(struct ppn_writer *out, const struct setup_setting *se
     put(out, "\n");
 }
 
-/* False: no given setting replaces this line. */
+/* Writes the given settings that replace the line `old`. False: there are none. */
 static bool replace_line(const struct input_setting *old, const struct setup_settings *settings,
                          bool *written, struct ppn_writer *out)
 {

@@ -46,10 +46,10 @@ bool setup_find(struct ppn_slice file, const char *key, struct input_setting *se
 void setup_merge(struct ppn_slice file, const struct setup_settings *settings,
                  struct ppn_writer *out);
 
-/* The number of the line in `file` that line `number` of `merged` was; 0 if it was given. */
+/* Maps line `number` of `merged` to its number in `file`; 0 for a newly given setting. */
 uint32_t setup_origin(struct ppn_slice file, struct ppn_slice merged, uint32_t number);
 
-/* Whether the service, in its sandbox, can keep its state in this folder. INVALID. */
+/* INVALID unless the service, in its sandbox, can keep its state in this folder. */
 enum ppn_error setup_check_state_dir(const char *path, struct ppn_failure *failure) PPN_CHECK;
 
 /* Appends the text as one word of a POSIX shell, in quotes if it needs them. */

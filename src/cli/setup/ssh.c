@@ -33,12 +33,12 @@ static const uint8_t script[] = {
 #include "remote_sh.inc"
 };
 
-/* Not in TMPDIR: the path of a socket has at most 107 bytes. The signal handler needs both. */
+/* Not in TMPDIR, since a socket's path has at most 107 bytes. Static for the signal handler. */
 static char folder[] = "/tmp/ppn-enroll-XXXXXX", control[sizeof(folder) + 8];
 
 /* ---- whose ssh it is ---- */
 
-/* sudo drops the variable, but its own process still has it. */
+/* sudo drops SSH_AUTH_SOCK, so it is read from the environment of a parent process. */
 static void find_agent(void)
 {
     static const char name[] = "SSH_AUTH_SOCK=";
@@ -62,7 +62,7 @@ static void find_agent(void)
     }
 }
 
-/* In a shell from "sudo -i" the person acts as root, and plain ssh would use root's keys. */
+/* The user who ran "sudo ppn enroll", whose keys ssh uses. NULL in a shell from "sudo -i". */
 static const struct passwd *caller(void)
 {
     static struct passwd user;
@@ -102,7 +102,7 @@ static bool make_folder(const struct passwd *user)
     }
     (void)snprintf(control, sizeof(control), "%s/ssh", folder);
     for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++) {
-        if (signal(signals[i], on_signal) == SIG_IGN) /* nohup */
+        if (signal(signals[i], on_signal) == SIG_IGN) /* as under nohup */
             (void)signal(signals[i], SIG_IGN);
     }
     return true;
@@ -156,7 +156,7 @@ static bool connect_master(struct enroll_ssh *ssh)
     return false;
 }
 
-/* Without the master, ssh would make a connection of its own; the proxy prevents that. */
+/* If the master connection is gone, ssh would make a new one; the failing proxy prevents that. */
 #define THROUGH_MASTER "ssh", "-F/dev/null", "-S", control, "-oProxyCommand=false", "-T", "-enone"
 
 /* sudo reads one line of its standard input, and leaves the rest to the command. */
@@ -281,7 +281,7 @@ static bool find_root(struct enroll_ssh *ssh)
 
 /* ---- its address ---- */
 
-/* What the person's configuration makes of the destination. */
+/* Asks ssh -G for the host name, user and port that the user's configuration gives. */
 static bool read_config(struct enroll_ssh *ssh)
 {
     struct setup_program show = {
@@ -310,7 +310,7 @@ static bool endpoint_of(const struct sockaddr *from, struct ppn_endpoint *endpoi
     return os_endpoint_from_sockaddr(&address, endpoint);
 }
 
-/* Homes have public addresses too, with IPv6. */
+/* Whether the address is in a local subnet. With IPv6, a home network has public addresses too. */
 static bool is_on_link(const struct ppn_endpoint *endpoint)
 {
     struct ifaddrs *list;
@@ -328,8 +328,8 @@ static bool is_on_link(const struct ppn_endpoint *endpoint)
     return same;
 }
 
-/* A provider may translate the address, so the machine's own word only chooses among those of the
- * name. Else IPv4 is best: every home has it. */
+/* Chooses among the addresses of the host name, and prefers IPv4, which every home has. A provider
+ * may use NAT, so the address that the machine reports (`own`) is only a tiebreak or a fallback. */
 static void find_endpoint(struct enroll_ssh *ssh, const char *own)
 {
     struct ppn_endpoint said = {0}, next;

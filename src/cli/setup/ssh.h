@@ -23,17 +23,17 @@ struct enroll_ssh {
     struct setup_result result; /* of the last step */
     /* Its address as it is reached from here, with port 0; all zero if that is not known. */
     struct ppn_endpoint endpoint;
-    /* Found on this side, so the other machine has no say in them. The address may be "". */
+    /* These are resolved here, so the other machine cannot forge them. The address may be "". */
     char login[INPUT_HOST_MAX + 1], hostname[INPUT_HOST_MAX + 1], port[8],
         address[OS_ENDPOINT_TEXT];
-    bool far;                  /* it is in the internet, or its name is unknown here */
+    bool far;                  /* it is outside the local network, or its name does not resolve */
     const struct passwd *user; /* who called sudo here; NULL: nobody */
     pid_t master;
     enum { ENROLL_AS_USER, ENROLL_SUDO, ENROLL_SUDO_PASSWORD } root;
     char password[ADMISSION_PASSPHRASE_MAX + 1];
 };
 
-/* Logs in and finds the way to root; it may ask for passwords. Always call enroll_ssh_close. */
+/* Logs in and finds out how to become root; may ask for passwords. Always close it afterwards. */
 bool enroll_ssh_open(struct enroll_ssh *ssh);
 void enroll_ssh_close(struct enroll_ssh *ssh);
 

@@ -40,7 +40,7 @@ bool enroll_fact_is(struct ppn_slice report, const char *key, const char *value)
     return ppn_slice_equal(enroll_fact(report, key), input_string(value));
 }
 
-/* -1: it is no number. */
+/* Returns the fact as a number, or -1 if it is none. */
 static long long number(struct ppn_slice report, const char *key)
 {
     char text[ENROLL_FACT_MAX + 1];

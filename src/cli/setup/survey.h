@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What ppn enroll makes of the facts that remote.sh reports. All of it is pure, and trusts no byte
- * of a report. */
+/* Interprets the facts that remote.sh reports to ppn enroll. Pure; a report is untrusted. */
 
 #include "base/facts.h"
 #include "base/slice.h"
@@ -23,8 +22,8 @@ const char *enroll_fact_text(struct ppn_slice report, const char *key,
 
 bool enroll_fact_is(struct ppn_slice report, const char *key, const char *value);
 
-/* Whether PPN can run there. The report was made between these two times of our clock. The
- * failure's sentence follows the machine's name. */
+/* Checks that PPN can run on the reporting machine. The report was made between the two times, by
+ * our clock. The failure's text is worded to follow the machine's name. */
 enum ppn_error enroll_check_machine(struct ppn_slice report, int64_t from_unix_s, int64_t to_unix_s,
                                     struct ppn_failure *failure) PPN_CHECK;
 

@@ -17,8 +17,8 @@
 #include "input/text.h"
 #include "os/os_file.h"
 
-/* The order: swapoff, crypttab, fstab, start. Only the change of fstab counts at the next boot, and it
- * is atomic. */
+/* The steps are: swapoff, write crypttab, write fstab, start the device. Only the change of fstab
+ * affects the next boot, and it is atomic, so a crash leaves the old setup or the new one. */
 
 #define SLEEP_FOLDER "/etc/systemd/sleep.conf.d"
 
@@ -116,7 +116,7 @@ static enum ppn_error name_area(struct job *job, bool encrypt, struct ppn_failur
     return PPN_OK;
 }
 
-/* Without that room, the kernel would end a VM. */
+/* swapoff moves the swapped pages into memory. If they do not fit, the kernel kills a VM. */
 static enum ppn_error check_memory(const struct host_swap *swap, struct ppn_failure *why)
 {
     struct host_memory memory;
@@ -151,7 +151,7 @@ static enum ppn_error read_table(struct table *table, const char *path, struct p
     return whole ? PPN_OK : ppn_fail(why, PPN_ERROR_IO, "cannot read all of %s", path);
 }
 
-/* A symbolic link is kept. */
+/* Replaces the file atomically. If it is a symbolic link, its target is replaced. */
 static enum ppn_error replace(const struct table *table, struct ppn_slice bytes,
                               struct ppn_failure *why)
 {
@@ -251,7 +251,7 @@ static enum ppn_error secure(struct job *job, bool encrypt, struct ppn_failure *
     return error;
 }
 
-/* The key is gone at the next boot, so the machine could not wake. Trying would lose what runs. */
+/* The swap key is gone at the next boot, so a hibernated machine would lose all that ran. */
 static void forbid_hibernation(void)
 {
     static const char text[] = "# Written by ppn setup: swap has a new key at each boot.\n"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Ends the unencrypted swap of this machine, now and after each boot. */
+/* Encrypts or switches off the unencrypted swap of this machine, now and at each boot. */
 
 #include "cli/common/cli.h"
 

@@ -15,7 +15,7 @@
 
 enum { MESSAGE_MAX = 1024 };
 
-/* Beside this program in a build folder, else in the sbin beside its folder. */
+/* Finds ppn-node beside this program (a build folder), else in ../sbin, else by PATH. */
 static void find_node(char path[static PATH_MAX])
 {
     static const char *const places[] = {"ppn-node", "../sbin/ppn-node"};
@@ -31,7 +31,7 @@ static void find_node(char path[static PATH_MAX])
         (void)ppn_text_copy(path, PATH_MAX, "ppn-node");
 }
 
-/* ppn-node names lines of a text that the person has never seen. */
+/* ppn-node numbers the lines of the merged text, so this maps them back to the user's file. */
 static void print_finding(const char *command, struct ppn_slice old, struct ppn_slice merged,
                           struct ppn_slice line)
 {

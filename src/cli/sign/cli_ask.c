@@ -13,8 +13,8 @@
 
 _Static_assert((int)INPUT_SECRET_MAX == (int)ADMISSION_PASSPHRASE_MAX, "one buffer serves both");
 
-/* From the terminal itself, never from standard input: a script that pipes a passphrase has it in a
- * file or in its arguments. */
+/* Reads from the terminal itself, never from standard input. A script that could pipe a passphrase
+ * would keep it in a file or in its arguments. */
 static bool ask(const char *prompt, bool hidden, char text[static INPUT_SECRET_MAX + 1])
 {
     struct termios before, quiet;

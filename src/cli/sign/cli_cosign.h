@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Entries that keys in several places sign: a file goes from one to the next. */
+/* Log entries that need the keys of several machines. A file goes from signer to signer. */
 
 #include "admission/admin/partly_signed.h"
 #include "cli/sign/cli_signer.h"

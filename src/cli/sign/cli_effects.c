@@ -15,7 +15,7 @@ enum { TEXT_MAX = 1024, POLL_MS = 100, CONFIRM_POLLS = 50, PUBLISH_TRIES = 10 };
 
 static void tell(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* One line. Names come from the node, which `ppn --node` does not trust. */
+/* Prints one line without control characters, because `ppn --node` does not trust the node. */
 static void tell(const char *format, ...)
 {
     char text[TEXT_MAX];
@@ -49,7 +49,7 @@ static bool is_answered(const json_t *port)
     return cli_text(port, "node")[0] != '\0';
 }
 
-/* ppn unpublish ends such ports together, at whichever machines they are. */
+/* Whether one ppn unpublish would end both ports, on whichever machines they are. */
 static bool is_same_port(const json_t *a, const json_t *b)
 {
     return same(a, b, "vm_id") && same(a, b, "port") && same(a, b, "protocol") &&
@@ -65,7 +65,7 @@ static bool has_same_port(const json_t *list, const json_t *port)
     return false;
 }
 
-/* A port that is no longer listed went with its VM. One VM may have a port at several machines. */
+/* Whether an open `port` is closed in `list`. One that is not listed was removed with its VM. */
 static bool is_closed_in(const json_t *port, const json_t *list)
 {
     bool closed = false;
@@ -114,7 +114,7 @@ static bool publish_again(struct cli *cli, const json_t *port, struct api_client
     json_t *body = port_request(port);
     struct api_client_call call = {.method = API_POST, .target = target, .body = body};
     enum ppn_error error = PPN_ERROR_EXISTS;
-    /* The haproxy that ends with the last domain holds its ports for a moment. */
+    /* haproxy exits when its last domain is unpublished, and holds its ports for a moment. */
     for (int i = 0; i < PUBLISH_TRIES && error == PPN_ERROR_EXISTS; i++) {
         char *answer = NULL;
         (void)poll(NULL, 0, i * POLL_MS);
@@ -160,7 +160,7 @@ struct effects {
     const struct ppn_node_id *ids; /* of a revoked machine */
 };
 
-/* An earlier identity that is still a member stands for its ports itself. */
+/* Whether the revoked machine signed the port, under an identity that is no member any more. */
 static bool is_of_revoked(const struct effects *effects, const json_t *port)
 {
     const char *text = cli_text(port, "signer_id");
@@ -185,8 +185,8 @@ static void describe(const struct effects *effects, const json_t *port, char tex
     port_text(port, has_place(effects, port) ? cli_text(port, "node") : "NODE", text);
 }
 
-/* The owner's ports that only answered at the revoked machine wait for its replacement. A node of
- * 0.2.0 names no signer. */
+/* Whether a thief may have published the port. If another machine signed it, it only waits for a
+ * replacement. A node of 0.2.0 names no signer, so each port that could be reopened is in doubt. */
 static bool is_in_doubt(const struct effects *effects, const json_t *port)
 {
     return cli_text(port, "signer_id")[0] != '\0' ? is_of_revoked(effects, port)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a decision about one machine does to the others. It is looked at after the decision is in
- * the log, so nothing here can delay or undo a revocation. All output goes to standard error. */
+/* Reports what a decision about one member, such as a revocation, does to others. This runs after
+ * the decision is in the log, so it cannot delay or undo it. All output goes to standard error. */
 
 #include "base/id.h"
 #include "cli/common/cli.h"
@@ -11,10 +11,10 @@
  * member any more. Call this before such a decision. NULL: the node does not list its ports. */
 json_t *cli_ports_before(struct cli *cli);
 
-/* Names the ports that have closed or opened since. Releases `before`. */
+/* Prints the ports that have closed or opened since cli_ports_before. Releases `before`. */
 void cli_ports_name(struct cli *cli, json_t *before);
 
-/* A thief may have published a port, so only its owner's word opens it again. */
+/* What to do with such ports. A thief may have published one, so none is reopened unasked. */
 enum cli_ports {
     CLI_PORTS_NAME, /* changes nothing */
     CLI_PORTS_ASK,  /* on a terminal; else NAME */
@@ -22,9 +22,9 @@ enum cli_ports {
     CLI_PORTS_CLOSE /* unpublishes them, so that no replacement of the machine opens them */
 };
 
-/* Settles the ports that a revocation closed, and those that the revoked machine signed: they still
- * count if another one has replaced it. `ids` are its identities. False: a port that was to be
- * closed may still answer. Releases `before`. */
+/* Applies `how` to the ports that a revocation closed, and to those that the revoked machine
+ * signed, which stay valid if another machine has replaced it. `ids` are its identities. False: a
+ * port that was to be closed may still answer. Releases `before`. */
 bool cli_ports_settle(struct cli *cli, json_t *before, const struct ppn_node_id *ids,
                       uint32_t id_count, enum cli_ports how);
 

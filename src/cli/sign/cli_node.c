@@ -6,7 +6,7 @@
 #include "cli/sign/cli_admin.h"
 #include "input/name.h"
 
-/* Reads a node in an answer of the API. */
+/* Helpers for the JSON object that describes a node in the API. */
 
 bool cli_node_meant(const json_t *node, const char *who)
 {

@@ -61,7 +61,7 @@ static enum ppn_error derive(struct scratch *scratch, struct cli_paper *paper,
     return PPN_OK;
 }
 
-/* One line, or two as on the paper. An empty line ends it. */
+/* Reads the phrase from one line or several, until it has all its words or a line is empty. */
 static enum ppn_error read_words(struct scratch *scratch, const char *prompt,
                                  struct ppn_failure *why)
 {
@@ -79,7 +79,7 @@ static enum ppn_error read_words(struct scratch *scratch, const char *prompt,
     return PPN_OK;
 }
 
-/* `shown`: the words must be those of this key; may be NULL. */
+/* Unless `shown` is NULL, the typed phrase must give that key. */
 static int ask(struct cli *cli, struct scratch *scratch, const struct admission_key *shown,
                struct cli_paper *paper)
 {
@@ -109,7 +109,7 @@ int cli_paper_ask(struct cli *cli, struct cli_paper *paper)
     return code;
 }
 
-/* The screen is cleared, so that the words are typed from the paper and not from above. */
+/* The screen is cleared afterwards, so that the user types the phrase from the written copy. */
 static enum ppn_error show_words(struct scratch *scratch, struct ppn_failure *why)
 {
     (void)snprintf(scratch->prompt, sizeof(scratch->prompt),

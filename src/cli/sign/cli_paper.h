@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The paper, as the key of encrypted disks. Its words come only from the terminal, without echo, and
- * never leave this process. */
+/* The recovery phrase, from which the pool key for encrypted disks is derived. Its words come only
+ * from the terminal, without echo, and never leave this process. */
 
 #include "admission/crypto.h"
 #include "cli/common/cli.h"
@@ -19,7 +19,7 @@ struct cli_paper {
  * as much of its memory as it may. Returns an exit code, and has printed the error. Wipe *paper. */
 int cli_paper_ask(struct cli *cli, struct cli_paper *paper);
 
-/* Shows new words, and has them typed back. */
+/* Shows a new recovery phrase, and has the user type it back. */
 int cli_paper_new(struct cli *cli, struct cli_paper *paper);
 
 /* PUTs the secret. *answer, which the caller releases, is NULL after an error. */

@@ -21,7 +21,7 @@ struct cli_keys {
 
 struct cli_authority;
 
-/* authority: the key is in a VM, and pairs[0] is its operator's. */
+/* The keys that sign an entry. With `authority` the key is in a VM; pairs[0] is its operator's. */
 struct cli_admin {
     bool broken; /* the log of the node that was asked does not verify */
     struct admission *log;
@@ -35,9 +35,9 @@ struct cli_admin {
     struct admission_signer signers[CLI_KEYS_MAX];
 };
 
-/* Hands an envelope to the node. Returns an exit code. */
+/* Sends a signed log entry to the node. Returns an exit code. */
 int cli_admin_submit(struct cli *cli, struct ppn_slice envelope);
 
-/* 64 hexadecimal digits. */
+/* Parses exactly 64 hexadecimal digits. */
 bool cli_parse_hex(const char *text, uint8_t bytes[static 32]);
 bool cli_parse_key(const char *text, struct admission_key *key);

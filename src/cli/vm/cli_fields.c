@@ -62,7 +62,7 @@ static int put(json_t *object, const char *key, json_t *value)
     return CLI_FAILED;
 }
 
-/* The node's refusal names its limit. */
+/* There is no upper check here, because the node's refusal names its limit. */
 static int take_size(struct cli *cli, const struct ppn_field *field, json_t *body)
 {
     enum input_size_use use =

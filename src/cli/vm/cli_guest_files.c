@@ -21,11 +21,11 @@ enum { BAD_LINES_TOLD_MAX = 10 };
 /* One file of keys while it is read. */
 struct source {
     const char *name;
-    bool found; /* by PPN: the person did not name it */
+    bool found; /* PPN found the file; the user did not name it */
     unsigned usable, bad, beyond_limit;
 };
 
-/* Line 0 is the whole file. */
+/* Prints a message about a line of the file, or with line 0 about the whole file. */
 static void tell(const char *path, uint32_t line, const char *verdict, const char *cause)
 {
     char text[PATH_MAX], number[16] = "";
@@ -84,7 +84,7 @@ static void add_keys(struct source *source, struct ppn_slice text, json_t *keys)
     }
     for (enum ppn_error error;
          (error = input_ssh_next(&reader, &key, &why)) != PPN_ERROR_NOT_FOUND;) {
-        /* The key of a certificate lies beside it, so nothing is lost. */
+        /* A certificate is skipped silently, because its key is in the same folder. */
         bool beside = source->found && error == PPN_ERROR_UNSUPPORTED;
         if (error == PPN_OK)
             add_key(source, &key, keys);
@@ -150,7 +150,7 @@ static void add_folder(const char *home, json_t *keys)
             struct source source = {.name = found.gl_pathv[i], .found = true};
             struct stat about;
             bool usual = strncmp(strrchr(source.name, '/'), "/id_", strlen("/id_")) == 0;
-            /* A pipe would block. */
+            /* Only regular files are read, because a pipe would block. */
             if (usual == (round == 0) && (stat(source.name, &about) != 0 || S_ISREG(about.st_mode)))
                 (void)add_file(&source, keys);
         }

@@ -29,7 +29,7 @@ static bool means_file(const char *typed)
            (!ppn_image_name_valid(typed) || (stat(typed, &about) == 0 && S_ISREG(about.st_mode)));
 }
 
-/* A packed file shows what it holds only later, to the node. */
+/* A compressed file passes, because what it holds shows only after unpacking. */
 static bool may_be_iso(struct cli *cli, const char *path, int fd, uint64_t size)
 {
     struct disk_work work = {
@@ -46,7 +46,7 @@ static bool may_be_iso(struct cli *cli, const char *path, int fd, uint64_t size)
     return false;
 }
 
-/* Standard output has the caller's own result. */
+/* Adds the image with its messages on standard error. Standard output is the command's own. */
 static int add_aside(struct cli *cli, int fd, uint64_t size,
                      const struct cli_image_request *request)
 {

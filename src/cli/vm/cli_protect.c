@@ -89,7 +89,7 @@ static bool wants_copy(const json_t *vm)
     return cli_text(vm, "copy")[0] != '\0' && !is_off(vm);
 }
 
-/* False: it has no whole copy. */
+/* Formats the age of the VM's replica. False: it has no complete replica. */
 static bool age_of(const json_t *vm, char age[static CLI_TEXT_MAX])
 {
     /* Rounded up to a second, and never "now". */
@@ -169,7 +169,7 @@ void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *
         return;
     }
     cli_keepers_tell_new(cli, vm);
-    /* Its node chooses the second machine at about the time that it starts the VM. */
+    /* The VM's node chooses the holder at about the time that it starts the VM. */
     for (int polls = 0; polls < NEW_POLLS_MAX && note[0] == '\0'; polls++) {
         json_t *listed = cli_protect_listed(cli, cli_text(vm, "id"));
         bool has_one = listed != NULL && !is_in(listed, "none");

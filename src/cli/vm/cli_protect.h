@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A VM's copy on a second machine, in the options and the output of several commands. */
+/* The options and the output that concern a VM's replica, shared by several commands. */
 
 #include "cli/common/cli_print.h"
 
@@ -24,5 +24,5 @@ json_t *cli_protect_listed(struct cli *cli, const char *id);
 
 void cli_protect_cell(struct cli_table *table, const json_t *vm);
 void cli_protect_show(const struct cli *cli, const json_t *vm);
-/* After ppn run: says so if the VM has no copy, and why. */
+/* After ppn run: says so if the VM has no replica, and why. */
 void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *vm);

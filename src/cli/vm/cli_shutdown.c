@@ -13,7 +13,7 @@
 enum {
     TARGET_MAX = 512,
     POLL_MS = 100,
-    LAG_MS = 300, /* until the list shows what a VM's own node has said */
+    LAG_MS = 300, /* how long the list of VMs lags behind a VM's own node */
     QUIET_MS = 2000,
     PATIENCE_MS = (PPN_SHUTDOWN_WINDOWS_S + 30) * 1000
 };
@@ -45,7 +45,7 @@ static bool is_listed_as_stopping(struct cli *cli, const char *name)
     return stopping;
 }
 
-/* False: it has waited for PATIENCE_MS. */
+/* Sleeps for `ms`. False: the whole wait has reached PATIENCE_MS. */
 static bool pause_for(struct waiting *waiting, long ms)
 {
     int64_t waited_ms = cli_now_ms() - waiting->since_ms;
@@ -58,7 +58,7 @@ static bool pause_for(struct waiting *waiting, long ms)
     return waited_ms < PATIENCE_MS;
 }
 
-/* It asks the list, because each request that changes a VM is a line in the history. */
+/* Polls the list of VMs, because each repeated stop or start would add a line to the history. */
 static bool wait_until_off(struct waiting *waiting)
 {
     while (is_listed_as_stopping(waiting->cli, waiting->vm)) {
@@ -68,7 +68,7 @@ static bool wait_until_off(struct waiting *waiting)
     return true;
 }
 
-/* A refusal has no field for the state, and the text is that of 0.2.0. */
+/* Whether the answer says "stopping". A refusal says so only in its text, as in 0.2.0. */
 static bool says_stopping(const char *text, const struct api_client_failure *failure)
 {
     if (text == NULL)
@@ -81,7 +81,7 @@ static bool says_stopping(const char *text, const struct api_client_failure *fai
 }
 
 /* The list lags behind a VM's own node, so only that node's answer ends the wait. Returns the last
- * answer; NULL: `failure` has it. */
+ * answer, or NULL with the error in `failure`. */
 static char *repeat_while_stopping(struct waiting *waiting, const struct api_client_call *call,
                                    struct api_client_failure *failure)
 {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Waiting for a guest that shuts down. Only routes that every version has are used, so the VM may
- * be on any node. A wait ends after the longest usual time, also if the guest was given a longer
- * one. vm: its name or id. */
+/* Waits for a guest that shuts down. Only routes that every release has are used, so the VM may be
+ * on any node. A wait ends after the longest default grace time, even if the guest was given a
+ * longer one. `vm` is its name or id. */
 
 #include "cli/common/cli.h"
 
-/* False: it is still stopping. */
+/* Returns false if the VM is still stopping when the wait ends. */
 bool cli_wait_until_off(struct cli *cli, const char *vm);
 
 /* Asks the guest to shut down, and returns when it is off. Errors are not printed: the caller's

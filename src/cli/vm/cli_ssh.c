@@ -69,7 +69,7 @@ static const char *path_of(const char *folder, const char *name, char path[stati
     return path;
 }
 
-/* An ssh that reads the file at this moment sees the old text or the new one. */
+/* Replaces the file atomically, because another ssh may be reading it. */
 static bool save(const char *folder, const char *name, const char *before, const char *text)
 {
     char path[FILE_MAX], new_path[FILE_MAX];
@@ -160,8 +160,8 @@ static bool has_content(const char *path)
     return stat(path, &status) == 0 && status.st_size > 0;
 }
 
-/* The request for a certificate, or NULL after a printed error. A key that is there stays, because
- * another ssh may be about to use it. */
+/* Builds the request for a certificate; NULL after a printed error. An existing key is kept,
+ * because another ssh may be about to use it. */
 static json_t *login_request(const struct cli *cli, const char *folder)
 {
     char key[FILE_MAX], public[FILE_MAX], *text;
@@ -247,7 +247,8 @@ void cli_ssh_forget(const char *folder)
     (void)rmdir(folder);
 }
 
-/* The key opens the VM for a day, and Debian 12 has /tmp on the disk. sudo drops the variable. */
+/* Prefers a tmpfs, because the key opens the VM for a day and Debian 12 has /tmp on the disk. sudo
+ * drops XDG_RUNTIME_DIR, so /dev/shm comes next. */
 static const char *folder_in_memory(void)
 {
     const char *run = getenv("XDG_RUNTIME_DIR");

@@ -40,8 +40,8 @@ void cli_ssh_forget(const char *folder);
  * is booting. */
 int cli_ssh_connect(struct cli *cli, const char *vm);
 
-/* Whether a path between quotes in ssh's settings is only a path; says why if not. also_special:
- * further characters that have a meaning at its place. */
+/* Whether ssh takes this path literally between quotes in its settings; prints why if not.
+ * `also_special` has further characters that are special where the path will stand. */
 bool cli_ssh_path_fits(const struct cli *cli, const char *path, const char *also_special);
 /* The path of this program, checked in that way. */
 bool cli_ssh_own_program(const struct cli *cli, char program[static PATH_MAX]);

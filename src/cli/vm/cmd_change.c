@@ -95,12 +95,12 @@ static void print_advice(const json_t *body, const json_t *vm)
                       cli_text(vm, "node"), name, required);
 }
 
-/* Takes `body` over. */
+/* Posts the change and prints its result. Releases `body`. */
 static int change(struct cli *cli, const char *typed, json_t *body)
 {
     char target[TARGET_MAX];
     json_t *answer = NULL;
-    if (cli_iso_given(body)) /* the VM's node may have to fetch it */
+    if (cli_iso_given(body)) /* the VM's node may first have to fetch the ISO */
         api_client_timeout(cli_api(cli), 0);
     int code = cli_target(target, sizeof(target), "vms", typed, "/change")
                    ? cli_simple(cli, API_POST, target, json_incref(body), &answer)

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: ISC
-/* Makes a plain export, or a plain disk, from an encrypted VM and the paper alone.
- *
- * The disk is written straight into the tar, so the output needs no more room than its own. Its size
- * and checksum are known last, so the manifest before it is filled up with spaces. */
+/* Makes an unencrypted export or disk from an encrypted VM, with only the recovery phrase. The disk
+ * is written straight into the tar, so no temporary file needs room. The disk's size and checksum
+ * are known last, so the manifest before it has a fixed size, and is padded with spaces. */
 
 #include <errno.h>
 #include <libgen.h>
@@ -56,7 +55,7 @@ static bool write_header(struct decrypt *decrypt, uint64_t start, const char *na
     return write_at(decrypt, start - EXPORT_BLOCK, header, sizeof(header));
 }
 
-/* Takes the file that has been written from `start` on into the tar and the manifest. */
+/* Adds the tar header and the manifest's checksum for the file that was written at `start`. */
 static bool add_entry(struct decrypt *decrypt, enum vm_manifest_file file, uint64_t start,
                       uint64_t size)
 {

@@ -8,14 +8,14 @@
 
 /* What the drain of a node would do. */
 struct outlook {
-    json_t *plans;    /* of moves */
-    json_t *left;     /* {"id", "name", "why"} */
-    json_t *restarts; /* ids */
-    json_t *rented;   /* ids of those that go to a rented machine */
-    json_t *images;   /* names of those that no other node has */
+    json_t *plans;    /* the plan of each move */
+    json_t *left;     /* VMs that cannot move: {"id", "name", "why"} */
+    json_t *restarts; /* ids of the VMs that need a restart */
+    json_t *rented;   /* ids of the VMs that go to a rented machine */
+    json_t *images;   /* names of the images that no other node has */
 };
 
-/* A refusal is part of the outlook, and no error. */
+/* Asks for a dry run of the VM's move. A refusal is recorded in `left`, and is no error. */
 static void plan_move(struct cli *cli, const json_t *vm, struct outlook *outlook)
 {
     char target[API_TARGET_MAX], *text = NULL;

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: ISC
-/* ppn encrypt. */
 
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 
 enum { TARGET_MAX = 512, OPTION_GRACE = CLI_LONG };
 
-/* The node checks first, so that nobody agrees to what is then refused. */
+/* The node checks first, so that the user is not asked to confirm what would then be refused. */
 static int ask(struct cli *cli, const char *vm)
 {
     char target[TARGET_MAX];

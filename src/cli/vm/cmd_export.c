@@ -24,7 +24,7 @@ struct export
     struct cli_progress progress;
     struct vm_manifest manifest;
     enum vm_manifest_file file;
-    uint64_t got; /* of that file */
+    uint64_t got; /* bytes of that file so far */
     EVP_MD_CTX *sha;
 };
 
@@ -51,7 +51,7 @@ static bool append(struct export *export, struct ppn_slice bytes)
     export->size += bytes.size;
     if (export->size - export->flushed < FLUSH_BYTES)
         return true;
-    export->flushed = export->size; /* a full cache would stall the guests of this machine */
+    export->flushed = export->size; /* many dirty pages would stall this machine's guests */
     return fdatasync(export->out.fd) == 0 || cannot_write(export, errno);
 }
 

@@ -49,8 +49,8 @@ static bool send_rest(struct import *import, struct api_client_failure *failure)
     return api_client_do(cli_api(import->cli), &call, NULL, failure) == PPN_OK;
 }
 
-/* The node says what it lacks, which after its restart may be more than before. It has no files any
- * more when it has all, or when its task has failed. */
+/* Asks the node before each file how much it has, because a restart there may lose some. The node
+ * answers NOT_FOUND once it has everything, or when its task has failed. */
 static bool send_files(struct import *import, struct api_client_failure *failure)
 {
     uint64_t last = 0;
@@ -114,7 +114,7 @@ static int refuse_file(const struct import *import)
     return CLI_FAILED;
 }
 
-/* The checksum of a large file takes minutes, so the pool is asked before. */
+/* Asks for a dry run first, because the checksum of a large file takes minutes. */
 static int ask_first(struct cli *cli, const json_t *body)
 {
     struct ppn_request_id id;

@@ -21,7 +21,7 @@ static int begin(struct cli *cli, const struct wish *wish, const char *target, c
                         "Move %s to a rented machine?", cli_text(plan, "vm"));
     if (code != CLI_OK)
         return code;
-    /* It goes where the plan said, and is restarted only if the plan said so. */
+    /* The VM goes where the plan said, and is restarted only if the plan said so. */
     json_t *body = json_pack("{ss sb sb}", "node", cli_text(plan, "to"), "restart", wish->restart,
                              "allow_restart", restarts);
     return cli_task_run(cli, &wish->task, target, body, NULL);

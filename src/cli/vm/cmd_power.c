@@ -7,7 +7,7 @@
 #include "cli/vm/cli_shutdown.h"
 #include "input/name.h"
 
-/* Stopping and starting VMs. */
+/* ppn stop, kill, thaw, start and restart. */
 
 enum { TARGET_MAX = 512, OPTION_GRACE = CLI_LONG };
 
@@ -16,7 +16,7 @@ static const struct option plain_options[] = {CLI_COMMON_OPTIONS};
 /* Returns an exit code. */
 typedef int action_fn(struct cli *cli, const char *vm, void *context);
 
-/* One or more VMs, each by itself; the first failure gives the exit code, the rest go on. */
+/* Runs `action` for each VM, also after a failure. The first failure gives the exit code. */
 static int each(struct cli *cli, int argc, char **argv, action_fn *action, void *context)
 {
     int code = CLI_OK;
@@ -171,7 +171,7 @@ static bool host_has_tasks(struct cli *cli, const char *name)
     return has;
 }
 
-/* For a node without tasks this program takes both steps itself. The output is the same. */
+/* If the VM's node is too old for tasks, this program stops and starts the VM itself. */
 static int restart_one(struct cli *cli, const char *vm, void *context)
 {
     const struct cli_task *options = context;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* ppn protect: what a VM asks for. ppn copies: what a machine holds. */
+/* ppn protect sets up a VM's replica. ppn copies lists the replicas that a machine holds. */
 
 #include <string.h>
 #include <time.h>
@@ -12,7 +12,7 @@
 enum {
     TARGET_MAX = 512,
     POLL_MS = 200,
-    /* Its node tries other machines after a refusal, and a holder may be starting. */
+    /* The source tries other holders after a refusal, and a holder may be starting. */
     TROUBLE_PATIENCE_MS = 30 * 1000,
     NO_HOLDER_PATIENCE_MS = 6 * 1000
 };
@@ -31,7 +31,7 @@ static bool has_arrived(const json_t *vm, const json_t *changed, int64_t asked_u
             strcmp(named, cli_text(vm, "node")) == 0);
 }
 
-/* Why it gets no further; "": it does. */
+/* Says why the replica makes no progress, or returns "" if it does. */
 static const char *trouble_of(const json_t *vm)
 {
     if (vm == NULL)
@@ -55,7 +55,7 @@ static int give_up(struct cli *cli, const json_t *changed, const json_t *vm)
     return cli_failed(cli, &failed);
 }
 
-/* *vm: as it is listed at the end. */
+/* Requests an update of the replica, and waits for it. *vm becomes the VM as last listed. */
 static int wait_for_copy(struct cli *cli, const json_t *changed, json_t **vm)
 {
     static const struct timespec pause = {0, POLL_MS * 1000000L};

@@ -25,7 +25,7 @@ enum {
     UNUSED_S = 2 * 24 * 3600 /* by then its certificate has expired */
 };
 
-/* The locked folder, to be closed by the caller, or -1. */
+/* Opens and locks the folder. Returns a descriptor that the caller closes, or -1. */
 static int lock_folder(const char *folder, int how)
 {
     int fd = open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -94,7 +94,7 @@ static int prepare(struct cli *cli, char *top, const char *destination)
 static int print_settings(struct cli *cli, const char *top)
 {
     char program[PATH_MAX], socket[PATH_MAX], here[PATH_MAX] = "";
-    /* ssh will run in any directory. */
+    /* The socket's path must be absolute, because ssh may run in any directory. */
     if (cli->socket[0] != '/' && getcwd(here, sizeof(here)) == NULL)
         return cli_ssh_error(cli, "the current directory");
     if (snprintf(socket, sizeof(socket), "%s%s%s", here, here[0] != '\0' ? "/" : "", cli->socket) >=

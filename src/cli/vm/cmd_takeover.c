@@ -8,7 +8,7 @@
 
 /* A node that has just started needs a minute to know that another one is gone. */
 enum { UNSURE_PATIENCE_MS = 75000 };
-/* Until this node has heard that the holder has the VM. */
+/* How long this node may take to learn that the holder has taken the VM over. */
 enum { LISTED_PATIENCE_MS = 20000 };
 
 static bool has_problem(const json_t *vm)
@@ -21,7 +21,7 @@ static bool moves_on(const json_t *vm)
     return cli_text(vm, "onward")[0] != '\0';
 }
 
-/* The texts may come from any member. */
+/* Strips control characters, because the texts may come from any member. */
 static void print_line(FILE *out, const char *start, const char *middle, const char *end)
 {
     char line[2 * PPN_FAILURE_TEXT_MAX];
@@ -41,7 +41,7 @@ static void print_vm(FILE *out, const json_t *vm)
             print_line(out, "  ", "Way out: ", cli_text(vm, "fix"));
         return;
     }
-    /* Rounded up, because the age is a promise. */
+    /* Rounded up, because the message promises "at most". */
     if (age_s < 120)
         (void)snprintf(age, sizeof(age), "%lld s", (long long)age_s);
     else if (age_s < 7200)
@@ -63,7 +63,7 @@ static void print_vm(FILE *out, const json_t *vm)
             print_line(out, "  ", "Lost: ", json_string_value(json_array_get(lost, i)));
 }
 
-/* "ID@NODE" for each VM that can come back, so that no other copy is started than the one shown. */
+/* Lists "ID@NODE" for each VM that can come back, so that only the replicas shown are started. */
 static json_t *choose(const json_t *plan)
 {
     const json_t *vms = json_object_get(plan, "vms");
@@ -96,7 +96,7 @@ static void print_plan(FILE *out, const json_t *plan, size_t chosen)
                       node, node);
 }
 
-/* NULL: the error was printed. */
+/* Posts `body`, and repeats that while the node is BUSY. After NULL the error has been printed. */
 static json_t *ask(struct cli *cli, const char *target, json_t *body, int *code)
 {
     struct api_client_call call = {.method = API_POST, .target = target, .body = body};
@@ -121,7 +121,7 @@ static json_t *ask(struct cli *cli, const char *target, json_t *body, int *code)
     return answer;
 }
 
-/* Replaces the task of the VM by its last state. */
+/* Follows the takeover task of one VM, and stores its last state in `vm`. */
 static int follow(struct cli *cli, const struct cli_task *task, json_t *vm)
 {
     struct cli_task quiet = *task;
@@ -157,7 +157,7 @@ static void await_listing(struct cli *cli, const char *target, json_t *body)
     json_decref(body);
 }
 
-/* The holder has the VM now, and must not run it. */
+/* Moves an encrypted VM from the holder, which must not run it, to the planned machine. */
 static int move_on(struct cli *cli, const struct cli_task *task, json_t *vm)
 {
     const char *name = cli_text(vm, "name"), *onward = cli_text(vm, "onward");
@@ -181,7 +181,7 @@ static int move_on(struct cli *cli, const struct cli_task *task, json_t *vm)
     return code;
 }
 
-/* Brings the outcome of each VM into the plan. */
+/* Runs the takeover, and writes the outcome for each VM into `plan`. */
 static int carry_out(struct cli *cli, const struct cli_task *task, const char *target, json_t *body,
                      json_t *plan)
 {

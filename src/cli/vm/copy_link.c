@@ -15,7 +15,7 @@
 
 enum {
     PAUSE_MS = 500,
-    PATIENCE_MS = 15 * 60 * 1000, /* NODE_SPOOL_IDLE_S */
+    PATIENCE_MS = 15 * 60 * 1000, /* the same as NODE_SPOOL_IDLE_S */
     ASK_S = 10,
     CLEAN_TRIES = 60,
     CLEAN_WAIT_MS = 5000,
@@ -43,7 +43,7 @@ static json_t *ask(struct api_client *client, enum api_method method, const char
     return answer;
 }
 
-/* True: nothing is left to do. */
+/* Cancels the task, or deletes its files once it has ended. True: nothing is left to do. */
 static bool clean_once(struct api_client *client, const char *id)
 {
     struct api_client_failure failure = {0};
@@ -62,7 +62,7 @@ static bool clean_once(struct api_client *client, const char *id)
     return finished && (answer != NULL || failure.failure.code == PPN_ERROR_NOT_FOUND);
 }
 
-/* In a session of its own, so that neither Ctrl-C nor a closed terminal ends it. */
+/* Cleans up if ppn dies. It has its own session, so that Ctrl-C or a hangup does not end it. */
 _Noreturn static void guard(const struct copy_link *link, int fd)
 {
     char byte = 0;
@@ -87,7 +87,7 @@ void copy_link_open(struct copy_link *link, struct cli *cli, json_t *body)
     cli_new_request_id(&id);
     ppn_request_id_text(&id, link->id);
     (void)json_object_set_new(body, "id", json_string(link->id));
-    if (pipe2(ends, O_CLOEXEC) != 0) /* the node cleans up by itself, only later */
+    if (pipe2(ends, O_CLOEXEC) != 0) /* without a guard the node cleans up later */
         return;
     link->guard = fork();
     if (link->guard == 0) {

@@ -9,12 +9,12 @@
 #include "cli/common/cli_task.h"
 #include "vm/json/vm_manifest.h"
 
-/* The way to the files of a task (/v1/tasks/ID/files). */
+/* Access to the files of a clone task on its node (/v1/tasks/ID/files). */
 struct copy_link {
     struct cli *cli;
     char id[PPN_UUID_TEXT];
     char node[2 * PPN_ID_SIZE + 1];
-    int64_t moved_ms; /* when a byte last moved */
+    int64_t moved_ms; /* when a byte was last transferred */
     pid_t guard;
     int guard_fd;
 };
@@ -22,20 +22,20 @@ struct copy_link {
 /* Chooses the id of the task and puts it into `body`. From now on, if this program ends in any way
  * before copy_link_release, another process cancels the task and removes its files. */
 void copy_link_open(struct copy_link *link, struct cli *cli, json_t *body);
-/* Takes the node from the task. */
+/* Stores which node runs the task. */
 void copy_link_bind(struct copy_link *link, const json_t *task);
-/* With `clean` it first waits a while for the task to be cancelled and its files to be removed. */
+/* Ends the guard process. With `clean`, first waits a while for it to clean up the task. */
 void copy_link_release(struct copy_link *link, bool clean);
 
 void copy_link_target(const struct copy_link *link, enum vm_manifest_file file, uint64_t offset,
                       char target[static API_TARGET_MAX]);
-/* The bytes of the file that the task's node has. It waits for that node as long as the node would
- * wait for this one. NOT_FOUND: the task has no files (any more). */
+/* Asks how many bytes of the file the task's node has. It waits for an absent node as long as that
+ * node would wait for this program. NOT_FOUND: the task has no files (any more). */
 struct cli_progress;
 enum ppn_error copy_link_size(struct copy_link *link, enum vm_manifest_file file,
                               struct cli_progress *progress, uint64_t *size,
                               struct api_client_failure *failure) PPN_CHECK;
-/* After a transfer that broke. False: nothing has moved for too long. */
+/* Pauses before a broken transfer is tried again. False: there was no progress for too long. */
 bool copy_link_retry(struct copy_link *link);
 
 /* Reads the options of a new VM into `body`. False: cli->exit says why. */

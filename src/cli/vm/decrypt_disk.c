@@ -15,7 +15,7 @@
 enum {
     NAME_BYTES = 64,
     EMPTY_DISK_MAX = 1024 * 1024, /* the tables of an empty qcow2 of 4 TiB */
-    CHECK_FOUND_LEAKS = 3         /* an exit code of qemu-img; a power cut leaves those */
+    CHECK_FOUND_LEAKS = 3         /* an exit code of qemu-img; a power cut leaves leaks */
 };
 
 struct decryption {
@@ -38,13 +38,13 @@ static json_t *file_node(int fd, uint64_t start, uint64_t size)
                      size > 0 ? json_integer((json_int_t)size) : NULL, "file", file);
 }
 
-/* No header is believed about what lies below a file. */
+/* The backing file is always given, because the one that a header names is not trusted. */
 static json_t *qcow2_node(json_t *file, json_t *backing)
 {
     return json_pack("{s:s, s:o, s:o}", "driver", "qcow2", "file", file, "backing", backing);
 }
 
-/* Takes the node. The caller frees the result; NULL: out of memory. */
+/* Turns a block node into a "json:" file name, which the caller frees, or NULL. Releases `node`. */
 static char *name_of(json_t *node)
 {
     char *text = node != NULL ? json_dumps(node, JSON_COMPACT) : NULL, *name = NULL;
@@ -55,7 +55,7 @@ static char *name_of(json_t *node)
     return name;
 }
 
-/* QEMU wants the size of a part in whole sectors, and a tar fills the last one up. */
+/* Names the decrypted disk for qemu-img. Sizes are rounded up to sectors, which a tar pads. */
 static char *clear_name(const struct decrypt_source *source)
 {
     json_t *node = json_null();
@@ -68,13 +68,13 @@ static char *clear_name(const struct decrypt_source *source)
     return name_of(qcow2_node(node, json_null()));
 }
 
-/* Returns whether the disk of the output has become too full meanwhile. */
+/* Shows the progress of qemu-img. Returns true if the output's disk fills up meanwhile. */
 static bool follow(struct decryption *decryption)
 {
     struct disk_helper *helper = &decryption->helper;
     struct cli_progress *progress = &decryption->source->file.work.progress;
     char number[sizeof("100")];
-    size_t size = sizeof(number); /* of the digits after a bracket; too many: there is none */
+    size_t size = sizeof(number); /* digits read after '('; the maximum: not in a number */
     for (int byte; (byte = getc(helper->out)) != EOF;) {
         if (byte == '(') {
             size = 0;
@@ -117,7 +117,7 @@ static bool explain(struct decryption *decryption)
     return DISK_FAIL(work, "its disk is damaged; try another copy (%.160s)", cause);
 }
 
-/* `target`: the one file that it may write; -1: none. */
+/* Runs qemu-img with the key. `target` is the only file that it may write, or -1. */
 static bool run(struct decryption *decryption, const char *const *argv, int target)
 {
     struct decrypt_source *source = decryption->source;

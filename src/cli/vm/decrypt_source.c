@@ -21,7 +21,7 @@ enum { PACK_BYTES_MAX = 16 * 1024 * 1024 };
 
 #define REFUSE(source, ...) DISK_FAIL(&(source)->file.work, __VA_ARGS__)
 
-/* Without O_NONBLOCK a pipe in the place of a file would be waited for. */
+/* Without O_NONBLOCK, a FIFO in the place of a file would block the open. */
 static enum ppn_error open_inside(const struct decrypt_source *source, const char *name, int *fd)
 {
     return os_file_open_beneath(source->file.work.source, name, O_RDONLY | O_NONBLOCK, 0, fd, NULL);
@@ -115,7 +115,7 @@ static bool read_record(struct decrypt_source *source, struct vm_record *record)
     return true;
 }
 
-/* After a cut in "ppn encrypt", a new file may not be in its place yet. */
+/* After an interrupted "ppn encrypt", a new file may not have been moved into place yet. */
 static bool open_vm(struct decrypt_source *source)
 {
     static const char new_disk[] = VM_CONVERSION_NEW "/disk.qcow2";
@@ -140,7 +140,7 @@ static bool open_vm(struct decrypt_source *source)
     return true;
 }
 
-/* ---- the folder of a copy ---- */
+/* ---- the folder of a replica ---- */
 
 static void keep_small(struct decrypt_source *source, enum vm_small small, struct ppn_slice content)
 {
@@ -228,7 +228,7 @@ static bool open_folder(struct decrypt_source *source)
 {
     struct pipe_search search = {.source = source};
     (void)!os_directory_each(source->file.work.source, look_for_pipe, &search, NULL);
-    if (search.found) /* the reader of a record would wait for ever */
+    if (search.found) /* reading it would block for ever */
         return REFUSE(source, "it has a pipe in the place of a file; copy the folder again");
     if (open_inside(source, "lock", &source->lock_fd) == PPN_OK &&
         flock(source->lock_fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)

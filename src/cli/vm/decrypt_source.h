@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What `ppn decrypt` reads: the folder of a VM, the folder of a copy, or an export. It may come from
- * a stolen or a rented machine, and is only opened for reading. A function that returns false has
- * printed why. */
+/* What `ppn decrypt` reads: the folder of a VM, the folder of a replica, or an export. It may come
+ * from a stolen or a rented machine, and is only opened for reading. A function that returns false
+ * has printed why. */
 
 #include <sys/stat.h>
 
@@ -26,12 +26,12 @@ struct decrypt_source {
     int lock_fd;                                     /* keeps the VM from starting; -1: none */
     struct decrypt_layer layers[DECRYPT_LAYERS_MAX]; /* the lowest first */
     uint32_t layer_count;
-    uint8_t *smalls[VM_SMALLS]; /* NULL: it has none */
+    uint8_t *smalls[VM_SMALLS]; /* firmware state; NULL: the VM has none */
     size_t small_sizes[VM_SMALLS];
 };
 
-/* All that takes no time and no key. Close it also after a failure. */
+/* Opens the source, with all checks that are quick and need no key. Close it even if this fails. */
 bool decrypt_source_open(struct decrypt_source *source);
-/* False: a file of the disk has changed since then. */
+/* False: a file of the disk has changed since decrypt_source_open. */
 bool decrypt_source_unchanged(struct decrypt_source *source);
 void decrypt_source_close(struct decrypt_source *source);

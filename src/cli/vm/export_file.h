@@ -12,8 +12,8 @@ enum { EXPORT_BLOCK = 512 }; /* of a tar */
 
 struct export_file {
     const char *path;
-    bool replaces;       /* a file that has this name */
-    char part[PATH_MAX]; /* its name until it is whole; "": it has none */
+    bool replaces;       /* an existing file at `path` may be replaced */
+    char part[PATH_MAX]; /* its temporary name; "": it has none */
     int fd;
 };
 
@@ -21,7 +21,7 @@ struct export_file {
 int export_file_create(struct export_file *file);
 /* Makes it durable, and gives it its name. */
 int export_file_finish(struct export_file *file);
-/* A file that was not finished is gone then. */
+/* Closes the file, and deletes it unless it was finished. */
 void export_file_close(struct export_file *file);
 
 void export_tar_header(const char *name, uint64_t size, char header[static EXPORT_BLOCK]);

@@ -52,7 +52,7 @@ static bool open_regular(struct disk_work *work)
     return S_ISREG(about.st_mode) || DISK_FAIL(work, "it is no regular file; save it to one first");
 }
 
-/* An entry that belongs to no export is named in `odd`, since the manifest may explain it. */
+/* An unknown or repeated entry is only noted in `odd`, because a manifest error says more. */
 static void take_member(const char *path, struct member found, struct member *members, char *odd)
 {
     const char *name = strncmp(path, "./", 2) == 0 ? path + 2 : path;

@@ -10,10 +10,10 @@
 struct import_file {
     struct disk_work work; /* set `source` and `progress.cli` */
     struct vm_manifest manifest;
-    uint64_t starts[VM_MANIFEST_FILES]; /* in work.file.fd */
+    uint64_t starts[VM_MANIFEST_FILES]; /* the offset of each file in work.file.fd */
 };
 
-/* All that takes no time: the entries, the manifest, the sizes, and the header and tables of the
- * disk. The caller closes work.file.fd. */
+/* Opens the export and makes the quick checks: the entries, the manifest, the sizes, and the header
+ * and tables of the disk. The caller closes work.file.fd. */
 bool import_file_open(struct import_file *file);
 bool import_file_check_sums(struct import_file *file);

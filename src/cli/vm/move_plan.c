@@ -12,7 +12,6 @@ bool cli_plan_is(const json_t *plan, const char *way)
     return strcmp(cli_text(plan, "way"), way) == 0;
 }
 
-/* A note has no full stop of its own. */
 static void print_note(FILE *out, const char *note)
 {
     char text[SENTENCE_MAX];

@@ -31,7 +31,6 @@ static void tell_image(struct cli *cli, const char *name)
     json_decref(images);
 }
 
-/* Prints hints below the table. */
 static void tell_more(struct cli *cli, const struct run_request *ask, unsigned fitting, bool named)
 {
     const char *image = cli_text(ask->body, "image");

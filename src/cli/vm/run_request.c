@@ -33,7 +33,7 @@ enum {
     OPTION_NO_ENCRYPT
 };
 
-/* Beside those of the table of fields. */
+/* The options that do not come from the table of a VM's fields. */
 static const struct option own_options[] = {
     {"ssh-key", required_argument, NULL, OPTION_KEY},
     {"password", no_argument, NULL, OPTION_PASSWORD},

@@ -13,10 +13,10 @@ struct run_request {
     char id[PPN_UUID_TEXT];
 };
 
-/* Fills a request that is zero but for dry_run. False: cli->exit says why. Always call
- * run_request_free afterwards. */
+/* Reads the arguments into `ask`, which must be all zeros except for dry_run. After false,
+ * cli->exit has the exit code. Always call run_request_free afterwards. */
 bool run_request_read(struct cli *cli, struct run_request *ask, int argc, char **argv);
 void run_request_free(struct run_request *ask);
 
-/* Takes the value over. Ends the program if it is NULL. */
+/* Sets a field of the body, and takes over `value`. Exits if that is NULL. */
 void run_request_set(struct run_request *ask, const char *key, json_t *value);

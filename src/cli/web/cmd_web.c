@@ -22,7 +22,7 @@ static void pass_keys(void)
     json_decref(keys);
 }
 
-/* Returns only if it failed. */
+/* Replaces this process with ppn-web, and returns only if that fails. */
 static int become_server(const struct cli *cli, const char *node, const char *port, bool open)
 {
     char program[OS_PROGRAM_MAX], *socket = realpath(cli->socket, NULL); /* for its children */
