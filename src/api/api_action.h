@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A route that a backend brings itself, with its own reader of the body. The router only finds it,
- * checks who asks, and decodes the path and the query. */
+/* A route that the backend defines itself, and whose body it parses itself. The router only matches
+ * it, checks who is calling, and decodes the path and the query. */
 
 #include <jansson.h>
 
@@ -20,7 +20,7 @@ struct api_action {
     const char *path;       /* after "/v1/"; up to two of its segments may be a star */
     const char *query;      /* the parameters it knows, space-separated; NULL: none */
     enum api_route_shape shape;
-    bool local; /* never taken from another member */
+    bool local; /* only for local users; other members are refused */
 };
 
 /* The segment of the path that stood for the first (0) or second (1) star, decoded; or "". */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Who asks on a socket of this machine, for the history: "cli:anna", "web:anna" or "device:phone".
- * The kernel names the user. The header PPN-Actor only tells that the user came through the page,
- * and names a device only on the socket that nobody but the devices' ppn-web can open. */
+/* Identifies the user of a local request, for the history: "cli:anna", "web:anna", "device:phone".
+ * The kernel names the user. The header PPN-Actor only says that the user came through the web
+ * page. It may name a device only on the socket that is reserved for the devices' ppn-web. */
 
 #include <stdbool.h>
 
@@ -21,5 +21,5 @@ struct api_actor {
 /* `header` may be NULL. Behind sudo the user is the one who logged in, where the kernel knows it. */
 struct api_actor api_actor_of_socket(int fd, const char *header, bool for_devices);
 
-/* Takes the words of another member, or of the disk. False: they are no actor. Each may be NULL. */
+/* Validates an actor from a member or from the disk. False: it is invalid, or a text is NULL. */
 bool api_actor_read(const char *via, const char *who, struct api_actor *actor);

@@ -31,7 +31,7 @@ static void add_fields(struct maker *m, const struct ppn_fields *fields, const v
     }
 }
 
-/* What the guest still has of the sizes before a resize. */
+/* Adds the sizes that a resize has changed and that the guest does not have yet. */
 static void add_pending(struct maker *m, const struct ppn_vm_info *info)
 {
     const struct ppn_vm_sizes *old = &info->status.outdated;

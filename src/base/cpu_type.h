@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The CPU that a guest sees. The numbers are stored and sent; never change them. From NEHALEM on
- * they are generations of Intel's CPUs, and each can do all that the ones before it can. */
+/* The CPU type that a guest sees. The numbers are stored and sent; never change them. From NEHALEM
+ * on they are generations of Intel's CPUs, each a superset of the one before. */
 enum ppn_cpu_type {
     PPN_CPU_DEFAULT, /* in a request: the VM's first node chooses. In a VM: as HOST */
-    PPN_CPU_HOST,    /* all that its machine has, with nested virtualisation */
+    PPN_CPU_HOST,    /* the host's CPU, with nested virtualisation */
     PPN_CPU_NEHALEM,
     PPN_CPU_WESTMERE,
     PPN_CPU_SANDY_BRIDGE,

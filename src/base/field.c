@@ -61,7 +61,7 @@ bool ppn_field_is_zero(const struct ppn_field *field, const void *owner)
     return true;
 }
 
-/* Their order means nothing. */
+/* Compares two sets of labels, in any order. */
 static bool labels_equal(const struct ppn_field *field, const void *a, const void *b)
 {
     const struct ppn_label *first = ppn_field_at(field, a), *second = ppn_field_at(field, b);

@@ -27,8 +27,8 @@ enum ppn_field_flag {
     PPN_FIELD_ASKED = 1 << 3,    /* in the request for a VM */
     PPN_FIELD_SHOWN = 1 << 4,    /* in the API's answers */
     PPN_FIELD_EMPTY = 1 << 5,    /* a text that may be "" */
-    PPN_FIELD_LAX = 1 << 6,      /* only a request must keep to `valid`: older ones did not */
-    PPN_FIELD_IN_SPEC = 1 << 7,  /* the fixed layout of a spec has it; its tag is for the list */
+    PPN_FIELD_LAX = 1 << 6,      /* `valid` applies only to requests: old records may break it */
+    PPN_FIELD_IN_SPEC = 1 << 7,  /* a spec has it in its fixed part; the tag is for VM lists */
     PPN_FIELD_RARE = 1 << 8      /* JSON leaves it out while it is zero */
 };
 
@@ -46,15 +46,15 @@ struct ppn_field {
     uint32_t offset, size, count_offset;
     uint32_t flags;
     enum ppn_field_change change;
-    /* Its number in the appended part of a list or a spec. 0: a fixed layout has it, or it is not
-     * sent. A tag is never used again. */
+    /* The field's number in the tagged part of a VM list or a spec. 0: it is in the fixed part, or
+     * is not sent. A tag is never reused. */
     uint32_t tag;
     uint64_t min, max;
     const char *const *words;
     bool (*valid)(const char *text); /* NULL: any text */
     const char *rule;                /* what `valid` wants, for people */
-    const char *option;  /* of `ppn run` and `ppn change`; NULL: none, or its own code */
-    const char *heading; /* in `ppn show`, unless it is zero; NULL: likewise */
+    const char *option;  /* of `ppn run` and `ppn change`; NULL: none, or hand-written */
+    const char *heading; /* in `ppn show`, for a nonzero value; NULL: as above */
 };
 
 /* The start of a row. */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Which node has a VM, and who says so: plain data. ownership/ownership.h has the rules, and
- * docs/internals/failover.md the format. */
+/* The data types that say which node owns a VM, and who signed that. ownership/ownership.h has the
+ * rules, and docs/internals/failover.md the format. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,7 +11,7 @@
 
 enum {
     PPN_ASSIGNMENT_SIGNATURE = 64,
-    PPN_OWNERSHIP_EXTENSION_MAX = 128 /* room for the terms of a later version */
+    PPN_OWNERSHIP_EXTENSION_MAX = 128 /* room for the fields of a later version */
 };
 
 /* A member signs the VM's id, name and group, and the node that is to run it. So no other node can
@@ -22,18 +22,18 @@ struct ppn_vm_assignment {
     uint8_t signature[PPN_ASSIGNMENT_SIGNATURE];
 };
 
-/* Why a copy is in the trash. The numbers are stored. */
+/* Why a VM is in the trash of a node. The numbers are stored. */
 enum ppn_vm_standing {
-    PPN_STANDING_HELD,      /* it is not, or a person removed it */
+    PPN_STANDING_HELD,      /* it is not in the trash, or a person removed it */
     PPN_STANDING_RELEASED,  /* the VM moved away with all its data */
-    PPN_STANDING_SUPERSEDED /* it was taken by force, so this copy may hold the only newest data */
+    PPN_STANDING_SUPERSEDED /* it was taken by force, so this disk may have the newest data */
 };
 
-/* What one copy of a VM says about itself. All zeros but the assignment is valid, and is what
- * 0.2.0 stored: read `epoch` and `requester` with the functions below. */
+/* The ownership that is stored with a VM on a node's disk. 0.2.0 stored only the assignment and
+ * left the rest zero, so read `epoch` and `requester` with the functions below. */
 struct ppn_vm_ownership {
     uint64_t epoch;               /* rises whenever the VM changes hands */
-    struct ppn_node_id node;      /* that has it at this epoch; zero: as the assignment says */
+    struct ppn_node_id node;      /* the owner at this epoch; zero: as the assignment says */
     struct ppn_node_id requester; /* the member that asked for the VM; zero: the signer */
     enum ppn_vm_standing standing;
     struct ppn_vm_assignment assignment;
@@ -54,12 +54,12 @@ static inline const struct ppn_node_id *ppn_vm_requester(const struct ppn_vm_own
 enum ppn_ownership_kind {
     PPN_OWNERSHIP_MOVE,     /* `from` gave the VM to `node` */
     PPN_OWNERSHIP_CLAIM,    /* `node` took it: a copied folder, or one from the trash */
-    PPN_OWNERSHIP_FAILOVER, /* `node` starts it from its replica, with the leases of its keepers */
+    PPN_OWNERSHIP_FAILOVER, /* `node` starts it from its replica, as its voters allowed */
     PPN_OWNERSHIP_TAKEOVER, /* `node` starts it from its replica, because a person said so */
     PPN_OWNERSHIP_LOST      /* ppn rm --lost: nobody has it */
 };
 
-/* Who has a VM from an epoch above 1 on. Every member keeps the highest record of each VM. */
+/* Says which node owns a VM, from epoch 2 on. Every member keeps the highest record of each VM. */
 struct ppn_ownership_record {
     struct ppn_request_id vm;
     uint64_t epoch;
@@ -67,23 +67,23 @@ struct ppn_ownership_record {
     struct ppn_node_id node; /* zero for LOST */
     struct ppn_node_id from; /* MOVE; else zero */
     struct ppn_node_id requester;
-    struct ppn_node_id home;    /* the member in whose blocks its addresses are */
-    uint32_t number;            /* their last byte; 0: it has none */
+    struct ppn_node_id home;    /* the member from whose blocks the VM's addresses come */
+    uint32_t number;            /* the last byte of those addresses; 0: it has none */
     uint32_t attempt;           /* of its assignment, to compare with entries of the log */
     struct ppn_request_id task; /* MOVE: tells two tries of one move apart */
-    struct ppn_hash naming;     /* MOVE: of the VM's name and group */
+    struct ppn_hash naming;     /* MOVE: a hash of the VM's name and group */
     int64_t granted_unix_ms;
-    /* Signed, kept and passed on, but not understood. */
+    /* Fields of later versions. They are signed, stored and forwarded even if not understood. */
     uint32_t extension_size;
     uint8_t extension[PPN_OWNERSHIP_EXTENSION_MAX];
     struct ppn_node_id issuer;
     uint8_t grant[PPN_ASSIGNMENT_SIGNATURE]; /* the issuer's signature of all above */
-    /* MOVE; both are zero until the release. The first is the issuer's assignment to `node`. With
-     * it `node` could list the VM, so it does not get it earlier. `from` signs the second. */
+    /* Two signatures of a MOVE, zero until the release. The issuer's assignment would let `node`
+     * list the VM, so `node` does not get it earlier. `from` signs the release. */
     uint8_t assignment[PPN_ASSIGNMENT_SIGNATURE];
     uint8_t release[PPN_ASSIGNMENT_SIGNATURE];
-    /* Not 0: the VM exists no more, so its addresses are free. For LOST it is the time of the
-     * grant. Else `node` signs it, when it has deleted the VM. */
+    /* Not 0: the VM no longer exists, so its addresses are free. For LOST this is the time of the
+     * grant. Otherwise `node` signs it in `end` when it has deleted the VM. */
     int64_t ended_unix_ms;
     uint8_t end[PPN_ASSIGNMENT_SIGNATURE];
 };

@@ -11,7 +11,7 @@
 
 enum {
     STORED = PPN_FIELD_STORED,
-    ADDED = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL, /* to the record, after 0.2.0 */
+    ADDED = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL, /* added to the record after 0.2.0 */
     OBSERVED = ADDED | PPN_FIELD_OBSERVED,
     ASKED = PPN_FIELD_ASKED,
     SHOWN = PPN_FIELD_SHOWN,
@@ -31,7 +31,7 @@ static const char *const cpu_types[PPN_CPU_TYPES] = {
 static const char *const copy_rules[] = {"off", "own", "any"};
 static const char *const copy_states[] = {"none", "first", "current", "behind", "damaged"};
 
-/* Numbers have the bounds of a request. What a node can run is less (vm_record_check). */
+/* The bounds of numbers are those of a request. vm_record_check has the lower ones of a node. */
 static const struct ppn_field config_rows[] = {
     {CONFIG(name, "name", TEXT), .flags = STORED | ASKED | SHOWN, .change = PPN_CHANGE_NOW,
      .valid = ppn_name_valid, .rule = name_rule, .option = "name"},
@@ -108,7 +108,7 @@ static const struct ppn_field config_rows[] = {
      .option = "cpu-type", .heading = "CPU type"},
 };
 
-/* The address has a form of its own in each encoding, and so has no row. */
+/* The address has no row, because each encoding has its own form for it. */
 static const struct ppn_field status_rows[] = {
     {STATUS(state, "state", WORD), .flags = STORED | SHOWN, .max = PPN_VM_UNKNOWN,
      .words = ppn_vm_state_words},
@@ -232,7 +232,7 @@ enum ppn_error ppn_vm_config_change(struct ppn_vm_config *config,
         const struct ppn_cd *cd = &change->to.demand.cds[drive];
         if ((change->fields & ppn_vm_field_bit(drive == 0 ? "iso" : "iso2")) == 0)
             continue;
-        /* Only a change of an existing VM looks the name up. A name alone never finds its file. */
+        /* Only `ppn change` resolves the name to a hash. Without one the image is never found. */
         if (cd->name[0] != '\0' && ppn_hash_is_zero(&cd->hash))
             return ppn_fail(failure, PPN_ERROR_INVALID,
                             "a clone, an import or a restore takes no other CD; insert it "
@@ -275,8 +275,8 @@ uint64_t ppn_vm_disk_rounded(const struct ppn_vm_config *config)
     return (config->demand.disk_bytes + SECTOR - 1) / SECTOR * SECTOR;
 }
 
-/* The volume has a header, and the qcow2 inside it has tables. It also loses a few clusters at each
- * power cut. Room that is never written costs nothing. */
+/* Room for the LUKS header, for the tables of the qcow2 inside the volume, and for the few clusters
+ * that leak at each power cut. Room that is never written costs nothing. */
 enum { MIB = 1 << 20, LUKS_EXTRA_SHARE = 16, LUKS_EXTRA_BYTES = 64 * MIB };
 
 uint64_t ppn_vm_file_bytes(const struct ppn_vm_config *config, uint64_t disk_bytes)

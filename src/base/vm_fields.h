@@ -31,7 +31,7 @@ enum ppn_error ppn_vm_config_change(struct ppn_vm_config *config,
                                     const struct ppn_vm_change *change,
                                     struct ppn_failure *failure) PPN_CHECK;
 
-/* The config of a VM that exists has no open choices: its disk size and its firmware are set. */
+/* Marks the config as that of an existing VM, whose disk size and firmware are already chosen. */
 void ppn_vm_config_resolved(struct ppn_vm_config *config);
 
 /* 0.2.0 neither stores nor lists the placement constraints. This sets the strictest ones that the
@@ -44,9 +44,9 @@ uint64_t ppn_vm_disk_rounded(const struct ppn_vm_config *config);
  * whose file holds a LUKS volume. Stored disks depend on this rule: it never changes. */
 uint64_t ppn_vm_file_bytes(const struct ppn_vm_config *config, uint64_t disk_bytes);
 
-/* The sizes that the guest has at this moment. */
+/* The sizes that the guest has now. They differ from the config's while a resize is pending. */
 struct ppn_vm_sizes ppn_vm_sizes_now(const struct ppn_vm_config *config,
                                      const struct ppn_vm_status *status);
-/* The larger of those and of the config's: what its node keeps free for it. */
+/* The sizes that the node reserves: the larger of the current and the configured ones. */
 struct ppn_vm_sizes ppn_vm_sizes_held(const struct ppn_vm_config *config,
                                       const struct ppn_vm_status *status);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The key of an encrypted VM, in the form that may be stored and sent: only the pool's key opens it.
- * keys/vm_key.h makes and opens it. */
+/* The key of an encrypted VM, wrapped so that it may be stored and sent: only the pool's key opens
+ * it. keys/vm_key.h makes and opens it. */
 
 #include <stdint.h>
 
@@ -10,11 +10,11 @@ enum {
     PPN_POOL_KEY_ID_SIZE = 8,
     PPN_KEY_ID_SIZE = 16,
     PPN_SEALED_KEY_SIZE = 80,
-    PPN_SEAL_OVERHEAD = 40 /* what sealing with a VM's key adds to a text: nonce and tag */
+    PPN_SEAL_OVERHEAD = 40 /* nonce and tag, added by encrypting with a VM's key */
 };
 
 struct ppn_vm_lock {
     uint8_t pool_key_id[PPN_POOL_KEY_ID_SIZE]; /* which pool key opens it */
-    uint8_t key_id[PPN_KEY_ID_SIZE];           /* names the VM's key, also under another pool key */
+    uint8_t key_id[PPN_KEY_ID_SIZE];           /* identifies the VM's key, whatever wraps it */
     uint8_t sealed_key[PPN_SEALED_KEY_SIZE];
 };

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The small files of a VM: what a guest stores outside its disk. They go wherever the disk goes, and
- * snapshots, packs, exports and backups all take their names and rules from this table. Pure;
- * vm/qemu/vm_small_file.h reads them. */
+/* The firmware state of a VM: its UEFI variables and TPM state, which a guest stores outside its
+ * disk. These files go wherever the disk goes, and snapshots, packs, exports and backups take their
+ * names and rules from this table. Pure; vm/qemu/vm_small_file.h reads the files. */
 
 #include "base/slice.h"
 #include "base/vm.h"
@@ -23,17 +23,17 @@ enum vm_small { VM_SMALL_UEFI, VM_SMALL_TPM, VM_SMALLS };
 
 struct vm_small_kind {
     const char *name;    /* in the VM's folder, a pack and an export */
-    const char *working; /* where a start moves it to, or NULL; a file at `name` is always newer */
-    const char *suffix;  /* of a snapshot's copy */
-    const char *piece;   /* in a backup */
+    const char *working; /* its path while in use, or NULL; a file at `name` is always newer */
+    const char *suffix;  /* of the file in a snapshot */
+    const char *piece;   /* its name in a backup */
     const char *what;    /* for people */
     size_t bytes_max;
 };
 
 const struct vm_small_kind *vm_small_kind(enum vm_small small);
-/* VM_SMALLS: none has this name. */
+/* Finds a kind by its file name. Returns VM_FIRMWARE_STATES if there is none. */
 enum vm_small vm_small_named(const char *name);
-/* Whether such a VM has this file. */
+/* Whether a VM with this demand has this file. */
 bool vm_small_wanted(enum vm_small small, const struct ppn_demand *demand);
 
 /* The size of the file that these bytes begin with; 0 if they hold no whole one. */

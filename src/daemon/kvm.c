@@ -32,7 +32,7 @@ static void on_report(void *context, const struct host_kvm_report *report)
 {
     struct node_kvm *kvm = context;
     struct ppn_duration wait;
-    /* Once VMs may run, a probe that does worse does not stop them from starting. */
+    /* Once KVM was good enough for VMs, a worse result must not keep them from starting. */
     if (kvm->report.level < PPN_KVM_FAST || report->level >= kvm->report.level)
         apply(kvm, report);
     if (host_kvm_retry(report, ++kvm->probes, &wait))

@@ -48,8 +48,8 @@ enum ppn_error node_migrate_record(struct ppn_slice bytes, struct vm_record *rec
     struct wire_codec c = wire_reading(bytes, &limits);
     *record = (struct vm_record){.served = true, .disk = VM_DISK_KEPT};
     read_fields(&c, record);
-    /* No request survives the new identity, and the migration deletes nothing. So a VM that was
-     * being made or removed is simply stopped. */
+    /* No request survives the change of identity, and the migration deletes nothing. So a VM that
+     * was being created or removed is kept as a stopped VM. */
     record->removing = false;
     record->status.state = record->want_running ? PPN_VM_RUNNING : PPN_VM_STOPPED;
     bool sound = wire_finish(&c) == PPN_OK && record->status.created_unix_ms >= 0 &&
@@ -154,7 +154,7 @@ static bool visit_vm(void *context, const char *name)
         return true;
     struct ppn_failure unread = {0};
     enum ppn_error error = node_migrate_read_vm(walk->old_identity, &id, &record, &unread);
-    /* The store's own text advises a new identity, which would cost the sound one in use. */
+    /* Replace the store's message: it advises a new identity, which would discard the good one. */
     if (error == PPN_ERROR_CORRUPT)
         (void)ppn_fail(&unread, error, "the store in %s is damaged", walk->old_identity);
     if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Brings over the state of release 0.1.0 (docs/reference/versions.md). Its log cannot be read any
+/* Migrates the state of release 0.1.0 (docs/reference/versions.md). Its log cannot be read any
  * more, so the machine takes a new identity (rejoin.h), and the old store is set aside. That store
  * also holds the records of the VMs, which now belong beside their disks. Images need no change.
  * vm/guest/vm_legacy.h gives the guests their new addresses. May block: start-up only. */

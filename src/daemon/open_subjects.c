@@ -113,7 +113,7 @@ enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure
     return PPN_OK;
 }
 
-/* A flow that was never opened is NULL. */
+/* A service that was never opened is NULL. */
 void node_close_subjects(struct node *node)
 {
     node_reports_close(node->flows.reports);

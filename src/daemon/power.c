@@ -105,7 +105,7 @@ static void check(void *context)
                                      .vms_wait = !vm_host_is_off(power->vms) &&
                                                  vm_host_usage(power->vms).waiting_bytes > 0,
                                      .was_low = pool->battery_low};
-    /* The load saves reading slow battery hardware twice, but is not measured yet at the start. */
+    /* Battery hardware is slow to read, so use the load's value, except at the start. */
     if (state.supply.power == PPN_POWER_UNKNOWN)
         host_power("", &state.supply);
     struct host_power_decision decision = {0};
@@ -140,7 +140,7 @@ enum ppn_error node_power_open(struct node_pool *pool, struct vm_host *vms, stru
     power->vms = vms;
     os_supervisor_init(&power->inhibitor, pool->loop, &inhibitor);
     os_timer_init(&power->timer, pool->loop, check, power);
-    /* The nodes of a lab share somebody's own machine, which is not theirs to keep awake. */
+    /* The nodes of a lab run on a developer's machine, which they must not keep awake. */
     const char *lab = getenv("PPN_LAB");
     if (lab == NULL || strcmp(lab, "1") != 0)
         os_timer_after(&power->timer, ppn_ms(0));

@@ -4,8 +4,8 @@
 #include "host/host_read.h"
 #include "host/kvm.h"
 
-/* What each generation adds, in the words of /proc/cpuinfo. The flags decide and not the model's
- * number, because a Pentium or an i3 lacks some of its generation. */
+/* The flags of /proc/cpuinfo that each generation adds. The flags decide rather than the model
+ * number, because a Pentium or an i3 lacks some flags of its generation. */
 static const char *const added[PPN_CPU_TYPES][8] = {
     [PPN_CPU_NEHALEM] = {"sse4_2", "popcnt"},
     [PPN_CPU_WESTMERE] = {"aes", "pclmulqdq"},

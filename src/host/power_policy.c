@@ -6,7 +6,7 @@ struct host_power_decision host_power_decide(const struct host_power_state *stat
     unsigned percent = state->supply.battery_percent;
     if (state->supply.power != PPN_POWER_BATTERY)
         return (struct host_power_decision){.stay_awake = true};
-    /* Without a known charge nothing warns of the end, so sleep is safer for the guests. */
+    /* Without a known charge nothing warns before the battery dies, so sleep is safer. */
     if (percent > 100)
         return (struct host_power_decision){.battery_low = state->was_low};
     /* A sleeping machine would not notice that mains power is back. */

@@ -82,7 +82,7 @@ static bool read_attribute(const char *root, const char *device, const char *nam
            ppn_text_copy(value, HOST_SWAP_PATH_MAX, text);
 }
 
-/* The folder in /sys of a device in /dev, which the daemon's unit may hide. */
+/* Finds the folder in /sys for a device by name alone, since the systemd unit may hide /dev. */
 static void folder_of(const char *root, const char *path, char device[static SYS_PATH_MAX])
 {
     const char *slash = strrchr(path, '/');
@@ -120,13 +120,13 @@ static void consider_mount(const char *root, const char *line, const char *file,
         return;
     *best = strlen(word);
     snprintf(device, SYS_PATH_MAX, "/sys/dev/block/%s", number);
-    /* btrfs has numbers of its own. It allows swap only while it has one device. */
+    /* btrfs reports virtual device numbers, so use the name. With swap it has only one device. */
     tail += strlen(" - ");
     if (take_word(&tail, word) && strcmp(word, "btrfs") == 0 && take_word(&tail, word))
         folder_of(root, word, device);
 }
 
-/* The device under a file. Process 1 sees the mounts as they were when swap was switched on. */
+/* Finds the device that holds a file. PID 1 sees the mounts as they were at swapon. */
 static bool device_under(const char *root, const char *file, char device[static SYS_PATH_MAX])
 {
     static const char *const lists[] = {"/proc/1/mountinfo", "/proc/self/mountinfo"};
@@ -195,7 +195,7 @@ static bool area_is_safe(const char *root, const struct host_swap *area)
     return is_safe(root, device, 0);
 }
 
-/* A kernel without swap has no list, but it has its other files. */
+/* Whether the kernel was built without swap: /proc is mounted, but has no file "swaps". */
 static bool cannot_swap(const char *root)
 {
     char path[FULL_PATH_MAX];

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Whether memory can reach a disk in clear. A machine on which it can runs no encrypted VM.
- * `root` is a prefix for /proc and /sys, as in facts.h. The reads are short and may run on the
- * loop. What cannot be proven safe counts as clear. */
+/* Finds out whether memory can be swapped to a disk unencrypted. Such a machine runs no encrypted
+ * VM. `root` is a prefix for /proc and /sys, as in facts.h. The reads are short and may run on the
+ * loop. What cannot be proven safe counts as unencrypted. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -24,7 +24,7 @@ struct host_swaps {
 /* Reads the text of /proc/swaps. Pure. False: it has a line that is not understood. */
 bool host_swaps_parse(const char *text, struct host_swaps *swaps);
 
-/* The areas in use that are not encrypted. Safe are zram without a backing device, and everything
+/* Lists the swap areas that are not encrypted. zram without a backing device is safe, as is all
  * that lies wholly on dm-crypt. False: the list could not be read. */
 bool host_swaps_clear(const char *root, struct host_swaps *clear);
 

@@ -19,8 +19,8 @@ enum {
     PAUSE_MAX_NS = 500 * 1000 * 1000
 };
 
-/* Files without a name. Their blocks stay until the descriptor is closed. One list for the process,
- * because two threads that free blocks would disturb the disk twice as much. */
+/* The unlinked files whose blocks are still to be freed. The process has one list and one thread
+ * for them, because two threads would disturb the disk twice as much. */
 static struct {
     pthread_mutex_t mutex;
     uint32_t first, count; /* a thread runs while count > 0 */
@@ -32,7 +32,7 @@ static uint64_t taken_bytes(const struct stat *info)
     return (uint64_t)info->st_blocks * STAT_BLOCK;
 }
 
-/* Commits the step, and leaves the disk to others for as long as the step took. */
+/* Syncs one step, then leaves the disk to others for as long as the step took. */
 static void rest(int fd, struct ppn_instant began)
 {
     (void)fsync(fd);
@@ -67,7 +67,7 @@ int os_truncate_gently(int fd, uint64_t size_bytes)
 static bool is_ours_alone(int fd)
 {
     struct stat info;
-    /* A lease announces its end with a signal. SIGURG is ignored, and SIGIO would kill. */
+    /* A broken lease sends a signal. The default SIGIO would kill, and SIGURG is ignored. */
     return fstat(fd, &info) == 0 && info.st_nlink == 0 && fchown(fd, geteuid(), (gid_t)-1) == 0 &&
            fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_WRLCK) == 0 &&
            fcntl(fd, F_SETLEASE, F_UNLCK) == 0;

@@ -18,8 +18,8 @@ enum {
     OS_DELETE_WAITING_MAX = 256              /* files in the background; more are freed at once */
 };
 
-/* unlinkat(2) of a file that only removes the name, so it is quick and any thread may call it. The
- * space comes back later, by a thread in the background, or when the process ends. os_delete,
+/* Like unlinkat(2) for a file, but it only removes the name, so it is quick and any thread may call
+ * it. A background thread frees the space later, or the end of the process does. os_delete,
  * os_file_remove and os_directory_remove (os_file.h) all delete in this way. */
 int os_unlink_gently(int directory, const char *name);
 

@@ -53,7 +53,7 @@ static void on_readable(void *context, unsigned ready)
     os_io_stop(&link->io);
 }
 
-/* A jump counts the instructions that it skips. */
+/* The offsets of a BPF jump are the numbers of instructions to skip. */
 static bool attach_filter(int fd)
 {
     enum { DHCP_SERVER_PORT = 67, ARP_REPLY = 2, NEIGHBOUR_ADVERT = 136 };

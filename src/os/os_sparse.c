@@ -55,7 +55,7 @@ static bool has_room(int fd, size_t size)
     return ppn_disk_spare((uint64_t)disk.f_blocks * disk.f_frsize, free_bytes) >= size;
 }
 
-/* Waits for the previous batch, and starts this one. */
+/* Waits for the previous writeback, and starts the next. */
 static int flush(struct os_sparse *file)
 {
     file->unflushed_bytes = 0;

@@ -20,8 +20,8 @@ uint64_t os_sparse_next_data(int fd, uint64_t offset);
 /* What lies beyond the end of the file reads as zeros. */
 int os_sparse_read(int fd, uint64_t offset, uint8_t *bytes, size_t size) PPN_CHECK;
 
-/* A file that is written to the disk as it grows. Gigabytes in the cache would make the next fsync
- * of a guest wait for all of them. */
+/* A file that is flushed while it is written. Gigabytes of dirty pages would make a guest's next
+ * fsync wait for all of them. */
 struct os_sparse {
     int fd;
     uint64_t unflushed_bytes;

@@ -15,7 +15,7 @@
 
 enum { STATE_CLOSED = 7 /* TCP_CLOSE, in a header that conflicts with the kernel's */, PROBES = 3 };
 
-/* The connection also works without each of these options. */
+/* Errors are ignored, because the connection also works without these options. */
 static void set(int fd, int level, int option, int value)
 {
     (void)setsockopt(fd, level, option, &value, sizeof(value));

@@ -30,7 +30,7 @@ enum ppn_error os_tcp_connect(struct os_tcp *tcp, const struct ppn_endpoint *fro
 enum ppn_error os_tcp_read(struct os_tcp *tcp, void *bytes, size_t size) PPN_CHECK;
 /* `more`: another write follows at once. */
 enum ppn_error os_tcp_write(struct os_tcp *tcp, struct ppn_slice bytes, bool more) PPN_CHECK;
-/* Only waits. */
+/* Sleeps, unless `go_on` cancels it. */
 enum ppn_error os_tcp_pause(const struct os_tcp *tcp, struct ppn_duration pause) PPN_CHECK;
 /* Closes it, and drops what is not sent yet. */
 void os_tcp_abort(struct os_tcp *tcp);
@@ -50,10 +50,10 @@ void os_tcp_limit_rate(int fd, uint64_t bytes_per_s);
 /* Chooses CUBIC, where the kernel has it. A machine's default may be BBR, which keeps its rate
  * while a short queue overflows, and so sends many packets twice. */
 void os_tcp_slow_down_on_loss(int fd);
-/* An idle connection breaks when the peer is gone for `silence`. One whose peer is there but does
- * not read stays. */
+/* Turns on keepalive, so that an idle connection breaks when the peer is gone for `silence`. It
+ * stays open if the peer is alive but does not read. */
 void os_tcp_keep_alive(int fd, struct ppn_duration silence);
 /* Sends a few bytes on a connection whose buffer is empty. */
 enum ppn_error os_tcp_send_now(int fd, struct ppn_slice bytes) PPN_CHECK;
-/* Ends it for all processes that hold it. `reset`: also drop what is not sent yet. */
+/* Shuts the connection down for all processes that hold it. `reset` also drops unsent data. */
 void os_tcp_shut(int fd, bool reset);

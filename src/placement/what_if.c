@@ -80,7 +80,7 @@ static int64_t age_of(const struct loss *c, int64_t unix_ms)
     return c->pool->now_unix_ms > unix_ms ? c->pool->now_unix_ms - unix_ms : 0;
 }
 
-/* A suspect is most often only slow. */
+/* Whether a node is up after the loss. A suspect node counts, since it is usually only slow. */
 static bool remains(const struct loss *c, uint32_t node)
 {
     return node != WHAT_IF_NOWHERE && node != c->lost &&
@@ -147,8 +147,8 @@ static bool gets_no_key(const struct placement_node *node)
     return (node->rights & PPN_RIGHT_RENTED) != 0 || node->load->clear_swap;
 }
 
-/* Where a VM with a copy would run. A takeover moves an encrypted one on, if its holder gets no key.
- * WHAT_IF_NOWHERE: no machine is left for it. */
+/* Returns where a VM with a replica would run. A takeover moves an encrypted VM on if its holder
+ * gets no key. WHAT_IF_NOWHERE: no machine is left for it. */
 static uint32_t destination(const struct loss *c, const struct what_if_vm *vm)
 {
     const struct placement_node *nodes = c->pool->nodes;
@@ -298,7 +298,7 @@ static void without_copy(struct loss *c, const struct what_if_vm *vm)
     }
 }
 
-/* The VM's machine is down already, so its copy is all that the pool has of it. */
+/* Whether the VM's machine is down already, and the lost machine holds its replica. */
 static bool has_only_this_copy(const struct loss *c, const struct what_if_vm *vm)
 {
     const struct placement_node *nodes = c->pool->nodes;
@@ -316,7 +316,7 @@ static const uint8_t *address_of(const struct ppn_profile *profile, enum ppn_end
     return NULL;
 }
 
-/* Machines behind different routers meet through a relay, also when they go on directly. */
+/* Machines behind different routers need a relay to meet, even if they then talk directly. */
 static bool needs_relay(const struct loss *c)
 {
     const uint8_t *router = NULL;
@@ -407,7 +407,7 @@ static void judge_stores(struct loss *c)
             "backups would stop, because only %s reaches their place", c->name);
 }
 
-/* The VMs of the other machines run on, because their keys are in memory. */
+/* Reports VMs left without a helper. They run on until a reboot, as their keys are in memory. */
 static void judge_keys(struct loss *c)
 {
     const struct what_if_vm *first = NULL;
@@ -427,7 +427,7 @@ static void judge_keys(struct loss *c)
     say(e->fix, "keep the paper at hand (ppn unlock --paper), or add a helper: see ppn encryption");
 }
 
-/* Of an effect that blocks. */
+/* Names what a blocking effect puts at risk. */
 static const char *subject_of(const struct what_if_effect *effect)
 {
     static const char *const subjects[WHAT_IF_KINDS] = {

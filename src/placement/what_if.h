@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the pool would be without one machine: where its VMs would run, with data how old, and what
- * else would stop. Pure; all input is borrowed.
+/* Predicts what the loss of one machine would do: where its VMs would run, how old their data would
+ * be, and what else would stop. Pure; all input is borrowed.
  *
- * A machine *can be lost* if each of its VMs starts from a current copy, and the pool keeps an admin
- * key, a needed relay and a tunnel for phones. Machines that are down now count as gone too. That
- * an encrypted VM then needs the paper is said, but is no loss. */
+ * A machine *can be lost* if each of its VMs starts from a current replica, and the pool keeps an
+ * admin key, a needed relay and a tunnel for phones. Machines that are down now count as gone too.
+ * A need for the recovery phrase is reported, but does not count as a loss. */
 
 #include "placement/placement.h"
 
@@ -19,8 +19,7 @@ struct what_if_vm {
     /* Indices of nodes, or WHAT_IF_NOWHERE. `backup_node` is the only one that reaches its backup. */
     uint32_t node, copy_node, backup_node;
     uint32_t requester_rights;
-    int64_t
-        clock_lead_ms; /* how far the time of its copy is ahead of `now_unix_ms` by a wrong clock */
+    int64_t clock_lead_ms; /* how far a wrong clock puts the replica's time ahead */
 };
 
 /* What a machine does for the pool besides running VMs. */
@@ -29,7 +28,7 @@ struct what_if_duties {
     uint32_t ports;   /* published ports and domains that it answers for VMs of other machines */
     /* With `orphans` in its load: one such VM, and its revoked machine. Only the holder knows them. */
     const char *orphan, *revoked;
-    /* The helpers, of which any one opens its encrypted disks; and its own bit in such sets. */
+    /* Bit sets: the helpers of which any one opens its encrypted disks, and its own bit. */
     uint64_t helpers, as_helper;
 };
 
@@ -39,20 +38,20 @@ struct what_if_pool {
     uint32_t node_count;
     const struct what_if_vm *vms; /* in the order of what_if_order */
     uint32_t vm_count;
-    bool no_recovery; /* one root key, and no paper */
+    bool no_recovery; /* one root key, and no recovery phrase */
     int64_t now_unix_ms;
 };
 
 enum what_if_kind {
-    /* of a VM of that machine, or of a machine that is down and has its copy there */
-    WHAT_IF_RESTARTS, /* by its keepers */
+    /* Effects on a VM of that machine, or of a machine that is down and has its replica there. */
+    WHAT_IF_RESTARTS, /* by automatic failover */
     WHAT_IF_TAKEOVER,
-    WHAT_IF_NO_ROOM,     /* it has a copy that cannot start where it is */
-    WHAT_IF_NO_OPERATOR, /* it has a copy, and no machine is left that may say `takeover` */
-    WHAT_IF_SEALED,      /* it has a copy, and no machine is left that may get its key */
+    WHAT_IF_NO_ROOM,     /* its replica cannot start where it is */
+    WHAT_IF_NO_OPERATOR, /* it has a replica, but no machine is left that may take it over */
+    WHAT_IF_SEALED,      /* it has a replica, but no machine is left that may get its key */
     WHAT_IF_BACKUP,
     WHAT_IF_LOST,
-    /* of the pool */
+    /* Effects on the pool. */
     WHAT_IF_ORPHANS,
     WHAT_IF_ADMIN_KEY,
     WHAT_IF_RELAY,
@@ -67,15 +66,15 @@ enum what_if_kind {
 struct what_if_effect {
     enum what_if_kind kind;
     bool blocks;                  /* because of this, the machine cannot be lost */
-    bool needs_paper;             /* somebody would have to type it */
+    bool needs_paper;             /* somebody would have to type the recovery phrase */
     const struct ppn_vm_info *vm; /* NULL: it is about the pool */
-    const char *node;             /* where its copy is, or "" */
+    const char *node;             /* where its replica is, or "" */
     int64_t data_age_ms;          /* -1: no data is left, or it is about the pool */
     char text[WHAT_IF_TEXT];      /* a sentence without its full stop */
-    char fix[WHAT_IF_TEXT];       /* what changes it; "" if nothing need */
+    char fix[WHAT_IF_TEXT];       /* how to prevent it; "" if nothing is needed */
 };
 
-/* The order in which VMs start elsewhere: those with keepers, then the smallest. For qsort. */
+/* The order in which VMs start elsewhere: those with voters, then the smallest. For qsort. */
 int what_if_order(const void *a, const void *b);
 
 /* Fills at most `capacity` effects, those of VMs first. Returns how many there are. */

@@ -40,13 +40,13 @@ static double queue_delay_s(struct transfer_pace *pace, const struct transfer_sa
     return seconds(sample->round_trip) - seconds(base);
 }
 
-/* The target is added, so that the rate does not swing with the tiny round trips of a LAN. */
+/* The round trip plus the target, so that the tiny round trips of a LAN do not swing the rate. */
 static double span_s(const struct transfer_sample *sample)
 {
     return seconds(sample->round_trip) + target_s;
 }
 
-/* Once for each round trip: an earlier sample cannot show the effect of the last change. */
+/* Adjusts the window, once per round trip: the last change shows no effect before that. */
 static void judge(struct transfer_pace *pace, const struct transfer_sample *sample, double delay_s)
 {
     double passed_s = seconds(ppn_between(pace->last.now, sample->now));
@@ -61,7 +61,7 @@ static void judge(struct transfer_pace *pace, const struct transfer_sample *samp
         factor = 1 - (delay_s - target_s) / span_s(sample) / 2;
     else if (used && pace->found_limit)
         factor = 1 + (target_s - delay_s) / target_s / 8;
-    else if (used) /* it overshoots for two round trips, so it is more careful with long ones */
+    else if (used) /* slow start overshoots for two round trips, so be gentler with long ones */
         factor = seconds(sample->round_trip) < target_s ? 2 : 1.5;
     pace->window_bytes = between(TRANSFER_PACE_WINDOW_MIN, pace->window_bytes * factor, WINDOW_MAX);
 }

@@ -3,9 +3,9 @@
 
 /* How fast a transfer may send, so that other traffic does not wait behind it. Pure.
  *
- * The idea is LEDBAT's (RFC 6817): what the round trip takes beyond its minimum is spent in a
- * queue. A window grows while that delay is below a target, and shrinks above it. The result is a
- * limit for the rate of an ordinary TCP connection, whose own congestion control stays in force.
+ * The idea is LEDBAT's (RFC 6817): the round-trip time above its minimum is queueing delay. A
+ * window grows while that delay is below a target, and shrinks above it. The result is a limit for
+ * the rate of an ordinary TCP connection, whose own congestion control stays in force.
  *
  * A sender that always fills the queue would forget the true minimum. So it pauses now and then, as
  * LEDBAT++ does. The minimum expires, because the path may have changed to a longer one. */
@@ -29,11 +29,11 @@ struct transfer_sample {
     uint64_t acked_bytes;           /* since the connection began */
 };
 
-/* Zero is the start. */
+/* Initialise it with zeros. */
 struct transfer_pace {
     double window_bytes;
-    bool found_limit;            /* the window now grows in small steps */
-    struct transfer_sample last; /* when the window was last judged */
+    bool found_limit;            /* slow start is over; the window grows in small steps */
+    struct transfer_sample last; /* when the window was last adjusted */
     struct ppn_duration base[2]; /* the least round trip in this period and in the one before */
     struct ppn_instant base_until, drain_at;
 };

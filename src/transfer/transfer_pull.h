@@ -3,9 +3,9 @@
 
 /* What the receiver of a file asks for, and what it does with each answer. Pure.
  *
- * It walks through its own part once. It WANTs the chunks that are holes there, and CHECKs the
- * others. A request stays in the queue until it is answered, so a new connection only repeats the
- * queue.
+ * The receiver walks once through its part, the file received so far. It sends WANT for holes, and
+ * CHECK for other chunks. A request stays in the queue until it is answered, so a new connection
+ * only repeats the queue.
  *
  * Invariant: each chunk below `asked` is either equal to the sender's, or in exactly one request of
  * the queue.
@@ -24,7 +24,7 @@
 
 enum {
     TRANSFER_WINDOW = 128,   /* open requests; 32 MiB are compared in each round trip */
-    TRANSFER_QUEUE_MAX = 192 /* with those for damaged chunks; it fits any socket's buffer */
+    TRANSFER_QUEUE_MAX = 192 /* with repeats of damaged chunks; fits any socket buffer */
 };
 
 struct transfer_request {
@@ -42,12 +42,12 @@ struct transfer_pull {
     struct transfer_request queue[TRANSFER_QUEUE_MAX];
 };
 
-/* A connection began with this FILE frame. True: it is another version, and the walk begins. */
+/* Handles the FILE frame of a new connection. True: the version is new, so the walk restarts. */
 bool transfer_pull_connect(struct transfer_pull *pull, const struct transfer_frame *file);
 
-/* Whether the walk can go on. Then look at chunk `asked` of the part, and call one of the two. */
+/* Whether the walk can go on. If so, read chunk `asked` and call one of the next two functions. */
 bool transfer_pull_may_ask(const struct transfer_pull *pull);
-/* The part has no data in the next `count` chunks. More than the file has are allowed. */
+/* Reports a hole of `count` chunks in the part. It may reach beyond the end of the file. */
 void transfer_pull_lacks(struct transfer_pull *pull, uint64_t count);
 void transfer_pull_has(struct transfer_pull *pull, const struct ppn_hash *hash);
 

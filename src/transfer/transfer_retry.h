@@ -30,9 +30,9 @@ struct transfer_retry transfer_retry_begin(uint32_t sources, struct ppn_duration
 void transfer_retry_progress(struct transfer_retry *retry, uint64_t chunks, struct ppn_instant now);
 /* Whether to leave the present member. One that sends very slowly must not hold up the pull. */
 bool transfer_retry_too_slow(const struct transfer_retry *retry, struct ppn_instant now);
-/* This member will not deliver the file, however often it is asked. */
+/* Stops asking a member that will never deliver the file. */
 void transfer_retry_exclude(struct transfer_retry *retry, uint32_t source);
 bool transfer_retry_expired(const struct transfer_retry *retry, struct ppn_instant now);
-/* The member to dial, and the pause before that. Only while one is usable. */
+/* Returns the next member to dial, and the pause before that. At least one must be usable. */
 uint32_t transfer_retry_next(struct transfer_retry *retry, struct ppn_instant now,
                              struct ppn_duration *pause);

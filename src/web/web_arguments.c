@@ -12,7 +12,7 @@ enum { WORDS_MAX = 2, FIELDS_MAX = 5, ID_DIGITS = 64 };
 enum kind {
     TEXT,     /* of one line */
     NAME,     /* of an image, a device or a machine; or its id */
-    URL,      /* anything else would be a file of this machine */
+    URL,      /* only http(s): anything else would name a local file */
     SFTP,     /* likewise */
     FIRMWARE, /* becomes --uefi or --bios */
     RIGHT,

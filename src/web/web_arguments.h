@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The table of commands: it turns the fields of a request into arguments of `ppn`. A field never
- * becomes an option of its own choice, nor the path of a file. No I/O. */
+/* The table of commands, which turns the fields of a request into arguments of `ppn`. No field can
+ * inject an option or name a local file. No I/O. */
 
 #include <jansson.h>
 #include <stddef.h>

@@ -51,7 +51,7 @@ static void begin_answer(void)
 
 /* ---- uploads ---- */
 
-/* As for the downloads of ppn: /tmp is often in memory. */
+/* Uploads go where the downloads of `ppn` go, since /tmp is often in memory. */
 static const char *upload_folder(void)
 {
     const char *chosen = getenv("TMPDIR");
@@ -74,8 +74,8 @@ static enum ppn_error cannot_store(struct ppn_failure *failure, int number)
                     upload_folder(), strerror(number));
 }
 
-/* The file has no name, so nothing is left of it after a crash, and it has no neighbours that a
- * VMDK could name. The room is asked for again and again, since others write too. */
+/* The file has no name, so a crash leaves nothing, and a VMDK finds no files beside it to refer to.
+ * The free space is checked before each block, since others write too. */
 static enum ppn_error store_upload(uint64_t size, struct ppn_failure *failure)
 {
     static char block[BLOCK_SIZE];
@@ -122,7 +122,7 @@ static json_t *upload(const struct web_command_call *call)
 
 /* ---- commands ---- */
 
-/* The fields of a new VM that let its owner in. `ppn web` has looked for the person's keys. */
+/* Returns the password hash and SSH keys for a new VM. `ppn web` has looked for the user's keys. */
 static json_t *login(const json_t *fields)
 {
     char salt[CRYPT_GENSALT_OUTPUT_SIZE], secret[PASSWORD_MAX + 1] = "";
@@ -201,7 +201,7 @@ static json_t *command(const struct web_command_call *call)
     return answer;
 }
 
-/* If ppn-web dies, only this process is told. */
+/* If ppn-web dies, only this process gets a signal, so it ends its process group. */
 static void end_group(int number)
 {
     (void)number;

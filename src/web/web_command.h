@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Work that `ppn` does on the client's side. For each such request ppn-web starts itself again, so
- * this code may block. The child reads the body from WEB_COMMAND_FD and writes an HTTP answer
- * there: lines with "progress", then one with "done" or "error". The right was checked before. */
+/* Runs the commands that the page needs and that `ppn` does on the client's side. ppn-web starts a
+ * child of itself for each, so this code may block. The child reads the body from WEB_COMMAND_FD
+ * and answers there: "progress" lines, then "done" or "error". The parent has checked the right. */
 
 #include <stdint.h>
 

@@ -99,7 +99,7 @@ static void on_payload(wslay_event_context_ptr frames,
     console->failed = console->failed || (error != PPN_OK && error != PPN_ERROR_CLOSED);
 }
 
-/* Sends what is queued, and decides who may be read. It may free the console. */
+/* Sends what is queued, and pauses or resumes reading on both sides. It may free the console. */
 static void settle(void *context)
 {
     struct web_console *console = context;
@@ -116,11 +116,11 @@ static void settle(void *context)
         console->daemon = NULL;
         os_stream_finish(console->browser);
     }
-    /* What is typed before ppn-node has agreed would be read as a next request. */
+    /* Input that is sent before the upgrade would reach ppn-node as another HTTP request. */
     bool waits =
         console->daemon != NULL && (console->reply.status != MHD_HTTP_SWITCHING_PROTOCOLS ||
                                     os_stream_congested(console->daemon));
-    /* A browser that is not read could leave unnoticed. */
+    /* While reading is paused a closed browser goes unnoticed, so set a timeout. */
     os_stream_idle_timeout(console->browser, ppn_seconds(console->finished ? CLOSE_SECONDS
                                                          : waits           ? STUCK_SECONDS
                                                                            : 0));

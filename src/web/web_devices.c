@@ -43,7 +43,7 @@ static bool read_device(const json_t *row, struct web_visitor *device)
            ppn_text_copy(device->id, sizeof(device->id), text_of(row, "id"));
 }
 
-/* What is not understood gives no right. */
+/* Replaces the table of devices. A row that cannot be parsed gives no right. */
 static void take_table(struct web_server *server, struct ppn_slice line)
 {
     struct web_visitor devices[WEB_DEVICES_MAX];
@@ -68,7 +68,7 @@ static size_t on_read(void *context, struct ppn_slice bytes)
         take_table(devices->server, ppn_slice(bytes.data + used, size));
         used += size + 1;
     }
-    /* Only now, so that a device which connects early waits, and is not taken for a stranger. */
+    /* Accept only after the first table, so that an early device waits and is not refused. */
     if (used > 0 && devices->server->daemon == NULL && !devices->failed)
         devices->failed =
             web_server_open(devices->server, WEB_DEVICES_LISTEN_FD, devices->failure) != PPN_OK;

@@ -76,5 +76,5 @@ void web_refuse(struct web_exchange *exchange, unsigned status, enum ppn_error c
                 const char *text);
 enum MHD_Result web_answer_refusal(struct web_exchange *exchange);
 
-/* What to tell a person when connecting to ppn-node failed, or its answer broke off. */
+/* The message for a user when connecting to ppn-node failed, or its answer broke off. */
 const char *web_no_daemon_text(enum ppn_error reason);

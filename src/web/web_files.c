@@ -50,7 +50,7 @@ static enum MHD_Result send_file(struct web_exchange *exchange, const char *name
     char tag[TAG_MAX];
     const char *known = web_header(exchange, MHD_HTTP_HEADER_IF_NONE_MATCH);
     bool lasting = strncmp(name, "/assets/", strlen("/assets/")) == 0;
-    /* Not the time of modification, which packages set to a fixed one. */
+    /* The ETag uses ctime, because packages give all their files a fixed mtime. */
     (void)snprintf(tag, sizeof(tag), "\"%llx-%llx-%lx\"", (unsigned long long)about->st_size,
                    (unsigned long long)about->st_ctim.tv_sec,
                    (unsigned long)about->st_ctim.tv_nsec);

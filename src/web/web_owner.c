@@ -35,7 +35,7 @@ static bool is_set(const char *variable)
     return value != NULL && value[0] != '\0';
 }
 
-/* It goes into a header, so only a plain name will do. */
+/* Finds the user's name. It goes into an HTTP header, so only plain characters are allowed. */
 static void find_user(char name[static PPN_NAME_MAX + 1])
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
@@ -58,7 +58,7 @@ static void link_text(const struct owner *owner, const struct web_secret *code,
     (void)snprintf(link, LINK_MAX, "http://127.0.0.1:%u/#code=%s", owner->server->port, text);
 }
 
-/* Returns the link's other code. */
+/* Prints a new link, and returns its local code (web_gate_add_link). */
 static struct web_secret print_link(struct owner *owner)
 {
     char link[LINK_MAX];
@@ -124,7 +124,7 @@ static void open_browser(struct owner *owner, const struct web_secret *local_cod
         say_not_opened();
 }
 
-/* sudo removes SSH_CONNECTION; then the machine's name must do. */
+/* Prints how to forward the port. sudo removes SSH_CONNECTION; the host name is used then. */
 static void say_ssh(const struct web_server *server)
 {
     char host[PPN_DOMAIN_MAX + 1] = "";

@@ -101,7 +101,7 @@ static void write_line(struct ppn_writer *writer, const char *line, const char *
     ppn_write(writer, ppn_slice(line, strlen(line)));
 }
 
-/* The end of its standard error, without what only helps at a terminal. True: it wants --yes. */
+/* Reads the end of ppn's stderr, without hints for a terminal. True: it asks for --yes. */
 static bool read_said(int fd, const char *file_name, char said[static SAID_MAX + 1])
 {
     char text[SAID_MAX + 1] = "", *rest = NULL;
@@ -139,7 +139,7 @@ static json_t *conclude(int status, json_t *last, int errors, const char *file_n
 
 /* ---- the child ---- */
 
-/* It stays in this process group, so that it ends with the request. Returns an errno. */
+/* Starts `ppn` in this process group, so that it ends with the request. Returns an errno. */
 static int start(const struct web_arguments *arguments, int output, int errors, pid_t *pid)
 {
     char program[OS_PROGRAM_MAX];

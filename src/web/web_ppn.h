@@ -14,6 +14,6 @@ json_t *web_ppn_error(const char *code, const char *message);
 /* Takes `result` over. */
 json_t *web_ppn_done(json_t *result, const char *notes);
 
-/* Tells the progress, and returns the last line. In messages `file_name` stands for
- * WEB_UPLOAD_PATH. */
+/* Runs `ppn`, sends its progress to the page, and returns the final line. In messages,
+ * WEB_UPLOAD_PATH is replaced by `file_name`. */
 json_t *web_ppn_run(const struct web_arguments *arguments, const char *file_name);

@@ -61,7 +61,7 @@ static void on_close(void *context, enum ppn_error reason, const char *text)
 static const struct os_stream_handler handler = {
     .on_read = on_read, .on_drain = on_drain, .on_close = on_close};
 
-/* ---- the two other ends ---- */
+/* ---- the upstream end: ppn-node or a child ---- */
 
 static enum ppn_error ask_daemon(struct web_relay *relay, const struct os_stream_config *config)
 {
@@ -169,7 +169,7 @@ void web_relay_close(struct web_relay *relay)
 
 size_t web_relay_feed(struct web_relay *relay, struct ppn_slice bytes)
 {
-    /* After an early refusal the rest is dropped: no browser listens before it has sent all. */
+    /* After an early refusal, drop the rest: no browser reads the answer before it has sent all. */
     if (relay->stream == NULL || relay->reply.has_head)
         return bytes.size;
     size_t room = WEB_RELAY_QUEUE_MAX - os_stream_queued(relay->stream);

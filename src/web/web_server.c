@@ -254,7 +254,7 @@ static enum MHD_Result on_accept(void *context, const struct sockaddr *address, 
                : MHD_NO;
 }
 
-/* A phone that went to sleep closes nothing, and would keep its consoles. */
+/* Turns on keepalive: a phone that goes to sleep closes nothing, and would keep its consoles. */
 static void watch_peer(int fd)
 {
     static const int options[][3] = {{SOL_SOCKET, SO_KEEPALIVE, 1},

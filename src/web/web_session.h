@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The answers about sessions and tickets. */
+/* Answers the requests that sign in, describe a session, or get a ticket for a console. */
 
 #include "web/web_exchange.h"
 

@@ -14,7 +14,7 @@ static uint32_t count_sent(const struct ppn_fields *fields, const void *owner, u
     return count;
 }
 
-/* A word of a newer version reads as the last one that we know. */
+/* Encodes or decodes a number. An enum value of a newer version reads as the last known one. */
 static void number(struct wire_codec *c, const struct ppn_field *field, void *owner)
 {
     uint64_t value = ppn_field_number(field, owner);

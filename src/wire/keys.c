@@ -8,7 +8,7 @@
 enum {
     KEYS_MAJOR = 1,
     SHARE_SIZE = 1 + 2 * WIRE_SIZE_BIN32 + 2 + KEYS_BOX_SIZE,
-    /* Of a member: its row in the file, or its verdict, tag and gift in a message. */
+    /* The most that one member adds to the file or to a message. */
     MEMBER_SIZE = 4 * WIRE_SIZE_BIN32 + 3 * WIRE_SIZE_UINT + SHARE_SIZE + 8,
     REST_SIZE = 1024
 };
@@ -31,7 +31,7 @@ static void share_fields(struct wire_codec *c, struct keys_share *share)
     wire_end(c);
 }
 
-/* They are signed, so nothing can be appended. */
+/* These fields are signed, so no later version can append one. */
 static void terms_fields(struct wire_codec *c, struct keys_terms *terms)
 {
     wire_tuple(c, 6);

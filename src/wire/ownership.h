@@ -13,7 +13,7 @@ enum {
     WIRE_OWNERSHIP_RECORD_ITEMS = 21,
     WIRE_VM_GRANT_MAX = WIRE_OWNERSHIP_RECORD_MAX + 128,
     WIRE_VM_GRANT_ITEMS = WIRE_OWNERSHIP_RECORD_ITEMS + 5,
-    WIRE_OWNERSHIP_BATCH_RECORDS = 32, /* their signatures take some milliseconds to check */
+    WIRE_OWNERSHIP_BATCH_RECORDS = 32, /* checking their signatures takes milliseconds */
     WIRE_OWNERSHIP_BATCH_MAX = 64 * 1024,
     WIRE_OWNERSHIP_DIGESTS = 64
 };
@@ -34,10 +34,10 @@ enum ppn_error wire_vm_grant_encode(const struct ppn_vm_grant *grant,
                                     struct ppn_writer *writer) PPN_CHECK;
 enum ppn_error wire_vm_grant_decode(struct ppn_slice bytes, struct ppn_vm_grant *grant) PPN_CHECK;
 
-/* OWNERS_WANT: the records of each bucket that differs from these digests. */
+/* OWNERS_WANT: asks for the records of each bucket whose digest differs from these. */
 struct wire_owners_want {
     uint64_t digests[WIRE_OWNERSHIP_DIGESTS];
-    struct ppn_request_id first; /* no VM with a lower id */
+    struct ppn_request_id first; /* leave out VMs with a lower id */
     bool ask_back;               /* if the digests differ, the receiver should ask, too */
 };
 enum ppn_error wire_owners_want_encode(const struct wire_owners_want *want,

@@ -42,14 +42,14 @@ enum ppn_error wire_shared_encode(const struct wire_shared *record,
                                   struct ppn_writer *writer) PPN_CHECK;
 enum ppn_error wire_shared_decode(struct ppn_slice bytes, struct wire_shared *record) PPN_CHECK;
 
-/* A record in a summary: 8 bytes of the hash of its name, the revision, 8 bytes of the signature,
- * and 1 if it has its body. Of two marks for one name, memcmp finds the higher record. */
+/* A mark stands for a record in a summary: 8 bytes of its name's hash, the revision, 8 bytes of the
+ * signature, and 1 if it has its body. For one name, memcmp finds the higher record. */
 struct wire_shared_mark {
     uint8_t bytes[WIRE_SHARED_MARK_SIZE];
 };
 
 struct wire_shared_mark wire_shared_mark(const struct wire_shared *record);
-/* Whether the mark is higher than that of its name among `marks`, or has none there. */
+/* Whether `marks` has only a lower mark for this name, or none. */
 bool wire_shared_is_news(const struct wire_shared_mark *mark, struct ppn_slice marks);
 
 struct wire_shared_summary {

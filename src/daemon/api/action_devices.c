@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* /v1/devices: the phones and laptops of the log, where they find the page, and their unlocking. */
+/* /v1/devices: lists the phones and laptops with the address of the web page, and unlocks them. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -64,9 +64,7 @@ static void run_devices(const struct node_call *call)
                    json_pack("{so so}", "page", page_json(call->flows), "devices", devices));
 }
 
-/* ---- unlocking ---- */
-
-/* The device's node may be behind the node that was asked. BUSY makes the asker try again. */
+/* The device's node may not have the latest log yet. BUSY makes the asking node try again. */
 static enum ppn_error find_unlockable(const struct node_call *call, struct node_device *device,
                                       struct ppn_failure *failure)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 
-/* /v1/encryption and POST /v1/nodes/NODE/unlock. No member may ask for any of it: a stolen one would
- * unlock itself. The pool's secret comes as 32 raw bytes, because a JSON body is copied several times
- * into memory that nobody wipes, and the history reads it. */
+/* /v1/encryption and POST /v1/nodes/NODE/unlock. All are for local users only, or a stolen member
+ * would unlock itself. The pool's secret comes as 32 raw bytes, because a JSON body is copied
+ * several times into memory that nobody wipes, and the history reads it. */
 
 #include <sodium.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 #include "node/api/action.h"
 #include "node/keys/keys.h"
 
-/* False: the request was answered. */
+/* Checks that this caller may manage keys. False: the request was answered with an error. */
 static bool allows(const struct node_call *call, bool with_paper)
 {
     const struct node_pool *pool = call->flows->pool;
@@ -34,7 +34,7 @@ static bool allows(const struct node_call *call, bool with_paper)
 
 /* ---- requests that wait ---- */
 
-/* In locked memory. */
+/* A request in progress. It is in locked memory, because it holds the pool's secret. */
 struct pending {
     const struct node_flows *flows;
     struct api_request *request;
@@ -99,7 +99,7 @@ static void on_body_end(void *context, struct api_request *request)
     finish(pending, &failure, NULL);
 }
 
-/* `use` gets the secret in the body; NULL: there is none. NULL: the request was answered. */
+/* `use`, if not NULL, is called with the secret from the body. Returns NULL after a refusal. */
 static struct pending *begin(const struct node_call *call, void (*use)(struct pending *pending))
 {
     if (!allows(call, use != NULL))
@@ -118,7 +118,7 @@ static struct pending *begin(const struct node_call *call, void (*use)(struct pe
     return pending;
 }
 
-/* ---- the paper ---- */
+/* ---- the recovery phrase ---- */
 
 static void switch_on(struct pending *pending)
 {
@@ -158,7 +158,7 @@ static void run_paper(const struct node_call *call)
     (void)begin(call, hold);
 }
 
-/* ---- the terms ---- */
+/* ---- the settings of encryption ---- */
 
 struct terms {
     struct node_keys_change change;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 
-/* GET /v1/history. A node keeps only its own entries, so it asks the others when a person wants to
- * know. A member without the right `operate` sees only what was asked on it. */
+/* GET /v1/history. Each node stores only its own entries, so it collects the others' for a local
+ * user. A member without the right `operate` sees only the requests that were made on it. */
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +19,7 @@ struct reading {
     struct node_history_filter filter;
     char subject[PPN_NAME_MAX + 1], node[PPN_NAME_MAX + 1];
     struct node_survey *survey;
-    json_t *entries, *silent; /* newest first; names */
+    json_t *entries, *silent; /* entries newest first; names of silent members */
 };
 
 static void free_reading(struct reading *reading)
@@ -159,7 +159,7 @@ static void run_history(const struct node_call *call)
     reading->flows = call->flows;
     reading->request = call->request;
     api_request_watch(call->request, &(struct api_watch){.context = reading, .gone = on_gone});
-    /* An empty batch ends after those before it, so the asker's last command is there. */
+    /* Wait for an empty batch, so that the entry of the caller's last command is stored first. */
     store_batch_init(&nothing);
     store_commit(call->flows->pool->store, &nothing, on_written, reading);
 }
@@ -169,7 +169,7 @@ const struct node_action node_action_history = {
     .no_vm = true,
     .run = run_history};
 
-/* ---- the member that asked for a task names the person ---- */
+/* ---- POST /v1/tasks/ID/asker: the member that asked for a task names the user ---- */
 
 static void read_actor(struct api_fields *fields, void *arguments)
 {

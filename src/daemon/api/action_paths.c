@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* GET /v1/paths: how each machine reaches each other one. Every machine speaks for itself. */
+/* GET /v1/paths: how each machine reaches each other one. Each reports only its own paths. */
 
 #include "daemon/api/action_paths.h"
 
@@ -72,8 +72,6 @@ static json_t *own_row(const struct node_flows *flows)
         (void)json_array_append_new(paths, link_json(&link));
     return json_pack("{ss so}", "node", flows->pool->name, "paths", paths);
 }
-
-/* ---- the others ---- */
 
 struct map {
     const struct node_pool *pool;

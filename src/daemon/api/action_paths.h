@@ -5,5 +5,5 @@
 
 struct node_flows;
 
-/* Changes when this node takes another path or relay to a member, and not with round trips. */
+/* A digest of this node's paths and relays, to detect changes. It leaves out round-trip times. */
 uint64_t node_paths_digest(const struct node_flows *flows);

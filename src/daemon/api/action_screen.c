@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* GET /v1/vms/VM/screen: the connection becomes one to the VNC server of the VM's QEMU. */
+/* GET /v1/vms/VM/screen: upgrades the connection, and joins it to the VNC server of QEMU. */
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* All actions (action.h). */
+/* The table of all actions (node/api/action.h). */
 
 #include <stddef.h>
 

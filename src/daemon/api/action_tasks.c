@@ -9,8 +9,8 @@
 #include "node/api/survey.h"
 #include "node/vms/directory.h"
 
-/* Listing, following and cancelling tasks. A node knows only its own, so it asks the others when a
- * person wants to know. A member is answered only about the tasks of this node. */
+/* The routes that list, follow and cancel tasks. Each node knows only its own tasks, so it asks the
+ * others for a local user. Another member gets only the tasks of this node. */
 
 enum {
     FOLLOW_MS = 100,
@@ -137,7 +137,7 @@ static bool on_list(void *context, const struct ppn_node_id *member, json_t *ans
     }
     ppn_hex(member->bytes, sizeof(member->bytes), id);
     for (size_t i = 0; i < count; i++) {
-        json_t *task = json_array_get(tasks, i); /* a member speaks only for itself */
+        json_t *task = json_array_get(tasks, i); /* its node is overwritten: it may be forged */
         if (json_object_set_new(task, "node", json_string(name)) == 0 &&
             json_object_set_new(task, "node_id", json_string(id)) == 0)
             (void)json_array_append(gathering->tasks, task);
@@ -243,7 +243,7 @@ static struct node_task *find_task(const struct node_call *call)
 
 /* ---- following ---- */
 
-/* It looks at the task now and then, so a slow reader costs no memory and skips old progress. */
+/* A follower polls its task, so a slow reader needs no queue and skips old progress. */
 struct follower {
     const struct node_flows *flows;
     struct api_request *request;

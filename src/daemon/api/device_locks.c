@@ -8,8 +8,8 @@
 #include "node/pool/flows.h"
 #include "node/pool/pool.h"
 
-/* A record is the prefix and the device's id; its value is the version of this format, and the
- * device's demotions when it was unlocked. */
+/* The key of a record is the prefix and the device's id. Its value is the format version, and how
+ * often the device had been demoted when it was unlocked. */
 static const char prefix[] = "unlocked-device/";
 enum { VERSION = 1, VALUE_SIZE = 1 + sizeof(uint32_t) };
 enum { PREFIX_SIZE = sizeof(prefix) - 1, KEY_SIZE = PREFIX_SIZE + PPN_ID_SIZE };

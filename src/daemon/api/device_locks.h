@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Whoever operates can read encrypted VMs, and the admin key that gives a device this right may be on
- * a stolen laptop. So in a pool with a key, a device only looks until a machine at home unlocks it.
- * The node where its tunnel ends stores that.
+/* A device with the right `operate` can read encrypted VMs, and the admin key that grants it may be
+ * on a stolen laptop. So in a pool with a key, a device is read-only until a machine at home
+ * unlocks it. The node where the device's tunnel ends stores the unlock.
  *
  *   locked -> unlocked   POST /v1/devices/ID/unlock, once it is on the disk
  *   unlocked -> locked   the device loses the right `operate`, or is removed
@@ -19,10 +19,10 @@
 struct node_device;
 struct node_flows;
 
-/* For a device whose tunnel ends here. */
+/* Whether a device is locked. Its tunnel must end on this node. */
 bool node_device_locked(const struct node_flows *flows, const struct node_device *device);
 /* `done` is called as by store_commit. */
 void node_device_unlock(const struct node_flows *flows, const struct node_device *device,
                         store_done_fn *done, void *context);
-/* The log changed. */
+/* Call this when the log has changed. It deletes the unlocks of devices that lost `operate`. */
 void node_device_locks_follow(const struct node_flows *flows);

@@ -20,7 +20,7 @@ static bool has_clear_swap(const struct node_pool *pool, const struct keys_view_
            node_member_load(&seen, &load) && load.clear_swap;
 }
 
-/* How the machine would get at its encrypted VMs after a reboot. */
+/* Returns the JSON word for how this machine would get the keys of its VMs after a reboot. */
 static const char *opening(const struct node_pool *pool, const struct keys_view *view,
                            uint32_t index)
 {

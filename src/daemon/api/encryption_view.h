@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What people are told about the pool's key: who helps whom, and who waits. */
+/* The state of encryption as the API shows it: each member's helpers, and VMs waiting for keys. */
 
 #include <jansson.h>
 

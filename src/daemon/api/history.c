@@ -54,7 +54,7 @@ static bool decode(struct ppn_slice value, struct history_entry *entry)
     return read;
 }
 
-/* No two entries get one time, so that a reader who asks for those before it misses none. */
+/* Numbers the entry. Its time is unique, so that paging with "before" misses no entry. */
 static void number(struct node_history *history, struct history_entry *entry)
 {
     int64_t now = os_clock_wall().unix_ms, last = history->last_unix_ms;
@@ -234,7 +234,7 @@ static struct node_task *task_of(const struct node_history *history, struct ppn_
                                                      : NULL;
 }
 
-/* Erases what a failed write has left, gives tasks their persons back, and settles what ran. */
+/* At the start: erases leftover old entries, links tasks to theirs, and closes running ones. */
 static bool settle(void *context, struct ppn_slice key, struct ppn_slice value,
                    enum ppn_error error)
 {

@@ -21,16 +21,16 @@ enum { NODE_HISTORY_MAX = 4096 };
 
 /* After the tasks are loaded, and before the loop runs. NULL: out of memory. */
 struct node_history *node_history_open(const struct node_flows *flows);
-/* NULL is allowed here, and does nothing in the next three. */
+/* NULL is allowed here and in the next three functions, which then do nothing. */
 void node_history_close(struct node_history *history);
 
-/* Writes it, and tells those who watch. An entry without a number gets one, and its time.
- * `asker` may see it, as may members with `operate`. */
+/* Stores the entry and sends it as an event. A new entry gets its number and time here. `asker` may
+ * see it, as may members with `operate`. */
 void node_history_write(struct node_history *history, struct history_entry *entry,
                         const struct ppn_node_id *asker);
-/* The task began or changed. */
+/* Call this when a task has begun or changed. */
 void node_history_task(struct node_history *history, const struct node_task *task);
-/* Names the person who asked for the task, unless it has one. */
+/* Records which user asked for the task, unless that is known already. */
 void node_history_task_actor(struct node_history *history, const struct ppn_request_id *id,
                              const struct api_actor *actor);
 
@@ -40,6 +40,6 @@ struct node_history_filter {
     uint32_t limit;
 };
 
-/* The stored entries that fit, newest first, as a JSON list. */
+/* Returns the stored entries that match the filter, newest first, as a JSON list. */
 json_t *node_history_list(const struct node_history *history,
                           const struct node_history_filter *filter);

@@ -26,7 +26,7 @@ enum history_result {
 struct history_entry {
     uint64_t number; /* on the node that keeps it, from 1; 0: not written yet */
     int64_t unix_ms;
-    struct api_actor actor;      /* no `via`: PPN by itself */
+    struct api_actor actor;      /* `via` is empty if PPN acted by itself */
     char node[PPN_NAME_MAX + 1]; /* where it was asked */
     char action[HISTORY_ACTION_MAX + 1], subject[PPN_NAME_MAX + 1];
     enum history_result result;
@@ -38,14 +38,14 @@ struct history_entry {
 /* Copies what fits. All but printable ASCII becomes '?'. NULL counts as "". */
 void history_text(char *to, size_t capacity, const char *from);
 
-/* The node that keeps the entry gives it its id and "on". NULL: out of memory. */
+/* `stored_on` gives the entry its id and the field "on". NULL: out of memory. */
 json_t *history_entry_json(const struct history_entry *entry, const struct ppn_node_id *keeper,
                            const char *keeper_name);
 /* False: it is no entry. Texts are cleaned, and a result of a newer version is UNKNOWN. */
 bool history_entry_read(const json_t *json, struct history_entry *entry);
 
-/* The latest tries to open a console or SSH. Tools open SSH again for each command, and a page tries
- * a refused console again for as long as it is open. Those would push all else out of the history. */
+/* Recent attempts to open a console or SSH session. Tools open SSH again for each command, and the
+ * web page keeps retrying a refused console. Recording each would flood the history. */
 enum { HISTORY_VISITS_MAX = 16, HISTORY_SAME_VISIT_S = 600 };
 struct history_visits {
     struct history_visit {
@@ -54,7 +54,7 @@ struct history_visits {
     } all[HISTORY_VISITS_MAX];
 };
 
-/* True: the same person tried the same a short time ago, with the same result. A row of failures
- * is one visit, however long it lasts. */
+/* True: the same user tried the same thing recently, with the same result. A series of failures
+ * counts as one session, however long it lasts. */
 bool history_visit_repeats(struct history_visits *visits, const struct history_entry *entry,
                            struct ppn_instant now);

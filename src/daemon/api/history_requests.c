@@ -16,7 +16,7 @@
 
 enum {
     SLOW_MS = 1000,     /* a request that lasts longer is written as running */
-    TELLINGS_MAX = 512, /* the tasks of one takeover, twice */
+    TELLINGS_MAX = 512, /* twice the tasks of one takeover */
     HTTP_UPGRADE = 101,
     HTTP_OK = 200
 };
@@ -24,10 +24,10 @@ enum {
 struct words {
     enum api_method method;
     const char *pattern;
-    const char *action; /* NULL: it is not noted */
+    const char *action; /* NULL: it is left out of the history */
 };
 
-/* Any other route is called by the last word of its path. Tasks are called by their kind. */
+/* The names of routes in the history. Others get the last word of their path, tasks their kind. */
 static const struct words words[] = {
     {API_POST, "vms", "run"},
     {API_DELETE, "vms/*", "remove"},
@@ -66,7 +66,7 @@ static const struct words words[] = {
     {API_PUT, "encryption/paper", "unlock with paper"},
     {API_POST, "devices/*/unlock", "unlock device"},
     {API_POST, "tasks/*/cancel", "cancel task"},
-    /* Questions, and parts of a command that is noted by another request. */
+    /* Queries, and parts of a command that another request records. */
     {API_POST, "placement", NULL},
     {API_POST, "log/latest", NULL},
     {API_POST, "vms/*/increment", NULL},
@@ -77,15 +77,15 @@ static const struct words words[] = {
 };
 
 struct note {
-    struct node_requests *requests; /* NULL: they have closed */
+    struct node_requests *requests; /* NULL: closed before the request ended */
     struct note *next;
     struct history_entry entry;
     struct ppn_node_id asker;
     const char *pattern;
-    bool is_visit;      /* a console or a login */
-    uint32_t log_count; /* when it began */
+    bool is_visit;      /* it opens a console or a login */
+    uint32_t log_count; /* entries in the log when the request began */
     struct os_timer slow;
-    /* Set once the request has ended in a task of another node. */
+    /* Set while the user's name is being reported to the node that runs the request's task. */
     struct node_survey *telling;
     bool told;
 };
@@ -217,7 +217,7 @@ void *node_requests_began(void *context, const struct api_request *request)
     note->is_visit = api_request_is_stream(request) || strcmp(action, "ssh") == 0;
     note->log_count = admission_entry_count(flows->pool->log);
     os_timer_init(&note->slow, flows->pool->loop, on_slow, note);
-    /* The id of a task is not known before the answer, and its entry must not stand twice. */
+    /* Only requests that start no task are written early, or the task would get a second entry. */
     if (starts(note->pattern, "images") || strcmp(note->pattern, "vms") == 0 ||
         api_request_method(request) == API_DELETE)
         os_timer_after(&note->slow, ppn_ms(SLOW_MS));
@@ -244,7 +244,7 @@ static void end_telling(void *context)
     free(note);
 }
 
-/* False: the task's node will not learn the person. */
+/* Tells the task's node which user asked. False: that is not possible. */
 static bool tell_task(const struct note *note, const json_t *task)
 {
     struct node_requests *requests = note->requests;
@@ -283,7 +283,7 @@ static bool tell_task(const struct note *note, const json_t *task)
     return true;
 }
 
-/* True: the entry of a task stands for the request. */
+/* Does so for each task in the answer. True: a task's entry replaces that of the request. */
 static bool tell_tasks(const struct note *note, const json_t *answer)
 {
     const json_t *rows = json_object_get(answer, "vms");
@@ -296,7 +296,7 @@ static bool tell_tasks(const struct note *note, const json_t *answer)
 
 /* ---- the end ---- */
 
-/* `ppn` signed an entry itself, and the log tells what it is. */
+/* Describes a log entry that `ppn` signed itself; only the log says what it was. */
 static void describe_signed(struct note *note)
 {
     static struct node_view_buffer buffer;
@@ -318,8 +318,8 @@ static void describe_signed(struct note *note)
     }
 }
 
-/* The text of an error may quote the body: that of bad input always, and any about a place for
- * backups or a channel for alerts, whose addresses hold passwords. */
+/* Records an error. Its text is left out if it may quote the body: for bad input, and for routes
+ * such as backup repositories and alert channels, whose addresses hold passwords. */
 static void describe_error(struct note *note, const json_t *error)
 {
     static const char *const plain[] = {"vms", "trash", "nodes", "joins", "images", "tasks"};

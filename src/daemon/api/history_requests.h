@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Notes in the history each request that changes something or opens a guest. Of a body it takes
- * only the name of a new VM.
+/* Records in the history each request that changes something or opens a guest. From the body it
+ * takes only the name of a new VM.
  *
- * A request is noted where the person asks. One that begins a task is not: the task has an entry on
- * its own node, which learns the person from here. A request of a member is noted only if that
- * member is too old to have a history. */
+ * A request is recorded on the node where the user makes it. One that begins a task is not: the
+ * task has an entry on its own node, which is told the user's name. A request from a member is
+ * recorded only if that member's release has no history. */
 
 #include "api/api_request.h"
 

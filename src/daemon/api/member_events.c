@@ -21,9 +21,9 @@ struct source {
     struct source *next;
     struct ppn_node_id member;
     struct node_exchange exchange;
-    uint32_t taken; /* bytes whose credit was not given back yet */
+    uint32_t taken; /* bytes received and not yet returned to the window */
     uint32_t rest_ticks;
-    char *line; /* its beginning, while the end is missing */
+    char *line; /* the incomplete last line */
     size_t size;
 };
 
@@ -47,7 +47,7 @@ static void disconnect(struct source *source)
     source->rest_ticks = RETRY_TICKS;
 }
 
-/* Sets the fields that say whose it is. */
+/* Overwrites the fields that name the sender, so that no member can speak for another. */
 static json_t *sign(json_t *object, const char *name, const struct ppn_node_id *member)
 {
     char id[PPN_HEX_MAX];

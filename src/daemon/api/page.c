@@ -67,7 +67,7 @@ static json_t *read_devices(const struct node_flows *flows, uint8_t address[stat
     return devices;
 }
 
-/* A ppn-web that does not take the new table would serve a device whose right has ended. */
+/* A ppn-web that misses the table is restarted, or it would serve devices without a right. */
 static void send_table(struct node_page *page)
 {
     json_t *table = json_pack("{ss sO}", "node", page->flows->pool->name, "devices", page->devices);
@@ -186,7 +186,7 @@ void node_page_mesh(struct node_page *page)
     node_page_devices(page);
 }
 
-/* ppn-web decides what each device may do. This limits what ppn-web itself may. */
+/* Limits what a compromised ppn-web can do. Each device's right is checked by ppn-web. */
 static void restrict_backend(struct api_backend *backend)
 {
     backend->closed = "a device cannot do that; use ppn or ppn web on a machine of the pool";

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Runs ppn-web for the devices that have a right and whose tunnel ends here, and only while there
- * is one. It runs as a user of its own, and gets three things:
+/* Runs ppn-web for the devices that may see the web page and whose tunnel ends here, and only while
+ * there is such a device. ppn-web runs as its own user, and gets three things:
  *
  * - a listening socket that is bound to the mesh interface. There WireGuard has proven the source
  *   address, and the rules of vm/net/vm_nic.h lead a device's port 80 to it;
@@ -15,14 +15,14 @@
 struct node_flows;
 struct node_page;
 
-/* After flows->backend is set. NULL: out of memory. */
+/* Call this after flows->backend is set. NULL: out of memory. */
 struct node_page *node_page_open(const struct node_flows *flows);
 /* NULL is allowed here and below. */
 void node_page_close(struct node_page *page);
 
-/* The log changed, or which devices are locked (device_locks.h). */
+/* Call this when the log has changed, or which devices are locked (device_locks.h). */
 void node_page_devices(struct node_page *page);
-/* The mesh interface is new, or is gone. */
+/* Call this when the mesh interface was created or removed. */
 void node_page_mesh(struct node_page *page);
 
 /* Why devices get no page. NULL: no problem. */

@@ -17,7 +17,7 @@ enum {
     HEARTBEAT_TICKS = 5,
     LOOK_AFTER_MS = 50, /* changes come in groups */
     LOOK_APART_MS = 500,
-    RECENT_S = 600, /* a member that was cut off learns how these tasks ended */
+    RECENT_S = 600, /* new watchers also get tasks that ended this recently */
     RECENT_MAX = 20
 };
 
@@ -26,10 +26,10 @@ struct node_pulse {
     struct os_timer tick, look;
     struct ppn_instant looked;
     uint32_t ticks;
-    json_t *status, *what_if; /* as they were told last; the status without its counters */
+    json_t *status, *what_if; /* as last sent; the status without its counters */
     uint64_t paths, revisions;
     struct node_member_events *members;
-    bool newcomer; /* it needs the unfinished tasks of the members */
+    bool newcomer; /* a new watcher needs the members' unfinished tasks */
 };
 
 static json_t *status_json(const struct node_flows *flows)
@@ -40,7 +40,7 @@ static json_t *status_json(const struct node_flows *flows)
     return api_json_status(&status);
 }
 
-/* Takes `now` over. */
+/* Replaces *told by `now`, which it takes over, and returns whether they differed. */
 static bool has_changed(json_t **told, json_t *now)
 {
     bool changed = now != NULL && !json_equal(*told, now);
@@ -129,7 +129,7 @@ static void tick(void *context)
     pulse->paths = paths;
     if (++pulse->ticks % HEARTBEAT_TICKS == 0) {
         node_events_heartbeat(flows->events);
-        on_changed(pulse); /* copies grow old, and alarms end, without an event */
+        on_changed(pulse); /* replicas age and alarms end without an event */
     }
 }
 
@@ -161,7 +161,7 @@ static void on_greet(void *context, struct node_watcher *watcher, enum node_watc
         pulse->paths = node_paths_digest(flows);
     if (what == NODE_WATCH_ALL) {
         json_t *what_if = node_what_if_pool(flows);
-        /* The next look tells all watchers, unless this one got what they have. */
+        /* If this watcher gets a newer state than the others, the next poll sends it to all. */
         if (!json_equal(pulse->what_if, what_if))
             (void)has_changed(&pulse->what_if, NULL);
         (void)has_changed(&pulse->status, NULL);

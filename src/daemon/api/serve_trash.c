@@ -13,9 +13,9 @@
 #include "vm/host/vm_aside.h"
 #include "vm/host/vm_host.h"
 
-/* Two nodes may have the same VM in their trash if its first attempt failed. Then the person must
- * name a node. After a takeover the `newest` disk may be meant, but never for a deletion.
- * A forwarded request always means this node. */
+/* Finds a VM in the trash. Two nodes may have it if its first attempt failed, and the user must
+ * then name a node. After a takeover `newest` picks the newest disk, which a deletion never does. A
+ * forwarded request always means this node. */
 static bool find_trashed(const struct node_flows *flows, struct api_request *request,
                          const struct api_trash_ref *ref, bool newest, struct node_vm *vm)
 {
@@ -45,7 +45,7 @@ static bool find_trashed(const struct node_flows *flows, struct api_request *req
     return error == PPN_OK && node_serve_is_here(flows, request, ref->vm.text, vm);
 }
 
-/* With a new name, a superseded disk comes back beside the VM that has taken its place. */
+/* Whether a superseded disk is restored under a new name, as a VM beside its successor. */
 static bool goes_aside(const struct node_flows *flows, const struct node_vm *vm, const char *name)
 {
     struct node_vm other;

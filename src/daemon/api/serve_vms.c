@@ -99,7 +99,7 @@ static void on_log(void *context, enum ppn_error error, struct ppn_slice bytes, 
     reading->read.offset = next;
     reading->read.tail_lines = 0;
     os_timer_after(&reading->timer, ppn_ms(bytes.size > 0 ? 0 : LOG_POLL_MS));
-    /* The room was there when the read began. */
+    /* This fits, because the read was limited to the room in the stream. */
     if (bytes.size > 0)
         (void)!api_stream_bytes(request, bytes);
 }

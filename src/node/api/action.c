@@ -8,7 +8,7 @@
 #include "node/vms/moved.h"
 
 struct call {
-    struct node_call shown; /* first, so that a pointer to it is one to the whole */
+    struct node_call shown; /* first member, so that its pointer can be cast back */
     const struct node_action *action;
 };
 
@@ -79,7 +79,7 @@ void node_serve_task(struct api_request *request, const struct node_task *task)
     api_reply_json(request, json_pack("{s:o}", "task", node_task_json(task)));
 }
 
-/* Before the VM is looked for, because the first request may have renamed or moved it. */
+/* Answers a retry with its first task. It runs before the VM lookup: the task may rename it. */
 static bool answer_repeated(const struct call *call)
 {
     const struct node_call *shown = &call->shown;
@@ -154,7 +154,7 @@ void node_call_proceed(struct node_call *shown)
         run_or_forward(call);
 }
 
-/* False: the request was answered. */
+/* Looks up the VM that the path names. False: the request was answered or forwarded. */
 static bool find_vm(struct call *call)
 {
     struct node_call *shown = &call->shown;

@@ -18,7 +18,7 @@ bool node_serve_find(const struct node_flows *flows, struct api_request *request
 bool node_serve_is_here(const struct node_flows *flows, struct api_request *request,
                         const char *name, const struct node_vm *vm);
 
-/* Finds a VM on any node, for a local request. False: the request got an error. */
+/* Finds a VM on any node, for a local user. False: the request was answered with an error. */
 bool node_serve_which(const struct node_flows *flows, struct api_request *request,
                       const struct api_vm_ref *ref, struct node_vm *vm);
 

@@ -10,8 +10,8 @@
 
 enum {
     AT_ONCE = 32,
-    PATIENCE_S = 3, /* of silence from one member */
-    TOTAL_S = 20,   /* less than a client waits */
+    PATIENCE_S = 3, /* how long a member may stay silent */
+    TOTAL_S = 20,   /* for all members; less than a client's timeout */
     ANSWER_MAX = 8 * 1024 * 1024
 };
 

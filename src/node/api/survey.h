@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Sends one request of the API to every other member or to one, in this node's
- * name, and gathers the answers. */
+/* A survey sends one API request to all other members, or to one of them, and gathers the answers.
+ * The members see this node as the caller. */
 
 #include <jansson.h>
 
@@ -15,14 +15,14 @@ struct node_survey_config {
     const struct node_flows *flows;
     const char *path;        /* "/v1/tasks"; copied */
     const char *query;       /* or ""; copied */
-    uint32_t features;       /* members that are known to lack one are left out */
+    uint32_t features;       /* members known to lack one of these are not asked */
     bool post;               /* else GET */
     const json_t *body;      /* of a POST, or NULL; copied */
-    struct ppn_node_id only; /* zero: all */
-    uint32_t patience_s;     /* with a silent member; 0: three seconds */
+    struct ppn_node_id only; /* the one member to ask; zero: all */
+    uint32_t patience_s;     /* timeout for a silent member; 0: three seconds */
     void *context;
-    /* `answer` may hold an "error"; NULL: the member is down or gave none in time. False ends the
-     * survey early. */
+    /* Called for each member. `answer` may hold an "error", and is NULL if the member is down or
+     * did not answer in time. Returning false ends the survey early. */
     bool (*answered)(void *context, const struct ppn_node_id *member, json_t *answer);
     /* The survey is freed before this call. */
     void (*done)(void *context);
@@ -30,5 +30,5 @@ struct node_survey_config {
 
 /* Calls back from the loop only. NULL: out of memory. */
 struct node_survey *node_survey_begin(const struct node_survey_config *config);
-/* Frees it, and calls nothing. */
+/* Frees the survey without calling any callback. */
 void node_survey_cancel(struct node_survey *survey);

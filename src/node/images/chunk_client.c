@@ -14,7 +14,7 @@ struct chunk {
     struct node_chunk_client *client;
     struct ppn_node_id peer;
     struct wire_image_want want;
-    bool unsent; /* it waits for the disk */
+    bool unsent; /* held back until the disk has caught up */
     struct node_exchange exchange;
 };
 

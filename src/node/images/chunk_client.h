@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Fetches an image with IMAGE_WANT, from nodes of 0.2.0. The shell of image/image_fetch.h: it asks
- * each member once. */
+/* Fetches an image chunk by chunk with IMAGE_WANT, which is the only way that nodes of 0.2.0 know.
+ * It does the I/O for image/image_fetch.h, and tries each member once. */
 
 #include "image/image_fetch.h"
 #include "image/image_store.h"
@@ -18,11 +18,11 @@ struct node_chunk_client_config {
     void *context;
     /* It must not close the client. */
     void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
-    /* Never from inside a call. TIMEOUT: a member may send it later. Close the client then. */
+    /* Called from the loop; close the client then. TIMEOUT: a later try may succeed. */
     void (*done)(void *context, const struct ppn_failure *failure);
 };
 
 /* NULL: out of memory. */
 struct node_chunk_client *node_chunk_client_start(const struct node_chunk_client_config *config);
-/* Before `done`, close the part too. NULL is allowed. */
+/* If `done` has not come yet, the caller must also close the part. NULL is allowed. */
 void node_chunk_client_close(struct node_chunk_client *client);

@@ -17,7 +17,7 @@ struct request {
 
 /* The chunk that the thread reads. */
 struct reading {
-    struct request *request; /* NULL: it ended meanwhile */
+    struct request *request; /* NULL: the request ended during the read */
     char path[IMAGE_PATH_MAX + 1];
     struct wire_image_data data;
     bool failed;
@@ -120,7 +120,7 @@ static void on_drain(void *context)
 
 static void on_frame(void *context, const struct wire_peer_frame *frame)
 {
-    (void)frame; /* none is expected */
+    (void)frame;
     forget(context);
 }
 

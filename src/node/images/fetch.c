@@ -33,13 +33,13 @@ struct node_fetch {
     struct ppn_node_id from;
     struct waiter *waiters;
     bool keep;
-    bool running; /* it has one of the NODE_FETCHES_MAX places */
+    bool running; /* it counts against NODE_FETCHES_MAX */
     bool over;    /* `failure` is the result; the timer ends it, once `pull` has stopped */
     struct ppn_failure failure;
     struct os_timer timer;
 
     struct image_part *part;
-    uint64_t best_bytes; /* the most that was done in any round */
+    uint64_t best_bytes; /* the best progress of any round */
     struct ppn_instant give_up_at;
     enum way way; /* of this round, or of the next */
     bool useless[WAYS];
@@ -58,8 +58,6 @@ static void finish(struct node_fetch *fetch, const struct ppn_failure *failure)
     else
         os_timer_after(&fetch->timer, ppn_ms(0));
 }
-
-/* ---- rounds ---- */
 
 static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
 {
@@ -168,8 +166,8 @@ static bool has_tag(const struct ppn_profile *profile, const struct ppn_hash *ha
     return false;
 }
 
-/* First the members that announce the image. Then `from`, which may have got it only just now.
- * Every member understands chunks, so they are the way to one whose profile is not known. */
+/* Lists the members to ask: those that announce the image, then `from`, which may have got it just
+ * now. A member with an unknown profile is asked for chunks, which every release serves. */
 static bool find_holders(struct node_fetch *fetch)
 {
     const struct node_pool *pool = fetch->fetches->pool;
@@ -246,9 +244,7 @@ static void start_round(struct node_fetch *fetch)
     }
 }
 
-/* ---- the list ---- */
-
-/* A fetch that ends still has its part, so the next one of that image waits for it. */
+/* Starts queued fetches. One waits while an earlier fetch of its image still has the part file. */
 static void start_waiting(struct node_fetches *fetches)
 {
     uint32_t running = 0;
@@ -358,7 +354,7 @@ void node_fetches_close(struct node_fetches *fetches)
     while (fetches->first != NULL) {
         struct node_fetch *fetch = fetches->first;
         node_pull_forget(fetch->pull);
-        fetch->keep = true; /* the next start goes on with it */
+        fetch->keep = true; /* the next start resumes from the part file */
         fetch->over = true;
         (void)ppn_fail(&fetch->failure, PPN_ERROR_CLOSED, "this node stops");
         end(fetches, fetch);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The images that this node is fetching. A fetch works in rounds. Each round looks which members
- * have the image now. It pulls from those that have PPN_FEATURE_TRANSFER, or asks the older ones
- * for chunks; if there are both, they take turns.
+/* The images that this node is fetching. A fetch works in rounds, and each round finds the members
+ * that have the image now. It pulls from those with PPN_FEATURE_TRANSFER, or asks older ones for
+ * chunks; the two ways alternate. The "part" is the partly received file.
  *
  *   what goes wrong                                what happens
  *   no member is known to have it                  NOT_FOUND
@@ -26,7 +26,7 @@ enum {
     NODE_FETCH_PATIENCE_S = 600
 };
 
-/* progress may be NULL. done comes once, never from inside a call: failure NULL at success. */
+/* `progress` may be NULL. `done` is called once, from the loop; `failure` is NULL on success. */
 struct node_fetch_caller {
     void *context;
     void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
@@ -48,5 +48,5 @@ void node_fetches_add(struct node_fetches *fetches, const struct ppn_hash *hash,
 /* Whether callers wait for this image. It may be in the store already. */
 bool node_fetches_want(const struct node_fetches *fetches, const struct ppn_hash *hash);
 void node_fetches_cancel(struct node_fetches *fetches, const void *context);
-/* The callers get CLOSED, and the parts stay. */
+/* Ends all fetches with CLOSED. Their part files stay on the disk. */
 void node_fetches_close(struct node_fetches *fetches);

@@ -8,9 +8,9 @@
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
 
 struct node_files_fetch {
-    struct node_image_pin pin; /* first, so that a pointer to it is one to the whole */
+    struct node_image_pin pin; /* first member, so that its pointer can be cast back */
     struct node_images *images;
-    uint32_t at; /* the file that is on its way */
+    uint32_t at; /* index of the file that is being fetched */
     struct ppn_node_id from;
     struct node_fetch_caller caller;
 };
@@ -64,7 +64,7 @@ static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes
 
 static void on_file(void *context, const struct ppn_failure *failure);
 
-/* False: nothing is left. */
+/* Starts to fetch the next missing file. False: none is missing. */
 static bool fetch_next(struct node_files_fetch *fetch)
 {
     struct node_fetch_caller caller = {fetch, on_progress, on_file, fetch->caller.keep};
@@ -120,8 +120,6 @@ void node_files_cancel(struct node_images *images, const void *context)
     node_images_fetch_cancel(images, fetch);
     free_fetch(fetch);
 }
-
-/* ---- resolving ---- */
 
 struct resolving {
     struct node_images *images;

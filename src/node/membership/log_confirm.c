@@ -3,7 +3,7 @@
 
 #include "admission/admission.h"
 
-/* A closed invite has no peer that a member would have to drop. */
+/* Revoked invites do not count, because no member has a peer to drop for them. */
 static bool is_revocation(const struct admission *log, uint32_t index)
 {
     struct admission_entry entry;
@@ -27,7 +27,7 @@ static void read_new_entries(struct node_log_confirm *confirm, const struct admi
     }
 }
 
-/* The last one is not enough: two revocations may not know each other. */
+/* Checks every revocation, since concurrent ones are not ordered and the last proves nothing. */
 static bool joined_after_all(const struct node_log_confirm *confirm, const struct admission *log,
                              const struct ppn_node_id *member)
 {

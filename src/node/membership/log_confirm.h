@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Which members have shown this node that their log holds all revocations of nodes and devices. A
- * member that joined after them has them, too. Pure. */
+/* Tracks which members have confirmed that their log holds all revocations of nodes and devices. A
+ * member that joined after the revocations counts as having confirmed them. Pure. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,8 +16,8 @@ struct admission;
 struct node_log_confirm {
     uint32_t read; /* entries of the log that were searched for revocations */
     uint32_t last; /* the last revocation among them; 0: none */
-    /* Names the set of these revocations, in whichever order a restart reads them. A stored
-     * confirmation holds as long as this is the same. */
+    /* The XOR of the ids of these revocations, so the order of reading does not matter. A stored
+     * confirmation stays valid as long as this value is unchanged. */
     struct ppn_hash mark;
     uint32_t count;
     struct ppn_node_id members[PPN_MEMBERS_MAX];
@@ -26,6 +26,6 @@ struct node_log_confirm {
 /* Whether the log has a revocation that this member has not confirmed. */
 bool node_log_confirm_pending(struct node_log_confirm *confirm, const struct admission *log,
                               const struct ppn_node_id *member);
-/* The member has all entries that the log has now, or had when `mark` was the same. */
+/* Records that the member has all entries of the log, as of now or of the same `mark`. */
 void node_log_confirm_add(struct node_log_confirm *confirm, const struct admission *log,
                           const struct ppn_node_id *member);

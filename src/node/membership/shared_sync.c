@@ -15,7 +15,7 @@ enum {
     PERIOD_S = 20,
     SOON_MS = 1000,
     COMPLAIN_S = 60,
-    ANSWER_BYTES_MAX = 128 * 1024, /* and one record more; the rest follows after SOON_MS */
+    ANSWER_BYTES_MAX = 128 * 1024, /* may be exceeded by one record; the rest follows later */
     TOLD_MAX = NODE_LINKS_MAX / 4
 };
 
@@ -26,11 +26,11 @@ struct node_shared_sync {
     struct node_shared_watch watch;
     struct os_timer compare;
     struct ppn_instant complain_at;
-    uint64_t own_revisions;      /* their sum; it changes with each own record */
-    struct ppn_node_id fruitful; /* the member that last sent news; zero: none */
+    uint64_t own_revisions;      /* sum of the revisions that this node signed */
+    struct ppn_node_id fruitful; /* the member that last sent a newer record, or zero */
 };
 
-/* A member whose profile has not come yet is tried: an old one skips the frames. */
+/* Whether to sync with this member. One without a profile is tried: 0.2.0 skips the frames. */
 static bool is_peer(const struct node_pool *pool, const struct ppn_node_id *id)
 {
     static struct ppn_profile profile;
@@ -96,7 +96,7 @@ static bool has_all_of(const struct node_shared_sync *sync, struct ppn_slice the
     for (size_t at = 0; at < theirs.size; at += WIRE_SHARED_MARK_SIZE) {
         struct wire_shared_mark mark;
         memcpy(mark.bytes, theirs.data + at, sizeof(mark.bytes));
-        if (!trusted) /* it never gets some of the bodies */
+        if (!trusted) /* an untrusted node never gets the private values */
             mark.bytes[WIRE_SHARED_MARK_SIZE - 1] = 0;
         if (wire_shared_is_news(&mark, own))
             return false;
@@ -186,7 +186,7 @@ static uint64_t own_revisions(const struct node_shared_sync *sync)
     return sum;
 }
 
-/* Only the signer tells everybody, or each change would cost every pair of members a summary. */
+/* Only the signer announces a change. Otherwise every pair of members would exchange summaries. */
 static void on_changed(void *context)
 {
     struct node_shared_sync *sync = context;

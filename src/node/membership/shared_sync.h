@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Replicates the shared settings. A member sends a summary of its records; the other sends the
- * records that are higher, and then its own summary, which gets the same answer. That happens with
- * every member after an own change, with each that comes alive, and now and then with one. */
+/* Replicates the shared settings by anti-entropy. A member sends a summary of its records. The
+ * other replies with its newer records and its own summary, which is answered likewise. This runs
+ * with all members after a local change, with each that comes alive, and periodically with one. */
 
 #include "base/error.h"
 #include "base/id.h"
@@ -21,9 +21,9 @@ struct node_shared_sync *node_shared_sync_open(const struct node_pool *pool,
 /* NULL is allowed. */
 void node_shared_sync_close(struct node_shared_sync *sync);
 
-/* This member has come alive. */
+/* Compares records with a member that has just come alive. */
 void node_shared_sync_meet(struct node_shared_sync *sync, const struct ppn_node_id *member);
-/* Members or their rights changed. */
+/* Call this when the members or their rights have changed. */
 void node_shared_sync_members(struct node_shared_sync *sync);
 enum ppn_error node_shared_sync_frame(struct node_shared_sync *sync, const struct ppn_node_id *from,
                                       const struct wire_peer_frame *frame) PPN_CHECK;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the options of ppn-node need from the disk: the text of the settings, whether a path is
- * there, and the invite. */
+/* The file access that parsing the options of ppn-node needs: reading the settings file, testing
+ * whether a path exists, and reading the invite. */
 
 #include <stdbool.h>
 
@@ -15,20 +15,20 @@ struct node_options_file {
     bool regular;
 };
 
-/* All of a file or pipe; a folder is empty. NOT_FOUND, with errno; TOO_BIG, NO_MEMORY. */
+/* Reads a whole file or pipe; a folder reads as empty. NOT_FOUND sets errno. TOO_BIG, NO_MEMORY. */
 enum ppn_error node_options_file_read(const char *path, size_t max, struct node_options_file *file,
                                       struct ppn_failure *failure) PPN_CHECK;
 
-/* 0.2.0 took quotes and a comment as part of a path, and made that folder. True if the setting is
- * such a path and may be in use, so that it must be read as written: else the node would lose its
- * keys and VMs. */
+/* Release 0.2.0 took quotes and a trailing comment as part of a path, and created that folder.
+ * Returns true if the setting is such a path and the folder may exist. It must then be read
+ * literally, or the node would lose its keys and VMs. */
 bool node_options_path_as_written(const struct input_setting *setting);
 
-/* False only if the folder surely has no keys of a node. */
+/* Whether the folder may hold a node's keys. In case of doubt it returns true. */
 bool node_options_has_node(const char *state_dir);
 
-/* The whole invite in `token`, which is a text or @FILE: NOT_FOUND if the file cannot be read,
- * INVALID, TOO_BIG, VERSION. */
+/* Reads the invite from `token`, which is the text itself or @FILE. Errors: NOT_FOUND if the file
+ * cannot be read, INVALID, TOO_BIG, VERSION. */
 enum ppn_error node_options_invite(const char *token, char invite[static INPUT_INVITE_MAX + 1],
                                    struct ppn_failure *failure) PPN_CHECK;
 

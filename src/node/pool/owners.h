@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The ownership records that count (base/ownership.h). A VM without one is where its assignment or
- * the log says. For a VM with one, what the log says about it is out of date. The ids in a record
- * may be earlier identities (node_member_now), or no members any more.
+/* Reads the ownership records that are in force (base/ownership.h). A VM without a record is on the
+ * node that its assignment or the log names; a record overrides both. The node ids in a record may
+ * be earlier identities (node_member_now), or belong to no member any more.
  *
  * A record is valid until control returns to the loop. node/vms/ownership.h reports changes. */
 
@@ -14,13 +14,13 @@
 
 struct node_pool;
 
-/* The highest record of a VM, also an ended one. NULL: it has none, or a later entry in the log,
- * which a node of 0.2.0 wrote, says something else. */
+/* Returns the VM's highest record, even an ended one. NULL: it has none, or a node of 0.2.0 has
+ * since written a log entry that contradicts the record. */
 const struct ppn_ownership_record *node_owner_of(const struct node_pool *pool,
                                                  const struct ppn_request_id *vm);
-/* The same for all VMs that exist, by ascending id: start with *cursor = 0; NULL at the end. */
+/* Iterates over the records of existing VMs by id. Start with *cursor = 0; NULL at the end. */
 const struct ppn_ownership_record *node_owner_next(const struct node_pool *pool, uint32_t *cursor);
 
-/* The highest record whatever the log says. A new record must be above it. */
+/* Returns the highest record even if the log contradicts it. A new record must be higher. */
 const struct ppn_ownership_record *node_owner_highest(const struct node_pool *pool,
                                                       const struct ppn_request_id *vm);

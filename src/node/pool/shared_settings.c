@@ -18,8 +18,8 @@ enum {
     PREFIX_SIZE = sizeof(key_prefix) - 1,
     REWRITE_S = 10,
     WRITES_MAX = 256,
-    /* A revision is at most 2^44 times the number of entries in the log. So the revocation of a
-     * thief makes room above his records. Clocks in ms stay below half of that for centuries. */
+    /* A revision is at most 2^44 times the number of log entries. Revoking a member that used the
+     * highest one adds an entry, and so makes room. Clocks in ms stay below 2^43 for centuries. */
     REVISION_BITS = 44
 };
 
@@ -31,10 +31,10 @@ struct row {
 };
 
 struct write {
-    struct node_shared *shared; /* NULL: it is closed */
+    struct node_shared *shared; /* NULL: closed while the write was pending */
     struct write *next;
     char name[NODE_SHARED_NAME_MAX + 1];
-    struct row *own; /* of node_shared_set; NULL: the table has the row already */
+    struct row *own; /* from node_shared_set; NULL: the table has the row already */
     node_shared_done_fn *done;
     void *context;
 };
@@ -121,7 +121,7 @@ static bool is_higher(const struct wire_shared *record, const struct row *had)
     return memcmp(mark.bytes, old.bytes, sizeof(mark.bytes)) > 0;
 }
 
-/* Takes the row. False: there was no room. */
+/* Puts the row into the table, which then owns it. False: the table is full; the row is freed. */
 static bool put(struct node_shared *shared, struct row *row)
 {
     uint32_t at = seek(shared, row->record.name);
@@ -169,7 +169,7 @@ bool node_shared_next(const struct node_shared *shared, const char *prefix, uint
 
 /* ---- the disk ---- */
 
-/* The last own record of this name that is being written. */
+/* Returns the newest local change of this name that is still being written, or NULL. */
 static const struct row *pending(const struct node_shared *shared, const char *name)
 {
     for (const struct write *at = shared->writes; at != NULL; at = at->next) {
@@ -254,7 +254,7 @@ static struct write *submit(struct node_shared *shared, const struct wire_shared
     return write;
 }
 
-/* A row waits while an own record of its name is written: that one may be higher. */
+/* Stores the unwritten rows. It skips a name with a pending local change, which may be newer. */
 static void rewrite(void *context)
 {
     struct node_shared *shared = context;
@@ -382,12 +382,12 @@ const char *node_shared_take(struct node_shared *shared, const struct ppn_node_i
     const struct node_pool *pool = shared->pool;
     struct wire_shared seen = as_seen_by(pool, &pool->identity.id, record);
     bool entitled = record->for_all || node_shared_trusted(pool, &pool->identity.id);
-    /* Otherwise a member could take a value away by passing its record on without it. */
+    /* Ignore a record that lacks its value, or any member could erase a setting by stripping it. */
     if (entitled && record->body.size == 0 && !wire_shared_removed(record))
         return NULL;
     if (!is_higher(&seen, find(shared, record->name)))
         return NULL;
-    /* A trusted sender took the record while its signer was still trusted. */
+    /* A trusted sender is enough: it accepted the record while the signer was still trusted. */
     if (!node_shared_trusted(pool, &record->signer) && !node_shared_trusted(pool, sender))
         return "its signer may not change settings";
     if (record->revision > revision_max(pool))
@@ -401,7 +401,7 @@ void node_shared_members(struct node_shared *shared)
 {
     const struct node_pool *pool = shared->pool;
     struct node_member self;
-    /* A lease that has ended may be renewed, and this may be the only copy of a password. */
+    /* Only a rented node drops private values: an expired one may hold a password's only copy. */
     if (!node_member_by_id(pool, &pool->identity.id, &self) ||
         (self.rights & PPN_RIGHT_RENTED) == 0)
         return;
@@ -412,7 +412,7 @@ void node_shared_members(struct node_shared *shared)
     }
 }
 
-/* A member that is not trusted lacks values, so it counts only where no other can. */
+/* Whether syncing with `asked` suffices. An untrusted member lacks values: it is a last resort. */
 static bool is_enough(const struct node_pool *pool, const struct ppn_node_id *asked)
 {
     struct node_member member;
@@ -440,7 +440,7 @@ bool node_shared_synced(const struct node_shared *shared)
     return shared->synced || is_enough(shared->pool, NULL);
 }
 
-/* ---- news, opening and closing ---- */
+/* ---- watching, opening and closing ---- */
 
 void node_shared_watch(struct node_shared *shared, struct node_shared_watch *watch)
 {

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Shared settings: small named JSON values that the whole pool has, such as the places of backups
- * and the channels of alerts (docs/internals/PROTOCOL.md). A *trusted* member has `operate`
- * and is not rented.
+/* Shared settings: small named JSON values that the whole pool has, such as backup repositories and
+ * alert channels (docs/internals/PROTOCOL.md). A *trusted* member has `operate` and is not rented.
  *
  * Each name is absent, or has one signed record. A record is replaced only by a higher one.
  *
@@ -13,7 +12,7 @@
  *   any    -> removed    a record without a value; it stays, so that no old value returns
  *
  * Invariants:
- *   1. Only a trusted member makes a record.
+ *   1. Only a trusted member signs a record.
  *   2. The value of a private record is sent only to trusted members.
  *   3. A record is on the disk of its signer before anybody sees it, the signer included.
  *   4. Members that reach each other, also through others, come to have the same records.
@@ -70,8 +69,8 @@ const json_t *node_shared_get(const struct node_shared *shared, const char *name
  * ones. Start with *cursor = 0; false at the end. */
 bool node_shared_next(const struct node_shared *shared, const char *prefix, uint32_t *cursor,
                       struct node_shared_entry *entry);
-/* Whether this node has had all records of another member since it started, or has nobody to ask.
- * It stays false while all others are off, so wait for it only for a limited time. */
+/* Whether this node has caught up with another member since it started, or has nobody to ask. It
+ * stays false while all others are off, so wait for it only for a limited time. */
 bool node_shared_synced(const struct node_shared *shared);
 bool node_shared_trusted(const struct node_pool *pool, const struct ppn_node_id *member);
 
@@ -89,10 +88,10 @@ enum ppn_error node_shared_set(struct node_shared *shared, const char *name, con
 /* Cancels the callbacks with this context. Their writes go on. */
 void node_shared_forget(struct node_shared *shared, const void *context);
 
-/* ---- news: the owner embeds the struct, and ends the watch before node_shared_close ---- */
+/* ---- watching: the owner embeds the struct, and unwatches before node_shared_close ---- */
 
 struct node_shared_watch {
-    void (*changed)(void *context); /* from the loop, once for many changes, also for own ones */
+    void (*changed)(void *context); /* from the loop; batched; also for local changes */
     void *context;
     struct node_shared_watch *next;
 };
@@ -102,13 +101,13 @@ void node_shared_unwatch(struct node_shared *shared, const struct node_shared_wa
 
 /* ---- for replication (node/membership/shared_sync.h) ---- */
 
-/* The record at this index as `member` may have it. False at the end. */
+/* Gets the record at this index, without its value if `member` may not see it. False at the end. */
 bool node_shared_record(const struct node_shared *shared, uint32_t index,
                         const struct ppn_node_id *member, struct wire_shared *record);
-/* NULL: the record is taken, or is not needed. Otherwise the reason for people. */
+/* Accepts a record from a member. Returns why it was refused, or NULL if taken or not needed. */
 const char *node_shared_take(struct node_shared *shared, const struct ppn_node_id *sender,
                              const struct wire_shared *record);
-/* This node has all records that `member` has. */
+/* Notes that this node now has all records that `member` has. */
 void node_shared_level_with(struct node_shared *shared, const struct ppn_node_id *member);
-/* Members or their rights changed. */
+/* Call this when the members or their rights have changed. */
 void node_shared_members(struct node_shared *shared);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The order in which WireGuard and the firewall learn that an address has moved. Pure.
+/* Decides in which order WireGuard and the firewall learn that a VM's address has moved. Pure.
  *
  * WireGuard decides which machine may send from an address, and the firewall how far the address is
- * trusted. Each is changed by a program of its own, which takes some time.
+ * trusted. A "loan" is the address of a moved VM. wg and nft apply changes, and take some time.
  *
  * Invariant: the firewall never trusts an address that WireGuard takes from a rented machine.
  *
@@ -26,7 +26,7 @@
 #include "base/id.h"
 #include "vm/net/vm_pool.h"
 
-/* A loan, with the trust of its two machines: whether each is a member and not rented. */
+/* A moved VM's address. Its new and its home machine are trusted if members and not rented. */
 struct node_route {
     struct vm_block guest;
     struct ppn_node_id to;
@@ -43,15 +43,15 @@ struct node_handover {
     struct node_routes wanted, routed, before; /* they may share a list */
 };
 
-/* Takes over the list, which came from malloc. at_once: WireGuard does not run, so it has nothing
- * to wait for. */
+/* Sets `wanted`, and takes ownership of the malloc'ed list. Pass `at_once` if WireGuard does not
+ * run: all stages then change together. */
 void node_handover_want(struct node_handover *handover, struct node_routes wanted, bool at_once);
-/* WireGuard has `routed`. */
+/* Call this when WireGuard has applied `routed`. */
 void node_handover_routed(struct node_handover *handover);
-/* The firewall has the crossings as they are now. True: give `routed` to WireGuard. */
+/* Call this when the firewall has the current crossings. True: now give `routed` to WireGuard. */
 bool node_handover_guarded(struct node_handover *handover);
 
-/* What the firewall must have now. */
+/* Lists the crossings for the firewall: addresses whose trust differs from that of their home. */
 void node_handover_crossings(const struct node_handover *handover, struct vm_crossings *crossings);
 
 void node_handover_free(struct node_handover *handover);

@@ -39,8 +39,8 @@ static bool is_rented(const struct node_member *member)
     return (member->rights & PPN_RIGHT_RENTED) != 0;
 }
 
-/* Release 0.2.0 does not read ownership records, so it would go on sending to the old machine. A
- * rented one matters only if it answers for the VM, since it reaches no VM of another machine. */
+/* Whether the member must learn of the move; 0.2.0 cannot, and would send to the old machine. A
+ * rented member matters only if it publishes the VM, as it reaches no VM of another machine. */
 static bool must_follow(const struct move *move, const struct node_member *member)
 {
     bool answers = false;
@@ -91,7 +91,7 @@ static void note_place(const struct move *move)
              target, name, move->source.name);
 }
 
-/* Such a publication can only be replaced: the port may be taken on the other machine. */
+/* Warns that a publication stays on the source. It cannot follow: its port may be taken there. */
 static void note_stays(const struct move *move, const struct ppn_publication *publication)
 {
     const char *name = move->config->name, *source = move->source.name;
@@ -110,7 +110,7 @@ static void note_stays(const struct move *move, const struct ppn_publication *pu
             publication->vm_port, udp, move->target.name);
 }
 
-/* Whether another machine than the source can answer in that place. */
+/* Whether a machine other than the source can serve the port in the LAN of `place`. */
 static bool has_successor(const struct move *move, const struct ppn_publication *publication,
                           const struct ppn_profile *place)
 {
@@ -135,7 +135,7 @@ static enum ppn_error check_lan_port(const struct move *move,
     char address[OS_ENDPOINT_TEXT];
     os_address_text(publication->address, address);
     if (!node_publication_place(move->pool, publication, &move->source.id, &before))
-        return PPN_OK; /* nobody answers there now either */
+        return PPN_OK; /* the port is not served before the move either */
     if (!node_publication_place(move->pool, publication, &move->target.id, &after))
         return ppn_fail(move->failure, PPN_ERROR_CONFLICT,
                         "port %u%s of %s would be lost: several of your networks have addresses "
@@ -171,7 +171,7 @@ static enum ppn_error check_ports(const struct move *move)
     return PPN_OK;
 }
 
-/* The target would refuse it. */
+/* Whether the VM has an address that does not belong to it. The target would refuse such a VM. */
 static bool has_foreign_address(const struct move *move, const struct ppn_vm_info *info)
 {
     struct ppn_vm_info own = *info;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Says before a move whether the VM is still reached on another machine, and what changes.
+/* Checks before a move whether the VM will be reachable on the target, and what will change.
  *
- * Addresses and names always go along. A port at a LAN address stays at that address for as long as
- * any of the owner's machines is in that LAN. A port or domain that was published on a machine
- * (--on) stays on that machine, because people know that machine's address. */
+ * Addresses and names always move with the VM. A port at a LAN address stays at that address for as
+ * long as any of the owner's machines is in that LAN. A port or domain that was published on a
+ * machine (--on) stays on that machine, because people know that machine's address. */
 
 #include <stdint.h>
 
@@ -26,8 +26,8 @@ struct node_reach_notes {
     char list[NODE_REACH_NOTES_MAX][NODE_REACH_NOTE_TEXT];
 };
 
-/* `vm` must have its publications, as it does on its own node. After an error the VM must not move
- * there. Otherwise `notes` has what the user must be told first. */
+/* `vm` must include its publications, as it does on its own node. An error forbids the move. On
+ * success `notes` holds the warnings that the user must see first. */
 enum ppn_error node_reach_movable(const struct node_pool *pool, const struct node_vm *vm,
                                   const struct ppn_node_id *target, struct node_reach_notes *notes,
                                   struct ppn_failure *failure) PPN_CHECK;

@@ -31,7 +31,7 @@ static bool is_trusted(const struct node_pool *pool, const struct ppn_node_id *i
     return node_member_by_id(pool, id, &member) && (member.rights & PPN_RIGHT_RENTED) == 0;
 }
 
-/* Like the log, this cannot go on without memory. */
+/* Running out of memory is fatal here, as it is for the log. */
 static struct node_routes read_routes(const struct node_pool *pool)
 {
     struct node_route *list = calloc(pool->loan_count + 1, sizeof(*list));

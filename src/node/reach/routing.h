@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Brings the addresses of VMs that moved (node/pool/loans.h) to WireGuard and to the firewall, in
- * the order of handover.h. Nothing on this way waits for a timer: it is a part of the time in which
- * a moving VM does not answer. */
+/* Applies the addresses of moved VMs (node/pool/loans.h) to WireGuard and to the firewall, in the
+ * order that handover.h decides. No step waits for a timer, because all of this adds to the
+ * downtime of a moving VM. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,19 +21,19 @@ struct node_routing_config {
     void *context;
     /* Whether there is a mesh interface. */
     bool (*has_mesh)(void *context);
-    /* Takes over the list, which came from malloc. */
+    /* Gives WireGuard new routes, and takes ownership of the malloc'ed list. */
     void (*route)(void *context, struct wg_single *singles, size_t count);
-    /* Whether WireGuard has the last list. */
+    /* Whether WireGuard has applied the last list. */
     bool (*is_routed)(void *context);
 };
 
 enum ppn_error node_routing_open(const struct node_routing_config *config,
                                  struct node_routing **routing,
                                  struct ppn_failure *failure) PPN_CHECK;
-/* Before own_vms is closed. NULL is allowed, here and below. */
+/* Call this before own_vms is closed. NULL is allowed, here and below. */
 void node_routing_close(struct node_routing *routing);
 
-/* The pool's loans were read again. */
+/* Call this when the pool's loans have been read again. */
 void node_routing_changed(struct node_routing *routing);
-/* WireGuard has the last list now. */
+/* Call this when WireGuard has applied the last list. */
 void node_routing_routed(struct node_routing *routing);

@@ -8,9 +8,7 @@
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
 
-/* ---- VMs ---- */
-
-/* The old machine lists no addresses for a VM that has left. */
+/* Takes the addresses from the record, since the old machine lists none for a VM that has left. */
 static void find_addresses(const struct node_pool *pool, const struct ppn_ownership_record *record,
                            const struct node_member *holder, struct ppn_vm_info *info)
 {
@@ -31,7 +29,7 @@ static void find_addresses(const struct node_pool *pool, const struct ppn_owners
     node_vm_own_addresses(pool, holder, info);
 }
 
-/* The new machine may still list a copy from an earlier stay, in its trash. */
+/* Whether only the old machine lists the VM. The new one may list an older epoch in its trash. */
 static bool is_in_transit(const struct node_pool *pool, const struct node_directory *directory,
                           const struct ppn_ownership_record *record, struct node_vm *vm)
 {
@@ -62,8 +60,6 @@ void node_transit_vms(const struct node_pool *pool, const struct node_directory 
             return;
 }
 
-/* ---- ports ---- */
-
 struct walk {
     const struct node_pool *pool;
     struct node_transit *transit, *before;
@@ -81,7 +77,7 @@ static bool use(const struct walk *walk, const struct node_transit_port *port,
     return true;
 }
 
-/* The member that has the VM by its record. False: there is none. */
+/* Finds the member that owns the VM according to its record. False: there is none. */
 static bool find_holder(const struct node_pool *pool, const struct ppn_request_id *vm,
                         struct node_member *holder)
 {

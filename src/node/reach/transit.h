@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Keeps the name, group and published ports of a VM while it changes machines. The old machine's
- * list stops counting with the ownership record, and the new machine's list comes a moment later.
- * Without this the VM would drop out of its group meanwhile, a domain would cost two new haproxy
- * processes, and a LAN address would be given up and probed again. */
+/* Keeps the name, group and published ports of a VM while it changes machines. The new ownership
+ * record voids the old machine's VM list, and the new machine's list arrives a moment later. In
+ * that gap the VM would drop out of its group, a domain would cost two haproxy restarts, and a LAN
+ * address would be given up and probed again. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,7 +16,7 @@
 
 struct node_pool;
 
-/* Like node_vm_each, and then each VM that only its old machine lists yet, as a VM of the new one. */
+/* Like node_vm_each, plus each VM that only its old machine lists, shown as on the new machine. */
 void node_transit_vms(const struct node_pool *pool, const struct node_directory *directory,
                       node_vm_fn *fn, void *context);
 
@@ -32,12 +32,12 @@ struct node_transit {
     } ports[VM_PUBLISHED_MAX];
 };
 
-/* True: this node uses the publication, so it is remembered. */
+/* Returns true if this node uses the publication; it is then remembered. */
 typedef bool node_transit_fn(void *context, const struct ppn_publication *publication,
                              const struct ppn_node_id *host);
 
-/* Like node_publication_each, and then the remembered ones of VMs whose new machine does not list
- * them yet, with that machine. Returns when to call it again at the latest. */
+/* Like node_publication_each, plus the remembered publications of VMs that their new machine does
+ * not list yet, shown as on that machine. Returns the latest time to call it again. */
 struct ppn_instant node_transit_each(struct node_transit *transit, const struct node_pool *pool,
                                      const struct node_directory *directory, node_transit_fn *fn,
                                      void *context);

@@ -22,7 +22,7 @@ enum {
     TASK_DATA_MAX = 256 * 1024 /* the kind's state, or the result, as JSON */
 };
 
-/* The last three are ends. */
+/* The last three states are final. */
 enum task_state { TASK_RUNNING, TASK_CANCELLING, TASK_DONE, TASK_FAILED, TASK_CANCELLED };
 
 struct task_record {
@@ -49,7 +49,7 @@ bool task_state_is_end(enum task_state state);
  * not part of valid UTF-8 becomes '?'. */
 void task_text_copy(char *to, size_t capacity, const char *from);
 
-/* The fields that people may see too. NULL: out of memory. */
+/* Returns the fields that the API shows too. NULL: out of memory. */
 json_t *task_record_json(const struct task_record *record);
 /* The caller frees it. NULL: out of memory. */
 char *task_record_encode(const struct task_record *record);

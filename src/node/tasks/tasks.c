@@ -17,9 +17,9 @@ enum { RETRY_MS = 1000, END_POLL_MS = 50 };
 static const char key_prefix[] = "task/";
 enum { PREFIX_SIZE = sizeof(key_prefix) - 1, KEY_SIZE = PREFIX_SIZE + PPN_REQUEST_ID_SIZE };
 
-/* The store reports a write also after its task is freed. */
+/* A pending write. It outlives its task, because the store may answer after that is freed. */
 struct task_write {
-    struct node_task *task; /* NULL: the daemon stops */
+    struct node_task *task; /* NULL: the task was freed */
 };
 
 static void advance(void *context);
@@ -94,7 +94,7 @@ static uint32_t finished_of(const struct node_tasks *tasks, const struct ppn_nod
     return found;
 }
 
-/* The oldest of the asker with the most, so that no member can erase the history of others. */
+/* Picks the oldest task of the asker with the most, so that no member can push out all others. */
 static struct node_task *next_to_erase(const struct node_tasks *tasks)
 {
     struct node_task *oldest = NULL;
@@ -166,7 +166,7 @@ static struct task_record changed_record(const struct node_task *task)
     return record;
 }
 
-/* Each asker hears the outcome of the first write. */
+/* Tells everyone who waits in node_task_begin how the first write went. */
 static void answer_askers(struct node_task *task, const struct ppn_failure *failure)
 {
     uint32_t askers = task->asker_count;
@@ -234,7 +234,7 @@ static void apply_change(struct node_task *task)
 
 static void after_write(struct node_task *task, enum ppn_error error)
 {
-    if (!task->change.written) /* only a cancellation, which goes on after a failure too */
+    if (!task->change.written) /* only a cancellation was written; it proceeds either way */
         advance_soon(task);
     else if (error != PPN_OK)
         write_failed(task, error);
@@ -474,7 +474,7 @@ enum ppn_error node_task_begin(struct node_tasks *tasks, const struct node_task_
         task = task->next;
     enum ppn_error error;
     if (ppn_request_id_equal(&request->id,
-                             &(struct ppn_request_id){{0}})) /* it stands for "none" */
+                             &(struct ppn_request_id){{0}})) /* zero stands for "none" */
         error = ppn_fail(failure, PPN_ERROR_INVALID, "the id of a task must not be all zeros");
     else if (task != NULL)
         error = begin_again(task, request, done, context, failure);

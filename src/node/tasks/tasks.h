@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Long work that outlives the terminal that asked for it, and the daemon. A task lives on the node
- * that does the work. This part stores it, shows it and hands it to its kind; the kind does the work.
+/* A task is long work that survives a closed terminal and a restart of the daemon. It lives on the
+ * node that does the work. This module stores and shows it; its "kind" (move, clone) runs it.
  *
  *     begin --> RUNNING --(step)*--> RUNNING, no return --(step)*--> DONE or FAILED
  *                  |--> DONE or FAILED
@@ -55,11 +55,11 @@ enum {
 struct node_task_kind {
     const char *name; /* "move": in JSON and in the log; at most 15 characters */
     uint32_t version; /* of its state; a task that was stored with a higher one is left alone */
-    bool replicated;  /* it changes its VM, so its success waits for the VM's copy */
-    /* The task is on the disk, at its first step. */
+    bool replicated;  /* it changes its VM, so success waits for the replica to catch up */
+    /* Called once the new task is stored, at its first step. */
     void (*start)(void *context, struct node_task *task);
-    /* The daemon started and found it unfinished. Called before any VM starts by itself, and
-     * perhaps before the mesh is up. The work of the present step may be undone, half or all done. */
+    /* Called at a start of the daemon for an unfinished task, before any VM autostarts and perhaps
+     * before the mesh is up. The work of the current step may be undone, half done or complete. */
     void (*resume)(void *context, struct node_task *task);
     /* Undo the work, with further steps if needed, and end with PPN_ERROR_CANCELLED. Called once,
      * after start or resume and never while a step is being written. NULL: it cannot be cancelled. */
@@ -72,15 +72,15 @@ struct node_task_kind {
 void node_tasks_register(struct node_tasks *tasks, const struct node_task_kind *kind,
                          void *context);
 
-/* failure NULL: it is on the disk. */
+/* Reports a write of the task. `failure` is NULL if the task is on the disk. */
 typedef void node_task_fn(void *context, struct node_task *task, const struct ppn_failure *failure);
 
 struct node_task_step {
     const char *name; /* "copy": at most 31 characters */
     const char *text; /* for people: "Copying the disk to attic"; NULL: the name */
     json_t *state;    /* replaces the kind's state, up to 256 KiB; taken over. NULL: it stays */
-    /* From now on it cannot be cancelled. If it is being cancelled already, `done` gets CANCELLED,
-     * and `cancel` is not called after that. */
+    /* The point of no return: from here on the task cannot be cancelled. If it is being cancelled
+     * already, `done` gets CANCELLED, and the kind's `cancel` is not called. */
     bool no_return;
     bool retry;         /* a write that fails is repeated, and `done` gets no such error */
     node_task_fn *done; /* with the kind's context; not called once the daemon stops */
@@ -95,8 +95,8 @@ struct node_task_request {
     struct node_task_step step; /* the first; its `retry` and `done` are not used */
 };
 
-/* `done` (may be NULL) is called once if this returns OK, and before the kind's `start`. After a
- * failure its task is NULL. With a known id it gets that task, and nothing starts.
+/* Stores and starts a task. If this returns OK, `done` (may be NULL) is called once, before the
+ * kind's `start`; after a failure it gets no task. A known id yields that task and starts nothing.
  * CONFLICT: another task holds the VM, or the id names other work. FULL, BUSY, NO_MEMORY. */
 enum ppn_error node_task_begin(struct node_tasks *tasks, const struct node_task_request *request,
                                node_task_fn *done, void *context,
@@ -105,12 +105,12 @@ enum ppn_error node_task_begin(struct node_tasks *tasks, const struct node_task_
 /* Writes the step, logs it, and calls its `done`. One at a time: wait for `done` before the next
  * step or the end. A step with the present name only stores the state again. A new one resets the progress. */
 void node_task_step(struct node_task *task, const struct node_task_step *step);
-/* The last call of the kind, which must not use the task afterwards. failure NULL: it succeeded;
- * with the code CANCELLED: it was cancelled. `result` is taken over and may be NULL; its "message"
- * is what `ppn` prints. The state is dropped. */
+/* Ends the task; the kind must not use it afterwards. `failure` is NULL on success, and has the
+ * code CANCELLED after a cancellation. The task takes ownership of `result`, which may be NULL;
+ * `ppn` prints its "message". The kind's state is dropped. */
 void node_task_end(struct node_task *task, const struct ppn_failure *failure, json_t *result);
 
-/* Within the present step; total 0: unknown. Cheap, and not stored. */
+/* Reports progress within the current step; a total of 0 means unknown. Cheap, and not stored. */
 void node_task_progress(struct node_task *task, uint64_t done_bytes, uint64_t total_bytes);
 /* A sentence that the asker sees once, and that stays with the task. It is stored with the next
  * step. The same sentence is not added twice, and only the last 16 are kept. */
@@ -126,7 +126,7 @@ const struct ppn_request_id *node_task_vm(const struct node_task *task);
 const struct ppn_node_id *node_task_asker(const struct node_task *task);
 const char *node_task_kind_name(const struct node_task *task);
 const char *node_task_subject(const struct node_task *task);
-/* The step and the state that are on the disk. The state lives until the next step is. */
+/* Return the stored step and state. The state is valid until the next step is stored. */
 const char *node_task_step_name(const struct node_task *task);
 const json_t *node_task_state(const struct node_task *task);
 /* The kind's version that wrote the state. */
@@ -146,8 +146,8 @@ struct node_tasks_config {
     void *context;
     /* The task began, ended, or has a new step or state. Not called for progress or notes. */
     void (*changed)(void *context, const struct node_task *task);
-    /* Asked about a `replicated` task that has succeeded, again and again until it returns true.
-     * It may add a note, and fields to the result. */
+    /* Polled for a `replicated` task that has succeeded, until it returns true; only then does the
+     * task end. It may add a note, and fields to the result. */
     bool (*may_end)(void *context, struct node_task *task, bool first, json_t *result);
 };
 
@@ -156,7 +156,7 @@ enum ppn_error node_tasks_open(const struct node_tasks_config *config, struct no
                                struct ppn_failure *failure) PPN_CHECK;
 /* Once, when all kinds are registered. This one calls their `resume` before it returns. */
 void node_tasks_resume(struct node_tasks *tasks);
-/* Before the kinds close: it calls their `close`, and `done` of tasks that are beginning. */
+/* Call this before the kinds close. It calls their `close`, and `done` of tasks not yet stored. */
 void node_tasks_close(struct node_tasks *tasks);
 
 /* NULL: none. A pointer to a task is valid until the loop's next turn. */
@@ -173,13 +173,13 @@ enum ppn_error node_tasks_check_free(const struct node_tasks *tasks,
                                      const struct ppn_request_id *vm,
                                      struct ppn_failure *failure) PPN_CHECK;
 
-/* OK also if it is being cancelled, or was. CONFLICT: it is finished, or past its point of no
- * return. VERSION: only a newer ppn-node can run it. */
+/* Requests cancellation. OK also if the task is or was cancelled already. CONFLICT: it is finished,
+ * or past its point of no return. VERSION: only a newer ppn-node can run it. */
 enum ppn_error node_task_cancel(struct node_task *task, struct ppn_failure *failure) PPN_CHECK;
 
-/* What the history knows of a task. It stores this itself, and sets it again at a start. */
+/* Links a task to its history entry. The history stores this, and sets it again after a restart. */
 struct node_task_origin {
-    uint64_t entry;             /* its number there; 0: none yet */
+    uint64_t entry;             /* the number of the entry; 0: none yet */
     int64_t unix_ms;            /* of that entry */
     char via[8];                /* as in api/api_actor.h; "": no person is known */
     char who[PPN_NAME_MAX + 1]; /* likewise */

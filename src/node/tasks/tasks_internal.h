@@ -7,7 +7,7 @@
 #include "node/tasks/tasks.h"
 #include "os/os_loop.h"
 
-enum { TASK_ASKERS_MAX = 4 /* the same request, repeated during its first write */ };
+enum { TASK_ASKERS_MAX = 4 /* retries of one request during its first write */ };
 
 struct task_kind {
     const struct node_task_kind *kind;
@@ -22,9 +22,9 @@ struct task_asker {
 /* A step or the end that is not on the disk yet. */
 struct task_change {
     bool wanted;
-    bool written; /* the last write that was begun has it */
+    bool written; /* the write that was last begun includes this change */
     bool end, no_return, retry;
-    bool waits, asked; /* for the config's `may_end`; that was called */
+    bool waits, asked; /* the end waits for `may_end`; `may_end` has been called */
     char step[TASK_STEP_MAX + 1];
     char text[TASK_TEXT_MAX + 1];
     struct ppn_failure failure;
@@ -58,6 +58,6 @@ struct node_tasks {
     struct task_kind kinds[NODE_TASK_KINDS_MAX];
 };
 
-/* What node_task_cancel returns. */
+/* Returns what node_task_cancel would return, without cancelling. */
 enum ppn_error task_check_cancel(const struct node_task *task,
                                  struct ppn_failure *failure) PPN_CHECK;

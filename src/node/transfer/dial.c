@@ -39,7 +39,7 @@ static enum ppn_error write_peer_frame(struct os_tcp *tcp, const struct wire_pee
     return error != PPN_OK ? error : os_tcp_write(tcp, ppn_written(&writer), false);
 }
 
-/* For HELLO and PROOF, which borrow nothing from their bytes. */
+/* Only for HELLO and PROOF, whose decoded frames keep no pointer into the local buffer. */
 static enum ppn_error read_peer_frame(struct os_tcp *tcp, enum wire_peer_kind kind,
                                       struct wire_peer_frame *frame)
 {

@@ -13,8 +13,8 @@
 #include "os/os_tcp.h"
 #include "transfer/transfer_frame.h"
 
-/* A connection on which nothing arrives for so long is replaced. TCP would recover from a cut too,
- * but only after as long again as the cut took. */
+/* A connection that is silent for this long is replaced. TCP would recover from an outage too, but
+ * its backoff can take as long again as the outage did. */
 enum { NODE_TRANSFER_SILENCE_S = 8 };
 
 /* Copies of what the thread needs, because the loop may change the pool. Wipe it after use. */
@@ -33,7 +33,7 @@ struct node_dial_target {
 };
 
 void node_dialler_init(struct node_dialler *dialler, const struct node_pool *pool);
-/* Fails unless it is another member. */
+/* Looks up the address of a member. Fails for this node itself, and for a non-member. */
 enum ppn_error node_dial_target(const struct node_pool *pool, const struct ppn_node_id *id,
                                 struct node_dial_target *target,
                                 struct ppn_failure *failure) PPN_CHECK;
@@ -46,5 +46,5 @@ enum ppn_error node_dial(const struct node_dialler *dialler, const struct node_d
 enum ppn_error node_transfer_read(struct os_tcp *tcp, struct transfer_frame *frame) PPN_CHECK;
 enum ppn_error node_transfer_write(struct os_tcp *tcp,
                                    const struct transfer_frame *frame) PPN_CHECK;
-/* The first frame, from the loop. */
+/* Sends the first frame of an accepted connection. It never blocks, so the loop may call it. */
 enum ppn_error node_transfer_answer(int fd, const struct transfer_frame *frame) PPN_CHECK;

@@ -19,7 +19,7 @@ struct node_transfer_jobs {
 };
 
 struct node_transfer_kind {
-    /* This member is gone; NULL: all are. It must not free any job. */
+    /* Stops the job's traffic with a revoked member (NULL: with all). It must not free any job. */
     void (*drop)(struct node_transfer_job *job, const struct ppn_node_id *peer);
     /* The daemon stops: frees the job, and calls nobody back. */
     void (*close)(struct node_transfer_job *job);
@@ -38,7 +38,7 @@ struct node_transfer_job {
     atomic_bool stop; /* the loop sets it, and the thread looks at it between its steps */
 };
 
-/* The jobs of a struct node_transfers, which begins with them. */
+/* A struct node_transfers begins with its jobs, so this cast is safe. */
 struct node_transfers;
 static inline struct node_transfer_jobs *node_transfer_jobs(struct node_transfers *transfers)
 {
@@ -50,5 +50,5 @@ void node_transfer_job_remove(struct node_transfer_job *job);
 /* Runs `work` in a new thread, and then `done` in the loop. Both get the job. */
 enum ppn_error node_transfer_job_run(struct node_transfer_job *job, os_work_fn *work,
                                      os_work_done_fn *done, struct ppn_failure *failure) PPN_CHECK;
-/* Stops the thread and waits for it. If `done` has not come yet, it comes from inside. */
+/* Stops the thread and waits for it. If `done` is still due, it is called before this returns. */
 void node_transfer_job_join(struct node_transfer_job *job);

@@ -21,7 +21,7 @@ bool node_pacer_tick(struct node_pacer *pacer, struct node_transfer_jobs *jobs, 
         return true;
     if (!os_tcp_state(fd, &state))
         return false;
-    if (pacer->next.ns == 0) /* the pace sees only delay, and a short queue causes little */
+    if (pacer->next.ns == 0) /* the pacer sees only delay, not loss in a short queue */
         os_tcp_slow_down_on_loss(fd);
     pacer->next = ppn_after(now, ppn_ms(TRANSFER_PACE_TICK_MS / 2));
     if (!state.sending && state.acked_bytes == pacer->acked_bytes) {

@@ -7,7 +7,7 @@
 #include "node/transfer/jobs.h"
 #include "transfer/transfer_pace.h"
 
-/* Zero is the start. */
+/* Initialise it with zeros. */
 struct node_pacer {
     struct transfer_pace pace;
     struct ppn_instant next;

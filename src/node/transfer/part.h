@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The file that a pull writes. It carries out the decisions of transfer/transfer_pull.h, in the
- * pull's thread. The functions return 0 or an errno. */
+/* The "part" is the partly received file of a pull. This module does the file I/O for
+ * transfer/transfer_pull.h, in the pull's thread. The functions return 0 or an errno. */
 
 #include "os/os_sha256.h"
 #include "os/os_sparse.h"
@@ -14,7 +14,7 @@ struct node_part {
     bool locked;
     struct transfer_pull core;
     bool hashes;          /* the SHA-256 of the file is wanted */
-    struct os_sha256 sha; /* of the beginning of the file, as far as it is right */
+    struct os_sha256 sha; /* covers the prefix of the file that is known to be right */
     struct transfer_chunk chunk;
 };
 
@@ -23,13 +23,13 @@ int node_part_open(struct node_part *part, const char *path) PPN_CHECK;
 void node_part_close(struct node_part *part);
 
 void node_part_connect(struct node_part *part, const struct transfer_frame *file);
-/* One step of the walk through the part. Only if transfer_pull_may_ask. It overwrites `chunk`. */
+/* Scans the next chunk of the part, and overwrites `chunk`. Requires transfer_pull_may_ask. */
 int node_part_look(struct node_part *part) PPN_CHECK;
-/* The body of a DATA is in `chunk`. */
+/* Applies an answer to the file. For DATA, the body must be in `chunk`. */
 int node_part_apply(struct node_part *part, const struct transfer_frame *answer,
                     const struct transfer_action *action) PPN_CHECK;
 /* Whether `sha` still lacks chunks, because one came late. Then node_part_hash adds the next. */
 bool node_part_unhashed(const struct node_part *part);
 int node_part_hash(struct node_part *part) PPN_CHECK;
-/* Makes the whole file durable, and its name. */
+/* Syncs the complete file and its folder. */
 int node_part_finish(struct node_part *part, const char *path) PPN_CHECK;

@@ -11,9 +11,9 @@ _Static_assert((int)NODE_PULL_SOURCES_MAX <= (int)TRANSFER_SOURCES_MAX, "each so
 /* How one connection ended. All but WHOLE have set receive->failure. */
 enum outcome {
     WHOLE,
-    AGAIN,     /* it may work later */
+    AGAIN,     /* the same member may succeed later */
     ELSEWHERE, /* only another member can help */
-    FATAL      /* nobody can */
+    FATAL      /* no member can help */
 };
 
 static const char *source_name(const struct node_receive *receive)
@@ -66,7 +66,7 @@ static enum outcome refused(struct node_receive *receive, enum ppn_error error)
         return give_up_on(receive, error, "changed the file while it sent it; try again");
     if (error == PPN_ERROR_TOO_BIG)
         return give_up_on(receive, error, "has a file that is too large to send");
-    /* An offer may still come. A shared file is there from the start, or not at all. */
+    /* An offer may still come later, but a shared image is there from the start or never. */
     if (error == PPN_ERROR_STALE || (error == PPN_ERROR_NOT_FOUND && receive->part.hashes))
         return give_up_on(receive, PPN_ERROR_NOT_FOUND, "does not have the file any more");
     if (error != PPN_ERROR_NOT_FOUND)
@@ -160,7 +160,7 @@ static enum outcome finish(struct node_receive *receive)
         os_sha256_end(&part->sha, &found);
     if (ppn_hash_equal(&found, &receive->sha256))
         return WHOLE;
-    part->core.version = (struct ppn_hash){0}; /* whoever is next, all is compared again */
+    part->core.version = (struct ppn_hash){0}; /* the next connection compares every chunk again */
     return give_up_on(receive, PPN_ERROR_CORRUPT, "has a damaged copy: its SHA-256 is wrong");
 }
 

@@ -21,11 +21,11 @@ struct node_receive {
     uint32_t source_count;
     struct node_dial_target sources[NODE_PULL_SOURCES_MAX];
 
-    /* From the loop. */
+    /* Written by the loop. */
     const atomic_bool *stop;
     atomic_uint revoked; /* bit N: source N is no member any more */
 
-    /* To the loop: struct node_pull_progress. */
+    /* Read by the loop, for struct node_pull_progress. */
     _Atomic uint64_t done_bytes, total_bytes, data_bytes, received_bytes;
     atomic_bool waiting;
 

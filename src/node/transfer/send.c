@@ -60,7 +60,7 @@ static enum ppn_error describe(struct send *send, struct transfer_frame *head)
     return PPN_OK;
 }
 
-/* Chunks of two versions of a file would all match their hashes. So each answer is checked. */
+/* Sends an answer unless the file changed: chunk hashes would not reveal a mix of two versions. */
 static enum ppn_error answer(struct send *send, const struct transfer_frame *frame)
 {
     struct transfer_frame now;
@@ -76,8 +76,8 @@ static enum ppn_error answer(struct send *send, const struct transfer_frame *fra
                         ppn_slice(send->chunk.bytes, transfer_packed_size(frame->blocks)), false);
 }
 
-/* Counts the chunks of zeros from `first` on. If they are fewer than `most`, the next one is in
- * send->chunk. */
+/* Counts the all-zero chunks from `first` on, up to `most`. If there are fewer, the chunk after
+ * them is left in send->chunk. */
 static enum ppn_error read_next(struct send *send, uint64_t first, uint64_t most, uint64_t *zeros)
 {
     for (uint64_t index = first;; index++) {
@@ -123,7 +123,7 @@ static enum ppn_error serve(struct send *send, const struct transfer_frame *requ
     return error;
 }
 
-/* Waits for the peer to close. A close from here could drop the frame on its way. */
+/* Sends REFUSED and waits for the peer to close. Closing first could discard the frame. */
 static void send_refusal(struct send *send)
 {
     struct transfer_frame frame = {.kind = TRANSFER_REFUSED, .error = send->refusal};

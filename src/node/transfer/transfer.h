@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The one path for large files between members (docs/internals/PROTOCOL.md). One member offers a
- * file under a key, and another pulls it. Each pull has its own TCP connection inside the mesh and
- * a thread on each side, and both sides prove their node keys. tunnel.h gives such a connection to
- * a program. Both members need PPN_FEATURE_TRANSFER.
+/* Transfers large files between members (docs/internals/PROTOCOL.md). One member offers a file
+ * under a key, and another pulls it. Each pull has its own TCP connection inside the mesh and a
+ * thread on each side, and both sides prove their node keys. tunnel.h gives such a connection to a
+ * program. Both members need PPN_FEATURE_TRANSFER.
  *
- * A pull keeps no state but the file at its path. Whatever is there already is compared with the
- * offered file, chunk by chunk, and only what differs is sent. So "resume" means: offer again, and
- * pull again to the same path, in any order.
+ * A pull keeps no state but the partly received file at its path, the "part". Whatever is there
+ * already is compared with the offered file, chunk by chunk, and only what differs is sent. So
+ * "resume" means: offer again, and pull again to the same path, in any order.
  *
  *   what goes wrong                     what happens
  *   a cut, a restart of the sender      the pull dials again and goes on, until `patience` is over
@@ -44,8 +44,8 @@ enum {
     NODE_TRANSFER_OFFERS_MAX = 4096 /* files that wait for a member */
 };
 
-/* A key that both sides can work out: what it is for ("move-disk"), the task, and a number. A key
- * is no secret: an offer names the member that may pull it. */
+/* Derives a key that both sides can compute from a purpose ("move-disk"), a task and a number. The
+ * key only identifies the file and is not secret: an offer names the member that may pull. */
 struct ppn_hash node_transfer_key(const char *purpose, const struct ppn_request_id *task,
                                   uint32_t number);
 
@@ -57,7 +57,7 @@ struct ppn_hash node_transfer_key(const char *purpose, const struct ppn_request_
 enum ppn_error node_transfer_offer(struct node_transfers *transfers, const struct ppn_hash *key,
                                    const struct ppn_node_id *to, const char *path,
                                    struct ppn_failure *failure) PPN_CHECK;
-/* Also ends the connections that send it. An unknown key is allowed. */
+/* Withdraws an offer, and ends the connections that send it. An unknown key is allowed. */
 void node_transfer_withdraw(struct node_transfers *transfers, const struct ppn_hash *key);
 
 /* ---- the receiver ---- */
@@ -80,8 +80,8 @@ struct node_pull_config {
     void *context;
     /* A few times a second while something changes. May be NULL. It may cancel or forget. */
     void (*progress)(void *context, const struct node_pull_progress *progress);
-    /* Comes once, when the file is closed. failure NULL: the file is whole and durable, and so is
-     * its name. After a failure the part stays. The pull is freed when this returns. */
+    /* Called once, after the file is closed. If `failure` is NULL, the file is complete and synced
+     * with its folder. After a failure the part stays. The pull is freed on return. */
     void (*done)(void *context, const struct ppn_failure *failure);
 
     /* For a file that is known by its content. Leave them zero otherwise. */
@@ -95,10 +95,10 @@ struct node_pull_config {
 enum ppn_error node_pull_start(struct node_transfers *transfers,
                                const struct node_pull_config *config, struct node_pull **pull,
                                struct ppn_failure *failure) PPN_CHECK;
-/* Ends it soon: `done` comes with CANCELLED, unless it had ended already. Delete the part only
- * then (os/os_delete.h). */
+/* Ends the pull soon: `done` gets CANCELLED, unless the pull had ended already. Delete the part
+ * only after `done` (os/os_delete.h). */
 void node_pull_cancel(struct node_pull *pull);
-/* Cancels it, and no callback comes any more. For an owner that closes. NULL is allowed. */
+/* Cancels the pull without any further callback, for an owner that closes. NULL is allowed. */
 void node_pull_forget(struct node_pull *pull);
 
 /* ---- for node.c ---- */
@@ -113,8 +113,8 @@ void node_transfers_frame(struct node_transfers *transfers, struct node_link *li
 /* Ends all transfers and tunnels with a member, at once: it was revoked or left. */
 void node_transfers_drop(struct node_transfers *transfers, const struct ppn_node_id *peer);
 
-/* Files that any member may pull without an offer: the images. `find` gives the path for a key, or
- * returns false. NULL ends it. */
+/* Lets any member pull some files without an offer; the images use this. `find` gives the path for
+ * a key, or returns false. A NULL `find` ends the sharing. */
 typedef bool node_transfer_find_fn(void *context, const struct ppn_hash *key, char *path,
                                    size_t capacity);
 void node_transfers_share(struct node_transfers *transfers, node_transfer_find_fn *find,

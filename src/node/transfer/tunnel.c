@@ -21,8 +21,8 @@ struct node_tunnel {
     struct node_transfer_job job;
     struct node_tunnel_config config;
     enum state state;
-    bool closed;  /* while it is DIALLING */
-    bool revoked; /* the peer, or this node */
+    bool closed;  /* closed while DIALLING; freed when the thread ends */
+    bool revoked; /* the peer or this node was revoked */
     bool hurries;
     struct node_dialler dialler;
     struct node_dial_target target;

@@ -6,10 +6,10 @@
  * key (node_transfer_key), and the other dials, in any order. No byte of the handshake is left in
  * it, and either side may speak first. A tunnel does not resume: after a cut, make a new one.
  *
- * The tunnel keeps its descriptor until it is closed. With it, it slows the sender down when other
- * traffic waits, and shuts the connection down when the member is revoked. That also reaches the
- * copies that other processes hold. So the peer sees the end of the stream only after
- * node_tunnel_close or shutdown(2), and not when another process closes its copy.
+ * The tunnel keeps its own descriptor, to throttle the sender when other traffic waits and to shut
+ * the connection down when the member is revoked. Both also affect the duplicates that other
+ * processes hold. So the peer sees the end of the stream only after node_tunnel_close or
+ * shutdown(2), and not when another process closes its copy.
  *
  * Call every function from the loop. No callback comes from inside a call. */
 
@@ -43,7 +43,7 @@ enum ppn_error node_tunnel_dial(struct node_transfers *transfers,
                                 const struct node_tunnel_config *config,
                                 struct node_tunnel **tunnel, struct ppn_failure *failure) PPN_CHECK;
 
-/* From now on this side sends as fast as TCP does, for example while a guest is paused. */
+/* Stops the throttling on this side, for example while a guest is paused for a move. */
 void node_tunnel_hurry(struct node_tunnel *tunnel);
 
 /* Shuts the connection down for all who hold it, and frees the tunnel. Bytes that were written are

@@ -9,7 +9,7 @@
 #include "node/vms/directory_internal.h"
 #include "node/vms/own_vms.h"
 
-/* Whether the VM was handed over to a member that is off and has not listed it. *vm: as there. */
+/* Whether the VM moved to a member that went off before listing it. Then *vm shows it there. */
 static bool never_arrived(const struct node_directory *directory, const struct node_vm *left,
                           struct node_vm *vm)
 {
@@ -30,7 +30,7 @@ static bool never_arrived(const struct node_directory *directory, const struct n
     return !node_vm_disowned(pool, vm);
 }
 
-/* These three return false when `fn` did. */
+/* The three each_* functions return false as soon as `fn` does. */
 static bool each_own(const struct node_directory *directory, node_vm_fn *fn, void *context)
 {
     struct ppn_vm_info *own = malloc(PPN_VMS_MAX * sizeof(*own));

@@ -29,7 +29,7 @@ void node_obey_verify(const struct node_pool *pool, struct vm_host *host)
     }
 }
 
-/* False: not yet. */
+/* Trashes one local VM if it belongs to another node now. False: it is busy; try again later. */
 static bool obey_one(const struct node_pool *pool, struct vm_host *host,
                      const struct ppn_vm_info *info)
 {
@@ -42,7 +42,7 @@ static bool obey_one(const struct node_pool *pool, struct vm_host *host,
         return true;
     enum ppn_error error = vm_host_disown(host, &info->id, ownership_verdict_text(verdict));
     if (error == PPN_ERROR_BUSY) {
-        /* A move has its files. After its own release it ends the paused guest itself. */
+        /* A move is using its files. If that move released the VM, it ends the guest itself. */
         if (verdict != OWNERSHIP_MOVED)
             (void)!vm_host_kill(host, &info->id);
         return false;
@@ -54,7 +54,7 @@ static bool obey_one(const struct node_pool *pool, struct vm_host *host,
     return true;
 }
 
-/* Another copy has taken the place of a removed one, whose data may be newer. */
+/* Marks a trashed VM as superseded if another node took it by force: its data may be newer. */
 static void mark_trashed(const struct node_pool *pool, struct vm_host *host,
                          const struct ppn_vm_info *info)
 {
@@ -67,7 +67,7 @@ static void mark_trashed(const struct node_pool *pool, struct vm_host *host,
         (void)!vm_host_own(host, &info->id, &next);
 }
 
-/* A disk that was set aside has no assignment, and others would drop it from this node's list. */
+/* Signs an assignment for a disk that was set aside. Other members would otherwise ignore it. */
 static void sign_aside(const struct node_pool *pool, struct vm_host *host,
                        const struct ppn_vm_info *info)
 {
@@ -101,7 +101,7 @@ void node_obey_note_missed(const struct node_pool *pool, const struct vm_host *h
     }
 }
 
-/* A VM that has been here since is not missed any more. */
+/* Whether the VM is missing since the start. Once it has been seen here, it no longer is. */
 static bool is_missed(struct node_missed *missed, const struct ppn_request_id *vm, bool here)
 {
     for (uint32_t i = 0; i < missed->count; i++) {
@@ -114,7 +114,8 @@ static bool is_missed(struct node_missed *missed, const struct ppn_request_id *v
     return false;
 }
 
-/* An arriving VM is renamed from each folder to the next, so the order matters. */
+/* Ends the records of deleted VMs. The folders are tested in the order in which an arriving VM is
+ * renamed through them, so that it cannot slip past. */
 static bool end_deleted(const struct node_pool *pool, struct node_ownership *ownership,
                         const struct vm_host *host, struct node_missed *missed)
 {

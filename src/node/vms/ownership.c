@@ -65,13 +65,13 @@ enum ppn_error node_ownership_accept(struct node_ownership *ownership,
                                      struct ppn_failure *failure)
 {
     const struct node_pool *pool = ownership->config.pool;
-    /* The rights were checked with the grant. If they are lost since, the VM must still arrive. */
+    /* Rights were checked with the grant. The VM must arrive even if they were lost since. */
     if (!ownership_same_grant(record, &grant->record) ||
         node_ownership_check(pool, record, true) != OWNERSHIP_SOUND ||
         !ppn_node_id_equal(&record->issuer, &grant->record.issuer) ||
         !node_ownership_signed(pool, record))
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "that is not the release of this move");
-    /* It is on the source's disk, so the guest's addresses need not wait for this one. */
+    /* The source has stored the record, so the guest's addresses can move before this write. */
     if (ownership_table_news(&ownership->table, record) != OWNERSHIP_KNOWN)
         node_ownership_learn(ownership, record);
     return node_ownership_write(ownership, record, publish, done, context, failure);

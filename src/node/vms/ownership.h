@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The ownership records of the pool, as this node signs, stores and obeys them. The rules are in
- * ownership/ownership.h; node/pool/owners.h reads the records.
+/* The ownership records of the pool, as this node signs, stores and enforces them. The rules are in
+ * ownership/ownership.h; node/pool/owners.h reads the records. `local` is the VM on this node's
+ * disk.
  *
  * A move, in order:
  *   asking node   node_ownership_grant
  *   source        node_ownership_check_grant
- *   target        node_ownership_check_grant on the node_ownership_offer, without a copy
+ *   target        node_ownership_check_grant on the node_ownership_offer
  *   source        node_ownership_release, when the target has all data and the guest is paused
- *   target        node_ownership_accept; the copy arrives with node_ownership_of_grant
+ *   target        node_ownership_accept; the VM arrives with node_ownership_of_grant
  *
- * From the call of release on, node_ownership_may_run refuses the source's copy; if the release
- * fails, it allows it again. */
+ * From the call of release on, node_ownership_may_run refuses to run the VM on the source. If the
+ * release fails, it allows that again. */
 
 #include <stdbool.h>
 
@@ -52,16 +53,16 @@ enum ownership_verdict node_ownership_judge(const struct node_ownership *ownersh
                                             const struct ppn_request_id *vm,
                                             const struct ppn_vm_config *config,
                                             const struct ppn_vm_ownership *copy);
-/* Whether this copy may run on this node; if not, why, for people. It need not be in vm_host. */
+/* Whether the VM may run here; if not, `why` says so for people. It need not be in vm_host. */
 bool node_ownership_may_run(const struct node_ownership *ownership, const struct ppn_request_id *vm,
                             const struct ppn_vm_config *config, const struct ppn_vm_ownership *copy,
                             char why[static PPN_REASON_MAX + 1]);
 
-/* Epoch 1 of a new VM on `node`, with this node as its requester. The id must be new. */
+/* Signs epoch 1 of a new VM on `node`, with this node as its requester. The id must be new. */
 void node_ownership_first(const struct node_pool *pool, const struct ppn_request_id *vm,
                           const char *name, const char *group, const struct ppn_node_id *node,
                           struct ppn_vm_ownership *first);
-/* At that node: whether `asker` signed it for this node. */
+/* On the new VM's node: verifies that `asker` signed the first ownership for this node. */
 bool node_ownership_check_first(const struct node_pool *pool, const struct ppn_request_id *vm,
                                 const char *name, const char *group,
                                 const struct ppn_node_id *asker,
@@ -69,11 +70,11 @@ bool node_ownership_check_first(const struct node_pool *pool, const struct ppn_r
 
 /* ---- a new name or group ---- */
 
-/* At the asking node, for a VM as the directory has it. */
+/* On the asking node: signs the new name and group. `vm` is from the directory. */
 void node_ownership_sign_naming(const struct node_pool *pool, const struct node_vm *vm,
                                 const char *name, const char *group,
                                 struct ppn_vm_assignment *assignment);
-/* At the VM's node. `next` must be stored in one write with the name and the group. */
+/* On the VM's node: verifies that. Store `next` in the same write as the name and the group. */
 enum ppn_error node_ownership_check_naming(const struct node_pool *pool,
                                            const struct ppn_vm_info *info, const char *name,
                                            const char *group,
@@ -83,14 +84,14 @@ enum ppn_error node_ownership_check_naming(const struct node_pool *pool,
 
 /* ---- moves ---- */
 
-/* For a VM as the directory has it. `task` is the id of the move. */
+/* Signs the grant for a move. `vm` is from the directory, and `task` is the id of the move. */
 enum ppn_error node_ownership_grant(const struct node_pool *pool, const struct node_vm *vm,
                                     const struct ppn_node_id *target,
                                     const struct ppn_request_id *task, struct ppn_vm_grant *grant,
                                     struct ppn_failure *failure) PPN_CHECK;
 /* The grant as the target gets it: without the assignment, which comes with the release. */
 struct ppn_vm_grant node_ownership_offer(const struct ppn_vm_grant *grant);
-/* The source passes its copy. The target passes NULL, and the config that the source sent. */
+/* Verifies a grant. The source passes its VM; the target NULL, and the config that it was sent. */
 enum ppn_error node_ownership_check_grant(const struct node_pool *pool,
                                           const struct ppn_vm_grant *grant,
                                           const struct ppn_vm_config *config,
@@ -113,18 +114,18 @@ enum ppn_error node_ownership_accept(struct node_ownership *ownership,
 enum node_grant_state {
     NODE_GRANT_OPEN,     /* no record of its epoch or a later one is known here */
     NODE_GRANT_RELEASED, /* its record is the highest: node_owner_of */
-    NODE_GRANT_OVERTAKEN /* another record is; the source must not run its copy either way */
+    NODE_GRANT_OVERTAKEN /* another record is; as for RELEASED, the source must not run the VM */
 };
 enum node_grant_state node_ownership_grant_state(const struct node_pool *pool,
                                                  const struct ppn_vm_grant *grant);
-/* What the target's copy says about itself. It is complete once the release is known here. */
+/* The ownership to store in the VM on the target. It is complete once the release is known here. */
 struct ppn_vm_ownership node_ownership_of_grant(const struct node_pool *pool,
                                                 const struct ppn_vm_grant *grant);
 
 /* ---- takeovers ---- */
 
-/* At a node with `operate` that is not rented. kind: TAKEOVER, or FAILOVER with this node as the
- * holder. */
+/* Signs the grant for a takeover, on a node that has `operate` and is not rented. `kind` is
+ * TAKEOVER, or FAILOVER if this node is itself the holder of the replica. */
 enum ppn_error
 node_ownership_grant_takeover(const struct node_pool *pool, const struct ppn_vm_info *info,
                               enum ppn_ownership_kind kind, const struct ppn_node_id *holder,
@@ -141,18 +142,18 @@ enum ppn_error node_ownership_take(struct node_ownership *ownership,
                                    const struct ppn_vm_grant *grant, node_ownership_fn *done,
                                    void *context, struct ppn_failure *failure) PPN_CHECK;
 
-/* ---- force, and the end; they need the right `operate`, except the end ---- */
+/* ---- claiming, giving up (both need the right `operate`), and ending ---- */
 
-/* This node takes the VM of its copy. `next` is for the copy, once `done` has reported success. */
+/* Takes a VM on this node's disk by force. Store `next` in it once `done` has reported success. */
 enum ppn_error node_ownership_claim(struct node_ownership *ownership,
                                     const struct ppn_vm_info *copy,
                                     const struct ppn_vm_ownership *next, node_ownership_fn *done,
                                     void *context, struct ppn_failure *failure) PPN_CHECK;
-/* Nobody has this VM from now on. */
+/* Records that no node owns this VM any more (ppn rm --lost). */
 enum ppn_error node_ownership_lose(struct node_ownership *ownership, const struct node_vm *vm,
                                    node_ownership_fn *done, void *context,
                                    struct ppn_failure *failure) PPN_CHECK;
-/* This node has the VM by its record, and no copy of it any more. */
+/* Ends the record of a VM that this node owns and has deleted. */
 void node_ownership_end(struct node_ownership *ownership, const struct ppn_request_id *vm);
 
 /* Whether the VM's highest record is on this node's disk. */
@@ -165,12 +166,12 @@ void node_ownership_forget(struct node_ownership *ownership, const void *context
 
 enum ppn_error node_ownership_frame(struct node_ownership *ownership, struct node_link *link,
                                     const struct wire_peer_frame *frame) PPN_CHECK;
-/* This member has come alive: compare records with it. */
+/* Compares records with a member that has just come alive. */
 void node_ownership_meet(struct node_ownership *ownership, const struct ppn_node_id *member);
 /* Members or their rights changed, so records that were refused may be accepted now. */
 void node_ownership_members(struct node_ownership *ownership);
-/* Whether this node has all records of another member since it started, or has nobody to ask. */
+/* Whether this node has caught up with another member since it started, or has nobody to ask. */
 bool node_ownership_synced(const struct node_ownership *ownership);
-/* The same for this member. It may forget that after many others. */
+/* Whether it has caught up with this member. Only the last 64 members are remembered. */
 bool node_ownership_compared(const struct node_ownership *ownership,
                              const struct ppn_node_id *member);

@@ -185,8 +185,7 @@ enum ppn_error node_ownership_grant(const struct node_pool *pool, const struct n
     record->node = *target;
     record->from = vm->node;
     if ((rights_of(pool, &vm->node) & PPN_RIGHT_RENTED) != 0) {
-        uint8_t
-            key_id[PPN_KEY_ID_SIZE]; /* not by its list, but by the record that brought it there */
+        uint8_t key_id[PPN_KEY_ID_SIZE]; /* a rented node's VM list may lie; its record cannot */
         ownership_key_id(node_owner_highest(pool, &info->id), key_id);
         ownership_set_key_id(record, key_id);
     }
@@ -201,7 +200,7 @@ enum ppn_error node_ownership_grant(const struct node_pool *pool, const struct n
     return node_ownership_refuse(node_ownership_check(pool, record, false), failure);
 }
 
-/* A VM without a number gives up no address, so only a wrong one is refused. */
+/* Whether the record names the VM's own address. A record without an address always passes. */
 static bool has_its_address(const struct node_pool *pool, const struct ppn_ownership_record *record,
                             const struct ppn_vm_info *copy)
 {

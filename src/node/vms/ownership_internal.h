@@ -31,7 +31,7 @@ struct node_ownership {
     struct node_ownership_pull pulls[NODE_OWNERSHIP_PULLS_MAX];
     struct os_timer compare;
     bool synced;
-    uint32_t compared_count; /* so far; new ones overwrite the oldest */
+    uint32_t compared_count; /* total so far; `compared` is a ring buffer */
     struct ppn_node_id compared[NODE_OWNERSHIP_COMPARED_MAX];
     struct ppn_instant complain_at;
 };
@@ -41,28 +41,28 @@ struct node_ownership {
 enum ppn_error node_ownership_store_open(struct node_ownership *ownership,
                                          struct ppn_failure *failure) PPN_CHECK;
 void node_ownership_store_close(struct node_ownership *ownership);
-/* For a record that others have on their disks: it counts at once, and is written soon. */
+/* Adopts a record that others have stored already. It takes effect at once, and is written soon. */
 void node_ownership_learn(struct node_ownership *ownership,
                           const struct ppn_ownership_record *record);
-/* The record counts once it is on the disk; then `publish` is called, and then `done`, if any. */
+/* The record takes effect once it is on the disk. Then `publish` is called, and `done` if set. */
 typedef void node_ownership_publish_fn(struct node_ownership *ownership,
                                        const struct ppn_ownership_record *record);
 enum ppn_error node_ownership_write(struct node_ownership *ownership,
                                     const struct ppn_ownership_record *record,
                                     node_ownership_publish_fn *publish, node_ownership_fn *done,
                                     void *context, struct ppn_failure *failure) PPN_CHECK;
-/* Whether node_ownership_write has a record of this VM that does not count yet. */
+/* Whether node_ownership_write is still writing a record of this VM. */
 bool node_ownership_writing(const struct node_ownership *ownership,
                             const struct ppn_request_id *vm);
 
 /* ---- ownership_grant.c ---- */
 
-/* ownership_check with what the log says. */
+/* Calls ownership_check with the signers' rights from the log. */
 enum ownership_fault node_ownership_check(const struct node_pool *pool,
                                           const struct ppn_ownership_record *record, bool vouched);
-/* Whether it has all signatures that it needs. */
+/* Whether the record has all the signatures that its kind needs. */
 bool node_ownership_signed(const struct node_pool *pool, const struct ppn_ownership_record *record);
-/* The fields that every kind takes from the VM. */
+/* Starts a new record, with the fields that every kind takes from the VM. */
 struct ppn_ownership_record node_ownership_begin(const struct node_pool *pool,
                                                  const struct ppn_vm_info *info,
                                                  enum ppn_ownership_kind kind);

@@ -19,7 +19,7 @@ enum {
 };
 
 struct node_ownership_write {
-    struct node_ownership *ownership; /* NULL: it is closed */
+    struct node_ownership *ownership; /* NULL: closed while the write was pending */
     struct node_ownership_write *next;
     struct ppn_ownership_record record;
     node_ownership_publish_fn *publish; /* NULL: the table has the record already */
@@ -88,7 +88,7 @@ static void finish(struct node_ownership_write *write, enum ppn_error error)
         (void)!ppn_fail(&failure, error, "%s cannot write to its disk: %s",
                         ownership->config.pool->name, ppn_error_text(error));
     }
-    /* Records that came meanwhile were held back, see rewrite. */
+    /* `rewrite` held back the records of this VM that arrived during the write. */
     const struct ownership_row *row = ownership_table_row(&ownership->table, &write->record.vm);
     if (row != NULL && row->unwritten)
         write_later(ownership, &write->record.vm, ppn_ms(0));
@@ -104,7 +104,7 @@ static void on_written(void *context, enum ppn_error error)
         free(write);
         return;
     }
-    /* Nobody knows whether it is on the disk, and the daemon ends. Until then it is "writing". */
+    /* After IO the disk's state is unknown and the daemon ends. Until then the VM is blocked. */
     if (error == PPN_ERROR_IO) {
         write->ownership = NULL;
         return;
@@ -120,7 +120,7 @@ static void on_written(void *context, enum ppn_error error)
     free(write);
 }
 
-/* The disk gets the higher of this record and the table's, so that it never goes back. */
+/* Writes the higher of this record and the table's, so that the stored one never goes back. */
 static struct node_ownership_write *submit(struct node_ownership *ownership,
                                            const struct ppn_ownership_record *record)
 {
@@ -143,8 +143,8 @@ static struct node_ownership_write *submit(struct node_ownership *ownership,
     return write;
 }
 
-/* A row waits while node_ownership_write has a record of its VM: that one may be higher, and must
- * not be overwritten. */
+/* Stores the unwritten rows. It skips a VM for which node_ownership_write is writing a record,
+ * because that one may be higher and must not be overwritten. */
 static void rewrite(void *context)
 {
     struct node_ownership *ownership = context;

@@ -8,8 +8,8 @@
 #include "ownership/record.h"
 #include "wire/ownership.h"
 
-/* A new record is sent to all members at once. Whoever misses it finds it by comparing tables: with
- * each member that comes alive, and with one chosen by chance every PERIOD_S. */
+/* Replicates the ownership records. A new one is pushed to all members. A member that misses it
+ * catches up by anti-entropy: with each that comes alive, and a random one every PERIOD_S. */
 
 enum {
     PERIOD_S = 20,
@@ -22,7 +22,7 @@ enum {
 
 _Static_assert((int)OWNERSHIP_BUCKETS == (int)WIRE_OWNERSHIP_DIGESTS, "a digest for each bucket");
 
-/* A member whose profile has not come yet is tried: an old one ignores or refuses the frames. */
+/* Whether to sync with this member. One without a profile is tried, which does 0.2.0 no harm. */
 static bool is_peer(const struct node_pool *pool, const struct ppn_node_id *id)
 {
     static struct ppn_profile profile;
@@ -57,7 +57,7 @@ void node_ownership_push(struct node_ownership *ownership,
     }
 }
 
-/* NULL: the record is taken, or not needed. */
+/* Accepts a record from a member. Returns why it was refused, or NULL if taken or not needed. */
 static const char *take(struct node_ownership *ownership, const struct ppn_node_id *sender,
                         const struct ppn_ownership_record *record)
 {
@@ -111,7 +111,7 @@ static void ask(struct node_ownership_pull *pull, bool ask_back)
         ppn_log(PPN_LOG_DEBUG, "owners-unasked", "cause=\"%s\"", ppn_error_text(error));
 }
 
-/* False: it was the last id. */
+/* Increments the id. False: it was the highest one. */
 static bool step_past(struct ppn_request_id *id)
 {
     for (size_t i = sizeof(id->bytes); i-- > 0;) {
@@ -121,7 +121,7 @@ static bool step_past(struct ppn_request_id *id)
     return false;
 }
 
-/* A member without `operate` could hold records back, so it counts only where no other can. */
+/* Whether syncing with `asked` suffices. One without `operate` could hold records back. */
 static bool is_enough(const struct node_pool *pool, const struct ppn_node_id *asked)
 {
     struct node_member member;

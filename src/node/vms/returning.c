@@ -58,7 +58,7 @@ static bool is_over(struct node_returning *returning)
     return false;
 }
 
-/* A node that is cut off takes all others for gone, so one with `operate` must have answered. */
+/* An isolated node sees all others as gone, so a member with `operate` must have answered too. */
 static bool is_known_gone(const struct node_returning *returning, const struct ppn_node_id *holder)
 {
     const struct node_pool *pool = returning->pool;

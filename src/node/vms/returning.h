@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* While this machine was off, the holder of a VM's copy may have taken the VM over. So after a start
- * of the daemon such a VM waits for the records of that holder, or of another member that knows it
- * to be gone. The wait is bounded, because the holder may be off for good. */
+/* The startup wait. While this machine was off, the holder of a VM's replica may have taken the VM
+ * over. So after the daemon starts, such a VM waits for the ownership records of the holder, or of
+ * another member if the holder is gone. The wait is bounded, as the holder may be off for good. */
 
 #include "base/vm.h"
 #include "node/pool/pool.h"
@@ -22,8 +22,8 @@ struct node_returning *node_returning_open(const struct node_pool *pool,
 /* NULL is allowed. */
 void node_returning_close(struct node_returning *returning);
 
-/* Whether a VM whose copy is on `holder` must still wait; if so, why, for people. */
+/* Whether a VM whose replica is on `holder` must still wait. If so, `why` says so for people. */
 bool node_returning_waits(struct node_returning *returning, const struct ppn_request_id *vm,
                           const struct ppn_node_id *holder, char why[static PPN_REASON_MAX + 1]);
-/* A person starts this VM, which ends its wait. */
+/* Skips the wait for this VM, because a person has started it. */
 void node_returning_vouch(struct node_returning *returning, const struct ppn_request_id *vm);

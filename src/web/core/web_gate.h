@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Who asks, and whether they may. Pure: the caller brings the time and the random secrets.
+/* Authenticates and authorises the requests to ppn-web. Pure: the caller brings the time and the
+ * random secrets.
  *
  *   link ──sign in, once──> session (a token) ──> ticket ──once──> one WebSocket
  *
- * A gate serves either the owner, who needs a link, or devices, which their source address names.
- * A device's sessions and tickets count only from its address, and end with any change of its row.
- * Nothing is allocated. */
+ * A gate serves either the owner, who needs a link, or devices, known by their source address. A
+ * device's sessions and tickets are valid only from there, and end when its entry changes. Nothing
+ * is allocated. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,7 +23,7 @@ enum {
     WEB_SECRET_TEXT = 2 * WEB_SECRET_SIZE + 1,
     WEB_LINK_SECONDS = 600,
     WEB_TICKET_SECONDS = 30,
-    WEB_LINKS_MAX = 16,    /* unused ones; the oldest gives way, as in the next two */
+    WEB_LINKS_MAX = 16,    /* unused links; a new one evicts the oldest, as below */
     WEB_SESSIONS_MAX = 32, /* of one visitor, by their last use */
     WEB_TICKETS_MAX = 16,  /* of one visitor */
     WEB_DEVICES_MAX = 64,
@@ -56,7 +57,7 @@ struct web_account {
     struct web_slot sessions[WEB_SESSIONS_MAX], tickets[WEB_TICKETS_MAX];
 };
 
-/* Begins as zeros: a gate for devices that knows none. */
+/* All zeros is a gate for devices, with no device yet. */
 struct web_gate {
     bool for_owner;
     char hosts[WEB_HOSTS_MAX][WEB_HOST_MAX + 1];
@@ -86,15 +87,15 @@ bool web_gate_knows_host(const struct web_gate *gate, const char *host);
 
 /* Replaces all devices. Only a row that stays exactly the same keeps its serial. */
 void web_gate_set_devices(struct web_gate *gate, const struct web_visitor *devices, uint32_t count);
-/* NULL: a stranger. Valid until the next web_gate_set_devices. */
+/* Finds the account of an address, or NULL. Valid until the next web_gate_set_devices. */
 struct web_account *web_gate_account(struct web_gate *gate, const uint8_t source[static 16]);
 
-/* A link has two codes, and either uses it up. `local_code` is for a browser's command line, which
- * other users can read: it counts only on a connection of the owner's own user. */
+/* A link has two codes, and using either spends it. `local_code` goes on a browser's command line,
+ * which other users can read, so it is valid only on a connection of the owner's own user. */
 void web_gate_add_link(struct web_gate *gate, struct web_secret code, struct web_secret local_code,
                        struct ppn_instant now);
 
-/* Uses up the ticket of a console. */
+/* Decides on a request. For a console this spends the ticket. */
 struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_request *request,
                                    struct ppn_instant now);
 
@@ -104,7 +105,7 @@ struct web_sign_in {
     struct web_secret token; /* for the new session */
 };
 
-/* After WEB_HANDLER_SIGN_IN. UNAUTHORIZED: the code opens nothing. */
+/* Opens a session, after WEB_HANDLER_SIGN_IN. UNAUTHORIZED: the code is wrong, spent or old. */
 enum ppn_error web_gate_sign_in(struct web_gate *gate, struct web_account *account,
                                 const struct web_sign_in *sign_in, struct ppn_instant now,
                                 struct ppn_failure *failure) PPN_CHECK;

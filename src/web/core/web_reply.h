@@ -33,8 +33,8 @@ struct web_reply {
     size_t line_size;
 };
 
-/* Takes bytes from the front of *input, at least one if there is one, and returns those of them
- * that are the body. After the end or a fault it takes all and returns none. */
+/* Consumes bytes from the front of *input, at least one if it has any, and returns those that
+ * belong to the body. After the end or an error it consumes all and returns none. */
 struct ppn_slice web_reply_read(struct web_reply *reply, struct ppn_slice *input);
 /* The connection has ended: the state becomes DONE or BROKEN. */
 void web_reply_end(struct web_reply *reply);

@@ -104,15 +104,15 @@ static const struct row api[] = {
     {"POST", "/v1/encryption", OWNER},
     {"POST", "/v1/nodes/*/unlock", OWNER},
     {"POST", "/v1/devices/*/unlock", OWNER},
-    /* ppn-node refuses these from here: the paper never passes through a browser. */
+    /* ppn-node refuses these from here: the recovery phrase never passes through a browser. */
     {"PUT", "/v1/encryption/key", OWNER},
     {"PUT", "/v1/encryption/paper", OWNER},
     {"POST", "/v1/vms/*/login", OWNER},
-    /* A place is a path of a machine, and with its password it gives away every disk. */
+    /* A repository is a path on a machine, and with its password it gives away every disk. */
     {"POST", "/v1/backup-places", OWNER},
     {"DELETE", "/v1/backup-places/*", OWNER},
     {"POST", "/v1/backup-places/*/page", OWNER},
-    /* Whole disks: that of an authority VM holds an admin key. */
+    /* These move whole disks, and the disk of an authority VM holds an admin key. */
     {"POST", "/v1/vms/*/export", OWNER},
     {"POST", "/v1/imports", OWNER},
     {"GET", "/v1/tasks/*/files", OWNER},

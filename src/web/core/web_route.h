@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Which right a method and a path need. Pure.
+/* Finds the handler of a request, and the right that it needs. Pure.
  *
  * A target is never decoded or repaired: it has one accepted spelling, the table is matched against
  * those bytes, and the same bytes go to ppn-node. So both always mean the same route. */

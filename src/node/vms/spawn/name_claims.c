@@ -16,10 +16,10 @@ struct node_name_claim {
     struct node_name_claim *next;
     const struct ppn_vm_spec *spec;
     struct wire_name_use own;
-    struct ppn_request_id holder; /* own.request, until another request turns out to have it */
+    struct ppn_request_id holder; /* own.request, until another request wins the name */
     node_name_claimed_fn *done;
     void *context;
-    uint32_t unanswered; /* one more while the members are being asked */
+    uint32_t unanswered; /* counts one extra until all members have been asked */
     struct question {
         struct node_name_claim *claim;
         struct node_exchange exchange;
@@ -93,7 +93,7 @@ static bool keeps(const struct node_name_claims *claims, const struct node_name_
            strcmp(vm.info.config.name, kept->name) == 0;
 }
 
-/* The accepted request that has the name on this node; use->request if no other has it. */
+/* Returns the accepted request that holds the name on this node, or use->request if none does. */
 static struct ppn_request_id accepted_holder(const struct node_name_claims *claims,
                                              const struct wire_name_use *use)
 {
@@ -105,7 +105,7 @@ static struct ppn_request_id accepted_holder(const struct node_name_claims *clai
     for (uint32_t cursor = 0; fleet_request_next(fleet, &cursor, &request);)
         if (!request.lost && is_rival(request.spec, use))
             return request.id;
-    /* The origin of a reservation may be off at the moment. */
+    /* Reservations count too, because the node that made the request may be off. */
     for (uint32_t cursor = 0; fleet_hold_next(fleet, &cursor, &hold);)
         if (hold.state <= FLEET_HOLD_PREPARING &&
             node_member_operates(claims->pool, &hold.origin) && is_rival(hold.spec, use))
@@ -126,8 +126,8 @@ static bool is_leading(const struct node_name_claim *claim)
     return ppn_request_id_equal(&claim->holder, &claim->own.request);
 }
 
-/* The request that gets the name, as far as this node knows. Among open claims the lowest id wins,
- * so two nodes that ask each other agree. Claims of this node that lose are marked. */
+/* Returns the request that gets the name, as far as this node knows. Among open claims the lowest
+ * id wins, so two nodes that ask each other agree. Local claims that lose are marked. */
 static struct ppn_request_id contend(struct node_name_claims *claims,
                                      const struct wire_name_use *use)
 {
@@ -194,7 +194,7 @@ static void on_answer(void *context, const struct wire_peer_frame *frame)
     count_answer(question->claim);
 }
 
-/* The member is silent, or runs 0.2.0. A pool must take requests while a laptop is away. */
+/* A silent member, or one of 0.2.0, counts as agreeing: a pool must work while a laptop is away. */
 static void on_no_answer(void *context, enum ppn_error reason, const char *text)
 {
     const struct question *question = context;

@@ -25,7 +25,7 @@ struct wire_peer_frame;
 
 enum {
     NODE_NAME_ASKED_MAX = 64, /* members that one claim asks */
-    NODE_NAME_PATIENCE_S = 5, /* then a silent member holds nothing */
+    NODE_NAME_PATIENCE_S = 5, /* after this a silent member counts as agreeing */
     NODE_NAME_KEPT_MAX = 64,  /* renames in progress; one more replaces the oldest */
     NODE_NAME_KEPT_S = 15
 };
@@ -37,7 +37,7 @@ struct node_name_kept {
     struct ppn_instant until;
 };
 
-/* The owner embeds it, and sets the first four. node_peers_shut ends the open claims. */
+/* The owner embeds this and sets the first four fields. node_peers_shut ends the open claims. */
 struct node_name_claims {
     const struct node_pool *pool;
     struct node_peers *peers;
@@ -56,15 +56,15 @@ enum ppn_error node_name_check_listed(const struct node_name_claims *claims,
                                       const struct ppn_vm_spec *spec, struct node_vm *vm,
                                       struct ppn_failure *failure) PPN_CHECK;
 
-/* `done` comes once, maybe from inside the call; `spec` is borrowed until then. If failure is NULL,
- * the name is free, and `done` must take it before it returns. is_new: the VM, or its backup or
- * export, does not have this name yet. INVALID: it is new, and the name of the page. */
+/* Claims a name. `done` is called once, perhaps before this returns; `spec` must live until then.
+ * Without a failure the name is free, and `done` must take it before returning. is_new: the VM (or
+ * its backup or export) did not have the name. INVALID: a new name is the web page's. */
 typedef void node_name_claimed_fn(void *context, const struct ppn_failure *failure);
 void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *spec, bool is_new,
                      node_name_claimed_fn *done, void *context);
 
-/* Takes a claimed name for a VM that exists, until it is listed here with another revision, and
- * for NODE_NAME_KEPT_S at most. */
+/* Reserves a claimed name for a VM that is being renamed, until the VM is listed here with a new
+ * revision, and for NODE_NAME_KEPT_S at most. */
 void node_name_keep(struct node_name_claims *claims, const struct ppn_vm_info *vm,
                     const char *name);
 

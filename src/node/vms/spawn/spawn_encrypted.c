@@ -7,14 +7,14 @@
 #include "base/assert.h"
 #include "base/rights.h"
 
-/* Stands in the place of the password's hash, where no request can have it. */
+/* Replaces the password hash in a spec whose secrets were removed. No request can contain it. */
 static const char lost_mark[] = "!";
 
 enum ppn_error node_run_encryption(const struct api_run *asked, enum node_pool_encrypts pool,
                                    uint32_t rights, struct ppn_vm_config *config,
                                    struct ppn_failure *failure)
 {
-    /* The VMs of such a machine run only on rented ones, and those get no key. */
+    /* The VMs of such a requester run only on rented machines, which never get a key. */
     bool confined = (rights & PPN_RIGHT_RENTED) != 0 && (rights & PPN_RIGHT_OPERATE) == 0;
     if (!asked->has_encrypted)
         config->demand.encrypted = pool == NODE_ENCRYPTS_BY_DEFAULT && !confined;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a client hears while it waits for a new VM. */
+/* The progress messages that a client gets while it waits for a new VM. */
 
 #include "api/api_request.h"
 #include "fleet/fleet.h"

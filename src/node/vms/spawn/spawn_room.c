@@ -65,8 +65,8 @@ static uint64_t disk_free(const struct node_spawn_target *target)
 {
     uint64_t held = node_spawn_target_reserved(target).disk_bytes;
     uint64_t unused = vm_host_disk_free(target->host), now = unused > held ? unused - held : 0;
-    /* The load counts the reservations too. It is a moment old, and of another disk if the VMs have
-     * their own. */
+    /* The load subtracts the reservations too. Use the lower value: the load is a moment old, and
+     * describes another disk if the VMs have their own. */
     uint64_t told = target->pool->load.disk_free_bytes;
     return now < told ? now : told;
 }
@@ -105,7 +105,7 @@ bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_re
         request.asker_rights = owner.rights;
     uint64_t waiting = vm_host_usage(target->host).waiting_bytes;
     node_spawn_target_describe(target, &self, &profile, &load);
-    load.memory_reserved_bytes -= waiting; /* VMs that wait would wait for each other */
+    load.memory_reserved_bytes -= waiting; /* or waiting VMs would block each other */
     enum placement_reason reason = placement_start(&self, &request, &verdict);
     if (reason == PLACEMENT_KVM)
         (void)snprintf(why, PPN_REASON_MAX + 1, "KVM does not work on its machine at the moment");
@@ -118,7 +118,7 @@ bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_re
     return reason == PLACEMENT_FITS && node_room_fits_share(target, &ask, why);
 }
 
-/* Takes what the VM holds out of the load. A size that does not grow meets no limit. */
+/* Removes the VM's own resources from the load. Only the sizes that grow are checked. */
 static void leave_out(const struct ppn_vm_info *info, bool runs, struct ppn_demand *more,
                       struct ppn_load *load)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What VMs and open requests hold on this node, and whether more fits. */
+/* Accounts for the resources of VMs and open requests on this node, and checks whether more fit. */
 
 #include "fleet/fleet.h"
 #include "vm/host/vm_host.h"
@@ -18,8 +18,8 @@ void node_spawn_target_describe(struct node_spawn_target *target, struct placeme
 /* Whether this VM of this node may start now; if not, why, for people. */
 bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_record *record,
                             char why[static PPN_REASON_MAX + 1]);
-/* Whether this node and the requester's share have room for what grows from the VM's sizes to
- * those of `next`; if not, why. Memory and CPUs of a VM that is off only have to fit the machine. */
+/* Whether this node and the requester's share have room to grow the VM to the sizes of `next`. If
+ * not, `why` says so. Memory and CPUs of a stopped VM only have to fit the machine. */
 bool node_spawn_target_may_resize(struct node_spawn_target *target, const struct ppn_vm_info *info,
                                   const struct ppn_demand *next,
                                   char why[static PPN_REASON_MAX + 1]);
