@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-/* What GRUB, Linux, glibc, the initramfs, systemd and cloud-init print when they give up. A cause
- * stands before its effects: most of them end in a kernel panic. After the last stage of its row, a
- * text comes from one of the guest's own programs, and says nothing about the boot. */
+/* What GRUB, Linux, glibc, the initramfs, systemd and cloud-init print when they give up. Causes
+ * come before their effects in this table, since most end in a kernel panic. A text that appears
+ * after its `last_stage` comes from one of the guest's own programs, and is ignored. */
 static const struct {
     const char *text;
     enum ppn_vm_problem problem;

@@ -28,31 +28,31 @@ enum {
     VM_BOOT_RESETS_MAX = 3 /* in a row, without cloud-init in between */
 };
 
-/* A boot without a login prompt has settled when the guest hardly reads its disk any more, or when
- * cloud-init would have begun long ago. */
+/* A boot without a login prompt counts as finished ("settled") when the guest has almost stopped
+ * reading its disk, or when cloud-init would have started long ago. */
 enum {
     VM_BOOT_IDLE_BYTES = 256 * 1024,
     VM_BOOT_IDLE_S = 15,
-    VM_BOOT_SETTLED_S = 90, /* since the guest was first heard */
-    VM_BOOT_SILENT_S = 60,  /* idle and not heard: it will not ask for an address */
-    VM_BOOT_EMULATED = 4    /* these three times are so much longer without KVM */
+    VM_BOOT_SETTLED_S = 90, /* since the guest's first packet */
+    VM_BOOT_SILENT_S = 60,  /* idle with no packet: it will not ask for an address */
+    VM_BOOT_EMULATED = 4    /* the three times above are multiplied by this without KVM */
 };
 
-/* What the host has heard on the guest's first card, as bits. */
+/* What the host has seen on the guest's first network card, as bits. */
 enum vm_boot_sign {
     VM_BOOT_LEASE = 1, /* it took its address by DHCP */
     VM_BOOT_IPV4 = 2,  /* it answers at its IPv4 address */
     VM_BOOT_IPV6 = 4   /* it answers at its IPv6 address, which only the seed names */
 };
 
-/* The counters run since QEMU started; the console is that of the present boot. */
+/* The counters count from the start of QEMU. The console is that of the present boot only. */
 struct vm_boot_sample {
     uint64_t read_bytes, written_bytes; /* of the guest's disk */
     uint64_t console_bytes;
-    struct ppn_slice console; /* its end; borrowed */
+    struct ppn_slice console; /* the end of the console log; borrowed */
 };
 
-/* How far the present boot has got, or may have got unseen. */
+/* How far the present boot has got, or may have got while no daemon watched. */
 enum vm_boot_stage {
     VM_BOOT_EARLY,  /* firmware, boot loader, kernel or initramfs */
     VM_BOOT_SYSTEM, /* cloud-init has begun */
@@ -66,8 +66,8 @@ struct vm_boot {
     bool reported;                        /* the guest said that this boot is finished */
     bool adopted;                         /* this boot began under an earlier daemon */
     bool slow;                            /* VM_BOOT_SLOW_S have passed */
-    bool quiet;                           /* at the last sample, for VM_BOOT_QUIET_S */
-    uint32_t resets;                      /* since cloud-init last spoke */
+    bool quiet;                           /* no progress for VM_BOOT_QUIET_S */
+    uint32_t resets;                      /* since cloud-init last ran */
     bool rebase;                          /* the next sample is the one taken at a reset */
     uint64_t read_before, written_before; /* by earlier boots */
     uint64_t progress;                    /* the sum of the last sample's counters */
@@ -78,9 +78,9 @@ struct vm_boot {
     bool cloud_init;          /* its console shows cloud-init, which may ignore the seed */
     bool prompt;              /* its console showed a login prompt */
     bool silent;              /* it has booted, and neither asks for an address nor has one */
-    uint64_t busy_read;       /* the disk's counter at `busy` */
-    struct ppn_instant heard; /* the first sign */
-    struct ppn_instant busy;  /* it last read more than VM_BOOT_IDLE_BYTES */
+    uint64_t busy_read;       /* read_bytes at the time `busy` */
+    struct ppn_instant heard; /* when the first sign was seen */
+    struct ppn_instant busy;  /* when it last read more than VM_BOOT_IDLE_BYTES */
 };
 
 struct vm_boot vm_boot_begin(struct ppn_instant now);
@@ -91,13 +91,13 @@ void vm_boot_reset(struct vm_boot *boot, struct ppn_instant now);
 void vm_boot_diagnose(struct vm_boot *boot, struct ppn_instant now,
                       const struct vm_boot_sample *sample);
 
-/* Notes a sign for the next sample. */
+/* Notes what the guest sent on its network card. It takes effect with the next sample. */
 void vm_boot_hear(struct vm_boot *boot, struct ppn_instant now, enum vm_boot_sign sign);
-/* Whether the guest uses its IPv4 address, and nothing so far says that it will report. */
+/* Whether the guest uses its IPv4 address, but shows no sign of using its cloud-init seed. */
 bool vm_boot_unseeded(const struct vm_boot *boot);
-/* After a sample: whether such a guest has finished its boot. */
+/* Whether an unseeded guest has finished its boot. Call it after vm_boot_diagnose. */
 bool vm_boot_settled(const struct vm_boot *boot, struct ppn_instant now, bool kvm);
-/* After a sample: the value for `silent`, if the guest has a network card. */
+/* The new value of `silent` for a guest with a network card. Call it after vm_boot_diagnose. */
 bool vm_boot_silent(const struct vm_boot *boot, struct ppn_instant now, bool kvm);
 
 /* Whether the guest has got no further than its boot sector or UEFI, and so has nothing to save. */

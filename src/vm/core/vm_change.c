@@ -5,7 +5,7 @@
 #include "base/vm_fields.h"
 #include "vm/core/vm_internal.h"
 
-/* A new config for a VM that exists. Its guest may keep the old sizes for a while. */
+/* Changes the config of an existing VM. A running guest keeps its old sizes for a while. */
 
 enum ppn_error vm_reconfigure(struct vm *vm, const struct ppn_vm_config *config,
                               const struct ppn_vm_ownership *ownership)
@@ -69,11 +69,11 @@ bool vm_disk_due(const struct vm *vm)
     const struct vm_record *record = &vm->record;
     if (vm->disk_checked || vm->hold[0] || record->removing)
         return false;
-    /* Below an overlay, disk.qcow2 must not change. */
+    /* disk.qcow2 must not change while an overlay lies on it, or a move or encryption uses it. */
     if (record->transit.overlays > 0 || record->transit.merging || record->transit.sealed ||
         record->encrypting)
         return false;
-    /* An encrypted guest is paused while its disk grows, and ppn-node may have ended in that time. */
+    /* An encrypted guest is paused while its disk grows; ppn-node may have died meanwhile. */
     bool left_paused = record->config.demand.encrypted && record->status.state == PPN_VM_PAUSED &&
                        vm->pause == VM_PAUSE_OTHER;
     if (vm->process != VM_PROCESS_NONE)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "vm/core/vm_convergence.h"
 
-enum { PATIENT_PASSES = 5 }; /* each further one allows VM_DOWNTIME_FIRST_MS more */
+enum { PATIENT_PASSES = 5 }; /* each later pass adds VM_DOWNTIME_FIRST_MS of downtime */
 
-/* A backlog counts as lower only by this much, since a steady one jitters. */
+/* A backlog must shrink by this much to count as a new low, since a steady one jitters. */
 enum { PASS_GAIN_SHARE = 20, DISK_GAIN_BYTES = 4 * 1024 * 1024 };
 
 static void measure(struct vm_backlog *backlog, struct ppn_instant now, uint64_t bytes,

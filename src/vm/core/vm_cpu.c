@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/features.h"
 
-/* A model with a version is the same in each release of QEMU. These versions have no TSX. */
+/* A versioned CPU model is the same in every release of QEMU. These versions have no TSX. */
 static const struct {
     const char *name;
     unsigned address_bits; /* of the laptops of that generation */
@@ -22,7 +22,7 @@ static const struct {
  * on the rate of the time stamp counter, which differs between laptops. */
 #define FOR_EACH_MODEL ",+stibp,+ssbd,+md-clear,+kvm-pv-unhalt,-tsc-deadline,check=off"
 
-/* Not hv-frequencies or hv-reenlightenment: they would tie the guest to its counter's rate. */
+/* hv-frequencies and hv-reenlightenment are left out: they tie the guest to one TSC rate. */
 #define ENLIGHTENMENTS                                                                             \
     ",hv-relaxed=on,hv-vapic=on,hv-spinlocks=0xfff,hv-time=on,hv-vpindex=on,hv-synic=on,"          \
     "hv-stimer=on"
@@ -38,10 +38,10 @@ static bool is_named(enum ppn_cpu_type type)
 enum ppn_cpu_type vm_cpu_shared(enum ppn_cpu_type so_far, const struct ppn_profile *member,
                                 bool rented)
 {
-    /* An older node could neither take such a VM nor hold its copy. */
+    /* An older node could neither run such a VM nor hold its replica. */
     if ((member->features & PPN_FEATURE_CPU_TYPES) == 0)
         return PPN_CPU_DEFAULT;
-    /* No guest moves live to a machine without a type. A provider decides nothing for the pool. */
+    /* A machine with no named type takes no live guest; a rented one must not limit the pool. */
     if (rented || !is_named(member->cpu_type))
         return so_far;
     return member->cpu_type < so_far ? member->cpu_type : so_far;

@@ -15,8 +15,8 @@
 
 enum { VM_CPU_MODEL_TEXT = 384 };
 
-/* The type for a new VM: begin with that in this machine's profile, and call this for each member.
- * DEFAULT: the VM gets the CPU of its machine. */
+/* Finds the CPU type for a new VM. Start with the type in this machine's profile, and pass the
+ * result back in for each member. PPN_CPU_DEFAULT means that the VM gets the CPU of its machine. */
 enum ppn_cpu_type vm_cpu_shared(enum ppn_cpu_type so_far, const struct ppn_profile *member,
                                 bool rented);
 
@@ -30,11 +30,11 @@ struct vm_cpu_wish {
     enum ppn_cpu_type type;
     bool kvm;
     const char *host; /* -cpu for the machine's own CPU, as the probe found it; NULL or "": host */
-    bool hyperv;      /* the enlightenments, under KVM */
+    bool hyperv;      /* add the Hyper-V enlightenments; only under KVM */
 };
 
-/* The argument of -cpu with all features that such a guest may have. It is what a machine offers,
- * and vm_machine_cpu begins with it. */
+/* Writes the argument of -cpu with all features that such a guest may have. vm_machine_cpu starts
+ * from this text, and removes what a running guest lacks. */
 void vm_cpu_model(const struct vm_cpu_wish *wish, char text[static VM_CPU_MODEL_TEXT]);
 /* The argument of -cpu for a guest that boots. */
 void vm_cpu_for_boot(const struct vm_cpu_wish *wish, uint64_t memory_bytes,

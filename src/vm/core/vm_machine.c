@@ -12,8 +12,8 @@
 enum { ENCODING_VERSION = 1 };
 enum { FLAG_KVM = 1, FLAG_UEFI = 2, FLAG_NETWORK = 4, FLAG_LAN = 8, FLAGS_KNOWN = 15 };
 
-/* Without scaling, the guest's counter runs at the rate of its new host. Its clock is KVM's and stays
- * right, but a timer that counts in its ticks is off by the difference. */
+/* Without TSC scaling, the guest's TSC runs at the rate of its new host. Its clock is kvmclock and
+ * stays right, but a timer that counts TSC ticks is off by the difference. */
 enum { TSC_TOLERANCE_PPM = 10000 };
 
 enum { CPU_MODEL_ROOM = VM_CPU_MODEL_TEXT + 128 };
@@ -107,7 +107,7 @@ static bool clock_fits(const struct vm_cpu *guest, const struct vm_offer *offer)
 
 static bool cpu_fits(const struct vm_machine *guest, const struct vm_offer *offer, char *why)
 {
-    /* An emulated model names its own maker on each machine. */
+    /* An emulated named model reports the same vendor on every machine. */
     bool own_maker = !guest->kvm && guest->generation >= VM_DEVICES_CPU_TYPES;
     if (!own_maker && strcmp(guest->cpu.vendor, offer->cpu.vendor) != 0)
         return refuse(why, "the target's CPU is of another maker");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Decides whether a running guest can go on at another machine. Pure.
+/* Decides whether a running guest can move live to another machine. Pure.
  *
  * A guest has seen its CPU and its devices, and must find the same ones after a live move. The
  * source describes them (struct vm_machine); the target compares that with what its own QEMU can
@@ -22,8 +22,8 @@ enum {
     VM_MACHINE_BYTES_MAX = VM_FEATURES_TEXT + 512 /* encoded */
 };
 
-/* Raise it with any change to vm_argv.c that a running guest would notice. A guest that moves live
- * keeps its generation, so vm_argv.c can still make each one from VM_DEVICES_OLDEST on. */
+/* Raise the generation with any change to vm_argv.c that a running guest would notice. A guest
+ * keeps it in a live move, so vm_argv.c must be able to make each one from VM_DEVICES_OLDEST on. */
 enum {
     VM_DEVICES_OLDEST = 1,
     VM_DEVICES_TABLET = 2,
@@ -43,8 +43,8 @@ struct vm_cpu {
 struct vm_machine {
     uint32_t generation; /* 0: PPN 0.2.0 or older started it */
     bool kvm, uefi;
-    bool network, lan;      /* it has these cards */
-    uint8_t gateway_mac[6]; /* that the guest has learnt */
+    bool network, lan;      /* it has the pool's network card; a LAN card */
+    uint8_t gateway_mac[6]; /* as in the guest's ARP cache */
     char type[PPN_MODEL_MAX + 1];
     uint64_t memory_bytes;
     uint32_t vcpus;
@@ -59,7 +59,7 @@ struct vm_offer {
     struct vm_cpu cpu;
 };
 
-/* If not, `why` completes the sentence "It cannot move live: ...". */
+/* Whether the guest can move live. If not, `why` completes "It cannot move live: ...". */
 bool vm_machine_fits(const struct vm_machine *guest, const struct vm_offer *offer,
                      char why[static PPN_REASON_MAX + 1]);
 
@@ -68,8 +68,8 @@ bool vm_machine_fits(const struct vm_machine *guest, const struct vm_offer *offe
 void vm_machine_cpu(const struct vm_machine *guest, const struct vm_offer *offer, const char *model,
                     char text[static VM_CPU_TEXT]);
 
-/* Lists of words, as in `features` and `types`. False: no room, or the word is not safe on QEMU's
- * command line. */
+/* These work on space-separated lists such as `features` and `types`. vm_words_add fails if there
+ * is no room, or if the word is not safe on QEMU's command line. */
 bool vm_words_add(char *words, size_t capacity, const char *word);
 bool vm_words_have(const char *words, const char *word);
 /* Copies the word at *at and moves on. False at the end. */

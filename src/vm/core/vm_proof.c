@@ -3,7 +3,7 @@
 
 const char *const vm_proof_sign_words[] = {"none", "disk", "login", "cloud-init"};
 
-/* Not ppn_vm_problem_text, whose advice is for a VM that people can look into. */
+/* ppn_vm_problem_text does not fit here: its advice is for a VM that people can log in to. */
 static const char *const causes[PPN_PROBLEMS] = {
     [PPN_PROBLEM_NO_LOADER] = "no boot loader starts",
     [PPN_PROBLEM_NO_UEFI_LOADER] = "no UEFI boot loader starts",

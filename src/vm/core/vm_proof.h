@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Whether a guest without a network card has come up. Pure. The signs, best first:
+/* Judges a test boot: has a guest without a network card come up? Pure. The signs, best first:
  *
  *   cloud-init   it finished, and our script said so: the system and its services have started
  *   login        a prompt on the serial console: the root file system is mounted, and init runs
@@ -33,11 +33,11 @@ struct vm_proof {
     /* The verdict is one of these two. */
     enum vm_proof_sign sign;
     const char *failure; /* for people */
-    uint32_t boot_s;     /* with a sign */
+    uint32_t boot_s;     /* how long the boot took; only with a sign */
 };
 
 struct vm_proof vm_proof_begin(struct ppn_instant now, bool kvm, bool reports);
-/* cloud-init has finished. Its errors do not count: without a network some are to be expected. */
+/* Notes that cloud-init has finished. Its errors are ignored: some are normal without a network. */
 void vm_proof_ready(struct vm_proof *proof, struct ppn_instant now);
 void vm_proof_sample(struct vm_proof *proof, struct ppn_instant now,
                      const struct vm_boot_sample *sample);

@@ -24,8 +24,8 @@ enum { FD_CONFINE = 3, FD_LOCK, FD_OUTPUT, FD_FIRST_LAYER };
 enum { FD_KEY = FD_FIRST_LAYER + VM_IMG_LAYERS_MAX };
 _Static_assert(FD_KEY + 1 - FD_CONFINE <= OS_CHILD_FDS_MAX, "all fit");
 
-/* A qemu-img that was taken over could ignore SIGTERM, so the daemon's end sends SIGKILL. The PATH
- * prefers the real program to a wrapper, which could start nothing. */
+/* A compromised qemu-img could ignore SIGTERM, so it gets SIGKILL when the daemon ends. The PATH
+ * prefers the real program to a wrapper script, which could start nothing while confined. */
 static const char *const prefix[] = {"setpriv",
                                      "--pdeathsig=KILL",
                                      "prlimit",
@@ -43,7 +43,7 @@ static const char secret_option[] =
 enum { PREFIX_COUNT = sizeof(prefix) / sizeof(prefix[0]) };
 _Static_assert(FD_CONFINE == 3 && FD_OUTPUT == 5 && FD_KEY == 18, "as in the texts above");
 
-/* A command that waits until bitmaps are removed. */
+/* A command that is deferred until the disk's bitmaps are removed. */
 struct later {
     struct vm_img_config config;
     const char *arguments[VM_IMG_ARGUMENTS_MAX + 1];
@@ -100,11 +100,11 @@ static enum ppn_error add_lock(struct os_child_config *child, const char *direct
     return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
 }
 
-/* No option of qemu-img overrules a header's wish for a data file, and the header could name one of
- * the other descriptors. */
+/* Refuses a qcow2 header that names an external data file. No option of qemu-img overrides that,
+ * and the name could be that of one of the other descriptors. */
 static enum ppn_error check_header(int fd, const char *path, struct ppn_failure *failure)
 {
-    enum { VERSION_AT = 7, INCOMPATIBLE_AT = 79, DATA_FILE = 1 << 2 }; /* the lowest bytes */
+    enum { VERSION_AT = 7, INCOMPATIBLE_AT = 79, DATA_FILE = 1 << 2 }; /* low byte of each field */
     uint8_t header[INCOMPATIBLE_AT + 1];
     ssize_t size = pread(fd, header, sizeof(header), 0);
     if (size < 0)
@@ -134,7 +134,7 @@ static enum ppn_error add_files(struct os_child_config *child, const struct vm_i
     return error;
 }
 
-/* A pipe, so that the key is in no file and can be read once. */
+/* The key goes through a pipe, so that it is in no file and can be read only once. */
 static enum ppn_error add_key(struct os_child_config *child, const struct vm_key *key,
                               struct ppn_failure *failure)
 {
@@ -200,7 +200,7 @@ char *vm_img_name(json_t *node)
     return name;
 }
 
-/* What qemu-img gets for an argument. The caller frees it. NULL: out of memory. */
+/* Replaces a placeholder such as VM_IMG_DISK. The caller frees the result. NULL: out of memory. */
 static char *expand(const struct vm_img_config *config, const char *argument)
 {
     if (strcmp(argument, VM_IMG_DISK) == 0)
@@ -214,7 +214,7 @@ static char *expand(const struct vm_img_config *config, const char *argument)
     return strdup(strcmp(argument, VM_IMG_OUTPUT) == 0 ? output_name : argument);
 }
 
-/* qemu-img names the file before the cause, and that name is long and says nothing. */
+/* Skips the long "json:" file name that qemu-img prints before the cause of an error. */
 static const char *cause_in(const char *words)
 {
     const char *after_name = strstr(words, "}': ");
@@ -226,7 +226,7 @@ static void on_end(void *context, const struct os_child_result *result)
     struct vm_img img = *(struct vm_img *)context;
     struct ppn_failure failure = {0};
     const char *words = result->err.size > 0 ? (const char *)result->err.data : result->text;
-    /* It exits with 0 even if its last tables cannot be written. */
+    /* qemu-img exits with 0 even if it could not write its last tables. */
     bool unflushed = strstr(words, "Failed to flush") != NULL;
     free(context);
     if (strncmp(words, "qemu-img: ", strlen("qemu-img: ")) == 0)
@@ -239,7 +239,7 @@ static void on_end(void *context, const struct os_child_result *result)
              failure.code ? &failure : NULL);
 }
 
-/* The caller frees `words`, also after false, which is out of memory. */
+/* False: out of memory. The caller frees `words` in either case. */
 static bool fill_argv(const char **argv, char **words, const struct vm_img_config *config)
 {
     size_t count = PREFIX_COUNT;
@@ -383,7 +383,7 @@ static void on_step(void *context, int exit_code, struct ppn_slice out,
         on_last(context, 1, ppn_slice("", 0), &why);
 }
 
-/* NULL: out of memory. */
+/* Copies a text, which then lives as long as `later`. NULL: out of memory. */
 static const char *keep(struct later *later, const char *text)
 {
     json_t *string = json_string_nocheck(text);

@@ -14,7 +14,7 @@
 #include "os/os_file.h"
 #include "vm/qemu/vm_words.h"
 
-/* Places in the header (docs/interop/qcow2.txt of QEMU). */
+/* Offsets in the qcow2 header (docs/interop/qcow2.txt of QEMU). */
 enum { VERSION_AT = 4, SIZE_AT = 24, ENCRYPTION_AT = 32, INCOMPATIBLE_AT = 72 };
 enum { FEATURE_CORRUPT = 1 << 1, FEATURE_DATA_FILE = 1 << 2 };
 
@@ -66,7 +66,7 @@ enum ppn_error vm_layer_sync(const char *directory, uint32_t number, uint64_t *d
     return error ? error : os_directory_sync(directory, failure);
 }
 
-/* The name of the layer below is for people who look at the folder with qemu-img. */
+/* The header names the layer below only for people who inspect the folder with qemu-img. */
 static enum ppn_error run_create(const char *directory, uint32_t number, uint64_t disk_bytes,
                                  struct ppn_failure *failure)
 {

@@ -3,7 +3,7 @@
 
 /* The files of a VM's disk, lowest first. Layer 0 is disk.qcow2, which holds the snapshots. While a
  * VM moves, temporary overlays lie on it: the guest writes only into the top one, and all below it
- * are frozen. No header is believed about what lies below a file. */
+ * are frozen. The backing file that a header names is never used. */
 
 #include <stdint.h>
 #include <sys/types.h>
@@ -14,7 +14,7 @@
 
 enum { VM_LAYER_HEADER = 104 };
 
-/* The names of the increments beside them begin so (vm/increment/vm_track.h). */
+/* The files of increments in the same folder have this prefix (vm/increment/vm_track.h). */
 #define VM_TRACK_PREFIX "increment-"
 
 /* Checks the start of a file that another machine or a QEMU wrote, and gives the size of its disk.
@@ -28,6 +28,6 @@ uint64_t vm_layer_used_bytes(const char *directory, uint32_t number);
 /* These two block. The first makes an empty overlay for this user (0: our own), durably. */
 enum ppn_error vm_layer_create(const char *directory, uint32_t number, uid_t user,
                                struct ppn_failure *failure) PPN_CHECK;
-/* Brings the layer and its name to the disk, and checks it as above. */
+/* Syncs the layer and its directory, and checks its header with vm_layer_check. */
 enum ppn_error vm_layer_sync(const char *directory, uint32_t number, uint64_t *disk_bytes,
                              struct ppn_failure *failure) PPN_CHECK;

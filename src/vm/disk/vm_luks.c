@@ -31,9 +31,9 @@ enum { HEAD_BYTES = 2 * 1024 * 1024, HEAD_TRIES = 8, STEP_TIMEOUT_S = 600 };
 enum step {
     MAKE_HEAD,   /* the LUKS header, in memory */
     MAKE_OUTER,  /* the container's file */
-    PLACE_HEAD,  /* the one into the other */
+    PLACE_HEAD,  /* the header into the container */
     MAKE_INNER,  /* an empty qcow2, in memory */
-    PLACE_INNER, /* that into the volume */
+    PLACE_INNER, /* that qcow2 into the LUKS volume */
     FILL,
     MADE,
     GROW_OUTER,
@@ -74,8 +74,8 @@ static enum ppn_error fail_in_memory(struct ppn_failure *failure)
                     strerror(errno));
 }
 
-/* QEMU lets the data begin right after the key slots, which is in the middle of a cluster. LUKS
- * allows any later start, and this one is cryptsetup's. */
+/* Moves the start of the LUKS payload to a cluster boundary. QEMU puts it right after the key
+ * slots, in the middle of a cluster. LUKS allows any later start, and this one is cryptsetup's. */
 static enum ppn_error align_head(int fd, struct ppn_failure *failure)
 {
     enum { PAYLOAD_AT = 104 };
@@ -91,7 +91,7 @@ static enum ppn_error align_head(int fd, struct ppn_failure *failure)
     return PPN_OK;
 }
 
-/* What was never written in the volume reads as noise, so the last table needs its zeros. */
+/* Pads the inner qcow2 to a whole cluster, since unwritten parts of a LUKS volume read as noise. */
 static enum ppn_error pad_inner(int fd, struct ppn_failure *failure)
 {
     struct stat file;
@@ -162,7 +162,7 @@ static void on_step(void *context, int exit_code, struct ppn_slice out,
     (void)exit_code;
     (void)out;
     job->img = NULL;
-    /* QEMU gives up if its first round of timing takes less than a tick of the kernel's clock. */
+    /* QEMU fails if its first PBKDF2 benchmark takes less than a tick of the kernel's clock. */
     bool again = failure && job->step == MAKE_HEAD && strstr(why.text, "accurate CPU usage") &&
                  ++job->tries < HEAD_TRIES;
     enum ppn_error error = failure ? failure->code : leave_step(job, &why);

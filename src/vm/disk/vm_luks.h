@@ -40,5 +40,5 @@ enum ppn_error vm_luks_make(const struct vm_luks_config *config, struct vm_luks 
  * crash at any point. Bitmaps that are broken are dropped. It needs `directory`. */
 enum ppn_error vm_luks_grow(const struct vm_luks_config *config, struct vm_luks **job,
                             struct ppn_failure *failure) PPN_CHECK;
-/* Kills the step; `done` is not called. NULL is allowed. */
+/* Kills the running step; `done` is not called. NULL is allowed. */
 void vm_luks_cancel(struct vm_luks *job);

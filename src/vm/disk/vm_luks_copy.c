@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
-/* qemu-img compares no snapshots, and has no command that writes only differences. Two arrangements
- * of files in memory do both. They hold only tables.
+/* qemu-img cannot compare snapshots, nor write only the differences between two. Two arrangements
+ * of files in memory, which hold only qcow2 tables, make it do both.
  *
- * A view shows one state as a disk of its own. An overlay lies on the bytes of the plain file, and
- * takes the writes of `snapshot -a`.
+ * A view shows one state as a disk of its own. It is the plain file with an overlay on its raw
+ * bytes, and the overlay takes the writes of `snapshot -a`.
  *
- * The sieve is an empty qcow2 whose external data file is the disk in the container. `rebase` from one
- * view to another writes what differs between them into the sieve, and so into the container. */
+ * The diff image is an empty qcow2 whose external data file is the disk in the container. Its
+ * `rebase` from one view to another writes what differs between them, and so into the container. */
 
 #include "vm/disk/vm_luks_copy.h"
 
@@ -40,7 +40,7 @@ enum step {
     MAKE_VIEW,
     APPLY,
     MEASURE,
-    WIDEN, /* the view: past its end, `rebase` would only mark zeros in the sieve */
+    WIDEN, /* grows the view: past its end, `rebase` would only mark zeros in the diff image */
     FIT,   /* makes the container, or grows it to the size of this state */
     COPY_ALL,
     MAKE_SIEVE,
@@ -53,7 +53,7 @@ enum step {
 };
 
 struct vm_luks_copy {
-    struct vm_luks_copy_config config; /* its pointers are not used: copies follow */
+    struct vm_luks_copy_config config; /* its pointers are stale: use the copies below */
     struct vm_key key;
     struct vm_image base;
     char directory[VM_PATH_MAX + 1], plain[VM_PATH_MAX + 1], path[VM_PATH_MAX + 1];
@@ -117,7 +117,7 @@ static json_t *sieve_node(const struct vm_luks_copy *copy)
                      "data-file", vm_img_output_clear(), "backing", view_node(copy, VIEW));
 }
 
-/* `create` empties the data file that it is told of, so it is told of the spare one. */
+/* `create` empties the data file that it is given, so it gets a spare one, not the real disk. */
 static char *sieve_layout(void)
 {
     json_t *spare = vm_img_layer_file(SPARE);
@@ -300,7 +300,7 @@ static bool take_snapshots(struct vm_luks_copy *copy, const json_t *image)
         const char *id = NULL, *name = NULL;
         if (json_unpack(json_array_get(copy->snapshots, i), "{s:s, s:s}", "id", &id, "name", &name))
             return false;
-        /* Such a name would be taken for one of vm_img's own words. */
+        /* vm_img would take such a name for one of its placeholders. */
         if (name[0] == '@' || id[0] == '@')
             return false;
     }

@@ -2,9 +2,9 @@
 #pragma once
 
 /* Copies a plain disk with all its snapshots into a new container (vm_luks.h), and compares each
- * state with its original. The oldest state is written whole, and of each later one only what differs,
- * so the snapshots share their data as before. Of the plain disk it changes only the bitmaps: they are
- * dropped if it has snapshots. */
+ * state (a snapshot, or the present disk) with its original. The oldest is written whole, and of
+ * each later one only what differs, so the snapshots share their data as before. The plain disk
+ * stays unchanged, except that its bitmaps are dropped if it has snapshots. */
 
 #include "vm/disk/vm_luks.h"
 #include "vm/qemu/vm_image.h"
@@ -18,7 +18,7 @@ struct vm_luks_copy_config {
     const char *directory;       /* whose lock each step takes */
     const char *plain, *path;    /* the qcow2 file, and the container as for vm_luks_make */
     const struct vm_image *base; /* its path is "" if the disk has none */
-    /* May be NULL. It begins "copying" or "comparing" this state; the last is the present one. */
+    /* May be NULL. "copying" or "comparing" of a state begins; the last is the present disk. */
     void (*on_step)(void *context, const char *step, uint32_t state, uint32_t states);
     vm_luks_done_fn *done; /* CORRUPT: the copy differs */
     void *context;

@@ -33,7 +33,7 @@ struct vm_luks_live {
     struct vm_luks_live_config config;
     enum step step;
     char device[DEVICE_PATH_MAX + 1];
-    bool in_gap; /* the device. QEMU aborts if it is plugged into the node that it has */
+    bool in_gap; /* the device is; QEMU aborts if it is plugged into the same node again */
     struct vm_qmp_call call;
     struct ppn_failure failure; /* the first */
 };
@@ -66,7 +66,7 @@ void vm_luks_live_abandon(struct vm_luks_live *live)
     free(live);
 }
 
-/* Making it read-only is the one flush whose failure QEMU reports. */
+/* Flushes the inner qcow2 by reopening it read-only: QEMU reports the failure of no other flush. */
 static json_t *flush_arguments(void)
 {
     json_t *options = json_loads(VM_CLEAR_OPTIONS, 0, NULL);
@@ -142,7 +142,7 @@ static bool is_needed(const struct vm_luks_live *live)
     return step != CONTINUE || config->may_continue(config->context);
 }
 
-/* The next step after one that failed. */
+/* The step that follows a failed one. It gives the guest its disk back if that is possible. */
 static enum step way_back(enum step step)
 {
     if (step == STOP || step == UNPLUG || step == FLUSH)

@@ -3,9 +3,9 @@
 
 /* Grows the container (vm_luks.h) of a guest that runs. It needs no key.
  *
- * QEMU lets nobody resize the file of a qcow2 that is open, and the LUKS volume is such a file. So the
- * guest is paused, its device is plugged into an empty node, the gap, and the inner qcow2 is closed
- * while the volume grows.
+ * QEMU lets nobody resize the file of a qcow2 that is open, and the LUKS volume is such a file. So
+ * the guest is paused, its device is plugged into an empty block node, the gap, and the inner qcow2
+ * is closed while the volume grows.
  *
  *   add the gap -> stop -> unplug -> flush -> close -> grow the volume -> open -> plug in
  *               -> grow the disk -> cont -> delete the gap
@@ -13,7 +13,7 @@
  * Invariants:
  * - While the gap exists, the work is unfinished, and it can be begun again from any point.
  * - The inner qcow2 is closed only after its tables were written without an error.
- * - The gap takes no write: if the guest goes on too early, QEMU pauses it again and keeps the write.
+ * - The gap takes no write: if the guest resumes too early, QEMU pauses it and keeps the write.
  *
  *   what fails            then
  *   a step                the guest gets its disk back, with the old size, and goes on
@@ -45,5 +45,5 @@ struct vm_luks_live;
 
 /* NULL: out of memory. Else `done` follows once, from the loop, and ends it. */
 struct vm_luks_live *vm_luks_live_grow(const struct vm_luks_live_config *config);
-/* As the end of ppn-node. NULL is allowed. */
+/* Stops at once, as if ppn-node had died; `done` is not called. NULL is allowed. */
 void vm_luks_live_abandon(struct vm_luks_live *live);

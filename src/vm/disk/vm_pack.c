@@ -29,7 +29,7 @@ static bool is_seed(const char *name)
     return strcmp(name, "seed.img") == 0;
 }
 
-/* All that is copied just as it lies in the folder. */
+/* Whether the file is packed just as it is. Firmware state is not: it needs a consistent read. */
 static bool is_plain(const char *name)
 {
     return is_seed(name) || strcmp(name, log_name) == 0 || vm_snapshots_own_file(name);
@@ -81,7 +81,7 @@ bool vm_pack_find(struct ppn_slice pack, const char *name, struct ppn_slice *con
     return false;
 }
 
-/* A pack that is being written or read. The first error stays. */
+/* A pack that is being written or read. Only the first error is kept. */
 struct pack {
     const char *directory;
     FILE *file;
@@ -151,7 +151,7 @@ static void write_entry(struct pack *pack, const char *name, uint64_t size)
     (void)fwrite(bytes, 1, sizeof(bytes), pack->file);
 }
 
-/* Only the console log changes meanwhile: it grows, or is cut to its end. */
+/* Only the console log can change while it is packed: it grows, or is trimmed. */
 static bool write_file(void *context, const char *name)
 {
     struct pack *pack = context;
@@ -205,7 +205,7 @@ static enum ppn_error write_pack(const char *directory, const char *name, const 
 {
     struct pack pack = {.directory = directory, .takes = takes, .failure = failure};
     char path[OS_PATH_MAX];
-    /* A new file, since the old one may still be on offer. */
+    /* The old pack is unlinked and not overwritten, since another node may still be pulling it. */
     pack.error = os_path_join(path, sizeof(path), directory, name);
     if (!pack.error)
         pack.error = os_file_remove(path, failure);
@@ -226,7 +226,7 @@ static enum ppn_error write_pack(const char *directory, const char *name, const 
 
 enum ppn_error vm_pack_write(const char *directory, const char *record, struct ppn_failure *failure)
 {
-    /* A log that an encrypted VM has in its folder is from before, and in clear. */
+    /* A console log in an encrypted VM's folder is from before the encryption, and in clear. */
     json_t *root = json_loads(record, 0, NULL);
     bool encrypted = json_is_true(json_object_get(root, "encrypted"));
     json_decref(root);

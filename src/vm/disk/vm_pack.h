@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* One file with all of a VM's folder but its disk. After "ppn-pack-1\n" come entries: a name in 64
- * bytes, filled up with zeros, a size in 8 bytes, and the content. The first is the record. An entry
- * with no name and no content ends the file. The functions with a directory block. */
+/* A pack is one file with all of a VM's folder but its disk. After "ppn-pack-1\n" come entries: a
+ * zero-padded name in 64 bytes, a size in 8 bytes, and the content. The first is the record. An
+ * entry with no name and no content ends the file. The functions that take a directory block. */
 
 #include <stdint.h>
 
@@ -26,11 +26,11 @@ enum ppn_error vm_pack_entry_parse(const uint8_t bytes[static VM_PACK_ENTRY],
  * or cut off anywhere. Pure. */
 bool vm_pack_find(struct ppn_slice pack, const char *name, struct ppn_slice *content);
 
-/* `record` is the text of the VM's record. It fails if that VM lacks one of its small files, so that
- * a pack without it never replaces a good one. */
+/* Writes VM_PACK_FILE. `record` is the text of the VM's record. It fails if a file of the VM's
+ * firmware state is missing, so that an incomplete pack never replaces a good one. */
 enum ppn_error vm_pack_write(const char *directory, const char *record,
                              struct ppn_failure *failure) PPN_CHECK;
-/* A pack of only what a VM needs to run: record, seed and small files. It gets this name. */
+/* Writes a pack under `name` with only what a VM needs to run: record, seed and firmware state. */
 enum ppn_error vm_pack_write_needed(const char *directory, const char *name, const char *record,
                                     struct ppn_failure *failure) PPN_CHECK;
 /* Writes all files of the pack but the record into its directory, durably. The caller frees

@@ -48,7 +48,7 @@ void vm_snapshot_plan_begin(struct vm_snapshot_plan *plan)
     for (uint32_t i = 0; i < list->count; i++)
         plan->may_be_frozen |= list->all[i].state == VM_SNAPSHOT_TAKING;
     list->unchecked |= vm_snapshots_unfinished(list);
-    /* The task of that revert is lost. The state before it is in the snapshot that it kept. */
+    /* The task of another revert was lost. The state before it is safe in the snapshot it took. */
     if (!ppn_request_id_equal(&list->reverting, &plan->id))
         list->reverting = nobody;
 }
@@ -71,7 +71,7 @@ static enum vm_snapshot_action write_list(struct vm_snapshot_plan *plan, const c
     return VM_SNAPSHOT_DO_WRITE;
 }
 
-/* Before each step that cannot be taken back. */
+/* Is asked before each step that cannot be undone. */
 static bool cancelled(struct vm_snapshot_plan *plan)
 {
     if (plan->cancelled)
@@ -128,7 +128,7 @@ static enum vm_snapshot_action remove_one(struct vm_snapshot_plan *plan)
     return write_list(plan, "removing");
 }
 
-/* From "reverting" on, it ends at the snapshot or at the state that was kept. */
+/* Once the list says "reverting", the disk ends at the wanted snapshot or at the one just taken. */
 static enum vm_snapshot_action apply(struct vm_snapshot_plan *plan,
                                      const struct vm_snapshot_facts *facts)
 {
@@ -226,7 +226,7 @@ void vm_snapshot_plan_saw(struct vm_snapshot_plan *plan, const json_t *image)
     PPN_ASSERT(plan->action == VM_SNAPSHOT_DO_LOOK);
     vm_snapshots_reconcile(list, json_object_get(image, "snapshots"),
                            plan->verb == VM_SNAPSHOT_TAKE_TEMPORARY ? &plan->id : NULL);
-    /* A removal that failed is not left for the next operation to find. */
+    /* A failed removal is called off, so that the next operation does not finish it unasked. */
     struct vm_snapshot *named = vm_snapshots_by_name(list, plan->name);
     if (named && plan->outcome.code)
         named->state = VM_SNAPSHOT_READY;
@@ -291,7 +291,7 @@ static void written(struct vm_snapshot_plan *plan, const struct ppn_failure *fai
         plan->step_written = NULL;
         return;
     }
-    /* What has happened to the disk must be reported as done, and a revert must not be left. */
+    /* Wait for room if the disk has already changed, or if a revert is under way. */
     bool must = (plan->committed && !plan->outcome.code) || reverting(plan) || plan->undoing;
     if (must && failure->code == PPN_ERROR_NO_SPACE) {
         plan->waits = true;

@@ -8,10 +8,10 @@
  * with the disk, and finishes what an earlier one left. So after a crash the same operation is run
  * again with the same id, and has its effect once.
  *
- *   take     TAKING in the list, with the small files -> freeze -> create -> thaw -> READY
+ *   take     TAKING in the list, firmware state saved -> freeze -> create -> thaw -> READY
  *   remove   REMOVING in the list -> delete -> out of the list
  *   revert   stop the guest -> take the present state -> "reverting" in the list -> apply -> grow
- *            to the present size -> the small files, and "reverted" in the list
+ *            to the present size -> restore the firmware state, and "reverted" in the list
  *
  * Invariants: a READY snapshot is in the disk. No state of the disk is given up that is not in a
  * snapshot. No guest runs between "reverting" and its end. A snapshot is called frozen only if it
@@ -33,7 +33,7 @@ enum vm_snapshot_verb {
     VM_SNAPSHOT_TAKE,
     VM_SNAPSHOT_REMOVE, /* succeeds if there is none of that name */
     VM_SNAPSHOT_REVERT,
-    /* A snapshot that people do not see, for a copy of the disk. Any other operation removes it. */
+    /* A hidden snapshot for reading the disk while the guest runs. Any other verb removes it. */
     VM_SNAPSHOT_TAKE_TEMPORARY,
     VM_SNAPSHOT_TIDY /* only finishes what was left, and removes temporary snapshots */
 };
@@ -42,7 +42,7 @@ enum vm_snapshot_action {
     VM_SNAPSHOT_DO_END,     /* with `outcome` */
     VM_SNAPSHOT_DO_STOP,    /* stop the guest; no result, ask again when it is off */
     VM_SNAPSHOT_DO_WAIT,    /* for room or for the lock, a few seconds; no result */
-    VM_SNAPSHOT_DO_WRITE,   /* `list`, after the copy that `smalls` asks for */
+    VM_SNAPSHOT_DO_WRITE,   /* `list`, after the copy that `firmware` asks for */
     VM_SNAPSHOT_DO_LOOK,    /* at the disk; report with vm_snapshot_plan_saw */
     VM_SNAPSHOT_DO_REPAIR,  /* qemu-img check -r all */
     VM_SNAPSHOT_DO_RECOVER, /* in case an earlier run left the guest frozen or paused */
@@ -60,7 +60,7 @@ enum vm_snapshot_smalls {
     VM_SNAPSHOT_SMALLS_RESTORE
 };
 
-/* As they are when the next action is asked for. The guest runs or is off, nothing between. */
+/* The VM as it is when the next action is asked for. The guest is never starting or stopping. */
 struct vm_snapshot_facts {
     bool runs;
     bool paused;
@@ -73,7 +73,7 @@ struct vm_snapshot_plan {
     enum vm_snapshot_verb verb;
     struct ppn_request_id id;
     char name[PPN_NAME_MAX + 1];
-    bool cancelled; /* the shell may set it. It counts until the disk begins to change */
+    bool cancelled; /* set by the shell; ignored once the disk has begun to change */
 
     struct vm_snapshots list;
     struct vm_snapshot subject;
@@ -85,7 +85,7 @@ struct vm_snapshot_plan {
     enum vm_snapshot_action action;
     const char *step_written; /* reached when the list is written */
     bool dirty, committed;    /* the list must be written; the disk has changed for the request */
-    bool known, repaired;     /* since the last change that was cut off */
+    bool known, repaired;     /* looked at, and repaired, since the last interrupted change */
     bool may_be_frozen, freezing, created, applied, grown, undoing, waits, given_up;
     uint32_t interruptions;
     uint64_t disk_bytes;

@@ -2,8 +2,8 @@
 #pragma once
 
 /* The list of a VM's snapshots: snapshots.json in its folder. The snapshots themselves are inside
- * disk.qcow2, each under a tag made of its id. The small files of each are in files of their
- * own. PPN 0.2.0 ignores all of these, and runs the VM as before. */
+ * disk.qcow2, each under a tag made of its id. The firmware state of each is in files of its own.
+ * PPN 0.2.0 ignores all of these, and runs the VM as before. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -57,13 +57,13 @@ struct vm_snapshots {
 
 /* The name inside the disk, as in `qemu-img convert -l snapshot.name=TAG`. */
 void vm_snapshot_tag(const struct vm_snapshot *snapshot, char tag[static VM_SNAPSHOT_TAG]);
-/* Its copy of a small file, in the VM's folder. */
+/* The name of the snapshot's copy of a firmware state file, in the VM's folder. */
 void vm_snapshot_small_file(const struct ppn_request_id *id, enum vm_small small,
                             char name[static VM_SNAPSHOT_TAG]);
-/* The reverse. False: another file. */
+/* Reads the snapshot's id from such a name. False: it is the name of another file. */
 bool vm_snapshots_small_id(const char *name, struct ppn_request_id *id);
-/* Whether a file of this name must go along with disk.qcow2 for its snapshots to stay whole. None of
- * them changes while another task holds the VM. */
+/* Whether a file of this name must travel with disk.qcow2 for its snapshots to stay complete. None
+ * of these files changes while another task holds the VM. */
 bool vm_snapshots_own_file(const char *name);
 
 const char *vm_snapshot_guest_name(enum vm_snapshot_guest guest);
@@ -91,17 +91,17 @@ char *vm_snapshots_text(const struct vm_snapshots *list);
 /* VERSION: a newer PPN wrote it. INVALID. Pure. */
 enum ppn_error vm_snapshots_parse(struct ppn_slice text, struct vm_snapshots *list,
                                   struct ppn_failure *failure) PPN_CHECK;
-/* No file is an empty list. For a damaged one the previous version is read; if that is damaged too,
- * the result is CORRUPT and an empty list. VERSION. */
+/* A missing file gives an empty list. If the file is damaged, its previous version is read; if that
+ * is damaged too, the result is CORRUPT and an empty list. VERSION: a newer PPN wrote it. */
 enum ppn_error vm_snapshots_read(const char *directory, struct vm_snapshots *list,
                                  struct ppn_failure *failure) PPN_CHECK;
 /* held_bytes of the list; all of the disk if the list cannot be read. */
 uint64_t vm_snapshots_held_bytes(const char *directory);
-/* Durable. It also deletes the small files of snapshots that are gone. In a worker thread. */
+/* Writes the list durably, and deletes the firmware state of snapshots that are gone. It blocks. */
 enum ppn_error vm_snapshots_write(const char *directory, const struct vm_snapshots *list,
                                   struct ppn_failure *failure) PPN_CHECK;
-/* Copies the VM's small files for the snapshot, or back. It skips those that are missing or
- * damaged, so that a revert can cure them. Durable with the next vm_snapshots_write. In a worker thread. */
+/* Saves the VM's firmware state for the snapshot, or with `back` restores it. A missing or damaged
+ * file is skipped, so a revert can mend it. Durable with the next vm_snapshots_write. It blocks. */
 enum ppn_error vm_snapshot_copy_smalls(const char *directory, const struct vm_snapshot *snapshot,
                                        bool back, struct ppn_failure *failure) PPN_CHECK;
 /* What disk.qcow2 takes of the node's disk; 0 if it is missing. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* The list of snapshots as text, and as a file. */
+/* Reads and writes snapshots.json, and copies the firmware state of snapshots. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -155,7 +155,7 @@ enum ppn_error vm_snapshots_read(const char *directory, struct vm_snapshots *lis
         return ppn_fail(failure, PPN_ERROR_CORRUPT,
                         "the VM's list of snapshots is damaged. Take a snapshot: that lists the "
                         "others again, as recovered-N");
-    /* The previous version says what was about to be done. Only the disk knows what was. */
+    /* The previous version says what was about to be done; only the disk shows what was. */
     for (uint32_t i = 0; i < list->count; i++)
         list->all[i].state = VM_SNAPSHOT_READY;
     return PPN_OK;
@@ -215,7 +215,7 @@ uint64_t vm_snapshots_disk_used(const char *directory)
     return (uint64_t)about.st_blocks * 512;
 }
 
-/* In place, which needs no room on a full disk. A copy that was cut off is made again. */
+/* Overwrites in place, which works on a full disk. An interrupted copy is made again. */
 static enum ppn_error write_in_place(const char *path, struct ppn_slice bytes,
                                      struct ppn_failure *failure)
 {

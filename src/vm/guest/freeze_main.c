@@ -41,13 +41,13 @@ static bool readable(int fd, struct ppn_instant deadline)
     return false;
 }
 
-/* If the socket is full, the guest does not read, and the wait for the answer shows it. */
+/* An error is ignored: a guest that does not read will also miss the deadline for its answer. */
 static void say(const char *text)
 {
     (void)send(VM_AGENT_FD_GUEST, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-/* NOTHING: not before the deadline. */
+/* Reads the agent's next answer. Returns VM_AGENT_NOTHING if the deadline passes first. */
 static enum vm_agent_answer hear(struct ppn_instant deadline, int64_t *number)
 {
     while (readable(VM_AGENT_FD_GUEST, deadline)) {
@@ -92,8 +92,8 @@ static enum vm_agent_answer command(const char *line, struct ppn_instant deadlin
     }
 }
 
-/* It never gives up: a guest that a full disk has paused answers when it runs again. Returns how
- * many file systems were frozen. */
+/* Thaws the guest, and returns how many file systems were frozen. It retries for ever, since a
+ * guest that is paused by a full disk answers when it runs again. */
 static int64_t thaw(void)
 {
     for (;;) {
@@ -105,7 +105,7 @@ static int64_t thaw(void)
     }
 }
 
-/* The time is read only when the agent listens. Without it, Windows would ask its time server. */
+/* The time is read after the agent has answered. Given no time, Windows asks its time server. */
 static bool set_time(void)
 {
     char line[128];
@@ -129,7 +129,7 @@ int main(int argc, char **argv)
     if (!synchronize(in_seconds(VM_AGENT_SYNC_S)))
         return EXIT_FAILURE;
     int64_t count = 0;
-    /* An agent that refuses has frozen nothing. A freeze by somebody else is theirs to end. */
+    /* An agent that refuses has frozen nothing for us, and we must not thaw another's freeze. */
     if (command("{\"execute\":\"guest-fsfreeze-freeze\"}\n", in_seconds(VM_AGENT_FREEZE_S),
                 &count) == VM_AGENT_ERROR)
         return EXIT_FAILURE;

@@ -3,7 +3,7 @@
 
 #include <jansson.h>
 
-/* It is never part of JSON. The agent sends it before its answer to guest-sync-delimited. */
+/* This byte never occurs in JSON. The agent sends it before it answers guest-sync-delimited. */
 enum { DELIMITER = 0xff };
 
 static enum vm_agent_answer parse(const char *line, size_t size, int64_t *number)

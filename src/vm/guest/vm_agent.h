@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The answers of qemu-guest-agent, and what ppn-freeze (freeze_main.c) and its parent agree on. */
+/* Parses the answers of qemu-guest-agent, and defines how ppn-freeze talks to its parent. */
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -79,7 +79,7 @@ static enum ppn_error connect_agent(const char *directory, int *fd, struct ppn_f
     return error;
 }
 
-/* Either a verb of ppn-freeze and -1, or NULL and the socket to the parent. */
+/* Starts ppn-freeze: with a verb and parent_fd -1, or, to freeze, with no verb and a socket. */
 static enum ppn_error spawn(struct vm_freeze *freeze, const char *directory, const char *verb,
                             int parent_fd, struct ppn_failure *failure)
 {

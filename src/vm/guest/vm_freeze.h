@@ -23,7 +23,7 @@ struct vm_freeze {
     void *context;
 };
 
-/* directory: the VM's. `done` says whether the guest is frozen; vm_freeze_end follows either way. */
+/* `directory` is the VM's. `done` says whether the guest froze. Call vm_freeze_end either way. */
 enum ppn_error vm_freeze_begin(struct vm_freeze *freeze, struct os_loop *loop,
                                const char *directory, vm_freeze_fn *done, void *context,
                                struct ppn_failure *failure) PPN_CHECK;

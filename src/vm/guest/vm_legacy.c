@@ -41,7 +41,7 @@ bool vm_is_legacy(const uint8_t login_secret[static VM_LOGIN_SECRET])
     return sodium_is_zero(login_secret, VM_LOGIN_SECRET) == 1;
 }
 
-/* An encrypted VM has no login secret in clear either, and its seed stays as it was sealed. */
+/* An encrypted VM has no login secret in clear either, but its seed must not be rewritten. */
 static bool has_old_seed(const struct vm_record *record)
 {
     return !record->config.demand.encrypted && vm_is_legacy(record->login_secret);
@@ -121,7 +121,7 @@ enum ppn_error vm_legacy_seed(struct ppn_slice old, const struct vm_address *add
     return error;
 }
 
-/* In place, so that it needs no free space. */
+/* The seed is overwritten in place, so that this works on a full disk. */
 static enum ppn_error write_seed(const char *directory, const uint8_t *image,
                                  struct ppn_failure *failure)
 {

@@ -23,7 +23,7 @@ bool vm_legacy_lacks_address(const struct vm_record *record);
 enum ppn_error vm_legacy_seed(struct ppn_slice old, const struct vm_address *address,
                               uint8_t *image) PPN_CHECK;
 
-/* Writes that seed into the VM's directory; it does nothing for other VMs. Call it before each
- * launch, because the seed is not synced. */
+/* Writes vm_legacy_seed's result into the VM's directory; it does nothing for newer VMs. Call it
+ * before each launch, because the seed is not synced. */
 enum ppn_error vm_legacy_renew_seed(const char *directory, const struct vm_record *record,
                                     struct ppn_failure *failure) PPN_CHECK;

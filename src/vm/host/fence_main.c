@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* ppn-fence PID DEADLINE: freezes one QEMU when its lease ends. See vm_fence.h. SIGUSR1 says that the
- * machine is about to sleep. */
+/* ppn-fence PID DEADLINE: stops one QEMU with SIGSTOP when its lease ends. See vm_fence.h. SIGUSR1
+ * says that the machine is about to sleep. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -37,7 +37,7 @@ static int64_t slept_ms(void)
     return ppn_to_ms(ppn_between(os_clock_monotonic(), os_clock_boottime()));
 }
 
-/* After a sleep the timer fires only when the guest runs again, so it is frozen before. */
+/* After a sleep the guest would run before the timer fires, so it is frozen before the sleep. */
 static bool awaits_sleep(void)
 {
     return ppn_before(os_clock_monotonic(), sleep_by) && slept_ms() < slept_before_ms + SLEPT_MS;
@@ -48,7 +48,7 @@ static void signal_guest(int number)
     (void)pidfd_send_signal(VM_FENCE_FD_GUEST, number, NULL, 0);
 }
 
-/* The timer is set before the guest goes on. */
+/* Freezes or continues the guest. The timer is set first, so it never runs without a deadline. */
 static void decide(void)
 {
     struct ppn_instant now = os_clock_boottime();
@@ -60,7 +60,7 @@ static void decide(void)
     signal_guest(frozen ? SIGSTOP : SIGCONT);
 }
 
-/* When this process dies, the end of the pipe that closes first makes the other signal the guest. */
+/* Makes the kernel freeze the guest if this process dies, by a signal from the closing pipe. */
 static bool set_tripwire(pid_t guest)
 {
     bool set = pipe(tripwire) == 0;
@@ -94,7 +94,7 @@ static void hear(void)
         if (size < 0 && errno == EAGAIN)
             return;
         if (size < 0 && errno == ECONNRESET)
-            continue; /* its last words follow */
+            continue; /* the daemon's last messages can still be read */
         if (size != (ssize_t)sizeof(word))
             hang_up();
         else if (word == VM_FENCE_LIFT)
@@ -130,7 +130,7 @@ static bool open_all(pid_t guest)
     sigaddset(&signals, SIGUSR1);
     (void)sigprocmask(SIG_BLOCK, &signals, NULL);
     (void)signal(SIGTERM, SIG_IGN);
-    (void)mlockall(MCL_CURRENT | MCL_ONFAULT); /* it must not wait for a disk that hangs */
+    (void)mlockall(MCL_CURRENT | MCL_ONFAULT); /* fencing must not wait for a disk that hangs */
     watched[GUEST].fd = VM_FENCE_FD_GUEST;
     watched[DAEMON].fd = -1;
     watched[LISTENER].fd = VM_FENCE_FD_LISTENER;

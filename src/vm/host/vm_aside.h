@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A superseded disk may hold the only newest data, and the VM may need its place on this machine
- * again. So the disk can be *set aside*: it stays in the trash as a VM of its own, with a new id and
- * without a network, since its guest has the addresses of the other one.
+/* A superseded disk may be the only one with the newest data, but the VM may come back to this
+ * machine and need its folder. So the disk can be set aside: it stays in the trash as a VM of its
+ * own, with a new id and without a network, since its guest has the addresses of the other one.
  *
- * The new id follows from the record. So the rename of the folder is the whole change, which needs
- * no free space and cannot be half done: vm_host_restore knows such a folder by its name. */
+ * The new id is derived from the record. So the rename of the folder is the whole change, which
+ * needs no free space and cannot be half done: vm_host_restore knows such a folder by its name. */
 
 #include "vm/host/vm_host.h"
 
 struct ppn_request_id vm_aside_id(const struct ppn_request_id *id,
                                   const struct ppn_vm_ownership *ownership);
-/* Changes the record if `folder` is the id that it gets aside. It then has no assignment. */
+/* If `folder` is the record's vm_aside_id, makes it the record of that VM, with no assignment. */
 void vm_aside_record(struct vm_record *record, const struct ppn_request_id *folder);
 
-/* CONFLICT: it is no superseded copy in the trash. BUSY: its record is being written. */
+/* CONFLICT: the VM is not in the trash as superseded. BUSY: its record is being written. */
 enum ppn_error vm_host_set_aside(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;

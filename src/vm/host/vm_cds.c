@@ -21,7 +21,7 @@ static bool find_iso(const struct vm_host *host, const struct ppn_cd *cd, struct
     return !ppn_hash_is_zero(&cd->hash) && host->hooks.image(host->context, &cd->hash, image);
 }
 
-/* 0: there is none. */
+/* Returns 0 if the drive is empty or the ISO cannot be opened. */
 static int open_iso(const struct vm_host *host, const struct ppn_cd *cd)
 {
     struct vm_image image;
@@ -134,7 +134,7 @@ static void insert(struct vm_instance *instance, const struct ppn_cd *cd)
 
 /* ---- ejecting ---- */
 
-/* QEMU may have dropped the set by itself, so a failure means nothing. */
+/* QEMU may have dropped the fd set by itself, so a failure is ignored. */
 static void on_released(void *context, json_t *result, const struct ppn_failure *failure)
 {
     (void)result;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Keeps in the CD drives of a VM what its config names. Only the config is stored. After a change,
+/* Reconciles the CD drives of a VM with its config. Only the config is stored. After a change,
  * and with each new QEMU or daemon, this asks QEMU what the drives hold and mends a difference, one
  * command at a time. So no crash leaves anything half done.
  *
@@ -23,9 +23,9 @@ enum { VM_CDS_RETRY_S = 10 };
 struct vm_cds {
     struct vm_qmp_call call;
     bool busy;
-    bool known;             /* `sets` is what QEMU has */
-    uint32_t sets[PPN_CDS]; /* vm_cd_set; 0: empty */
-    uint32_t drive;         /* that is being changed */
+    bool known;             /* `sets` has been read from QEMU */
+    uint32_t sets[PPN_CDS]; /* QEMU's fd set for each drive (vm_cd_set); 0: empty */
+    uint32_t drive;         /* the one that is being changed */
     uint32_t next_set;      /* for that drive */
     struct ppn_instant retry_at;
 };
@@ -36,7 +36,7 @@ void vm_cds_open(const struct vm_host *host, struct vm_launch *what);
 void vm_cds_note(const struct vm_launch *what, char text[static PPN_REASON_MAX + 1]);
 void vm_cds_close(struct vm_launch *what);
 
-/* Cheap if nothing is to be done. */
+/* Sends the next command if a drive differs from the config. It is cheap if none does. */
 void vm_cds_look(struct vm_instance *instance);
-/* Its process has ended, or the instance is freed. */
+/* Call it when the VM's QEMU has ended, or before the instance is freed. */
 void vm_cds_forget(struct vm_instance *instance);

@@ -17,7 +17,7 @@ static void on_set(void *context, bool set)
             set ? "set" : "not-set");
 }
 
-/* An agent keeps its port open. */
+/* A guest has an agent if the agent's port is open. */
 static bool has_agent(json_t *ports)
 {
     for (size_t i = 0; i < json_array_size(ports); i++) {

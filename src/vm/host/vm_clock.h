@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Sets the clock of a guest that runs qemu-guest-agent after it has stood still: QEMU goes on with
- * the time at which it paused. ppn-freeze talks to the agent. A guest without one has the script of
- * its seed (vm_seed.c), or NTP. */
+/* Sets the clock of a guest that runs qemu-guest-agent after a pause, since QEMU resumes with the
+ * time at which it paused. ppn-freeze talks to the agent. A guest without an agent relies on the
+ * script in its seed (vm_seed.c), or on NTP. */
 
 #include <stdbool.h>
 
@@ -20,9 +20,9 @@ struct vm_clock {
     struct vm_freeze helper;
 };
 
-/* The guest has stood still, and runs again. */
+/* Call it when a paused guest runs again. */
 void vm_clock_resumed(struct vm_instance *instance);
-/* Every few seconds. It also notices that the machine has slept. */
+/* Call it every few seconds. It retries, and notices when the machine has slept. */
 void vm_clocks_care(struct vm_host *host);
-/* Its QEMU has ended, or is no longer ours. */
+/* Call it when the VM's QEMU has ended, or is no longer ours. */
 void vm_clock_forget(struct vm_instance *instance);

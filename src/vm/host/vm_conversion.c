@@ -36,7 +36,7 @@ enum phase {
     WIPING
 };
 
-/* It has copies of all it needs, since it runs in another thread. */
+/* Work for the worker thread, with its own copies of all that it needs. */
 struct job {
     struct vm_conversion *conversion; /* NULL: abandoned */
     char directory[VM_PATH_MAX + 1], scratch[VM_PATH_MAX + 1];
@@ -76,7 +76,7 @@ static uint64_t spare_bytes(const char *directory)
     return ppn_disk_spare(space.total_bytes, space.free_bytes + os_delete_pending_bytes());
 }
 
-/* The image may be compressed, and the new disk has larger clusters. */
+/* Estimates the new disk's size. The base image may be compressed, and clusters get larger. */
 static uint64_t needed_bytes(const char *directory, const struct vm_image *image)
 {
     enum { UNPACKED_TIMES = 4, SLACK_SHARE = 8, TABLES_BYTES = 16 * MIB, BLOCK = 512 };
@@ -175,7 +175,7 @@ static void on_renamed(void *context, bool cancelled)
     free(renames);
 }
 
-/* The writer has one thread, so no write of the record and no copy of the TPM's state comes between. */
+/* The writer has one thread, so no write of the record or of tpm.last comes between the renames. */
 static void begin_renames(struct vm_instance *instance)
 {
     struct renames *renames = calloc(1, sizeof(*renames));
@@ -194,7 +194,7 @@ static void begin_renames(struct vm_instance *instance)
     free(renames);
 }
 
-/* It is called again and again, until record.encrypting is false. */
+/* Renames the new files into place. It is called repeatedly until record.encrypting is false. */
 static void care(struct vm_instance *instance)
 {
     const struct vm_record *record = &instance->vm.record;
@@ -246,7 +246,7 @@ static void finish(struct vm_conversion *conversion)
     void *context = conversion->context;
     bool wiped = !conversion->wipe.skipped;
     PPN_ASSERT(!failure.code || conversion->phase < RECORDING);
-    /* A record that cannot be read may have decided. */
+    /* Without an instance the record is unreadable and may say "encrypted": keep the new files. */
     const struct vm_instance *instance = vm_instance_find(conversion->host, &conversion->id);
     vm_conversion_abandon(conversion);
     if (instance && !instance->vm.record.config.demand.encrypted)
@@ -280,7 +280,7 @@ static void on_worked(void *context, bool cancelled)
     free(job);
 }
 
-/* If it cannot be queued, the next look tries again. */
+/* If the job cannot be queued, the next on_look tries again. */
 static void submit(struct vm_conversion *conversion, bool tpm)
 {
     const char *scratch = vm_keys_folder(conversion->host);
@@ -345,7 +345,7 @@ static enum ppn_error begin_copy(struct vm_conversion *conversion,
     return vm_luks_copy(&config, &conversion->copy, failure);
 }
 
-/* It stops at the reserve, so that no other guest finds the disk full. */
+/* Reports progress, and fails at the disk's reserve, so that no other guest finds the disk full. */
 static void watch_copy(struct vm_conversion *conversion)
 {
     char folder[OS_PATH_MAX];
@@ -353,7 +353,7 @@ static void watch_copy(struct vm_conversion *conversion)
     uint64_t used = vm_snapshots_disk_used(folder), total = conversion->total_bytes;
     conversion->still_looks = used == conversion->used_bytes ? conversion->still_looks + 1 : 0;
     conversion->used_bytes = used;
-    if (conversion->still_looks > STILL_LOOKS) /* it compares, which is no stall */
+    if (conversion->still_looks > STILL_LOOKS) /* comparing writes nothing, and is no stall */
         used = total = 0;
     conversion->hooks->on_progress(conversion->context, used, used < total ? total : used);
     if (spare_bytes(directory_of(conversion)) == 0)
@@ -362,7 +362,7 @@ static void watch_copy(struct vm_conversion *conversion)
                        "there, or move the VM first");
 }
 
-/* The node has dropped the key by now if the copy took long. */
+/* The key is stored again, since the node drops an unused key during a long copy. */
 static void record_decision(struct vm_conversion *conversion, struct vm_instance *instance)
 {
     struct vm_record sealed = instance->vm.record;

@@ -29,7 +29,7 @@
 #include "base/time.h"
 #include "vm/host/vm_hold.h"
 
-/* From now on the host keeps invariant 4. */
+/* Lets the host finish the renames of invariant 4 by itself from now on. */
 void vm_conversions_open(struct vm_host *host);
 
 struct vm_conversion_plan {
@@ -38,18 +38,18 @@ struct vm_conversion_plan {
     uint64_t free_bytes;   /* beyond the disk's reserve */
 };
 
-/* Whether it can work now, as far as the VM, this machine and the pool's key go. */
+/* Checks that the VM, this machine and the pool's key allow a conversion now. */
 enum ppn_error vm_conversion_check(struct vm_host *host, const struct ppn_request_id *id,
                                    struct vm_conversion_plan *plan,
                                    struct ppn_failure *failure) PPN_CHECK;
 
-/* Each comes from the loop, never from inside a function of this file. */
+/* Each hook is called from the loop, never from inside a function of this file. */
 struct vm_conversion_hooks {
     /* A step above begins. `state` of `states` is for copying and comparing. From "wiping" on the guest
      * may be started. */
     void (*on_step)(void *context, const char *step, uint32_t state, uint32_t states);
     void (*on_progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
-    /* It does nothing more until vm_conversion_decide or vm_conversion_cancel. */
+    /* The new files are complete. It now waits for vm_conversion_decide or _cancel. */
     void (*on_ready)(void *context);
     /* Once; the conversion is freed then. `wiped`: all old files were overwritten. */
     void (*done)(void *context, bool wiped, const struct ppn_failure *failure);
@@ -62,7 +62,7 @@ struct vm_conversion *vm_conversion_begin(struct vm_host *host, const struct ppn
                                           struct vm_hold *hold, struct ppn_duration stop_timeout,
                                           const struct vm_conversion_hooks *hooks, void *context);
 void vm_conversion_decide(struct vm_conversion *conversion);
-/* It ends with this failure. Only before vm_conversion_decide. */
+/* Makes the conversion end with this failure. It is allowed only before vm_conversion_decide. */
 void vm_conversion_cancel(struct vm_conversion *conversion, const struct ppn_failure *failure);
-/* For the end of the daemon: as a crash. NULL is allowed. */
+/* Stops at once, as a crash would, when the daemon ends. NULL is allowed. */
 void vm_conversion_abandon(struct vm_conversion *conversion);

@@ -56,7 +56,7 @@ enum ppn_error vm_conversion_open_folders(const char *directory, struct ppn_fail
     enum ppn_error error = os_directory_remove(directory, VM_CONVERSION_NEW, failure);
     if (error)
         return error;
-    /* Whatever a person has put there would be overwritten. */
+    /* The folder must be empty, since files that a person has put there would be wiped. */
     if (rmdir(old.text) != 0 && errno != ENOENT)
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s is in the way; move it elsewhere",
                         old.text);
@@ -102,7 +102,7 @@ static bool is_tpm_of_snapshot(const char *name)
     return strcmp(name, expected) == 0;
 }
 
-/* A revert skips a damaged copy, so an empty one does the same. */
+/* A damaged TPM state of a snapshot becomes an empty file, since a revert skips both alike. */
 static bool seal_snapshot_tpm(void *context, const char *name)
 {
     struct sealing *sealing = context;
@@ -133,7 +133,7 @@ static enum ppn_error seal_tpms(struct sealing *sealing)
     return error ? error : sealing->error;
 }
 
-/* The snapshots may keep more of the new disk than of the old. A list that cannot be read stays. */
+/* Updates held_bytes, which may be larger on the new disk. An unreadable list is left alone. */
 static enum ppn_error renew_list(const struct sealing *sealing)
 {
     struct vm_snapshots list;
@@ -189,7 +189,7 @@ struct replacing {
     enum ppn_error error;
 };
 
-/* A file that is not there has been moved before. */
+/* A missing file is no error: an interrupted run has moved it already. */
 static bool move_file(struct replacing *replacing, struct path from, struct path to)
 {
     if (rename(from.text, to.text) != 0 && errno != ENOENT)
@@ -203,7 +203,7 @@ static bool set_aside(struct replacing *replacing, const char *name)
                      path_of(replacing->old.text, name));
 }
 
-/* What has no successor. */
+/* Sets aside the plain files that no new file replaces. */
 static bool set_aside_rest(void *context, const char *name)
 {
     static const char *const names[] = {"console.log", VM_LEGACY_SEED, VM_TPM_LAST, VM_TPM_FOLDER,
@@ -214,7 +214,7 @@ static bool set_aside_rest(void *context, const char *name)
     return !plain || set_aside(context, name);
 }
 
-/* As long as the new file is in its folder, the one with its name is the old. */
+/* While the new file is still in its subfolder, the VM's file of that name is the old one. */
 static bool replace_one(void *context, const char *name)
 {
     struct replacing *replacing = context;
@@ -253,8 +253,8 @@ static bool take_name(void *context, const char *name)
     return false;
 }
 
-/* A second name may be a person's backup, and a reader may be sending the file. Only its owner gets a
- * lease, and only if nobody else has it open. SIGURG is ignored, and SIGIO would kill. */
+/* A file with a hard link (a backup) or a reader (who may be sending it) is not wiped. Only a
+ * file's owner and sole opener gets a lease. Its signal is SIGURG, as SIGIO would kill us. */
 static bool is_ours_alone(int fd)
 {
     struct stat about;
@@ -276,7 +276,7 @@ void vm_conversion_wipe(const char *directory, struct vm_wipe *wipe)
     }
     int fd =
         open(path_of(old.text, wipe->name).text, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    bool folder = fd < 0 && errno == EISDIR; /* the TPM's, whose state was taken out */
+    bool folder = fd < 0 && errno == EISDIR; /* swtpm's folder, whose state was moved out */
     bool whole =
         fd >= 0 && is_ours_alone(fd) && vm_overwrite_step(fd, &wipe->offset, &wipe->wiped_bytes);
     if (fd >= 0)
@@ -285,7 +285,7 @@ void vm_conversion_wipe(const char *directory, struct vm_wipe *wipe)
         return;
     wipe->skipped |= !whole && !folder;
     if (os_directory_remove(old.text, wipe->name, NULL))
-        wipe->skipped = wipe->done = true; /* it would be found again for ever */
+        wipe->skipped = wipe->done = true; /* or every call would find it again */
     wipe->name[0] = '\0';
     wipe->offset = 0;
 }

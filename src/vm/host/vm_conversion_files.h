@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The work of vm_conversion.h on a VM's folder. The new files are made in one subfolder, under the names
- * that they will have. The old ones go into another before they are overwritten. */
+/* The file operations of vm_conversion.h. The new files are made in one subfolder of the VM's
+ * folder, under their final names. The old ones go into another before they are overwritten. */
 
 #include <limits.h>
 
@@ -20,12 +20,12 @@ void vm_conversion_discard(const char *directory);
 
 /* The others block. */
 
-/* Adds the seed, the states of the TPM and the list of snapshots to the new disk, and makes all of them
- * durable. `scratch` is in memory. */
+/* Puts the encrypted seed and TPM states, and the list of snapshots, beside the new disk, and makes
+ * all of them durable. `scratch` is a folder in memory. */
 enum ppn_error vm_conversion_seal(const char *directory, const char *scratch,
                                   const struct vm_key *key, bool tpm,
                                   struct ppn_failure *failure) PPN_CHECK;
-/* The renames. It can be repeated after a crash at any point. */
+/* Renames the old files away and the new ones into place. It can be repeated after any crash. */
 enum ppn_error vm_conversion_replace(const char *directory, struct ppn_failure *failure) PPN_CHECK;
 
 /* Starts as zeros. */

@@ -65,7 +65,7 @@ enum ppn_error vm_host_lock_record(struct vm_host *host, struct vm_record *recor
     return PPN_OK;
 }
 
-/* A guest that runs can be reached also on a machine that may start no more. */
+/* A key that is here is used even if the machine is unfit now, so running guests stay reachable. */
 static enum ppn_error key_of(struct vm_host *host, const struct vm_record *record,
                              struct vm_key *key, struct ppn_failure *failure)
 {

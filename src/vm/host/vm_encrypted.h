@@ -15,7 +15,7 @@ _Static_assert((int)VM_SEED_CLEAR_BYTES == (int)VM_FAT_BYTES, "a whole seed is s
 
 struct vm_host;
 
-/* vm_launch, with the key, the opened seed and the log in memory that an encrypted VM needs. */
+/* Calls vm_launch, adding the key, decrypted seed and log in memory that an encrypted VM needs. */
 enum ppn_error vm_host_launch(struct vm_host *host, const struct vm_launch *launch,
                               struct os_child **child, struct ppn_failure *failure) PPN_CHECK;
 
@@ -26,18 +26,18 @@ struct vm_log_folder {
 struct vm_log_folder vm_host_log_folder(const struct vm_host *host, const struct vm_record *record,
                                         const char *directory);
 
-/* The content of seed.img for a record from vm_host_new_record: vm_seed_bytes of them. `copied`: as
- * in struct vm_seed. */
+/* Builds seed.img, of vm_seed_bytes, for a record from vm_host_new_record. `copied` is as in struct
+ * vm_seed. */
 enum ppn_error vm_host_new_seed(struct vm_host *host, const struct vm_record *record,
                                 const struct ppn_vm_spec *spec, bool copied,
                                 uint8_t file[static VM_SEED_BYTES_MAX],
                                 struct ppn_failure *failure) PPN_CHECK;
 
-/* For vm_host_new_record: makes the key unless the config has a lock, and seals the login secret. */
+/* Makes a new encrypted VM's key unless its config has one, and encrypts its login secret. */
 enum ppn_error vm_host_lock_record(struct vm_host *host, struct vm_record *record,
                                    struct ppn_failure *failure) PPN_CHECK;
 
-/* The caller wipes it. */
+/* Gives the VM's login secret in clear. The caller wipes it. */
 enum ppn_error vm_host_login_secret(struct vm_host *host, const struct vm_record *record,
                                     uint8_t secret[static VM_LOGIN_SECRET],
                                     struct ppn_failure *failure) PPN_CHECK;

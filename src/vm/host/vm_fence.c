@@ -83,7 +83,7 @@ static void on_word(void *context, unsigned ready)
         fence->holds = !fence->lifting;
         fence->until.ns = until > fence->until.ns ? until : fence->until.ns;
     } else {
-        /* One that was killed before it read the order has frozen the guest. */
+        /* A ppn-fence that was killed before it read VM_FENCE_LIFT has frozen the guest. */
         fence->needed |= fence->lifting;
         vm_fence_close(fence);
         remove_socket(fence);

@@ -39,15 +39,15 @@ struct vm_fence {
 
 /* Whether a ppn-fence may be left from an earlier daemon. */
 bool vm_fence_exists(const struct vm_host *host, const struct ppn_request_id *vm);
-/* Connects to that one, if it lives. `changed` comes from the loop, after `holds` or `fd` did. */
+/* Connects to such a ppn-fence, if it lives. The loop calls `changed` when `holds` or `fd` do. */
 void vm_fence_open(struct vm_fence *fence, struct vm_host *host, const struct ppn_request_id *vm,
                    os_fn *changed, void *context);
 /* Leaves ppn-fence running. */
 void vm_fence_close(struct vm_fence *fence);
 
-/* The guest that runs now may do so until then; an earlier time than before changes nothing. No other
- * guest of this VM is launched until the fence is lifted. Call it again at least every few seconds:
- * it replaces a ppn-fence that has died. */
+/* Lets the running guest run until `until`; an earlier time than before changes nothing. No new
+ * QEMU is launched for this VM until the fence is lifted. Call it again at least every few seconds,
+ * because it also replaces a ppn-fence that has died. */
 void vm_fence_hold(struct vm_fence *fence, struct ppn_instant until);
 /* Thaws the guest, and allows launches. Repeatable. */
 void vm_fence_lift(struct vm_fence *fence);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Where to look for what a VM takes of its machine. */
+/* Lists the VMs with what is needed to measure their use of CPU, memory, disk and network. */
 
 #include <sys/types.h>
 

@@ -107,7 +107,7 @@ static void on_volume(void *context, const struct ppn_failure *failure)
     struct job *job = context;
     job->live = NULL;
     if (failure && failure->code == PPN_ERROR_CLOSED)
-        free_job(job); /* the guest may be paused, so the disk stays due */
+        free_job(job); /* the guest may be left paused, so the growth is tried again */
     else
         finish(job, failure ? 0 : job->bytes, failure);
 }
@@ -216,7 +216,7 @@ static enum ppn_error grow_container(struct job *job, const struct vm_instance *
     return error;
 }
 
-/* Without --shrink, qemu-img refuses a disk that is larger. It needs no base image, because that
+/* Without --shrink, qemu-img refuses to make a disk smaller. It needs no base image, because that
  * ends below the old size. */
 static void grow_stopped(struct job *job, const struct vm_instance *instance)
 {

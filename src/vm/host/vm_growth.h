@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Makes the disks of VMs as large as their configs say: by QMP while QEMU runs, else with qemu-img.
+/* Grows the disks of VMs to the size in their configs: by QMP while QEMU runs, else by qemu-img.
  *
- * The record is on the disk first, and each QEMU is asked for the real size once it runs. A disk
- * never shrinks here, also if it is larger than its config.
+ * The record is written first, and each QEMU is asked for the real size once it runs. A disk never
+ * shrinks here, even if it is larger than its config.
  *
  *   what happens                        then
  *   ppn-node or the host dies           status.outdated has the old size: it grows after the start
  *   QEMU or qemu-img fails              the old size stays; the next change or start tries again
  *   a task holds it, or it has overlays it waits until that is over
  *   a revert brings a smaller disk      it grows when the guest starts
- *   it is encrypted, off and locked     likewise
- *   it is encrypted and runs            the guest stands for a moment (vm_luks_live.h) */
+ *   it is encrypted, off, with no key   likewise
+ *   it is encrypted and runs            the guest is paused for a moment (vm_luks_live.h) */
 
 #include "base/error.h"
 #include "base/id.h"

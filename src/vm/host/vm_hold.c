@@ -15,7 +15,7 @@ struct vm_hold {
     char directory[VM_PATH_MAX + 1];
     bool may_start;
     bool told;
-    enum vm_hold_guest guest; /* as last told */
+    enum vm_hold_guest guest; /* as last reported to the holder */
     struct os_closure look;
     void (*changed)(void *context);
     void *context;
@@ -57,9 +57,9 @@ static void on_instance(struct vm_instance *instance)
     struct vm_hold *hold = find(host, &instance->vm.record.id);
     if (!hold)
         return;
-    if (!instance->vm.hold[0]) /* it is newer than its hold */
+    if (!instance->vm.hold[0]) /* the instance was made after the hold */
         tell_core(hold);
-    /* The holder may see a state that has passed again when on_look runs. */
+    /* The holder is told of a change even if it has been undone by the time on_look runs. */
     if (vm_hold_guest(hold) != hold->guest)
         hold->told = false;
     os_defer(host->loop, &hold->look);

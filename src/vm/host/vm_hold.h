@@ -32,8 +32,8 @@ enum vm_hold_guest {
     VM_HOLD_OFF       /* no process */
 };
 
-/* why: for people, such as "it is being reverted"; copied. changed (may be NULL) comes from the loop
- * after vm_hold_guest changed, and once after this call. BUSY: another task holds the VM. */
+/* `why` is for people, such as "it is being reverted", and is copied. The loop calls `changed` (or
+ * NULL) once after this call, and when vm_hold_guest changes. BUSY: another task holds the VM. */
 enum ppn_error vm_hold_take(struct vm_host *host, const struct ppn_request_id *id, const char *why,
                             void (*changed)(void *context), void *context, struct vm_hold **hold,
                             struct ppn_failure *failure) PPN_CHECK;
@@ -41,8 +41,8 @@ enum ppn_error vm_hold_take(struct vm_host *host, const struct ppn_request_id *i
 void vm_hold_release(struct vm_hold *hold);
 
 enum vm_hold_guest vm_hold_guest(const struct vm_hold *hold);
-/* Asks the guest to shut down and kills it after the time-out (0: usual); OFF follows. Repeatable.
- * Both forbid launches again. */
+/* vm_hold_stop asks the guest to shut down, and kills it after the time-out (0: the default). Both
+ * forbid launches again and can be repeated, and VM_HOLD_OFF follows. */
 void vm_hold_stop(struct vm_hold *hold, struct ppn_duration timeout);
 void vm_hold_kill(struct vm_hold *hold);
 /* Whether QEMU may be launched, by the owner or because the VM should run. At first it may not. */

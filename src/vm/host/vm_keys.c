@@ -20,7 +20,7 @@
 
 enum { ASK_AGAIN_S = 10, KEEP_S = 600, WISH_S = 60, WISHES_MAX = VM_RUNTIME_KEYS };
 
-/* A key that somebody needs, and that is not here. */
+/* A request for a key that is not here. */
 struct wish {
     struct ppn_vm_lock lock;
     struct ppn_instant ask_at, until;
@@ -43,7 +43,7 @@ static struct ppn_instant in_seconds(const struct vm_host *host, int64_t seconds
 
 /* ---- the table ---- */
 
-/* VM_RUNTIME_KEYS: no place has this id. A free place has the id zero. */
+/* Finds the slot with this id, or returns VM_RUNTIME_KEYS. A free slot has the id zero. */
 static uint32_t place_of(const struct vm_keys *keys, const uint8_t id[static PPN_KEY_ID_SIZE])
 {
     for (uint32_t i = 0; keys->runtime.keys != NULL && i < VM_RUNTIME_KEYS; i++)
@@ -115,7 +115,7 @@ enum ppn_error vm_keys_need(struct vm_host *host, const struct ppn_vm_lock *lock
             ask(host, wish);
     }
     if (vm_keys_have(host, lock, key))
-        return PPN_OK; /* the hook had it at hand */
+        return PPN_OK; /* the hook supplied it at once */
     if (wish != NULL && wish->refusal[0] != '\0')
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "%s", wish->refusal);
     return ppn_fail(failure, PPN_ERROR_BUSY,
@@ -196,7 +196,7 @@ enum ppn_error vm_keys_make(struct vm_host *host, struct ppn_vm_lock *lock, stru
     return error;
 }
 
-/* ---- what has left ---- */
+/* ---- dropping the keys and logs of VMs that have gone ---- */
 
 static bool sweep_log(void *context, const char *name)
 {

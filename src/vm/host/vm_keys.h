@@ -1,35 +1,35 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The keys of the encrypted VMs that this node has or is getting. They lie in the runtime folder, so
- * they outlive ppn-node and end with the power. Keys are found by the lock's key_id, so a clone, an
- * arrival and a proof find that of their original. */
+/* The keys of the encrypted VMs that this node has or is getting. They are kept in the runtime
+ * folder, so they outlive ppn-node but not a power-off. A key is found by the key_id of the VM's
+ * lock (its wrapped key), so a clone, an arrival and a test boot find that of their original. */
 
 #include "base/error.h"
 #include "keys/vm_key.h"
 
 struct vm_host;
 
-/* The one way to a key. If it is not here, the pool is asked (the hook `want_key`), and asked again
- * for as long as somebody calls this. `key` may be NULL.
- * BUSY: no answer yet; call again. UNAUTHORIZED: nobody helps at present; the text has the cause and
- * the command. UNSUPPORTED: this machine must hold no key, and the text says why. */
+/* The only way to get a key. If it is not here, the pool is asked (the hook `want_key`), and asked
+ * again for as long as somebody calls this. `key` may be NULL.
+ * BUSY: no answer yet; call again. UNAUTHORIZED: no machine releases it at present; the text has
+ * the cause and the command. UNSUPPORTED: this machine must hold no key, and the text says why. */
 enum ppn_error vm_keys_need(struct vm_host *host, const struct ppn_vm_lock *lock,
                             struct vm_key *key, struct ppn_failure *failure) PPN_CHECK;
 
-/* Keeps a key that fits the lock, and starts the VMs that wait for it. One that no VM or arrival
- * here has is dropped after a while. */
+/* Stores a key that fits the lock, and starts the VMs that wait for it. A key that no VM or arrival
+ * here uses is dropped after a while. */
 enum ppn_error vm_keys_put(struct vm_host *host, const struct ppn_vm_lock *lock,
                            const struct vm_key *key, struct ppn_failure *failure) PPN_CHECK;
-/* Nobody helps. `why` is the reason of the VMs that wait, at most PPN_REASON_MAX long; copied. */
+/* Notes that no machine releases the key. The waiting VMs show `why`, cut to PPN_REASON_MAX. */
 void vm_keys_refuse(struct vm_host *host, const struct ppn_vm_lock *lock, const char *why);
-/* A helper has come, or the owner has unlocked: asks again at once for all that was refused. */
+/* Asks again at once for all refused keys, after a machine has come up or the owner unlocked. */
 void vm_keys_retry(struct vm_host *host);
-/* This machine is no member any more, or is rented now. Guests that run go on. */
+/* Wipes all keys, when this machine has left the pool or become rented. Running guests go on. */
 void vm_keys_forget(struct vm_host *host);
 
-/* Makes a key for a new disk, locks it with the pool's key, and keeps it. CONFLICT: the pool has no
- * key; the text has the command. UNSUPPORTED as above. */
+/* Makes a key for a new disk, wraps it with the pool's key into `lock`, and stores it. CONFLICT:
+ * the pool has no key; the text has the command. UNSUPPORTED: as above. */
 enum ppn_error vm_keys_make(struct vm_host *host, struct ppn_vm_lock *lock, struct vm_key *key,
                             struct ppn_failure *failure) PPN_CHECK;
 

@@ -8,7 +8,7 @@
 #include "vm/host/vm_instance.h"
 #include "vm/qemu/vm_log.h"
 
-/* It has copies of all it needs, because the VM may go meanwhile. */
+/* A job has its own copies of all that it needs, because the VM may be removed meanwhile. */
 struct vm_log_job {
     struct vm_host *host;
     struct vm_log_read read;
@@ -25,7 +25,7 @@ static uint64_t log_max(const struct vm_instance *instance)
     return instance->vm.record.config.demand.encrypted ? VM_CONSOLE_MEMORY_MAX : VM_CONSOLE_LOG_MAX;
 }
 
-/* Reads backwards. The newline that ends the line before the wanted ones is number lines + 1. */
+/* Finds where the last tail_lines begin: after newline number tail_lines + 1 from the end. */
 static uint64_t find_tail(struct vm_log_job *job)
 {
     uint64_t end = vm_log_end(job->directory, job->base), newlines = 0, next = 0;

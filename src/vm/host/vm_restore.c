@@ -57,8 +57,8 @@ static void set_damaged(struct vm_host *host, const struct ppn_request_id *id,
 }
 
 /* Uses the previous record in place of a damaged one. Later changes are unknown, so the VM stays
- * off until a person starts it, and its disk counts as in use. Not during a move: with one overlay
- * more or less, the guest would lose what it wrote. */
+ * off until a person starts it, and its disk counts as in use. This is refused during a move: if
+ * the record named one overlay too many or too few, the guest would lose what it wrote. */
 static bool take_old(const char *directory, struct vm_record *record)
 {
     struct vm_record old;
@@ -82,8 +82,8 @@ static bool was_started(const char *directory)
     return os_path_join(log, sizeof(log), directory, "qemu.log") || os_file_exists(log);
 }
 
-/* A record is written under the old one's name first. If ppn-node ended before the first record got
- * its own name, nothing is damaged. */
+/* A record is first written as record.old.json. If ppn-node died before a new VM's first record was
+ * renamed, that file is the record, and nothing is damaged. */
 static bool take_first(const char *directory, struct vm_record *record)
 {
     struct vm_record first;

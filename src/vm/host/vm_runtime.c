@@ -20,7 +20,7 @@ enum { FOLDER_MODE = 0700, FILE_MODE = 0600 };
 enum { TABLE_BYTES = VM_RUNTIME_KEYS * sizeof(struct vm_runtime_key) };
 enum { LONGEST_BELOW = sizeof("/" VM_RUNTIME_LOGS "/") + PPN_UUID_TEXT };
 
-/* A folder that is missing would be on the file system of its parent. */
+/* Whether the path is on a file system in memory. For a missing folder, its parent is tested. */
 static bool in_memory(const char *path)
 {
     char copy[VM_PATH_MAX + 1];
@@ -38,7 +38,7 @@ static enum ppn_error map_table(struct vm_runtime *runtime, struct ppn_failure *
         return ppn_fail(failure, PPN_ERROR_BUSY,
                         "another ppn-node uses %s: give this one its own runtime-dir",
                         runtime->path);
-    /* Without its pages, a write to a full tmpfs would be a SIGBUS. */
+    /* The pages are allocated now, since a write to a full tmpfs would raise SIGBUS. */
     errno = posix_fallocate(runtime->table_fd, 0, TABLE_BYTES);
     void *table = MAP_FAILED;
     if (errno == 0)

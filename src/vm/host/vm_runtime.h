@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The runtime folder: a folder in memory that only ppn-node can enter. It outlives ppn-node, and
- * ends with the power.
+/* The runtime folder: a folder in memory that only ppn-node can enter. It outlives ppn-node, but
+ * not a power-off.
  *
  *   keys                    a table of the keys of this node's VMs, locked into memory
  *   logs/UUID/console.log   what an encrypted guest has written to its serial port
  *
- * A place of the table is a key's id and the key. ppn-node may die while it writes one, so a place
+ * A slot of the table holds a key's id and the key. ppn-node may die while it writes one, so a slot
  * counts only if the two fit. */
 
 #include "base/error.h"
@@ -17,7 +17,7 @@
 
 #define VM_RUNTIME_LOGS "logs"
 
-enum { VM_RUNTIME_KEYS = 2 * PPN_VMS_MAX }; /* as many again for VMs that come and go */
+enum { VM_RUNTIME_KEYS = 2 * PPN_VMS_MAX }; /* twice the VMs, for those that come and go */
 
 struct vm_runtime_key {
     uint8_t id[PPN_KEY_ID_SIZE];

@@ -62,7 +62,7 @@ static void on_added(void *context, json_t *result, const struct ppn_failure *fa
         finish(context, NULL);
 }
 
-/* Both commands are sent at once, so that no other viewer's come between them. */
+/* Both commands are sent at once, so that those of another viewer cannot come between them. */
 static void add_viewer(struct vm_screen_opening *opening)
 {
     const struct vm_instance *instance = vm_instance_find(opening->host, &opening->id);
@@ -89,7 +89,7 @@ static void add_viewer(struct vm_screen_opening *opening)
     close(fds[1]);
 }
 
-/* A QEMU without a server would accept the viewer, and never speak. */
+/* A QEMU without a VNC server would accept the viewer and never answer, so that is checked. */
 static void on_servers(void *context, json_t *result, const struct ppn_failure *cause)
 {
     const json_t *server = json_array_get(result, 0);

@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "vm/host/vm_instance.h"
 
-/* What the other files of vm_host all need. It needs none of them. */
+/* Helpers that the other files of vm_host share. They use none of those, to avoid a cycle. */
 
 struct vm_instance *vm_instance_find(const struct vm_host *host, const struct ppn_request_id *id)
 {

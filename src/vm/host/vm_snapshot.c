@@ -24,12 +24,12 @@ enum {
     DISK_WORK_S = 3600 /* QEMU and qemu-img walk all tables of the disk */
 };
 
-/* QEMU takes snapshots only through a node that has no parent, and the disk of an encrypted VM lies
- * below its LUKS volume. So it gets a second parent for that moment. */
+/* QEMU takes snapshots only through a block node that has no parent, but an encrypted disk lies
+ * below its LUKS node. So the disk gets this node as a second parent for that moment. */
 #define HANDLE_NODE "snapshots"
 enum side_call { ADD_HANDLE, STOP_GUEST, CONTINUE_GUEST, DELETE_HANDLE, SIDE_CALLS };
 
-/* It has copies of all it needs, since it runs in another thread. */
+/* Work for the writer thread, with its own copies of all that it needs. */
 struct write_job {
     struct vm_snapshot_op *op; /* NULL: abandoned */
     char directory[VM_PATH_MAX + 1];
@@ -59,7 +59,7 @@ static struct vm_snapshot_facts facts_of(const struct vm_instance *instance)
     struct vm_snapshot_facts facts = {
         .runs = instance->vm.process != VM_PROCESS_NONE,
         .paused = instance->vm.pause != VM_PAUSE_NONE,
-        /* Twice the room at which paused guests go on: each write now needs a new cluster. */
+        /* Twice the room at which paused guests resume, as each write will need a new cluster. */
         .room = os_file_space(instance->directory, &space, NULL) == PPN_OK &&
                 space.free_bytes >= 2 * vm_room_bytes(space.total_bytes),
         .file_bytes = ppn_vm_file_bytes(config, config->demand.disk_bytes),
@@ -178,7 +178,7 @@ static void on_img(void *context, int exit_code, struct ppn_slice out,
     json_decref(image);
 }
 
-/* None of these reads data, so neither the base image nor a key is needed. */
+/* No action here reads the guest's data, so neither the base image nor a key is needed. */
 static enum ppn_error run_img(struct vm_snapshot_op *op, const struct vm_instance *instance,
                               struct ppn_failure *failure)
 {
@@ -194,8 +194,8 @@ static enum ppn_error run_img(struct vm_snapshot_op *op, const struct vm_instanc
         [VM_SNAPSHOT_DO_APPLY] = {"snapshot", "-a", tag, VM_IMG_DISK},
         [VM_SNAPSHOT_DO_GROW] = {"resize", VM_IMG_DISK, size},
     };
-    /* A repair opens the file without its snapshots. If it finds a bitmap it writes the header
-     * then, and all snapshots are lost. */
+    /* A repair opens the file without its snapshots. If it finds a bitmap, it rewrites the header
+     * in that state, and all snapshots are lost. So bitmaps are removed first. */
     bool drops =
         op->plan.action == VM_SNAPSHOT_DO_APPLY || op->plan.action == VM_SNAPSHOT_DO_REPAIR;
     struct vm_img_config config = {
@@ -232,8 +232,8 @@ static void ignore(void *context, json_t *result, const struct ppn_failure *fail
     (void)failure;
 }
 
-/* Nobody waits for these, so QEMU runs them without a gap. If the first two fail, so does the
- * snapshot; the other two are sent again after a crash. */
+/* Sends a command without awaiting its answer, so that QEMU runs them back to back. If one of the
+ * first two fails, so does the snapshot; the other two are sent again after a crash. */
 static void execute_side(struct vm_snapshot_op *op, enum side_call side)
 {
     static const char *const names[SIDE_CALLS] = {"blockdev-add", "stop", "cont", "blockdev-del"};
@@ -277,8 +277,8 @@ static void on_frozen(void *context, bool frozen)
     report(context, frozen ? NULL : &not_frozen);
 }
 
-/* An agent keeps its port open. Without this question each guest that has none would cost the
- * time-out. */
+/* Freezes only if the agent's port is open. Otherwise each snapshot of a guest without an agent
+ * would wait for the time-out. */
 static void on_ports(void *context, json_t *result, const struct ppn_failure *failure)
 {
     struct vm_snapshot_op *op = context;
@@ -295,8 +295,8 @@ static void on_ports(void *context, json_t *result, const struct ppn_failure *fa
     }
 }
 
-/* A QEMU that cannot write its new table of snapshots forgets the snapshot all the same, while the
- * file keeps it. */
+/* Checks for room before a removal: a QEMU that cannot write its new snapshot table forgets the
+ * snapshot all the same, while the file keeps it. */
 static bool table_fits(const struct vm_snapshot_op *op)
 {
     struct os_space space;
@@ -316,8 +316,8 @@ static void change(struct vm_snapshot_op *op, const char *node)
             json_pack("{s:s, s:s}", "device", node, "name", tag), on_changed);
 }
 
-/* While it takes a snapshot, QEMU holds back only the requests that come through the named node, and
- * the guest's do not. Stopping the guest also flushes the tables of the image inside the volume. */
+/* During a snapshot QEMU holds back only the requests that pass the named node, and the guest's do
+ * not, so the guest is stopped. That also flushes the tables of the qcow2 inside the volume. */
 static void change_encrypted(struct vm_snapshot_op *op)
 {
     bool creates = op->plan.action == VM_SNAPSHOT_DO_CREATE;

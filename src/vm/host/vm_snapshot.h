@@ -11,7 +11,7 @@
 #include "vm/disk/vm_snapshot_plan.h"
 #include "vm/host/vm_hold.h"
 
-/* made: the snapshot that was taken, or that keeps the state before a revert; else NULL. */
+/* `made` is the snapshot that was taken, which for a revert has the state before it; or NULL. */
 typedef void vm_snapshot_done_fn(void *context, const struct vm_snapshot *made,
                                  const struct ppn_failure *failure);
 
@@ -31,9 +31,9 @@ struct vm_snapshot_op;
 /* It forbids launches (vm_hold_allow_start). The hold must outlive the operation. */
 enum ppn_error vm_snapshot_begin(struct vm_hold *hold, const struct vm_snapshot_request *request,
                                  struct vm_snapshot_op **op, struct ppn_failure *failure) PPN_CHECK;
-/* It ends with CANCELLED, unless it has begun to change the disk. */
+/* Makes the operation end with CANCELLED, unless it has begun to change the disk. */
 void vm_snapshot_cancel(struct vm_snapshot_op *op);
-/* For the end of the daemon: as a crash, and `done` is not called. NULL is allowed. */
+/* Stops at once, as a crash would, when the daemon ends. `done` is not called. NULL is allowed. */
 void vm_snapshot_abandon(struct vm_snapshot_op *op);
 
 /* The list of a VM of this node. NOT_FOUND, and as vm_snapshots_read. */

@@ -9,7 +9,7 @@
 #include "vm/qemu/vm_small_file.h"
 #include "vm/qemu/vm_tpm.h"
 
-/* It has copies of all it needs, since the VM may go meanwhile. */
+/* Work for the writer thread. It has its own copies, since the VM may be removed meanwhile. */
 struct keeping {
     char directory[VM_PATH_MAX + 1];
     struct ppn_failure failure;

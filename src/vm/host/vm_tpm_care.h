@@ -3,5 +3,5 @@
 
 #include "vm/host/vm_instance.h"
 
-/* Every few seconds: syncs a state that has changed. True: the VM has lost its swtpm. */
+/* Call it every few seconds. Syncs a changed TPM state. True: the VM's swtpm has just died. */
 bool vm_tpm_care(struct vm_instance *instance);

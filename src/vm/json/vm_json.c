@@ -38,7 +38,7 @@ static bool store_ip(json_t *object, const char *key, const uint8_t ip[static 16
     return json_object_set_new(object, key, json_string(bare[0] && bits > 0 ? text : bare)) == 0;
 }
 
-/* With `bits` it must be IPv4, else IPv6. */
+/* The address must be IPv4 if `bits` is given, and IPv6 otherwise. */
 static bool load_ip(const json_t *object, const char *key, uint8_t ip[static 16], uint8_t *bits)
 {
     const char *value = json_string_value(json_object_get(object, key));

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A VM's fields as JSON, by their tables (base/vm_fields.h): for record.json, the API, and whatever
- * keeps a config of its own, such as a snapshot or an export. No I/O. */
+/* Converts a VM's fields to and from JSON by their tables (base/vm_fields.h), for record.json, the
+ * API, and whatever else stores a config, such as a snapshot or an export. No I/O. */
 
 #include <jansson.h>
 
@@ -31,6 +31,6 @@ bool vm_json_store(const struct ppn_fields *fields, const void *owner, json_t *o
  */
 const char *vm_json_load(const struct ppn_fields *fields, const json_t *object, void *owner);
 
-/* The same for "ipv4", "ipv6" and "lan_mac". */
+/* Like vm_json_store and vm_json_load, for the keys "ipv4", "ipv6" and "lan_mac". */
 bool vm_json_store_address(const struct vm_address *address, json_t *object);
 const char *vm_json_load_address(const json_t *object, struct vm_address *address);

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "vm/json/vm_json.h"
 
-enum { BYTES_MAX = 80 }; /* a sealed key */
+enum { BYTES_MAX = 80 }; /* the largest field is a sealed key */
 
 static json_t *labels_value(const struct ppn_label *labels, uint32_t count)
 {

@@ -82,7 +82,7 @@ static bool read_file(const json_t *entry, enum vm_manifest_file file, struct vm
            ppn_unhex(hex, manifest->hashes[file].bytes, sizeof(struct ppn_hash)) == PPN_OK;
 }
 
-/* A guest gets by with new UEFI variables, but not with a new TPM. */
+/* The UEFI variables may be missing, since a guest boots with new ones. The TPM state may not. */
 static bool read_small(const json_t *entry, enum vm_small small, struct vm_manifest *manifest)
 {
     enum vm_manifest_file file = VM_MANIFEST_SMALL + small;
@@ -149,7 +149,7 @@ enum ppn_error vm_manifest_from_json(const json_t *object, struct vm_manifest *m
 enum ppn_error vm_manifest_parse(struct ppn_slice text, struct vm_manifest *manifest,
                                  struct ppn_failure *failure)
 {
-    static const char mark[] = "\xef\xbb\xbf"; /* some editors put it first */
+    static const char mark[] = "\xef\xbb\xbf"; /* the byte order mark of some editors */
     if (text.size > VM_MANIFEST_TEXT_MAX)
         return damaged("it is too long", failure);
     if (text.size >= strlen(mark) && memcmp(text.data, mark, strlen(mark)) == 0)
@@ -169,8 +169,8 @@ static uint64_t number_at(const struct image_reader *disk, uint64_t offset)
                                                                              : 0;
 }
 
-/* It follows the first entries of the tables (docs/interop/qcow2.txt of QEMU). No disk that boots
- * begins with a LUKS header, and ppn export compresses nothing. */
+/* Looks for a LUKS header in the disk's first cluster (docs/interop/qcow2.txt of QEMU). No disk
+ * that boots begins with one, and ppn export compresses no cluster. */
 enum ppn_error vm_manifest_check_disk(const struct ppn_vm_config *config,
                                       const struct image_reader *disk, struct ppn_failure *failure)
 {

@@ -20,7 +20,7 @@ enum {
     VM_MANIFEST_ENCRYPTED_VERSION = 2,
     VM_MANIFEST_TEXT_MAX = 32 * 1024
 };
-/* The small files follow the disk, in their own order. */
+/* The firmware state follows the disk, in the order of its table in base/vm_small.h. */
 enum vm_manifest_file {
     VM_MANIFEST_DISK = 0,
     VM_MANIFEST_SMALL = 1,
@@ -35,7 +35,7 @@ struct vm_manifest {
     struct ppn_hash hashes[VM_MANIFEST_FILES];
 };
 
-/* "disk.qcow2" and so on: as in the folder of a VM. */
+/* The file's name, such as "disk.qcow2". It is the same as in the folder of a VM. */
 const char *vm_manifest_file_name(enum vm_manifest_file file);
 /* VM_MANIFEST_FILES for any other name. */
 enum vm_manifest_file vm_manifest_file_named(const char *name);
@@ -52,14 +52,14 @@ enum ppn_error vm_manifest_parse(struct ppn_slice text, struct vm_manifest *mani
 int vm_manifest_version(const struct ppn_vm_config *config);
 /* Why a manifest of this version cannot have this config; NULL: it can. */
 const char *vm_manifest_contradiction(int64_t version, const struct ppn_vm_config *config);
-/* INVALID: the disk is encrypted and the config is not, or the reverse. The disk has passed
+/* Fails with INVALID if only one of the disk and the config is encrypted. The disk must have passed
  * image_qcow2_check. */
 enum ppn_error vm_manifest_check_disk(const struct ppn_vm_config *config,
                                       const struct image_reader *disk,
                                       struct ppn_failure *failure) PPN_CHECK;
 
-/* Makes a VM's config that of a copy: no base image, no published ports, no required node. */
+/* Adapts a VM's config for its clone: no base image, no published ports, no required node. */
 void vm_config_of_copy(struct ppn_vm_config *config);
-/* The same for a copy from a file. A stranger's file must not choose its neighbours, the LAN or
- * emulation, and the labels of another pool mean nothing here. */
+/* Adapts it for an import. A stranger's file must not choose its group, the LAN or emulation, and
+ * the labels of another pool mean nothing here. */
 void vm_config_of_import(struct ppn_vm_config *config);

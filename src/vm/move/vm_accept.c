@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
-/* Makes an arrival a VM of this host. A guest that came live goes on first, because its owner is
- * durable already; record and rename follow while it runs. The host then finds its QEMU as it does
- * after a restart. */
+/* Makes an arrival a VM of this host. A guest that moved live is resumed first, because its
+ * ownership is already durable; the record and the rename follow while it runs. The host then
+ * adopts its QEMU, as it does after a restart. */
 
 #include <errno.h>
 #include <stdio.h>
@@ -41,7 +41,7 @@ static void ask_status(struct vm_script *script)
         vm_script_command(script, "query-status", NULL);
 }
 
-/* "paused" is a guest that has come; in the other two it went on under an earlier daemon. */
+/* "paused" means that the guest has arrived; the other two, that an earlier daemon resumed it. */
 static void stop_server(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
@@ -66,7 +66,7 @@ static void go_on(struct vm_script *script)
     const struct vm_record *record = &arrival->expected.record;
     const struct vm_host *host = script->host;
     char why[PPN_REASON_MAX + 1];
-    /* Each try asks again, so a guest that runs already ends when another node takes the VM. */
+    /* Each try asks again, so a guest that already runs is ended if another node takes the VM. */
     if (host->hooks.may_run && !host->hooks.may_run(host->context, record, why))
         arrival->has_guest = false;
     if (!arrival->has_guest)
@@ -87,7 +87,7 @@ static void boot_instead(struct vm_script *script)
 
 /* ---- the folder ---- */
 
-/* All that the caller has put there, but the disk. */
+/* Deletes the layers and the pack that the caller has left in the folder, but not the disk. */
 static bool tidy(void *context, const char *name)
 {
     char path[OS_PATH_MAX];

@@ -128,7 +128,7 @@ void vm_arrival_detach(struct vm_arrival *arrival)
 
 /* ---- the record ---- */
 
-/* The seed comes first, so that a folder with a record has it. */
+/* The seed is written first, so that every folder with a record has a seed. */
 static enum ppn_error write_record(struct vm_work *work)
 {
     char path[OS_PATH_MAX];
@@ -196,7 +196,7 @@ enum ppn_error vm_arrival_check_place(const struct vm_host *host, const struct p
     if (vm_damaged_find(host, id) || vm_preparation_find(host, id) ||
         (old && old->vm.record.status.state != PPN_VM_TRASHED))
         return ppn_fail(failure, PPN_ERROR_EXISTS, "the target still has a copy of this VM");
-    /* The data of a released copy is in the one that comes, and a superseded one is set aside. */
+    /* A released disk has nothing that the arriving one lacks; a superseded one is set aside. */
     if (old && old->vm.record.ownership.standing == PPN_STANDING_HELD && !old->vm.record.removing)
         return ppn_fail(failure, PPN_ERROR_EXISTS,
                         "the target's trash has a copy of this VM, which may hold data that this "
@@ -256,7 +256,7 @@ static enum ppn_error check_new(const struct vm_host *host, const struct ppn_req
     return vm_arrival_check_place(host, id, failure);
 }
 
-/* Takes the seed. If the first record fails, take(0) writes it again and reports that. */
+/* Takes over `seed`. If the first write of the record fails, take(0) repeats and reports it. */
 static enum ppn_error open_folder(struct vm_host *host, const struct vm_record *record,
                                   uint8_t *seed, struct vm_arrival **out,
                                   struct ppn_failure *failure)
@@ -339,7 +339,7 @@ static void restore(struct vm_host *host, const struct ppn_request_id *id)
     struct vm_arrival *arrival = NULL;
     if (!error && ppn_request_id_equal(&record.id, id) && host->expected_count < VM_ARRIVALS_MAX)
         arrival = add(host, &record);
-    if (!arrival) { /* it may be the only copy that is left */
+    if (!arrival) { /* the folder stays: it may have the VM's last disk */
         ppn_log(PPN_LOG_ERROR, "vm-arrival", "directory=%s cause=\"its record cannot be used\"",
                 directory);
         return;
@@ -411,7 +411,7 @@ static void check_tables(struct vm_script *script)
     run_on_disk(script, arguments, false, CHECK_FOUND_LEAKS);
 }
 
-/* PPN never follows the name in the header, but a person's qemu-img does. */
+/* Names the base image in the disk's header. PPN never uses that, but a person's qemu-img does. */
 static void name_base(struct vm_script *script)
 {
     const struct vm_record *record = vm_arrival_record(script->owner);
@@ -508,7 +508,7 @@ static enum ppn_error unpack_files(struct vm_work *work)
     struct vm_snapshots *list = malloc(sizeof(*list));
     enum ppn_error error =
         list ? vm_pack_unpack(work->directory, &work->text, &work->failure) : PPN_ERROR_NO_MEMORY;
-    /* A damaged list is mended from the disk, here as at the source. */
+    /* A damaged list of snapshots is accepted: it is rebuilt from the disk, as at the source. */
     if (!error && vm_snapshots_read(work->directory, list, &work->failure) == PPN_ERROR_VERSION)
         error = PPN_ERROR_VERSION;
     free(list);

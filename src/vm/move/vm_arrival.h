@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A VM that comes to this machine with a disk: by a move, or as a clone or an import. It grows in
+/* An arrival is a VM that comes here with a disk: by a move, a clone or an import. It is built in
  * STATE/incoming/ID and is in no list, but has its slot, its memory, its disk space and its base
- * image from the start. Nothing that comes is trusted.
+ * image from the start. Nothing received is trusted.
  *
  *   open --> the caller writes layer 0 --> take(0) --> layer 1 --> take(1) ... --> unpack --+
  *                                                                                           |
@@ -26,14 +26,14 @@
 
 struct vm_arrival;
 
-/* Whether a VM with this record can stand beside the VMs of this host. `open` asks it too. */
+/* Checks that the record does not clash with the VMs of this host. vm_arrival_open calls it too. */
 enum ppn_error vm_arrival_check(const struct vm_host *host, const struct vm_record *record,
                                 struct ppn_failure *failure) PPN_CHECK;
 
-/* A VM that moves here. `record` is from vm_departure_record. kvm and isolation are the caller's
- * decision, as is whether there is room. The base image may come later, before take(0). EXISTS: it
- * arrives already, or is here, unless as a released or superseded copy in the trash. INVALID,
- * VERSION, FULL. */
+/* A VM that moves here. `record` is from vm_departure_record. The caller decides kvm, isolation and
+ * whether there is room. The base image may come later, before take(0). EXISTS: it is arriving
+ * already, or is here other than released or superseded in the trash. Also INVALID, VERSION,
+ * FULL. */
 struct vm_arriving {
     struct ppn_request_id id;
     struct ppn_slice record;
@@ -52,7 +52,7 @@ enum ppn_error vm_arrival_create(struct vm_host *host, const struct vm_prepare *
 
 /* NULL: none. */
 struct vm_arrival *vm_arrival_find(const struct vm_host *host, const struct ppn_request_id *id);
-/* For the caller to decide about after a restart. Returns how many. */
+/* Lists the arrivals, so that the caller can resume or discard them after a restart. */
 uint32_t vm_host_arrivals(const struct vm_host *host,
                           struct ppn_request_id ids[static VM_ARRIVALS_MAX]);
 
@@ -63,8 +63,8 @@ const char *vm_arrival_directory(const struct vm_arrival *arrival);
 void vm_arrival_path(const struct vm_arrival *arrival, uint32_t layer,
                      char path[static VM_PATH_MAX + 1]);
 
-/* The layer is complete. Checks it, and makes it the disk (0) or commits it into the disk; then its
- * file is gone. In order, from 0. OK also if it was taken before. INVALID: it is no safe qcow2. */
+/* Checks a completely received layer, and makes it the disk (0) or commits it into the disk and
+ * deletes it. Call it in order from 0; a repeat is OK. INVALID: the file is no safe qcow2. */
 void vm_arrival_take(struct vm_arrival *arrival, uint32_t layer, vm_done_fn *done, void *context);
 /* As take(0), for a disk that this machine has checked already. It is neither read nor written. */
 void vm_arrival_take_checked(struct vm_arrival *arrival, vm_done_fn *done, void *context);
@@ -74,7 +74,7 @@ uint32_t vm_arrival_layers(const struct vm_arrival *arrival);
 void vm_arrival_unpack(struct vm_arrival *arrival, vm_done_fn *done, void *context);
 
 /* Starts a QEMU that waits for the guest on these two connected sockets, which it takes. All frozen
- * layers are taken, and the pack is unpacked. After `done` the source may send. */
+ * layers must be taken, and the pack unpacked. After `done` the source may send. */
 void vm_arrival_listen(struct vm_arrival *arrival, const struct vm_machine *machine, int disk_fd,
                        int memory_fd, vm_done_fn *done, void *context);
 /* Ends that QEMU, if there is one, so that layers can be taken again. It may interrupt `listen`. */
@@ -82,27 +82,27 @@ void vm_arrival_hang_up(struct vm_arrival *arrival, vm_done_fn *done, void *cont
 
 /* Whether it has a disk and the files of a pack, so that `accept` can take it. */
 bool vm_arrival_is_whole(const struct vm_arrival *arrival);
-/* For people: whether a QEMU waits, so that `accept` will let the guest go on and not boot it. */
+/* Whether a QEMU waits, so that `accept` will resume the guest, not boot it. For display only. */
 bool vm_arrival_has_guest(const struct vm_arrival *arrival);
 /* Just before `accept`: a VM that is pinned to a node is pinned to this one from now on. */
 void vm_arrival_pin(struct vm_arrival *arrival, const char *node);
-/* Likewise: other published ports, and whether it is to start. */
+/* Just before `accept`: replaces the config, for other published ports, and whether it starts. */
 void vm_arrival_amend(struct vm_arrival *arrival, const struct ppn_vm_config *config, bool wanted);
 
-/* Only once this node durably owns the VM. A guest that came live goes on at once, if the hook `may_run` agrees; another one
- * starts if it is wanted. A released copy in the trash is deleted, and a superseded one is set
- * aside. At success the VM is durably one of this host, and the arrival is freed. ownership NULL: the record has it already. */
+/* Call it only once this node durably owns the VM. A guest that moved live resumes at once if the
+ * hook `may_run` agrees; any other starts if it is wanted. Its older disk in the trash is deleted
+ * if released, and set aside if superseded. At success the VM durably belongs to this host, and the
+ * arrival is freed. `ownership` is NULL if the record has it already. */
 void vm_arrival_accept(struct vm_arrival *arrival, const struct ppn_vm_ownership *ownership,
                        vm_done_fn *done, void *context);
-/* At any time but in `accept`: ends its step without `done`, and its QEMU, and deletes the folder in
- * the background. The caller must not write there any more. NULL is allowed. */
+/* Ends the arrival's step without `done`, ends its QEMU, and deletes the folder in the background.
+ * The caller must not write there any more. It is not allowed during `accept`. NULL is allowed. */
 void vm_arrival_discard(struct vm_arrival *arrival);
-/* The caller goes away: `done` of the present step does not come. */
+/* For a caller that goes away: the present step goes on, but its `done` is not called. */
 void vm_arrival_detach(struct vm_arrival *arrival);
 
-/* Whether a guest could go on here, known before anything is copied. kvm: as for vm_arrival_open.
- * `done` gets CONFLICT with the cause if not. It asks QEMU, which takes a moment. *guest is
- * copied. */
+/* Checks whether a guest could move here live, by starting a QEMU, which takes a moment. If not,
+ * `done` gets CONFLICT with the cause. `kvm` is as for vm_arrival_open. *guest is copied. */
 struct vm_fitting;
 enum ppn_error vm_host_fits(struct vm_host *host, const struct vm_machine *guest, bool kvm,
                             vm_done_fn *done, void *context, struct vm_fitting **fitting,

@@ -143,7 +143,7 @@ static void ask_cards(struct vm_script *script)
         if (label && strncmp(label, prefix, strlen(prefix)) == 0)
             machine->generation = (uint32_t)strtoul(label + strlen(prefix), NULL, 10);
     }
-    /* Only virtio cards have a filter that QEMU shows. */
+    /* query-rx-filter lists only virtio cards, which a Windows guest does not have. */
     if (script->instance->vm.record.config.demand.windows)
         vm_script_command(script, "qom-list", json_pack("{s:s}", "path", "/machine/peripheral"));
     else
@@ -195,7 +195,7 @@ static void sync_frozen(struct vm_script *script)
     vm_sync_layer(script, script->layer);
 }
 
-/* The frozen layer has all that was ever mirrored from it. */
+/* The frozen layer now has all that a failed `send` mirrored, so sending it mends the target. */
 static void forget_mirror(struct vm_script *script)
 {
     struct vm_transit transit = vm_transit_of(script);
@@ -240,7 +240,7 @@ void vm_departure_pack(struct vm_departure *departure, vm_done_fn *done, void *c
     begin(departure, steps, done, context);
 }
 
-/* ---- seal, resume and merge ---- */
+/* ---- lock, resume and merge ---- */
 
 static void seal(struct vm_script *script)
 {
@@ -256,7 +256,7 @@ static void seal(struct vm_script *script)
     vm_instance_event(script->instance, VM_EVENT_HOST_OFF, NULL);
 }
 
-/* Windows has longer to shut down than a step waits, so the wait counts from the guest's deadline. */
+/* Windows gets longer to shut down than a step may wait, so the wait counts from its deadline. */
 static void await_off(struct vm_script *script)
 {
     const struct vm *vm = &script->instance->vm;
@@ -293,7 +293,7 @@ static void merge(struct vm_script *script)
         vm_merge_want(script->instance);
         return;
     }
-    for (uint32_t layer = 1; layer <= VM_LAYER_PACK; layer++) { /* made, and never recorded */
+    for (uint32_t layer = 1; layer <= VM_LAYER_PACK; layer++) { /* made, but not recorded */
         vm_move_path(script->directory, layer, path);
         (void)!os_delete(path, NULL);
     }

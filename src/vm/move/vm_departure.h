@@ -2,12 +2,12 @@
 #pragma once
 
 /* The source's side of a move: all that it does to the VM on this machine. The caller talks to the
- * target and decides by the ownership record; nothing here guesses.
+ * target and decides by the ownership record. The VM's record stores LOCKED as `sealed`.
  *
  *            freeze, up to VM_OVERLAYS_MAX times
  *              +--+
- *              v  |    seal, or send                 leave              vm_host_forget
- *   open ---> COPYING ---------------> SEALED -----------------> GONE -----------------> deleted
+ *              v  |    lock, or send                 leave              vm_host_forget
+ *   open ---> COPYING ---------------> LOCKED -----------------> GONE -----------------> deleted
  *              |  ^                      |          STATE/outgoing/ID
  *        merge |  +------- resume -------+
  *              v
@@ -17,17 +17,17 @@
  * - The record names an overlay before the guest writes into it, and until disk.qcow2 has all of
  *   it. PPN 0.2.0 refuses such a record.
  * - Layers below the top do not change, and are on the disk, from `freeze` until a merge begins.
- * - A sealed VM is not started, continued or merged, also after a restart, until `resume`. If no
+ * - A locked VM is not started, continued or merged, even after a restart, until `resume`. If no
  *   task has it and nobody has it open, the host resumes and merges it.
- * - Before the guest is paused for the switch, it never waits for the target. It stands for at most
- *   VM_SWITCH_MS until `send` ends.
+ * - Before the guest is paused for the switch, it never waits for the target. It is paused for at
+ *   most VM_SWITCH_MS until `send` ends.
  *
  *   what dies               then
  *   ppn-node, COPYING       the guest runs on; open again, and go on with status.overlays
  *   QEMU or host, COPYING   the VM starts again on its overlays; frozen layers stay as they are
- *   ppn-node, SEALED        QEMU stays as it is (mirroring, standing, done): `resume` or `leave`
- *   QEMU or host, SEALED    the VM stays off: `resume` or `leave`
- *   the target, in `send`   `send` fails and the guest runs on, still sealed
+ *   ppn-node, LOCKED        QEMU stays as it is (mirroring, paused, done): `resume` or `leave`
+ *   QEMU or host, LOCKED    the VM stays off: `resume` or `leave`
+ *   the target, in `send`   `send` fails and the guest runs on, still locked
  *   anything, in a merge    the merge goes on by itself
  *
  * A `send` that failed has written parts of the top layer into the target's disk. Sending or
@@ -51,22 +51,22 @@ struct vm_departure;
 typedef void vm_done_fn(void *context, const struct ppn_failure *failure);
 
 /* NOT_FOUND; BUSY: it is open already; CONFLICT: the VM is in the trash or damaged. After a restart
- * open it before the loop runs: overlays of an unsealed VM that nobody has open are merged. */
+ * open it before the loop runs: overlays of an unlocked VM that nobody has open are merged. */
 enum ppn_error vm_departure_open(struct vm_host *host, const struct ppn_request_id *id,
                                  struct vm_departure **departure,
                                  struct ppn_failure *failure) PPN_CHECK;
-/* At any time, also inside `done`, and before vm_host_close. A `send` that runs is cut; a seal
- * stays. NULL is allowed. */
+/* Allowed at any time, even inside `done`, and needed before vm_host_close. It cuts a running
+ * `send`, but a locked VM stays locked. NULL is allowed. */
 void vm_departure_close(struct vm_departure *departure);
 
 struct vm_departure_status {
     uint32_t overlays;  /* the number of the top layer */
-    uint64_t top_bytes; /* that it takes on the disk */
+    uint64_t top_bytes; /* the space that this layer takes */
     bool running;       /* it has a process */
     bool wanted;        /* it should have one */
     uint32_t revision;  /* of its config */
     bool sealed;
-    bool merging;     /* frozen layers change: what the target has of them is of no use */
+    bool merging;     /* the frozen layers are changing, so the target's are useless */
     bool mirror_lost; /* see above */
     uint64_t sent_bytes, total_bytes; /* of `send`: disk and memory; the total may grow */
     uint32_t paused_ms;               /* how long the guest was paused until `send` ended */
@@ -77,8 +77,8 @@ struct vm_departure_status vm_departure_status(const struct vm_departure *depart
  * login secret. NULL: out of memory. */
 char *vm_departure_record(const struct vm_departure *departure);
 
-/* What the running guest sees, for vm_host_fits at the target. It changes nothing. *machine must
- * stay until `done` or the close. CONFLICT: the guest does not run. */
+/* Describes the running guest's CPU and devices, for vm_host_fits at the target. It changes
+ * nothing. *machine must stay until `done` or the close. CONFLICT: the guest does not run. */
 void vm_departure_describe(struct vm_departure *departure, struct vm_machine *machine,
                            vm_done_fn *done, void *context);
 
@@ -86,34 +86,34 @@ void vm_departure_describe(struct vm_departure *departure, struct vm_machine *ma
  * with 0, 1, 2 ...; after a restart again for the highest, before that one is offered. */
 void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done_fn *done,
                          void *context);
-/* Writes one file with all but the disk: record, seed, small files, snapshot list and console
- * log. Call it after `seal`, or just before `send`. */
+/* Writes the pack, one file with all but the disk: record, seed, firmware state, snapshot list and
+ * console log. Call it after `lock`, or just before `send`. */
 void vm_departure_pack(struct vm_departure *departure, vm_done_fn *done, void *context);
 /* The files that the target pulls. */
 enum { VM_LAYER_PACK = VM_OVERLAYS_MAX + 1 };
 void vm_departure_path(const struct vm_departure *departure, uint32_t layer,
                        char path[static VM_PATH_MAX + 1]);
 
-/* For a move that is not live. A guest that runs shuts down, and stays wanted. Afterwards the top
- * layer is frozen too. It needs no overlay. */
+/* Locks the VM for a move that is not live. A running guest shuts down, but stays wanted. The top
+ * layer is then frozen too, without a new overlay. */
 void vm_departure_seal(struct vm_departure *departure, vm_done_fn *done, void *context);
 
-/* For a live move, after vm_arrival_listen: seals the VM, mirrors the top layer, which must be an
- * overlay, and sends the memory. It takes both connected sockets. At success the guest is paused, the
- * target's disk is complete and durable, and its QEMU has the guest. TIMEOUT: not within `limit`. */
+/* For a live move, after vm_arrival_listen: locks the VM, mirrors the top layer (an overlay), and
+ * sends the memory. It takes both connected sockets. At success the guest is paused, the target's
+ * disk is complete and durable, and its QEMU has the guest. TIMEOUT: not within `limit`. */
 void vm_departure_send(struct vm_departure *departure, int disk_fd, int memory_fd,
                        struct ppn_duration limit, vm_done_fn *done, void *context);
 
-/* Only while no release is signed. Lifts the seal: the guest goes on, or starts again if it is
- * wanted. It may interrupt any step, whose `done` then does not come. */
+/* Unlocks the VM: the guest goes on, or starts again if it is wanted. It is allowed only while no
+ * release is signed. It may interrupt any step, whose `done` is then not called. */
 void vm_departure_resume(struct vm_departure *departure, vm_done_fn *done, void *context);
 /* Ends a move early: `resume`, and then all overlays go back into disk.qcow2. After a failure the
  * VM runs on its overlays, and the merge is tried again by itself. */
 void vm_departure_merge(struct vm_departure *departure, vm_done_fn *done, void *context);
 
-/* Once the release is durable. Ends QEMU and takes the folder out of the VMs of this host.
- * Afterwards only close it. After a restart, NOT_FOUND from `open` means that it has left. If the
- * task ends without vm_host_forget, the host puts the folder into its trash, as superseded. */
+/* Ends QEMU and moves the folder to STATE/outgoing; call it once the release is durable, and then
+ * only close the departure. After a restart, NOT_FOUND from `open` means that the VM has left. If
+ * the task ends without vm_host_forget, the host puts the folder into its trash, as superseded. */
 void vm_departure_leave(struct vm_departure *departure, vm_done_fn *done, void *context);
 /* The target has confirmed that it has everything durably: deletes the files that `leave` kept. The
  * deletion goes on in the background, also after a restart. OK also if there are none. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* Asks what this machine can give a guest. A QEMU with its whole CPU starts, never runs, and
- * is read as the source reads the guest's. Nothing is cached, since QEMU may be upgraded. */
+/* Finds out whether a guest can move here live. It starts a paused QEMU with the whole CPU, and
+ * inspects it as the source inspects the guest's. Nothing is cached, since QEMU may be upgraded. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -109,7 +109,7 @@ static void read_types(struct vm_script *script)
     }
 }
 
-/* Linux calls it tsc_scale on AMD and tsc_scaling on Intel. The first CPU tells. */
+/* Whether the CPU has TSC scaling, which Linux calls tsc_scale on AMD and tsc_scaling on Intel. */
 static bool scales_tsc(void)
 {
     FILE *file = fopen("/proc/cpuinfo", "re");

@@ -18,7 +18,7 @@ struct vm_flusher {
     char path[OS_PATH_MAX];
 };
 
-/* The kernel reports an error to each open file, so QEMU's own flush still gets it. */
+/* Errors are ignored: the kernel reports one to each open file, so QEMU's own flush gets it. */
 static void flush(void *context)
 {
     const struct vm_flusher *flusher = context;

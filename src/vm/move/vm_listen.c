@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* The QEMU of an arrival, which waits for a running guest. It outlives ppn-node, and is known only by
- * the lock of its folder, so a later daemon treats it in the same way. */
+/* The QEMU of an arrival, which receives a running guest. It outlives ppn-node. It is found only by
+ * the lock on its folder, so a later daemon handles it just as the one that started it. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -144,7 +144,7 @@ static void on_fitted(void *context, const struct ppn_failure *failure)
     struct vm_arrival *arrival = context;
     struct vm_script *script = &arrival->script;
     const struct vm_record *record = &arrival->expected.record;
-    /* Not the type in its config: that may have changed since the guest booted. */
+    /* The CPU type is the running one: that in the config may have changed since the boot. */
     struct vm_cpu_wish wish = {.type = vm_cpu_type_of(record->status.hardware.cpu_model),
                                .kvm = arrival->machine.kvm,
                                .host = script->host->cpu,
@@ -264,7 +264,7 @@ static void check_cpu(struct vm_script *script)
                        "the target's QEMU cannot give the guest its CPU");
 }
 
-/* The folder is closed to QEMU and to other users, so only we can connect. */
+/* Gives QEMU the listening socket of its NBD server. The folder's mode lets only us connect. */
 static void pass_server(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
@@ -332,7 +332,7 @@ static void on_server_stopped(void *context, json_t *result, const struct ppn_fa
     arrival->loaded = !failure;
 }
 
-/* The server stops while the source signs its release, so that only `cont` is left. */
+/* The NBD server is stopped while the source signs its release, so that only `cont` is left. */
 static void on_event(void *context, const char *name, json_t *data)
 {
     struct vm_arrival *arrival = context;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 /* Merges the overlays of a VM back into disk.qcow2, and tries again until that has worked.
  *
- * A live commit ends with QEMU turning from the top overlay to disk.qcow2. If the guest wrote after
- * that while the record still named the overlays, a crash would put old data over its writes. So the
- * guest is paused from before the pivot until the record is on the disk.
+ * A live commit ends with a pivot: QEMU switches from the top overlay to disk.qcow2. If the guest
+ * wrote after that while the record still named the overlays, a crash would put old data over its
+ * writes. So the guest is paused from before the pivot until the record is on the disk.
  *
  * QEMU commits no layer on which the inner image of an encrypted VM lies (vm_pass.c has the cause).
  * So while such a guest runs, new overlays freeze its writes and these are committed. Then it is
@@ -18,8 +18,8 @@
 #include "vm/move/vm_steps.h"
 
 #define JOB         "merge"
-#define ROOT        "merge-root" /* a filter on the top layer: a commit must name a node without parents */
-#define PARKED      "parked" /* its child is named PARKED_FROM and the layer's node */
+#define ROOT        "merge-root" /* a filter on the top layer: a commit needs a parentless node */
+#define PARKED      "parked"     /* its child is named PARKED_FROM and the layer's node */
 #define PARKED_FROM "parked-from-"
 
 enum {
@@ -84,7 +84,7 @@ static void ask_nodes(struct vm_script *script)
     vm_script_command(script, "query-blockstats", NULL);
 }
 
-/* However far the commit came, the overlay on disk.qcow2 is still the guest's disk. */
+/* Puts a parked luks node back on its overlay, which is right however far the commit came. */
 static void unpark(struct vm_script *script)
 {
     const char *name = json_string_value(
@@ -143,7 +143,7 @@ static void allow_guest(struct vm_script *script)
     release(script->instance);
 }
 
-/* From wherever a commit was cut off, to a guest that runs on what the record says. */
+/* Cleans up after a commit that ended at any point, and resumes the guest on the recorded disk. */
 static void end_commit(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {cancel_job,       await_no_job,  mend_nodes,
@@ -186,7 +186,7 @@ static void await_end(struct vm_script *script)
     vm_script_job(script, JOB, VM_QMP_JOB_CONCLUDED, NULL);
 }
 
-/* The filter needs a group. It has no limits, and stays for the next merge. */
+/* The throttle filter ROOT needs a throttle group. It has no limits, and stays for later merges. */
 static void add_group(struct vm_script *script)
 {
     if (script->below == 0)
@@ -211,7 +211,7 @@ static void start_frozen_job(struct vm_script *script)
                                 vm_layer(0).node, "auto-dismiss", false));
 }
 
-/* The record goes on naming these layers. They hold what disk.qcow2 gets, so they do no harm. */
+/* Commits the frozen layers. The record may go on naming them, as they hold the same data. */
 static void commit_frozen(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {add_group, add_root,   start_frozen_job,
@@ -232,7 +232,7 @@ static void freeze_if_large(struct vm_script *script)
     }
 }
 
-/* The guest waits for the flush at the end of the commit. */
+/* Syncing now shortens the flush at the end of the commit, for which the guest waits. */
 static void sync_disk(struct vm_script *script)
 {
     vm_sync_layer(script, 0);
@@ -262,7 +262,7 @@ static void close_overlays(struct vm_script *script)
                   json_pack("{s:s}", "node-name", vm_layer(merge->layer--).node));
 }
 
-/* ---- the VM is off: from the top down, so that each record is true ---- */
+/* ---- the VM is off: commit from the top down, so that the record is always right ---- */
 
 static void commit_top(struct vm_script *script)
 {
@@ -384,7 +384,7 @@ void vm_merge_want(struct vm_instance *instance)
     if (!merge) {
         merge = calloc(1, sizeof(*merge));
         if (!merge)
-            return; /* the host's care asks again */
+            return; /* the host's periodic check calls this again */
         *place = merge;
         merge->slot = instance->vm.record.slot;
         vm_script_init(&merge->script, host, &instance->vm.record.id, instance->directory, merge);

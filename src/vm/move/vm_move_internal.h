@@ -28,7 +28,7 @@ struct vm_moves {
 
 /* ---- reading a CPU from QEMU (vm_inspect.c) ---- */
 
-/* For a script whose owner begins with this struct. */
+/* The state of vm_inspect_cpu. It must be the first member of the script's owner. */
 struct vm_inspection {
     struct vm_cpu cpu;
     char candidates[VM_FEATURES_TEXT];
@@ -38,7 +38,7 @@ struct vm_inspection {
 };
 /* Fills `cpu`. */
 void vm_inspect_cpu(struct vm_script *script);
-/* "/machine", or the first CPU. */
+/* Sends qom-get. `path` is "/machine", or that of the first CPU. */
 void vm_ask_property(struct vm_script *script, const char *path, const char *property);
 
 /* ---- what this machine can give (vm_fitting.c) ---- */
@@ -48,7 +48,7 @@ const struct vm_offer *vm_fitting_offer(const struct vm_fitting *fitting);
 
 /* ---- merges (vm_merge.c) ---- */
 
-/* Marks the overlays for the merge, and begins it unless it runs. It lifts a seal first. */
+/* Marks the overlays for the merge, and begins it unless it runs. It unlocks the VM first. */
 void vm_merge_want(struct vm_instance *instance);
 /* How the last try failed. NULL: it still runs, or there is no merge. */
 const struct ppn_failure *vm_merge_failure(const struct vm_instance *instance);
@@ -62,11 +62,11 @@ struct vm_sending {
     struct os_timer watchdog;
     struct vm_qmp_call events;
     struct ppn_instant end, moved; /* the limit, and the last progress */
-    struct ppn_instant stopped;    /* the guest; PPN_NEVER: it runs */
-    struct ppn_instant blocked;    /* QEMU greets the target, and the guest waits for that */
-    bool memory;                   /* the disk has caught up */
-    const char *awaited;           /* a status of the migration */
-    bool asleep, news;             /* between two questions for it; it has changed since the last */
+    struct ppn_instant stopped;    /* when the guest was paused; PPN_NEVER: it runs */
+    struct ppn_instant blocked;    /* since when the NBD handshake blocks the guest */
+    bool memory;                   /* the disk has caught up, and the memory is being sent */
+    const char *awaited;           /* the status of query-migrate that is waited for */
+    bool asleep, news;             /* it waits for the next poll; an event came since the last */
     uint64_t seen_bytes;
     uint64_t disk_sent, disk_total, memory_sent, memory_total;
     uint32_t downtime_ms, paused_ms;
@@ -86,8 +86,8 @@ struct vm_departure {
     struct vm_sending sending;
 };
 
-/* Fails the script, because the move does not converge. The code tells the core of the move that
- * another try is of no use. */
+/* Fails the script, because the move does not converge. The code TOO_BIG tells the core of the move
+ * that another try is of no use. */
 static inline void vm_send_give_up(struct vm_script *script, const struct vm_sending *sending)
 {
     vm_script_fail(script, PPN_ERROR_TOO_BIG,
@@ -98,18 +98,18 @@ static inline void vm_send_give_up(struct vm_script *script, const struct vm_sen
 /* Steps before and after the passes. They do nothing for a plain VM. */
 void vm_pass_open(struct vm_script *script);
 void vm_pass_close(struct vm_script *script);
-/* Steps in place of the mirror: until little is left; once more; the rest of a paused guest. */
+/* In place of the mirror: passes until little is left; one pass; the last, with a paused guest. */
 void vm_pass_catch_up(struct vm_script *script);
 void vm_pass_once(struct vm_script *script);
 void vm_pass_last(struct vm_script *script);
-/* For blockdev-add and blockdev-reopen. */
+/* The options of the NBD node that leads to the target, for blockdev-add and blockdev-reopen. */
 json_t *vm_peer_options(bool read_only);
 
 /* Closes the connections to the target. */
 void vm_send_cut(struct vm_departure *departure);
 /* Ends what is left of a `send` in QEMU, and lets the guest go on. */
 void vm_send_undo(struct vm_script *script);
-/* That, and lifts the seal. It needs no departure. */
+/* Runs vm_send_undo, and unlocks the VM. It needs no departure. */
 void vm_step_resume(struct vm_script *script);
 
 /* ---- the target (vm_arrival.c, vm_listen.c, vm_accept.c) ---- */
@@ -144,9 +144,9 @@ void vm_listen_end(struct vm_script *script);
 /* Closes all connections to its QEMU and to the source. */
 void vm_listen_close(struct vm_arrival *arrival);
 void vm_listen_kill(struct vm_arrival *arrival);
-/* Ends a QEMU that still receives its guest, so that the source keeps it. */
+/* Kills a QEMU that is still receiving its guest, so that the guest stays at the source. */
 void vm_listen_turn_away(const struct vm_arrival *arrival);
-/* EXISTS: this host has a copy that the arrival must not replace. */
+/* EXISTS: this host has files of the VM that the arrival must not replace. */
 enum ppn_error vm_arrival_check_place(const struct vm_host *host, const struct ppn_request_id *id,
                                       struct ppn_failure *failure) PPN_CHECK;
 void vm_arrival_free(struct vm_arrival *arrival);
@@ -156,5 +156,5 @@ enum ppn_error vm_arrivals_restore(struct vm_host *host, struct ppn_failure *fai
 void vm_move_directory(const char *root, const struct ppn_request_id *id,
                        char path[static VM_PATH_MAX + 1]);
 void vm_move_path(const char *directory, uint32_t layer, char path[static VM_PATH_MAX + 1]);
-/* Gives the folder another name and deletes it, so that no half of it is ever found. */
+/* Renames the folder before deleting it, so that a half-deleted folder is never taken for a VM. */
 enum ppn_error vm_move_delete(const char *directory, struct ppn_failure *failure) PPN_CHECK;

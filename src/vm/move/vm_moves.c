@@ -17,8 +17,8 @@ static bool has_task(const struct vm_host *host, const struct ppn_request_id *id
     return !host->hooks.has_task || host->hooks.has_task(host->context, id);
 }
 
-/* The folder was copied from another machine, or its task is lost. A VM that is off needs no seal,
- * because its launch asks who has it. */
+/* Whether a VM is locked for a move that no longer exists: its folder was copied here, or its task
+ * is lost. A VM that is off can be unlocked, because each launch checks who owns it. */
 static bool sealed_in_vain(const struct vm_instance *instance)
 {
     char why[PPN_REASON_MAX + 1];
@@ -38,7 +38,7 @@ static bool abandoned(const struct vm_instance *instance)
     return record->transit.merging || (record->transit.overlays > 0 && !instance->departing);
 }
 
-/* If the power fails before the new record is written, the ownership puts the copy into the trash. */
+/* If the power fails before the new record is written, its ownership trashes the VM anyway. */
 static void put_into_trash(struct vm_host *host, const struct ppn_request_id *id, const char *from)
 {
     struct vm_record record;
@@ -66,7 +66,7 @@ static void put_into_trash(struct vm_host *host, const struct ppn_request_id *id
     vm_instance_record(instance);
 }
 
-/* A copy in outgoing that no task waits for may be the VM's last. What fails is tried again. */
+/* A folder in outgoing without a task may be the VM's last disk, so it goes into the trash. */
 static bool rescue(void *context, const char *name)
 {
     struct vm_host *host = context;
@@ -123,7 +123,7 @@ static bool is_one_mount(const struct vm_host *host, int state)
     return rename(from, to) == 0 || errno != EXDEV;
 }
 
-/* Beside STATE/vms, or inside if that is on a disk of its own. */
+/* Makes the folder beside STATE/vms, or inside it if that is a mount of its own. */
 static enum ppn_error make_folder(const struct vm_host *host, const char *name,
                                   char path[static VM_PATH_MAX + 1], struct ppn_failure *failure)
 {

@@ -29,7 +29,7 @@ static void record_overlay(struct vm_script *script)
     vm_transit_set(script->instance, transit);
 }
 
-/* An earlier daemon may have opened it. */
+/* Removes the overlay's block node, in case an earlier daemon added it but did not use it. */
 static void close_overlay(struct vm_script *script)
 {
     if (script->top == vm_transit_of(script).overlays)

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 /* Sends the top layer of an encrypted VM to the target of a live move.
  *
- * QEMU starts no mirror beneath the inner image: that image claims the right to resize its file, and
- * a mirror forbids it. A backup job does not, so one pass after the other sends what a bitmap has
- * collected. But a guest's write waits for the target of such a job, and fails with it. So a pass has
- * two jobs: into a local file, the stage, and from there to the peer.
+ * QEMU starts no mirror beneath the inner image: that image claims the right to resize its file,
+ * and a mirror forbids it. A backup job does not, so repeated passes send what a dirty bitmap has
+ * collected. But a guest's write waits for the target of such a job, and fails with it. So a pass
+ * has two jobs: into a local staging file, the stage, and from there to the peer.
  *
- * The stage is the file of the next overlay. No record names it, so it goes as such a file does. */
+ * The stage has the file name of the next overlay, and is deleted like any unrecorded overlay. */
 
 #include "vm/move/vm_move_internal.h"
 #include "vm/move/vm_steps.h"
@@ -45,7 +45,7 @@ static void make_stage(struct vm_script *script)
                                    .run = create_stage, .number = script->top + 1, .user = user});
 }
 
-/* No crash leaves it in use, so it is never synced. */
+/* The stage is never read after a crash, so it is never synced. */
 static void open_stage(struct vm_script *script)
 {
     vm_script_command(script, "blockdev-add",
@@ -60,7 +60,7 @@ static void track_stage(struct vm_script *script)
                       json_pack("{s:s, s:s}", "node", STAGE, "name", BITMAP));
 }
 
-/* An earlier try may have left it. The first pass takes all, and clears it. */
+/* The bitmap may exist from an earlier try. The first pass sends everything, and clears it. */
 static void track_top(struct vm_script *script)
 {
     vm_script_try(script, "block-dirty-bitmap-add",
@@ -98,7 +98,7 @@ static void start_staging(struct vm_script *script)
     start_job(script, vm_layer(script->top).node, STAGE, sending->passes++ == 0 ? "top" : "bitmap");
 }
 
-/* The watchdog sees no byte go to the target meanwhile. */
+/* Staging sends nothing to the target, so the watchdog must be told that there is progress. */
 static void on_staged(void *context, uint64_t done_bytes, uint64_t total_bytes)
 {
     struct vm_script *script = context;
@@ -163,7 +163,7 @@ json_t *vm_peer_options(bool read_only)
                      "server", "type", "fd", "str", VM_DISK_FD);
 }
 
-/* A backup job does not flush its target. This does, and reports an error. */
+/* A backup job does not flush its target. A read-only reopen does, and reports an error. */
 static void flush_peer(struct vm_script *script)
 {
     vm_script_command(script, "blockdev-reopen",

@@ -43,7 +43,7 @@ static bool carry(struct vm_relay *relay, struct side *from, const struct side *
     return true;
 }
 
-/* After a mere shutdown, a QEMU that waits for room in its socket would go on waiting. */
+/* The sockets are closed, since shutdown() does not wake a QEMU that waits for room to write. */
 static void close_sides(struct vm_relay *relay)
 {
     for (size_t i = 0; i < 2 && relay->sides[i].fd >= 0; i++) {

@@ -19,6 +19,6 @@ void vm_relay_close(struct vm_relay *relay);
 /* Delivered so far, in both directions. */
 uint64_t vm_relay_bytes(const struct vm_relay *relay);
 
-/* Makes a TCP socket send at once, queue little, and end when the peer is silent. What is queued is
- * sent while the guest is paused. Other sockets stay as they are. */
+/* Sets a TCP socket to send at once, to time out on a silent peer, and to queue little, since what
+ * is queued is sent while the guest is paused. Other kinds of socket stay as they are. */
 void vm_relay_tune(int fd);

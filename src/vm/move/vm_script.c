@@ -62,7 +62,7 @@ static void run(void *context)
 {
     struct vm_script *script = context;
     if (script->work)
-        return; /* of an earlier plan; its end comes here again */
+        return; /* an earlier plan's job still runs; its end calls this again */
     script->waiting = false;
     while (!script->waiting) {
         if (script->depth == 0) {

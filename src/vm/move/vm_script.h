@@ -22,7 +22,7 @@ enum {
 struct vm_script;
 typedef void vm_script_step(struct vm_script *script);
 
-/* Work for another thread. It has copies of all that it needs. */
+/* A job for a worker thread, with its own copies of all that it needs. */
 struct vm_work {
     enum ppn_error (*run)(struct vm_work *work);
     char directory[VM_PATH_MAX + 1]; /* that of the script */
@@ -30,7 +30,7 @@ struct vm_work {
     uint32_t number;
     uint64_t bytes;
     uid_t user;
-    char *text;    /* is freed; what is here at the end becomes script->text */
+    char *text;    /* owned by the job; at its end it becomes script->text */
     uint8_t *data; /* likewise script->data */
     struct ppn_failure failure;
     struct vm_script *script; /* NULL: it was closed */
@@ -74,16 +74,16 @@ struct vm_script {
     struct vm_work *work;
 };
 
-/* The script is zero. */
+/* The struct must be zeroed before this call. */
 void vm_script_init(struct vm_script *script, struct vm_host *host, const struct ppn_request_id *id,
                     const char *directory, void *owner);
-/* Cancels what runs. The first step comes from the loop, after the work of an earlier one. */
+/* Cancels what runs. The first step comes from the loop, once an earlier worker job has ended. */
 void vm_script_begin(struct vm_script *script, const struct vm_plan *plan);
-/* Neither `undo` nor `done` follows. */
+/* Stops the script. Neither `undo` nor `done` follows. */
 void vm_script_cancel(struct vm_script *script);
-/* Before it is freed. */
+/* Call it before the script is freed. */
 void vm_script_close(struct vm_script *script);
-/* Also from outside a step, where it interrupts what runs. */
+/* Fails the script. It may also be called from outside a step, and then interrupts what runs. */
 void vm_script_fail(struct vm_script *script, enum ppn_error code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 struct vm_qmp *vm_script_qmp(const struct vm_script *script);
@@ -96,22 +96,22 @@ void vm_script_call(struct vm_script *script, vm_script_step *const *steps);
 void vm_script_return(struct vm_script *script);
 /* Goes back by so many steps; 1 is the present one. */
 void vm_script_back(struct vm_script *script, uint32_t steps);
-/* Runs this step again in a moment. what: it fails with this text after VM_SCRIPT_PATIENCE_S; NULL:
- * it never does. */
+/* Runs this step again in a moment. After VM_SCRIPT_PATIENCE_S the script fails with the text
+ * `what`; with NULL it waits for ever. */
 void vm_script_wait(struct vm_script *script, const char *what);
 void vm_script_sleep(struct vm_script *script, struct ppn_duration time);
 
-/* The arguments are taken over; NULL: none. */
+/* Runs a QMP command, whose answer goes to `result`. It takes `arguments`, which may be NULL. */
 void vm_script_command(struct vm_script *script, const char *name, json_t *arguments);
-/* The same, but QEMU may refuse it. */
+/* Like vm_script_command, but the script goes on if QEMU refuses the command. */
 void vm_script_try(struct vm_script *script, const char *name, json_t *arguments);
 /* Gives QEMU a descriptor under this name. It stays the caller's. */
 void vm_script_pass(struct vm_script *script, const char *name, int fd);
-/* on_progress gets the script, and may be NULL. */
+/* Waits until a QEMU job reaches the goal. on_progress gets the script, and may be NULL. */
 void vm_script_job(struct vm_script *script, const char *id, enum vm_qmp_job_goal goal,
                    void (*on_progress)(void *context, uint64_t done_bytes, uint64_t total_bytes));
 /* Waits until there is no such job, however it ends. */
 void vm_script_job_gone(struct vm_script *script, const char *id);
-/* Runs qemu-img under the VM's lock, and waits for that if need be. */
+/* Runs qemu-img under the VM's lock, and waits for the lock if another process has it. */
 void vm_script_img(struct vm_script *script, struct vm_img_config *config, int exit_tolerated);
 void vm_script_work(struct vm_script *script, const struct vm_work *work);

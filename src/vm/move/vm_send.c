@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 /* The source's side of a live move.
  *
- * The mirror runs in the background, so no write of the guest waits for the target. QEMU itself waits
- * for it at two moments, and the guest with it: at the NBD greeting, and in the switch. A watchdog
- * ends both by shutting the connections down, which needs no answer from QEMU. An encrypted disk has
- * passes in place of the mirror (vm_pass.c). */
+ * The mirror runs in the background, so no write of the guest waits for the target. QEMU itself
+ * waits for it at two moments, and the guest with it: at the NBD handshake, and in the switch. A
+ * watchdog ends both by shutting the connections down, which needs no answer from QEMU. An
+ * encrypted disk has passes in place of the mirror (vm_pass.c). */
 
 #include <string.h>
 #include <sys/socket.h>
@@ -17,7 +17,7 @@
 enum {
     WATCH_MS = 100,
     POLL_MS = 250,
-    MIRROR_BUFFER_BYTES = 2 * 1024 * 1024 /* in flight, and so at most awaited in the switch */
+    MIRROR_BUFFER_BYTES = 2 * 1024 * 1024 /* in flight; the most that the switch waits for */
 };
 #define NO_BANDWIDTH_LIMIT ((json_int_t)1 << 40)
 
@@ -71,8 +71,8 @@ static bool migration_ended(const struct vm_script *script)
            vm_status_is(script, "completed");
 }
 
-/* A cancel that comes between QEMU's stop of the guest and its pre-switchover does not wake the
- * migration's thread, and the guest would stand for ever. */
+/* A cancel between QEMU's stop of the guest and its pre-switchover state does not wake the
+ * migration thread. Without this command the guest would stay paused for ever. */
 static void wake_migration(struct vm_script *script)
 {
     if (migration_ended(script))
@@ -140,7 +140,7 @@ static bool passed(struct ppn_instant since, int64_t ms, struct ppn_instant now)
     return since.ns != PPN_NEVER.ns && ppn_due(ppn_after(since, ppn_ms(ms)), now);
 }
 
-/* For a mirror. vm_pass.c judges the passes of an encrypted disk. */
+/* Whether the mirror has stalled. vm_pass.c judges the passes of an encrypted disk. */
 static bool disk_stalled(struct vm_script *script, struct ppn_instant now)
 {
     struct vm_sending *sending = sending_of(script);
@@ -154,7 +154,7 @@ static void on_watchdog(void *context)
     struct vm_sending *sending = sending_of(script);
     struct ppn_instant now = os_now(script->host->loop);
     uint64_t bytes = sending->memory ? sending->memory_sent : vm_relay_bytes(sending->relay);
-    if (sending->memory && sending->passes > 0) /* nobody asks about the memory during a pass */
+    if (sending->memory && sending->passes > 0) /* memory is not polled during a pass */
         bytes += vm_relay_bytes(sending->relay);
     if (bytes != sending->seen_bytes)
         sending->moved = now;
@@ -391,7 +391,7 @@ static void note_pause(struct vm_script *script)
     os_timer_stop(&sending->watchdog);
 }
 
-/* After a failure before the seal, a paused guest is not ours to continue. */
+/* If `send` failed before it locked the VM, the guest may be paused for another reason. */
 static void undo_if_sealed(struct vm_script *script)
 {
     if (vm_transit_of(script).sealed)

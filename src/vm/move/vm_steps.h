@@ -14,27 +14,27 @@ bool vm_is_encrypted(const struct vm_script *script);
 /* Waits until the VM is off, or its QEMU answers. */
 void vm_step_settle(struct vm_script *script);
 void vm_step_written(struct vm_script *script);
-/* Sets script->top to the layer into which the running guest writes. For an encrypted VM, script->below
- * is the layer on which QEMU has that one, or 0. */
+/* Sets script->top to the layer into which the running guest writes. For an encrypted VM, it sets
+ * script->below to that layer's backing layer in QEMU, or to 0. */
 void vm_step_find_top(struct vm_script *script);
 /* What the result of query-blockstats says about the node beneath QEMU's luks driver. NULL: there is
  * none. Its "parent" is the next node towards the file. */
 const json_t *vm_beneath_luks(const struct vm_script *script);
 /* Freezes script->layer, by an overlay on top of it that the record names first. Repeatable. */
 void vm_step_add_overlay(struct vm_script *script);
-/* An encrypted guest's writes are in its layers only when QEMU has written the tables of the inner
- * image. The guest waits for this, so sync the top layer first. */
+/* Makes QEMU write the tables of an encrypted guest's inner qcow2; only then are its writes in the
+ * layers. The guest waits for this, so sync the top layer first. */
 void vm_step_flush(struct vm_script *script);
-/* Lets a guest go on that is paused for a move or a merge, if this copy may run. */
+/* Resumes a guest that is paused for a move or a merge, if the VM may run on this node. */
 void vm_step_go_on(struct vm_script *script);
 
 /* Whether the last result, of query-status or query-migrate, has this status. */
 bool vm_status_is(const struct vm_script *script, const char *status);
-/* vm_layer_sync. */
+/* Runs vm_layer_sync in a worker thread. */
 void vm_sync_layer(struct vm_script *script, uint32_t layer);
-/* Commits layer `top` into layer `into` of the script's folder, with qemu-img. The layers between
- * them are not there. */
+/* Commits layer `top` into layer `into` of the script's folder, with qemu-img. Any layers between
+ * them are left out. */
 void vm_commit_layer(struct vm_script *script, const struct vm_record *record, uint32_t top,
                      uint32_t into);
-/* A work that makes a rename durable: syncs the parent of its directory, and `other`. */
+/* A worker job that makes a rename durable: it syncs the parent of `directory`, and `other`. */
 enum ppn_error vm_sync_directories(struct vm_work *work);

@@ -77,7 +77,7 @@ enum vm_copy_verdict vm_terms_judge_copy(const struct vm_copy_claim *claim)
         return VM_COPY_REFUSED;
     if (was_encrypted && !encrypted)
         return VM_COPY_PLAIN;
-    /* It may be the disk of another VM, in one whose console a rented machine can open. */
+    /* A rented machine could pass off another VM's disk as one whose console it may open. */
     return encrypted && claim->of_rented ? VM_COPY_REFUSED : VM_COPY_BELIEVED;
 }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the target of a move believes of the record that the source sends. The source may be a
- * rented machine, and write anything into it.
+/* How the target of a move verifies the record that the source sends. The source may be a rented
+ * machine, and write anything into it.
  *
  *   id, name, group, requester     must be as the grant signs them
  *   addresses                      must follow from the grant's home and number
@@ -13,10 +13,10 @@
  *   ownership                      comes from the release
  *   slot, kvm, isolation, state,   are set by the target
  *     trash, overlays
- *   sizes                          believed, and checked against the room and the share
- *   image, firmware, user, restart believed: they describe the guest, which the source can change
+ *   sizes                          accepted, and checked against the room and the share
+ *   image, firmware, user, restart accepted: they describe the guest, which the source can change
  *     rule, login secret, setup    in any way
- *   placement constraints          believed: no other machine has them first-hand
+ *   placement constraints          accepted: no other machine has them first-hand
  *
  * The record comes twice: with the offer, which is checked, and in the pack. All is pure. */
 
@@ -29,18 +29,18 @@ struct vm_terms {
     bool from_rented;
 };
 
-/* REFUSED: the record claims more than the terms give. */
+/* REFUSED: the record claims more than the grant allows. */
 enum ppn_error vm_terms_check(const struct vm_terms *terms, const struct vm_record *record,
                               struct ppn_failure *failure) PPN_CHECK;
 
-/* Whether a copy may be taken for the VM, as far as its encryption goes. Ids of zeros mean that it is
- * not encrypted. */
+/* What decides whether a replica may replace the VM, as far as encryption goes. A key id of zeros
+ * means that it is not encrypted. */
 struct vm_copy_claim {
     uint8_t key_id[PPN_KEY_ID_SIZE];
-    bool known; /* a machine of the owner has said which key the VM has: */
+    bool known; /* one of the owner's machines gave known_key_id */
     uint8_t known_key_id[PPN_KEY_ID_SIZE];
-    bool on_rented; /* the copy is there */
-    bool of_rented; /* the VM ran there, or was asked for from there */
+    bool on_rented; /* the replica is on a rented machine */
+    bool of_rented; /* the VM ran on one, or was asked for from one */
 };
 enum vm_copy_verdict {
     VM_COPY_BELIEVED,

@@ -10,7 +10,7 @@
 #include "vm/move/vm_move_internal.h"
 #include "vm/qemu/vm_log.h"
 
-enum { SAMPLE_MS = 1000, SILENT_S = 120 /* QEMU itself, not its guest */ };
+enum { SAMPLE_MS = 1000, SILENT_S = 120 /* for QEMU to answer, not its guest */ };
 
 struct vm_trial {
     const struct vm_script *folder; /* the arrival's host, id and directory */

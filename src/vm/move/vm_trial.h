@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Boots the disk of an arrival that will never be accepted, to see whether it comes up
+/* A test boot: boots the disk of an arrival that will never be accepted, to see whether it comes up
  * (vm/core/vm_proof.h). QEMU is confined as for a VM, and gets no network card. Discarding the
- * arrival ends it, also under a later daemon. */
+ * arrival ends that QEMU, even under a later daemon. */
 
 #include "vm/core/vm_proof.h"
 #include "vm/move/vm_arrival.h"
@@ -13,12 +13,12 @@ struct vm_trial;
 /* From now on the guest's memory counts as taken. */
 void vm_trial_reserve(struct vm_arrival *arrival);
 
-/* Once, from the loop. Either `proof` has a verdict, or `failure` says why this machine could not
- * find one. */
+/* Is called once, from the loop: with a verdict, or with a failure that says why this machine could
+ * not reach one. */
 typedef void vm_trial_fn(void *context, const struct vm_proof *proof,
                          const struct ppn_failure *failure);
 
-/* After vm_arrival_take. reports: the guest is known to have cloud-init. */
+/* Call it after vm_arrival_take. `reports` says that the guest is known to have cloud-init. */
 enum ppn_error vm_trial_begin(struct vm_arrival *arrival, bool reports, vm_trial_fn *done,
                               void *context, struct vm_trial **trial,
                               struct ppn_failure *failure) PPN_CHECK;

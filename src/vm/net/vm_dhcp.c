@@ -93,8 +93,8 @@ static bool read_request(struct ppn_slice message, const uint8_t mac[static 6],
     return true;
 }
 
-/* False: it gets no answer. A disk from elsewhere asks for its old address first, and the NAK makes
- * it start over at once. */
+/* Chooses the reply; false if there is none. A disk from elsewhere asks for its old address first,
+ * and the NAK makes its client start over at once. */
 static bool choose_type(const struct request *request, const uint8_t own[static 4],
                         const uint8_t server[static 4], enum type *type)
 {

@@ -13,7 +13,7 @@ _Static_assert(VM_NUMBER_FIRST == 2 && VM_NUMBER_LAST == 0xbe, "as in the table 
 
 enum { MATCH_MAX = 160 };
 
-/* The words of nft for one address family. */
+/* The nft syntax for one address family. */
 static const struct family {
     const char *ip;
     unsigned version;
@@ -97,7 +97,7 @@ static void add_trusted(struct ppn_writer *text, const struct vm_rules *rules,
     vm_rules_add(text, " %s\n", verdict);
 }
 
-/* The same for packets into the mesh whose destination is a guest, and not its machine. */
+/* Like add_trusted, for packets into the mesh that go to a guest and not to its machine. */
 static void add_to_trusted(struct ppn_writer *text, const struct vm_rules *rules,
                            const struct family *family, const char *from, const char *verdict)
 {
@@ -177,11 +177,11 @@ static void add_replies(struct ppn_writer *text, const struct vm_rules *rules)
     vm_rules_add(text, "    drop\n  }\n");
 }
 
-/* A guest that moved here has open connections that this machine never saw, or knows in an old
- * state. If only the guest has something to send, no packet of the client would ever make them
- * known. So the guest may send TCP packets that open no connection to all who may connect to it.
- * The client's machine takes them only as replies. It knows the connections of its own devices
- * itself, so this one does not pass such packets to those. */
+/* A guest that moved here has open connections that this machine's conntrack never saw, or knows in
+ * an old state. If only the guest has something to send, no packet of the client would ever make
+ * them known. So the guest may send TCP packets without SYN to all who may connect to it. The
+ * client's machine accepts them only as replies. This machine's own devices are left out, because
+ * it tracks their connections itself. */
 static void add_resumed(struct ppn_writer *text, const struct vm_rules *rules)
 {
     const struct vm_pool *pool = rules->pool;

@@ -3,13 +3,13 @@
 
 /* The firewall rules that say which guests reach each other. Pure.
  *
- * An address tells two things by itself: its block whether the guest is on one of the owner's
- * machines, and its number whether the guest is of the default group. A VM keeps its address when
- * it moves or changes its group, so both have a set of exceptions. Rules about a set exist only
- * while it has elements.
+ * An address alone tells two things: its block says whether the guest is on one of the owner's
+ * machines, and its last byte whether the guest is in the default group. A VM keeps its address
+ * when it moves or changes its group, so each has a set of exceptions: "crossings" and "regrouped".
+ * Rules about a set exist only while it has elements.
  *
- * The machine of a VM always knows its group, and checks the packets from it and to it. So a
- * machine that has not heard of a change of group lets nothing more through. */
+ * The machine of a VM always knows its group, and checks the packets from it and to it. So no extra
+ * packet gets through because another machine has not yet heard of a change of group. */
 
 #include "base/slice.h"
 #include "vm/net/vm_pool.h"

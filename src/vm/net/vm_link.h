@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Listens on the tap of each VM: answers DHCP (vm_dhcp.h), and hears which addresses the guest has
- * (vm_packet.h). The tap decides which guest speaks, so a faked MAC address gets nothing. Nothing
- * listens on the LAN or on a VM's LAN card. */
+/* Listens on the tap of each VM: answers DHCP (vm_dhcp.h), and learns which addresses the guest
+ * uses (vm_packet.h). A guest is identified by its tap, so a faked MAC address gains nothing.
+ * Nothing listens on the LAN or on a VM's LAN card. */
 
 #include <stdint.h>
 
@@ -33,7 +33,7 @@ struct vm_links {
     struct vm_link slots[PPN_VMS_MAX];
 };
 
-/* Follows the taps that exist now. Failures are logged, and tried again with the next call. */
+/* Opens and closes sockets to match the taps that exist. A failure is logged and retried later. */
 void vm_links_update(struct vm_links *links);
 void vm_links_close(struct vm_links *links);
 

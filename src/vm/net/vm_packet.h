@@ -12,14 +12,14 @@
 
 enum { VM_PACKET_ARP_SIZE = 28, VM_PACKET_SOLICIT_SIZE = 72 };
 
-/* The questions, from the gateway at the host's end of the card. */
+/* Build an ARP request and a neighbour solicitation, as sent by the guest's gateway. */
 void vm_packet_arp(const struct vm_address *guest, const uint8_t host_mac[static 6],
                    uint8_t packet[static VM_PACKET_ARP_SIZE]);
 void vm_packet_solicit(const struct vm_address *guest, const uint8_t host_mac[static 6],
                        uint8_t packet[static VM_PACKET_SOLICIT_SIZE]);
 
-/* A reverse ARP question, which needs no IP address. Nobody answers it, but switches see its
- * sender. */
+/* Builds a reverse ARP request, which needs no IP address. Nobody answers it, but switches learn
+ * from it where the MAC address is. */
 enum { VM_PACKET_RARP = 0x8035 };
 void vm_packet_announcement(const uint8_t mac[static 6], uint8_t packet[static VM_PACKET_ARP_SIZE]);
 

@@ -9,7 +9,7 @@
 #include "vm/qemu/vm_qmp_internal.h"
 #include "vm/qemu/vm_words.h"
 
-enum { FIRST_ID = 1000 }; /* above those of vm_qmp.c */
+enum { FIRST_ID = 1000 }; /* above the ids that vm_qmp.c uses */
 
 void vm_qmp_cancel(struct vm_qmp_call *call)
 {
@@ -47,8 +47,8 @@ static void on_timer(void *context)
     call->done(call->context, NULL, &failure);
 }
 
-/* QEMU sends the answer to an earlier daemon's last command on our connection. Ids from the
- * monotonic clock differ from that daemon's. */
+/* QEMU may send us the answer to an earlier daemon's last command. Ids are taken from the monotonic
+ * clock, so that ours never equal that daemon's. */
 static int64_t next_id(struct vm_qmp *qmp)
 {
     int64_t now = FIRST_ID + os_now(qmp->loop).ns / 1000;
@@ -142,7 +142,7 @@ static bool wants(const struct vm_qmp_call *call, const struct vm_qmp_message *m
 void vm_qmp_calls_hear(struct vm_qmp *qmp, struct ppn_slice line)
 {
     const struct vm_qmp_message *message = &qmp->message;
-    int64_t last_id = qmp->last_id; /* a callback may add calls, which are not meant */
+    int64_t last_id = qmp->last_id; /* calls that a callback adds must not get this message */
     json_t *root = NULL;
     for (size_t i = 0; i < VM_QMP_CALLS_MAX; i++) {
         struct vm_qmp_call *call = qmp->calls[i];

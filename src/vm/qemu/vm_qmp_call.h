@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Any QMP command, event and job, on the connection of vm_qmp.h.
+/* Runs any QMP command, and waits for events and jobs, on the connection of vm_qmp.h.
  *
  * Like a timer, each struct here is embedded in its owner, starts as zeros, and must be cancelled
  * before it is freed. Cancelling is always allowed, also after the connection is gone. Starting
- * cannot fail: `qmp` may be NULL, and every failure comes by the callback, from the loop, never from
- * inside the function that started it. A callback may start the same struct again, or free it.
+ * cannot fail: `qmp` may be NULL, and every failure comes by the callback, from the loop, never
+ * from inside the function that started it. A callback may start the same struct again, or free it.
  *
- * A guest may have taken QEMU over: JSON given to a callback is at most VM_QMP_LINE_MAX long and may
- * have any shape. It is borrowed for the call. */
+ * QEMU is not trusted, since a guest may have taken it over: JSON given to a callback is at most
+ * VM_QMP_LINE_MAX long and may have any shape. It is borrowed for the call. */
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -28,7 +28,7 @@ enum {
 
 struct vm_qmp;
 
-/* One of result and failure is NULL. REFUSED, NO_SPACE: QEMU's error, with its words. CLOSED,
+/* One of result and failure is NULL. REFUSED, NO_SPACE: QEMU's error, with its message. CLOSED,
  * TIMEOUT: QEMU may or may not have done it. BUSY: it was not sent. */
 typedef void vm_qmp_reply_fn(void *context, json_t *result, const struct ppn_failure *failure);
 
@@ -41,8 +41,8 @@ struct vm_qmp_command {
     void *context;
 };
 
-/* name and data are NULL when the connection has ended; the watch has ended with it. Events of the
- * time without a connection are lost: ask for the state. */
+/* name and data are NULL when the connection has ended, which ends the watch too. Events that occur
+ * while there is no connection are lost, so query the state after connecting. */
 typedef void vm_qmp_event_fn(void *context, const char *name, json_t *data);
 
 /* A command or a watch. The fields are private. */
@@ -77,8 +77,8 @@ struct vm_qmp_job_wait {
     enum vm_qmp_job_goal goal;
     struct ppn_duration stall; /* TIMEOUT after this long without progress; 0: never */
     void (*on_progress)(void *context, uint64_t done_bytes, uint64_t total_bytes); /* or NULL */
-    /* failure NULL: the goal is reached. NOT_FOUND: no such job. CANCELLED: it ended well before it
-     * was ready. Else as for a command. A job that has ended is dismissed. */
+    /* failure is NULL if the goal is reached. NOT_FOUND: no such job. CANCELLED: it ended without
+     * an error before it was ready. Other codes are as for a command. An ended job is dismissed. */
     void (*done)(void *context, const struct ppn_failure *failure);
     void *context;
 };
@@ -96,7 +96,7 @@ struct vm_qmp_job {
     struct ppn_failure outcome;
 };
 
-/* It asks QEMU, so it also works for a job that an earlier daemon started. */
+/* Waits for a job by polling QEMU, so it also works for one that an earlier daemon started. */
 void vm_qmp_job_await(struct vm_qmp_job *job, struct os_loop *loop, struct vm_qmp *qmp,
                       const struct vm_qmp_job_wait *wait);
 /* Ends the waiting, not the job. Allowed inside on_progress. */

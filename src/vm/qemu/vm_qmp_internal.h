@@ -25,7 +25,7 @@ struct vm_qmp {
     struct vm_qmp_call *calls[VM_QMP_CALLS_MAX];
 };
 
-/* Gives a line, which is parsed in qmp->message, to the calls that wait for it. */
+/* Passes a line, already parsed into qmp->message, to the calls that wait for it. */
 void vm_qmp_calls_hear(struct vm_qmp *qmp, struct ppn_slice line);
-/* The connection ends. The calls learn it later, from the loop. */
+/* Fails all calls because the connection has ended. Their callbacks come later, from the loop. */
 void vm_qmp_calls_end(struct vm_qmp *qmp);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Waits for a job of QEMU. Events only say when to ask, so a lost one costs time and no more. */
+/* Waits for a QEMU job by polling. An event only triggers an early poll, so losing one is safe. */
 
 #include <string.h>
 
@@ -98,7 +98,7 @@ static void on_jobs(void *context, json_t *result, const struct ppn_failure *fai
     }
 }
 
-/* The watch knows whether the connection is still there. */
+/* The query uses the watch's connection, which is NULL once the connection has ended. */
 static void ask(void *context)
 {
     struct vm_qmp_job *job = context;

@@ -14,7 +14,7 @@
 
 enum { READS_MAX = 100, TICK_MS = 20, MS_PER_S = 1000, NS_PER_MS = 1000000 };
 
-/* The VM's user owns the working folder, and could put a link or a pipe there. */
+/* The VM's user owns swtpm's folder, and could put a symbolic link or a pipe there. */
 static enum ppn_error open_file(const char *directory, const char *name, int *fd)
 {
     return os_file_open_beneath(directory, name, O_RDONLY | O_NONBLOCK, 0, fd, NULL);
@@ -27,8 +27,8 @@ static enum ppn_error open_newest(const char *directory, const struct vm_small_k
                                                          : error;
 }
 
-/* QEMU writes the variables in place, so a read may mix two states. Two equal reads do not. Each
- * buffer has `room` bytes. */
+/* QEMU writes the UEFI variables in place, so one read may mix two states. The file is therefore
+ * read until two reads agree. Each buffer has `room` bytes. */
 static enum ppn_error read_steady(int fd, uint8_t *bytes, uint8_t *again, size_t room, size_t *size)
 {
     for (uint32_t i = 0; i < READS_MAX; i++) {

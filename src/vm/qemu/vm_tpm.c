@@ -18,14 +18,14 @@
 #include "vm/qemu/vm_words.h"
 #include "vm/secret/vm_handover.h"
 
-/* swtpm's messages. It holds a lock on the file for its whole life. */
+/* swtpm's log. swtpm holds a lock on it as long as it lives, which vm_tpm_alive tests. */
 #define LOG "tpm.log"
 
 static const char state_option[] = "--tpmstate=dir=" VM_TPM_FOLDER ",mode=0600";
 #define SWTPM PPN_SWTPM, "socket", "--tpm2", state_option
 enum { FD_SOCKET = 3, FD_LIFELINE = 4, FD_KEY = 5 };
 
-/* The last argument; NULL without a key. */
+/* The last argument of swtpm; NULL without a key. */
 static const char *key_option(int key_fd)
 {
     return key_fd >= 0 ? "--key=fd=5,format=hex,mode=aes-256-cbc" : NULL;
@@ -66,7 +66,7 @@ static enum ppn_error copy_state(const char *directory, const char *name,
 
 /* ---- a new TPM ---- */
 
-/* swtpm makes a TPM, finds that its client has gone, and ends. */
+/* Runs swtpm with a closed connection: it makes a new TPM, finds no client, and exits. */
 static enum ppn_error manufacture(const char *directory, int key_fd, struct ppn_failure *failure)
 {
     const char *const argv[] = {SWTPM,    "--flags=not-need-init", "--terminate",
@@ -114,7 +114,7 @@ enum ppn_error vm_tpm_create(const char *directory, const struct vm_key *key,
 
 /* ---- starting ---- */
 
-/* The last good state may be older than the disk, so a person makes that choice. */
+/* The last good state may be older than the disk, so only a person may decide to use it. */
 static enum ppn_error check_state(const char *directory, struct ppn_failure *failure)
 {
     uint8_t *bytes = NULL;
@@ -135,7 +135,7 @@ static bool give(int at, const char *name, const struct os_child_config *qemu)
     return !qemu->set_user || fchownat(at, name, qemu->uid, qemu->gid, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-/* What a killed swtpm may have left would make the next one go on in the middle of a boot. */
+/* Removes what a killed swtpm left, which would make the next one resume in mid-boot. */
 static enum ppn_error prepare_folder(int at, const struct os_child_config *qemu,
                                      struct ppn_failure *failure)
 {
@@ -153,7 +153,7 @@ static enum ppn_error prepare_folder(int at, const struct os_child_config *qemu,
     return PPN_OK;
 }
 
-/* Everything that is open only until swtpm has its own copies. */
+/* The descriptors that we close as soon as swtpm has inherited them. */
 struct handles {
     int directory, log, socket, lifeline, key;
 };
@@ -181,7 +181,7 @@ static enum ppn_error open_handles(const struct os_child_config *qemu, struct ha
     return PPN_OK;
 }
 
-/* swtpm 0.7 stays for ever if QEMU ends before it has said a word. So the kernel is told to kill it
+/* swtpm 0.7 never exits if QEMU dies before its first command. So the kernel is told to kill swtpm
  * when the last writer of this pipe has gone. */
 static bool tie(int lifeline, pid_t pid)
 {
@@ -254,7 +254,7 @@ enum ppn_error vm_tpm_keep(const char *directory, struct ppn_failure *failure)
         int fd = -1;
         if (os_file_open_beneath(directory, synced[i], O_RDONLY | O_NONBLOCK, 0, &fd, NULL))
             continue;
-        (void)fsync(fd); /* the copy below is what a failure leaves */
+        (void)fsync(fd); /* if this fails, the copy below still has the state */
         close(fd);
     }
     return copy_state(directory, VM_TPM_LAST, failure);

@@ -5,7 +5,7 @@
  *
  *   create --> tpm.state --start--> tpm/tpm2-00.permall, which swtpm replaces by rename
  *                  ^                          |
- *                  +-- revert, arrival        +-- keep --> tpm.last
+ *                  +-- revert, arrival        +-- save --> tpm.last
  *
  * Invariants:
  * - Only `create` makes a new TPM. swtpm would do so whenever it finds no state, so it is never
@@ -32,17 +32,17 @@ struct vm_key;
 enum ppn_error vm_tpm_create(const char *directory, const struct vm_key *key,
                              struct ppn_failure *failure) PPN_CHECK;
 
-/* What QEMU must inherit, and the caller must close. swtpm lives as long as `lifeline` is open
- * anywhere. */
+/* The descriptors that QEMU must inherit and the caller must close. swtpm lives as long as any
+ * process has `lifeline` open. */
 struct vm_tpm_ends {
     int control, lifeline;
 };
-/* Starts swtpm with the user and the control group that `qemu` has, in whose directory the state is.
- * The caller holds the VM's lock. */
+/* Starts swtpm with the user and the control group of `qemu`, on the state in its directory. The
+ * caller holds the VM's lock. */
 enum ppn_error vm_tpm_start(struct os_loop *loop, const struct os_child_config *qemu,
                             const struct vm_key *key, struct vm_tpm_ends *ends,
                             struct ppn_failure *failure) PPN_CHECK;
 bool vm_tpm_alive(const char *directory);
 
-/* Brings the state to the disk, and copies it to VM_TPM_LAST if it is whole. In a worker thread. */
+/* Syncs the state, and copies it to VM_TPM_LAST if it is complete. Call it in a worker thread. */
 enum ppn_error vm_tpm_keep(const char *directory, struct ppn_failure *failure) PPN_CHECK;

@@ -24,8 +24,8 @@ enum { FD_CONTROL = 3, FD_KEY = 4, FILE_MODE = 0600 };
 
 #define STATE_FILE "tpm2-00.permall"
 
-/* One run of swtpm. All commands wait in the socket before it starts, and its answers wait there
- * when it has ended. The socket keeps messages apart, since swtpm takes each read for one command. */
+/* One run of swtpm. All commands are queued before it starts, and its answers are read after it has
+ * exited. The socket is SEQPACKET, since swtpm takes each read for one command. */
 struct talk {
     int ours, its;
     int send_errno;
@@ -84,7 +84,7 @@ static enum ppn_error run(struct talk *talk, const char *folder, const struct vm
     return error;
 }
 
-/* The answers so far, one after the other. */
+/* Reads all answers that wait in the socket, and returns their total size. */
 static size_t hear(const struct talk *talk, uint8_t answers[static ANSWERS_MAX])
 {
     size_t size = 0;
@@ -133,7 +133,7 @@ static enum ppn_error put_in(struct recoding *work, const struct vm_key *key,
     say(&work->talk, work->blob);
     command(&work->talk, (const uint32_t[]){COMMAND_INIT, 0}, 2);
     enum ppn_error error = run(&work->talk, work->folder, key, failure);
-    /* After a refusal INIT has made a new TPM, which must not pass for the old one. */
+    /* If swtpm refused the state, INIT has made a new TPM, which must not pass for the old one. */
     if (error == PPN_OK && (hear(&work->talk, work->answers) != RESULTS_BYTES ||
                             !ppn_all_zero(work->answers, RESULTS_BYTES)))
         return ppn_fail(failure, PPN_ERROR_IO, "swtpm does not store its TPM state");

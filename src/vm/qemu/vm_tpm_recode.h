@@ -8,9 +8,9 @@
 #include "base/slice.h"
 #include "keys/vm_key.h"
 
-/* `from` and `to` are keys of VMs; NULL: in clear. `scratch` is a folder in which it makes and
- * removes one of its own, which gets both states: use the runtime folder if there is one. The caller
- * frees *bytes. It blocks. */
+/* `from` and `to` are keys of VMs, or NULL for no encryption. Both states pass through a temporary
+ * folder inside `scratch`, so give the runtime folder, which is in memory, if there is one. The
+ * caller frees *bytes. It blocks. */
 enum ppn_error vm_tpm_recode(const char *scratch, struct ppn_slice state, const struct vm_key *from,
                              const struct vm_key *to, uint8_t **bytes, size_t *size,
                              struct ppn_failure *failure) PPN_CHECK;

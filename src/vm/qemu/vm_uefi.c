@@ -109,7 +109,7 @@ enum ppn_error vm_uefi_check(const char *root, const char *directory, struct ppn
 
 struct ppn_slice vm_uefi_script(void)
 {
-    /* shim comes before the GRUB beside it, as in the entry that an installer makes. */
+    /* shim is tried before the GRUB beside it, as in the boot entry that an installer makes. */
     static const char script[] =
         "@echo -off\r\n"
         "for %n in shimx64.efi grubx64.efi systemd-bootx64.efi Boot\\bootmgfw.efi\r\n"

@@ -9,20 +9,20 @@
 #include "base/slice.h"
 #include "base/vm_small.h"
 
-/* Code and variables fill one flash chip, and the code has the place of the variables built in. */
+/* Code and variables together fill one flash chip, whose layout is built into the code. */
 enum { VM_UEFI_FLASH_BYTES = 4 * 1024 * 1024 };
 
 /* Makes the variables of a new VM, durably. In a worker thread. */
 enum ppn_error vm_uefi_create(const char *root, const char *directory,
                               struct ppn_failure *failure) PPN_CHECK;
 
-/* Whether the VM in this directory can start; if not, the cause and the cure. It changes nothing:
- * new variables would hide that the guest has lost its settings. */
+/* Checks that the VM in this directory can start; a failure has the cause and the next step. It
+ * repairs nothing, since new variables would hide that the guest has lost its settings. */
 enum ppn_error vm_uefi_check(const char *root, const char *directory,
                              struct ppn_failure *failure) PPN_CHECK;
 
 /* OVMF itself finds only EFI/BOOT/BOOTX64.EFI. An installer puts its loader elsewhere and names it
- * in a variable, which does not come along with a disk. OVMF then starts its shell, and the shell
+ * in a UEFI variable, which a disk image does not carry. OVMF then starts its shell, and the shell
  * runs the file of this name from the seed. The script looks for the usual loaders. */
 #define VM_UEFI_SCRIPT "startup.nsh"
 struct ppn_slice vm_uefi_script(void);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The two secrets of an encrypted VM beside its disk: the seed, which has the user-data, and the
- * login secret. Both are sealed with keys derived from the VM's key. The sealed seed keeps the name
- * seed.img, so whatever stores or sends a VM needs no key for it. */
+/* Encrypts the two things beside its disk that an encrypted VM must hide: the cloud-init seed,
+ * which has the user-data, and the login secret. Their keys are derived from the VM's key. The
+ * encrypted seed keeps the name seed.img, so whatever stores or sends a VM needs no key for it. */
 
 #include "base/error.h"
 #include "keys/vm_key.h"
@@ -23,16 +23,16 @@ enum {
 /* The size of a new seed.img. */
 size_t vm_seed_bytes(const struct ppn_vm_config *config);
 
-/* Its first VM_SEED_MAGIC_BYTES are enough. */
+/* It needs only the first VM_SEED_MAGIC_BYTES of the file. */
 bool vm_seed_is_sealed(struct ppn_slice file);
 /* `sealed` gets clear.size + VM_SEED_OVERHEAD bytes. */
 void vm_seed_seal(const struct vm_key *key, struct ppn_slice clear, uint8_t *sealed);
-/* CORRUPT: it is not sealed, was changed, or has another key. */
+/* CORRUPT: the seed is not encrypted, was changed, or has another key. */
 enum ppn_error vm_seed_open(const struct vm_key *key, struct ppn_slice sealed,
                             uint8_t clear[static VM_SEED_CLEAR_BYTES], size_t *size,
                             struct ppn_failure *failure) PPN_CHECK;
 
-/* Both read seed.img of this folder, and block. The first seals it into a new file there, durably. */
+/* Both read seed.img in `directory`, and block. The first durably writes it encrypted as `name`. */
 enum ppn_error vm_seed_seal_file(const char *directory, const struct vm_key *key, const char *name,
                                  struct ppn_failure *failure) PPN_CHECK;
 enum ppn_error vm_seed_open_file(const char *directory, const struct vm_key *key,
