@@ -10,7 +10,7 @@
 #include "vm/host/vm_conversion.h"
 #include "vm/host/vm_host.h"
 
-enum { START_S = 30 }; /* it waits this long for its guest to run again */
+enum { START_S = 30 }; /* the task waits this long for the guest to run again */
 
 struct work {
     struct node_task *task;
@@ -63,7 +63,7 @@ static void end(struct node_task *task, const struct ppn_failure *failure, json_
     node_task_end(task, failure, result);
 }
 
-/* ---- what it says at the end ---- */
+/* ---- the final message ---- */
 
 static void add(json_t *list, json_t *text)
 {
@@ -139,8 +139,8 @@ static void on_guest(void *context)
         succeed(work);
 }
 
-/* A daemon that starts in the middle does not know why the guest is off, and may leave it so. It gives
- * a reason then, which a person's `ppn kill` does not. */
+/* Restarts a guest that a new daemon left off because it did not know why it had stopped. Such a
+ * stop has a reason in the status, which a person's `ppn kill` does not. */
 static void let_run(const struct work *work)
 {
     const struct vm_record *record = vm_hold_record(work->hold);

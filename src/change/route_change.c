@@ -17,8 +17,8 @@
 #include "vm/host/vm_growth.h"
 #include "vm/json/vm_json.h"
 
-/* POST /v1/vms/VM/change: new values for fields of a VM's config. The node that is asked claims a
- * new name, and signs a new name or group. The VM's node checks all, and stores all or nothing. */
+/* POST /v1/vms/VM/change sets fields of a VM's config. The asked node claims a new name, and signs
+ * a new name or group. The VM's node checks every field, and stores all or nothing. */
 
 enum { GROWTH_POLL_MS = 10, GROWTH_PATIENCE_S = 10 };
 
@@ -126,7 +126,7 @@ static void prepare(struct node_call *call)
 
 /* ---- at the VM's node ---- */
 
-/* A required node or label only says where it may move. These rules also hold where it is. */
+/* A required node or label only limits later moves. These rules must also hold on this node. */
 static enum ppn_error check_place(const struct node_pool *pool, const struct ppn_vm_info *info,
                                   const struct ppn_demand *next, struct ppn_failure *failure)
 {
@@ -173,7 +173,7 @@ static enum ppn_error check_naming(const struct node_call *call, const struct pp
     struct ppn_vm_spec named = {.id = info->id, .config = *next};
     struct node_vm other;
     bool renamed = strcmp(next->name, info->config.name) != 0;
-    /* An operator may sign the same name anew, in the place of a signer that was revoked. */
+    /* An operator may sign the same name again, to replace a signer that was revoked. */
     if (!renamed && strcmp(next->group, info->config.group) == 0 &&
         !node_member_operates(call->flows->pool, &arguments->naming.owner))
         return PPN_OK;
@@ -184,7 +184,7 @@ static enum ppn_error check_naming(const struct node_call *call, const struct pp
                                        &arguments->naming, ownership, failure);
 }
 
-/* The answer waits for a disk that grows. */
+/* An answer that waits until the VM's disk has grown. */
 struct waiting {
     const struct node_flows *flows;
     struct api_request *request;
@@ -260,13 +260,13 @@ static void store(const struct node_call *call)
                         failure.text);
         return;
     }
-    /* The asker waits until its list has this revision. */
+    /* A new signer raises the revision, because the asked node waits until it lists that one. */
     if (!ppn_node_id_equal(&ownership.assignment.owner, &info->ownership.assignment.owner))
         next.revision = info->config.revision + 1;
     answer(call, vm_host_change(node_own_vms_host(flows->own_vms), &info->id, &next, &ownership));
 }
 
-/* A new CD is first brought to this node, which may take minutes. */
+/* A change that waits until a new CD image is on this node, which may take minutes. */
 struct loading {
     struct node_call call; /* its request is NULL if the asker has gone */
     struct arguments arguments;

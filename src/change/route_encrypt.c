@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Encrypts a VM that exists: the check that comes before the question, and the task. */
+/* The routes that encrypt an existing VM: GET checks whether that can work, and POST begins it. */
 
 #include "change/encrypt_task.h"
 #include "node/api/action.h"
@@ -11,7 +11,7 @@ struct arguments {
     uint32_t grace_seconds;
 };
 
-/* False: it has answered. */
+/* Returns false if it answered the request with an error. */
 static bool check(const struct node_call *call, struct vm_conversion_plan *plan)
 {
     const struct ppn_vm_info *info = &call->vm.info;

@@ -53,12 +53,12 @@ static void run_kill(const struct node_call *call)
     const struct ppn_vm_info *info = &call->vm.info;
     enum ownership_verdict verdict =
         node_ownership_judge(call->flows->ownership, &info->id, &info->config, &info->ownership);
-    /* A guest that is being handed over would go on at the target. */
+    /* A kill during the handover would be lost, because the guest goes on at the target. */
     bool leaves = verdict == OWNERSHIP_WRITING || verdict == OWNERSHIP_MOVED;
     answer(call, leaves ? PPN_ERROR_BUSY : vm_host_kill(host_of(call), &info->id));
 }
 
-/* A task must survive a power cut anyway, so it need not stand in the way of this one. */
+/* Every task must survive a power cut anyway, so a kill is allowed while one holds the VM. */
 const struct node_action node_action_kill = {
     .route = {.method = API_POST, .path = "vms/*/kill"}, .while_held = true, .run = run_kill};
 

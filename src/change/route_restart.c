@@ -24,7 +24,7 @@ struct restart {
     const struct node_flows *flows;
     struct node_task *task;
     struct ppn_instant room_until;
-    bool asked; /* for the present step */
+    bool asked; /* the start has been requested */
     struct os_timer timer;
 };
 
@@ -54,7 +54,7 @@ static void on_start_step(void *context, struct node_task *task, const struct pp
     os_timer_after(&restart->timer, ppn_ms(0));
 }
 
-/* BUSY: look again later. */
+/* Words an error for the user. BUSY is passed through, and means that the caller polls again. */
 static enum ppn_error refusal(const struct ppn_vm_info *info, enum ppn_error error,
                               struct ppn_failure *failure)
 {

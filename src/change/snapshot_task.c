@@ -121,8 +121,8 @@ static void on_guest(void *context)
         succeed(work);
 }
 
-/* A daemon that starts in the middle of a revert does not know why the guest is off, and may leave
- * it so. It gives a reason then, which a person's `ppn kill` does not. */
+/* Restarts a guest that a new daemon left off in the middle of a revert, not knowing why it had
+ * stopped. Such a stop has a reason in the status, which a person's `ppn kill` does not. */
 static void let_run(struct work *work)
 {
     const struct vm_record *record = vm_hold_record(work->hold);
@@ -144,7 +144,7 @@ static void end_failed_revert(struct vm_host *host, struct node_task *task)
     for (enum ppn_error code = PPN_OK + 1; name != NULL && code < PPN_ERROR_COUNT; code++)
         if (strcmp(name, ppn_error_name(code)) == 0)
             stored.code = code;
-    if (stored.code == PPN_ERROR_CORRUPT) /* its writes could damage the snapshots, too */
+    if (stored.code == PPN_ERROR_CORRUPT) /* the guest's writes could also damage the snapshots */
         (void)!vm_host_kill(host, node_task_vm(task));
     else if (node_task_work(task) != NULL)
         let_run(node_task_work(task));

@@ -2,11 +2,11 @@
 #pragma once
 
 /* The tasks that take a snapshot, remove one and revert to one. Their progress is durable in the
- * VM's own list (vm_snapshot_plan.h), so a task stores only its request, and runs it again when it is
- * resumed.
+ * VM's own list (vm_snapshot_plan.h), so a task stores only its request, and runs it again when
+ * it is resumed.
  *
- * A revert that fails stores that before its guest may run: run again, it would take the snapshot
- * that it has kept for the present state. */
+ * A failed revert stores its failure before the guest may run. If it were resumed, it would mistake
+ * the snapshot that it took before reverting for the VM's present state. */
 
 #include "base/vm.h"
 #include "node/tasks/tasks.h"
@@ -18,12 +18,12 @@
 
 enum { NODE_SNAPSHOT_TEXT = 192 };
 
-/* The step's text is in `text`. */
+/* The returned step points into `text`. */
 struct node_task_step node_snapshot_first_step(enum vm_snapshot_verb verb,
                                                const struct ppn_vm_info *vm, const char *name,
                                                uint32_t grace_seconds,
                                                char text[static NODE_SNAPSHOT_TEXT]);
-/* For struct node_task_kind. */
+/* The callbacks for struct node_task_kind. */
 void node_snapshot_task_run(struct vm_host *host, struct node_task *task, bool resumed);
 void node_snapshot_task_cancel(void *context, struct node_task *task);
 void node_snapshot_task_close(void *context, struct node_task *task);

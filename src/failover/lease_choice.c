@@ -23,7 +23,7 @@ static bool is_able(const struct node_pool *pool, const struct ppn_node_id *id)
            (profile.features & PPN_FEATURE_LEASES) != 0;
 }
 
-/* By chance, so that one which fails is not asked for ever. The last that failed comes last. */
+/* The choice is random, so a bad witness is not asked for ever. The last to fail ranks lowest. */
 static void choose_witness(const struct node_pool *pool, const struct lease_owner *core,
                            struct lease_term *term)
 {
@@ -50,7 +50,7 @@ static bool has_two_others(const struct node_pool *pool)
     return count == 2;
 }
 
-/* NULL: nothing at this node is in the way. */
+/* Returns what on this node prevents a lease, or NULL. */
 static const char *own_obstacle(const struct node_lease_side *side, const struct ppn_vm_info *info)
 {
     const struct node_leases_hooks *hooks = &side->config.hooks;
@@ -81,7 +81,7 @@ static bool choose_keepers(const struct node_lease_side *side, const struct leas
                        holder.name,
                        holder.rights & PPN_RIGHT_RENTED ? "is rented" : "lacks the right operate");
     else if (core->state != LEASE_FREE)
-        return true; /* from here on the keepers' own answers count, not gossip */
+        return true; /* from here on the voters' own answers count, not gossip */
     else if (!is_able(pool, &holder.id))
         (void)snprintf(note, NOTE_SIZE, "%.32s, which has its copy, does not answer", holder.name);
     else

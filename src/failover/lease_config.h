@@ -16,15 +16,15 @@ struct node_pool;
 
 struct node_leases_hooks {
     void *context;
-    /* For a VM of this node: the member that has a current copy. False: none has. */
+    /* Finds the member with a current replica of a VM of this node. False: there is none. */
     bool (*holder)(void *context, const struct ppn_request_id *vm, struct ppn_node_id *holder);
     /* Whether a move of this VM is under way. */
     bool (*moves)(void *context, const struct ppn_request_id *vm);
-    /* Whether this node could start its copy from that owner and epoch now. */
+    /* Whether this node could start its replica from that owner and epoch now. */
     enum ppn_error (*can_take)(void *context, const struct ppn_request_id *vm,
                                const struct ppn_node_id *owner, uint64_t epoch,
                                struct ppn_failure *failure);
-    /* Begins that. If it fails later: node_leases_not_taken. */
+    /* Begins that takeover. Report a later failure with node_leases_not_taken. */
     enum ppn_error (*take)(void *context, const struct ppn_request_id *vm, uint64_t epoch,
                            struct ppn_failure *failure);
 };
@@ -34,6 +34,6 @@ struct node_leases_config {
     struct node_peers *peers;
     struct node_own_vms *own_vms;
     struct node_ownership *ownership;
-    bool virtual_machine; /* this machine is one */
+    bool virtual_machine; /* this machine is itself a VM */
     struct node_leases_hooks hooks;
 };

@@ -13,8 +13,8 @@ struct node_kept_term {
     struct node_lease_entry entry;
     struct node_kept_term *next;
     struct lease_keeper core;
-    bool unreadable; /* its row may be a vote, so this node says nothing about the VM */
-    bool unable;     /* to take the VM; that is logged */
+    bool unreadable; /* the row may hold a vote, so this node says nothing about the VM */
+    bool unable;     /* this node cannot take the VM, and has logged that */
 };
 
 static struct node_kept_term *add(struct node_kept *kept, const struct node_lease_entry *entry,
@@ -132,7 +132,7 @@ struct ppn_instant node_kept_step(struct node_kept *kept, struct ppn_instant now
     return kept->first == NULL ? PPN_NEVER : ppn_after(now, ppn_ms(LEASE_CLAIM_MS));
 }
 
-/* Only the owner's own messages count against its limit. */
+/* Only the owner's own messages add an entry, so that nobody else can use up the owner's limit. */
 static struct node_kept_term *find_or_add(struct node_kept *kept, const struct lease_term *about,
                                           bool by_owner, struct node_kept_term *passing)
 {

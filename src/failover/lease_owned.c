@@ -32,7 +32,7 @@ struct node_owned_vm {
     struct lease_owner core;
     struct vm_fence fence;
     struct shown shown;
-    struct lease_term logged; /* the term that is in the log as begun */
+    struct lease_term logged; /* the lease whose beginning was logged last */
 };
 
 static struct vm_host *host_of(const struct node_owned *owned)
@@ -68,7 +68,7 @@ static struct node_owned_vm *add(struct node_owned *owned, const struct ppn_requ
     return vm;
 }
 
-/* A row that cannot be read becomes a term whose keepers nobody is: a person must end it. */
+/* An unreadable row becomes a lease with voters that do not exist, so only a person can end it. */
 bool node_owned_load(struct node_owned *owned, const struct ppn_request_id *vm,
                      const struct lease_row *row)
 {
@@ -87,7 +87,7 @@ void node_owned_touch(struct node_owned *owned, const struct ppn_vm_info *info)
         node_lease_wake(owned->side);
 }
 
-/* A guest that another node has taken is killed, and must not run before that. */
+/* The fence stays on a guest that another node has taken, so it cannot run before it is killed. */
 static void set_fence(struct node_owned_vm *vm, const struct ppn_vm_info *info)
 {
     char why[PPN_REASON_MAX + 1];
@@ -232,7 +232,7 @@ static void doubt_links(struct node_owned_vm *vm, struct ppn_instant now)
     node_peers_doubt(peers, &core->row.term.witness);
 }
 
-/* False: nothing is left to do for this VM. */
+/* Returns false if nothing is left to do for this VM. */
 static bool step(struct node_owned_vm *vm, struct ppn_instant now)
 {
     struct node_lease_side *side = vm->owned->side;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The VMs of this node that have a term, want one, or still have a fence. */
+/* The VMs of this node that have a lease, want one, or still have a fence. */
 
 #include "failover/lease_side.h"
 
@@ -10,10 +10,10 @@ struct node_owned {
     struct node_owned_vm *first;
 };
 
-/* `row` as in node_lease_row_fn. */
+/* `row` is NULL if the stored row cannot be read. Returns false if memory is short. */
 bool node_owned_load(struct node_owned *owned, const struct ppn_request_id *vm,
                      const struct lease_row *row);
-/* After the rows are loaded: finds the other VMs, and puts up the fences. */
+/* Call it after the rows are loaded. It finds the other VMs, and sets up the fences. */
 void node_owned_open(struct node_owned *owned);
 void node_owned_close(struct node_owned *owned);
 void node_owned_touch(struct node_owned *owned, const struct ppn_vm_info *info);
@@ -21,8 +21,8 @@ void node_owned_touch(struct node_owned *owned, const struct ppn_vm_info *info);
 struct ppn_instant node_owned_step(struct node_owned *owned, struct ppn_instant now);
 void node_owned_hear(struct node_owned *owned, const struct ppn_node_id *from,
                      const struct lease_message *message);
-/* Whether a term binds any VM. */
+/* Whether a lease binds any VM. */
 bool node_owned_any(const struct node_owned *owned);
-/* Why a VM is frozen or cannot start. NULL: it is not, or not because of its keepers. */
+/* Returns why silent voters keep a VM frozen or from starting, or NULL if they do not. */
 const char *node_owned_stall(const struct node_owned *owned, const struct ppn_request_id *vm);
 void node_owned_force(struct node_owned *owned, const struct ppn_request_id *vm);

@@ -23,7 +23,7 @@ enum {
 };
 
 struct node_lease_write {
-    struct node_lease_side *side; /* NULL: it is closed */
+    struct node_lease_side *side; /* NULL once the leases are closed */
     struct node_lease_write *next;
     struct lease_disk *disk;
 };

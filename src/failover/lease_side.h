@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the owner's side (owned.c) and the keeper's side (kept.c) share: their rows in the store,
- * their messages, and what they ask about the pool. */
+/* What the owner's side (lease_owned.c) and the voter's side (lease_kept.c) share: storing rows,
+ * sending messages, and looking up facts about the pool. */
 
 #include "base/vm.h"
 #include "failover/core/lease.h"
@@ -16,7 +16,7 @@ struct node_lease_side {
     bool leaving;
 };
 
-/* The first member of each side's object. */
+/* Identifies a stored row. It is the first member of the per-VM struct on both sides. */
 struct node_lease_entry {
     struct ppn_request_id vm;
     struct ppn_node_id owner; /* zero at the owner itself */
@@ -26,11 +26,11 @@ struct node_lease_entry {
 /* Steps both sides in the loop's next turn. */
 void node_lease_wake(const struct node_lease_side *side);
 
-/* Sends the messages, and begins the write. The entry must live until its disk is written. */
+/* Sends the messages and begins the write in `updates`. `disk` must live until the write ends. */
 void node_lease_carry(struct node_lease_side *side, const struct node_lease_entry *entry,
                       const struct lease_row *row, struct lease_disk *disk,
                       const struct lease_updates *updates);
-/* Writes that have begun go on. */
+/* Drops the callbacks of pending writes. The writes themselves go on. */
 void node_lease_forget_writes(struct node_lease_side *side);
 
 /* `row` is NULL for one that cannot be read. False: out of memory. */
@@ -43,6 +43,6 @@ enum lease_later node_lease_later(const struct node_lease_side *side,
                                   const struct lease_term *term);
 /* Whether this daemon or its machine is about to stop. */
 bool node_lease_leaves(const struct node_lease_side *side);
-/* Logs "lease vm=ID WHAT" with the term's keepers. */
+/* Logs the event "vm-keepers" with step=WHAT and the lease's voters. */
 void node_lease_log(const struct node_lease_side *side, const struct lease_term *term,
                     const char *what);

@@ -11,7 +11,7 @@
 #include "os/os_clock.h"
 #include "wire/peer.h"
 
-/* An owner learns that its term has ended only by asking once more. */
+/* The daemon stays this long, since an owner only learns that its lease ended by asking again. */
 enum { LINGER_MS = 5 * LEASE_HURRY_MS };
 
 struct node_leases {

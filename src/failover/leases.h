@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* --restart-elsewhere: this node as the owner of its VMs' terms, and as a keeper for others.
+/* --restart-elsewhere: this node as the owner of its VMs' leases, and as a voter for others.
  * failover/core/lease.h has the states, the invariants and the table of failures. */
 
 #include <stdbool.h>
@@ -18,26 +18,26 @@ struct wire_peer_frame;
 
 enum { NODE_LEAVE_S = 5 };
 
-/* Before the loop runs: a stored term keeps its VM from starting. No hook is called from inside. */
+/* Call it before the loop runs, so that a stored lease can block a start. It calls no hook. */
 enum ppn_error node_leases_open(const struct node_leases_config *config,
                                 struct node_leases **leases, struct ppn_failure *failure) PPN_CHECK;
-/* The fences stay. NULL is allowed, here and in the next three. */
+/* The fences stay in place. NULL is allowed, here and in the next three. */
 void node_leases_close(struct node_leases *leases);
-/* This own VM has changed. */
+/* Call it when a VM of this node has changed. */
 void node_leases_touch(struct node_leases *leases, const struct ppn_vm_info *info);
-/* The takeover that the hook `take` began has failed, and will never write its record. */
+/* Reports that the takeover begun by the hook `take` failed, and will never write its record. */
 void node_leases_not_taken(struct node_leases *leases, const struct ppn_request_id *vm,
                            const struct ppn_failure *failure);
-/* The daemon is about to stop: ends all terms that it has a part in, and calls `done` within
- * NODE_LEAVE_S. False: there are none, or it is leaving already; `done` is not called then. */
+/* Ends all leases of this node before the daemon stops, and calls `done` within NODE_LEAVE_S.
+ * Returns false, and does not call `done`, if there are none or it is leaving already. */
 bool node_leases_leave(struct node_leases *leases, os_fn *done, void *context);
 
 enum ppn_error node_leases_frame(struct node_leases *leases, const struct ppn_node_id *from,
                                  const struct wire_peer_frame *frame) PPN_CHECK;
 
-/* Whether an own VM is frozen, or cannot start, because its keepers are silent; if so, why. */
+/* Whether silent voters keep a VM of this node frozen or from starting. If so, it fills `why`. */
 bool node_leases_stalled(const struct node_leases *leases, const struct ppn_request_id *vm,
                          char why[static PPN_REASON_MAX + 1]);
-/* Lets such a VM run without its keepers. CONFLICT: it is not one. */
+/* Lets a stalled VM run without its voters. CONFLICT: the VM is not stalled. */
 enum ppn_error node_leases_thaw(struct node_leases *leases, const struct ppn_vm_info *info,
                                 struct ppn_failure *failure) PPN_CHECK;

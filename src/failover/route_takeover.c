@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 /* ppn takeover. The node that is asked gathers the reports of all members and makes the plan. It
- * then signs an order for each VM, and the holder of the copy begins a task. */
+ * then signs an order for each VM, and the holder of the replica begins a task. */
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -126,7 +126,7 @@ struct arguments {
 
 struct asking {
     const struct node_flows *flows;
-    struct api_request *request; /* NULL: the asker has gone, and `beginning` has yet to end */
+    struct api_request *request; /* NULL: the client has gone while `beginning` is set */
     struct node_takeover_wish wish;
     char dead_name[PPN_NAME_MAX + 1];
     bool dry_run, beginning;
@@ -134,7 +134,7 @@ struct asking {
     struct node_survey *survey;
     struct node_knock *knock;
     json_t *vms, *rows;
-    size_t next; /* the row whose order is sent */
+    size_t next; /* the row whose order is being sent */
     char task[PPN_UUID_TEXT];
 };
 
@@ -170,7 +170,7 @@ static void answer(struct asking *asking)
     free_asking(asking);
 }
 
-/* `task` is taken over. NULL: the holder has refused, for this reason. */
+/* Takes ownership of `task`. If that is NULL, the holder has refused because of `problem`. */
 static void note_outcome(struct asking *asking, json_t *task, const char *problem)
 {
     json_t *row = json_array_get(asking->rows, asking->next++);

@@ -12,7 +12,7 @@ static void run_thaw(const struct node_call *call)
         api_reply_error(call->request, failure.code, "%s", failure.text);
 }
 
-/* A task that holds a frozen VM cannot end before this. */
+/* This is allowed while a task holds the VM, because that task cannot end before the thaw. */
 const struct node_action node_action_thaw = {.route = {.method = API_POST, .path = "vms/*/thaw"},
                                              .feature = PPN_FEATURE_LEASES,
                                              .while_held = true,

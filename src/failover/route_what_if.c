@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* GET /v1/what-if and /v1/what-if/NODE. They ask nobody: all comes from this node's view. */
+/* GET /v1/what-if and /v1/what-if/NODE. They ask no member, and use only this node's view. */
 
 #include "failover/route_what_if.h"
 
@@ -26,13 +26,13 @@ struct survey {
     struct what_if_pool pool;
     struct placement_node *nodes;
     struct what_if_duties *duties;
-    struct ppn_vm_info **copies; /* of VMs that the directory does not hold as they are shown */
+    struct ppn_vm_info **copies; /* VMs whose shown state differs from the stored one */
     uint32_t copy_count;
-    struct ppn_vm_info *own; /* PPN_VMS_MAX */
+    struct ppn_vm_info *own; /* room for PPN_VMS_MAX */
     bool failed;
     struct what_if_vm *vms;
     uint32_t vm_capacity;
-    struct what_if_effect *effects; /* EFFECTS_MAX */
+    struct what_if_effect *effects; /* room for EFFECTS_MAX */
     struct node_orphans orphan;
     char revoked[PPN_FINGERPRINT_TEXT];
 };
@@ -60,12 +60,12 @@ static bool count_vm(void *context, const struct node_vm *vm)
     return true;
 }
 
-/* A VM is some kilobytes, so it is copied only if it has to be. */
+/* Returns a lasting pointer to the VM. It takes some kilobytes, so it is copied only if needed. */
 static const struct ppn_vm_info *keep(struct survey *s, const struct node_vm *vm)
 {
     const struct ppn_vm_info *stored = node_directory_stored(s->flows->directory, vm);
     const struct ppn_vm_status *status = &vm->info.status;
-    /* Padding that differs only costs a copy. */
+    /* memcmp also compares padding, but a false difference only costs a copy. */
     const void *known = stored != NULL ? &stored->status.protection : NULL;
     if (known != NULL && stored->status.state == status->state &&
         memcmp(known, (const uint8_t *)&status->protection, sizeof(status->protection)) == 0)
@@ -78,7 +78,7 @@ static const struct ppn_vm_info *keep(struct survey *s, const struct node_vm *vm
     return copy;
 }
 
-/* `info` is the VM at a place that lasts, or NULL. */
+/* `info` points to the same VM in memory that outlives the survey, or is NULL. */
 static bool add_vm(struct survey *s, const struct node_vm *vm, const struct ppn_vm_info *info)
 {
     struct node_member requester = {0};
@@ -129,14 +129,14 @@ static void take_port(void *context, const struct ppn_publication *publication,
         s->duties[node].ports++;
 }
 
-/* The own load is a few seconds old. */
+/* Looks for orphans on this node directly, because its published load is a few seconds old. */
 static void take_orphan(struct survey *s)
 {
     const struct node_flows *flows = s->flows;
     uint32_t self = index_of(s, &flows->pool->identity.id);
     if (self == WHAT_IF_NOWHERE || flows->takeovers == NULL)
         return;
-    struct ppn_load *load = (struct ppn_load *)s->nodes[self].load; /* the view's own copy */
+    struct ppn_load *load = (struct ppn_load *)s->nodes[self].load; /* a private copy */
     load->orphans = node_takeover_holds_orphan(flows, &s->orphan);
     if (!load->orphans)
         return;
@@ -169,7 +169,7 @@ static void survey_free(struct survey *s)
     free(s->effects);
 }
 
-/* False: out of memory. */
+/* Returns false if memory is short. */
 static bool survey(const struct node_flows *flows, struct survey *s)
 {
     size_t count = 0;
@@ -213,7 +213,7 @@ static bool is_down(const struct placement_node *node)
     return node->state > PLACEMENT_STATE_SUSPECT;
 }
 
-/* A list whose digest is the announced one is never asked for, and is as good as an answer. */
+/* A list that matches the announced digest is never fetched again, and counts as confirmed. */
 static bool has_list(const struct survey *s, const struct ppn_node_id *id)
 {
     static const struct ppn_request_id no_vm;
@@ -221,7 +221,7 @@ static bool has_list(const struct survey *s, const struct ppn_node_id *id)
            node_directory_lacks(s->flows->directory, id, &no_vm);
 }
 
-/* Why this node cannot know the answer, or NULL. */
+/* Returns why this node cannot know the answer, or NULL. */
 static const char *blindness(const struct survey *s)
 {
     const struct node_pool *pool = s->flows->pool;
@@ -296,9 +296,9 @@ static void run_node(const struct node_call *call)
     survey_free(&s);
 }
 
-/* ---- the sentence ---- */
+/* ---- the summary for the whole pool ---- */
 
-/* What the owner should hear first: a machine that is down with VMs, then lost data. */
+/* Ranks effects for the summary: a machine that is down with VMs comes first, then lost data. */
 static int weight(const struct placement_node *node, const struct what_if_effect *effect)
 {
     if (effect->vm != NULL && is_down(node))

@@ -21,13 +21,13 @@
 enum {
     AGAIN_MS = 1000,
     POLL_MS = 100,
-    LAUNCH_PATIENCE_S = 20, /* then the task ends, and the VM says itself what it waits for */
+    LAUNCH_PATIENCE_S = 20, /* then the task ends, and the VM's status says what it waits for */
     KEY_PATIENCE_S = 5
 };
 
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
 
-/* Somebody who waits for the record of a failover. */
+/* A caller of node_takeover_start that waits for the ownership record. */
 struct caller {
     struct node_takeovers *takeovers;
     struct caller *next;
@@ -175,7 +175,7 @@ static void go_on(void *context);
 static void on_step(void *context, struct node_task *task, const struct ppn_failure *failure)
 {
     (void)context;
-    (void)failure; /* with `retry` and past the point of no return there is none */
+    (void)failure; /* a step with `retry` cannot fail past the point of no return */
     go_on(node_task_work(task));
 }
 
@@ -200,7 +200,7 @@ static void on_accepted(void *context, const struct ppn_failure *failure)
         wait_and_repeat(takeover, failure);
         return;
     }
-    node_own_vms_obey(takeover->flows->own_vms); /* it may have been taken meanwhile */
+    node_own_vms_obey(takeover->flows->own_vms); /* another node may have taken the VM meanwhile */
     go_on(takeover);
 }
 
@@ -265,7 +265,7 @@ static void wait_for_launch(struct takeover *takeover, const struct ppn_vm_info 
     struct ppn_failure kept;
     char message[2 * PPN_NAME_MAX + PPN_REASON_MAX + 32];
     if (replica != NULL)
-        (void)!vm_replica_remove(replica, &kept); /* else it removes itself later */
+        (void)!vm_replica_remove(replica, &kept); /* on failure it removes itself later */
     if (takeover->accepted_at.ns == 0)
         takeover->accepted_at = os_now(pool->loop);
     int64_t patience_s = info->status.locked ? KEY_PATIENCE_S : LAUNCH_PATIENCE_S;
@@ -350,7 +350,7 @@ static void on_knocked(void *context, enum node_life life)
         write_record(takeover);
 }
 
-/* The knock comes last, because the check and the write of the step may take long. */
+/* The old machine is probed last, because checking the replica and storing the step take time. */
 static void on_own_step(void *context, struct node_task *task, const struct ppn_failure *failure)
 {
     struct takeover *takeover = node_task_work(task);
@@ -396,7 +396,7 @@ static void on_seized(void *context)
         fail(takeover, &(struct ppn_failure){PPN_ERROR_NOT_FOUND, "its copy is gone"});
 }
 
-/* NULL: the task has ended. */
+/* Sets up the task's working state. Returns NULL if that failed and the task has ended. */
 static struct takeover *take_up(struct node_takeovers *takeovers, struct node_task *task)
 {
     struct takeover *takeover = calloc(1, sizeof(*takeover));
@@ -445,7 +445,7 @@ static void resume_task(void *context, struct node_task *task)
                        takeover->flows->pool->name, node_task_subject(task));
         fail(takeover, &failure);
     } else if (!seize(takeover, &failure)) {
-        os_timer_after(&takeover->timer, ppn_ms(0)); /* the VM may have arrived */
+        os_timer_after(&takeover->timer, ppn_ms(0)); /* the replica may be the VM by now */
     }
 }
 

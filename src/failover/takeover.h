@@ -41,9 +41,9 @@ struct node_takeovers;
 
 #define NODE_TAKEOVER_KIND "takeover"
 
-/* Registers the kind of task. NULL: out of memory. */
+/* Registers the takeover task. Returns NULL if memory is short. */
 struct node_takeovers *node_takeovers_open(const struct node_flows *flows);
-/* After node_tasks_close. NULL is allowed. */
+/* Call it after node_tasks_close. NULL is allowed. */
 void node_takeovers_close(struct node_takeovers *takeovers);
 
 /* Checks the order against the replica and the room here, and begins its task, whose id the grant
@@ -51,24 +51,24 @@ void node_takeovers_close(struct node_takeovers *takeovers);
 enum ppn_error node_takeover_begin(struct node_takeovers *takeovers,
                                    const struct node_takeover_order *order, node_task_fn *done,
                                    void *context, struct ppn_failure *failure) PPN_CHECK;
-/* A new id for such a task. */
+/* Returns a new id for a takeover task. */
 struct ppn_request_id node_takeover_new_id(void);
 
-/* ---- by lease: neither function asks whether the VM's machine is alive ---- */
+/* ---- automatic failover: the lease decides, so these do not probe the VM's machine ---- */
 
-/* Whether this node could start its replica by itself now: a whole copy, the right, room, and a
- * way to the key of an encrypted VM. It reads no file. */
+/* Checks whether this node could start its replica unattended now. That needs a whole replica, the
+ * right, room, and access to the key of an encrypted VM. It reads no file. */
 enum ppn_error node_takeover_check(const struct node_takeovers *takeovers,
                                    const struct ppn_request_id *vm,
                                    struct ppn_failure *failure) PPN_CHECK;
 
-/* failure NULL: the record of the next epoch is on this disk, and the task starts the VM, also if
+/* If `failure` is NULL, the next epoch's record is on this disk, and the task starts the VM even if
  * the replica says that it was stopped. Otherwise that record will never be written. It is called
  * once, from the loop, and not after node_tasks_close. */
 typedef void node_takeover_fn(void *context, const struct ppn_request_id *vm,
                               const struct ppn_failure *failure);
-/* `epoch` is that of the node which was fenced; a later record fails the takeover. BUSY: one is
- * under way. After an error `done` is not called. */
+/* Begins a failover. `epoch` is that of the fenced owner; a later record fails the takeover. BUSY:
+ * one is under way. After an error `done` is not called. */
 enum ppn_error node_takeover_start(struct node_takeovers *takeovers,
                                    const struct ppn_request_id *vm, uint64_t epoch,
                                    node_takeover_fn *done, void *context,

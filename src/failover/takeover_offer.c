@@ -27,7 +27,7 @@ struct ppn_vm_info node_takeover_info(const struct node_replica *replica)
     return info;
 }
 
-/* False: nobody has the VM. */
+/* Returns false if nobody owns the VM. */
 static bool find_owner(const struct node_pool *pool, const struct node_replica *replica,
                        struct ppn_node_id *owner)
 {
@@ -67,7 +67,8 @@ static void measure(const struct node_flows *flows, struct node_takeover_offer *
                             : load.memory_available_bytes;
 }
 
-/* False: it cannot be taken over here. With clear swap it may stay, as long as it is not started. */
+/* Finds where an encrypted VM can run, and returns false if it cannot be taken over here. With
+ * unencrypted swap it may stay here, as long as it is not started. */
 static bool find_runner(const struct node_flows *flows, struct node_takeover_offer *offer,
                         char why[static PPN_REASON_MAX + 1])
 {
@@ -112,7 +113,7 @@ bool node_takeover_offer(const struct node_flows *flows, const struct ppn_reques
         offer->replica.record == NULL || !find_owner(flows->pool, &offer->replica, &offer->owner))
         return false;
     offer->wanted = offer->replica.record->want_running;
-    /* The list is newer than the replica. Its other states do not tell what the owner wants. */
+    /* The list is newer than the replica, but only these states say whether the VM should run. */
     if (node_directory_listed(flows->directory, &offer->owner, vm, &listed)) {
         enum ppn_vm_state state = listed.status.state;
         if (state == PPN_VM_TRASHED && listed.ownership.standing == PPN_STANDING_HELD)

@@ -18,7 +18,7 @@ static size_t keep_own(const struct node_pool *pool, const struct ppn_node_id *d
     return kept;
 }
 
-/* The move will name its target, which also admits a laptop on battery. */
+/* Checks the node as a named target, as the move will; that also admits a laptop on battery. */
 static bool fits(const struct placement_node *node, const struct ppn_demand *demand, bool idle,
                  struct placement_verdict *verdict, char why[static PPN_REASON_MAX + 1])
 {
@@ -38,7 +38,7 @@ static bool fits(const struct placement_node *node, const struct ppn_demand *dem
     return verdict->reason == PLACEMENT_FITS;
 }
 
-/* The best that can start it now, or else the best that can keep it. */
+/* Picks the best node that can start the VM now, or else the best that could if it were idle. */
 static bool choose(const struct placement_row *rows, size_t count, const struct ppn_demand *demand,
                    struct node_onward *onward, char why[static PPN_REASON_MAX + 1])
 {

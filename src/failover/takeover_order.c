@@ -51,7 +51,7 @@ static bool read_assignment(const json_t *object, struct ppn_vm_assignment *assi
                                PPN_ASSIGNMENT_SIGNATURE);
 }
 
-/* Only the ids. A plain VM has zeros or none. */
+/* Reads only the key ids. For a plain VM they are zeros or missing. */
 static bool read_lock(const json_t *offer, struct ppn_vm_config *config)
 {
     struct ppn_vm_lock *lock = &config->lock;

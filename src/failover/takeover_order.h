@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a takeover is to do: as the asker sends it to the holder, and as the task stores it.
- * And the offer of a holder, from which the asker makes it. No I/O. */
+/* The JSON of a takeover order, which the asked node sends to the holder and the task stores, and
+ * of the holder's offer from which the order is made. No I/O. */
 
 #include <jansson.h>
 
@@ -19,7 +19,7 @@ struct node_takeover_order {
 json_t *node_takeover_order_json(const struct node_takeover_order *order);
 bool node_takeover_order_read(const json_t *object, struct node_takeover_order *order);
 
-/* The VM that a member offers, and the machine from which its copy came. */
+/* Reads the VM that a member offers, and the machine from which its replica came. */
 bool node_takeover_offer_read(const json_t *offer, struct ppn_vm_info *info,
                               struct ppn_node_id *source);
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The machines for which `ppn takeover` is worth offering: they are gone, and a VM of theirs has a
- * copy on a machine that lives. */
+/* Finds the machines for which to suggest `ppn takeover`: they are gone, and one of their VMs (an
+ * orphan) has a replica on a machine that is alive. */
 
 #include "node/pool/flows.h"
 
@@ -14,9 +14,9 @@ struct node_orphans {
     uint32_t count;
 };
 
-/* Whether this machine has a copy of a VM whose machine is revoked. Others learn it from its load. */
+/* Whether this node holds a replica of a revoked machine's VM. Its load tells the other members. */
 bool node_takeover_holds_orphan(const struct node_flows *flows, struct node_orphans *first);
 
-/* Returns how many machines; further ones are left out. */
+/* Returns the number of machines found. Those beyond NODE_ORPHANS_MAX are left out. */
 uint32_t node_takeover_orphans(const struct node_flows *flows,
                                struct node_orphans orphans[static NODE_ORPHANS_MAX]);

@@ -116,7 +116,7 @@ struct planning {
     const struct node_flows *flows;
     const struct node_takeover_wish *wish;
     json_t *rows;  /* by the VM's id */
-    json_t *words; /* of the wish, with ids for the names that the dead machine has listed */
+    json_t *words; /* the requested VMs, with ids for the names that the dead machine listed */
 };
 
 /* Whether the word is "VM" or "VM@NODE" for this VM. *node is "" or NODE. */
@@ -129,7 +129,7 @@ static bool names(const json_t *word, const char *id, const char *name, const ch
            (strlen(name) == size && strncmp(text, name, size) == 0);
 }
 
-/* A copy may still have an earlier name of its VM, which is another VM's by now. */
+/* Turns names into ids, because a replica may still have a name that is now another VM's. */
 static bool resolve_names(void *context, const struct node_vm *vm)
 {
     const struct planning *planning = context;
@@ -146,7 +146,7 @@ static bool resolve_names(void *context, const struct node_vm *vm)
     return true;
 }
 
-/* NULL: the wish leaves the VM out. */
+/* Finds or adds the VM's row. Returns NULL if the request leaves the VM out. */
 static json_t *row_for(struct planning *planning, const char *id, const char *name,
                        const char **node)
 {
@@ -198,8 +198,8 @@ static bool add_listed(void *context, const struct node_vm *vm)
     return true;
 }
 
-/* A usable copy, then the later epoch, then the newer data. A rented machine could make up all
- * three, so it comes after the owner's own. */
+/* Prefers a usable replica, then the later epoch, then the newer data. A rented machine could lie
+ * about all three, so among usable replicas it comes last. */
 static bool is_better(const json_t *offer, const json_t *other)
 {
     bool rented = json_is_true(json_object_get(offer, "rented"));
@@ -212,7 +212,7 @@ static bool is_better(const json_t *offer, const json_t *other)
     return number_of(offer, "age_ms") < number_of(other, "age_ms");
 }
 
-/* A member may offer a VM that a living machine has, from an old copy or as a lie. */
+/* A member may offer a VM that a living machine has, from an old replica or as a lie. */
 static bool is_elsewhere(const struct planning *planning, const json_t *offer)
 {
     struct ppn_request_id id;
@@ -279,7 +279,7 @@ static void warn_of_key(json_t *row, enum node_key_outlook outlook, const char *
         add_warning(row, text);
 }
 
-/* False: the row has got a problem. */
+/* Returns false if it refused the row. */
 static bool judge_encryption(const struct planning *planning, json_t *row,
                              const struct ppn_vm_info *info)
 {
@@ -338,7 +338,7 @@ static json_t *losses(const struct planning *planning, const struct ppn_request_
     return node_takeover_losses(&vm.info, offer);
 }
 
-/* used: the memory that earlier rows take, by node. */
+/* `used` maps each node to the memory that earlier rows take there. */
 static void judge(const struct planning *planning, json_t *row, json_t *used)
 {
     const json_t *offer = json_object_get(row, "offer");
@@ -390,7 +390,7 @@ static int compare(const void *one, const void *two)
     return x != y ? (x > y) - (x < y) : strcmp(text_of(a, "id"), text_of(b, "id"));
 }
 
-/* In the order of what_if_order, so that `ppn what-if` has said the same. */
+/* Judges the rows in the order of what_if_order, so that `ppn what-if` predicts the same plan. */
 static json_t *judge_all(const struct planning *planning)
 {
     json_t **sorted = (json_t **)calloc(json_object_size(planning->rows) + 1, sizeof(*sorted));

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The plan of a takeover: for each VM of a dead machine, the copy that will be started, or why there
- * is none. Each member reports what it holds and whether it still hears that machine; the node that
- * is asked chooses. Reports and plans are JSON (docs/internals/failover.md). */
+/* The plan of a takeover: for each VM of a dead machine, the replica that will be started, or why
+ * there is none. Each member reports what it holds and whether it still hears that machine; the
+ * node that is asked chooses. Reports and plans are JSON (docs/internals/failover.md). */
 
 #include <jansson.h>
 
@@ -11,36 +11,36 @@
 #include "failover/takeover_order.h"
 #include "node/pool/flows.h"
 
-/* This node's report. NULL: out of memory. */
+/* Returns this node's report, or NULL if memory is short. */
 json_t *node_takeover_report(const struct node_flows *flows, const struct ppn_node_id *dead,
                              enum node_life life);
 
 struct node_takeover_wish {
     struct ppn_node_id dead;
     const char *dead_name;
-    const json_t *vms; /* "VM" or "VM@NODE"; none: all */
+    const json_t *vms; /* each is "VM" or "VM@NODE"; NULL means all VMs */
     bool stopped;
 };
 
-/* Gathers the reports. */
+/* The collected reports of all members. */
 struct node_takeover_survey {
     json_t *offers, *silent;
-    enum node_life life; /* the strongest sign, and who saw it */
+    enum node_life life; /* the strongest sign of life; `witness` saw it */
     char witness[PPN_NAME_MAX + 1];
 };
 
-/* report NULL: the member gave none. It may hold anything. */
+/* Adds a member's report, which is untrusted. It is NULL if the member gave none. */
 void node_takeover_hear(const struct node_pool *pool, struct node_takeover_survey *survey,
                         const struct ppn_node_id *member, json_t *report);
 
-/* *rows gets one object for each VM, the smallest first; the caller releases it. The field "offer" is
- * for node_takeover_sign, and not for people. NOT_FOUND: the machine had no VM that the wish names. */
+/* *rows gets one object for each VM, the smallest first; the caller releases it. The field "offer"
+ * is only for node_takeover_sign. NOT_FOUND: the machine did not have a requested VM. */
 enum ppn_error node_takeover_plan(const struct node_flows *flows,
                                   const struct node_takeover_wish *wish,
                                   const struct node_takeover_survey *survey, json_t **rows,
                                   struct ppn_failure *failure) PPN_CHECK;
 
-/* For a row without a "problem". */
+/* Signs the order for a row of the plan that has no "problem". */
 enum ppn_error node_takeover_sign(const struct node_flows *flows, const struct ppn_node_id *dead,
                                   const json_t *row, struct node_takeover_order *order,
                                   struct ppn_failure *failure) PPN_CHECK;

@@ -27,7 +27,7 @@ static void on_judged(void *context, const struct ppn_publication *answer,
     *result = failure != NULL ? *failure : (struct ppn_failure){PPN_OK, ""};
 }
 
-/* This node answers a question about its own ports at once. */
+/* This can be synchronous, because a node answers a question about its own ports at once. */
 static bool is_free_here(const struct node_flows *flows, const struct ppn_publication *publication,
                          struct ppn_failure *failure)
 {

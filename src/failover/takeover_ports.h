@@ -10,15 +10,15 @@
 
 struct node_task;
 
-/* Changes the publications in *config, and tells people by notes of the task. */
+/* Changes the publications in *config, and reports each change in a note of the task. */
 void node_takeover_ports(const struct node_flows *flows, const struct ppn_node_id *dead,
                          struct ppn_vm_config *config, struct node_task *task);
-/* For a VM that only passes through this machine, whose addresses must get none of its ports. */
+/* Only adds notes. It is for a VM that passes through this machine, which must get no ports. */
 void node_takeover_ports_wait(const struct node_flows *flows, const struct ppn_node_id *dead,
                               const struct ppn_vm_config *config, struct node_task *task);
 
 enum { NODE_TAKEOVER_LABEL = PPN_DOMAIN_MAX + 32 };
 
-/* "TCP port 80" or "domain example.org". */
+/* Writes "TCP port 80" or "domain example.org". */
 void node_takeover_port_label(const struct ppn_publication *publication,
                               char label[static NODE_TAKEOVER_LABEL]);

@@ -9,8 +9,6 @@
 #include "node/vms/directory.h"
 #include "ownership/record.h"
 
-/* ---- whether the copy is the VM's ---- */
-
 static bool was_rented(const struct node_pool *pool, const struct ppn_node_id *node)
 {
     return (admission_rights_last(pool->log, node) & PPN_RIGHT_RENTED) != 0;
@@ -38,8 +36,6 @@ enum vm_copy_verdict node_takeover_judge_copy(const struct node_flows *flows,
     }
     return vm_terms_judge_copy(&claim);
 }
-
-/* ---- its key ---- */
 
 enum node_key_outlook node_key_outlook(const struct keys_view *view, const struct ppn_vm_lock *lock,
                                        const struct ppn_node_id *runner,

@@ -27,7 +27,7 @@ struct drain {
     bool begun;  /* the present move has a task */
     struct ppn_instant patient_until;
     struct node_survey *survey;
-    struct ppn_failure answer; /* of the survey */
+    struct ppn_failure answer; /* the result of `survey` */
     struct os_timer timer;
 };
 
@@ -101,7 +101,7 @@ static void begin_waiting(struct drain *drain)
     drain->patient_until = ppn_after(os_now(drain->flows->pool->loop), ppn_seconds(PATIENCE_S));
 }
 
-/* Whether to try again. A VM is not found for a moment while it passes from one list to another. */
+/* Schedules a retry if it may help. A VM is briefly not found while it passes between two lists. */
 static bool waits(struct drain *drain, enum ppn_error error)
 {
     bool silent = error == PPN_ERROR_UNREACHABLE || error == PPN_ERROR_TIMEOUT ||
@@ -134,7 +134,7 @@ static bool has_vm(const json_t *list, const struct ppn_request_id *vm)
     return false;
 }
 
-/* The largest goes first: the small ones still fit into the gaps afterwards. */
+/* The largest VM goes first, because the small ones still fit into the gaps afterwards. */
 static bool consider(void *context, const struct node_vm *vm)
 {
     struct choice *choice = context;
@@ -316,7 +316,7 @@ static void cordon(struct drain *drain)
         post(drain, path, on_cordoned);
         return;
     }
-    pool->settings.cordoned = true; /* written before the next step, which is in the same store */
+    pool->settings.cordoned = true; /* stored before the next step, which uses the same store */
     node_settings_save(pool, NULL, NULL);
     node_tell_self(pool);
     take_next(drain);
@@ -350,7 +350,7 @@ static void cancel_move(struct drain *drain)
     on_move_cancelled(drain);
 }
 
-/* ---- the kind ---- */
+/* ---- the callbacks of the task ---- */
 
 static void go_on(void *context)
 {

@@ -16,9 +16,10 @@
 
 #include "node/tasks/tasks.h"
 
-/* Its context is the struct node_flows. */
+/* The context of this kind of task is the struct node_flows. */
 extern const struct node_task_kind node_drain_kind;
 
-/* Which VMs may be restarted, and which may go to a rented machine: true for all, or an array of ids. Both are taken over. */
+/* `may_restart` and `may_rent` say which VMs may be restarted, or go to a rented machine. Each is
+ * true for all VMs, or an array of ids. This takes ownership of both. */
 struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json_t *may_restart,
                                             json_t *may_rent);

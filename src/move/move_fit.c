@@ -35,7 +35,7 @@ void node_move_measure(const struct node_flows *flows, const struct vm_departure
     }
 }
 
-/* node: the target's name if the user gave it, else "". It replaces a pin. */
+/* `node` is the target's name if the user gave one, or "". It replaces the VM's pinned node. */
 static void describe(const struct node_pool *pool, const struct vm_record *record,
                      const struct wire_move_vm *vm, const char *node, struct ppn_demand *demand,
                      struct placement_request *request)
@@ -48,7 +48,7 @@ static void describe(const struct node_pool *pool, const struct vm_record *recor
     demand->vcpus = held.vcpus;
     demand->disk_default = false;
     demand->image_bytes = vm->image_bytes;
-    if (vm->disk_bytes > demand->disk_bytes) /* snapshots */
+    if (vm->disk_bytes > demand->disk_bytes) /* snapshots can make the files larger */
         demand->disk_bytes = vm->disk_bytes;
     *request = (struct placement_request){
         .demand = demand, .arch = "", .features_required = PPN_FEATURE_MOVE};
@@ -65,8 +65,8 @@ static void as_if_idle(struct ppn_load *load)
     load->memory_available_bytes = UINT64_MAX;
 }
 
-/* The VM's copy on the target goes when the VM is there, so the room by which it could grow is the
- * VM's. */
+/* A replica on the target is deleted when the VM arrives, so the VM may count on the space that is
+ * reserved for the replica to grow. */
 static void credit_copy(struct ppn_demand *demand, const struct wire_move_vm *vm)
 {
     if (vm->disk_bytes < demand->disk_bytes)
@@ -83,7 +83,7 @@ static size_t keep_targets(const struct node_pool *pool, const struct vm_record 
             (!ppn_node_id_is_zero(target) && !ppn_node_id_equal(&nodes[i].id, target)))
             continue;
         if (!record->want_running && nodes[i].load != NULL)
-            as_if_idle((struct ppn_load *)nodes[i].load); /* the view's own copy */
+            as_if_idle((struct ppn_load *)nodes[i].load); /* a private copy */
         nodes[kept++] = nodes[i];
     }
     return kept;
@@ -107,7 +107,7 @@ static enum ppn_error explain(const struct vm_record *record, const struct place
                     name, why);
 }
 
-/* A node that would be a better target than all that fit, and that gossip may wrongly take for dead. */
+/* Finds a node that gossip may wrongly take for dead, and that would beat all targets that fit. */
 static const struct placement_node *find_unheard(const struct node_pool *pool,
                                                  const struct ppn_node_id *asker,
                                                  const struct placement_row *rows, size_t fitting,
@@ -218,7 +218,7 @@ enum ppn_error node_move_fit(const struct node_flows *flows, const struct wire_m
     else if (vm_arrival_check(flows->host, record, &cause) != PPN_OK)
         why = cause.text;
     else if (vm_arrival_find(flows->host, &record->id) != NULL ||
-             has_room(flows, vm, record, room)) /* an earlier try holds the room, and gives it up */
+             has_room(flows, vm, record, room)) /* an earlier try holds the room */
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot take %s: %s", flows->pool->name,
                     record->config.name, why);

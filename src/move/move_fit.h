@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Whether a VM fits another node: as the source sees it, and as the target knows it. */
+/* Whether a VM fits another node: the source ranks candidates, and the target checks itself. */
 
 #include "move/core/move_codec.h"
 #include "node/pool/flows.h"
@@ -18,8 +18,8 @@ struct node_move_candidate {
 void node_move_measure(const struct node_flows *flows, const struct vm_departure *departure,
                        const struct ppn_demand *demand, struct wire_move_vm *vm);
 
-/* At the source: the best nodes first, or only `target` unless it is zero. NO_CANDIDATE says why
- * there is none. BUSY: none fits, or only rented ones, and gossip may be behind, because this node
+/* At the source: lists the best nodes first, or only `target` unless it is zero. NO_CANDIDATE says
+ * why there is none. BUSY: no unrented node fits, but gossip may be out of date, because this node
  * has just started or has not heard yet that `asker` is back. */
 enum ppn_error
 node_move_rank(const struct node_flows *flows, const struct vm_record *record,
@@ -28,24 +28,25 @@ node_move_rank(const struct node_flows *flows, const struct vm_record *record,
                struct node_move_candidate candidates[static NODE_MOVE_CANDIDATES_MAX],
                uint32_t *count, struct ppn_failure *failure) PPN_CHECK;
 
-/* At the target: reads the record, and checks the VM against the numbers of this moment. */
+/* At the target: parses the VM's record, and checks the VM against this node's present load. */
 enum ppn_error node_move_fit(const struct node_flows *flows, const struct wire_move_vm *vm,
                              struct vm_record *record, struct ppn_failure *failure) PPN_CHECK;
 
-/* Whether this member may send the VM, or ask for its move. UNAUTHORIZED: the VM is encrypted and the
- * member is away, so a thief may be bringing it to where it gets its key. A rented machine has no home:
- * the grant binds what comes from there. It gives its ciphertext also to a member that is not at home,
- * as a new machine is after a fire. */
+/* Checks whether this member may send the VM, or ask for its move. UNAUTHORIZED: the VM is
+ * encrypted and the member is away from home, so a thief may be bringing it to its key. Rented
+ * machines are exempt: they have no home, and the grant limits what comes from them. They also give
+ * their ciphertext to a member that is not at home, such as a new machine after a fire. */
 enum ppn_error node_move_check_home(const struct node_flows *flows,
                                     const struct ppn_vm_config *config,
                                     const struct ppn_node_id *member,
                                     struct ppn_failure *failure) PPN_CHECK;
 
-/* At the target: that, for source and issuer, and whether the record keeps to the grant (vm_terms.h). */
+/* At the target: runs node_move_check_home for the source and the issuer, and validates the record
+ * against the grant (vm_terms.h). */
 enum ppn_error node_move_check_terms(const struct node_flows *flows,
                                      const struct ppn_ownership_record *grant,
                                      const struct vm_record *record,
                                      struct ppn_failure *failure) PPN_CHECK;
 
-/* At the target: whether the VM's base image has to come first. */
+/* At the target: whether the VM's base image must be fetched first. */
 bool node_move_lacks_image(const struct node_flows *flows, const struct vm_record *record);

@@ -17,25 +17,25 @@
 #include "placement/placement.h"
 #include "vm/host/vm_file.h"
 
-/* Of a member without `operate`. The limit on its share counts only VMs that have arrived. */
+/* For a member without `operate`, whose share of this node counts only VMs that have arrived. */
 enum { ARRIVALS_OF_MEMBER_MAX = 1 };
 
 /* A node that has just started sees no room until it has measured itself. */
 enum { REOPEN_FOR_S = 30, REOPEN_EVERY_MS = 250 };
 
-/* Of the key of a row; the VM's id follows. */
+/* The key of a stored row is this prefix and the VM's id. */
 static const char prefix[] = "move/";
 enum { PREFIX_SIZE = sizeof(prefix) - 1 };
 
 struct move {
-    struct node_move_ins *ins; /* NULL: closed, and a write has yet to end */
+    struct node_move_ins *ins; /* NULL: the move is closed, but a write is pending */
     struct move *next;
     struct wire_move_row row; /* vm.record points to `text` */
     struct move_target core;
     struct node_move_pull pull;
     struct os_timer timer;
     struct ppn_instant reopen_until;
-    bool reopening; /* a restart came between its row and its folder */
+    bool reopening; /* the daemon restarted after storing the row, before making the folder */
     bool pumping, writing, accepting, lost;
     uint8_t text[];
 };
@@ -113,9 +113,7 @@ static struct move *add_move(struct node_move_ins *ins, const struct wire_move_r
     return move;
 }
 
-/* ---- work ---- */
-
-/* It comes after the row is written, so that no folder is without a row. */
+/* This runs after the row is written, so that no folder exists without a row. */
 static enum ppn_error open_arrival(struct move *move, struct ppn_failure *failure)
 {
     const struct node_flows *flows = move->ins->flows;
@@ -216,7 +214,7 @@ static void arrive(struct move *move)
     }
     struct ppn_vm_ownership ownership = node_ownership_of_grant(flows->pool, &move->row.grant);
     if (node_ownership_grant_state(flows->pool, &move->row.grant) != NODE_GRANT_RELEASED) {
-        ownership.node = (struct ppn_node_id){0}; /* like a copied folder, it has no signature */
+        ownership.node = (struct ppn_node_id){0}; /* unsigned, like a copied folder */
         ownership.standing = PPN_STANDING_SUPERSEDED;
     }
     if (move->core.arrival == MOVE_ARRIVAL_UNKNOWN)
@@ -227,7 +225,7 @@ static void arrive(struct move *move)
     vm_arrival_accept(move->pull.arrival, &ownership, on_arrived, move);
 }
 
-/* Memory was checked only for a VM that was offered as running. */
+/* A VM that was offered as stopped is refused, because no memory was checked for it. */
 static void listen_for_guest(struct move *move)
 {
     static const struct ppn_failure off = {PPN_ERROR_CONFLICT,
@@ -292,8 +290,8 @@ static void act(struct move *move, enum move_target_do action)
     }
 }
 
-/* No release will count any more. A promised copy may be the only one that is left, and its guest
- * may have run before a restart. So it arrives, for the trash. */
+/* Gives up a move whose release can no longer count. A promised copy may be the only one left, and
+ * its guest may have run before a restart. So it is accepted, and goes into the trash. */
 static void give_up(struct move *move)
 {
     move_target_superseded(&move->core);
@@ -344,7 +342,7 @@ static void pump(void *context)
     if (move->pumping || waits_for_room(move))
         return;
     move->pumping = true;
-    if (has_lost_its_source(move)) /* a promised move comes here for each of its reports */
+    if (has_lost_its_source(move)) /* checked at each periodic report of a promised move */
         give_up(move);
     while (move_target_next(&move->core, now(move), &action))
         act(move, action);
@@ -355,7 +353,7 @@ static void pump(void *context)
         os_timer_at(&move->timer, move_target_deadline(&move->core));
 }
 
-/* ---- the verdict ---- */
+/* ---- the ownership record that decides the move ---- */
 
 static void on_accepted(void *context, const struct ppn_ownership_record *record,
                         const struct ppn_failure *failure)
@@ -440,7 +438,7 @@ static void take_offer(struct node_move_ins *ins, const struct ppn_node_id *from
     while (earlier != NULL && !ppn_request_id_equal(&granted(earlier)->vm, &row.grant.record.vm))
         earlier = earlier->next;
     if (earlier != NULL && !move_target_is_over(&earlier->core)) {
-        /* Its source answers the report with a verdict. This offer is repeated. */
+        /* Settle the earlier move first: its source answers the report. This offer is repeated. */
         act(earlier, MOVE_TARGET_SEND);
         return;
     }
@@ -491,7 +489,7 @@ void node_move_ins_order(struct node_move_ins *ins, const struct ppn_node_id *fr
         move->lost = true;
     else if (order->kind == MOVE_ORDER_RELEASE)
         accept_release(move, &message->grant.record);
-    /* The answer to ABORT would be taken for a question. */
+    /* ABORT gets no status back, because the source could answer that with another ABORT. */
     if (order->kind == MOVE_ORDER_ABORT)
         move_target_superseded(&move->core);
     else
@@ -533,7 +531,7 @@ static bool restore(void *context, struct ppn_slice key, struct ppn_slice value,
     return true;
 }
 
-/* A clone or an import has the id of its task. */
+/* Whether an arrival is still in use. That of a clone or an import has the id of its task. */
 static bool is_needed(const struct node_move_ins *ins, const struct ppn_request_id *vm)
 {
     const struct node_pool *pool = ins->flows->pool;

@@ -8,10 +8,10 @@
 
 struct node_move_ins;
 
-/* Goes on with the stored ones. */
+/* Resumes the stored incoming moves. */
 enum ppn_error node_move_ins_open(const struct node_flows *flows, struct node_move_ins **ins,
                                   struct ppn_failure *failure) PPN_CHECK;
-/* Leaves their files and their QEMU. NULL is allowed. */
+/* The files and the waiting QEMU of each move stay for the next start. NULL is allowed. */
 void node_move_ins_close(struct node_move_ins *ins);
 
 void node_move_ins_order(struct node_move_ins *ins, const struct ppn_node_id *from,

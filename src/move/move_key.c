@@ -52,7 +52,7 @@ bool node_move_wait_cancel(struct node_move_wait *wait)
     return true;
 }
 
-/* The signature of the grant names both machines and this one move. */
+/* The claim contains the grant's signature, which binds it to both machines and this one move. */
 static struct ppn_slice claim(const struct ppn_ownership_record *move, enum node_move_end end,
                               uint8_t bytes[static CLAIM_SIZE])
 {
@@ -61,7 +61,7 @@ static struct ppn_slice claim(const struct ppn_ownership_record *move, enum node
     return ppn_slice(bytes, CLAIM_SIZE);
 }
 
-/* The VM is here or arrives here. NOT_FOUND: it needs no key. */
+/* Gets the key of a VM that is here or arriving. NOT_FOUND: no such VM, or it is not encrypted. */
 static enum ppn_error find_key(struct vm_host *host, const struct ppn_request_id *vm,
                                struct vm_key *key)
 {

@@ -12,7 +12,7 @@
 #include "os/os_loop.h"
 #include "vm/move/vm_departure.h"
 
-/* Asks for a key until it is here. The owner embeds it, and it starts as zeros. */
+/* Polls for a VM's key until this node has it. The caller embeds it, zeroed. */
 struct node_move_wait {
     struct os_timer timer;
     struct vm_host *host;
@@ -22,25 +22,25 @@ struct node_move_wait {
     void *context;
 };
 
-/* `done` comes once, from the loop, within NODE_MOVE_KEY_S. A refusal counts after `refusal_s`,
- * because a helper may just be starting. */
+/* `done` comes once, from the loop, within NODE_MOVE_KEY_S. A refusal is final only after
+ * `refusal_s`, because a key helper may just be starting. */
 enum { NODE_MOVE_KEY_S = 20 };
 void node_move_wait_begin(struct node_move_wait *wait, struct os_loop *loop, struct vm_host *host,
                           const struct ppn_vm_lock *lock, uint32_t refusal_s, vm_done_fn *done,
                           void *context);
-/* Returns whether it was waiting. `done` does not come. */
+/* Returns whether the wait was in progress. `done` is not called afterwards. */
 bool node_move_wait_cancel(struct node_move_wait *wait);
 
 enum node_move_end { NODE_MOVE_SOURCE, NODE_MOVE_TARGET };
 enum { NODE_MOVE_PROOF_SIZE = 1 + PPN_ASSIGNMENT_SIGNATURE + PPN_SEAL_OVERHEAD };
 
-/* The result is in `proof`. Empty: the VM is not encrypted, or this node lacks its key. */
+/* Returns a slice of `proof`, which is empty if the VM is plain or this node lacks its key. */
 struct ppn_slice node_move_prove(struct vm_host *host, const struct ppn_ownership_record *move,
                                  enum node_move_end end,
                                  uint8_t proof[static NODE_MOVE_PROOF_SIZE]);
-/* True also for a VM that is not encrypted. */
+/* Verifies the other end's proof. It also returns true for a VM that is not encrypted. */
 bool node_move_proven(struct vm_host *host, const struct ppn_ownership_record *move,
                       enum node_move_end end, struct ppn_slice proof);
-/* At the source: the status in the message. A target that listens without a proof cannot listen. */
+/* At the source: returns the message's status. LISTENING without a proof becomes CANNOT_LISTEN. */
 struct move_status node_move_believe(struct vm_host *host, const struct ppn_ownership_record *move,
                                      const struct wire_move *message);

@@ -8,7 +8,7 @@
 #include "node/pool/owners.h"
 #include "node/transfer/tunnel.h"
 
-/* It covers the target's pull of the small files, which comes first. */
+/* This includes the time for the target's pull of the pack, which comes first. */
 enum { TUNNEL_PATIENCE_S = 30 };
 
 _Static_assert(WIRE_MOVE_MAX + 0 <= WIRE_OPAQUE_MAX, "a message fits a frame");

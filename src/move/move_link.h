@@ -9,11 +9,11 @@
 
 #define NODE_MOVE_KIND "move"
 
-/* An order or a status. It may be lost. */
+/* Sends an order or a status. It may be lost. */
 void node_move_send(const struct node_flows *flows, const struct ppn_node_id *to,
                     const struct wire_move *message);
 
-/* With the answer, or with a failure: of the connection, or the one in the answer. */
+/* Gets the answer, or else a failure, which is the connection's or the one in the answer. */
 typedef void node_move_answer_fn(void *context, const struct wire_move *answer,
                                  const struct ppn_failure *failure);
 
@@ -31,15 +31,15 @@ enum ppn_error node_move_call(const struct node_flows *flows, struct node_move_c
                               struct ppn_duration patience, struct ppn_failure *failure) PPN_CHECK;
 void node_move_call_cancel(struct node_move_call *call);
 
-/* Sends one of the two, and ends the stream. */
+/* Sends `failure` if it is set, or else `answer`, and ends the stream. */
 void node_move_reply(struct node_exchange *exchange, const struct wire_move *answer,
                      const struct ppn_failure *failure);
 
-/* Whether the target of this move has given the VM on, and so has had all of it. Any other later
- * record may stem from an older copy that was taken by force. */
+/* Whether this move's target has moved the VM on, which proves that it received all of it. Any
+ * other later record may stem from an older copy that was taken by force. */
 bool node_move_went_on(const struct node_pool *pool, const struct ppn_ownership_record *move);
 
-/* What the source offers and the target asks for, with the number of the layer. */
+/* The files and streams of a move. A transfer's key is made from one of these and the layer. */
 enum node_move_key { NODE_MOVE_LAYER, NODE_MOVE_PACK, NODE_MOVE_MIRROR, NODE_MOVE_MEMORY };
 struct ppn_hash node_move_key(enum node_move_key what, const struct ppn_request_id *move,
                               uint32_t layer);
@@ -53,7 +53,7 @@ struct node_move_tunnels {
     } mirror, memory;
     bool settled; /* `ready` was called */
     struct ppn_failure failure;
-    void (*ready)(void *context); /* both are there, or `failure` is set */
+    void (*ready)(void *context); /* both tunnels are open, or `failure` is set */
     void *context;
 };
 
@@ -62,7 +62,7 @@ enum ppn_error node_move_tunnels_open(const struct node_flows *flows,
                                       struct node_move_tunnels *tunnels,
                                       const struct ppn_ownership_record *move, uint32_t layer,
                                       struct ppn_failure *failure) PPN_CHECK;
-/* After `ready`: copies of both sockets for QEMU, or the cause why there are none. */
+/* After `ready`, duplicates both sockets for QEMU, or returns why the tunnels failed. */
 enum ppn_error node_move_tunnels_take(const struct node_move_tunnels *tunnels, int *mirror_fd,
                                       int *memory_fd, struct ppn_failure *failure) PPN_CHECK;
 void node_move_tunnels_close(struct node_move_tunnels *tunnels);

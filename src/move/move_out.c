@@ -18,7 +18,7 @@
 
 enum {
     PROGRESS_MS = 100,
-    SEND_BASE_S = 120, /* a live switch may take this long, and as long as its memory needs at: */
+    SEND_BASE_S = 120, /* a live switch may take this long, plus its memory at SEND_BYTES_PER_S */
     KEEPER_WAIT_MS = 20,
     KEEPER_WAITS_MAX = 250,
     SEND_BYTES_PER_S = 1 << 20
@@ -66,8 +66,6 @@ static void fail(struct move *move, enum ppn_error code, const char *text)
     (void)ppn_fail(&failure, code, "%s", text);
     done(move, &failure);
 }
-
-/* ---- steps of the task ---- */
 
 static void on_saved(void *context, struct node_task *task, const struct ppn_failure *failure)
 {
@@ -252,7 +250,7 @@ static void on_released(void *context, const struct ppn_ownership_record *record
     done(move, failure);
 }
 
-/* Its keepers could start a VM that has been given away, so their term must have ended. */
+/* The VM's lease must end first, or its voters could start a VM that has been given away. */
 static void release(void *context)
 {
     struct move *move = context;
@@ -277,7 +275,7 @@ static void release(void *context)
         done(move, &failure);
 }
 
-/* The step only tells people: the ownership record decides after a restart. */
+/* This step only informs people. After a restart the ownership record decides. */
 static void on_handed_over(void *context, struct node_task *task, const struct ppn_failure *failure)
 {
     (void)context;
@@ -322,7 +320,7 @@ static void on_merged(void *context, const struct ppn_failure *failure)
 static void stay(struct move *move)
 {
     withdraw(move);
-    /* A copy that is no longer the VM must not go on; it is put into the trash. */
+    /* If another node has taken the VM, the guest must not resume; its disk goes to the trash. */
     if (move->departure == NULL ||
         node_ownership_grant_state(move->flows->pool, &move->stored.grant) != NODE_GRANT_OPEN)
         done(move, NULL);
@@ -342,7 +340,7 @@ static void free_move(struct move *move)
     free(move);
 }
 
-/* NULL: nobody has the VM, or this node was away and may not have heard of a takeover yet. */
+/* Returns NULL if nobody has the VM, or if this node may have missed a takeover while away. */
 static const char *owner_name(const struct move *move, char scratch[static PPN_FINGERPRINT_TEXT])
 {
     const struct node_pool *pool = move->flows->pool;
@@ -507,7 +505,7 @@ static void pump(void *context)
     }
 }
 
-/* ---- the kind of task ---- */
+/* ---- the callbacks of the task ---- */
 
 static void start(void *context, struct node_task *task)
 {

@@ -7,7 +7,7 @@
 #include "node/pool/flows.h"
 #include "node/tasks/tasks.h"
 
-/* Its context is the struct node_flows. */
+/* The context of this kind of task is the struct node_flows. */
 extern const struct node_task_kind node_move_kind;
 
 void node_move_out_status(const struct node_flows *flows, const struct ppn_node_id *from,

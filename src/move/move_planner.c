@@ -21,7 +21,7 @@
 
 enum {
     QUESTIONS_MAX = 2 * PPN_VMS_MAX,
-    QUESTIONS_OF_MEMBER_MAX = 4, /* without `operate`; a probe starts a QEMU */
+    QUESTIONS_OF_MEMBER_MAX = 4, /* for members without `operate`, since a probe starts a QEMU */
     PROBE_PATIENCE_S = 30,
     KEY_REFUSAL_S = 2
 };
@@ -40,7 +40,7 @@ struct node_move_question {
     const struct node_flows *flows;
     struct node_move_question *next;
     struct ppn_node_id asker;
-    struct wire_move asked; /* its slices are gone after the first call */
+    struct wire_move asked; /* its slices are valid only during node_move_planner_ask */
     struct wire_move answer;
     node_move_answer_fn *done;
     void *context;
@@ -51,16 +51,16 @@ struct node_move_question {
 
     struct node_vm vm;
     struct vm_record record;
-    char *text; /* of the record, without its secret */
+    char *text; /* the record as text, without the login secret */
     struct wire_move_vm offered;
     struct vm_departure *departure;
     struct vm_machine machine;
     bool runs, chosen, chosen_rented;
-    char not_live[MOVE_TEXT_MAX + 1]; /* whatever the target */
+    char not_live[MOVE_TEXT_MAX + 1]; /* why no target could take the VM live, or "" */
     struct node_move_candidate candidates[NODE_MOVE_CANDIDATES_MAX];
     uint32_t candidate_count, tried;
     struct node_reach_notes notes; /* for the candidate that is asked */
-    struct ppn_failure refusal;    /* of the best candidate */
+    struct ppn_failure refusal;    /* why the best candidate refused */
     struct node_move_call call;
 };
 
@@ -110,7 +110,7 @@ static void fit_guest(void *context, const struct ppn_failure *no_key)
         on_fitted(question, &failure);
 }
 
-/* A VM that is off, or waits for its key already, loses nothing where there is none. */
+/* A VM that is off, or already waits for its key, loses nothing on a node without the key. */
 static bool needs_key(const struct node_move_question *question)
 {
     const struct vm_record *record = &question->record;
@@ -161,7 +161,7 @@ static void answer_with_task(void *context, struct node_task *task,
     json_decref(json);
 }
 
-/* True: it has answered, because this node has a task with that id. */
+/* Answers with the existing task if this node has one with that id, and then returns true. */
 static bool answer_again(struct node_move_question *question)
 {
     static const struct ppn_failure other = {PPN_ERROR_CONFLICT,
@@ -178,7 +178,7 @@ static bool answer_again(struct node_move_question *question)
     return true;
 }
 
-/* As node_task_begin, for a wish whose plan and grant were checked. */
+/* Works like node_task_begin, for a move whose plan and grant have been checked. */
 static enum ppn_error begin_task(const struct node_flows *flows, const struct ppn_vm_grant *grant,
                                  const struct move_wish *wish, const struct move_plan *plan,
                                  const char *vm_name, node_task_fn *begun, void *context,
@@ -393,7 +393,7 @@ static enum ppn_error read_vm(struct node_move_question *question, struct ppn_fa
     free(secret);
     if (question->text == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    if (!record->served && status.running) /* its request may still go to another node */
+    if (!record->served && status.running) /* its `ppn run` may still go to another node */
         return ppn_fail(failure, PPN_ERROR_BUSY, "%s has not started yet; try again when it has",
                         record->config.name);
     question->runs = status.running;

@@ -14,10 +14,10 @@ struct node_move_planner {
     struct node_move_question *questions;
 };
 
-/* PLAN, START, FIND or PROBE of this member, or of this node. `done` comes once, perhaps from inside
- * the call. */
+/* Answers a PLAN, START, FIND or PROBE from `asker`, which may be this node. `done` comes once,
+ * perhaps from inside the call. */
 void node_move_planner_ask(struct node_move_planner *planner, const struct ppn_node_id *asker,
                            const struct wire_move *message, node_move_answer_fn *done,
                            void *context);
-/* After node_tasks_close. Open questions fail. */
+/* Call it after node_tasks_close. Open questions fail. */
 void node_move_planner_close(struct node_move_planner *planner);

@@ -58,7 +58,7 @@ static void fetch_image(struct node_move_pull *pull)
     node_files_fetch(pull->flows->images, &demand, &pull->move->from, &caller);
 }
 
-/* The source may be retired after the move, and the image's name with it. */
+/* Copy the image's names too, or they would be lost if the source is retired after the move. */
 static void name_image(struct node_move_pull *pull)
 {
     const struct vm_record *record = vm_arrival_record(pull->arrival);
@@ -121,7 +121,7 @@ static void unpack(struct node_move_pull *pull)
     vm_arrival_unpack(pull->arrival, proceed, pull);
 }
 
-/* The plan has got it, but this machine may have lost its power since. */
+/* The key was fetched for the plan, but this machine may have lost power since. */
 static void await_key(struct node_move_pull *pull)
 {
     const struct ppn_vm_config *config = &vm_arrival_record(pull->arrival)->config;

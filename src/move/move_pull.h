@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The target's two long pieces of work: to bring a layer into the arriving VM, and to make it ready
- * for a live switch. */
+/* The target's two long operations: pulling a layer into the arriving VM, and preparing for a live
+ * switch. */
 
 #include "move/move_key.h"
 #include "move/move_link.h"
@@ -16,9 +16,9 @@ struct node_move_pull {
     const struct node_flows *flows;
     const struct ppn_ownership_record *move;
     struct vm_arrival *arrival;
-    uint64_t image_bytes, disk_bytes;    /* as offered */
-    struct vm_machine machine;           /* for `listen` */
-    uint8_t proof[NODE_MOVE_PROOF_SIZE]; /* likewise; the source's */
+    uint64_t image_bytes, disk_bytes;    /* as the source's OFFER states them */
+    struct vm_machine machine;           /* for node_move_pull_listen */
+    uint8_t proof[NODE_MOVE_PROOF_SIZE]; /* the source's proof of the key, likewise */
     struct move_target *progress;
     vm_done_fn *done; /* once for each piece of work; perhaps from inside the call */
     void *context;
@@ -33,7 +33,7 @@ struct node_move_pull {
 
 void node_move_pull_layer(struct node_move_pull *pull, uint32_t layer, bool last);
 void node_move_pull_listen(struct node_move_pull *pull, uint32_t layer);
-/* The work fails soon. */
+/* Makes the work in progress fail soon. */
 void node_move_pull_interrupt(struct node_move_pull *pull);
-/* `done` does not come any more. */
+/* `done` is not called afterwards. */
 void node_move_pull_close(struct node_move_pull *pull);

@@ -16,7 +16,7 @@ json_t *node_move_state_json(const struct node_move_state *state)
     enum ppn_error error = wire_vm_grant_encode(&state->grant, &writer);
     PPN_ASSERT(error == PPN_OK);
     ppn_hex(bytes, ppn_written(&writer).size, grant);
-    /* A sentence that was cut may end inside a character, which JSON does not take. */
+    /* A truncated message may end inside a UTF-8 character, which JSON does not allow. */
     memcpy(text, record->failure.text, sizeof(text));
     for (char *at = text; *at != '\0'; at++)
         if ((unsigned char)*at > '~')

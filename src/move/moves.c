@@ -16,7 +16,7 @@ enum {
     PLAN_PATIENCE_S = 300 /* the source may wait for each candidate in turn */
 };
 
-/* What this node asks for, with PLAN and then START, or with FIND for a move that is done. */
+/* A move that this node asks for: with PLAN and then START, or with FIND if it is already done. */
 struct request {
     struct node_moves *moves;
     struct request *next;
@@ -28,7 +28,7 @@ struct request {
     struct ppn_node_id asked;
     struct node_move_call call;
     struct os_closure begin;
-    node_move_fn *done; /* NULL: forgotten */
+    node_move_fn *done; /* NULL after node_moves_forget */
     void *context;
 };
 
@@ -78,7 +78,7 @@ static void ask(struct request *request, const struct ppn_node_id *node, struct 
         on_answer(request, NULL, &failure);
 }
 
-/* Signing also tells whether this node has the right, so a plan alone is signed too, and dropped. */
+/* Signing also checks this node's right, so a dry run signs a grant too, and drops it. */
 static enum ppn_error sign(const struct request *request, const struct ppn_node_id *target,
                            struct ppn_vm_grant *grant, struct ppn_failure *failure)
 {
@@ -98,7 +98,7 @@ bool node_move_rents(const struct node_pool *pool, const struct ppn_node_id *sou
     return is_rented(pool, target) && !is_rented(pool, source);
 }
 
-/* What a provider has read cannot be taken back, so placement alone does not decide that. */
+/* What a provider has read cannot be taken back, so a rented target needs the user's consent. */
 static enum ppn_error check_consent(const struct request *request, const struct ppn_node_id *target,
                                     struct ppn_failure *failure)
 {

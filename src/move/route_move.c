@@ -74,7 +74,7 @@ static void on_gone(void *context, struct api_request *request)
     free(waiter);
 }
 
-/* False: the request was answered. */
+/* Resolves the VM and the target. Returns false if it answered the request with an error. */
 static bool find(const struct node_call *call, struct node_vm *vm)
 {
     struct arguments *arguments = call->arguments;

@@ -12,7 +12,7 @@ static uint32_t rank_of(const struct ownership_listing *listing, bool by_name)
 
 enum pick { OLD, NEW, UNCLEAR };
 
-/* Chooses between two statements of equal rank. */
+/* Chooses between two listings of equal rank. */
 static enum pick pick(const struct ownership_listing *old, const struct ownership_listing *new,
                       bool for_person)
 {

@@ -151,8 +151,8 @@ uint64_t ownership_next_epoch(const struct ppn_vm_ownership *copy,
     return (highest != NULL && highest->epoch > epoch ? highest->epoch : epoch) + 1;
 }
 
-/* After a claim the log has an entry with the copy's attempt, or will get one. It must not cancel
- * the assignment of the target. */
+/* After a claim the admission log has, or will get, an entry with the copy's attempt. The attempt
+ * rises so that this entry does not cancel the target's assignment. */
 uint32_t ownership_move_attempt(const struct ppn_vm_ownership *copy,
                                 const struct ppn_ownership_record *highest)
 {
@@ -185,7 +185,7 @@ bool ownership_grant_expired(const struct ppn_ownership_record *grant, int64_t n
     return grant->granted_unix_ms < now_unix_ms - (int64_t)OWNERSHIP_GRANT_LIFE_S * 1000;
 }
 
-/* A holder releases once for each epoch, but force does not ask it. */
+/* An owner releases only once in each epoch, but a forced record is made without asking it. */
 bool ownership_may_have_released(const struct ppn_ownership_record *grant,
                                  const struct ppn_ownership_record *highest)
 {

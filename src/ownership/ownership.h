@@ -4,10 +4,10 @@
 /* WHO HAS A VM
  *
  * A VM may have copies on several machines: after a move, in the trash, from a backup. One of them
- * is the VM, and only that one may run. Each copy knows its epoch and its node. Fleet makes epoch 1;
+ * is the VM, and only that one may run. Each copy knows its epoch and node. Epoch 1 has no record;
  * each later epoch has a signed record, and every member keeps the highest (table.h).
  *
- *                   move: a grant, and the holder's release
+ *                   move: a grant, and the owner's release
  *                  +---------------------------------------+
  *                  v                                       |
  *   fleet --> A HAS IT, epoch e --------------------> B HAS IT, e+1 --- B deletes it --> ENDED
@@ -19,19 +19,19 @@
  * INVARIANTS
  *   1. A copy starts only if ownership_judge allows it, at that moment.
  *   2. A release or a claim is on the signer's disk before anybody sees it, and before a copy
- *      starts on its account. While it is being written the signer's copy does not start.
- *   3. A node's highest record of a VM never falls, and a copy that gave way says so itself.
+ *      starts because of it. While it is being written the signer's copy does not start.
+ *   3. A node's highest record of a VM never goes back. A copy that lost the VM stores that itself.
  *   4. So without force, two copies never run, and never an older one after a newer one.
  *   5. A record needs the right `operate`: at its issuer, or for a move at its source. So a rented
  *      machine gives and receives VMs, and never takes one: another signs its takeover.
  *
- * FORCE cannot keep invariant 4, because the old holder is not asked. If that machine is not off but
+ * FORCE cannot keep invariant 4, because the old owner is not asked. If that machine is not off but
  * cut off, or starts again without a network, its copy runs until it hears of the record. It then
  * ends at once, and stays in the trash for a week. When all members can talk, at most one copy runs.
  *
  * WHAT CAN FAIL
  *   power fails while a release is written   The record is there or not; the source reads which.
- *   ... between a claim and its copy's file  The copy is still foreign, and is claimed again.
+ *   ... between a claim and its copy's file  The copy is still unclaimed, and is claimed again.
  *   a record is lost, late or doubled        Tables are compared; the order does not matter.
  *   two records have one epoch               Only after force: ownership_compare picks the same one
  *                                            everywhere. The loser's copy is superseded.
@@ -40,7 +40,7 @@
  *                                            `operate` passes it on. Nothing new is accepted.
  *   a thief signs the highest epoch          The limit rises with the log, so his revocation makes
  *                                            room for a record above his.
- *   a node of 0.2.0 forces                   It writes the log, which is an input here.
+ *   a node of 0.2.0 uses force               It writes the admission log, which is an input here.
  *
  * Pure. The caller looks up identities, rights and signatures, and passes the results. */
 
@@ -53,34 +53,34 @@
 
 enum ownership_log { OWNERSHIP_LOG_SILENT, OWNERSHIP_LOG_TAKEN, OWNERSHIP_LOG_LOST };
 
-/* "Here" is the machine of the copy, with any of its identities. */
+/* The facts about one copy of a VM. "Here" is its machine, under any of its identities. */
 struct ownership_copy {
     const struct ppn_vm_ownership *says;
     bool signed_here; /* its assignment is for this machine */
     bool in_pool;     /* false: the machine has not joined a pool, so nobody can object */
     bool writing;     /* a release or a claim of this VM is on its way to the disk */
-    const struct ppn_ownership_record *record; /* the highest; NULL: none */
-    bool record_here, record_from_here;        /* its `node`; its `from` */
-    enum ownership_log log; /* whether an entry of the log cancels its assignment */
+    const struct ppn_ownership_record *record; /* the VM's highest, or NULL */
+    bool record_here, record_from_here;        /* the record's `node`, or its `from`, is here */
+    enum ownership_log log; /* whether an entry of the admission log cancels its assignment */
 };
 
 enum ownership_verdict {
     OWNERSHIP_MAY_RUN,
     OWNERSHIP_WRITING,
     OWNERSHIP_UNCLAIMED, /* it may run after a claim */
-    OWNERSHIP_TOO_NEW,   /* its record has terms that this version cannot keep */
+    OWNERSHIP_TOO_NEW,   /* its record has an extension that this version does not know */
     OWNERSHIP_MOVED,     /* these three belong in the trash */
     OWNERSHIP_TAKEN,
     OWNERSHIP_LOST
 };
 
 enum ownership_verdict ownership_judge(const struct ownership_copy *copy);
-/* For people; at most PPN_REASON_MAX long. */
+/* Returns the reason to show to people. It has at most PPN_REASON_MAX characters. */
 const char *ownership_verdict_text(enum ownership_verdict verdict);
-/* HELD, unless the copy belongs in the trash. */
+/* Returns PPN_STANDING_HELD, unless the verdict sends the copy to the trash. */
 enum ppn_vm_standing ownership_standing(enum ownership_verdict verdict);
 
-/* ---- may this foreign copy be claimed? ---- */
+/* ---- may a folder that was copied from another machine be claimed? ---- */
 
 enum ownership_holder {
     OWNERSHIP_HOLDER_NONE, /* the VM was removed or lost, or its machine is no member any more */
@@ -89,9 +89,9 @@ enum ownership_holder {
 };
 
 struct ownership_claimant {
-    enum ownership_holder holder; /* another machine */
-    bool wanted;                  /* the copy should run */
-    bool forgotten; /* it was here while the holder was on, and nobody has started it since */
+    enum ownership_holder holder; /* the state of the machine that owns the VM */
+    bool wanted;                  /* the copied folder says that the VM should run */
+    bool forgotten; /* it was seen while the owner was on, and nobody has started it since */
     bool outdated;  /* a newer disk is in the trash, and nobody has asked for this copy */
 };
 
@@ -101,10 +101,10 @@ enum ownership_claim ownership_may_claim(const struct ownership_claimant *claima
 
 /* ---- does this record count? ---- */
 
-/* The rights are those of today, by the log of the node that decides. */
+/* The rights are the present ones, according to the admission log of the deciding node. */
 struct ownership_signers {
     uint32_t issuer_rights, from_rights;
-    bool vouched;        /* a member with `operate` has accepted it, or this node its grant */
+    bool vouched; /* a member with `operate` accepted the record, or this node accepted its grant */
     bool may_have_ended; /* ownership_table_may_have_ended */
     uint32_t log_entries;
 };
@@ -115,16 +115,16 @@ enum ownership_fault {
     OWNERSHIP_EPOCH_TOO_HIGH,
     OWNERSHIP_NO_RIGHT,
     OWNERSHIP_TOO_OLD,
-    OWNERSHIP_NOT_HOLDER, /* these two: only ownership_check_release */
+    OWNERSHIP_NOT_HOLDER, /* only ownership_check_release returns this and the next */
     OWNERSHIP_STALE
 };
 
 uint64_t ownership_epoch_limit(uint32_t log_entries);
-/* All but the signatures. It also fits a grant. */
+/* Checks everything but the signatures. It also works on a grant that is not released yet. */
 enum ownership_fault ownership_check(const struct ppn_ownership_record *record,
                                      const struct ownership_signers *signers);
-/* Whether the holder may release this copy on this grant. `highest` is its table's record, also if
- * the log overrules it. */
+/* Checks whether the owner may release this copy under this grant. `highest` is the record in the
+ * owner's table, even if the admission log overrules it. */
 enum ownership_fault ownership_check_release(const struct ownership_copy *copy,
                                              const struct ppn_ownership_record *highest,
                                              const struct ppn_ownership_record *grant);
@@ -134,10 +134,10 @@ const char *ownership_fault_text(enum ownership_fault fault);
 
 uint64_t ownership_next_epoch(const struct ppn_vm_ownership *copy,
                               const struct ppn_ownership_record *highest);
-/* The attempt of the assignment after a move. Moves in a row keep it, because it has 16 bits. */
+/* Returns the assignment's attempt after a move. It has only 16 bits, so moves in a row keep it. */
 uint32_t ownership_move_attempt(const struct ppn_vm_ownership *copy,
                                 const struct ppn_ownership_record *highest);
-/* The same after a takeover: above all that the old node can have. */
+/* Returns the attempt after a takeover, which is higher than any that the old owner can have. */
 uint32_t ownership_takeover_attempt(const struct ppn_vm_ownership *copy,
                                     const struct ppn_ownership_record *highest);
 
@@ -148,12 +148,12 @@ enum ownership_grant_state {
 };
 enum ownership_grant_state ownership_grant_state(const struct ppn_ownership_record *grant,
                                                  const struct ppn_ownership_record *highest);
-/* A target lets no move begin with an older grant. It is a day, because clocks differ. */
+/* A target refuses to begin a move with an older grant. The limit is long because clocks differ. */
 enum { OWNERSHIP_GRANT_LIFE_S = 24 * 3600 };
 bool ownership_grant_expired(const struct ppn_ownership_record *grant, int64_t now_unix_ms);
-/* For an overtaken grant: whether it may have been released before that. */
+/* Whether a grant that a higher record has overtaken may have been released before that. */
 bool ownership_may_have_released(const struct ppn_ownership_record *grant,
                                  const struct ppn_ownership_record *highest);
 
-/* What the copy at the record's node says about itself. */
+/* Returns the ownership that the record's node stores with the VM. */
 struct ppn_vm_ownership ownership_of_record(const struct ppn_ownership_record *record);

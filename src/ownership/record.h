@@ -23,16 +23,16 @@ bool ownership_signed(const struct ppn_hash *network, const struct ppn_ownership
 
 struct ppn_hash ownership_naming(const char *name, const char *group);
 
-/* The one term that an extension can have in this version: the VM is encrypted, with the key of this
- * id. Zeros stand for a VM that is not, whose extension is empty. `record` of the reader may be NULL. */
+/* This version knows one extension: the id of the key of an encrypted VM. A key id of zeros stands
+ * for a plain VM, whose extension is empty. ownership_key_id accepts a NULL record. */
 void ownership_set_key_id(struct ppn_ownership_record *record,
                           const uint8_t key_id[static PPN_KEY_ID_SIZE]);
 void ownership_key_id(const struct ppn_ownership_record *record,
                       uint8_t key_id[static PPN_KEY_ID_SIZE]);
-/* False: the extension has terms of a later version. */
+/* Returns false if a later version of PPN wrote an extension that this one cannot obey. */
 bool ownership_terms_known(const struct ppn_ownership_record *record);
 
-/* Whether its fields fit its kind. */
+/* Whether the record's fields are in range and consistent with its kind. */
 bool ownership_well_formed(const struct ppn_ownership_record *record);
 
 /* Positive if `a` wins over `b`, negative if `b` wins, 0 if they say the same. Every node gets the
@@ -41,5 +41,5 @@ int ownership_compare(const struct ppn_ownership_record *a, const struct ppn_own
 /* Whether both come from one grant. */
 bool ownership_same_grant(const struct ppn_ownership_record *a,
                           const struct ppn_ownership_record *b);
-/* Equal for records that say the same. */
+/* Returns a hash that is equal for all records that ownership_compare finds equal. */
 uint64_t ownership_digest(const struct ppn_ownership_record *record);

@@ -58,7 +58,7 @@ static bool ended_before(const struct ppn_ownership_record *a, const struct ppn_
     return memcmp(a->vm.bytes, b->vm.bytes, sizeof(a->vm.bytes)) < 0;
 }
 
-/* There must be an ended row. */
+/* Returns the index of the row that ended first. The table must have an ended row. */
 static uint32_t first_ended(const struct ownership_table *table)
 {
     uint32_t first = table->count;

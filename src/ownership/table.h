@@ -25,10 +25,10 @@ enum {
 
 struct ownership_row {
     struct ppn_ownership_record record;
-    bool unwritten; /* for the user of the table; false after each change */
+    bool unwritten; /* the caller sets it until the row is stored; each change clears it */
 };
 
-/* Zero is an empty table. */
+/* A zeroed struct is an empty table. */
 struct ownership_table {
     struct ownership_row **rows; /* by ascending id */
     uint32_t count, capacity, ended;
@@ -45,7 +45,7 @@ struct ownership_row *ownership_table_row(const struct ownership_table *table,
 const struct ppn_ownership_record *ownership_table_find(const struct ownership_table *table,
                                                         const struct ppn_request_id *vm);
 
-/* The index of the first row from `at` on whose bucket has another digest; `count` if none has. */
+/* Finds the first row from `at` on whose bucket has a different digest. Returns `count` if none. */
 uint32_t ownership_table_differing(const struct ownership_table *table,
                                    const uint64_t digests[static OWNERSHIP_BUCKETS], uint32_t at);
 
@@ -62,7 +62,7 @@ enum ownership_news {
 enum ownership_news ownership_table_news(const struct ownership_table *table,
                                          const struct ppn_ownership_record *record);
 
-/* Keeps the record if it is higher than the table's. The limits for living VMs are the caller's to
- * check, with ownership_table_news. Returns true if the row of `*dropped` had to go. */
+/* Stores the record if it is higher than the table's. The caller first checks the limits on living
+ * VMs with ownership_table_news. Returns true if that evicted the row of `*dropped`. */
 bool ownership_table_put(struct ownership_table *table, const struct ppn_ownership_record *record,
                          struct ppn_request_id *dropped);

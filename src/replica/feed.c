@@ -23,15 +23,15 @@
 
 enum {
     CHOOSE_MS = 5000,
-    /* After a change of hands, members with an old copy get this long to say so. */
+    /* After the VM changed hands, members get this long to report an old replica. */
     TELL_PATIENCE_MS = 3000,
     SUMS_PATIENCE_S = 60,
-    SUMS_SHARE = 512, /* a table is smaller than this part of the disk */
+    SUMS_SHARE = 512, /* a table is smaller than the disk divided by this */
     SUMS_MIN_BYTES = 1 << 20,
     KEY_SIZE = sizeof(NODE_FEED_KEY) - 1 + PPN_REQUEST_ID_SIZE
 };
 
-/* A write outlives a feed that is freed. */
+/* A store write can outlive its feed, which then sets `feed` to NULL. */
 struct feed_write {
     struct node_feed *feed;
 };
@@ -68,7 +68,7 @@ void node_feed_notice(struct node_feed *feed, const struct vm_record *record)
     bool want_running = record->want_running || (feed->want_running && has_task(feed));
     if (record->config.revision == feed->revision && want_running == feed->want_running)
         return;
-    /* The holder judges sums and increments by the key that the round's ASK has named. */
+    /* The holder checks checksums and increments against the key id in the round's ASK. */
     if (memcmp(feed->key_id, record->config.lock.key_id, PPN_KEY_ID_SIZE) != 0)
         replica_source_restart(&feed->core, node_replica_now_ms());
     memcpy(feed->key_id, record->config.lock.key_id, PPN_KEY_ID_SIZE);
@@ -375,7 +375,7 @@ static void choose(struct node_feed *feed, const struct ppn_vm_info *info, int64
                                                : node_member_name(pool, &core->holder, scratch));
 }
 
-/* Its holder answers BUSY meanwhile, which the core does not keep. */
+/* The holder answers BUSY until this machine is unlocked, and the core does not record BUSY. */
 static bool waits_for_unlock(const struct node_feed *feed)
 {
     const struct node_flows *flows = feed->flows;
@@ -414,7 +414,7 @@ void node_feed_describe(const struct node_feed *feed, struct ppn_protection_stat
     memcpy(status->copy_note, feed->shown.copy_note, sizeof(status->copy_note));
 }
 
-/* The clock may have been set back since the stamp. Whole seconds keep the result steady. */
+/* Corrects for a clock that was set back since stamp(). Whole seconds keep the result steady. */
 static int64_t shown_unix_ms(const struct node_feed *feed)
 {
     int64_t age_ms = node_replica_now_ms() - feed->core.data_ms;
@@ -468,8 +468,6 @@ static void pump(void *context)
     show(feed, info.config.protection.copy != PPN_COPY_OFF, now_ms);
 }
 
-/* ---- begin and end ---- */
-
 struct node_feed *node_feed_new(const struct node_flows *flows, const struct ppn_request_id *vm,
                                 const struct wire_replica_row *row)
 {
@@ -510,7 +508,7 @@ void node_feed_free(struct node_feed *feed, bool forget)
     withdraw(feed);
     os_defer_cancel(feed->flows->pool->loop, &feed->pump);
     if (!forget && feed->write == NULL && !ppn_node_id_is_zero(&feed->core.good))
-        save(feed); /* its time, for the next start */
+        save(feed); /* stores the replica's time for the next start */
     if (feed->write != NULL)
         feed->write->feed = NULL;
     if (forget) {

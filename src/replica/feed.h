@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The shell of replica/core/replica_source.h for one VM of this node: it takes increments, offers them,
- * and stores who has a copy. */
+/* A feed is the shell around replica/core/replica_source.h for one VM of this node. It takes
+ * increments, offers them to the holder, and stores who has a replica. */
 
 #include "base/vm.h"
 #include "replica/replica_link.h"
@@ -15,9 +15,9 @@ struct node_feed {
     struct ppn_request_id vm;
     char name[PPN_NAME_MAX + 1];
     struct replica_source core;
-    bool removed; /* a person removed the VM, so all its copies go */
-    bool active;  /* false: this node cannot speak for the VM now, and sends nothing */
-    /* `good` and `holder` as they were stored; zero: nobody. They may have taken the VM since. */
+    bool removed; /* a person removed the VM, so all its replicas go */
+    bool active;  /* false while it is unclear who owns the VM; it then sends nothing */
+    /* `good` and `holder` as stored at the start, or zero. They may have taken the VM since. */
     struct ppn_node_id earlier[2];
     struct os_closure pump;
     struct feed_write *write;
@@ -37,23 +37,23 @@ struct node_feed {
 
     struct vm_track_round *round;
     struct node_pull *pull;
-    struct replica_point base, offered; /* of the round; zero: no file is offered */
+    struct replica_point base, offered; /* points of this round; `offered` is zero without a file */
     bool resync, has_pack;
     uint64_t offered_bytes;
     int64_t offered_ms;
 };
 
-#define NODE_FEED_KEY "replica/" /* and the VM's id, in the table `meta` */
+#define NODE_FEED_KEY "replica/" /* followed by the VM's id, in the table `meta` */
 
 /* `row` is what was stored, or has only the epoch. NULL: out of memory. */
 struct node_feed *node_feed_new(const struct node_flows *flows, const struct ppn_request_id *vm,
                                 const struct wire_replica_row *row);
-/* With `forget` its row and the VM's bitmaps go too. */
+/* With `forget`, the stored row and the VM's bitmaps are deleted too. */
 void node_feed_free(struct node_feed *feed, bool forget);
 
 /* Carries out what the core wants, before the loop sleeps. */
 void node_feed_wake(struct node_feed *feed);
-/* The VM has changed: begins a round now, and publishes its time when it ends. */
+/* Begins a round now because the VM has changed, and publishes the replica's time when it ends. */
 void node_feed_hurry(struct node_feed *feed);
 /* Calls node_feed_hurry if a person has changed the record since the last call. */
 void node_feed_notice(struct node_feed *feed, const struct vm_record *record);

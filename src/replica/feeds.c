@@ -12,7 +12,7 @@
 enum standing {
     HERE,
     REMOVED, /* by a person */
-    LEFT,    /* the VM is another node's, or lost: its copies are not this node's to drop */
+    LEFT,    /* the VM is another node's, or lost, so this node must not drop its replicas */
     UNSURE   /* its folder is missing or damaged, or it is changing hands */
 };
 
@@ -58,7 +58,7 @@ static enum standing standing_of(const struct node_flows *flows, const struct pp
         node_ownership_judge(flows->ownership, &info->id, &info->config, &info->ownership) !=
             OWNERSHIP_MAY_RUN)
         return UNSURE;
-    /* The copy goes while the guest still shuts down, or a takeover would bring the VM back. */
+    /* Drop the replica even while the guest shuts down, or a takeover would bring the VM back. */
     const struct vm_record *record = vm_host_record(flows->host, &info->id);
     return trashed || (record != NULL && record->removing) ? REMOVED : HERE;
 }
@@ -73,7 +73,7 @@ static void set_removed(struct node_feed *feed, bool removed)
     node_feed_hurry(feed);
 }
 
-/* False: it has nothing more to do. */
+/* Updates the feed from its VM. Returns false if the feed has nothing more to do. */
 static bool review(struct node_feed *feed)
 {
     const struct node_flows *flows = feed->flows;
@@ -145,7 +145,7 @@ struct node_feed *node_feeds_current(struct node_feeds *feeds, const struct ppn_
     return feed != NULL && review(feed) ? feed : NULL;
 }
 
-/* A VM that is purged at once is never seen in the trash. */
+/* This call is needed because a VM that is purged at once is never seen in the trash. */
 void node_feeds_removed(struct node_feeds *feeds, const struct ppn_request_id *vm)
 {
     struct node_feed *feed = node_feeds_find(feeds, vm);
@@ -157,7 +157,7 @@ void node_feeds_removed(struct node_feeds *feeds, const struct ppn_request_id *v
     node_feeds_touch(feeds);
 }
 
-/* A copy tells of itself although its VM wants none, or has not quite arrived here. */
+/* Makes a feed for a reported replica whose VM wants none, or has not quite arrived here. */
 static struct node_feed *add_for_stray(struct node_feeds *feeds, const struct ppn_request_id *vm)
 {
     const struct node_pool *pool = feeds->flows->pool;
@@ -196,7 +196,7 @@ static bool load(void *context, struct ppn_slice key, struct ppn_slice value, en
     struct wire_replica_row row;
     struct ppn_request_id vm;
     size_t prefix = sizeof(NODE_FEED_KEY) - 1;
-    /* The copies of a VM without a row tell of themselves. */
+    /* A bad row is skipped, because holders report their replicas by themselves. */
     if (error != PPN_OK || key.size != prefix + sizeof(vm.bytes) ||
         wire_replica_row_decode(value, &row) != PPN_OK || row.epoch == 0)
         return true;

@@ -15,7 +15,7 @@
 #include "vm/replica/vm_replica.h"
 #include "vm/replica/vm_replica_pack.h"
 
-/* The source offers the same file again afterwards, and the pull resumes. */
+/* After this timeout the source offers the same file again, and the pull resumes. */
 enum { PULL_PATIENCE_S = 600 };
 
 typedef void step_fn(struct node_held *held);
@@ -97,7 +97,7 @@ static void on_image(void *context, const struct ppn_failure *failure)
     struct node_held *held = context;
     struct ppn_failure missing;
     if (failure == NULL) {
-        /* The source may die, and the image's name with it. */
+        /* Copy the image's names too, because they would be lost if the source died. */
         node_images_take_names(held->flows->images, &held->image_hash);
         proceed(held, NULL);
         return;
@@ -183,7 +183,7 @@ static bool has_key_id(const struct node_held *held, const struct vm_record *rec
     return memcmp(record->config.lock.key_id, held->key_id, PPN_KEY_ID_SIZE) == 0;
 }
 
-/* Room was promised by the last ASK. BUSY makes the source ask again, with the sizes of today. */
+/* Only what the last ASK described was admitted. BUSY makes the source ask with new values. */
 static enum ppn_error admit(void *context, const struct vm_record *record,
                             struct ppn_failure *failure)
 {
@@ -230,7 +230,7 @@ static void sum(struct node_held *held)
 {
     static const struct ppn_failure other = {PPN_ERROR_NOT_FOUND, "the VM has been encrypted"};
     struct vm_replica_status status = vm_replica_status(replica_of(held));
-    /* Without sums the source sends all. A copy whose record is lost may be a plain one. */
+    /* NOT_FOUND asks for the whole disk. A replica whose record is lost may be a plain one. */
     if (status.record != NULL ? !has_key_id(held, status.record)
                               : !ppn_all_zero(held->key_id, PPN_KEY_ID_SIZE)) {
         proceed(held, &other);
@@ -338,8 +338,6 @@ void node_held_void(struct node_held *held)
     begin(held, replica_holder_void(&held->core));
     os_defer(held->flows->pool->loop, &held->settled);
 }
-
-/* ---- begin and end ---- */
 
 static void on_settled(void *context)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The shell of replica/core/replica_holder.h for one copy on this node: it pulls increments, and has
- * vm/replica/vm_replica.h apply them. */
+/* The shell of replica/core/replica_holder.h for one replica on this node: it pulls increments, and
+ * has vm/replica/vm_replica.h apply them. */
 
 #include "base/vm.h"
 #include "replica/core/replica_holder.h"
@@ -16,7 +16,7 @@ struct node_held {
     struct node_held *next;
     struct ppn_request_id vm;
     struct replica_holder core;
-    bool gone; /* its files are; its owner frees it */
+    bool gone; /* the files are deleted, so holdings.c frees this */
 
     /* From the last ASK that was admitted, or else from the files. */
     struct ppn_node_id source;
@@ -27,7 +27,7 @@ struct node_held {
     uint64_t image_bytes, disk_bytes;
     uint64_t file_bytes;             /* ppn_vm_file_bytes */
     uint8_t key_id[PPN_KEY_ID_SIZE]; /* zeros: it is not encrypted, or there was no ASK */
-    uint64_t owner_epoch;            /* of the VM's record, when the copy last told its owner */
+    uint64_t owner_epoch; /* the VM's epoch when this holder last reported to the owner */
 
     bool resync, has_pack; /* of core.order */
     void (*const *steps)(struct node_held *held);
@@ -39,7 +39,7 @@ struct node_held {
     void *seized_context;
 };
 
-/* For a replica that is in the store. NULL: out of memory. */
+/* The replica must be in the store already. Returns NULL if memory is short. */
 struct node_held *node_held_new(const struct node_flows *flows, struct vm_replicas *store,
                                 const struct ppn_request_id *vm);
 void node_held_free(struct node_held *held);
@@ -51,6 +51,6 @@ void node_held_order(struct node_held *held, const struct ppn_node_id *from,
                      const struct wire_replica *message);
 /* See replica_holder_void. */
 void node_held_void(struct node_held *held);
-/* Deletes its files. It must have no work. */
+/* Deletes the replica's files. No work may be in progress. */
 enum ppn_error node_held_drop(struct node_held *held, const char *why,
                               struct ppn_failure *failure) PPN_CHECK;

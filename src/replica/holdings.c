@@ -43,7 +43,7 @@ static struct node_held *add(struct node_holdings *holdings, const struct ppn_re
 
 /* ---- orders ---- */
 
-/* `shown`: the VM as the member describes it, or NULL. */
+/* `shown` is the VM as the member describes it, or NULL. */
 static enum replica_right judge(const struct node_flows *flows, const struct node_held *held,
                                 const struct ppn_node_id *member, const struct ppn_request_id *vm,
                                 uint64_t epoch, const struct node_vm *shown)
@@ -126,7 +126,7 @@ static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm
     held->image_hash = config->demand.image_hash;
     memcpy(held->cds, config->demand.cds, sizeof(held->cds));
     if (config->demand.encrypted && (node_rights(pool) & PPN_RIGHT_RENTED) != 0)
-        memset(held->cds, 0, sizeof(held->cds)); /* the VM never gets a CD from here */
+        memset(held->cds, 0, sizeof(held->cds)); /* a rented machine never supplies its CDs */
     held->file_bytes = ppn_vm_file_bytes(config, config->demand.disk_bytes);
     memcpy(held->key_id, config->lock.key_id, sizeof(held->key_id));
     held->image_bytes = message->image_bytes;
@@ -156,8 +156,8 @@ static enum ppn_error check_right(const struct node_pool *pool, enum replica_rig
     return PPN_OK;
 }
 
-/* A takeover opens the disk for whatever the copy's record boots, so a thief must not write that.
- * BUSY: the source keeps this holder, and asks again. */
+/* A takeover unlocks the disk for whatever the replica's record boots, so a stolen source must not
+ * write that record. The refusal is BUSY, so that the source keeps this holder and retries. */
 static enum ppn_error check_home(const struct node_flows *flows, const struct ppn_node_id *source,
                                  bool encrypted, struct ppn_failure *failure)
 {
@@ -207,7 +207,7 @@ void node_holdings_order(struct node_holdings *holdings, const struct ppn_node_i
     node_replica_send(flows, from, &refusal);
 }
 
-/* ---- what happens by itself ---- */
+/* ---- periodic review ---- */
 
 bool node_holdings_owner(const struct node_held *held, struct node_member *owner)
 {
@@ -222,8 +222,8 @@ bool node_holdings_owner(const struct node_held *held, struct node_member *owner
     return node_member_now(pool, &held->source, owner);
 }
 
-/* NULL: it stays. After a claim the copy may be newer than the VM. And a node also ends the record
- * of a VM whose folder it has lost, so only its DROP says that a person removed the VM. */
+/* Returns why to delete the replica, or NULL. After a claim it may be newer than the VM. A node
+ * also ends the record of a VM whose folder it lost, so only DROP proves a removal by a person. */
 static const char *why_needless(const struct node_held *held, bool has_owner)
 {
     const struct node_flows *flows = held->flows;
@@ -296,7 +296,7 @@ static void on_changed(void *context, const struct ppn_request_id *id)
     node_holdings_touch(holdings);
 }
 
-/* The next round fetches it again. */
+/* The image is removed so that the next round fetches it again. */
 static void on_image_ruined(void *context, const struct ppn_hash *image)
 {
     const struct node_holdings *holdings = context;

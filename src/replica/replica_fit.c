@@ -39,13 +39,13 @@ static void describe(const struct ppn_vm_info *info, uint64_t image_bytes, uint3
     runs->disk_default = false;
     runs->image_bytes = image_bytes;
     *stores = *runs;
-    /* The room for the disk is a question of storing, and is taken once the copy is there. */
+    /* Disk space is checked for storing only, because an existing replica already has it. */
     runs->disk_bytes = runs->image_bytes = 0;
     stores->memory_bytes = 0;
     stores->vcpus = 0;
     stores->private_only |= stores->lan;
     stores->kvm_required = stores->lan = false;
-    stores->encrypted = false; /* a holder has no key, so it may be rented or have clear swap */
+    stores->encrypted = false; /* a holder has no key, so rented or plain swap is fine */
     stores->allow_emulation = true;
     stores->isolation_min = PPN_ISOLATION_TCG;
     stores->firmware = PPN_FIRMWARE_BIOS;
@@ -73,7 +73,7 @@ static bool is_rented(const struct placement_node *node)
     return (node->rights & PPN_RIGHT_RENTED) != 0;
 }
 
-/* All that it can have is a plain copy from before. */
+/* A node without encryption can at most have a plain replica from before the VM was encrypted. */
 static bool is_too_old(const struct ppn_vm_config *config, const struct placement_node *node)
 {
     return config->demand.encrypted && node->profile != NULL &&
@@ -106,7 +106,7 @@ struct rating {
     enum tier tier;
 };
 
-/* It changes the node, which is the view's own copy, into an idle one that lives. */
+/* Rates a candidate, and changes *node, which is a private copy, to look idle and alive. */
 static struct rating rate(struct placement_node *node, const struct wish *wish, bool is_holder,
                           struct node_replica_survey *survey)
 {
@@ -124,7 +124,7 @@ static struct rating rate(struct placement_node *node, const struct wish *wish, 
     enum placement_reason reason = placement_fit(node, &wish->to_run, &verdict);
     bool if_idle = reason == PLACEMENT_FITS || reason == PLACEMENT_CORDONED;
     rating.tier = now ? RUNS_NOW : if_idle ? RUNS_IF_IDLE : ONLY_STORES;
-    /* That is no fault: a takeover brings an encrypted VM on to a machine of the owner. */
+    /* This is no fault: a takeover passes an encrypted VM on to a machine that is not rented. */
     bool only_stores = wish->runs.encrypted && is_rented(node);
     if (is_holder && !if_idle && !only_stores)
         placement_verdict_text(node, &wish->to_run, &verdict, survey->cannot_run,
@@ -196,7 +196,7 @@ bool node_replica_survey(const struct node_flows *flows, const struct ppn_vm_inf
     struct node_member requester = {0};
     struct ppn_vm_config config = info->config;
     size_t members = 0;
-    /* The VM has moved to the machine that was named for its copy. */
+    /* The VM has moved to the machine that was named for its replica. */
     if (strcmp(config.protection.copy_on, flows->pool->name) == 0)
         config.protection.copy_on[0] = '\0';
     struct placement_node *nodes = node_placement_view(flows->pool, flows->peers, &members);
@@ -229,7 +229,7 @@ bool node_replica_survey(const struct node_flows *flows, const struct ppn_vm_inf
 
 /* ---- at the holder ---- */
 
-/* Only a signed word says who asked for the VM, and anybody can make a key that is no member's. */
+/* Only a signature tells who asked for the VM, and anybody can make a key that is no member's. */
 static uint32_t requester_rights(const struct node_pool *pool,
                                  const struct node_replica_offer *offer)
 {
@@ -280,7 +280,7 @@ enum ppn_error node_replica_admit(const struct node_flows *flows,
     describe(offer->info, has_image ? 0 : offer->image_bytes, requester_rights(pool, offer), &wish);
     wish.stores.disk_bytes =
         demand->disk_bytes > offer->held_bytes ? demand->disk_bytes - offer->held_bytes : 1;
-    /* The load is a moment old, and may lack a copy that has just begun. */
+    /* The load is a moment old, and may lack a replica that has just begun. */
     uint64_t unused = vm_host_disk_free(flows->host);
     if (unused < load.disk_free_bytes)
         load.disk_free_bytes = unused;

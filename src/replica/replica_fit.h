@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Whether a member may hold a VM's copy: as the source sees it, and as the holder knows it. */
+/* Whether a member may hold a VM's replica: the source ranks candidates, and the holder admits. */
 
 #include "base/vm.h"
 #include "replica/core/replica_choice.h"
@@ -11,12 +11,12 @@ struct node_replica_survey {
     struct replica_candidate *candidates; /* the best first; the caller frees them */
     uint32_t count;
     char why_none[PPN_PROTECTION_NOTE_MAX + 1];
-    /* About the member that was asked for: */
+    /* These three describe the member that was passed as `holder`. */
     bool battery, degraded;
     char cannot_run[PPN_PROTECTION_NOTE_MAX + 1]; /* why it could not start the VM, or "" */
 };
 
-/* At the source. `holder` may be zero. False: out of memory. */
+/* At the source: ranks all other members. `holder` may be zero. False: out of memory. */
 bool node_replica_survey(const struct node_flows *flows, const struct ppn_vm_info *info,
                          const struct ppn_node_id *holder, struct node_replica_survey *survey);
 uint64_t node_replica_image_bytes(const struct node_flows *flows, const struct ppn_demand *demand);
@@ -25,11 +25,11 @@ struct node_replica_offer {
     const struct ppn_node_id *source;
     const struct ppn_vm_info *info;
     uint64_t image_bytes;
-    uint64_t held_bytes;    /* the disk size that this node has room for already */
-    uint64_t limited_bytes; /* of the other copies here whose sources lack `operate` */
+    uint64_t held_bytes;    /* the disk size that this node has reserved already */
+    uint64_t limited_bytes; /* reserved for other replicas whose sources lack `operate` */
 };
 
-/* At the holder, with the numbers of this moment. The failure is for the VM's owner. */
+/* At the holder: checks the offer against the present load. The failure goes to the VM's owner. */
 enum ppn_error node_replica_admit(const struct node_flows *flows,
                                   const struct node_replica_offer *offer,
                                   struct ppn_failure *failure) PPN_CHECK;

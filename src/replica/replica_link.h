@@ -1,23 +1,22 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the two sides of a copy share: the clock, and the way to the
- * other side. */
+/* What source and holder share: the clock, sending messages, and the keys of file transfers. */
 
 #include "node/pool/flows.h"
 #include "replica/core/replica_codec.h"
 
 enum { NODE_REPLICA_TICK_MS = 1000 };
 
-/* The clock of the cores. */
+/* Returns the time for the cores, by a clock that counts sleep. */
 int64_t node_replica_now_ms(void);
 uint64_t node_replica_seed(void);
 
-/* It may be lost. */
+/* The message may be lost. */
 void node_replica_send(const struct node_flows *flows, const struct ppn_node_id *to,
                        const struct wire_replica *message);
 
-/* The keys of transfers. An increment and its pack go by their point, and a table by the VM. */
+/* A transfer's key is made from the point for increment and pack, and from the VM for a table. */
 enum node_replica_file { NODE_REPLICA_INCREMENT, NODE_REPLICA_PACK, NODE_REPLICA_SUMS };
 struct ppn_hash node_replica_key(enum node_replica_file file, const struct ppn_request_id *vm,
                                  const struct replica_point *point);
@@ -25,8 +24,8 @@ struct ppn_hash node_replica_key(enum node_replica_file file, const struct ppn_r
 struct replica_point node_replica_point(const struct ppn_request_id *id);
 struct ppn_request_id node_replica_point_id(const struct replica_point *point);
 
-/* The most that an increment of a disk of this size takes, with its tables. */
+/* Returns the largest size of an increment for a disk of this size, with its qcow2 tables. */
 uint64_t node_replica_increment_max(uint64_t disk_bytes);
 
-/* Fault tests stop the daemon at these lines. A round of changes logs them only at level debug. */
+/* Fault tests stop the daemon at these log lines. A `usual` round logs them only at level debug. */
 void node_replica_log_step(const char *vm, const char *step, bool usual);

@@ -19,7 +19,7 @@ struct node_replicas {
     struct node_holdings holdings;
 };
 
-/* ---- the copies that this node holds ---- */
+/* ---- the replicas that this node holds ---- */
 
 static bool describe_held(const struct node_held *held, struct node_replica *replica)
 {
@@ -134,7 +134,7 @@ enum ppn_error node_replicas_discard(struct node_replicas *replicas,
     return node_held_drop(held, "a person removed it", failure);
 }
 
-/* ---- the copies of this node's VMs ---- */
+/* ---- the replicas of this node's VMs ---- */
 
 bool node_replicas_holder(const struct node_replicas *replicas, const struct ppn_request_id *vm,
                           struct ppn_node_id *holder)
@@ -174,7 +174,7 @@ int64_t node_replicas_hurry(struct node_replicas *replicas, const struct ppn_req
     return now_unix_ms;
 }
 
-/* Why the member's copy is not brought up to date. NULL: it may still be, in time. */
+/* Returns why the member's replica is not up to date, or NULL while waiting may still help. */
 static const char *obstacle(const struct node_feed *feed, const struct ppn_node_id *member)
 {
     const struct replica_source *core = &feed->core;
@@ -223,7 +223,7 @@ bool node_replicas_await(struct node_replicas *replicas, const struct ppn_reques
     return true;
 }
 
-/* ---- for the top of the daemon ---- */
+/* ---- for src/daemon ---- */
 
 static void describe(void *context, struct ppn_vm_info *info)
 {

@@ -17,7 +17,7 @@ enum {
     OFF_POLL_MS = 100,
     WRITE_POLL_MS = 10,
     WRITE_PATIENCE_S = 10,
-    SHUTDOWN_PATIENCE_S = 15, /* with the write, less than a client of 0.2.0 waits */
+    SHUTDOWN_PATIENCE_S = 15, /* plus the write, still below the timeout of a 0.2.0 client */
 };
 
 struct waiting {

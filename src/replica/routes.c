@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* The routes about copies on second machines: what a VM asks for, and what a node holds. */
+/* The routes that set a VM's protection, update its replica, and list or delete held replicas. */
 
 #include <string.h>
 
@@ -121,7 +121,7 @@ const struct node_action node_action_copy_update = {
 
 /* ---- GET /v1/copies, DELETE /v1/copies/VM ---- */
 
-/* False: the request got an error, or was forwarded to the node that it names. */
+/* Returns false if the request was answered with an error, or forwarded to the node it names. */
 static bool is_for_this_node(const struct node_call *call)
 {
     const struct node_pool *pool = call->flows->pool;

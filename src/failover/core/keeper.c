@@ -39,7 +39,7 @@ static void drop(struct lease_keeper *keeper)
 
 static enum lease_kind on_retire(struct lease_keeper *keeper, bool mine)
 {
-    keeper->ticket += 1; /* its ARM may still come */
+    keeper->ticket += 1; /* an ARM for the retired lease may still be on its way */
     if (mine)
         drop(keeper);
     return lease_written(&keeper->disk) ? LEASE_ENDED : LEASE_PROMISED;
@@ -63,7 +63,7 @@ static enum lease_kind on_question(struct lease_keeper *keeper, struct ppn_insta
     return lease_written(&keeper->disk) ? LEASE_KEPT : LEASE_PROMISED;
 }
 
-/* After an outage of the whole network the first claim may be faster than the owner. */
+/* The witness wants a series of claims, since after a network outage one may outrun the owner. */
 static bool suspects(struct lease_keeper *keeper, struct ppn_instant now)
 {
     if (keeper->suspected.ns == PPN_NEVER.ns ||

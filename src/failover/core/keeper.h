@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The side of the holder and of the witness (lease.h). There is one for each VM and owner, so that
- * no member can touch the term of another. */
+/* The state machine of a holder or a witness (lease.h). There is one for each pair of VM and owner,
+ * so that no member can touch the lease of another. */
 
 #include "failover/core/lease.h"
 
@@ -11,33 +11,32 @@ struct lease_keeper {
     struct lease_disk disk;
     struct ppn_node_id self;
     uint64_t ticket;
-    bool taking;                 /* the holder */
-    bool vote_due;               /* the witness has not sent its vote yet */
-    struct ppn_instant promise;  /* until when */
-    struct ppn_instant claim_at; /* the holder: not before */
-    struct ppn_instant suspected,
-        claimed; /* the witness: the first and the last of a row of claims */
+    bool taking;                           /* holder: the takeover has begun */
+    bool vote_due;                         /* witness: the vote has not been sent yet */
+    struct ppn_instant promise;            /* the voter has promised to wait until then */
+    struct ppn_instant claim_at;           /* holder: the earliest time for the next claim */
+    struct ppn_instant suspected, claimed; /* witness: the first and the latest claim in a series */
 };
 
-/* About the term of the message, or else about that of the row. */
+/* Facts about the lease in the message, or in the row if there is no message. */
 struct lease_keeper_facts {
-    bool willing; /* it stays, and as the holder it could start the copy of that owner and epoch */
+    bool willing; /* this node is not leaving, and as holder could start that owner's replica */
     enum lease_later later;
-    bool owner_removed; /* it is no member any more */
+    bool owner_removed; /* the owner is no longer a member */
 };
 
 /* `stored` may be NULL. `ticket` is random. */
 void lease_keeper_init(struct lease_keeper *keeper, const struct ppn_node_id *self,
                        const struct lease_row *stored, uint64_t ticket, struct ppn_instant now);
-/* Call it every LEASE_CLAIM_MS, and after any other call. */
+/* Call it every LEASE_CLAIM_MS, and after every other function here. */
 void lease_keeper_step(struct lease_keeper *keeper, struct ppn_instant now,
                        const struct lease_keeper_facts *facts, struct lease_updates *updates);
 void lease_keeper_hear(struct lease_keeper *keeper, struct ppn_instant now,
                        const struct ppn_node_id *from, const struct lease_message *message,
                        const struct lease_keeper_facts *facts, struct lease_updates *updates);
-/* The takeover has failed, and will never write its record. */
+/* Reports that the takeover has failed, and will never write its ownership record. */
 void lease_keeper_failed(struct lease_keeper *keeper, struct ppn_instant now);
-/* Asks the owner to end the term, without waiting for its next question. */
+/* Asks the owner to end the lease, without waiting for the owner's next request. */
 void lease_keeper_leave(const struct lease_keeper *keeper, struct lease_updates *updates);
-/* Whether it may be freed: it has no term, also not on its disk, and nobody has asked for a while. */
+/* Whether the voter may be freed: it has no lease in memory or on disk, and its promise is over. */
 bool lease_keeper_idle(const struct lease_keeper *keeper, struct ppn_instant now);

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The payload of LEASE, and the row that an owner or a keeper stores
- * (docs/internals/failover.md). A decoder refuses a term that lacks an id, an epoch or three
- * different keepers. */
+/* The payload of a LEASE frame, and the row that each voter stores (docs/internals/failover.md). A
+ * decoder refuses a lease that lacks an id, an epoch or three different voters. */
 
 #include "base/error.h"
 #include "base/slice.h"

@@ -77,7 +77,8 @@ static void begin_asking(struct lease_owner *owner, const struct lease_term *ter
     enter(owner, LEASE_ASKING, now);
 }
 
-/* A keeper counts from the ARM, which is sent after this moment: so the first lease needs no answer. */
+/* A voter's promise counts from the ARM, which is sent after this moment. So the first deadline is
+ * safe without an answer. */
 static void begin_arming(struct lease_owner *owner, struct ppn_instant now)
 {
     owner->row.term = owner->asking;
@@ -182,7 +183,7 @@ void lease_owner_hear(struct lease_owner *owner, struct ppn_instant now,
     }
     heard->answered = true;
     heard->ticket = message->ticket;
-    /* An answer from before ARMED may still say UNKNOWN. */
+    /* An answer to a request from before ARMED may still say UNKNOWN, which is harmless. */
     bool lost = kind == LEASE_UNKNOWN && owner->state == LEASE_ARMED &&
                 ppn_before(owner->since, message->asked);
     if (!message->willing || kind == LEASE_REFUSED || lost)

@@ -3,7 +3,7 @@
 
 /* THE LIFE OF A MOVE
  *
- * The source has the VM, the target is to get it. The source gives orders and repeats each until
+ * The source has the VM, and the target gets it. The source gives orders and repeats each until
  * the target's status shows that it is done. The disk goes in layers: layer 0 is the disk itself,
  * layer n+1 is the overlay that takes the guest's writes once layer n is frozen.
  *
@@ -12,7 +12,7 @@
  *   OFFER =disk=            -- OFFER ---------->  =disk= room is reserved
  *   COPY(n) =disk=  freeze  -- PULL(n) -------->  pulls layer n, commits it; =disk= has n+1
  *     again while the overlay is large, at most MOVE_COPY_ROUNDS times. Then either live:
- *   SWITCH(n) =disk=        -- LISTEN(n) ------>  =disk= promised; starts a paused QEMU
+ *   SWITCH(n) =disk=        -- LISTEN(n) ------>  =disk= promises to keep it; starts a paused QEMU
  *     mirrors layer n, sends the memory; the guest is paused
  *   or with a guest that is off:
  *   HALT(n) =disk=  shuts it down, and no longer starts it
@@ -67,7 +67,7 @@
  *   the source is silent for long        Before its promise the target drops its copy after
  *                                        MOVE_TARGET_PATIENCE_S. After it, it waits.
  *
- * Both sides are one object for each move, with at most one piece of work in progress. */
+ * Each side is one object for each move, with at most one piece of work in progress. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -87,11 +87,11 @@ enum {
     MOVE_HALTED_PATIENCE_S = 300,
     MOVE_PATIENCE_S = 1800,
     MOVE_TARGET_PATIENCE_S = 3600,
-    MOVE_REMEMBER_S = 120 /* a target still tells how a move ended */
+    MOVE_REMEMBER_S = 120 /* so long after its end, a target still reports how a move ended */
 };
 _Static_assert(MOVE_PATIENCE_S < MOVE_TARGET_PATIENCE_S, "the source gives up first");
 
-/* The numbers are sent. */
+/* These values go over the wire, and must not change. */
 enum move_order_kind {
     MOVE_ORDER_OFFER,
     MOVE_ORDER_PULL,
@@ -102,28 +102,28 @@ enum move_order_kind {
 
 struct move_order {
     enum move_order_kind kind;
-    uint32_t layer; /* PULL, LISTEN */
-    bool last;      /* PULL */
+    uint32_t layer; /* for PULL and LISTEN */
+    bool last;      /* for PULL: no layer follows */
 };
 
-/* The numbers are sent. */
+/* These values go over the wire, and must not change. */
 enum move_state {
     MOVE_STATE_ACCEPTED,
     MOVE_STATE_LISTENING,     /* its QEMU waits for layer `layers` and the memory */
     MOVE_STATE_CANNOT_LISTEN, /* that QEMU did not start */
     MOVE_STATE_FAILED,
     MOVE_STATE_ARRIVED,
-    MOVE_STATE_LOST /* the answer to RELEASE of a target that has neither the move nor the VM */
+    MOVE_STATE_LOST /* answers RELEASE if the target has neither the move nor the VM */
 };
 
-/* How the guest came to run at the target. The numbers are sent. */
+/* How the guest came to run at the target. These values go over the wire. */
 enum move_arrival { MOVE_ARRIVAL_UNKNOWN, MOVE_ARRIVAL_CONTINUED, MOVE_ARRIVAL_FROM_DISK };
 
 struct move_status {
     enum move_state state;
-    uint32_t layers; /* that are durable */
+    uint32_t layers; /* how many layers are durable at the target */
     bool promised;
     uint64_t done_bytes, total_bytes; /* of the pull in progress */
     enum move_arrival arrival;
-    struct ppn_failure failure; /* CANNOT_LISTEN, FAILED */
+    struct ppn_failure failure; /* for CANNOT_LISTEN and FAILED */
 };

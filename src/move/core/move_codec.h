@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The messages of a move, and the target's stored row (docs/internals/move.md). Slices are
- * borrowed. */
+/* The messages of a move, and the target's stored row (docs/internals/move.md). Decoded slices
+ * point into the input. */
 
 #include "base/ownership.h"
 #include "base/slice.h"
@@ -18,13 +18,13 @@ enum {
     WIRE_MOVE_MAX = 96 * 1024
 };
 
-/* The numbers are sent. */
+/* These values go over the wire, and must not change. */
 enum wire_move_kind {
     WIRE_MOVE_PLAN,   /* to the source: wish */
     WIRE_MOVE_START,  /* to the source: wish, grant */
     WIRE_MOVE_FIND,   /* to an earlier source: whether it has the task `id` */
     WIRE_MOVE_PROBE,  /* to a target: vm, machine */
-    WIRE_MOVE_ANSWER, /* to these four: failure, plan, task */
+    WIRE_MOVE_ANSWER, /* answers the four above: failure, plan, task */
     WIRE_MOVE_ORDER,  /* order; OFFER adds grant and vm, LISTEN machine, RELEASE grant.record */
     WIRE_MOVE_STATUS
 };
@@ -32,25 +32,25 @@ enum wire_move_kind {
 /* A VM, as a target needs to know it. */
 struct wire_move_vm {
     struct ppn_slice record; /* in a PROBE without the login secret */
-    uint64_t disk_bytes;     /* that its files take */
+    uint64_t disk_bytes;     /* the space that its files take */
     uint64_t image_bytes;
     bool named; /* the user named this target */
 };
 
-/* Only the fields of its kind are encoded. */
+/* One message. Only the fields that its kind names above are encoded. */
 struct wire_move {
     enum wire_move_kind kind;
-    struct ppn_request_id id; /* of the move; zero in PROBE, and for a plan alone */
+    struct ppn_request_id id; /* the move's task; zero in PROBE and in a dry run */
     struct move_wish wish;
     struct ppn_vm_grant grant;
     struct wire_move_vm vm;
-    struct ppn_slice machine; /* vm_machine_encode; empty: a live move is not asked for */
+    struct ppn_slice machine; /* from vm_machine_encode; empty unless a live move is wanted */
     struct ppn_failure failure;
     struct move_plan plan;
     struct ppn_slice task; /* JSON; empty: none */
     struct move_order order;
     struct move_status status;
-    struct ppn_slice proof; /* LISTEN and STATUS: the sender has the VM's key; empty: none */
+    struct ppn_slice proof; /* in LISTEN and STATUS, shows that the sender has the VM's key */
 };
 
 enum ppn_error wire_move_encode(const struct wire_move *message,

@@ -11,7 +11,7 @@
 
 enum { MOVE_NOTES_MAX = 24, MOVE_NOTE_MAX = 1279, MOVE_TEXT_MAX = 255 };
 
-/* The numbers are sent. */
+/* These values go over the wire, and must not change. */
 enum move_way { MOVE_WAY_LIVE, MOVE_WAY_RESTART, MOVE_WAY_STOPPED };
 
 static inline const char *move_way_name(enum move_way way)
@@ -22,16 +22,16 @@ static inline const char *move_way_name(enum move_way way)
 struct move_plan {
     struct ppn_node_id target;
     enum move_way way;
-    char why[MOVE_TEXT_MAX + 1];                    /* RESTART: why it cannot move live */
-    uint64_t disk_bytes, image_bytes, memory_bytes; /* to be sent */
+    char why[MOVE_TEXT_MAX + 1];                    /* for RESTART: why the VM cannot move live */
+    uint64_t disk_bytes, image_bytes, memory_bytes; /* how much must be sent */
     uint32_t note_count;
-    char notes[MOVE_NOTES_MAX][MOVE_NOTE_MAX + 1]; /* without the full stop */
+    char notes[MOVE_NOTES_MAX][MOVE_NOTE_MAX + 1]; /* each without a full stop */
 };
 
 struct move_wish {
     struct ppn_request_id vm;
     struct ppn_node_id target; /* zero: placement chooses */
     bool restart;              /* do not move it live */
-    bool may_restart;          /* the user knows that a guest that runs may be restarted */
-    bool may_rent; /* placement may take it to a rented machine; only the asking node reads this */
+    bool may_restart;          /* the user agrees that a running guest may be restarted */
+    bool may_rent; /* placement may choose a rented machine; only the asked node reads this */
 };

@@ -159,7 +159,7 @@ void move_source_done(struct move_source *source, const struct ppn_failure *fail
     }
 }
 
-/* The target has every layer below record.layer. */
+/* Chooses the next step, once the target has every layer below record.layer. */
 static void choose_way(struct move_source *source, const struct move_guest *guest,
                        struct ppn_instant now)
 {
@@ -204,7 +204,7 @@ static bool target_says(const struct move_source *source, enum move_state state)
            source->status.layers == source->record.layer;
 }
 
-/* Goes to the next step if this one is complete. Nothing is in progress. */
+/* Goes to the next step if this one is complete. No work may be in progress. */
 static void advance(struct move_source *source, const struct move_guest *guest,
                     struct ppn_instant now)
 {
@@ -325,7 +325,7 @@ bool move_source_next(struct move_source *source, const struct move_guest *guest
         const struct move_source_record *record = &source->record;
         source->working = true;
         action->kind = source->work;
-        /* In LAST, a guest that runs has changed the layer that the target may have pulled. */
+        /* Never in LAST: a running guest has changed a layer that the target may have pulled. */
         action->may_stop = record->step == MOVE_STEP_HALT && record->may_restart && !record->live;
         return true;
     }

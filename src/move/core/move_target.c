@@ -111,7 +111,7 @@ static bool is_ordered(const struct move_target *target, enum move_order_kind ki
     return target->ordered && target->order.kind == kind && target->failure.code == PPN_OK;
 }
 
-/* Nothing is in progress. */
+/* Updates the record from the orders and failures so far. No work may be in progress. */
 static void decide(struct move_target *target)
 {
     if (target->owned)
@@ -210,7 +210,7 @@ bool move_target_next(struct move_target *target, struct ppn_instant now,
     return true;
 }
 
-/* Its reports come often enough to notice the end of a silence. */
+/* A silent source needs no deadline of its own, because the periodic reports come often enough. */
 struct ppn_instant move_target_deadline(const struct move_target *target)
 {
     enum move_target_do work;

@@ -13,20 +13,20 @@ struct move_target_record {
     bool promised, dropping;
 };
 
-/* Each but the last three is answered by move_target_done, and may be asked for again. */
+/* Answer each of these but the last three with move_target_done. Any of them may be repeated. */
 enum move_target_do {
-    MOVE_TARGET_SAVE,      /* write `record` */
-    MOVE_TARGET_PULL,      /* end its QEMU; then layer record.layers, durably into the disk */
-    MOVE_TARGET_LISTEN,    /* start the QEMU that waits for the guest */
-    MOVE_TARGET_ARRIVE,    /* the copy becomes a VM of this node, durably; then set `arrival` */
-    MOVE_TARGET_DROP,      /* end its QEMU, delete the copy */
-    MOVE_TARGET_FORGET,    /* delete the record */
+    MOVE_TARGET_SAVE,   /* write `record` */
+    MOVE_TARGET_PULL,   /* end any waiting QEMU; pull layer record.layers, and commit it durably */
+    MOVE_TARGET_LISTEN, /* start the QEMU that waits for the guest */
+    MOVE_TARGET_ARRIVE, /* the copy becomes a VM of this node, durably; then set `arrival` */
+    MOVE_TARGET_DROP,   /* end any waiting QEMU, and delete the copy */
+    MOVE_TARGET_FORGET, /* delete the record */
     MOVE_TARGET_INTERRUPT, /* let PULL or LISTEN fail soon */
-    MOVE_TARGET_SEND,      /* move_target_status */
+    MOVE_TARGET_SEND,      /* send the result of move_target_status */
     MOVE_TARGET_FINISH
 };
 
-/* Callers read `record`, and write the progress and `arrival`. */
+/* Callers may read `record`, and set `done_bytes`, `total_bytes` and `arrival`. */
 struct move_target {
     struct move_target_record record;
     uint64_t done_bytes, total_bytes;
@@ -37,23 +37,23 @@ struct move_target {
     struct ppn_failure failure, listen_failure;
     enum move_target_do work;
     bool has_stored, ordered, working, interrupted, listening;
-    bool owned, abandoned; /* the verdict */
+    bool owned, abandoned; /* the VM was released to this node; it never will be */
     bool settled, forgotten, finished;
     struct ppn_instant work_at, send_at, heard_at;
 };
 
-/* record: from the disk, or NULL for an OFFER that the caller accepts. */
+/* `record` comes from the disk, or is NULL for a new OFFER that the caller accepts. */
 void move_target_init(struct move_target *target, const struct move_target_record *record,
                       struct ppn_instant now);
 
 /* RELEASE only asks for the status: the caller verifies the record and calls move_target_owned. */
 void move_target_order(struct move_target *target, const struct move_order *order,
                        struct ppn_instant now);
-/* This node has the release on its disk. Call it after a restart too, before anything else. */
+/* Reports that this node has stored the release. After a restart, call it before anything else. */
 void move_target_owned(struct move_target *target);
-/* This node has another ownership record of that epoch, or a later one. */
+/* Reports that this node has another ownership record for that epoch, or for a later one. */
 void move_target_superseded(struct move_target *target);
-/* failure: NULL at success. */
+/* Reports the end of the work in progress. `failure` is NULL at success. */
 void move_target_done(struct move_target *target, const struct ppn_failure *failure,
                       struct ppn_instant now);
 
@@ -62,7 +62,7 @@ bool move_target_next(struct move_target *target, struct ppn_instant now,
 struct ppn_instant move_target_deadline(const struct move_target *target);
 void move_target_status(const struct move_target *target, struct move_status *status);
 
-/* It has neither files nor a record any more, and may be freed before FINISH. */
+/* Whether the target has neither files nor a record left, so that it may be freed before FINISH. */
 static inline bool move_target_is_over(const struct move_target *target)
 {
     return target->forgotten;

@@ -2,8 +2,8 @@
 #include "replica/core/replica_choice.h"
 
 enum {
-    FIRST_GRACE_SHARE = 8, /* of the grace, for a holder whose copy is not whole yet */
-    STEP_MAX_MS = 10000,   /* a longer time between two choices was sleep */
+    FIRST_GRACE_SHARE = 8, /* divides the grace while the holder's replica is not whole */
+    STEP_MAX_MS = 10000,   /* a longer gap between two calls means that the machine slept */
     THIN_SAMPLE_BYTES = 8 << 20,
     THIN_BYTES_PER_MS = 250, /* 2 Mbit/s */
     BEHIND_ROUNDS = 3,
@@ -48,7 +48,7 @@ static void judge_places(struct replica_source *source, struct view view, int64_
     }
 }
 
-/* A whole copy that is there already needs only differences, so it comes first. */
+/* Finds a substitute holder. One that has a whole replica needs only differences, so it wins. */
 static const struct replica_candidate *find_spare(struct replica_source *source, struct view view,
                                                   int64_t now_ms, bool *whole)
 {
@@ -108,7 +108,7 @@ void replica_choose(struct replica_source *source, const struct replica_candidat
         source->trouble = REPLICA_SILENT;
         source->trouble_ms = now_ms;
     }
-    /* Only an answer ends that trouble, and the next round may be a day away. */
+    /* Only an answer ends the silence, so ask now: the next round may be a day away. */
     source->hurry |=
         holder->alive && source->trouble == REPLICA_SILENT && source->phase == REPLICA_RESTING;
     bool troubled = source->trouble != REPLICA_FINE;
@@ -124,7 +124,7 @@ void replica_choose(struct replica_source *source, const struct replica_candidat
 
 bool replica_line_is_thin(bool was_thin, uint64_t bytes, int64_t lasted_ms)
 {
-    /* The time of a small increment says little about the line. */
+    /* The duration of a small increment says little about the speed of the link. */
     if (bytes < THIN_SAMPLE_BYTES)
         return was_thin;
     return (uint64_t)lasted_ms > bytes / THIN_BYTES_PER_MS;

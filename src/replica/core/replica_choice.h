@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Which member holds a VM's copy, and how often it is updated. Pure. */
+/* Which member holds a VM's replica, and how often it is updated. Pure. */
 
 #include "base/vm.h"
 #include "replica/core/replica_source.h"
@@ -11,13 +11,13 @@ enum {
     REPLICA_EVERY_THIN_S = 180,
     REPLICA_EVERY_BATTERY_S = 300,
     REPLICA_AVOID_S = 60, /* a member that refused is not asked again for so long */
-    REPLICA_SPARE_S = 30  /* after a cut the members come back one by one, the holder among them */
+    REPLICA_SPARE_S = 30  /* a substitute must be up so long: members return one by one */
 };
 
 enum replica_fit {
     REPLICA_FORBIDDEN, /* it must not have the VM's data */
-    REPLICA_UNSUITED,  /* it keeps a copy only until a better member has one */
-    REPLICA_KEEPS,     /* it keeps a copy, but takes no new one now */
+    REPLICA_UNSUITED,  /* it keeps its replica only until a better member has one */
+    REPLICA_KEEPS,     /* it may keep its replica, but takes no new one now */
     REPLICA_FITS
 };
 
@@ -32,10 +32,11 @@ struct replica_candidate {
 void replica_choose(struct replica_source *source, const struct replica_candidate *candidates,
                     uint32_t count, int64_t now_ms);
 
-/* Whether the line is thin, after an increment of this size took so long. */
+/* Whether the link counts as slow, after an increment of this size took this long. */
 bool replica_line_is_thin(bool was_thin, uint64_t bytes, int64_t lasted_ms);
-/* asked_s: by the owner, or 0. battery: either machine runs on it. */
+/* Returns the interval between rounds. `asked_s` is the VM's setting, or 0. `battery` is true if
+ * either machine runs on battery. */
 int64_t replica_every_ms(uint32_t asked_s, bool battery, bool thin);
 
-/* What people see. */
+/* Returns the state of the replica that people see. */
 enum ppn_copy_state replica_shown(const struct replica_source *source, int64_t now_ms);

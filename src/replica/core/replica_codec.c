@@ -25,7 +25,7 @@ static void known(struct wire_codec *c, uint32_t *value, uint32_t last)
     *value = 0;
 }
 
-/* Within these bounds no sum of times overflows. */
+/* The bounds keep any sum of times from overflowing. */
 static void time_ms(struct wire_codec *c, int64_t *ms)
 {
     wire_i64(c, ms);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The messages about copies, and what a source stores (docs/internals/replicas.md). */
+/* The replica messages, and the row that a source stores (docs/internals/replicas.md). */
 
 #include "base/slice.h"
 #include "replica/core/replica_source.h"
@@ -13,11 +13,11 @@ struct wire_replica {
     bool is_order;
     struct replica_order order;
     struct replica_state state;
-    /* ASK */
+    /* Only in ASK. */
     struct ppn_slice listed; /* a list of this VM alone (wire/vm.h); borrowed */
     uint64_t image_bytes;
-    /* UPDATE */
-    bool resync; /* the increment was made from the holder's table of sums */
+    /* Only in UPDATE. */
+    bool resync; /* the increment was made from the holder's table of checksums */
     bool has_pack;
 };
 

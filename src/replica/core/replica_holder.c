@@ -95,13 +95,13 @@ enum replica_holder_work replica_holder_order(struct replica_holder *holder,
         return REPLICA_HOLDER_NOTHING;
     holder->tell_ms = now_ms + (int64_t)REPLICA_TELL_S * 1000;
     if (order->kind == REPLICA_ASK || order->kind == REPLICA_PROBE) {
-        /* The asker must get a point that stays. */
+        /* No ticket while the point is changing, because the asker bases its increment on it. */
         if (holder->work != REPLICA_HOLDER_DROP && holder->work != REPLICA_HOLDER_APPLY)
             give_ticket(holder, from, order->round, now_ms);
         return REPLICA_HOLDER_NOTHING;
     }
     bool valid = order->ticket == holder->ticket && ppn_node_id_equal(&holder->asker, from);
-    /* One ticket serves SUMS, UPDATE and DROP, once each and in that order. */
+    /* One ticket serves CHECKSUMS, UPDATE and DROP, once each and in that order. */
     bool late = holder->order.ticket == order->ticket && order->kind <= holder->order.kind;
     if (!valid || late)
         return REPLICA_HOLDER_NOTHING;
@@ -126,7 +126,7 @@ enum replica_holder_work replica_holder_done(struct replica_holder *holder,
     holder->cancelled = false;
     if (work == REPLICA_HOLDER_APPLY && failure == NULL)
         holder->data_ms = holder->order_data_ms;
-    /* Under a newer ticket the source may have been told the present point, and must order again. */
+    /* A newer ticket may have told the source the present point, so it must order again. */
     if (cancelled || !awaited) {
         holder->answer = REPLICA_IDLE;
         return REPLICA_HOLDER_NOTHING;

@@ -1,47 +1,47 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The holder's side of one copy (replica.h). */
+/* The holder's side of one replica (replica.h). */
 
 #include "replica/core/replica.h"
 
-enum { REPLICA_TELL_S = 60 }; /* a copy that nobody has asked about for so long tells its owner */
+enum { REPLICA_TELL_S = 60 }; /* after so long without an order, the holder reports to the owner */
 
 /* ---- whose orders count ---- */
 
-/* What the holder knows of a member that says that it has the VM. */
+/* What the holder knows about a member that claims to own the VM. */
 struct replica_claim {
-    uint64_t epoch;        /* as it says */
+    uint64_t epoch;        /* as the member states it */
     uint64_t record_epoch; /* of the VM's ownership record here; 0: there is none */
     bool recorded;         /* that record names the member */
-    bool assigned;         /* it showed an assignment of the VM to it. Anybody can sign one */
-    bool listed;           /* this node believes the member's list, which has the VM */
-    bool listed_elsewhere; /* this node believes that another member has the VM */
-    uint64_t copy_epoch;   /* of the copy here; 0: there is none */
-    bool is_source;        /* that copy came from this member */
+    bool assigned;         /* it showed an assignment of the VM to itself, which anybody can sign */
+    bool listed;           /* the member lists the VM, and this node trusts that listing */
+    bool listed_elsewhere; /* a trusted listing has the VM on another member */
+    uint64_t copy_epoch;   /* of the replica here; 0: there is none */
+    bool is_source;        /* that replica came from this member */
 };
 
 enum replica_right {
     REPLICA_OWNER,
-    REPLICA_TOO_EARLY, /* the record of its epoch has not come yet */
+    REPLICA_TOO_EARLY, /* the ownership record of that epoch has not arrived yet */
     REPLICA_NOT_OWNER
 };
 
 enum replica_right replica_judge(const struct replica_claim *claim);
 
-/* ---- the copy ---- */
+/* ---- the replica ---- */
 
 enum replica_holder_work {
     REPLICA_HOLDER_NOTHING,
     REPLICA_HOLDER_SUM,
-    REPLICA_HOLDER_RECEIVE, /* what `order` needs; the copy stays as it is */
-    REPLICA_HOLDER_APPLY,   /* all or nothing; it is from `order_data_ms` */
+    REPLICA_HOLDER_RECEIVE, /* fetch the files for `order`; the replica stays as it is */
+    REPLICA_HOLDER_APPLY,   /* all or nothing; the data is from `order_data_ms` */
     REPLICA_HOLDER_DROP,
-    REPLICA_HOLDER_CANCEL /* a SUM or RECEIVE; it still ends with replica_holder_done */
+    REPLICA_HOLDER_CANCEL /* the HASH or RECEIVE, which still ends with replica_holder_done */
 };
 
 struct replica_holder {
-    /* The shell keeps these two as its files are. */
+    /* The shell keeps these two in step with the replica's files. */
     struct replica_point point;
     bool whole;
     int64_t data_ms; /* the shell sets it once, from the stored time */
@@ -55,22 +55,22 @@ struct replica_holder {
 
     enum replica_holder_work work;
     bool cancelled;
-    struct replica_order order; /* that the work is for */
+    struct replica_order order; /* the order that `work` carries out */
     int64_t order_data_ms;
 };
 
 /* The seed is random, so that no ticket is given out twice. */
 void replica_holder_init(struct replica_holder *holder, uint64_t seed, int64_t now_ms);
 
-/* The next three return the work to begin. The order is from the VM's owner (replica_judge); answer
- * it with replica_holder_state. */
+/* The next three return the work that the shell must begin. Pass only orders of the VM's owner (see
+ * replica_judge), and answer each with replica_holder_state. */
 enum replica_holder_work replica_holder_order(struct replica_holder *holder,
                                               const struct ppn_node_id *from,
                                               const struct replica_order *order, int64_t now_ms);
-/* The work ended; failure NULL: well. Then send the state to `asker`. */
+/* Reports the end of the work; `failure` is NULL at success. Then send the state to `asker`. */
 enum replica_holder_work replica_holder_done(struct replica_holder *holder,
                                              const struct ppn_failure *failure);
-/* Voids the ticket: the asker owns the VM no more, or the copy is being seized. */
+/* Voids the ticket, because the asker no longer owns the VM or a takeover seizes the replica. */
 enum replica_holder_work replica_holder_void(struct replica_holder *holder);
 
 struct replica_state replica_holder_state(const struct replica_holder *holder, uint64_t round);

@@ -9,8 +9,7 @@ enum {
     PROBE_AGAIN_MAX_MS = 20 * 1000,
     LONG_ROUND_MS = 60 * 1000,
     SAVE_AGAIN_MS = 5 * 1000,
-    SAVE_TIME_MS =
-        3600 * 1000, /* a stored time only serves until the first round after a restart */
+    SAVE_TIME_MS = 3600 * 1000, /* rarely: it only matters for one round after a restart */
     BUSY_MS = 1000
 };
 
@@ -133,7 +132,7 @@ void replica_source_saved(struct replica_source *source, bool stored, int64_t no
     source->save_again_ms = stored ? now_ms : now_ms + SAVE_AGAIN_MS;
 }
 
-/* False: its result is not wanted any more. */
+/* Returns false if the result of the work is not wanted any more. */
 static bool end_work(struct replica_source *source)
 {
     bool wanted = !source->unwanted;
@@ -199,7 +198,7 @@ static void on_refusal(struct replica_source *source, const struct replica_state
                        int64_t now_ms)
 {
     enum ppn_error code = state->failure.code;
-    /* After any other failure the file itself may be bad. */
+    /* After any other failure the increment file itself may be bad, so it is not offered again. */
     bool sound = state->answer == REPLICA_REFUSED || code == PPN_ERROR_NO_SPACE ||
                  code == PPN_ERROR_TIMEOUT || code == PPN_ERROR_BUSY;
     if (!sound)
@@ -289,7 +288,7 @@ void replica_source_state(struct replica_source *source, const struct ppn_node_i
     if (place == NULL)
         return;
     if (is_holder(source, from)) {
-        /* A copy that speaks unasked has started again, or has found damage. */
+        /* A holder that reports unasked has restarted, or has found damage. */
         if (told && (!state->whole || source->failures > 0)) {
             source->hurry = true;
             source->rest_until_ms = now_ms;
@@ -327,7 +326,7 @@ static bool may_drop(const struct replica_source *source, const struct replica_p
     return stored && !is_good(source, &place->node) && (replaced || place->forbidden);
 }
 
-/* A holder at work drops nothing: it only cancels that work, or ends it first. A person may wait. */
+/* A busy holder drops nothing, and only ends its work. Ask again soon, since a person may wait. */
 static int64_t probe_pause_ms(struct replica_place *place)
 {
     return ppn_to_ms(ppn_doubled(ppn_ms(PROBE_AGAIN_FIRST_MS), place->probe_count++,
@@ -358,7 +357,7 @@ static struct replica_action next_for_strays(struct replica_source *source, int6
     return (struct replica_action){.work = REPLICA_SOURCE_NOTHING};
 }
 
-/* A round begins so early that the copy is not older than `every_ms` when it ends. */
+/* A round begins early, so that the replica is not older than `every_ms` when the round ends. */
 static bool is_due(const struct replica_source *source, int64_t now_ms)
 {
     int64_t lead_ms =
@@ -389,7 +388,7 @@ static struct replica_action repeat(struct replica_source *source, int64_t now_m
 
 static struct replica_action next_for_holder(struct replica_source *source, int64_t now_ms)
 {
-    /* A holder that starts again offers its table no more, and only its answer tells. */
+    /* Keep asking during a fetch: only the answer shows that a restart withdrew the table. */
     if (source->work == REPLICA_SOURCE_FETCH && !source->unwanted)
         return repeat(source, now_ms);
     if (source->work != REPLICA_SOURCE_NOTHING || ppn_node_id_is_zero(&source->holder))
@@ -439,7 +438,7 @@ bool replica_source_is_empty(const struct replica_source *source)
 const struct ppn_node_id *replica_source_outdated(const struct replica_source *source,
                                                   int64_t changed_ms)
 {
-    /* A takeover prefers the newest copy, so older ones do not count beside it. */
+    /* A takeover prefers the newest replica, so older ones do not matter while it exists. */
     if (!ppn_node_id_is_zero(&source->good))
         return source->data_ms > changed_ms ? NULL : &source->good;
     for (uint32_t i = 0; i < source->place_count; i++) {

@@ -128,7 +128,7 @@ struct table {
 
 static enum ppn_error put(const struct table *table, uint64_t offset, struct ppn_slice bytes)
 {
-    errno = ENOSPC; /* of a short write */
+    errno = ENOSPC; /* a short write sets no errno */
     if (pwrite(table->fd, bytes.data, bytes.size, (off_t)offset) != (ssize_t)bytes.size)
         return fail_file(table->path, table->failure);
     return PPN_OK;

@@ -34,10 +34,10 @@ enum { L1_COUNT_MAX = 4 * 1024 * 1024, PAGE_BYTES = 4096 };
 #define FLAG_COMPRESSED (UINT64_C(1) << 62)
 #define FLAG_ZERO       UINT64_C(1)
 
-/* The part of a table that was read last. */
+/* A cache of the part of an L1 or L2 table that was read last. */
 struct page {
     uint64_t offset;
-    size_t size; /* 0: none */
+    size_t size; /* 0: the cache is empty */
     uint8_t bytes[PAGE_BYTES];
 };
 
@@ -58,7 +58,7 @@ struct vm_chain {
     uint8_t *unpacked, *packed; /* room for one and for two of the largest clusters */
 };
 
-/* What a layer has from some address on. */
+/* A stretch of one layer that is stored in the same way throughout. */
 struct run {
     enum { BELOW, ZEROS, DATA, COMPRESSED, DAMAGED } kind;
     uint64_t size;
@@ -280,7 +280,7 @@ static bool unpack(struct vm_chain *chain, const struct layer *layer, uint64_t e
     return true;
 }
 
-/* Reads from the first layer that has the address. Returns how many bytes; 0: it failed. */
+/* Reads from the first layer that has this offset. Returns the number of bytes, or 0 on failure. */
 static size_t read_some(struct vm_chain *chain, uint32_t number, uint64_t offset, uint8_t *bytes,
                         size_t size)
 {

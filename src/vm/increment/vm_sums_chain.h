@@ -2,8 +2,8 @@
 #pragma once
 
 /* Reads a chain of qcow2 and raw files as the guest sees it. The files are untrusted, and no header
- * is believed about what lies below a file. It does no I/O of its own. Only ppn-sums has it, never
- * the daemon.
+ * may name its own backing file. The caller does the I/O. This is linked only into ppn-sums, never
+ * into the daemon.
  *
  * qemu-img cannot do this work: it gives the data of chosen blocks only by writing them to a file,
  * and it reads zeros where a file is cut off. */
@@ -15,7 +15,7 @@
 enum { VM_CHAIN_LAYERS_MAX = 12 };
 
 struct vm_chain_file {
-    struct image_reader reader; /* it may be asked for up to 4 MiB */
+    struct image_reader reader; /* a read may ask for up to 4 MiB */
     enum image_format format;
     /* As os_sparse_next_data. NULL: the file has no holes. */
     uint64_t (*next_data)(void *context, uint64_t offset);
@@ -26,22 +26,22 @@ typedef bool vm_chain_unzstd_fn(struct ppn_slice packed, uint8_t *bytes, size_t 
 
 struct vm_chain;
 
-/* The top first. unzstd may be NULL. INVALID; NO_MEMORY. The caller frees *chain with free(). */
+/* `files` has the top layer first, and `unzstd` may be NULL. Release *chain with free(). */
 enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
                              vm_chain_unzstd_fn *unzstd, struct vm_chain **chain,
                              struct ppn_failure *failure) PPN_CHECK;
 
-/* Of the top layer; at most IMAGE_VIRTUAL_MAX. */
+/* Returns the virtual size of the top layer, which is at most IMAGE_VIRTUAL_MAX. */
 uint64_t vm_chain_disk_bytes(const struct vm_chain *chain);
 
-/* The first address from `offset` on where this layer may have data or damage, or with `zeros` also
- * zeros that hide the layers below. UINT64_MAX: none. */
+/* Returns the first offset from `offset` on at which this layer may have data or damage, or
+ * UINT64_MAX. With `zeros`, it also stops at zero clusters, which hide the layers below. */
 uint64_t vm_chain_next(struct vm_chain *chain, uint32_t layer, uint64_t offset, bool zeros);
 
-/* What the top layer has of a range. */
+/* How the top layer covers a range of the disk. */
 struct vm_chain_cover {
     bool all;  /* nothing shows through from below */
-    bool data; /* not only marks for zeros */
+    bool data; /* it has data, not only zero clusters */
 };
 struct vm_chain_cover vm_chain_cover(struct vm_chain *chain, uint64_t offset, size_t size);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* ppn-sums: compares a disk with a table of sums, and lists the blocks that differ. See vm_sums.h. */
+/* ppn-sums compares a disk with a table of checksums, and lists what differs. See vm_sums.h. */
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -37,13 +37,11 @@ static _Noreturn void finish(enum ppn_error error, const char *words)
     answer.error = error;
     if (error)
         (void)fprintf(stderr, "%s\n", words);
-    /* A sanitizer's check at exit would open files. */
+    /* _exit skips the sanitizer's leak check, which would open files and so break the sandbox. */
     _exit(write(STDOUT_FILENO, &answer, sizeof(answer)) != sizeof(answer));
 }
 
-/* ---- zstd ---- */
-
-/* Few images use it, and apt needs the library anyway. So PPN builds without its headers. */
+/* zstd is loaded at run time, so that PPN builds without its headers; apt needs it anyway. */
 static struct {
     size_t (*frame_size)(const void *packed, size_t size);
     size_t (*unpack)(void *bytes, size_t capacity, const void *packed, size_t size);
@@ -58,7 +56,7 @@ static void load_zstd(void)
     memcpy((void *)&zstd.unpack, (const void *)&unpack, sizeof(unpack));
 }
 
-/* Its errors are the highest numbers. */
+/* zstd reports errors as very large sizes, so the two comparisons also catch those. */
 static bool unzstd(struct ppn_slice packed, uint8_t *bytes, size_t size)
 {
     if (!zstd.unpack)
@@ -66,8 +64,6 @@ static bool unzstd(struct ppn_slice packed, uint8_t *bytes, size_t size)
     size_t frame = zstd.frame_size(packed.data, packed.size);
     return frame <= packed.size && zstd.unpack(bytes, size, packed.data, frame) == size;
 }
-
-/* ---- the disk ---- */
 
 static bool read_layer(void *context, uint64_t offset, uint8_t *bytes, size_t size)
 {
@@ -115,8 +111,6 @@ static bool base_differs(void)
     return !ppn_hash_equal(&hash, &request.base_hash);
 }
 
-/* ---- the table ---- */
-
 static void check_table(void)
 {
     uint8_t header[VM_SUMS_HEADER];
@@ -139,7 +133,7 @@ static struct vm_sum table_sum(uint64_t block)
     return page[block - first];
 }
 
-/* The first block from this one on whose sum is not zero, or at least `blocks`. */
+/* Returns the first block from `block` on whose checksum is not zero, or else `blocks`. */
 static uint64_t table_next(uint64_t block, uint64_t blocks)
 {
     for (; request.has_table && block < blocks; block++) {
@@ -156,13 +150,11 @@ static uint64_t table_next(uint64_t block, uint64_t blocks)
     return blocks;
 }
 
-/* ---- comparing ---- */
-
-/* The first block from this one on that may differ. Each source is asked again only when its last
- * answer has been passed, so that no long gap is searched twice. */
+/* Returns the first block from `block` on that may differ. Each layer, and the table, is searched
+ * again only after its last result has been passed, so that no long gap is searched twice. */
 static uint64_t next_block(uint64_t block, uint64_t blocks)
 {
-    static uint64_t known[VM_IMG_LAYERS_MAX + 1]; /* the answer and 1; the last is the table's */
+    static uint64_t known[VM_IMG_LAYERS_MAX + 1]; /* each last result + 1; the table is last */
     uint32_t sources = request.top_only ? 1 : request.layer_count + 1;
     uint64_t next = blocks;
     for (uint32_t i = 0; i < sources && next > block; i++) {
@@ -186,7 +178,7 @@ static struct vm_sum read_sum(uint64_t block, uint32_t first_layer)
     return vm_sum_of(ppn_slice(block_data, size));
 }
 
-/* Unless the sum is zero or unreadable, block_data has the block afterwards. */
+/* Leaves the block's content in block_data, unless its checksum is zero or unreadable. */
 static struct vm_sum disk_sum(uint64_t block, const struct vm_sum *old)
 {
     size_t size = (size_t)1 << request.block_bits;
@@ -196,7 +188,7 @@ static struct vm_sum disk_sum(uint64_t block, const struct vm_sum *old)
     if (cover.all && !cover.data)
         return (struct vm_sum){0};
     if (request.top_only && !cover.all) {
-        /* Else the new sum would vouch for damage in the rest of the block. */
+        /* Without this check the new checksum would hide damage in the rest of the block. */
         struct vm_sum below = read_sum(block, 1);
         if (!vm_sum_matches(&below, old))
             return vm_sum_unreadable();
@@ -209,7 +201,7 @@ static void write_data(uint64_t block)
     uint64_t offset = block << request.block_bits, size = UINT64_C(1) << request.block_bits;
     if (size > answer.disk_bytes - offset)
         size = answer.disk_bytes - offset;
-    errno = ENOSPC; /* of a short write */
+    errno = ENOSPC; /* a short write sets no errno */
     if (pwrite(VM_SUMS_FD_DATA, block_data, size, (off_t)offset) != (ssize_t)size)
         finish(PPN_ERROR_IO, strerror(errno));
 }
@@ -250,7 +242,7 @@ static void compare_all(void)
 
 static void confine(void)
 {
-    /* A program that was taken over could ignore SIGTERM. */
+    /* If a crafted disk took this program over, it could ignore SIGTERM. */
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
     if (request.background) {

@@ -8,7 +8,7 @@
 
 enum { VM_SUMS_FD_TABLE = 3, VM_SUMS_FD_LIST, VM_SUMS_FD_DATA, VM_SUMS_FD_FIRST_LAYER };
 
-/* A package upgrade replaces the program under a running daemon. */
+/* The protocol has a version because an upgrade replaces the program under a running daemon. */
 enum { VM_SUMS_PROTOCOL = 1 };
 
 struct vm_sums_request {
@@ -20,8 +20,8 @@ struct vm_sums_request {
     struct ppn_hash base_hash;
 };
 
-/* Numbers only, so that any bytes are a value. */
+/* The answer has only integers, so that any bytes from a compromised child are a valid value. */
 struct vm_sums_answer {
-    uint64_t error; /* its words are on standard error */
+    uint64_t error; /* the message is on standard error */
     uint64_t disk_bytes, next_block, listed, first_block, unreadable, top_bytes, base_differs;
 };

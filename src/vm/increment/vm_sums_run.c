@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Starts ppn-sums, and distrusts its answer. */
+/* Runs ppn-sums as a confined child, and validates its answer. */
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Keeps the requests of all sinks, and decides which session may run. */
+/* Queues the requests of all consumers, and decides which session with a QEMU runs next. */
 
 #include "vm/increment/vm_track.h"
 
@@ -14,30 +14,30 @@
 #include "vm/increment/vm_track_session.h"
 
 enum {
-    LOOK_MS = 100, /* while a session runs */
-    /* Of each of these at one time, so that short rounds never wait for other VMs' long ones. */
+    LOOK_MS = 100, /* the poll interval while a session runs */
+    /* Only costly sessions are limited, so short rounds never wait for other VMs' long ones. */
     WHOLE_DISKS_MAX = 2,
     OWN_QEMUS_MAX = 3,
     HEAD_START_S = 10,
-    TRIES_MAX = 3 /* of one request, if QEMU ends or refuses */
+    TRIES_MAX = 3 /* for one request, if QEMU ends or refuses */
 };
 
 struct stamp {
     int64_t inode, changed_s, changed_ns;
 };
 
-/* One sink of one VM. Its address is the handle of its round. */
+/* One consumer of one VM. Callers use its address as the handle of its round. */
 struct vm_track_round {
     struct vm_track_round *next;
     struct vm_tracks *tracks;
     char name[VM_TRACK_SINK_MAX + 1];
     char sums_path[VM_PATH_MAX + 1];
-    struct vm_track_request request; /* without `done`: none is open. `vm` is always set */
+    struct vm_track_request request; /* `done` is NULL between requests; `vm` stays */
     uint64_t turn;
-    struct ppn_instant free_at; /* when it was asked for, or no other work was in its way */
+    struct ppn_instant free_at; /* since when other work has been in the way */
     uint32_t tries;
-    bool gone, forgotten; /* its bitmaps are to go; they have gone */
-    /* Of a VM that is off: the point that its disk had with this stamp. */
+    bool gone, forgotten; /* its bitmaps must be removed; they have been removed */
+    /* While a VM is off, an unchanged stamp of its disk file proves that it is still at `point`. */
     struct stamp stamp;
     struct ppn_request_id point;
     uint64_t disk_bytes;
@@ -47,9 +47,9 @@ struct vm_track_round {
 struct job {
     struct job *next;
     struct vm_tracks *tracks;
-    struct vm_track_round *sink; /* NULL: it tidies up, or was cancelled */
+    struct vm_track_round *sink; /* NULL: it only cleans up, or was cancelled */
     bool takes;
-    struct stamp stamp; /* before it began */
+    struct stamp stamp; /* of the disk file before the job began */
     struct vm_session session;
 };
 
@@ -72,7 +72,7 @@ static void look_soon(struct vm_tracks *tracks)
     os_defer(tracks->host->loop, &tracks->look);
 }
 
-/* NULL: it is gone or in the trash. */
+/* Returns NULL if the VM is gone or in the trash. */
 static struct vm_instance *living(const struct vm_host *host, const struct ppn_request_id *id)
 {
     struct vm_instance *instance = vm_instance_find(host, id);
@@ -82,8 +82,8 @@ static struct vm_instance *living(const struct vm_host *host, const struct ppn_r
     return instance;
 }
 
-/* A task that allows starts only reads the disk, which may take hours. Its qemu-img gets a head start,
- * because it cannot open a disk whose list of bitmaps is being written. */
+/* Whether a task blocks rounds. One that allows starts only reads the disk, perhaps for hours. It
+ * gets a head start, because qemu-img cannot open a disk whose bitmaps are being written. */
 static bool is_held(const struct vm_instance *instance)
 {
     struct ppn_instant from = ppn_after(instance->shared_at, ppn_seconds(HEAD_START_S));
@@ -91,7 +91,7 @@ static bool is_held(const struct vm_instance *instance)
            (instance->vm.hold[0] && !ppn_due(from, os_now(instance->host->loop)));
 }
 
-/* `sink` may be NULL. */
+/* Whether other work on the VM has priority over a round. `consumer` may be NULL. */
 static bool others_go_first(const struct vm_instance *instance, const struct vm_track_round *sink)
 {
     bool while_stopping = sink && sink->request.done && sink->request.while_stopping;
@@ -100,7 +100,7 @@ static bool others_go_first(const struct vm_instance *instance, const struct vm_
     if (is_held(instance) || instance->departing || transit->overlays > 0 || transit->merging ||
         transit->sealed || (instance->host->growth_look && vm_disk_due(vm)))
         return true;
-    /* While it is `encrypting`, the record says so already and the disk may still be in clear. */
+    /* While `encrypting` is set, the record says "encrypted" but the disk may still be plain. */
     if (instance->find_tries > 0 || vm->record.status.state == PPN_VM_PREPARED ||
         vm->record.encrypting)
         return true;
@@ -108,8 +108,6 @@ static bool others_go_first(const struct vm_instance *instance, const struct vm_
            ((!vm->record.want_running && !while_stopping) || vm->host_off || vm->killed ||
             vm->guest_off || instance->exited || !vm_qmp_negotiated(instance->qmp));
 }
-
-/* ---- files ---- */
 
 static struct stamp stamp_of(const struct vm_instance *instance)
 {
@@ -154,7 +152,7 @@ static bool sweep(void *directory, const char *name)
     return true;
 }
 
-/* ---- sinks ---- */
+/* ---- consumers ---- */
 
 static struct job *job_of(const struct vm_tracks *tracks, const struct ppn_request_id *id)
 {
@@ -191,7 +189,7 @@ static void free_sink(struct vm_tracks *tracks, struct vm_track_round *sink)
     free(sink);
 }
 
-/* NULL: the VM has too many that wait, or there is no memory. */
+/* Finds or adds a consumer. Returns NULL if too many wait for this VM, or memory is short. */
 static struct vm_track_round *get_sink(struct vm_tracks *tracks, const struct ppn_request_id *id,
                                        const char *name)
 {
@@ -219,7 +217,7 @@ static struct vm_track_round *get_sink(struct vm_tracks *tracks, const struct pp
     return sink;
 }
 
-/* The caller of the round may do anything in `done`, so no list is walked on after this. */
+/* The `done` callback may change any list, so do not continue a list walk after this call. */
 static void answer(struct vm_track_round *sink, const struct vm_increment *increment,
                    const struct ppn_failure *failure)
 {
@@ -228,8 +226,6 @@ static void answer(struct vm_track_round *sink, const struct vm_increment *incre
     look_soon(sink->tracks);
     request.done(request.context, increment, failure);
 }
-
-/* ---- sessions ---- */
 
 static void free_job(struct vm_tracks *tracks, struct job *job)
 {
@@ -241,7 +237,7 @@ static void free_job(struct vm_tracks *tracks, struct job *job)
     free(job);
 }
 
-/* Our own QEMU writes to the disk, but changes nothing that the guest sees. */
+/* The guestless QEMU changes the disk file's stamp, but nothing that the guest sees. */
 static void note_stamps(const struct job *job, struct stamp stamp, bool has_point)
 {
     for (struct vm_track_round *sink = job->tracks->sinks; sink; sink = sink->next)
@@ -257,7 +253,7 @@ static void note_stamps(const struct job *job, struct stamp stamp, bool has_poin
 
 static void release(const struct job *job, struct vm_instance *instance)
 {
-    /* One more try, and after that no command is kept waiting for a QEMU that does not answer. */
+    /* After one more attempt to clean up, commands no longer wait for a QEMU that hangs. */
     instance->tidied = job->session.tidy || !job->takes;
     instance->tracking = false;
     if (instance->host->tell_hold)
@@ -265,7 +261,7 @@ static void release(const struct job *job, struct vm_instance *instance)
     vm_instance_continue(instance);
 }
 
-/* A QEMU that is ending answers with all kinds of errors. */
+/* Whether to repeat a failed round. A QEMU that is ending answers with all kinds of errors. */
 static bool tries_again(const struct job *job, enum ppn_error error)
 {
     const struct vm_instance *instance = living(job->tracks->host, &job->session.script.id);
@@ -285,7 +281,7 @@ static void on_done(void *context, const struct ppn_failure *failure)
     struct vm_instance *instance = vm_instance_find(tracks->host, &session->script.id);
     struct ppn_failure why = failure ? *failure : (struct ppn_failure){0};
     bool takes = job->takes, again = sink && failure && tries_again(job, why.code);
-    if (why.code == PPN_ERROR_NOT_FOUND) /* the VM is still here, or `again` is set */
+    if (why.code == PPN_ERROR_NOT_FOUND) /* it would wrongly mean that the VM is gone */
         why.code = PPN_ERROR_IO;
     if (session->off)
         note_stamps(job, stamp_of(instance),
@@ -306,7 +302,7 @@ static void on_done(void *context, const struct ppn_failure *failure)
         sink->forgotten = sink->gone;
 }
 
-/* sink NULL: it tidies up. */
+/* Starts a session. With a NULL consumer, the session only cleans up. */
 static void begin(struct vm_tracks *tracks, struct vm_instance *instance,
                   struct vm_track_round *sink)
 {
@@ -351,9 +347,9 @@ static void watch_jobs(struct vm_tracks *tracks)
     }
 }
 
-/* ---- whose turn it is ---- */
+/* ---- scheduling ---- */
 
-/* Asking a QEMU would write to the disk of a VM that is off. */
+/* Answers from file stamps for a VM that is off, because starting QEMU would write to its disk. */
 static bool is_unchanged(const struct vm_track_round *sink, const struct vm_instance *instance)
 {
     char mark[VM_TRACK_PACK_MARK];
@@ -378,7 +374,7 @@ static bool has_capacity(const struct vm_track_round *sink, const struct vm_inst
     return instance->vm.process != VM_PROCESS_NONE || own < OWN_QEMUS_MAX;
 }
 
-/* The sink that has waited longest of those with which something can be done now. */
+/* Returns the consumer that has waited longest, among those that can be served now. */
 static struct vm_track_round *next_sink(const struct vm_tracks *tracks)
 {
     struct vm_track_round *first = NULL;
@@ -417,7 +413,7 @@ static void serve(struct vm_track_round *sink)
         begin(sink->tracks, instance, sink);
 }
 
-/* Other work may take days, or never end if QEMU hangs. */
+/* Finds a request that has timed out. Other work may take days, or never end if QEMU hangs. */
 static struct vm_track_round *impatient_sink(const struct vm_tracks *tracks)
 {
     struct ppn_instant now = os_now(tracks->host->loop);
@@ -450,11 +446,9 @@ static void look(void *context)
     else if (sink)
         serve(sink);
     for (sink = tracks->sinks; sink && !os_timer_armed(&tracks->again); sink = sink->next)
-        if (waits(sink)) /* not every end of another's work is reported */
+        if (waits(sink)) /* poll, because not all other work reports its end */
             os_timer_after(&tracks->again, ppn_seconds(1));
 }
-
-/* ---- the interface ---- */
 
 enum ppn_error vm_track_take(struct vm_host *host, const struct vm_track_request *request,
                              struct vm_track_round **round, struct ppn_failure *failure)

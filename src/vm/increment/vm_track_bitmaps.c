@@ -37,7 +37,7 @@ void vm_bitmap_name(const struct vm_bitmap_key *key, const char *contents,
     PPN_ASSERT(length > 0 && length < VM_BITMAP_NAME);
 }
 
-/* What follows `start` in the text; NULL: it does not begin so. */
+/* Returns the rest of `text` after the prefix `start`, or NULL if it lacks that prefix. */
 static const char *after(const char *text, const char *start)
 {
     return text && strncmp(text, start, strlen(start)) == 0 ? text + strlen(start) : NULL;
@@ -103,7 +103,7 @@ const char *vm_bitmap_stale(const json_t *node, const struct vm_bitmap_key *key)
         if (is_broken(bitmap) || !point || (key->sink && after(sink, key->sink) == point))
             return name;
         others++;
-        if (!oldest || strcmp(point, oldest_point) < 0) { /* a point begins with its time */
+        if (!oldest || strcmp(point, oldest_point) < 0) { /* point ids sort by time */
             oldest = name;
             oldest_point = point;
         }

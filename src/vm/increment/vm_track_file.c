@@ -21,7 +21,7 @@ struct walk {
     int fd;
     uint64_t file_bytes, disk_bytes, cluster;
     uint64_t tables_left; /* so that a small file cannot describe a whole disk with one table */
-    struct vm_range run;  /* not reported yet */
+    struct vm_range run;  /* the range that is being collected */
     vm_range_fn *each;
     void *context;
     struct ppn_failure *failure;
@@ -147,7 +147,7 @@ enum ppn_error vm_increment_ranges(int fd, uint64_t *disk_bytes, vm_range_fn *ea
     return walk_tables(&walk, ppn_read_u64(header + L1_AT), ppn_read_u32(header + L1_ENTRIES_AT));
 }
 
-/* Header, the first level, one table of the second for each block, and reference counts. */
+/* The worst case: the header, the L1 table, one L2 table for each block, and the refcounts. */
 static uint64_t table_bytes(uint64_t disk_bytes, uint64_t data_bytes, uint64_t cluster)
 {
     uint64_t l1_entries = parts(disk_bytes, cluster / ENTRY * cluster);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads an increment. It is a qcow2 file of version 3 with the size of the guest's disk and
- * clusters of 4 to 64 KiB. It names no backing file, and has no compression, subclusters or
- * snapshots. An unallocated cluster has not changed; a zero cluster has become zeros. So
- * `qemu-img commit` applies it. A guest may have taken over the QEMU that wrote it. */
+/* Reads an increment: a qcow2 file of version 3 with the size of the guest's disk and clusters of 4
+ * to 64 KiB. It has no backing file, compression, subclusters or snapshots. An unallocated cluster
+ * has not changed, and a zero cluster has become zeros, so `qemu-img commit` can apply it. The file
+ * is untrusted, because a guest may have taken over the QEMU that wrote it. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,22 +12,22 @@
 #include "base/error.h"
 
 struct vm_range {
-    uint64_t offset, bytes; /* in the guest's disk, and within it */
+    uint64_t offset, bytes; /* a range inside the guest's disk */
     bool zero;
-    uint64_t file_offset; /* unless zero: all `bytes` are in the file from here on */
+    uint64_t file_offset; /* unless `zero`, where the range's data is in the file */
 };
 
 /* An error ends the walk, and is returned. */
 typedef enum ppn_error vm_range_fn(void *context, const struct vm_range *range);
 
-/* Sets *disk_bytes, and then reports the ranges in rising order. Neighbours may be reported apart,
- * also within one block. It blocks. INVALID: the file is damaged or no increment; some ranges may
- * have been reported by then. */
+/* Sets *disk_bytes, and then reports the ranges in rising order. Adjacent ranges may be reported
+ * separately, even within one block. It blocks. INVALID: the file is damaged or is not an
+ * increment; some ranges may have been reported by then. */
 enum ppn_error vm_increment_ranges(int fd, uint64_t *disk_bytes, vm_range_fn *each, void *context,
                                    struct ppn_failure *failure) PPN_CHECK;
 
 /* The cluster size at which an increment with this much data has the smallest tables, however the
  * data is spread. */
 uint32_t vm_increment_cluster_bytes(uint64_t disk_bytes, uint64_t data_bytes);
-/* The most that such a file takes. */
+/* Returns the largest file size that an increment with this much data can have. */
 uint64_t vm_increment_bytes_max(uint64_t disk_bytes, uint64_t data_bytes);

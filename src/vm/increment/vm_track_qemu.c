@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Gets a session its QEMU, and leaves that QEMU as it should be between rounds. */
+/* Connects a session to a QEMU, and removes the jobs, nodes and bitmaps that rounds leave there. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,7 +13,7 @@
 #include "vm/qemu/vm_words.h"
 
 enum {
-    QUIT_S = 30, /* to store the bitmaps; a QEMU that is killed loses them */
+    QUIT_S = 30, /* time for QEMU to store the bitmaps, which a kill would lose */
     REMOVALS_MAX = 8 * VM_TRACK_SINKS_MAX
 };
 
@@ -39,8 +39,6 @@ void vm_session_fail(struct vm_session *session, const struct ppn_failure *failu
     session->closing = true;
     vm_script_fail(&session->script, failure->code, "%s", failure->text);
 }
-
-/* ---- a VM that is off ---- */
 
 static void on_lost(void *context)
 {
@@ -111,7 +109,7 @@ void vm_session_connect(struct vm_script *script)
         vm_script_call(script, steps);
 }
 
-/* Until it answers, SIGTERM would kill it with its bitmaps in use. */
+/* Until QEMU answers on its monitor, SIGTERM would kill it with its bitmaps marked as in use. */
 static void await_start(struct vm_script *script)
 {
     vm_session_of(script)->closing = true;
@@ -140,7 +138,7 @@ void vm_session_disconnect(struct vm_script *script)
     vm_script_call(script, steps);
 }
 
-/* ---- what is in QEMU ---- */
+/* ---- querying and cleaning QEMU ---- */
 
 void vm_session_query(struct vm_script *script)
 {

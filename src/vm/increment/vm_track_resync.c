@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Finds what a sink lacks when there is no bitmap for it. A new bitmap records from before the disk
+/* Finds what a consumer without a bitmap lacks. A new bitmap records from before the disk
  * is read, so it has every block that the comparison may get wrong.
  *
  * QMP cannot set a bit. So the differing blocks are written to a node that stores nothing, whose
@@ -16,7 +16,7 @@
 #include "vm/increment/vm_sums.h"
 #include "vm/increment/vm_track_session.h"
 
-enum { RUN_BYTES_MAX = 64 * 1024 * 1024 }; /* of one command, for which the guest's disk waits */
+enum { RUN_BYTES_MAX = 64 * 1024 * 1024 }; /* per command, since guest I/O waits for it */
 
 static uint64_t blocks_of(const struct vm_session *session)
 {
@@ -43,13 +43,13 @@ static void record(struct vm_script *script)
     add_bitmap(script, VM_TRACK_NODE, VM_TRACK_RESYNC, vm_session_of(script)->block_bytes);
 }
 
-/* The reader sees only the tables that QEMU has written. */
+/* ppn-sums reads the file, so it sees only the qcow2 tables that QEMU has flushed. */
 static void flush(struct vm_script *script)
 {
     qemu_io(script, VM_TRACK_NODE, "flush");
 }
 
-/* ---- the sums ---- */
+/* ---- the checksums ---- */
 
 static enum ppn_error read_bits(const char *table, uint32_t *bits, struct ppn_failure *failure)
 {
@@ -113,7 +113,7 @@ static enum ppn_error set_bit(void *context, const struct vm_sums_entry *entry)
     return PPN_OK;
 }
 
-/* The list becomes one bit for each block. */
+/* Turns the list of differing blocks into a bit array with one bit for each block. */
 static enum ppn_error read_list(struct vm_work *work)
 {
     work->text = calloc(work->bytes / 8 + 1, 1);
@@ -132,7 +132,7 @@ static void load_list(struct vm_script *script)
     vm_script_work(script, &work);
 }
 
-/* ---- the marks ---- */
+/* ---- marking the differing blocks in QEMU ---- */
 
 static void open_marks(struct vm_script *script)
 {
@@ -175,7 +175,7 @@ static void mark_next(struct vm_script *script)
     qemu_io(script, VM_TRACK_MARKS, command);
 }
 
-/* qemu-io reports no error to the monitor, so the marks are counted. */
+/* qemu-io reports no errors to the monitor, so this checks the number of marked bytes instead. */
 static void merge_marks(struct vm_script *script)
 {
     uint64_t bytes =

@@ -26,7 +26,7 @@
 #include "vm/qemu/vm_small_file.h"
 #include "vm/qemu/vm_words.h"
 
-/* QEMU's 64 would take as many MiB of the VM's memory limit, and the disk from the guest. */
+/* QEMU's default of 64 would use 64 MiB of the VM's memory limit, and starve the guest's I/O. */
 enum { JOB_WORKERS = 4 };
 
 void vm_session_pack_mark(const struct vm_instance *instance, char mark[static VM_TRACK_PACK_MARK])
@@ -54,8 +54,6 @@ void vm_session_pack_mark(const struct vm_instance *instance, char mark[static V
     (void)sodium_bin2hex(mark, VM_TRACK_PACK_MARK, hash, sizeof(hash));
 }
 
-/* ---- what to take ---- */
-
 static void note_time(struct vm_script *script)
 {
     struct vm_increment *increment = &vm_session_of(script)->increment;
@@ -79,7 +77,7 @@ static void find_differences(struct vm_script *script)
         vm_script_call(script, steps);
 }
 
-/* An idle guest costs no sync. */
+/* The sync is skipped if the guest has written nothing, so that an idle guest costs none. */
 static void sync_if_written(struct vm_script *script)
 {
     struct vm_bitmap_key key = vm_session_key(script);
@@ -88,7 +86,7 @@ static void sync_if_written(struct vm_script *script)
         vm_sync_layer(script, 0);
 }
 
-/* After note_time, so that the increment has all that the guest wrote before that time. */
+/* This follows note_time, so that the increment has all that the guest wrote before that time. */
 static void flush_inner_image(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {sync_if_written, vm_step_flush, vm_session_query, NULL};
@@ -96,7 +94,7 @@ static void flush_inner_image(struct vm_script *script)
         vm_script_call(script, steps);
 }
 
-/* Only an estimate, so vm_session_watch has the last word. */
+/* Estimates the increment's data. vm_session_watch stops a round that fills the disk anyway. */
 static uint64_t expected_bytes(const struct vm_script *script, const json_t *bitmap)
 {
     const struct vm_session *session = script->owner;
@@ -151,9 +149,9 @@ static void decide(struct vm_script *script)
     }
 }
 
-/* ---- room ---- */
+/* ---- free disk space ---- */
 
-/* How much room is missing for so many bytes. */
+/* Returns how much free space is missing to write `bytes` and still leave the reserve. */
 static uint64_t lacking_bytes(const struct vm_session *session, uint64_t bytes)
 {
     struct os_space space;
@@ -187,8 +185,6 @@ void vm_session_watch(struct vm_session *session)
         vm_session_stop(session, &full);
 }
 
-/* ---- the files ---- */
-
 static enum ppn_error write_pack(struct vm_work *work)
 {
     return vm_pack_write_needed(work->directory, work->other, work->text, &work->failure);
@@ -199,7 +195,7 @@ static void make_pack(struct vm_script *script)
     struct vm_session *session = script->owner;
     if (!session->increment.pack_path[0])
         return;
-    /* The record may have changed since `decide`, and the mark must be that of this pack. */
+    /* The record may have changed since `decide`, and the mark must describe this very pack. */
     vm_session_pack_mark(script->instance, session->pack_mark);
     memcpy(session->contents, session->pack_mark, VM_TRACK_PACK_MARK - 1);
     struct vm_work work = {.run = write_pack, .text = vm_file_text(&script->instance->vm.record)};
@@ -257,8 +253,8 @@ static void make_target(struct vm_script *script)
     vm_script_work(script, &work);
 }
 
-/* No crash leaves an increment in use, so it is never synced, and a small one may never reach the
- * disk. */
+/* An increment is never used after a crash, so it is never synced, and a small one may never even
+ * reach the disk. */
 static json_t *target_options(const struct vm_script *script, bool read_only)
 {
     char name[VM_TRACK_FILE];
@@ -273,7 +269,7 @@ static void open_target(struct vm_script *script)
     vm_script_command(script, "blockdev-add", target_options(script, false));
 }
 
-/* Closing writes the tables too, but would not report an error. */
+/* Reopening as read-only writes the qcow2 tables. So would closing, but it reports no error. */
 static void flush_target(struct vm_script *script)
 {
     vm_script_command(script, "blockdev-reopen",
@@ -310,7 +306,7 @@ static void on_thawed(void *context, bool stayed_frozen)
     on_frozen(session, session->increment.frozen && stayed_frozen);
 }
 
-/* An agent keeps its port open. */
+/* The guest has an agent if the agent's port is open, since a running agent keeps it open. */
 static void ask_agent(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
@@ -340,8 +336,6 @@ static void thaw(struct vm_script *script)
     script->waiting = true;
     vm_freeze_end(&session->freeze, on_thawed);
 }
-
-/* ---- the job ---- */
 
 static json_t *job_options(const struct vm_session *session)
 {
@@ -377,9 +371,7 @@ static void await_job(struct vm_script *script)
     vm_script_job(script, VM_TRACK_TARGET, VM_QMP_JOB_CONCLUDED, NULL);
 }
 
-/* ---- sessions ---- */
-
-/* From here on the sink may have either point. */
+/* From here on the consumer may get to either point, so cleaning must keep both bitmaps. */
 static void keep_points(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
@@ -452,7 +444,7 @@ void vm_session_close(struct vm_session *session)
     vm_freeze_forget(&session->freeze);
     vm_script_close(&session->script);
     vm_qmp_close(session->script.qmp);
-    if (session->qemu) { /* it stores its bitmaps, and then frees the VM's lock */
+    if (session->qemu) { /* QEMU stores its bitmaps, and then frees the VM's lock */
         os_child_signal(session->qemu, SIGTERM);
         os_child_abandon(session->qemu);
     }

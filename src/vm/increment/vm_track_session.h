@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Shared by the files of vm_track.h only. A session is one piece of work with the QEMU of a VM. For
- * a VM that is off it starts a QEMU without a guest, so that both take the same steps. */
+/* Private to src/vm/increment. A session is one round, or one cleanup, in the QEMU of a VM. For a
+ * VM that is off it starts a QEMU without a guest, so that both cases take the same steps. */
 
 #include "vm/disk/vm_layer.h"
 #include "vm/guest/vm_freeze.h"
 #include "vm/increment/vm_track_bitmaps.h"
 #include "vm/move/vm_script.h"
 
-/* In QEMU. The job has the name of its target. */
+/* Names of block nodes and bitmaps in QEMU. The backup job has the name of its target node. */
 #define VM_TRACK_NODE   "disk"
 #define VM_TRACK_TARGET "increment"
 #define VM_TRACK_MARKS  "marks"
 #define VM_TRACK_RESYNC "ppn/resync"
 
-/* In the VM's folder: the prefix, the sink, and a suffix. */
+/* A file in the VM's folder is named by the prefix, the consumer and one of these suffixes. */
 #define VM_TRACK_DISK ".qcow2"
 #define VM_TRACK_PACK ".pack"
 #define VM_TRACK_LIST ".list"
@@ -25,7 +25,7 @@ enum { VM_TRACK_PACK_MARK = 33 };
 
 struct vm_session {
     struct vm_script script;
-    char sink[VM_TRACK_SINK_MAX + 1]; /* "": it only tidies up */
+    char sink[VM_TRACK_SINK_MAX + 1]; /* "": the session only cleans up */
     enum vm_track_kind kind;
     struct ppn_request_id from;
     uint32_t block_bytes;
@@ -34,16 +34,16 @@ struct vm_session {
 
     struct vm_increment increment;
     char pack_mark[VM_TRACK_PACK_MARK];
-    char source[VM_BITMAP_NAME]; /* the bitmap of what the job copies; "": none */
+    char source[VM_BITMAP_NAME]; /* the bitmap that selects what the job copies, or "" */
     char contents[VM_BITMAP_CONTENTS];
-    uint64_t data_bytes;     /* that the job is expected to copy */
-    uint64_t promised_bytes; /* room for that; 0: it writes no file */
-    uint64_t others_bytes;   /* promised to other sessions */
+    uint64_t data_bytes;     /* how much the job is expected to copy */
+    uint64_t promised_bytes; /* disk space reserved for the file; 0: it writes none */
+    uint64_t others_bytes;   /* disk space reserved by other sessions */
     uint32_t removals;
-    bool off;          /* the VM is */
-    bool closing;      /* it must not be interrupted any more */
-    bool keeps_points; /* cleaning leaves the bitmaps of the sink alone */
-    bool tidy;         /* it has left nothing in QEMU */
+    bool off;          /* the VM is off */
+    bool closing;      /* the session must not be interrupted any more */
+    bool keeps_points; /* cleaning leaves the bitmaps of the consumer alone */
+    bool tidy;         /* the session has left nothing behind in QEMU */
     struct os_child *qemu;
     struct vm_freeze freeze;
 
@@ -59,39 +59,39 @@ static inline struct vm_session *vm_session_of(const struct vm_script *script)
 
 /* ---- vm_track_qemu.c ---- */
 
-/* What the last vm_session_query said of a node; NULL: there is none. */
+/* Returns a block node from the last vm_session_query, or NULL. */
 const json_t *vm_session_node(const struct vm_script *script, const char *name);
 struct vm_bitmap_key vm_session_key(const struct vm_script *script);
 void vm_session_file(const char *sink, const char *suffix, char name[static VM_TRACK_FILE]);
-/* False: it is too long. */
+/* Returns false if the path is too long. */
 bool vm_session_path(const char *directory, const char *sink, const char *suffix,
                      char path[static VM_PATH_MAX + 1]);
 
-/* Also from outside a step. */
+/* Fails the session. It may also be called from outside a step. */
 void vm_session_fail(struct vm_session *session, const struct ppn_failure *failure);
 
-/* Steps. */
+/* The next four are steps of a script. */
 void vm_session_connect(struct vm_script *script);
 void vm_session_query(struct vm_script *script);
-/* Removes job, nodes and stale bitmaps, and ends with a query. */
+/* Removes the job, the temporary nodes and stale bitmaps, and ends with a query. */
 void vm_session_clean(struct vm_script *script);
 void vm_session_disconnect(struct vm_script *script);
 
 /* ---- vm_track_resync.c ---- */
 
-/* A step. Afterwards VM_TRACK_RESYNC marks all that differs from the table, and goes on recording. */
+/* A step. It leaves a recording bitmap that marks every block that differs from the table. */
 void vm_session_compare(struct vm_script *script);
 
 /* ---- vm_track_round.c ---- */
 
-/* The session is zero but for its first group of fields. Without `take` it only cleans. */
+/* Zero the session and set its first group of fields first. Without `take` it only cleans up. */
 void vm_session_begin(struct vm_session *session, struct vm_instance *instance, bool take,
                       vm_done_fn *done, void *context);
-/* `done` follows soon, with this failure unless it has another or is all but finished. */
+/* Aborts the session. `done` gets this failure, unless it has failed or nearly finished already. */
 void vm_session_stop(struct vm_session *session, const struct ppn_failure *why);
-/* Stops it if the disk has become too full. */
+/* Stops the session if the disk has become too full. */
 void vm_session_watch(struct vm_session *session);
-/* Before it is freed; `done` does not follow. */
+/* Call it before the session is freed. `done` is not called afterwards. */
 void vm_session_close(struct vm_session *session);
-/* It changes whenever the pack does. */
+/* Computes a fingerprint that changes whenever the VM's pack does. */
 void vm_session_pack_mark(const struct vm_instance *instance, char mark[static VM_TRACK_PACK_MARK]);

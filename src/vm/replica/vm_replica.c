@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* The table of replicas, and whose turn it is. */
+/* The table of replicas, and the queue of requests that each of them serves in turn. */
 
 #include "vm/replica/vm_replica.h"
 
@@ -84,7 +84,7 @@ void vm_replica_path(const struct vm_replica *replica, enum vm_replica_file file
     vm_replica_file(replica->script.directory, names[file], path);
 }
 
-/* ---- turns ---- */
+/* ---- the queue of requests ---- */
 
 static void end_script(struct vm_replica *replica)
 {
@@ -125,7 +125,7 @@ static void serve_next(struct vm_replica *replica)
     begin(replica, replica->requests[0].steps);
 }
 
-/* Our arrival must not be accepted with a damaged disk. Half of one would only hold up increments. */
+/* Discards our arrival if its disk is damaged, or if it is partial and would block increments. */
 static void withdraw_arrival(const struct vm_replica *replica, bool promote_failed)
 {
     struct vm_arrival *arrival = vm_arrival_find(replica->script.host, &replica->script.id);
@@ -163,7 +163,7 @@ static void ask(struct vm_replica *replica, const struct vm_replica_request *req
 {
     PPN_ASSERT(!replica->removed && replica->request_count < VM_REPLICA_STEPS_MAX && request->done);
     replica->requests[replica->request_count++] = *request;
-    /* Only while a child reads, so that nothing that the scrub has found is lost. */
+    /* Interrupt a scrub only while a child process reads, so that no finding of it is lost. */
     if (request->urgent && replica->replicas->scrubbing == replica &&
         (replica->sums || replica->script.img))
         end_script(replica);
@@ -224,14 +224,14 @@ enum ppn_error vm_replica_confirm(struct vm_replica *replica,
         !ppn_request_id_equal(&origin->point, &own->point) || origin->epoch > INT64_MAX ||
         origin->data_unix_ms < 0)
         return PPN_ERROR_CONFLICT;
-    /* Without this a holder that restarts could take the increments of an earlier owner. */
+    /* Save a new epoch soon, or after a restart the increments of an earlier owner could pass. */
     if (origin->epoch != own->epoch)
         replica->saved_unix_ms = 0;
     *own = *origin;
     return PPN_OK;
 }
 
-/* One at a time, so that many replicas do not fill the worker's queue. */
+/* Maintains one replica per tick, so that many replicas do not fill the worker's queue. */
 static void on_care(void *context)
 {
     struct vm_replicas *replicas = context;
@@ -243,7 +243,7 @@ static void on_care(void *context)
         begin(replica, vm_replica_caring);
 }
 
-/* ---- coming and going ---- */
+/* ---- adding and removing ---- */
 
 static struct vm_replica *add(struct vm_replicas *replicas, const struct ppn_request_id *id)
 {
@@ -278,7 +278,7 @@ enum ppn_error vm_replica_open(struct vm_replicas *replicas, const struct ppn_re
     char directory[VM_PATH_MAX + 1];
     struct vm_replica *replica = find(replicas, id, false);
     const struct vm_replica *old = find(replicas, id, true);
-    if (old && old->script.work) /* it would write into the new folder */
+    if (old && old->script.work) /* its pending work would write into the new folder */
         return ppn_fail(failure, PPN_ERROR_BUSY, "the VM's last copy is being removed; try again");
     if (replica && replica->known == VM_REPLICA_NEWER)
         return ppn_fail(failure, PPN_ERROR_VERSION, "the copy cannot be used: %s",
@@ -393,7 +393,7 @@ static uint64_t room(const struct vm_replicas *replicas)
 
 /* ---- the start and the end of the daemon ---- */
 
-/* Blocks. */
+/* Runs a piece of file work at once, which blocks the loop. */
 static enum ppn_error work_now(const struct vm_replica *replica,
                                enum ppn_error (*run)(struct vm_work *work),
                                struct vm_replica_job *job, struct ppn_failure *failure)
@@ -439,7 +439,7 @@ static void restore(struct vm_replica *replica)
     if (replica->known <= VM_REPLICA_GOOD)
         (void)work_now(replica, vm_replica_work_tidy, &job, NULL);
     enum ppn_error error = work_now(replica, vm_replica_work_read_pack, &job, &failure);
-    /* Without facts there is no checksum; the record then only names the VM and its image. */
+    /* Without state.json the pack cannot be verified, so its record only names VM and image. */
     replica->has_record = replica->known == VM_REPLICA_GOOD ? !error : job.has_record;
     replica->record = job.record;
     if (replica->has_record)
@@ -480,7 +480,7 @@ enum ppn_error vm_replicas_open(const struct vm_replicas_config *config, struct 
     struct vm_replicas *replicas = calloc(1, sizeof(*replicas));
     if (!replicas)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    /* Beside the arrivals, and so on the file system of the VMs. Both names are equally long. */
+    /* "replicas" is beside "incoming", on the VMs' file system. The names have equal length. */
     const char *incoming = host->moves->incoming;
     (void)snprintf(replicas->root, sizeof(replicas->root), "%.*s/replicas",
                    (int)(strrchr(incoming, '/') - incoming), incoming);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Checks an increment, makes it the journal, and finishes that. */
+/* Applies an increment: checks it, records it as the journal, and then replays the journal. */
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -10,7 +10,7 @@
 #include "os/os_clock.h"
 #include "vm/replica/vm_replica_internal.h"
 
-/* For the qcow2 tables and the sums of an increment. */
+/* Extra free space for the qcow2 tables and the checksums of an increment. */
 enum { SLACK_SHARE = 64, SLACK_MIN_BYTES = 1024 * 1024 };
 
 static const struct vm_replica_increment *increment_of(const struct vm_script *script)
@@ -24,7 +24,7 @@ static bool is_full(const struct vm_script *script)
     return increment_of(script)->kind == VM_INCREMENT_FULL;
 }
 
-/* The record that the VM will have. */
+/* Returns the record that the replica will have after this increment. */
 static const struct vm_record *record_of(const struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
@@ -36,7 +36,7 @@ static const struct ppn_hash *image_of(const struct vm_script *script)
     return &record_of(script)->config.demand.image_hash;
 }
 
-/* NULL: it fits. */
+/* Returns why the increment does not fit the replica, or NULL if it does. */
 static const char *misfit(const struct vm_replica *replica,
                           const struct vm_replica_increment *increment)
 {
@@ -68,7 +68,7 @@ static void check_fit(struct vm_script *script)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the increment %s", problem);
 }
 
-/* Only a full increment gets here with a damaged journal. */
+/* Finishes the previous journal, or drops a damaged one, which only a full increment may do. */
 static void finish_last(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
@@ -126,8 +126,6 @@ static void ask_caller(struct vm_script *script)
         vm_script_fail(script, error, "%s", failure.text[0] ? failure.text : ppn_error_text(error));
 }
 
-/* ---- the disk ---- */
-
 static bool chain_of(struct vm_script *script, struct vm_replica_chain *chain)
 {
     return vm_replica_chain(script, VM_REPLICA_NEXT_DISK, is_full(script) ? NULL : VM_REPLICA_DISK,
@@ -143,7 +141,7 @@ static bool base_alone(struct vm_script *script, struct vm_replica_chain *chain)
     return true;
 }
 
-/* As a raw file, whatever its header says. */
+/* Hashes the base image as a raw file, whatever its header says. */
 static void hash_base(struct vm_script *script)
 {
     struct vm_replica_chain chain;
@@ -176,7 +174,7 @@ static void open_base_for_qemu(struct vm_script *script)
         vm_replica_try_open(script, &chain);
 }
 
-/* A damaged state does not replace a good one. */
+/* An increment on a damaged base image must not replace a good replica. */
 static void keep_good_state(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
@@ -185,7 +183,7 @@ static void keep_good_state(struct vm_script *script)
         vm_script_fail(script, PPN_ERROR_INVALID, "its base image on this machine is damaged");
 }
 
-/* The sums of a full increment will vouch for the base image, so that is checked once here. */
+/* Later scrubs trust the base image as a full increment saw it, so its hash is checked here. */
 static void check_base(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {hash_base, open_base_for_sums, open_base_for_qemu,
@@ -204,7 +202,7 @@ static void check_tables(struct vm_script *script)
     vm_replica_check_tables(script, &chain);
 }
 
-/* PPN never follows the name in the header, but a person's qemu-img does. */
+/* Names the base image in the header. PPN never follows that name, but a person's qemu-img does. */
 static void name_base(struct vm_script *script)
 {
     struct vm_replica_chain chain = {0};
@@ -257,7 +255,7 @@ static void sync_files(struct vm_script *script)
     vm_replica_work(script, vm_replica_work_sync);
 }
 
-/* A commit that ran out of room would leave a copy that cannot start until there is more. */
+/* A commit that ran out of room would leave a replica that cannot start until there is more. */
 static void check_room(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
@@ -306,7 +304,7 @@ static void open_journal(struct vm_script *script)
     replica->known = VM_REPLICA_GOOD;
     replica->unsaved = replica->fresh_journal = true;
     replica->offered = false;
-    /* A resync then lays the right blocks over the wrong ones. */
+    /* A later resync covers the wrong blocks of the base image with the right ones. */
     if (replica->base_differs) {
         vm_replica_set_damage(replica, "its base image differs from its checksum");
         facts->sums_given_up = true;

@@ -9,12 +9,12 @@
 #include "vm/replica/vm_replica_internal.h"
 
 enum {
-    SCRUB_SLICE_MS = 2000, /* an increment may wait this long */
+    SCRUB_SLICE_MS = 2000, /* an increment may have to wait this long for a scrub */
     CHECK_LASTS_S = 60,
     JOURNAL_SLACK_BYTES = 4 * 1024 * 1024
 };
 
-/* Also if the clock was set back by that much. */
+/* The order does not matter, so that a clock that was set back also counts. */
 static bool is_apart(int64_t a_ms, int64_t b_ms, int64_t seconds)
 {
     return llabs(a_ms - b_ms) >= seconds * 1000;
@@ -26,7 +26,7 @@ static bool scrubbed_before(const struct vm_replica *replica, int64_t seconds)
            is_apart(replica->facts.scrubbed_unix_ms, os_clock_wall().unix_ms, seconds);
 }
 
-/* ---- all but the data ---- */
+/* ---- checking the pack and the qcow2 tables ---- */
 
 static void read_pack(struct vm_script *script)
 {
@@ -70,7 +70,7 @@ static void check_files(struct vm_script *script)
     vm_script_call(script, steps);
 }
 
-/* ---- the data ---- */
+/* ---- comparing the data with its checksums ---- */
 
 static void compare(struct vm_script *script, struct vm_sums_config config)
 {
@@ -104,7 +104,7 @@ static void note_scrubbed(struct vm_replica *replica)
     replica->unsaved = true;
 }
 
-/* The damage may have been a base image that is back now. */
+/* A full match clears the damage, which may have been a missing base image that is back now. */
 static void all_matched(struct vm_replica *replica)
 {
     note_scrubbed(replica);
@@ -175,7 +175,7 @@ static void compare_slice(struct vm_script *script)
                                             .background = true});
 }
 
-/* A suspect replica goes on without a pause, since a start would have to wait for all its sums. */
+/* A suspect replica is scrubbed without a pause, since a start would have to wait for the rest. */
 static void end_slice(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
@@ -201,7 +201,7 @@ static void scrub(struct vm_script *script)
     vm_script_call(script, steps);
 }
 
-/* Not on a disk that is still full, whose last room the guests need. */
+/* Retries an unfinished journal, but not while the disk is full: the guests need that space. */
 static void retry_journal(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {vm_replica_step_finish, vm_replica_step_tidy, NULL};

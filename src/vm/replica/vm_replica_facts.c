@@ -34,7 +34,7 @@ static const struct ppn_field rows[] = {
 };
 static const struct ppn_fields fields = {rows, sizeof(rows) / sizeof(rows[0])};
 
-/* Of all keys that the object has. False: out of memory. */
+/* Hashes all keys and values of the object. Returns false if memory is short. */
 static bool checksum(const json_t *root, char text[static CHECKSUM_TEXT])
 {
     uint8_t sum[CHECKSUM_BYTES];

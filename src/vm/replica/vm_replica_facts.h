@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What is known of a replica: its file state.json (docs/internals/replicas.md). Pure. */
+/* Reads and writes state.json, the stored state of a replica (docs/internals/replicas.md). Pure. */
 
 #include "vm/replica/vm_replica.h"
 
 enum { VM_REPLICA_FACTS_VERSION = 1, VM_REPLICA_FACTS_MAX = 4096 };
 
-/* What remains to be done with the files next.* for the other facts to be true. */
+/* What remains to be done with the files next.* before the rest of state.json is true. */
 enum vm_journal {
     VM_JOURNAL_NONE,
-    VM_JOURNAL_PACK,    /* rename next.pack, if it is there; the others do that too */
+    VM_JOURNAL_PACK,    /* rename next.pack, if it is there; the kinds below do that too */
     VM_JOURNAL_COMMIT,  /* commit next.qcow2 and merge next.sums */
     VM_JOURNAL_SHRINK,  /* the same, but the disk becomes smaller */
     VM_JOURNAL_REPLACE, /* rename next.qcow2, and make the table from next.sums */
@@ -23,14 +23,14 @@ struct vm_replica_facts {
     uint64_t disk_bytes;
     enum vm_journal journal;
     uint8_t stamp[8];         /* a hash of the sizes and times of its files and its base image */
-    int64_t scrubbed_unix_ms; /* 0: not since somebody else changed a file */
-    uint64_t scrub_block;     /* how far the next scrub has come */
+    int64_t scrubbed_unix_ms; /* 0: no full scrub since somebody else changed a file */
+    uint64_t scrub_block;     /* where the scrub continues */
     char damage[PPN_REASON_MAX + 1]; /* printable ASCII; "": none */
-    bool sums_given_up;              /* the table is no longer that of a state of the VM */
-    bool promoting;                  /* an arrival of this VM is this replica's */
+    bool sums_given_up; /* the table describes the damaged disk, so a match proves nothing */
+    bool promoting;     /* the VM's arrival on this machine was made from this replica */
 };
 
-/* The caller frees it. NULL: out of memory. */
+/* Returns the text of state.json, which the caller frees, or NULL if memory is short. */
 char *vm_replica_facts_text(const struct ppn_request_id *id, const struct vm_replica_facts *facts);
 /* VERSION: a newer PPN wrote it. INVALID: it is damaged, or of another VM. */
 enum ppn_error vm_replica_facts_parse(struct ppn_slice text, const struct ppn_request_id *id,

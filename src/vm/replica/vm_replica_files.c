@@ -16,7 +16,7 @@
 #include "vm/replica/vm_replica_pack.h"
 #include "vm/replica/vm_replica_shred.h"
 
-/* In the header of a qcow2 file. */
+/* Offsets and a flag in the header of a qcow2 file. */
 enum { SNAPSHOTS_AT = 60, INCOMPATIBLE_AT = 72, AUTOCLEAR_AT = 88, FEATURE_DIRTY = 1 };
 /* A qcow2 file is at most this much larger than its disk. */
 enum { TABLES_SHARE = 8, TABLES_MIN_BYTES = 16 * 1024 * 1024 };
@@ -53,7 +53,7 @@ static enum ppn_error fail_file(struct vm_work *work, const char *name)
     return ppn_fail(&work->failure, os_errno(errno), "%s: %s", name, strerror(errno));
 }
 
-/* Zeros if it is missing. */
+/* Returns zeros if the file is missing. */
 static struct stat about(const char *path)
 {
     struct stat found;
@@ -107,11 +107,9 @@ enum ppn_error vm_replica_work_save(struct vm_work *work)
         os_file_exchange(own(work, VM_REPLICA_STATE).text, own(work, "state.old.json").text,
                          ppn_slice(text, strlen(text)), 0600, &work->failure);
     free(text);
-    /* The folder itself may be new. */
+    /* With a full increment the folder itself may be new, so its parent is synced too. */
     return !error && job->facts.journal == VM_JOURNAL_REPLACE ? sync_parent(work) : error;
 }
-
-/* ---- reading ---- */
 
 /* The caller frees *bytes, also after an error. */
 static enum ppn_error read_pack(struct vm_work *work, const char *name, uint8_t **bytes,
@@ -154,7 +152,7 @@ enum ppn_error vm_replica_work_read_pack(struct vm_work *work)
     bool next = job_of(work)->facts.journal != VM_JOURNAL_NONE &&
                 os_file_exists(own(work, VM_REPLICA_NEXT_PACK).text);
     enum ppn_error error = read_record(work, next ? VM_REPLICA_NEXT_PACK : VM_REPLICA_OWN_PACK);
-    /* A flipped bit can make a record look newer. */
+    /* A flipped bit can make a record look as if a newer PPN wrote it, so the hash decides. */
     return (!error || error == PPN_ERROR_VERSION) && check_pack_hash(work) ? PPN_ERROR_CORRUPT
                                                                            : error;
 }
@@ -269,8 +267,8 @@ static bool is_encrypted(struct vm_work *work, const char *pack)
     return encrypted;
 }
 
-/* If an encrypted copy replaces a plain one. The files gather in a folder, which goes to the shredder
- * when it is complete. */
+/* When an encrypted replica replaces a plain one, this moves the plain files into a folder, and
+ * hands the complete folder to vm_replica_shred.h. */
 static enum ppn_error set_plain_aside(struct vm_work *work)
 {
     static const char *const names[] = {VM_REPLICA_DISK, VM_REPLICA_TABLE, VM_REPLICA_OWN_PACK};
@@ -323,7 +321,7 @@ enum ppn_error vm_replica_work_tidy(struct vm_work *work)
     if (job->has_pack)
         (void)!os_file_remove(own(work, VM_REPLICA_IN_PACK).text, NULL);
     if (job->facts.journal == VM_JOURNAL_NONE)
-        (void)!remove_next(work); /* else before the next increment */
+        (void)!remove_next(work); /* a failure is made up for at the next increment */
     return PPN_OK;
 }
 

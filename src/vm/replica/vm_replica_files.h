@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The files of a replica, and all that blocks on them. Each function is a work of vm_script.h whose
- * `data` is a job. */
+/* The files of a replica, and all blocking operations on them. Each vm_replica_work_* function is a
+ * vm_work (vm_script.h) whose `data` is a struct vm_replica_job. */
 
 #include "os/os_file.h"
 #include "vm/move/vm_script.h"
@@ -21,15 +21,15 @@
 struct vm_replica_job {
     struct ppn_request_id id;
     struct vm_replica_facts facts;
-    char base[VM_PATH_MAX + 1]; /* "": it needs none, or it is missing */
+    char base[VM_PATH_MAX + 1]; /* the base image; "" if there is none or it is missing */
     char vm_directory[VM_PATH_MAX + 1], arrival_directory[VM_PATH_MAX + 1];
-    bool has_disk, has_pack; /* of the increment */
+    bool has_disk, has_pack; /* what the increment brings */
 
-    /* What was found. */
+    /* The results. */
     uint8_t stamp[8];
     uint64_t used_bytes, journal_bytes;
-    bool shared; /* the disk has another name */
-    bool is_vm;  /* and that is in STATE/vms */
+    bool shared; /* the disk file has a second hard link */
+    bool is_vm;  /* that link is in STATE/vms */
     struct os_space space;
     uint64_t disk_bytes; /* of the increment */
     bool has_record;
@@ -37,30 +37,29 @@ struct vm_replica_job {
     struct ppn_hash pack_hash;
 };
 
-/* The directory leaves room for every name. */
+/* Joins the two names. The directory is known to be short enough for every file name. */
 void vm_replica_file(const char *directory, const char *name, char path[static VM_PATH_MAX + 1]);
 
-/* Finds `stamp` to `space`. It never fails. */
+/* Inspects the files, and fills the job's fields from `stamp` to `space`. It never fails. */
 enum ppn_error vm_replica_work_look(struct vm_work *work);
-/* Writes the facts. */
+/* Writes state.json. */
 enum ppn_error vm_replica_work_save(struct vm_work *work);
 
-/* Renames in.* to next.*, checks them as far as that needs no child, and finds `disk_bytes`, `record`
- * and `pack_hash`. */
+/* Renames in.* to next.*, checks them as far as it can without a child process, and fills
+ * `disk_bytes`, `record` and `pack_hash`. */
 enum ppn_error vm_replica_work_receive(struct vm_work *work);
-/* Makes next.* durable, and looks. */
+/* Syncs next.*, and then runs vm_replica_work_look. */
 enum ppn_error vm_replica_work_sync(struct vm_work *work);
-/* Does what the journal says, after the commit, and looks. */
+/* Replays the part of the journal that follows the commit, and then runs vm_replica_work_look. */
 enum ppn_error vm_replica_work_finish(struct vm_work *work);
 /* Deletes next.* unless they are the journal, and in.* if the job has them. */
 enum ppn_error vm_replica_work_tidy(struct vm_work *work);
 
-/* Finds `record` and `pack_hash` in the pack, or in that of the journal. */
+/* Fills `record` and `pack_hash` from the journal's pack, or else from the replica's. */
 enum ppn_error vm_replica_work_read_pack(struct vm_work *work);
-/* Checks the header of the disk. */
 enum ppn_error vm_replica_work_read_header(struct vm_work *work);
-/* Makes the table anew from next.sums, and looks. */
+/* Rebuilds the table of checksums from next.sums, and then runs vm_replica_work_look. */
 enum ppn_error vm_replica_work_new_table(struct vm_work *work);
 
-/* Gives the arrival the disk and the files of the pack, and looks. */
+/* Links the disk and unpacks the pack into the arrival, and then runs vm_replica_work_look. */
 enum ppn_error vm_replica_work_share(struct vm_work *work);

@@ -9,7 +9,7 @@
 
 static const char magic[] = "ppn-pack-1\n";
 
-/* False: fewer are left. */
+/* Cuts `size` bytes off the front of `rest`. Returns false if fewer are left. */
 static bool take(struct ppn_slice *rest, uint64_t size, struct ppn_slice *taken)
 {
     if (size > rest->size)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads what a VM needs beside its disk from a pack (vm_pack.h) that is in memory: the record, the
- * seed and the small files. Other files are skipped, so no snapshot is named. Pure. */
+/* Reads what a VM needs beside its disk from a pack (vm_pack.h) in memory: the record, the seed and
+ * the firmware state. Other files are skipped, so the result names no snapshot. Pure. */
 
 #include "base/slice.h"
 #include "base/vm_small.h"
@@ -10,11 +10,11 @@
 
 enum { VM_REPLICA_PACK_MAX = 2 * 1024 * 1024 };
 
-/* The slices are borrowed. */
+/* The slices point into the parsed bytes. */
 struct vm_replica_pack {
     struct vm_record record;
     struct ppn_slice seed;
-    struct ppn_slice smalls[VM_SMALLS]; /* empty: it has none */
+    struct ppn_slice smalls[VM_SMALLS]; /* empty if the VM has none */
     struct ppn_hash hash;               /* BLAKE2b of the whole pack */
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* Makes an arrival from a replica. The disk gets a second name instead of a new one, so that the
- * replica stays whole until the VM has been accepted. */
+/* Makes an arrival from a replica. The disk is hard-linked instead of renamed, so that the replica
+ * stays whole until the VM has been accepted. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -89,7 +89,7 @@ static void place(struct vm_script *script)
         vm_arrival_take_checked(arrival, on_placed, replica);
 }
 
-/* An arrival that is discarded does not call back. */
+/* This polls, because an arrival that is discarded does not call back. */
 static void await_place(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;

@@ -20,7 +20,7 @@
 #define PREFIX "plain-"
 
 struct vm_shredding {
-    struct vm_replicas *replicas; /* NULL: they were closed */
+    struct vm_replicas *replicas; /* NULL after vm_shred_close */
     struct os_worker *worker;
     bool again;
     char root[VM_PATH_MAX + 1], folder[OS_PATH_MAX];
@@ -32,7 +32,7 @@ void vm_shred_name(const char *directory, char path[static VM_PATH_MAX + 1])
                    (int)(strrchr(directory, '/') - directory), directory, os_random_u64());
 }
 
-/* False: see errno. */
+/* Returns false, with errno set, on failure. */
 static bool overwrite(const struct vm_shredding *job, int fd)
 {
     uint64_t offset = 0, written_bytes = 0;
@@ -42,8 +42,8 @@ static bool overwrite(const struct vm_shredding *job, int fd)
     return true;
 }
 
-/* A file with a second name is a VM's disk. One that is open is not spared: its reader can only be a
- * check of the copy that is gone. */
+/* A file with a second hard link is a VM's disk, and is spared. An open file is not, because its
+ * reader can only be a check of the replica that is gone. */
 static bool shred_file(void *context, const char *name)
 {
     const struct vm_shredding *job = context;
@@ -102,7 +102,7 @@ void vm_shred_soon(struct vm_replicas *replicas)
     }
     struct vm_shredding *job = calloc(1, sizeof(*job));
     if (!job)
-        return; /* the next start does it */
+        return; /* the next start of the daemon tries again */
     job->replicas = replicas;
     job->worker = replicas->config.host->mover;
     memcpy(job->root, replicas->root, sizeof(job->root));

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Overwrites the plain copy of a VM that has been encrypted since. Its files wait in a folder beside
- * the replicas, so the work goes on after a restart. */
+/* Overwrites the plain replica of a VM that has been encrypted since. The files wait in a folder
+ * beside the replicas, so that the work goes on after a restart. */
 
 #include "base/error.h"
 #include "vm/qemu/vm_image.h"
 
 struct vm_replicas;
 
-/* A new name for such a folder, beside the replica's `directory`. */
+/* Makes a new name for such a folder, beside the replica's `directory`. */
 void vm_shred_name(const char *directory, char path[static VM_PATH_MAX + 1]);
 /* Overwrites and deletes all such folders, in the background. */
 void vm_shred_soon(struct vm_replicas *replicas);

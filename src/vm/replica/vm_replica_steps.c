@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Steps that the scripts of a replica share: its files, its children, its journal and its failures. */
+/* Steps that all scripts of a replica share: file work, child processes, the journal, failures. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,7 +13,7 @@
 #include "vm/replica/vm_replica_internal.h"
 #include "vm/replica/vm_replica_shred.h"
 
-enum { CHECK_FOUND_LEAKS = 3 }; /* an exit code of qemu-img; a kill in a commit leaves leaks */
+enum { CHECK_FOUND_LEAKS = 3 }; /* exit code of qemu-img; a killed commit leaks clusters */
 enum { DAMAGED_JOURNAL_RETRY_S = 300 };
 
 void vm_replica_log_step(const struct vm_replica *replica, const char *step)
@@ -41,7 +41,7 @@ bool vm_replica_may_change(struct vm_script *script)
     return !script->failure.code;
 }
 
-/* ---- work ---- */
+/* ---- file work ---- */
 
 void vm_replica_fill_job(const struct vm_replica *replica, struct vm_replica_job *job)
 {
@@ -107,13 +107,13 @@ static void start_look(struct vm_script *script)
     vm_replica_work(script, vm_replica_work_look);
 }
 
-/* The new stamp is stored only together with the wish for all sums, so it vouches for nothing. */
+/* A changed stamp is stored together with a demand for a full scrub, so it cannot hide damage. */
 static void compare_stamp(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
     const uint8_t *stamp = vm_replica_found(script)->stamp;
     keep_look(script);
-    /* An arrival that comes later is that of a move. */
+    /* Our arrival is gone, so a later one belongs to a move and not to this replica. */
     if (replica->facts.promoting && !vm_replica_is_promoted(replica)) {
         replica->facts.promoting = false;
         replica->unsaved = true;
@@ -153,7 +153,7 @@ void vm_replica_step_save(struct vm_script *script)
         vm_script_call(script, steps);
 }
 
-/* state.json may still name a journal that the memory has finished. */
+/* Deletes leftover files, but not while state.json may still name a finished journal. */
 void vm_replica_step_tidy(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
@@ -161,7 +161,7 @@ void vm_replica_step_tidy(struct vm_script *script)
         vm_replica_work(script, vm_replica_work_tidy);
 }
 
-/* ---- children ---- */
+/* ---- child processes ---- */
 
 bool vm_replica_chain(struct vm_script *script, const char *top, const char *lower,
                       const struct ppn_hash *image, struct vm_replica_chain *chain)
@@ -274,7 +274,7 @@ static void begin_journal(struct vm_script *script)
     vm_replica_log_step(replica, "commit");
 }
 
-/* It also grows the disk. -d leaves the increment as it is, so that it can be repeated. */
+/* The commit also grows the disk. -d keeps the increment intact, so that it can be repeated. */
 static void commit(struct vm_script *script)
 {
     static const char *const arguments[] = {"commit", "-q", "-d", VM_IMG_DISK, NULL};
@@ -304,7 +304,7 @@ static void close_journal(struct vm_script *script)
         vm_shred_soon(replica->replicas);
     replica->facts.journal = VM_JOURNAL_NONE;
     replica->holdup[0] = 0;
-    /* No stamp has watched over the files since the journal was written. */
+    /* After a crash or failure no stamp shows whether somebody changed the files meanwhile. */
     if (!replica->fresh_journal)
         suspect(replica);
     replica->fresh_journal = false;
